@@ -68,6 +68,7 @@ void Core::TickLeader() {
   MaybeAutoLeave();
   if (CommittedInTerm() && reads_.has_waiting()) reads_.StartRound(ReadPoint());
   AllowRetries();
+  SendToAll();
   SendHeartbeats(true);
   ConfirmReads();
 }

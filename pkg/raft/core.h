@@ -23,6 +23,7 @@ class Core {
   NodeId leader() const { return leader_; }
   Role role() const { return role_; }
   Term term() const { return term_; }
+  Index commit() const { return log_.commit(); }
   Index lost() const { return lost_; }
   Index conf_known() const { return ConfIsKnown() ? log_.commit() : conf_known_; }
 
@@ -33,7 +34,8 @@ class Core {
   void SetDiskFull(bool full);
 
   // leader.cc
-  absl::StatusOr<Index> Propose(std::vector<Payload> data);
+  absl::StatusOr<Index> Propose(std::vector<Payload> data, Asked asked);
+  void SendToAll();
   void EntriesReady();
   void ReportUnreachable(NodeId peer);
 
@@ -83,6 +85,7 @@ class Core {
   void AppendOwn(EntryType type, Payload data);
   bool CommittedInTerm() const { return log_.commit() >= term_start_; }
   void MaybeCommit();
+  void DeferBeyondQuorum(Index first);
   bool WantsAppends() const;
   void SendAppends();
   void SendAppend(Progress& to);
@@ -163,6 +166,7 @@ class Core {
   Index announced_ = 0;    // of the entry that announces the change that is held; 0: none yet
   uint64_t leave_at_ = 0;  // the joint configuration that this node is not to stay in; not before
   Window uncommitted_;
+  uint64_t acks_ = 0;  // of appends, that advanced a match
   ReadRounds reads_;
   Asked asked_ = Asked::kAll;  // in the next round
   uint64_t marked_at_ = 0;     // the tick of the last MarkOverdue that did

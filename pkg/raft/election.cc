@@ -1,5 +1,6 @@
 // Elections (3.4, 3.6.1), with PreVote (9.6), stickiness (4.2.3) and forced ones by transfer
 // (3.10).
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/mutant.h"
@@ -99,6 +100,10 @@ void Core::HandleVoteRequest(const Message& m) {
   Message reply = To(m.from, pre ? MessageType::kPreVoteReply : MessageType::kVoteReply);
   reply.reject = !grant;
   if (grant && pre) reply.term = m.term;
+  // The leader is gone, and the asker lacks entries: this node need not wait for its own timeout.
+  if (pre && m.term > term_ && !grant && role_ == Role::kFollower && !ShallNotLead()) {
+    timeout_ = std::min(timeout_, elapsed_ + 1);
+  }
   if (grant && !pre) {
     vote_ = m.from;
     elapsed_ = 0;

@@ -30,7 +30,7 @@ void Core::AppendOwn(EntryType type, Payload data) {
   if (Progress* self = tracker_.Find(config_.id)) self->SetSelf(durable, log_.last());
 }
 
-absl::StatusOr<Index> Core::Propose(std::vector<Payload> data) {
+absl::StatusOr<Index> Core::Propose(std::vector<Payload> data, Asked asked) {
   if (role_ != Role::kLeader) return absl::FailedPreconditionError("not the leader");
   if (transferee_ != kNoNode) {
     return absl::UnavailableError(
@@ -46,7 +46,21 @@ absl::StatusOr<Index> Core::Propose(std::vector<Payload> data) {
   Index first = log_.last() + 1;
   for (Payload& p : data) AppendOwn(EntryType::kNormal, std::move(p));
   uncommitted_.Add(log_.last(), bytes);
+  asked == Asked::kQuorum ? DeferBeyondQuorum(first) : SendToAll();
   return first;
+}
+
+// A member that is catching up is not slowed down.
+void Core::DeferBeyondQuorum(Index first) {
+  const std::vector<NodeId> quorum = tracker_.QuickestQuorumWith(config_.id);
+  for (Progress& p : tracker_.members()) {
+    const bool needed = quorum.empty() || std::ranges::count(quorum, p.id()) > 0;
+    p.deferred = !needed && (p.deferred || p.next() == first);
+  }
+}
+
+void Core::SendToAll() {
+  for (Progress& p : tracker_.members()) p.deferred = false;
 }
 
 // Entries of earlier terms are committed only by one of the own term behind them (3.6.2).
@@ -145,6 +159,7 @@ void Core::HandleAppendReply(const Message& m, Progress& from) {
   }
   if (m.index > log_.last()) return;
   if (from.Acked(m.index, log_.first())) {
+    from.ack_order = ++acks_;
     MaybeCommit();
     MaybeFinishTransfer(from);
   }

@@ -25,7 +25,7 @@ bool Progress::WantsAppend(Index last) const {
     case ProgressState::kProbe:
       return !paused_;
     case ProgressState::kReplicate:
-      return poke_ || MaySendEntries(last);
+      return poke_ || (!deferred && MaySendEntries(last));
     case ProgressState::kSnapshot:
       return false;
   }

@@ -32,6 +32,8 @@ class Progress {
   bool cordoned = false;     // it says so, too
   bool disk_full = false;    // and this
   bool unreachable = false;  // its transport failed, and it was not heard of since
+  bool deferred = false;     // new entries wait: the commit does not need it (Asked::kQuorum)
+  uint64_t ack_order = 0;    // of members with the same match, the lowest had it first
 
   // An append is due: entries or a probe. A commit index alone is none: it goes with the next
   // append or heartbeat. Sent at once it would cost every lone write two messages and a wake-up of

@@ -31,11 +31,13 @@ void Raft::Step(Message m) {
   Verify();
 }
 
-absl::StatusOr<Index> Raft::Propose(std::vector<Payload> data) {
-  auto index = core_->Propose(std::move(data));
+absl::StatusOr<Index> Raft::Propose(std::vector<Payload> data, Asked asked) {
+  auto index = core_->Propose(std::move(data), asked);
   Verify();
   return index;
 }
+
+void Raft::SendToAll() { core_->SendToAll(); }
 
 absl::StatusOr<Index> Raft::ProposeConfChange(const ConfChange& change) {
   auto index = core_->ProposeConfChange(change);
@@ -109,5 +111,7 @@ Role Raft::role() const { return core_->role(); }
 Index Raft::lost() const { return core_->lost(); }
 Index Raft::conf_known() const { return core_->conf_known(); }
 Term Raft::term() const { return core_->term(); }
+
+Index Raft::commit() const { return core_->commit(); }
 
 }  // namespace kdb::raft

@@ -138,8 +138,9 @@ struct RaftStatus {
   std::vector<ProgressStatus> progress;  // by id
 };
 
-// Whom a leader asks for a read whether it still leads. kQuorum: no more than it needs, of those
-// who answered the last time; it waits for each of them, until the next tick or AskAll.
+// The followers that a leader asks at once to confirm a read or to store entries. kQuorum: no more
+// than it needs, of those that answered the last time. It waits for each of them until the next
+// tick, or until AskAll (reads) or SendToAll (entries).
 enum class Asked : uint8_t { kAll, kQuorum };
 
 // Not thread-safe: one thread drives a group.
@@ -159,7 +160,9 @@ class Raft {
   // still be overwritten: match by (index, term). FAILED_PRECONDITION: not leader. UNAVAILABLE: a
   // transfer is under way. RESOURCE_EXHAUSTED: max_uncommitted_bytes. Nothing was appended on
   // error.
-  absl::StatusOr<Index> Propose(std::vector<Payload> data);
+  absl::StatusOr<Index> Propose(std::vector<Payload> data, Asked asked = Asked::kAll);
+  // Sends the entries that Asked::kQuorum has kept from some followers.
+  void SendToAll();
   // FAILED_PRECONDITION: not leader, a change is under way (logged and not yet in force), or the
   // change makes no sense in the present configuration (the message says what). More than one step:
   // the leader itself leaves the joint configuration once that is applied.
@@ -215,6 +218,7 @@ class Raft {
   NodeId leader() const;
   Role role() const;
   Term term() const;
+  Index commit() const;
 
  private:
   void Verify();  // in debug builds, after every step

@@ -146,7 +146,7 @@ class Simulation {
     std::vector<Payload> data;
     for (uint64_t i = 0; i <= random_.Uniform(3); ++i)
       data.emplace_back(fmt::format("{}", ++proposed_));
-    (void)n.raft().Propose(std::move(data));
+    (void)n.raft().Propose(std::move(data), random_.OneIn(2) ? Asked::kQuorum : Asked::kAll);
     n.Observe();
   }
 

@@ -96,6 +96,17 @@ TEST_F(ThesisTest, Section3_3_HigherTermMakesFollower) {
   EXPECT_EQ(raft_->leader(), kNoNode);
 }
 
+// The other follower of a leader that died may lack its last entries, and cannot win.
+TEST_F(ThesisTest, ANodeThatRefusesAPreVoteForItsLogCampaignsAtTheNextTick) {
+  Start(1, {1, 1});
+  EXPECT_TRUE(Grants(2, 2, 2, 1, MessageType::kPreVote));
+  raft_->Tick();
+  EXPECT_EQ(raft_->role(), Role::kFollower);
+  EXPECT_FALSE(Grants(2, 2, 1, 1, MessageType::kPreVote));
+  raft_->Tick();
+  EXPECT_EQ(raft_->role(), Role::kPreCandidate);
+}
+
 TEST_F(ThesisTest, Section3_3_LowerTermIsAnsweredWithTheNewer) {
   Start(5, {});
   raft_->Step(Append(4, 0, 0, MakeEntries(1, {4})));

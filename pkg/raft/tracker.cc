@@ -56,21 +56,39 @@ uint64_t Tracker::ConfirmedRound(NodeId self) const {
   });
 }
 
-std::vector<NodeId> Tracker::QuorumWith(NodeId self, uint64_t round) const {
-  std::vector<NodeId> chosen;
-  auto enough = [&] {
-    return QuorumVote(conf_, [&](NodeId id) {
-             const bool is_in = std::find(chosen.begin(), chosen.end(), id) != chosen.end();
-             return std::optional<bool>(id == self || is_in);
-           }) == VoteResult::kWon;
-  };
-  for (const Progress& p : members_) {
-    const bool answers = round > 0 && p.counted_round() >= round && !p.unreachable;
-    if (p.id() == self || p.learner || !answers) continue;
-    chosen.push_back(p.id());
-    if (enough()) return chosen;
+std::vector<NodeId> Tracker::FirstQuorum(NodeId self, std::vector<NodeId> voters) const {
+  for (auto end = voters.begin(); end != voters.end();) {
+    ++end;
+    const VoteResult result = QuorumVote(conf_, [&](NodeId id) {
+      return std::optional<bool>(id == self || std::find(voters.begin(), end, id) != end);
+    });
+    if (result != VoteResult::kWon) continue;
+    voters.erase(end, voters.end());
+    return voters;
   }
   return {};
+}
+
+std::vector<NodeId> Tracker::QuorumWith(NodeId self, uint64_t round) const {
+  std::vector<NodeId> voters;
+  for (const Progress& p : members_) {
+    const bool answers = round > 0 && p.counted_round() >= round && !p.unreachable;
+    if (p.id() != self && !p.learner && answers) voters.push_back(p.id());
+  }
+  return FirstQuorum(self, std::move(voters));
+}
+
+std::vector<NodeId> Tracker::QuickestQuorumWith(NodeId self) const {
+  std::vector<NodeId> voters;
+  for (const Progress& p : members_) {
+    const bool stores = p.state() == ProgressState::kReplicate && !p.suspect() && !p.disk_full;
+    if (p.id() != self && !p.learner && stores) voters.push_back(p.id());
+  }
+  std::sort(voters.begin(), voters.end(), [this](NodeId left, NodeId right) {
+    const Progress &a = *Find(left), &b = *Find(right);
+    return a.match() != b.match() ? a.match() > b.match() : a.ack_order < b.ack_order;
+  });
+  return FirstQuorum(self, std::move(voters));
 }
 
 bool Tracker::TakeQuorumActive(NodeId self) {

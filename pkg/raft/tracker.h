@@ -35,6 +35,8 @@ class Tracker {
   // Some that confirmed `round`, a quorum together with `self` and no more; empty: they are too
   // few.
   std::vector<NodeId> QuorumWith(NodeId self, uint64_t round) const;
+  // The same of the followers that were first to acknowledge the newest entries.
+  std::vector<NodeId> QuickestQuorumWith(NodeId self) const;
   // A quorum was heard of since the last call; starts the next period.
   bool TakeQuorumActive(NodeId self);
 
@@ -45,6 +47,8 @@ class Tracker {
 
  private:
   void Rebuild(Index next, bool keep);
+  // The fewest first ones of `voters` that are a quorum with `self`; empty: all are too few.
+  std::vector<NodeId> FirstQuorum(NodeId self, std::vector<NodeId> voters) const;
 
   const Config& config_;
   ConfState conf_;

@@ -62,6 +62,7 @@ absl::Status Core::TransferLeader(NodeId target) {
 void Core::BeginTransfer(const Progress& to) {
   transferee_ = to.id();
   transfer_elapsed_ = 0;
+  SendToAll();
   MaybeFinishTransfer(to);
 }
 

@@ -278,6 +278,7 @@ void Driver::ProcessReady() {
   }
   feed_.CheckMembershipKnown();
   WatchReads();
+  WatchDeferred();
   // Who steps down may have nothing to write and nothing to send.
   NoteLeadership();
 }

@@ -11,6 +11,7 @@
 
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/raftnode/append_pacer.h"
 #include "pkg/raftnode/applier.h"
 #include "pkg/raftnode/committed_feed.h"
 #include "pkg/raftnode/log_cache.h"
@@ -81,6 +82,7 @@ class Driver final : private RoleEvents {
   void Propose(std::vector<Proposal> proposals);
   void ProposeRun(std::vector<Proposal> run);
   void ProposeConfChange(Proposal proposal);
+  void WatchDeferred();
   // Why nothing can be proposed for want of room; nullptr: there is some.
   const std::string* LacksRoom() const;
   absl::Status MayPropose() const;
@@ -128,6 +130,8 @@ class Driver final : private RoleEvents {
   Maintenance maintenance_;
   raft::Raft raft_;
   Proposals proposals_;
+  AppendPacer pacer_;
+  bool watching_deferred_ = false;
   ReadQueue reads_;
   bool watching_reads_ = false;
   TransferTracker transfers_;

@@ -84,10 +84,12 @@ void Driver::ProposeRun(std::vector<Proposal> run) {
   std::vector<Payload> data;
   data.reserve(run.size());
   for (const Proposal& p : run) data.push_back(p.data);
-  absl::StatusOr<raft::Index> first = raft_.Propose(std::move(data));
+  absl::StatusOr<raft::Index> first =
+      raft_.Propose(std::move(data), pacer_.Ask(clock_.Monotonic()));
   if (first.ok()) {
     raft::Index index = *first;
     for (Proposal& p : run) proposals_.Add(index++, raft_.term(), std::move(p));
+    pacer_.Proposed(index - 1);
     return;
   }
   // Part of it may fit.
@@ -101,6 +103,17 @@ void Driver::ProposeRun(std::vector<Proposal> run) {
       Refuse(p, first.status());
     }
   }
+}
+
+// One timer for many entries.
+void Driver::WatchDeferred() {
+  if (!pacer_.deferring() || std::exchange(watching_deferred_, true)) return;
+  raft_role_.PostAfter(AppendPacer::kCheckEvery, [this] {
+    watching_deferred_ = false;
+    if (failed_) return;
+    if (pacer_.Check(clock_.Monotonic(), raft_.commit())) raft_.SendToAll();
+    ProcessReady();
+  });
 }
 
 void Driver::ProposeConfChange(Proposal proposal) {
