@@ -23,6 +23,9 @@ constexpr uint64_t kLeftBytes = 4 << 20;  // for restarts, the engine's files am
 // What lies ready takes no room that others may need: with less than this free there is no spare.
 constexpr uint64_t kLeftBySpares = 64 << 20;
 constexpr uint64_t kFillStepBytes = 4 << 20;
+// Linux sizes a folio of the page cache by the write that creates it, and every later append and
+// sync walks all blocks of its folio.
+constexpr uint64_t kFillWriteBytes = 32 << 10;
 
 // The number in "<16 hexadecimal digits><suffix>".
 std::optional<uint64_t> ParseName(std::string_view name, std::string_view suffix) {
@@ -36,7 +39,7 @@ std::optional<uint64_t> ParseName(std::string_view name, std::string_view suffix
 // In small steps: a sync of the log that comes meanwhile waits for one of them, not for all. The
 // last is the caller's to sync.
 absl::Status FillWithZeros(File& file, uint64_t bytes) {
-  const std::string zeros(std::min<uint64_t>(bytes, 1 << 20), '\0');
+  const std::string zeros(std::min(bytes, kFillWriteBytes), '\0');
   for (uint64_t at = 0; at < bytes; at += zeros.size()) {
     std::string_view part(zeros.data(), std::min<uint64_t>(zeros.size(), bytes - at));
     if (at > 0 && at % kFillStepBytes == 0) KDB_RETURN_IF_ERROR(file.DataSync());
