@@ -17,6 +17,7 @@ constexpr size_t kKeptCapacity = 4 << 10;  // of an output buffer that is empty
 constexpr size_t kMaxQueuedFrames = 10000;
 // For a client that takes its last answers slowly.
 constexpr int kMaxLingers = 30;
+constexpr int kPausesUntilRetry = 50;
 
 // A peer that vanished is noticed after some minutes, within one when there is something to send.
 // Best effort.
@@ -45,13 +46,23 @@ bool WouldBlock(const asio::error_code& error) {
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, Server& server)
+Connection::Connection(asio::ip::tcp::socket socket, Server& server, uint64_t id,
+                       std::unique_ptr<Session> session)
     : socket_(std::move(socket)),
       server_(server),
+      id_(id),
       peer_(PeerOf(socket_)),
-      session_(server.options_, server.service_, server.deadlines_, server.clock_,
-               [this] { server_.MarkDirty(*this); }),
-      linger_(server.deadlines_, [this] { OnLingered(); }) {}
+      session_(std::move(session)),
+      linger_(server.deadlines_, [this] { OnLingered(); }),
+      pause_(server.deadlines_, [this] { OnPaused(); }) {
+  auto changed = [this] { server_.MarkDirty(*this); };
+  if (session_ != nullptr) {
+    session_->MoveTo(server.service_, server.deadlines_, changed);
+  } else {
+    session_ = std::make_unique<Session>(server.options_, server.service_, server.deadlines_,
+                                         server.clock_, changed);
+  }
+}
 
 void Connection::Start() {
   Configure(socket_);
@@ -61,7 +72,7 @@ void Connection::Start() {
 
 void Connection::Drain() {
   draining_ = true;
-  session_.Shutdown();
+  session_->Shutdown();
   server_.MarkDirty(*this);
 }
 
@@ -69,14 +80,15 @@ void Connection::Close(CloseReason reason) {
   if (std::exchange(closed_, true)) return;
   ReportHeld(0);
   linger_.Cancel();
+  pause_.Cancel();
   asio::error_code ignored;
   socket_.close(ignored);
   server_.Remove(*this, reason);
 }
 
 CloseReason Connection::EndReason() const {
-  if (session_.failure() == Failure::kProtocol) return CloseReason::kProtocol;
-  if (session_.failure() == Failure::kTimeout) return CloseReason::kTimeout;
+  if (session_->failure() == Failure::kProtocol) return CloseReason::kProtocol;
+  if (session_->failure() == Failure::kTimeout) return CloseReason::kTimeout;
   return draining_ ? CloseReason::kDrain : CloseReason::kClient;
 }
 
@@ -99,10 +111,40 @@ void Connection::OnLingered() {
   taking ? CloseSoon() : Close(EndReason());
 }
 
+// --- To another server.
+
+bool Connection::Moves() {
+  Server* home = server_.observer_.HomeOf(id_);
+  if (home == nullptr || home == &server_ || writing_ || !session_->needs_no_input()) return false;
+  if (session_->at_rest()) return MoveTo(*home), true;
+  if (pause_.set()) return true;
+  const Clock::Duration now = server_.clock_.Monotonic();
+  if (now < stays_until_) return false;
+  pause_.Set(now + server_.options_.times.pause);
+  server_.WatchDeadlines();
+  return true;
+}
+
+// A call takes long: the others must not wait for it.
+void Connection::OnPaused() {
+  stays_until_ = server_.clock_.Monotonic() + kPausesUntilRetry * server_.options_.times.pause;
+  server_.MarkDirty(*this);
+}
+
+// As another object: the wait for the socket that is cancelled here still comes to this one.
+void Connection::MoveTo(Server& home) {
+  absl::StatusOr<asio::ip::tcp::socket> socket = net::MoveSocket(socket_, home.io_);
+  if (!socket.ok()) return Close(CloseReason::kClient);
+  closed_ = true;
+  pause_.Cancel();
+  home.AddSoon(std::make_shared<Connection>(*std::move(socket), home, id_, std::move(session_)));
+  server_.Drop(*this);
+}
+
 // --- Reading.
 
 void Connection::WaitReadable() {
-  if (reading_ || closed_ || session_.queued_frames() >= kMaxQueuedFrames) return;
+  if (reading_ || closed_ || session_->queued_frames() >= kMaxQueuedFrames) return;
   reading_ = true;
   socket_.async_wait(asio::ip::tcp::socket::wait_read,
                      [self = shared_from_this()](const asio::error_code& error) {
@@ -115,7 +157,7 @@ void Connection::OnReadable() {
   size_t bytes = 0;
   if (!ReadSome(&bytes)) return;
   if (lingering_) return WaitReadable();
-  if (!session_.Receive({server_.scratch_.data(), bytes})) return Close(CloseReason::kProtocol);
+  if (!session_->Receive({server_.scratch_.data(), bytes})) return Close(CloseReason::kProtocol);
   // Its Turn goes on reading: what the calls caused comes before a system call for more.
   server_.MarkDirty(*this);
 }
@@ -143,14 +185,14 @@ void Connection::Turn() {
   if (reported_ > 0 && !server_.observer_.MayHold(reported_)) {
     return Close(CloseReason::kSlowReader);
   }
-  if (session_.ended() && output_.empty()) return Linger();
-  if (session_.failure() != Failure::kNone) CloseSoon();
-  WaitReadable();
+  if (session_->ended() && output_.empty()) return Linger();
+  if (session_->failure() != Failure::kNone) CloseSoon();
+  if (!Moves()) WaitReadable();
 }
 
 void Connection::Write() {
   while (true) {
-    if (output_.empty() && !session_.Send(kWriteBytes, &output_)) {
+    if (output_.empty() && !session_->Send(kWriteBytes, &output_)) {
       return Close(CloseReason::kProtocol);
     }
     if (output_.empty() || !WriteOutput()) return;

@@ -14,7 +14,9 @@ namespace kdb::http2 {
 // Shared by its asynchronous operations. Holds no buffer while nothing is to be written.
 class Connection final : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(asio::ip::tcp::socket socket, Server& server);
+  // `session`: one that is at rest, from another server; null: a new one.
+  Connection(asio::ip::tcp::socket socket, Server& server, uint64_t id,
+             std::unique_ptr<Session> session = nullptr);
 
   void Start();
   // Writes what it can, goes on reading if it may: once per turn of the loop in which anything
@@ -33,6 +35,10 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // Closes after a while, though there be something unsent.
   void CloseSoon();
   void OnLingered();
+  // True: it has moved to another server, or waits for its calls to end so that it can.
+  bool Moves();
+  void MoveTo(Server& home);
+  void OnPaused();
   void WaitReadable();
   void OnReadable();
   // False: nothing came, or the connection is closed.
@@ -41,13 +47,14 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // False: the socket takes no more for now, or is closed.
   bool WriteOutput();
   void WaitWritable();
-  size_t held() const { return session_.unsent() + output_.size() - written_; }
+  size_t held() const { return session_->unsent() + output_.size() - written_; }
   void ReportHeld(size_t held);
 
   asio::ip::tcp::socket socket_;
   Server& server_;
+  const uint64_t id_;
   const std::string peer_;
-  Session session_;
+  std::unique_ptr<Session> session_;  // null once it has moved
   std::string output_;
   size_t written_ = 0;   // of output_
   size_t reported_ = 0;  // held(), as the observer knows it
@@ -59,6 +66,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   bool lingering_ = false;
   int lingers_ = 0;  // that were not enough
   Alarm linger_;
+  Alarm pause_;  // of reading, before a move
+  Clock::Duration stays_until_{0};
   bool closed_ = false;
 };
 

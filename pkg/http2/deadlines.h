@@ -47,7 +47,7 @@ class Alarm final : private Deadlines::Waiter {
  public:
   // `deadlines` outlives the alarm. `ring` is called when it is due, and may set it again.
   Alarm(Deadlines& deadlines, absl::AnyInvocable<void()> ring)
-      : deadlines_(deadlines), ring_(std::move(ring)) {}
+      : deadlines_(&deadlines), ring_(std::move(ring)) {}
   ~Alarm() { Cancel(); }
   Alarm(const Alarm&) = delete;
   Alarm& operator=(const Alarm&) = delete;
@@ -56,10 +56,15 @@ class Alarm final : private Deadlines::Waiter {
   // Instead of what it was set to.
   void Set(Clock::Duration when) {
     Cancel();
-    entry_ = deadlines_.Add(when, *this);
+    entry_ = deadlines_->Add(when, *this);
   }
   void Cancel() {
-    if (entry_.has_value()) deadlines_.Remove(*std::exchange(entry_, std::nullopt));
+    if (entry_.has_value()) deadlines_->Remove(*std::exchange(entry_, std::nullopt));
+  }
+  // Cancels it; it is set among `deadlines` from now on.
+  void MoveTo(Deadlines& deadlines) {
+    Cancel();
+    deadlines_ = &deadlines;
   }
 
  private:
@@ -68,7 +73,7 @@ class Alarm final : private Deadlines::Waiter {
     ring_();
   }
 
-  Deadlines& deadlines_;
+  Deadlines* deadlines_;
   absl::AnyInvocable<void()> ring_;
   std::optional<Deadlines::Entry> entry_;
 };

@@ -24,13 +24,21 @@ Server::Server(asio::io_context& io, SessionOptions options, Service& service, c
 
 Server::~Server() = default;
 
-void Server::Adopt(asio::ip::tcp::socket socket) {
+void Server::Adopt(asio::ip::tcp::socket socket, uint64_t id) {
   if (closed_) return;
   observer_.OnOpen();
-  auto connection = std::make_shared<Connection>(std::move(socket), *this);
+  Add(std::make_shared<Connection>(std::move(socket), *this, id));
+}
+
+void Server::Add(const std::shared_ptr<Connection>& connection) {
   connections_.insert(connection);
+  if (closed_) return connection->Close(CloseReason::kDrain);
   connection->Start();
   if (draining_) connection->Drain();
+}
+
+void Server::AddSoon(std::shared_ptr<Connection> connection) {
+  asio::post(io_, [this, connection = std::move(connection)] { Add(connection); });
 }
 
 void Server::Drain(absl::AnyInvocable<void()> done) {
@@ -48,7 +56,11 @@ void Server::CloseAll(CloseReason reason) {
 
 void Server::Remove(Connection& connection, CloseReason reason) {
   observer_.OnClose(reason, connection.peer_);
-  // The caller is a member function of the connection, or of a call of its: it goes a little later.
+  Drop(connection);
+}
+
+// The caller is a member function of the connection, or of a call of its: it goes a little later.
+void Server::Drop(Connection& connection) {
   MarkDirty(connection);
   connections_.erase(connection.shared_from_this());
 }

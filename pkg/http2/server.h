@@ -28,6 +28,8 @@ enum class CloseReason : uint8_t {
   kDrain,
 };
 
+class Server;
+
 // What a server tells of its connections, on its loop's thread.
 class Observer {
  public:
@@ -40,6 +42,10 @@ class Observer {
   virtual void OnHeld(int64_t change) = 0;
   // One connection's; false: it is cut off.
   virtual bool MayHold(size_t bytes) = 0;
+  // The server that is to serve the connection that was adopted with `id`; null: this one. The
+  // connection moves there between two calls, and neither OnClose nor OnOpen is called for that.
+  // Both servers have the same options and clock, and neither outlives the other.
+  virtual Server* HomeOf(uint64_t /*id*/) { return nullptr; }
 };
 
 class Connection;
@@ -55,7 +61,7 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  void Adopt(asio::ip::tcp::socket socket);
+  void Adopt(asio::ip::tcp::socket socket, uint64_t id = 0);
   // Asks clients to go elsewhere, answers the calls that they make until they know, closes; `done`
   // is called when nothing is left.
   void Drain(absl::AnyInvocable<void()> done);
@@ -66,9 +72,13 @@ class Server {
  private:
   friend class Connection;
 
+  void Add(const std::shared_ptr<Connection>& connection);
+  // Thread-safe: `connection` comes from another server.
+  void AddSoon(std::shared_ptr<Connection> connection);
   void MarkDirty(Connection& connection);
   void TurnDirty();
   void Remove(Connection& connection, CloseReason reason);
+  void Drop(Connection& connection);
   // Sees to it that calls end at their deadlines.
   void WatchDeadlines();
   void CheckDrained();

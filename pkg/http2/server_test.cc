@@ -29,6 +29,9 @@ class Closings final : public Observer {
     held_ += change;
   }
   bool MayHold(size_t /*bytes*/) override { return true; }
+  Server* HomeOf(uint64_t /*id*/) override { return home; }
+
+  std::atomic<Server*> home = nullptr;
 
   CloseReason Wait() {
     auto deadline = std::chrono::steady_clock::now() + net::kDeadline;
@@ -60,7 +63,7 @@ class Closings final : public Observer {
 class ServerTest : public ::testing::Test {
  protected:
   ServerTest() {
-    options_.times = {hours(1), hours(1), hours(1), hours(1), hours(1)};
+    options_.times = {hours(1), hours(1), hours(1), hours(1), hours(1), hours(1)};
     options_.max_message_bytes = 32 << 20;
   }
   ~ServerTest() override {
@@ -99,6 +102,96 @@ class ServerTest : public ::testing::Test {
   net::RawSocket peer_;
   Http2Client client_;
 };
+
+// With a second server on another loop.
+class MovingTest : public ServerTest {
+ protected:
+  ~MovingTest() override {
+    closings_.home = nullptr;
+    loop_.RunAndWait([] {});
+    other_loop_.RunAndWait([&] { other_->CloseAll(CloseReason::kDrain); });
+    other_loop_.RunAndWait([&] { other_.reset(); });
+  }
+  void ConnectAndTalk() {
+    other_ =
+        std::make_unique<Server>(other_loop_.io(), options_, other_service_, clock_, closings_);
+    Connect();
+    Talk();
+    ExpectEcho(Ask("first"), "first");
+  }
+  int32_t Ask(std::string_view text) {
+    const int32_t id = client_.Ask(EchoHeaders(), Framed(text));
+    peer_.Send(client_.Send());
+    return id;
+  }
+  void ExpectEcho(int32_t id, std::string_view text) {
+    while (!client_.answer(id).ended) client_.Receive(peer_.Read(1));
+    EXPECT_EQ(client_.answer(id).body, Framed(text));
+  }
+  // A call that the first server keeps.
+  int32_t AskAndHold() {
+    loop_.RunAndWait([&] { service_.hold = true; });
+    const int32_t id = Ask("held");
+    net::Await(loop_, [&] { return !service_.held.empty(); });
+    loop_.RunAndWait([&] { service_.hold = false; });
+    return id;
+  }
+  void FinishHeld() {
+    loop_.RunAndWait([&] { service_.held.at(0)->call->Finish(absl::OkStatus(), "held"); });
+  }
+  int StartedAtOther() {
+    int started = 0;
+    other_loop_.RunAndWait([&] { started = other_service_.started; });
+    return started;
+  }
+
+  EchoService other_service_;
+  net::Loop other_loop_{"other"};
+  std::unique_ptr<Server> other_;
+};
+
+TEST_F(MovingTest, AConnectionMovesToAndFroBetweenCalls) {
+  ConnectAndTalk();
+  for (int i = 0; i < 100; ++i) {
+    closings_.home = i % 2 == 0 ? other_.get() : server_.get();
+    ExpectEcho(Ask("here or there"), "here or there");
+    const int before = StartedAtOther();
+    ExpectEcho(Ask("at home"), "at home");
+    ASSERT_EQ(StartedAtOther() - before, i % 2 == 0 ? 1 : 0);
+  }
+  EXPECT_FALSE(closings_.closed());
+}
+
+TEST_F(MovingTest, ABusyConnectionIsNotReadUntilItsCallsHaveEnded) {
+  ConnectAndTalk();
+  const int32_t held = AskAndHold();
+  closings_.home = other_.get();
+  ExpectEcho(Ask("last"), "last");  // the server was waiting for it already
+  const int32_t next = Ask("next");
+  FinishHeld();
+  ExpectEcho(held, "held");
+  ExpectEcho(next, "next");
+  EXPECT_EQ(StartedAtOther(), 1);
+}
+
+TEST_F(MovingTest, ASlowCallDoesNotHoldUpOthersForLong) {
+  options_.times.pause = milliseconds(1);
+  ConnectAndTalk();
+  const int32_t held = AskAndHold();
+  closings_.home = other_.get();
+  for (int i = 0; i < 3; ++i) ExpectEcho(Ask("next"), "next");
+  EXPECT_EQ(StartedAtOther(), 0);
+  FinishHeld();
+  ExpectEcho(held, "held");
+}
+
+TEST_F(MovingTest, AConnectionThatComesToAClosedServerIsClosed) {
+  ConnectAndTalk();
+  other_loop_.RunAndWait([&] { other_->CloseAll(CloseReason::kDrain); });
+  closings_.home = other_.get();
+  Ask("last");
+  EXPECT_EQ(closings_.Wait(), CloseReason::kDrain);
+}
 
 TEST_F(ServerTest, ASilentClientIsClosed) {
   options_.times.handshake = milliseconds(1);

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "pkg/base/check.h"
 #include "pkg/http2/stream.h"
 
 namespace kdb::http2 {
@@ -25,8 +26,8 @@ void Session::Deleter::operator()(nghttp2_session* session) const { nghttp2_sess
 Session::Session(const SessionOptions& options, Service& service, Deadlines& deadlines,
                  const Clock& clock, absl::AnyInvocable<void()> changed)
     : options_(options),
-      service_(service),
-      deadlines_(deadlines),
+      service_(&service),
+      deadlines_(&deadlines),
       clock_(clock),
       changed_(std::move(changed)),
       pings_(kPingBurst, kPingsPerSecond, clock.Monotonic()),
@@ -80,6 +81,20 @@ size_t Session::queued_frames() const {
 
 bool Session::ended() const {
   return over_ || (!wants_send() && nghttp2_session_want_read(http_.get()) == 0);
+}
+
+bool Session::needs_no_input() const {
+  return settled_ && !shutting_down_ && failure_ == Failure::kNone && !ended() &&
+         unfinished_ == 0 && unsent_ == 0;
+}
+
+void Session::MoveTo(Service& service, Deadlines& deadlines, absl::AnyInvocable<void()> changed) {
+  KDB_CHECK(at_rest(), "a session moves with {} calls", streams_.size());
+  service_ = &service;
+  deadlines_ = &deadlines;
+  changed_ = std::move(changed);
+  watch_.MoveTo(deadlines);
+  refuse_.MoveTo(deadlines);
 }
 
 // --- Streams.

@@ -45,6 +45,9 @@ struct SessionTimes {
   Clock::Duration answer = std::chrono::seconds(60);     // to take any byte of what it asked for
   Clock::Duration ping = std::chrono::seconds(2);        // for the ping of a shutdown
   Clock::Duration linger = std::chrono::seconds(1);      // to close a connection that has ended
+  // Not the client's: a busy connection that is to move is not read for this long at most, so that
+  // its calls end. After an attempt in vain it stays for fifty times as long.
+  Clock::Duration pause = std::chrono::milliseconds(20);
 };
 
 struct SessionOptions {
@@ -88,6 +91,14 @@ class Session {
   size_t unsent() const { return unsent_; }
   // Frames of all kinds that Send has not given yet.
   size_t queued_frames() const;
+
+  // It is open, and needs nothing from the client until the service has answered its calls.
+  bool needs_no_input() const;
+  // That, and there are no calls and nothing to send.
+  bool at_rest() const { return needs_no_input() && streams_.empty() && !wants_send(); }
+  // Of a session at rest: these take the place of the constructor's. It does not use them before
+  // the next call, which may come from another thread.
+  void MoveTo(Service& service, Deadlines& deadlines, absl::AnyInvocable<void()> changed);
 
  private:
   class Stream;
@@ -133,8 +144,8 @@ class Session {
   void SubmitGoaway(uint32_t code, std::string_view reason);
 
   const SessionOptions& options_;
-  Service& service_;
-  Deadlines& deadlines_;
+  Service* service_;
+  Deadlines* deadlines_;
   const Clock& clock_;
   absl::AnyInvocable<void()> changed_;
 

@@ -32,7 +32,7 @@ nghttp2_nv Constant(std::string_view name, std::string_view value) {
 Session::Stream::~Stream() {
   pending_ = nullptr;
   SetFinished();
-  if (deadline_.has_value()) session_.deadlines_.Remove(*deadline_);
+  if (deadline_.has_value()) session_.deadlines_->Remove(*deadline_);
   if (sending_) session_.unsent_ -= response_bytes() - copied_;
   session_.Release(granted_);
 }
@@ -87,7 +87,7 @@ absl::Status Session::Stream::CheckHeaders(const char** http_status) const {
     *http_status = "415";
     return absl::InvalidArgumentError("the content type is not application/grpc");
   }
-  if (!session_.service_.Has(path_)) {
+  if (!session_.service_->Has(path_)) {
     return absl::UnimplementedError(fmt::format("there is no method {}", path_));
   }
   if (!timeout_.empty() && !ParseTimeout(timeout_).has_value()) {
@@ -108,7 +108,7 @@ void Session::Stream::OnHeaders() {
   }
   if (timeout_.empty()) return;
   Clock::Duration when = session_.clock_.Monotonic() + *ParseTimeout(timeout_);
-  deadline_ = session_.deadlines_.Add(when, *this);
+  deadline_ = session_.deadlines_->Add(when, *this);
 }
 
 void Session::Stream::OnData(std::string_view bytes) {
@@ -159,7 +159,7 @@ void Session::Stream::Start() {
   if (answered_) return;
   request_ = reader_.TakeMessage();
   started_ = true;
-  pending_ = session_.service_.Start(*this);
+  pending_ = session_.service_->Start(*this);
   request_ = {};
   session_.Release(std::exchange(granted_, 0));
 }

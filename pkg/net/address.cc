@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <utility>
 
@@ -31,6 +32,18 @@ std::string FormatAddress(const tcp::endpoint& endpoint) {
 int UnacknowledgedBytes(tcp::socket& socket) {
   int bytes = 0;
   return ::ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;
+}
+
+absl::StatusOr<tcp::socket> MoveSocket(tcp::socket& socket, asio::io_context& loop) {
+  asio::error_code error;
+  const auto protocol = socket.local_endpoint(error).protocol();
+  const int fd = socket.release(error);
+  if (error) return absl::UnavailableError(error.message());
+  tcp::socket moved(loop);
+  moved.assign(protocol, fd, error);
+  if (!error) return moved;
+  ::close(fd);
+  return absl::UnavailableError(error.message());
 }
 
 absl::StatusOr<tcp::acceptor> Bind(asio::io_context& io, const std::string& address) {

@@ -15,6 +15,10 @@ std::string FormatAddress(const asio::ip::tcp::endpoint& endpoint);
 // What was written and the peer has not acknowledged, the end of the stream included; 0: unknown.
 int UnacknowledgedBytes(asio::ip::tcp::socket& socket);
 
+// The same connection on `loop`. `socket` is of no use afterwards, also after an error.
+absl::StatusOr<asio::ip::tcp::socket> MoveSocket(asio::ip::tcp::socket& socket,
+                                                 asio::io_context& loop);
+
 // A listening socket. UNAVAILABLE names the address and the reason.
 absl::StatusOr<asio::ip::tcp::acceptor> Bind(asio::io_context& io, const std::string& address);
 

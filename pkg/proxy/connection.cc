@@ -2,11 +2,11 @@
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <asio/write.hpp>
 #include <utility>
 
+#include "pkg/net/address.h"
 #include "pkg/proxy/io_thread.h"
 
 namespace kdb::proxy {
@@ -183,19 +183,14 @@ bool Connection::MayMove() {
 }
 
 asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {
-  asio::ip::tcp::socket moved(loop);
-  asio::error_code error;
-  const auto protocol = socket_.local_endpoint(error).protocol();
-  const int fd = socket_.release(error);
-  moved.assign(protocol, fd, error);
-  if (error) {
-    ::close(fd);
+  absl::StatusOr<asio::ip::tcp::socket> moved = net::MoveSocket(socket_, loop);
+  if (!moved.ok()) {
     Close(CloseReason::kClient);
-    return moved;
+    return asio::ip::tcp::socket(loop);
   }
   closed_ = true;
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
-  return moved;
+  return *std::move(moved);
 }
 
 bool Connection::Finished() const { return ended_ && replies_.empty() && output_.empty(); }

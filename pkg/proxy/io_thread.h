@@ -107,6 +107,7 @@ class IoThread {
   // All clients together have too many unread replies, and those here no less than the average
   // thread's: so some thread acts, and none because of another's clients.
   bool output_over_total() const;
+  bool keeps_clients() const { return keeps_clients_; }
   // While that is so, closes those here that have most.
   void CutOffLargest();
   LocalHandler LocalHandlerOf(const redis::Command& command) const;

@@ -39,9 +39,10 @@ CloseReason ReasonOf(http2::CloseReason reason) {
 
 class KvApiServer::Share final : private http2::Observer {
  public:
-  Share(IoThread& thread, IoShared& shared, size_t max_key_bytes, size_t max_value_bytes,
-        size_t max_output_bytes)
-      : thread_(thread),
+  Share(KvApiServer& owner, IoThread& thread, IoShared& shared, size_t max_key_bytes,
+        size_t max_value_bytes, size_t max_output_bytes)
+      : owner_(owner),
+        thread_(thread),
         shared_(shared),
         max_output_bytes_(max_output_bytes),
         service_(thread, max_value_bytes),
@@ -50,9 +51,10 @@ class KvApiServer::Share final : private http2::Observer {
     thread_.Hold();
   }
 
-  void Adopt(asio::ip::tcp::socket socket) {
-    asio::post(thread_.io(),
-               [this, socket = std::move(socket)]() mutable { server_.Adopt(std::move(socket)); });
+  void Adopt(asio::ip::tcp::socket socket, uint64_t id) {
+    asio::post(thread_.io(), [this, id, socket = std::move(socket)]() mutable {
+      server_.Adopt(std::move(socket), id);
+    });
   }
   void Drain() {
     asio::post(thread_.io(), [this] { server_.Drain([this] { thread_.Release(); }); });
@@ -80,7 +82,12 @@ class KvApiServer::Share final : private http2::Observer {
   bool MayHold(size_t bytes) override {
     return bytes <= max_output_bytes_ && (bytes <= kFairOutput || !thread_.output_over_total());
   }
+  http2::Server* HomeOf(uint64_t id) override {
+    if (thread_.keeps_clients()) return nullptr;
+    return &owner_.shares_[shared_.packing.ThreadOf(id)]->server_;
+  }
 
+  KvApiServer& owner_;
   IoThread& thread_;
   IoShared& shared_;
   const size_t max_output_bytes_;
@@ -92,22 +99,19 @@ KvApiServer::KvApiServer(const std::vector<IoThread*>& threads, IoShared& shared
                          size_t max_key_bytes, size_t max_value_bytes, size_t max_output_bytes)
     // Without a preface of HTTP/2 nothing can be said to whom there is no room for.
     : acceptor_(
-          threads, shared, "",
-          // In turn: these connections do not move later, and one may carry any number of calls.
-          [this] { return next_share_++ % shares_.size(); },
+          threads, shared, "", [this, &shared] { return shared.packing.ThreadOf(next_id_); },
           [this](size_t thread, asio::ip::tcp::socket socket) {
-            shares_[thread]->Adopt(std::move(socket));
+            shares_[thread]->Adopt(std::move(socket), next_id_++);
           }) {
   for (IoThread* thread : threads) {
-    shares_.push_back(
-        std::make_unique<Share>(*thread, shared, max_key_bytes, max_value_bytes, max_output_bytes));
+    shares_.push_back(std::make_unique<Share>(*this, *thread, shared, max_key_bytes,
+                                              max_value_bytes, max_output_bytes));
   }
 }
 
 KvApiServer::~KvApiServer() = default;
 
 void KvApiServer::Drain() {
-  acceptor_.Stop();
   for (const auto& share : shares_) share->Drain();
 }
 

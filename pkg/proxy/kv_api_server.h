@@ -1,4 +1,4 @@
-// The KV API's listener and its connections, spread over the I/O threads.
+// The KV API's listener and its connections, on as few I/O threads as carry the load.
 #pragma once
 
 #include <memory>
@@ -26,8 +26,9 @@ class KvApiServer {
   // --- From any thread.
 
   void Start() { acceptor_.Start(); }
-  // Accepts no more, answers the calls that come until the clients know, closes. The I/O threads
-  // are not drained before.
+  void StopAccepting() { acceptor_.Stop(); }
+  // Answers the calls that come until the clients know, then closes. To be called after
+  // IoThread::KeepClients on all threads; they are not drained before it is done.
   void Drain();
   // Closes what there is. It is done when the threads have stopped.
   void Stop();
@@ -36,7 +37,7 @@ class KvApiServer {
   class Share;  // one thread's part
 
   std::vector<std::unique_ptr<Share>> shares_;
-  size_t next_share_ = 0;
+  uint64_t next_id_ = 0;
   Acceptor acceptor_;
 };
 

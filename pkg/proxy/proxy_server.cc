@@ -187,7 +187,7 @@ bool ProxyServer::Drain(std::chrono::milliseconds limit) {
   auto until = std::chrono::steady_clock::now() + limit;
   draining_.store(true);
   for (const auto& acceptor : acceptors_) acceptor->Stop();
-  if (kv_server_ != nullptr) kv_server_->Drain();
+  if (kv_server_ != nullptr) kv_server_->StopAccepting();
   // Clients settle first: no thread may seem to be drained before its last one arrives. Then on the
   // acceptors' thread: a client whose connection ends finds none of them open.
   auto unsettled = std::make_shared<std::atomic<size_t>>(threads_.size());  // shared by the threads
@@ -195,6 +195,7 @@ bool ProxyServer::Drain(std::chrono::milliseconds limit) {
     thread->KeepClients([this, unsettled] {
       if (unsettled->fetch_sub(1) > 1) return;
       threads_.front()->executor().Post([this] {
+        if (kv_server_ != nullptr) kv_server_->Drain();
         for (const auto& each : threads_) each->Drain();
       });
     });

@@ -344,6 +344,33 @@ TEST_F(MovingClientsTest, ClientsShareAThreadUntilItIsFull) {
   EXPECT_TRUE(server_->Drain(milliseconds(60'000)));
 }
 
+TEST_F(MovingClientsTest, ClientsOfTheKvApiDoSoToo) {
+  Start();
+  std::vector<std::unique_ptr<kv::v1::KV::Stub>> stubs;
+  for (int i = 0; i < 2; ++i) {
+    grpc::ChannelArguments arguments;
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // a connection of its own
+    stubs.push_back(kv::v1::KV::NewStub(
+        grpc::CreateCustomChannel("127.0.0.1:" + std::to_string(server_->kv_port()),
+                                  grpc::InsecureChannelCredentials(), arguments)));
+  }
+  auto session_of = [this](kv::v1::KV::Stub& stub) -> uint64_t {
+    for (int i = 0; i < 2; ++i) {  // it moves after the first
+      grpc::ClientContext context;
+      kv::v1::PutRequest request;
+      request.set_key("a");
+      kv::v1::PutResponse response;
+      EXPECT_TRUE(stub.Put(&context, request, &response).ok());
+    }
+    return shard_.last_session;
+  };
+  EXPECT_EQ(session_of(*stubs[0]), session_of(*stubs[1]));
+  NoteLoads(1, ThreadPacking::kFullFor);
+  EXPECT_NE(session_of(*stubs[0]), session_of(*stubs[1]));
+  NoteLoads(0, ThreadPacking::kRoomyFor);
+  EXPECT_EQ(session_of(*stubs[0]), session_of(*stubs[1]));
+}
+
 TEST_F(MovingClientsTest, APipelineGoesOnWhileItsClientMoves) {
   Start();
   Client client(server_->port());

@@ -1,4 +1,4 @@
-// Which I/O thread serves which Redis client: as few threads as carry the load. Commands that meet
+// Which I/O thread serves which client: as few threads as carry the load. Commands that meet
 // on one thread share batches, and a batch costs a shard group about the same whatever its size.
 #pragma once
 
