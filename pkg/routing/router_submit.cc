@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bitset>
 #include <charconv>
 #include <numeric>
 #include <utility>
@@ -39,6 +40,21 @@ std::string ScanEnd(std::span<const std::string_view> args) {
   absl::StatusOr<redis::ScanOptions> options = redis::ParseScan(args);
   if (options.ok()) return "*2\r\n$1\r\n0\r\n*0\r\n";
   return fmt::format("-{}\r\n", std::string(options.status().message()));
+}
+
+// Of `count` keys. Many are sorted by a bit set first: the thread's other clients wait meanwhile.
+template <typename KeyOf>
+void AddSlots(ShardOp& op, size_t count, KeyOf key_of) {
+  constexpr size_t kFew = 100;
+  if (count <= kFew) {
+    for (size_t i = 0; i < count; ++i) op.AddSlot(shard::SlotOf(key_of(i)));
+    return;
+  }
+  std::bitset<shard::kSlots> slots;
+  for (size_t i = 0; i < count; ++i) slots.set(shard::SlotOf(key_of(i)));
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (slots[slot]) op.AddSlot(slot);
+  }
 }
 
 }  // namespace
@@ -107,7 +123,7 @@ std::string Router::Place(const redis::Command& command, ArgSpan args, ShardOp& 
     case redis::Route::kSingle:
     case redis::Route::kSplitKeys: {
       std::string error = FindKeys(command, args);
-      for (int position : positions_) op.AddSlot(shard::SlotOf(KeyAt(args, position)));
+      AddSlots(op, positions_.size(), [&](size_t i) { return KeyAt(args, positions_[i]); });
       if (positions_.empty()) op.AddSlot(0);  // a script without keys
       return error;
     }
@@ -186,7 +202,7 @@ OpPtr Router::CutPart(const ShardOp& whole, ArgSpan args, std::span<const uint32
   for (uint32_t key : keys) in_command.push_back(outer[key]);
   OpPtr part = NewPart(whole, std::move(in_command));
   CutArgs(*whole.command, args, positions_, keys, &part->args);
-  for (uint32_t key : keys) part->AddSlot(shard::SlotOf(KeyAt(args, positions_[key])));
+  AddSlots(*part, keys.size(), [&](size_t i) { return KeyAt(args, positions_[keys[i]]); });
   return part;
 }
 

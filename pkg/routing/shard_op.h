@@ -125,8 +125,9 @@ struct ShardOp {
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
   void AddSlot(shard::Slot slot) {
+    if (slots.empty() || slots.back() < slot) return slots.push_back(slot);
     auto it = std::lower_bound(slots.begin(), slots.end(), slot);
-    if (it == slots.end() || *it != slot) slots.insert(it, slot);
+    if (*it != slot) slots.insert(it, slot);
   }
   // It need not be sent: it was answered, or its client is gone and it is a read. A write whose
   // client is gone is executed, as Redis does, unless the client had a deadline for its answer.
