@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <thread>
 #include <utility>
 
 #include "pkg/base/random.h"
@@ -84,7 +85,8 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std:
                                     {.bytes = options_.record_cache_bytes,
                                      .key_bytes = options_.key_cache_bytes,
                                      .seed = SystemSeed(),
-                                     .key_ranges = kv::ShardState::KeyRanges()},
+                                     .key_ranges = kv::ShardState::KeyRanges(),
+                                     .pause = [](auto time) { std::this_thread::sleep_for(time); }},
                                     *buffer_writer_);
 }
 

@@ -1,6 +1,7 @@
 #include "pkg/storage/key_cache.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "pkg/base/random.h"
 
@@ -82,9 +83,36 @@ KeyCache::Answer KeyCache::Find(std::string_view key) const {
   return {.first_byte = static_cast<char>(low & kValueMask), .certain = true};
 }
 
-void KeyCache::Put(std::string_view key, char first_byte) {
+void KeyCache::Prefetch(std::span<const std::string_view> keys) const {
   if (segments_.empty()) return;
-  const Hash hash = HashOf(key);
+  std::vector<const Line*> lines;
+  lines.reserve(keys.size());
+  for (const std::string_view key : keys) lines.push_back(FirstLineOf(HashOf(key)));
+  Prefetch(lines);
+}
+
+const KeyCache::Line* KeyCache::FirstLineOf(const Hash& hash) const {
+  const Segment& segment = segments_[hash.segment];
+  MutexLock lock(segment.mu);
+  return segment.lines.data() + FirstLine(hash.high, segment.lines.size());
+}
+
+// Without a lock in between, which would wait for each. A nearly full cache often needs the next
+// line, too.
+void KeyCache::Prefetch(std::span<const Line* const> lines) {
+  for (const Line* line : lines) {
+    if (line == nullptr) continue;
+    __builtin_prefetch(line);
+    __builtin_prefetch(line + 1);
+  }
+  asm volatile("");  // else GCC 12 drops the calls of a function that only prefetches
+}
+
+void KeyCache::Put(std::string_view key, char first_byte) {
+  if (!segments_.empty()) Put(HashOf(key), first_byte);
+}
+
+void KeyCache::Put(const Hash& hash, char first_byte) {
   const uint32_t low = hash.low | static_cast<uint8_t>(first_byte);
   Segment& segment = segments_[hash.segment];
   MutexLock lock(segment.mu);
@@ -125,8 +153,10 @@ void KeyCache::Rehash(Segment& segment, size_t count) {
 }
 
 void KeyCache::Erase(std::string_view key) {
-  if (segments_.empty()) return;
-  const Hash hash = HashOf(key);
+  if (!segments_.empty()) Erase(HashOf(key));
+}
+
+void KeyCache::Erase(const Hash& hash) {
   Segment& segment = segments_[hash.segment];
   MutexLock lock(segment.mu);
   const std::optional<Place> place = Locate(segment.lines, hash);
@@ -151,6 +181,21 @@ void KeyCache::Clear() {
 void KeyCache::SetComplete() {
   State learning = State::kLearning;
   state_.compare_exchange_strong(learning, State::kComplete);
+}
+
+void KeyCache::Bulk::Add(std::string_view key, std::optional<char> first_byte) {
+  if (cache_.segments_.empty()) return;
+  const Hash hash = cache_.HashOf(key);
+  lines_[count_] = cache_.FirstLineOf(hash);
+  changes_[count_++] = {hash, first_byte};
+  if (count_ == changes_.size()) Flush();
+}
+
+void KeyCache::Bulk::Flush() {
+  Prefetch(std::span(lines_).first(count_));
+  for (const auto& [hash, first_byte] : std::span(changes_).first(std::exchange(count_, 0))) {
+    first_byte ? cache_.Put(hash, *first_byte) : cache_.Erase(hash);
+  }
 }
 
 }  // namespace kdb::storage

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -31,11 +32,14 @@ class KeyCache {
     bool certain = false;
   };
   Answer Find(std::string_view key) const;
+  // Brings what Find will read into the processor's caches.
+  void Prefetch(std::span<const std::string_view> keys) const;
   // Whether the engine has no other keys; no longer once there is no room for one.
   bool complete() const { return state_ == State::kComplete; }
 
   void Put(std::string_view key, char first_byte);
   void Erase(std::string_view key);
+  class Bulk;
   void Clear();
   // All keys of the engine were put in since it was made or cleared.
   void SetComplete();
@@ -64,6 +68,11 @@ class KeyCache {
   };
 
   Hash HashOf(std::string_view key) const;
+  // Only to be prefetched: the segment may grow at any time.
+  const Line* FirstLineOf(const Hash& hash) const;
+  static void Prefetch(std::span<const Line* const> lines);
+  void Put(const Hash& hash, char first_byte);
+  void Erase(const Hash& hash);
   struct Place {
     size_t line;
     size_t at;
@@ -79,6 +88,33 @@ class KeyCache {
   // Many, for each grows by itself, and whoever looks for a key there waits.
   std::vector<Segment> segments_;
   std::atomic<State> state_;
+};
+
+// Many changes of a cache, which wait for memory together instead of one after the other. They are
+// made in order, the last ones by the destructor. Not thread-safe.
+class KeyCache::Bulk {
+ public:
+  explicit Bulk(KeyCache& cache) : cache_(cache) {}
+  ~Bulk() { Flush(); }
+  Bulk(const Bulk&) = delete;
+  Bulk& operator=(const Bulk&) = delete;
+
+  void Put(std::string_view key, char first_byte) { Add(key, first_byte); }
+  void Erase(std::string_view key) { Add(key, std::nullopt); }
+
+ private:
+  struct Change {
+    Hash hash;
+    std::optional<char> first_byte;  // none: erase
+  };
+  void Add(std::string_view key, std::optional<char> first_byte);
+  void Flush();
+
+  KeyCache& cache_;
+  static constexpr size_t kAtOnce = 32;
+  std::array<Change, kAtOnce> changes_ = {};
+  std::array<const Line*, kAtOnce> lines_ = {};
+  size_t count_ = 0;
 };
 
 }  // namespace kdb::storage

@@ -48,6 +48,20 @@ TEST(KeyCacheTest, WithoutMemoryItKnowsNothing) {
   EXPECT_TRUE(cache.full());
 }
 
+TEST(KeyCacheTest, ChangesInBulkAreMadeInOrderAndToTheLast) {
+  KeyCache cache(1 << 20, 1);
+  {
+    KeyCache::Bulk bulk(cache);
+    for (uint64_t i = 0; i < 101; ++i) {
+      bulk.Put(Key(i), 'x');
+      i % 2 == 0 ? bulk.Put(Key(i), 'y') : bulk.Erase(Key(i));
+    }
+  }
+  for (uint64_t i = 0; i < 101; ++i) {
+    EXPECT_EQ(cache.Find(Key(i)).first_byte, i % 2 == 0 ? std::optional('y') : std::nullopt) << i;
+  }
+}
+
 // With room for some 1,000,000 keys, 5,000 and 1,000.
 class KeyCacheSizesTest : public testing::TestWithParam<size_t> {};
 INSTANTIATE_TEST_SUITE_P(Bytes, KeyCacheSizesTest, testing::Values(16 << 20, 64 << 10, 16 << 10));

@@ -5,7 +5,7 @@
 #include <string>
 #include <type_traits>
 
-#include "absl/hash/hash.h"
+#include "pkg/storage/key_hash.h"
 
 namespace kdb::storage {
 namespace {
@@ -13,6 +13,7 @@ namespace {
 // Of a record in the ordered set, and the memory between records.
 constexpr size_t kRecordOverhead = 48;
 constexpr size_t kPutAtOnce = 1024;  // of records into the order
+constexpr size_t kFetchAtOnce = 32;  // of records, which lie all over the table's memory
 
 uint64_t BigEndianAt(std::string_view bytes, size_t at) {
   char part[sizeof(uint64_t)] = {};
@@ -28,7 +29,7 @@ template <typename Key>
 Memtable::Ordered<Key>::Ordered(Key of)
     : first(BigEndianAt(KeyOf(of), 0)), second(BigEndianAt(KeyOf(of), sizeof(first))), key(of) {}
 
-Memtable::HashedKey::HashedKey(std::string_view of) : key(of), hash(absl::HashOf(of)) {}
+Memtable::HashedKey::HashedKey(std::string_view of) : key(of), hash(KeyHash()(of)) {}
 
 // `header` bytes, and behind them those of `bytes`.
 char* Memtable::Allocate(size_t header, std::string_view bytes) {
@@ -37,19 +38,19 @@ char* Memtable::Allocate(size_t header, std::string_view bytes) {
   return memory;
 }
 
-void Memtable::Put(uint64_t moment, std::string_view key, std::string_view value, bool is_new) {
+void Memtable::Put(uint64_t moment, const HashedKey& key, std::string_view value, bool is_new) {
   Add(moment, key, value, /*deleted=*/false, is_new);
 }
 
-void Memtable::Delete(uint64_t moment, std::string_view key) {
+void Memtable::Delete(uint64_t moment, const HashedKey& key) {
   Add(moment, key, {}, /*deleted=*/true, /*is_new=*/false);
 }
 
-void Memtable::Add(uint64_t moment, std::string_view key, std::string_view value, bool deleted,
+void Memtable::Add(uint64_t moment, const HashedKey& hashed, std::string_view value, bool deleted,
                    bool is_new) {
   static_assert(std::is_trivially_destructible_v<Record> &&
                 std::is_trivially_destructible_v<Change>);
-  const HashedKey hashed(key);
+  const std::string_view key = hashed.key;
   Record* record = records_.Find(key, hashed.hash);
   const Change* older =
       record == nullptr ? nullptr : record->newest.load(std::memory_order_relaxed);
@@ -83,21 +84,24 @@ const Memtable::Change* Memtable::Find(const HashedKey& key, uint64_t moment) co
 }
 
 // Each step follows a pointer that the one before has fetched.
-void Memtable::Prefetch(std::span<const HashedKey> keys) const {
-  for (const HashedKey& key : keys) records_.Prefetch(key.hash);
+void Memtable::Prefetch(std::vector<HashedKey>* keys) const {
+  for (const HashedKey& key : *keys) PrefetchIndex(key);
   std::vector<const Record*> records;
-  records.reserve(keys.size());
-  for (const HashedKey& key : keys) {
+  records.reserve(keys->size());
+  std::erase_if(*keys, [&](const HashedKey& key) {
     const Record* record = records_.Guess(key.hash);
-    if (record == nullptr) continue;
+    if (record == nullptr) return false;
     __builtin_prefetch(record);
     records.push_back(record);
-  }
-  for (const Record* record : records) {
-    const Change* change = record->newest.load(std::memory_order_acquire);
-    __builtin_prefetch(change);
-    __builtin_prefetch(change + 2);  // its value
-  }
+    return true;
+  });
+  for (const Record* record : records) PrefetchNewest(*record);
+}
+
+void Memtable::PrefetchNewest(const Record& record) {
+  const Change* change = record.newest.load(std::memory_order_acquire);
+  __builtin_prefetch(change);
+  __builtin_prefetch(change + 2);  // its value
 }
 
 void Memtable::PutInOrder() const {
@@ -120,13 +124,21 @@ void Memtable::PutInOrder() const {
 // Without the lock: readers would wait for all of it.
 void Memtable::AddTo(WriteBatch& batch, Wanted wanted) const {
   PutInOrder();
-  for (const auto& [first, second, record] : in_order_) {
-    const Change& newest = *record->newest.load(std::memory_order_relaxed);
-    if (!wanted(record->key(), newest)) continue;
-    if (!newest.deleted) {
-      batch.Put(record->key(), newest.value);
-    } else if (!record->is_new) {
-      batch.Delete(record->key());
+  std::vector<const Record*> records;
+  for (auto it = in_order_.begin(); it != in_order_.end(); records.clear()) {
+    for (; it != in_order_.end() && records.size() < kFetchAtOnce; ++it) {
+      __builtin_prefetch(it->key);
+      records.push_back(it->key);
+    }
+    for (const Record* record : records) PrefetchNewest(*record);
+    for (const Record* record : records) {
+      const Change& newest = *record->newest.load(std::memory_order_relaxed);
+      if (!wanted(record->key(), newest)) continue;
+      if (!newest.deleted) {
+        batch.Put(record->key(), newest.value);
+      } else if (!record->is_new) {
+        batch.Delete(record->key());
+      }
     }
   }
 }

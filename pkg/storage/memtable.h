@@ -8,7 +8,6 @@
 #include <memory>
 #include <memory_resource>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 
@@ -43,13 +42,16 @@ class Memtable {
   explicit Memtable(size_t expected = 0) : records_(expected), bytes_(records_.bytes()) {}
 
   // Moments never go down. `is_new`: no engine below holds the key.
-  void Put(uint64_t moment, std::string_view key, std::string_view value, bool is_new);
-  void Delete(uint64_t moment, std::string_view key);
+  void Put(uint64_t moment, const HashedKey& key, std::string_view value, bool is_new);
+  void Delete(uint64_t moment, const HashedKey& key);
 
   // The last change up to `moment`; nullptr: there was none.
   const Change* Find(const HashedKey& key, uint64_t moment) const;
-  // What Find of these keys reads comes into the processor's caches.
-  void Prefetch(std::span<const HashedKey> keys) const;
+  // What Find of these keys reads comes into the processor's caches. Removes from `keys` most of
+  // those that the table has.
+  void Prefetch(std::vector<HashedKey>* keys) const;
+  // The same of the first thing that Put or Delete reads.
+  void PrefetchIndex(const HashedKey& key) const { records_.Prefetch(key.hash); }
   // The table must outlive it.
   std::unique_ptr<ChangeIterator> NewIterator(uint64_t moment, std::string_view lower,
                                               std::string_view upper) const;
@@ -93,11 +95,12 @@ class Memtable {
   };
   class RecordIterator;
 
-  void Add(uint64_t moment, std::string_view key, std::string_view value, bool deleted,
+  void Add(uint64_t moment, const HashedKey& hashed, std::string_view value, bool deleted,
            bool is_new);
   // All records that there are. Who adds does not wait for it.
   void PutInOrder() const;
   char* Allocate(size_t header, std::string_view bytes);
+  static void PrefetchNewest(const Record& record);
   static const Change* AsOf(const Record& record, uint64_t moment);
 
   mutable Mutex order_mu_;  // of PutInOrder; taken before mu_

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "pkg/storage/key_hash.h"
 #include "pkg/storage/merged_iterator.h"
 
 namespace kdb::storage {
@@ -313,7 +314,7 @@ class Overlay::Impl {
 
   const Reader& base_;
   std::deque<Entry> entries_;  // a deque does not move them: the maps point into it
-  absl::flat_hash_map<std::string_view, Entry*> by_key_;
+  absl::flat_hash_map<std::string_view, Entry*, KeyHash> by_key_;
   SortedEntries sorted_;  // of the first sorted_entries_
   size_t sorted_entries_ = 0;
   size_t bytes_ = 0;

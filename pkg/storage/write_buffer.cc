@@ -13,6 +13,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
 #include "pkg/storage/key_cache.h"
+#include "pkg/storage/key_learner.h"
 #include "pkg/storage/memtable.h"
 #include "pkg/storage/merged_iterator.h"
 #include "pkg/storage/system_record.h"
@@ -24,13 +25,19 @@ constexpr int kShares = 3;  // of the memory: two generations and a batch
 // A longer value is left to readers who have time.
 constexpr size_t kMaxQuickValue = 32 << 10;
 constexpr size_t kKeptBatchBytes = 1 << 20;
+// The pause of a write when the younger generation is nearly full: several times what writing it to
+// the engine takes.
+constexpr std::chrono::nanoseconds kPausePerChange{12'000};
+constexpr std::chrono::nanoseconds kPausePerByte{20};
+constexpr std::chrono::nanoseconds kLongestPause{20'000'000};
 // Keys are learned in steps of about a millisecond: a sixth of a processor.
 constexpr size_t kLearnAtOnce = 2000;
-constexpr size_t kRangeCosts = 20;  // as much as so many keys
-constexpr std::chrono::milliseconds kLearnPause{5};
-// Bytes of records that are read for each byte of the cache at most. Beyond, values are so long
-// that it would save little.
-constexpr size_t kMostLearned = 16;
+constexpr std::chrono::microseconds kLearnPause{5000};
+// While writes have to ask the engine, as they do when a restart applies the log again: one
+// look-up costs as much as learning fifty keys. The pause lets others take the lock.
+constexpr size_t kLearnAtOnceInHurry = 20'000;
+constexpr std::chrono::microseconds kLearnPauseInHurry{100};
+constexpr size_t kLookUpsForHurry = 20;  // since the last step
 
 // All bytes lie in one string, which is used again.
 class Batch final : public WriteBatch {
@@ -111,11 +118,7 @@ class Moment final : public Reader {
     *value = change->value;
     return true;
   }
-  void Prefetch(std::span<const std::string_view> keys) const override {
-    const std::vector<Memtable::HashedKey> hashed(keys.begin(), keys.end());
-    view_->younger->Prefetch(hashed);
-    if (view_->older != nullptr) view_->older->Prefetch(hashed);
-  }
+  void Prefetch(std::span<const std::string_view> keys) const override { PrefetchOrMiss(keys); }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,
                                         std::string_view upper) const override {
     return WithChanges(engine().NewIterator(lower, upper), lower, upper);
@@ -124,6 +127,13 @@ class Moment final : public Reader {
     return WithChanges(engine().NewScan(lower, upper), lower, upper);
   }
 
+  // Returns the keys that memory probably does not hold.
+  std::vector<Memtable::HashedKey> PrefetchOrMiss(std::span<const std::string_view> keys) const {
+    std::vector<Memtable::HashedKey> hashed(keys.begin(), keys.end());
+    view_->younger->Prefetch(&hashed);
+    if (view_->older != nullptr) view_->older->Prefetch(&hashed);
+    return hashed;
+  }
   // Of what memory holds; nullptr: the engine has to be asked.
   const Memtable::Change* Find(std::string_view key) const {
     const Memtable::HashedKey hashed(key);
@@ -156,8 +166,8 @@ class BufferedEngine final : public Engine {
       : generation_bytes_(options.bytes / kShares),
         engine_(std::move(engine)),
         keys_(options.key_bytes, options.seed),
-        key_ranges_(options.key_ranges),
-        most_learned_(kMostLearned * options.key_bytes),
+        pause_(options.pause),
+        learner_(keys_, options.key_bytes, options.key_ranges),
         role_(executor) {
     Publish(OverEngine(), 0);
     MutexLock lock(older_mu_);
@@ -175,12 +185,17 @@ class BufferedEngine final : public Engine {
       return FirstByteOf(change->value);
     }
     if (const KeyCache::Answer known = keys_.Find(key); known.certain) return known.first_byte;
+    look_ups_.fetch_add(1, std::memory_order_relaxed);
     KDB_ASSIGN_OR_RETURN(const std::optional<char> found, now.FirstByte(key));
     // Nobody else changes it meanwhile.
     if (found) keys_.Put(key, *found);
     return found;
   }
-  void Prefetch(std::span<const std::string_view> keys) const override { Now().Prefetch(keys); }
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    std::vector<std::string_view> missed;
+    for (const Memtable::HashedKey& key : Now().PrefetchOrMiss(keys)) missed.push_back(key.key);
+    keys_.Prefetch(missed);
+  }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,
                                         std::string_view upper) const override {
     return Now().NewIterator(lower, upper);
@@ -197,18 +212,12 @@ class BufferedEngine final : public Engine {
   absl::Status Write(WriteBatch& batch) override {
     const auto& changes = static_cast<const Batch&>(batch);
     if (changes.has_ranges()) return WriteThrough(changes);
+    Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
     MutexLock lock(write_mu_);
     const std::shared_ptr<const View> view = Present();
     const uint64_t moment = LastMoment() + 1;
-    changes.ForEach([&](const Batch::Change& change) {
-      if (change.kind == Batch::Kind::kDelete) {
-        view->younger->Delete(moment, change.key);
-      } else {
-        const bool is_new = change.kind == Batch::Kind::kInsert;
-        view->younger->Put(moment, change.key, change.value, is_new);
-      }
-    });
+    AddTo(*view->younger, moment, changes);
     Publish(view, moment);
     return absl::OkStatus();
   }
@@ -261,6 +270,18 @@ class BufferedEngine final : public Engine {
     return view;
   }
 
+  // From nothing when the younger generation is half full to the whole pause when it is full.
+  void Throttle(const Batch& changes) const {
+    if (pause_ == nullptr) return;
+    const std::shared_ptr<const View> view = Present();
+    const size_t half = generation_bytes_ / 2, bytes = view->younger->bytes();
+    if (view->written || bytes <= half || bytes >= generation_bytes_) return;
+    const std::chrono::nanoseconds whole = static_cast<int64_t>(changes.count()) * kPausePerChange +
+                                           static_cast<int64_t>(changes.bytes()) * kPausePerByte;
+    const double share = static_cast<double>(bytes - half) / static_cast<double>(half);
+    pause_(std::min(std::chrono::duration_cast<std::chrono::nanoseconds>(whole * share),
+                    kLongestPause));
+  }
   // For the next batch.
   absl::Status MakeRoom() {
     std::shared_ptr<const View> view = Present();
@@ -269,9 +290,10 @@ class BufferedEngine final : public Engine {
       MutexLock lock(older_mu_);
       KDB_RETURN_IF_ERROR(WriteOlder());
     }
-    view.reset();
     BeginGeneration();
-    role_.Post([this] {
+    // With the oldest generation: giving its memory back takes long.
+    role_.Post([this, view = std::move(view)]() mutable {
+      view.reset();
       MutexLock lock(older_mu_);
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
@@ -285,7 +307,7 @@ class BufferedEngine final : public Engine {
     if (!present->written) return;
     auto next = std::make_shared<View>(*present);
     next->older = present->younger;
-    next->younger = std::make_shared<Memtable>(present->younger->keys());
+    next->younger = spare_ ? std::move(spare_) : std::make_shared<Memtable>(next->older->keys());
     next->written = false;
     Publish(std::move(next), LastMoment());
   }
@@ -293,26 +315,34 @@ class BufferedEngine final : public Engine {
   absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
     const std::shared_ptr<const View> before = Present();
     if (before->written) return absl::OkStatus();
-    const std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
-    // In keys_ already now: who looks for one finds it in `older` first, as long as it is not
-    // written.
-    before->older->AddTo(*batch, [this](std::string_view key, const Memtable::Change& newest) {
-      if (newest.deleted) {
-        keys_.Erase(key);
-      } else if (!newest.value.empty()) {  // else a key of an index
-        keys_.Put(key, newest.value.front());
-      }
-      return true;
-    });
+    std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
+    AddWithKeys(*before->older, *batch);
     if (KDB_MUTANT(flush_runs_ahead)) AddNewestSystemRecord(*batch);
     KDB_RETURN_IF_ERROR(engine_->Write(*batch));
     failed_ = false;
+    batch.reset();
     std::shared_ptr<View> after = OverEngine();
     after->older = before->older;
+    // A flush may have ended one generation early.
+    const size_t keys = before->older->keys();
+    auto spare = std::make_shared<Memtable>(std::max(keys, std::exchange(written_keys_, keys)));
     MutexLock lock(write_mu_);
+    spare_.swap(spare);
     after->younger = Present()->younger;
     Publish(std::move(after), LastMoment());
     return absl::OkStatus();
+  }
+  // keys_ changes before the engine does. Until then, `older` is asked first and has these keys.
+  void AddWithKeys(const Memtable& older, WriteBatch& batch) {
+    KeyCache::Bulk keys(keys_);
+    older.AddTo(batch, [&keys](std::string_view key, const Memtable::Change& newest) {
+      if (newest.deleted) {
+        if (!KDB_MUTANT(key_cache_keeps_deleted)) keys.Erase(key);
+      } else if (!newest.value.empty()) {  // else a key of an index
+        keys.Put(key, newest.value.front());
+      }
+      return true;
+    });
   }
   // All that was written before the call.
   absl::Status WriteAll() {
@@ -345,39 +375,31 @@ class BufferedEngine final : public Engine {
 
   // From the first on.
   void LearnKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
-    learned_ = {};
-    if (!key_ranges_.empty() && !std::exchange(learning_, true)) LearnLater();
+    learner_.Restart();
+    if (learner_.has_ranges() && !std::exchange(learning_, true)) LearnLater();
   }
   void LearnLater() {
-    role_.PostAfter(kLearnPause, [this] {
+    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry;
+    role_.PostAfter(hurry ? kLearnPauseInHurry : kLearnPause, [this, hurry] {
       MutexLock lock(older_mu_);
-      learning_ = LearnSome();
+      learning_ = learner_.Step(*engine_, hurry ? kLearnAtOnceInHurry : kLearnAtOnce);
       if (learning_) LearnLater();
     });
   }
-  // With the lock, the engine stays as it is. False: that was all, or there is no use.
-  bool LearnSome() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
-    const std::unique_ptr<Snapshot> now = engine_->NewSnapshot();  // whose scans leave caches alone
-    for (size_t cost = 0; cost < kLearnAtOnce; cost += kRangeCosts) {
-      if (learned_.ranges == key_ranges_.size()) {
-        keys_.SetComplete();
-        return false;
-      }
-      const auto& [begin, end] = key_ranges_[learned_.ranges];
-      const auto it = now->NewScan(std::max(begin, learned_.next), end);
-      for (it->SeekToFirst(); it->Valid() && cost < kLearnAtOnce; it->Next(), ++cost) {
-        if (!it->value().empty()) keys_.Put(it->key(), it->value().front());
-        learned_.bytes += it->key().size() + it->value().size();
-      }
-      // An error is for those who need what cannot be read.
-      if (!it->status().ok() || keys_.full() || learned_.bytes > most_learned_) return false;
-      if (it->Valid()) {
-        learned_.next = it->key();
+  // The index is fetched for all keys first: each would wait for memory.
+  static void AddTo(Memtable& table, uint64_t moment, const Batch& changes) {
+    std::vector<Memtable::HashedKey> keys;
+    keys.reserve(changes.count());
+    changes.ForEach(
+        [&](const Batch::Change& change) { table.PrefetchIndex(keys.emplace_back(change.key)); });
+    auto key = keys.begin();
+    changes.ForEach([&](const Batch::Change& change) {
+      if (change.kind == Batch::Kind::kDelete) {
+        table.Delete(moment, *key++);
       } else {
-        ++learned_.ranges;
+        table.Put(moment, *key++, change.value, /*is_new=*/change.kind == Batch::Kind::kInsert);
       }
-    }
-    return true;
+    });
   }
   static void AddTo(WriteBatch& batch, const Batch::Change& change) {
     switch (change.kind) {
@@ -400,21 +422,19 @@ class BufferedEngine final : public Engine {
   const size_t generation_bytes_;
   const std::unique_ptr<Engine> engine_;
   mutable KeyCache keys_;  // of engine_
-  const std::vector<std::pair<std::string, std::string>> key_ranges_;
-  const size_t most_learned_;
-  std::atomic<bool> failed_ = false;  // to write the older generation
+  const std::function<void(std::chrono::nanoseconds)> pause_;
+  std::atomic<bool> failed_ = false;          // to write the older generation
+  mutable std::atomic<size_t> look_ups_ = 0;  // that keys_ could not answer, since LearnLater
 
   // Of who writes to engine_: the older generation, or all at once.
   Mutex older_mu_;
-  struct Learned {
-    size_t ranges = 0;  // whole
-    std::string next;   // key
-    size_t bytes = 0;
-  };
-  Learned learned_ ABSL_GUARDED_BY(older_mu_);
+  KeyLearner learner_ ABSL_GUARDED_BY(older_mu_);
+  size_t written_keys_ ABSL_GUARDED_BY(older_mu_) = 0;  // of the last generation
   bool learning_ ABSL_GUARDED_BY(older_mu_) = false;
   // Of who changes the younger generation, or which it is.
   Mutex write_mu_;
+  // The next generation, made ahead: clearing its index takes long.
+  std::shared_ptr<Memtable> spare_ ABSL_GUARDED_BY(write_mu_);
   mutable Mutex mu_;
   std::shared_ptr<const View> view_ ABSL_GUARDED_BY(mu_);
   uint64_t moment_ ABSL_GUARDED_BY(mu_) = 0;  // up to which readers see

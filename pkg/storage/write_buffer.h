@@ -5,8 +5,10 @@
 // task of its own, and then only saves look-ups until the next takes its place.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -24,6 +26,9 @@ struct BufferOptions {
   // [first, second): where the keys are that FirstByte is asked for. They are read when the engine
   // was opened, unless that is too much.
   std::vector<std::pair<std::string, std::string>> key_ranges = {};
+  // Has the caller of Write wait. While the older generation is being written and the younger one
+  // fills up, every write pauses a little, so that none has to wait for all of it. Null: none does.
+  std::function<void(std::chrono::nanoseconds)> pause = nullptr;
 };
 
 // As storage::Engine promises, with these differences:

@@ -1,7 +1,10 @@
 #include "pkg/storage/write_buffer.h"
 
+#include <algorithm>
+#include <chrono>
 #include <deque>
 #include <utility>
+#include <vector>
 
 #include "pkg/testing/engine/engine_contract_test.h"
 #include "pkg/testing/engine/forwarding_engine.h"
@@ -14,7 +17,10 @@ namespace {
 class HeldExecutor final : public Executor {
  public:
   void Post(Task task) override { tasks_.push_back(std::move(task)); }
-  void PostAfter(std::chrono::nanoseconds, Task task) override { Post(std::move(task)); }
+  void PostAfter(std::chrono::nanoseconds delay, Task task) override {
+    waited += delay;
+    Post(std::move(task));
+  }
   size_t Backlog() const override { return tasks_.size(); }
   void Run() {
     while (!tasks_.empty()) {
@@ -23,6 +29,13 @@ class HeldExecutor final : public Executor {
       task();
     }
   }
+  void RunOne() {
+    Task task = std::move(tasks_.front());
+    tasks_.pop_front();
+    task();
+  }
+
+  std::chrono::nanoseconds waited{0};  // all delays together
 
  private:
   std::deque<Task> tasks_;
@@ -148,6 +161,24 @@ TEST_F(WriteBufferTest, WhatCannotBeWrittenWaitsAndTheNextWriteTells) {
   EXPECT_TRUE(Put("a", "1").ok());
   ASSERT_TRUE(engine_->Flush().ok());
   EXPECT_EQ(Contents(*memory_).size(), static_cast<size_t>(accepted) + 1);
+}
+
+TEST_F(WriteBufferTest, WritesPauseMoreAndMoreWhileTheOlderGenerationWaits) {
+  std::vector<std::chrono::nanoseconds> pauses;
+  engine_ = NewBufferedEngine(
+      std::make_unique<ForwardingEngine>(*memory_),
+      {.bytes = 300'000, .pause = [&pauses](auto time) { pauses.push_back(time); }}, executor_);
+  int key = 10'000;
+  auto put = [&] { ASSERT_TRUE(Put(std::to_string(key++), std::string(100, 'v')).ok()); };
+  while (executor_.Backlog() == 0) put();
+  EXPECT_TRUE(pauses.empty());
+  while (pauses.size() < 50 && executor_.Backlog() == 1) put();
+  ASSERT_EQ(pauses.size(), 50u);
+  EXPECT_TRUE(std::is_sorted(pauses.begin(), pauses.end()));
+  EXPECT_GT(pauses.back(), pauses.front());
+  executor_.Run();
+  for (int i = 0; i < 50; ++i) put();
+  EXPECT_EQ(pauses.size(), 50u);
 }
 
 TEST_F(WriteBufferTest, ALongValueIsNoQuickRead) {
@@ -284,6 +315,22 @@ TEST_F(FirstByteTest, NeedsNoEngineOnceItHasReadTheKeys) {
   executor_.Run();
   EXPECT_EQ(engine_->FirstByte("a1").value(), 'x');
   EXPECT_EQ(engine_->FirstByte("a2").value(), std::nullopt);
+}
+
+TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {
+  auto batch = memory_->NewBatch();
+  for (int i = 0; i < 60'000; ++i) batch->Put("a" + std::to_string(i), "x");
+  ASSERT_TRUE(memory_->Write(*batch).ok());
+  auto time_to_learn = [this](int look_ups) {
+    executor_.waited = {};
+    Open(1 << 20, 4 << 20);
+    while (executor_.Backlog() > 0) {
+      for (int i = 0; i < look_ups; ++i) EXPECT_EQ(engine_->FirstByte("c").value(), std::nullopt);
+      executor_.RunOne();
+    }
+    return executor_.waited;
+  };
+  EXPECT_GT(time_to_learn(1), 10 * time_to_learn(100));
 }
 
 }  // namespace

@@ -80,6 +80,8 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "another state than others"},
     {"merge_drops_deletions", "who walks over keys meets those that memory knows to be deleted",
      Finder::kCluster, 100, "another state than others"},
+    {"key_cache_keeps_deleted", "a write takes a key that was deleted for one that exists",
+     Finder::kCluster, 100, "another state than others"},
     {"log_cut_before_flush", "the log is cut before the state machine has flushed what was in it",
      Finder::kCluster, 300, "entries between them are missing"},
     {"snapshot_over_newer_log",
