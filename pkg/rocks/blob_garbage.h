@@ -17,14 +17,11 @@ class BlobGarbage {
   // Percent of what the files hold: collected from the first on, and until less than the second.
   static constexpr uint64_t kMost = 40;
   static constexpr uint64_t kLeast = 20;
-  // So many files of level 0 start a compaction; fewer while it is to make room.
-  static constexpr int kLevel0Files = 8;
-  static constexpr int kLevel0FilesCollecting = 4;
 
   // To be called before a flush: the compactions that follow do as it says. On a disk that is short
   // of room those collect, too, that will find the garbage: of a flush that is mostly deletions.
-  // Thread-safe.
-  void Adjust(rocksdb::DB& db, bool is_short) {
+  // Returns whether they collect. Thread-safe.
+  bool Adjust(rocksdb::DB& db, bool is_short) {
     using Properties = rocksdb::DB::Properties;
     auto get = [&db](const std::string& property) {
       uint64_t value = 0;
@@ -38,12 +35,11 @@ class BlobGarbage {
     const bool more = is_short && bytes > 0 && deletes > 0 &&
                       2 * deletes >= get(Properties::kNumEntriesActiveMemTable);
     const bool collect = much || more;
-    if (collects_.exchange(collect) == collect) return;
+    if (collects_.exchange(collect) == collect) return collect;
     // In force also after an error, which is that of what records it.
-    const int files = collect ? kLevel0FilesCollecting : kLevel0Files;
-    db.SetOptions({{"enable_blob_garbage_collection", collect ? "true" : "false"},
-                   {"level0_file_num_compaction_trigger", std::to_string(files)}})
+    db.SetOptions({{"enable_blob_garbage_collection", collect ? "true" : "false"}})
         .PermitUncheckedError();
+    return collect;
   }
 
  private:

@@ -20,6 +20,7 @@
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
+#include "pkg/rocks/level0.h"
 #include "pkg/rocks/manifest_tail.h"
 #include "pkg/rocks/range_deletes.h"
 #include "pkg/rocks/reclaim.h"
@@ -135,13 +136,14 @@ absl::StatusOr<bool> GetFromMemory(rocksdb::DB& db, const rocksdb::ReadOptions& 
 
 class RocksSnapshot final : public storage::Reader {
  public:
-  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes)
-      : db_(db), range_deletes_(range_deletes) {
+  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0)
+      : db_(db), range_deletes_(range_deletes), level0_(level0) {
     options_.snapshot = db_.GetSnapshot();
   }
   ~RocksSnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    level0_.NoteGet();
     return GetFrom(db_, options_, key, value);
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
@@ -156,6 +158,7 @@ class RocksSnapshot final : public storage::Reader {
  private:
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower, std::string_view upper,
                                                  bool fill_cache) const {
+    level0_.NoteIterator();
     rocksdb::ReadOptions options = options_;
     options.fill_cache = fill_cache;
     options.ignore_range_deletions = !range_deletes_.MayExist();
@@ -164,15 +167,19 @@ class RocksSnapshot final : public storage::Reader {
 
   rocksdb::DB& db_;
   const RangeDeletes& range_deletes_;
+  Level0& level0_;
   rocksdb::ReadOptions options_;
 };
 
 class RocksMemorySnapshot final : public storage::Reader {
  public:
-  explicit RocksMemorySnapshot(rocksdb::DB& db) : db_(db) { options_.snapshot = db_.GetSnapshot(); }
+  RocksMemorySnapshot(rocksdb::DB& db, Level0& level0) : db_(db), level0_(level0) {
+    options_.snapshot = db_.GetSnapshot();
+  }
   ~RocksMemorySnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    level0_.NoteGet();
     return GetFromMemory(db_, options_, key, value);
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
@@ -182,6 +189,7 @@ class RocksMemorySnapshot final : public storage::Reader {
 
  private:
   rocksdb::DB& db_;
+  Level0& level0_;
   rocksdb::ReadOptions options_ = FromMemory();
 };
 
@@ -262,6 +270,7 @@ class RocksEngine final : public storage::Engine {
     rocksdb::Status status = rocksdb::DB::Open(options, dir_, &db);
     db_.reset(db);
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
+    if (status.ok()) level0_ = std::make_unique<Level0>(*db);
     if (status.ok()) status = range_deletes_->Load(*db_);
     return FromRocks(status);
   }
@@ -280,10 +289,10 @@ class RocksEngine final : public storage::Engine {
   }
   std::unique_ptr<storage::WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
   std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
-    return std::make_unique<RocksSnapshot>(*db_, *range_deletes_);
+    return std::make_unique<RocksSnapshot>(*db_, *range_deletes_, *level0_);
   }
   std::unique_ptr<storage::Snapshot> NewMemorySnapshot() const override {
-    return std::make_unique<RocksMemorySnapshot>(*db_);
+    return std::make_unique<RocksMemorySnapshot>(*db_, *level0_);
   }
 
   absl::Status Write(storage::WriteBatch& batch) override {
@@ -291,6 +300,7 @@ class RocksEngine final : public storage::Engine {
     if (!changes.status().ok()) return FromRocks(changes.status());
     KDB_RETURN_IF_ERROR(CheckAlive());
     KDB_RETURN_IF_ERROR(flusher_->AwaitMemory());
+    level0_->BeforeWrite();
     if (changes.range_deletes() > 0) range_deletes_->BeginWrite();
     rocksdb::Status status = db_->Write(write_options_, &changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
@@ -320,7 +330,9 @@ class RocksEngine final : public storage::Engine {
 
   absl::Status Flush() override {
     KDB_RETURN_IF_ERROR(CheckAlive());
-    blob_garbage_.Adjust(*db_, IsShortOfRoom(fs_, dir_));
+    const bool is_short = IsShortOfRoom(fs_, dir_);
+    level0_->BeforeFlush(
+        {.short_of_room = is_short, .collects_blobs = blob_garbage_.Adjust(*db_, is_short)});
     const uint64_t range_deletes = range_deletes_written_;
     rocksdb::Status status = flusher_->Flush();
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) status = flusher_->Flush();
@@ -416,6 +428,7 @@ class RocksEngine final : public storage::Engine {
   std::atomic<uint64_t> range_deletes_flushed_ = 0;  // of those written
   std::unique_ptr<rocksdb::DB> db_;
   std::optional<Flusher> flusher_;  // of db_, once that is open
+  std::unique_ptr<Level0> level0_;  // likewise
 };
 
 }  // namespace

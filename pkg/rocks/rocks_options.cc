@@ -10,8 +10,8 @@
 #include <initializer_list>
 #include <memory>
 
-#include "pkg/rocks/blob_garbage.h"
 #include "pkg/rocks/file_checksum.h"
+#include "pkg/rocks/level0.h"
 
 namespace kdb::rocks {
 namespace {
@@ -22,11 +22,13 @@ namespace {
 constexpr uint32_t kTableFormat = 5;
 constexpr rocksdb::ChecksumType kTableChecksum = rocksdb::kXXH3;
 
-constexpr size_t kBlockBytes = 8 << 10;
+constexpr size_t kBlockBytes = 4 << 10;
 // Small ones take a Get of a new key twice as long, which looks for its partition in every file.
 constexpr size_t kPartitionBytes = 64 << 10;
 constexpr int kCacheShardBits = 4;
 constexpr uint64_t kFirstLevelBytes = 512 << 20;
+// Files of level 0 that may arrive while it is being compacted.
+constexpr int kFilesUntilSlowdown = 12, kFilesUntilStop = 28;
 constexpr double kMostBlobGarbage = 0.5;  // of a file; then it is rewritten
 constexpr int kBloomBitsPerKey = 10;
 constexpr double kMemtableFilterRatio = 0.02;  // of the memtable
@@ -57,6 +59,7 @@ std::shared_ptr<rocksdb::TableFactory> TableFactory(const Options& options) {
   table.format_version = kTableFormat;
   table.checksum = kTableChecksum;
   table.block_size = kBlockBytes;
+  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(kBloomBitsPerKey));
   // In the cache, so that the memory of many files stays bounded; in partitions, since the filter
   // of a whole file may be larger than a shard of the cache, would not stay there, and be read
@@ -101,9 +104,9 @@ rocksdb::Options RocksOptions(const Options& options) {
   rocks.max_open_files = OpenFiles();
   rocks.max_manifest_file_size = kMaxManifestBytes;
   rocks.compaction_readahead_size = 2 << 20;
-  // Level 0 is compacted into the next, as a whole: seldom, and with much at once. Reads of its
-  // files cost little, for filters tell which of them has a key.
-  rocks.level0_file_num_compaction_trigger = BlobGarbage::kLevel0Files;
+  rocks.level0_file_num_compaction_trigger = Level0Policy::kUsualFiles;
+  rocks.level0_slowdown_writes_trigger = Level0Policy::kMostFiles + kFilesUntilSlowdown;
+  rocks.level0_stop_writes_trigger = Level0Policy::kMostFiles + kFilesUntilStop;
   rocks.max_bytes_for_level_base = kFirstLevelBytes;
   // The owner flushes at a clean shutdown; after an error a flush would hide it.
   rocks.avoid_flush_during_shutdown = true;

@@ -1,0 +1,80 @@
+// Decides when level 0 is compacted. Keys are spread by their hash, so each such compaction
+// rewrites all of the next level, however little it adds. Writes want it seldom; reads want it
+// soon, because they probe every file of level 0.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "pkg/base/executor.h"
+#include "pkg/base/mutex.h"
+
+namespace kdb::rocks {
+
+// How many files of level 0 start a compaction. Bookkeeping only; not thread-safe.
+class Level0Policy {
+ public:
+  static constexpr int kUsualFiles = 8;
+  static constexpr int kMostFiles = 24;
+  static constexpr int kFilesCollecting = 4;
+  // Compacting this much takes about as long as probing one file for a key.
+  static constexpr uint64_t kBytesPerProbe = 16;
+  static constexpr uint64_t kFewestProbes = 1 << 19;  // that are worth a compaction
+
+  struct Shape {
+    int files = 0;            // of level 0, without those that are being compacted
+    uint64_t bytes = 0;       // of these files
+    uint64_t next_bytes = 0;  // of the level that they would be merged with
+  };
+  struct Needs {
+    bool short_of_room = false;
+    bool collects_blobs = false;  // blob_garbage.h
+  };
+
+  explicit Level0Policy(int usual_files) : usual_files_(usual_files) {}
+
+  // `reads`: since the last call.
+  int Trigger(const Shape& shape, const Needs& needs, uint64_t reads);
+
+ private:
+  const int usual_files_;
+  int files_ = 0;        // at the last call
+  uint64_t probes_ = 0;  // that a compaction would have saved, since the last one
+};
+
+// Keeps a database's options in line with a Level0Policy. Thread-safe.
+class Level0 {
+ public:
+  // `db` outlives it.
+  explicit Level0(rocksdb::DB& db);
+
+  // Neither waits for a disk.
+  void NoteGet() { NoteReads(1); }
+  void NoteIterator() { NoteReads(kReadsPerIterator); }
+  // A write may start a flush, and its file must not meet a trigger that was lowered for reads.
+  void BeforeWrite();
+  void BeforeFlush(const Level0Policy::Needs& needs);
+
+ private:
+  static constexpr uint64_t kReadsPerIterator = 8;  // no filter spares it the blocks of a file
+  static constexpr uint64_t kAdjustEveryReads = 1 << 17;
+
+  void NoteReads(uint64_t count);
+  void Adjust();
+
+  rocksdb::DB& db_;
+  std::atomic<uint64_t> reads_ = 0;
+
+  Mutex mu_;  // held while RocksDB records its options, so that the last decision stays in force
+  Level0Policy policy_ ABSL_GUARDED_BY(mu_);
+  Level0Policy::Needs needs_ ABSL_GUARDED_BY(mu_);
+  uint64_t reads_counted_ ABSL_GUARDED_BY(mu_) = 0;
+  std::atomic<int> trigger_;  // changed under mu_
+
+  const std::unique_ptr<Executor> thread_ = NewThreadExecutor("level0");  // last: it ends first
+};
+
+}  // namespace kdb::rocks
