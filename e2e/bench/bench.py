@@ -22,6 +22,7 @@ sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 import disk
 import footprint
 import report
+import scale
 import snapshot
 import speed
 from clients import NotMeasured
@@ -44,7 +45,7 @@ def _options():
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release", help="CMake's build directory")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build/bench", help="data, logs and the summary")
     parser.add_argument("--port", type=int, default=23300, help="first of 170 ports")
-    parser.add_argument("--only", choices=("speed", "footprint", "snapshot"), help="one part instead of all")
+    parser.add_argument("--only", choices=("speed", "footprint", "snapshot", "scale"), help="one part instead of all")
     parser.add_argument("--points", default="", help="only points whose title contains this")
     parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
@@ -134,6 +135,16 @@ def _snapshot(options):
         return {}, [f"snapshot: {error}"]
 
 
+def _scale(options, about):
+    small = Kdb(options.dir / "kdb-small", options.port + BASELINE_OFFSET, options.build)
+    large = Kdb(options.dir / "kdb-large", options.port, options.build)
+    try:
+        return scale.measure(small, large, QUICK_KEYS if options.quick else scale.KEYS, about["rounds"], say), []
+    except (NotMeasured, OSError) as error:
+        say(f"not measured: scale: {error}")
+        return {}, [f"scale: {error}"]
+
+
 def _write(options, summary, rows):
     text = report.markdown(summary, rows)
     (options.dir / "summary.json").write_text(json.dumps(summary, indent=2) + "\n")
@@ -146,7 +157,7 @@ def _run(options):
     options.dir.mkdir(parents=True, exist_ok=True)
     about = _about(options, disk.require_real(options.dir))
     _require(options)
-    runs, figures, transfer, single, failures = {}, {}, {}, {}, []
+    runs, figures, transfer, scaled, single, failures = {}, {}, {}, {}, {}, []
     if options.only in (None, "footprint"):
         figures, failed = _footprint(options, about)
         single |= footprint.summary(figures)
@@ -155,13 +166,17 @@ def _run(options):
         transfer, failed = _snapshot(options)
         single |= snapshot.summary(transfer)
         failures += failed
+    if options.only in (None, "scale"):
+        scaled, failed = _scale(options, about)
+        single |= scale.summary(scaled)
+        failures += failed
     if options.only in (None, "speed"):
         runs, failed = _speed(options, about)
         failures += failed
     rows = report.compare(runs)
     judged = report.verdicts(rows, single)
-    _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "verdicts": judged,
-                     "not_measured": failures}, rows)
+    _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "scale": scaled,
+                     "verdicts": judged, "not_measured": failures}, rows)
     missed = [v["figure"] for v in judged if v["met_must"] is False]
     if missed:
         say(f"musts missed: {'; '.join(missed)}")

@@ -9,6 +9,7 @@ import clients
 import disk
 import procfs
 import report
+import scale
 import speed
 
 CSV = ('"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"\n'
@@ -113,6 +114,24 @@ class ReportTest(unittest.TestCase):
         self.assertIn("| SET c=50 | 512 | 0.977 | >= 0.9x: pass |", text)
         self.assertIn("voted after 17.5 s, with 2,148 MB", text)
         self.assertIn("- that", text)
+
+
+class ScaleTest(unittest.TestCase):
+    def test_a_slow_round_counts(self):
+        def rounds(*seconds):
+            return [{"ops": 1000, "seconds": s, "cpu_s": 2 * s} for s in seconds]
+
+        figures = {"keys": [10, 100], "runs": {"SET c=50": [rounds(1, 1, 1), rounds(1, 1, 4)]},
+                   "memory": {"peak": 3, "allowed": 4}, "kill": {"write_s": 11, "ready_s": 2}}
+        single = scale.summary(figures)
+        self.assertEqual(single, {"scale SET c=50": 2, "scale_memory": 0.75, "scale_kill_s": 11})
+        self.assertEqual([v["met_must"] for v in report.verdicts([], single)], [False, True, False])
+
+    def test_the_settings_allow_two_memtables(self):
+        log = "24102 MiB of memory: block-cache 600 MiB, memtable 64 MiB, record-cache 200 MiB, key-cache 100 MiB"
+        self.assertEqual(scale.allowed_bytes(log), 1028 << 20)
+        with self.assertRaises(clients.NotMeasured):
+            scale.allowed_bytes("nothing")
 
 
 if __name__ == "__main__":

@@ -65,13 +65,13 @@ def parse_benchmark_csv(text):
 class RedisBenchmark:
     """redis-benchmark at one point. It takes a number of requests, not a time: `calibrate` finds the number."""
 
-    def __init__(self, test, connections, pipeline):
-        self.test, self.connections, self.pipeline = test, connections, pipeline
+    def __init__(self, test, connections, pipeline, keys=KEYS):
+        self.test, self.connections, self.pipeline, self.keys = test, connections, pipeline, keys
 
     def run(self, port, requests):
         """all_ops of a result: operations that the system carried out for it, the unmeasured ones included."""
         done = _run(["redis-benchmark", "-p", str(port), "-t", self.test, "-c", str(self.connections),
-                     "-P", str(self.pipeline), "-r", str(KEYS), "-d", str(VALUE_BYTES), "-n", str(requests), "--csv"])
+                     "-P", str(self.pipeline), "-r", str(self.keys), "-d", str(VALUE_BYTES), "-n", str(requests), "--csv"])
         if "rror" in done.stderr:
             raise NotMeasured(f"redis-benchmark met errors: {done.stderr.strip()[-300:]}")
         result = parse_benchmark_csv(done.stdout)

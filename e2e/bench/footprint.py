@@ -133,10 +133,14 @@ def _kill_and_time(cluster, names, keys):
     return {"killed": sorted(names), "write_s": round(write, 3), "ready_s": round(max(ready.values()), 3)}
 
 
+def kill_all(cluster, keys):
+    return _kill_and_time(cluster, list(_kv(cluster)), keys)
+
+
 def kill_times(cluster, rounds, keys):
     """One replica (the leader: the worst case) and all at once."""
     one = [_kill_and_time(cluster, [cluster.leader()], keys) for _ in range(rounds)]
-    every = [_kill_and_time(cluster, list(_kv(cluster)), keys) for _ in range(rounds)]
+    every = [kill_all(cluster, keys) for _ in range(rounds)]
     return {"one": one, "all": every}
 
 

@@ -3,6 +3,8 @@
 import dataclasses
 import statistics
 
+import scale
+
 
 @dataclasses.dataclass(frozen=True)
 class Target:
@@ -29,7 +31,7 @@ RATIOS = {
 P50_RATIOS = {"SET c=1": Target(2.3, 1.8, most=True)}
 # ERaftKDB's ops/s over those of an older build, at every point. What is missing to 1 is for noise.
 BASELINE = Target(0.9)
-# names of footprint.summary and snapshot.summary -> (words, unit, bounds)
+# names of footprint.summary, snapshot.summary and scale.summary -> (words, unit, bounds)
 SINGLE = {
     "kv_rss_mib": ("RSS of the largest kv after 1,000,000 keys of 64 bytes", "MiB", Target(512, most=True)),
     "idle_connection_kib": ("memory of an idle client connection in the proxy", "KiB", Target(16, most=True)),
@@ -39,6 +41,10 @@ SINGLE = {
                                Target(2, most=True)),
     "snapshot_get_p99_ratio": ("GET p99 meanwhile, over that without", "x", Target(2, most=True)),
     "replaced_mb_per_s": ("that replica's data over the time until the new one votes", "MB/s", Target(100)),
+    **{f"scale {title}": (f"time of a {title} with 10,000,000 keys, over that with 1,000,000", "x", Target(1.3, most=True))
+       for title in scale.POINTS},
+    "scale_memory": ("peak RSS of a kv with 10,000,000 keys, over what its settings allow", "x", Target(1, most=True)),
+    "scale_kill_s": ("kill -9 of all kv with 10,000,000 keys to writes served and replicas ready", "s", Target(10, most=True)),
     "healthy_s": ("processes started to healthy", "s", Target(3, most=True)),
 }
 
@@ -175,6 +181,15 @@ def _single_table(verdict_rows):
     return _table(["figure", "measured", "must", ""], body)
 
 
+def _scale_table(figures):
+    def cells(runs):
+        total = scale.totals(runs)
+        return [_number(total["ops_per_s"]), f"{total['cpu_us']:.1f}"]
+
+    header = [f"{keys:,} keys: {what}" for keys in figures["keys"] for what in ("ops/s", "CPU us/op")]
+    return _table(["point", *header], [[title, *cells(small), *cells(large)] for title, (small, large) in figures["runs"].items()])
+
+
 def _span(values):
     return f"{statistics.median(values):.2f} ({min(values):.2f} - {max(values):.2f})" if values else "-"
 
@@ -204,6 +219,8 @@ def markdown(summary, rows):
     if summary["snapshot"]:
         replaced = summary["snapshot"]
         lines += [f"The new replica voted after {replaced['seconds']} s, with {replaced['mb']:,} MB fetched under load.", ""]
+    if summary.get("scale"):
+        lines += ["## More keys", ""] + _scale_table(summary["scale"])
     lines += ["## What each figure cost", ""] + _cost_table(rows)
     lines += [
         "fdatasyncs: kdb counts those of the raft log (RocksDB's flushes come on top), etcd those of its WAL (its backend's "

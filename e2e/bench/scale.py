@@ -1,0 +1,116 @@
+"""The scale part: the same load on two clusters in turn, one with ten times the keys of the other."""
+
+import contextlib
+import pathlib
+import re
+import time
+
+import footprint
+import procfs
+from clients import NotMeasured, RedisBenchmark, load_keys
+from systems import wait_for
+
+KEYS = 10_000_000
+FACTOR = 10
+# Title -> test, pipeline, requests of a round for every ten keys of the larger cluster. Three rounds of pipelined SETs replace
+# enough of its keys to cause a compaction.
+POINTS = {
+    "SET c=50 -P 16": ("set", 16, 3.0),
+    "SET c=50": ("set", 1, 0.2),
+    "GET c=50 -P 16": ("get", 16, 1.5),
+    "GET c=50": ("get", 1, 0.3),
+}
+_CONNECTIONS = 50
+_WARM_UP = 4.0  # as the requests above: GETs that are not measured, and fill the caches
+_BEFORE_KILL = 0.5  # SETs that a restart applies again
+_IDLE_CORES = 0.15
+_SETTLE_TIMEOUT_S = 300
+
+
+def _cpu_s(cluster):
+    return sum(procfs.sample(pid)["cpu_s"] for pid in cluster.pids().values())
+
+
+def _settle(cluster):
+    """Waits for flushes and compactions: they count for the run that caused them, and do not slow the next."""
+    def idle():
+        before = _cpu_s(cluster)
+        time.sleep(0.5)
+        return _cpu_s(cluster) - before < 0.5 * _IDLE_CORES
+
+    wait_for("the servers are idle", idle, _SETTLE_TIMEOUT_S)
+
+
+def _run(cluster, keys, test, pipeline, requests):
+    before = _cpu_s(cluster)
+    run = RedisBenchmark(test, _CONNECTIONS, pipeline, keys).run(cluster.port, int(requests))
+    _settle(cluster)
+    return {**run, "cpu_s": round(_cpu_s(cluster) - before, 3)}
+
+
+def allowed_bytes(log):
+    """What the sizes in a kv server's log allow, as docs/configuration.md adds them up."""
+    mib = {name: int(size) for name, size in re.findall(r"([a-z-]+-cache|memtable) (\d+) MiB", log)}
+    if "memtable" not in mib:
+        raise NotMeasured("the log of a kv server does not have its sizes")
+    return (sum(mib.values()) + mib["memtable"]) << 20
+
+
+def _memory(cluster):
+    servers = [process for process in cluster.processes().values() if process["kind"] == "kv"]
+    return {"peak": max(procfs.peak_rss_bytes(server["pid"]) for server in servers),
+            "allowed": allowed_bytes(pathlib.Path(servers[0]["log"]).read_text(errors="replace"))}
+
+
+def _measure(clusters, rounds, say):
+    sizes = list(clusters)
+    unit = max(sizes) / 10
+    runs = {title: {keys: [] for keys in sizes} for title in POINTS}
+    warm = False
+    for title, (test, pipeline, requests) in POINTS.items():
+        if test == "get" and not warm:
+            warm = True
+            for keys, cluster in clusters.items():
+                _run(cluster, keys, "get", 16, _WARM_UP * unit)
+        for number in range(rounds):
+            for keys in sizes[::-1] if number % 2 else sizes:
+                run = _run(clusters[keys], keys, test, pipeline, requests * unit)
+                runs[title][keys].append(run)
+                say(f"{title:15} {keys:>10,} keys {run['ops_per_s']:9.0f}/s  p99 {run['p99_ms']:.3f} ms")
+    large = clusters[max(sizes)]
+    memory = _memory(large)
+    RedisBenchmark("set", _CONNECTIONS, 16, max(sizes)).run(large.port, int(_BEFORE_KILL * unit))
+    kill = footprint.kill_all(large, max(sizes))
+    say(f"memory: {memory}; kill: {kill}")
+    return {"keys": sizes, "runs": {title: list(by_keys.values()) for title, by_keys in runs.items()},
+            "memory": memory, "kill": kill}
+
+
+def measure(small, large, keys, rounds, say):
+    """On two clusters that are not running yet and are stopped at the end; `large` gets `keys` keys."""
+    clusters = {keys // FACTOR: small, keys: large}
+    with contextlib.ExitStack() as stack:
+        for count, cluster in clusters.items():
+            stack.callback(cluster.stop)
+            cluster.start()
+            began = time.monotonic()
+            load_keys(cluster.port, count, chunk=5000)
+            say(f"{count:,} keys loaded in {time.monotonic() - began:.0f} s")
+            _settle(cluster)
+        return _measure(clusters, rounds, say)
+
+
+def totals(runs):
+    """Over all rounds, not their median: a compaction falls into only one of them."""
+    ops = sum(run["ops"] for run in runs)
+    return {"ops_per_s": ops / sum(run["seconds"] for run in runs), "cpu_us": sum(run["cpu_s"] for run in runs) / ops * 1e6}
+
+
+def summary(figures):
+    """The figures that have a target: name -> value."""
+    if not figures:
+        return {}
+    times = {f"scale {title}": totals(small)["ops_per_s"] / totals(large)["ops_per_s"]
+             for title, (small, large) in figures["runs"].items()}
+    return {**times, "scale_memory": figures["memory"]["peak"] / figures["memory"]["allowed"],
+            "scale_kill_s": max(figures["kill"]["write_s"], figures["kill"]["ready_s"])}
