@@ -122,9 +122,9 @@ class ScaleTest(unittest.TestCase):
             return [{"ops": 1000, "seconds": s, "cpu_s": 2 * s} for s in seconds]
 
         figures = {"keys": [10, 100], "runs": {"SET c=50": [rounds(1, 1, 1), rounds(1, 1, 4)]},
-                   "memory": {"peak": 3, "allowed": 4}, "kill": {"write_s": 11, "ready_s": 2}}
+                   "memory": {"peak": 3, "allowed": 4}, "kill": {"all": {"write_s": 11, "ready_s": 2}}}
         single = scale.summary(figures)
-        self.assertEqual(single, {"scale SET c=50": 2, "scale_memory": 0.75, "scale_kill_s": 11})
+        self.assertEqual(single, {"scale SET c=50": 2, "scale_memory": 0.75, "scale_kill_all_s": 11})
         self.assertEqual([v["met_must"] for v in report.verdicts([], single)], [False, True, False])
 
     def test_the_settings_allow_two_memtables(self):

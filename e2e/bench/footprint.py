@@ -133,13 +133,17 @@ def _kill_and_time(cluster, names, keys):
     return {"killed": sorted(names), "write_s": round(write, 3), "ready_s": round(max(ready.values()), 3)}
 
 
+def kill_leader(cluster, keys):
+    return _kill_and_time(cluster, [cluster.leader()], keys)
+
+
 def kill_all(cluster, keys):
     return _kill_and_time(cluster, list(_kv(cluster)), keys)
 
 
 def kill_times(cluster, rounds, keys):
     """One replica (the leader: the worst case) and all at once."""
-    one = [_kill_and_time(cluster, [cluster.leader()], keys) for _ in range(rounds)]
+    one = [kill_leader(cluster, keys) for _ in range(rounds)]
     every = [kill_all(cluster, keys) for _ in range(rounds)]
     return {"one": one, "all": every}
 

@@ -44,7 +44,9 @@ SINGLE = {
     **{f"scale {title}": (f"time of a {title} with 10,000,000 keys, over that with 1,000,000", "x", Target(1.3, most=True))
        for title in scale.POINTS},
     "scale_memory": ("peak RSS of a kv with 10,000,000 keys, over what its settings allow", "x", Target(1, most=True)),
-    "scale_kill_s": ("kill -9 of all kv with 10,000,000 keys to writes served and replicas ready", "s", Target(10, most=True)),
+    "scale_kill_one_s": ("kill -9 of the leader with 10,000,000 keys to writes served and replica ready", "s",
+                         Target(10, most=True)),
+    "scale_kill_all_s": ("kill -9 of all kv with 10,000,000 keys to writes served and replicas ready", "s", Target(10, most=True)),
     "healthy_s": ("processes started to healthy", "s", Target(3, most=True)),
 }
 

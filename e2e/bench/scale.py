@@ -49,7 +49,7 @@ def _run(cluster, keys, test, pipeline, requests):
 
 
 def allowed_bytes(log):
-    """What the sizes in a kv server's log allow, as docs/configuration.md adds them up."""
+    """The sum of the sizes in a kv server's log; there can be two memtables."""
     mib = {name: int(size) for name, size in re.findall(r"([a-z-]+-cache|memtable) (\d+) MiB", log)}
     if "memtable" not in mib:
         raise NotMeasured("the log of a kv server does not have its sizes")
@@ -79,8 +79,10 @@ def _measure(clusters, rounds, say):
                 say(f"{title:15} {keys:>10,} keys {run['ops_per_s']:9.0f}/s  p99 {run['p99_ms']:.3f} ms")
     large = clusters[max(sizes)]
     memory = _memory(large)
-    RedisBenchmark("set", _CONNECTIONS, 16, max(sizes)).run(large.port, int(_BEFORE_KILL * unit))
-    kill = footprint.kill_all(large, max(sizes))
+    kill = {}
+    for name, how in (("one", footprint.kill_leader), ("all", footprint.kill_all)):
+        RedisBenchmark("set", _CONNECTIONS, 16, max(sizes)).run(large.port, int(_BEFORE_KILL * unit))
+        kill[name] = how(large, max(sizes))
     say(f"memory: {memory}; kill: {kill}")
     return {"keys": sizes, "runs": {title: list(by_keys.values()) for title, by_keys in runs.items()},
             "memory": memory, "kill": kill}
@@ -112,5 +114,5 @@ def summary(figures):
         return {}
     times = {f"scale {title}": totals(small)["ops_per_s"] / totals(large)["ops_per_s"]
              for title, (small, large) in figures["runs"].items()}
-    return {**times, "scale_memory": figures["memory"]["peak"] / figures["memory"]["allowed"],
-            "scale_kill_s": max(figures["kill"]["write_s"], figures["kill"]["ready_s"])}
+    kills = {f"scale_kill_{name}_s": max(kill["write_s"], kill["ready_s"]) for name, kill in figures["kill"].items()}
+    return {**times, "scale_memory": figures["memory"]["peak"] / figures["memory"]["allowed"], **kills}
