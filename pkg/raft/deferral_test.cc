@@ -30,7 +30,7 @@ class DeferralTest : public ::testing::Test {
     Take();
     for (NodeId id : followers) Ack(id, 1);
   }
-  void Lead(std::vector<NodeId> followers) {
+  void Lead(const std::vector<NodeId>& followers) {
     ConfState conf;
     for (NodeId id = 1; id <= followers.size() + 1; ++id) conf.voters.push_back(id);
     Lead(conf, followers);
