@@ -291,9 +291,10 @@ class BufferedEngine final : public Engine {
       KDB_RETURN_IF_ERROR(WriteOlder());
     }
     BeginGeneration();
-    // With the oldest generation: giving its memory back takes long.
-    role_.Post([this, view = std::move(view)]() mutable {
-      view.reset();
+    // With the oldest generation, for giving its memory back takes long. Not with the view: the
+    // task may outlive the engine, and snapshots must not.
+    role_.Post([this, oldest = std::exchange(view, nullptr)->older]() mutable {
+      oldest.reset();
       MutexLock lock(older_mu_);
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();

@@ -181,6 +181,36 @@ TEST_F(WriteBufferTest, WritesPauseMoreAndMoreWhileTheOlderGenerationWaits) {
   EXPECT_EQ(pauses.size(), 50u);
 }
 
+// It and each of its snapshots hold `token`.
+class SnapshotCounter final : public ForwardingEngine {
+ public:
+  SnapshotCounter(Engine& engine, std::shared_ptr<int> token)
+      : ForwardingEngine(engine), token_(std::move(token)) {}
+  std::unique_ptr<Snapshot> NewSnapshot() const override {
+    return std::make_unique<Counted>(token_);
+  }
+
+ private:
+  struct Counted final : Snapshot {
+    explicit Counted(std::shared_ptr<int> of) : token(std::move(of)) {}
+    absl::StatusOr<bool> Get(std::string_view, std::string*) const override { return false; }
+    std::unique_ptr<Iterator> NewIterator(std::string_view, std::string_view) const override {
+      return nullptr;
+    }
+    const std::shared_ptr<int> token;
+  };
+  const std::shared_ptr<int> token_;
+};
+
+TEST_F(WriteBufferTest, TasksThatAreLeftHoldNoSnapshotOfTheEngine) {
+  const auto token = std::make_shared<int>();
+  engine_ = NewBufferedEngine(std::make_unique<SnapshotCounter>(*memory_, token), {}, executor_);
+  ASSERT_TRUE(Put("a", "1").ok());
+  ASSERT_GT(executor_.Backlog(), 0u);
+  engine_.reset();
+  EXPECT_EQ(token.use_count(), 1);
+}
+
 TEST_F(WriteBufferTest, ALongValueIsNoQuickRead) {
   Open(1 << 20);
   ASSERT_TRUE(Put("long", std::string(100'000, 'v')).ok());
