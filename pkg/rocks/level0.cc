@@ -46,10 +46,10 @@ int Level0Policy::Trigger(const Shape& shape, const Needs& needs, uint64_t reads
   return std::max(usual_files_, bounded / kStepFiles * kStepFiles);
 }
 
-Level0::Level0(rocksdb::DB& db)
-    : db_(db),
-      policy_(db.GetOptions().level0_file_num_compaction_trigger),
-      trigger_(db.GetOptions().level0_file_num_compaction_trigger) {}
+Level0::Level0(rocksdb::DB& db, int usual_files, std::function<bool()> short_of_room)
+    : db_(db), short_of_room_(std::move(short_of_room)), policy_(usual_files) {
+  Adjust();
+}
 
 void Level0::NoteReads(uint64_t count) {
   const uint64_t before = reads_.fetch_add(count, std::memory_order_relaxed);
@@ -61,19 +61,18 @@ void Level0::BeforeWrite() {
   if (trigger_ == kAtOnce) Adjust();
 }
 
-void Level0::BeforeFlush(const Level0Policy::Needs& needs) {
-  {
-    MutexLock lock(mu_);
-    needs_ = needs;
-  }
+void Level0::BeforeFlush(bool collects_blobs) {
+  collects_blobs_ = collects_blobs;
   Adjust();
 }
 
 void Level0::Adjust() {
   MutexLock lock(mu_);
   const uint64_t reads = reads_.load(std::memory_order_relaxed);
+  const Level0Policy::Needs needs = {.short_of_room = short_of_room_(),
+                                     .collects_blobs = collects_blobs_};
   const int trigger =
-      policy_.Trigger(ShapeOf(db_), needs_, reads - std::exchange(reads_counted_, reads));
+      policy_.Trigger(ShapeOf(db_), needs, reads - std::exchange(reads_counted_, reads));
   if (trigger_.exchange(trigger) == trigger) return;
   // In force also after an error, which is that of the file that records it.
   db_.SetOptions({{"level0_file_num_compaction_trigger", std::to_string(trigger)}})

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "pkg/base/executor.h"
@@ -48,15 +49,16 @@ class Level0Policy {
 // Keeps a database's options in line with a Level0Policy. Thread-safe.
 class Level0 {
  public:
-  // `db` outlives it.
-  explicit Level0(rocksdb::DB& db);
+  // `db` outlives it. It was opened with a trigger of kMostFiles, so that a start does not compact
+  // what has gathered; the constructor sets the right one. `short_of_room` is thread-safe.
+  Level0(rocksdb::DB& db, int usual_files, std::function<bool()> short_of_room);
 
   // Neither waits for a disk.
   void NoteGet() { NoteReads(1); }
   void NoteIterator() { NoteReads(kReadsPerIterator); }
   // A write may start a flush, and its file must not meet a trigger that was lowered for reads.
   void BeforeWrite();
-  void BeforeFlush(const Level0Policy::Needs& needs);
+  void BeforeFlush(bool collects_blobs);
 
  private:
   static constexpr uint64_t kReadsPerIterator = 8;  // no filter spares it the blocks of a file
@@ -66,13 +68,14 @@ class Level0 {
   void Adjust();
 
   rocksdb::DB& db_;
+  const std::function<bool()> short_of_room_;
+  std::atomic<bool> collects_blobs_ = false;
   std::atomic<uint64_t> reads_ = 0;
 
   Mutex mu_;  // held while RocksDB records its options, so that the last decision stays in force
   Level0Policy policy_ ABSL_GUARDED_BY(mu_);
-  Level0Policy::Needs needs_ ABSL_GUARDED_BY(mu_);
   uint64_t reads_counted_ ABSL_GUARDED_BY(mu_) = 0;
-  std::atomic<int> trigger_;  // changed under mu_
+  std::atomic<int> trigger_ = Level0Policy::kMostFiles;  // changed under mu_
 
   const std::unique_ptr<Executor> thread_ = NewThreadExecutor("level0");  // last: it ends first
 };

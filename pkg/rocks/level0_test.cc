@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <chrono>
 
 #include "pkg/rocks/rocks_engine.h"
@@ -49,28 +48,26 @@ TEST_F(Level0PolicyTest, ReadsStartACompactionOnceTheyHavePaidForIt) {
 
 TEST_F(Level0PolicyTest, OneFileIsAsGoodAsALevel) { EXPECT_EQ(Trigger(1, 0, 1'000'000'000), 8); }
 
-TEST(Level0Test, ADatabaseThatIsOnlyReadEndsUpInOneTable) {
+TEST(Level0Test, ADatabaseThatIsOnlyReadIsCompacted) {
   constexpr int kFiles = 5;
   MemoryFileSystem fs;
   const auto engine = *OpenRocksEngine(fs, "/db", {.block_cache_bytes = 1 << 20});
-  auto tables = [&fs] {
-    return std::ranges::count_if(*fs.List("/db"),
-                                 [](const std::string& name) { return name.ends_with(".sst"); });
-  };
   for (int i = 0; i < kFiles; ++i) {
     auto batch = engine->NewBatch();
     for (const char* key : {"key", "other"}) batch->Put(key, fmt::format("{}", i));
     ASSERT_TRUE(engine->Write(*batch).ok() && engine->Flush().ok());
   }
-  ASSERT_EQ(tables(), kFiles);
+  // Not the files: those that a read was using are only deleted by the next flush.
+  const uint64_t bytes = engine->ApproximateBytes();
   const auto snapshot = engine->NewSnapshot();
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(120);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   std::string value;
-  while (tables() > 1) {
+  while (engine->ApproximateBytes() > bytes / 2) {
     ASSERT_LT(std::chrono::steady_clock::now(), deadline);
     for (int i = 0; i < 10'000; ++i) ASSERT_TRUE(*snapshot->Get("key", &value));
-    ASSERT_EQ(value, "4");
   }
+  ASSERT_TRUE(*snapshot->Get("key", &value));
+  EXPECT_EQ(value, "4");
 }
 
 }  // namespace

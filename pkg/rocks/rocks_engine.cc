@@ -266,12 +266,14 @@ class RocksEngine final : public storage::Engine {
     rocksdb::Options options = options_;
     options.listeners.push_back(flushes_);
     options.listeners.push_back(range_deletes_);
+    const int usual_files =
+        std::exchange(options.level0_file_num_compaction_trigger, Level0Policy::kMostFiles);
     rocksdb::DB* db = nullptr;
     rocksdb::Status status = rocksdb::DB::Open(options, dir_, &db);
     db_.reset(db);
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
-    if (status.ok()) level0_ = std::make_unique<Level0>(*db);
     if (status.ok()) status = range_deletes_->Load(*db_);
+    if (status.ok()) level0_.emplace(*db, usual_files, [this] { return IsShortOfRoom(fs_, dir_); });
     return FromRocks(status);
   }
 
@@ -330,9 +332,7 @@ class RocksEngine final : public storage::Engine {
 
   absl::Status Flush() override {
     KDB_RETURN_IF_ERROR(CheckAlive());
-    const bool is_short = IsShortOfRoom(fs_, dir_);
-    level0_->BeforeFlush(
-        {.short_of_room = is_short, .collects_blobs = blob_garbage_.Adjust(*db_, is_short)});
+    level0_->BeforeFlush(blob_garbage_.Adjust(*db_, IsShortOfRoom(fs_, dir_)));
     const uint64_t range_deletes = range_deletes_written_;
     rocksdb::Status status = flusher_->Flush();
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) status = flusher_->Flush();
@@ -427,8 +427,8 @@ class RocksEngine final : public storage::Engine {
   std::atomic<uint64_t> range_deletes_written_ = 0;
   std::atomic<uint64_t> range_deletes_flushed_ = 0;  // of those written
   std::unique_ptr<rocksdb::DB> db_;
-  std::optional<Flusher> flusher_;  // of db_, once that is open
-  std::unique_ptr<Level0> level0_;  // likewise
+  std::optional<Flusher> flusher_;        // of db_, once that is open
+  mutable std::optional<Level0> level0_;  // likewise
 };
 
 }  // namespace
