@@ -38,6 +38,8 @@ constexpr std::chrono::microseconds kLearnPause{5000};
 constexpr size_t kLearnAtOnceInHurry = 20'000;
 constexpr std::chrono::microseconds kLearnPauseInHurry{100};
 constexpr size_t kLookUpsForHurry = 20;  // since the last step
+// With more keys than these steps learn, the look-ups of a restart cost less than learning all.
+constexpr size_t kMostStepsInHurry = 100;
 
 // All bytes lie in one string, which is used again.
 class Batch final : public WriteBatch {
@@ -377,10 +379,12 @@ class BufferedEngine final : public Engine {
   // From the first on.
   void LearnKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
     learner_.Restart();
+    steps_in_hurry_ = 0;
     if (learner_.has_ranges() && !std::exchange(learning_, true)) LearnLater();
   }
-  void LearnLater() {
-    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry;
+  void LearnLater() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
+    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry &&
+                       ++steps_in_hurry_ <= kMostStepsInHurry;
     role_.PostAfter(hurry ? kLearnPauseInHurry : kLearnPause, [this, hurry] {
       MutexLock lock(older_mu_);
       learning_ = learner_.Step(*engine_, hurry ? kLearnAtOnceInHurry : kLearnAtOnce);
@@ -431,6 +435,7 @@ class BufferedEngine final : public Engine {
   Mutex older_mu_;
   KeyLearner learner_ ABSL_GUARDED_BY(older_mu_);
   size_t written_keys_ ABSL_GUARDED_BY(older_mu_) = 0;  // of the last generation
+  size_t steps_in_hurry_ ABSL_GUARDED_BY(older_mu_) = 0;
   bool learning_ ABSL_GUARDED_BY(older_mu_) = false;
   // Of who changes the younger generation, or which it is.
   Mutex write_mu_;
