@@ -339,7 +339,7 @@ class BufferedEngine final : public Engine {
   void AddWithKeys(const Memtable& older, WriteBatch& batch) {
     KeyCache::Bulk keys(keys_);
     older.AddTo(batch, [&keys](std::string_view key, const Memtable::Change& newest) {
-      if (newest.deleted && !KDB_MUTANT(key_cache_keeps_deleted)) {
+      if (newest.deleted) {
         keys.Erase(key);
       } else if (!newest.value.empty()) {  // else a key of an index
         keys.Put(key, newest.value.front());
