@@ -1,5 +1,6 @@
 // The rules that keep one client's commands in order at one shard group (design 4, "Order"):
-// - While it has ops in the log, its single-key reads ride the log behind them; other reads wait.
+// - While it has ops in the log, its single-key reads ride the log behind them; other reads, and
+//   scripts that only read, wait.
 // - A write waits for its earlier reads that run outside the log.
 // - A step of a write of many keys waits for all that is in the log.
 // - Reads outside the log overlap only within one read batch, which the shard answers from one

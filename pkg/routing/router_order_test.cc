@@ -23,6 +23,18 @@ TEST_F(RouterOrder, AReadRidesBehindItsClientsWrite) {
   EXPECT_TRUE(batch.ops[1].bounded_reply);
 }
 
+TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {
+  ScriptedLink& link = Ready();
+  Send("set a 1");
+  Send("eval_ro return 1 a");
+  Settle();
+  EXPECT_THAT(Commands(link.writes[0]), ElementsAre("set a"));
+  EXPECT_THAT(link.reads, IsEmpty());
+  link.Executed(0, {TextResult("+OK\r\n")});
+  Settle();
+  EXPECT_EQ(link.reads.size(), 1u);
+}
+
 // Found by simulation: each command waited at one of its slots, and the slots were let go one after
 // the other.
 TEST_F(RouterOrder, WhatWaitedForTheFirstCatalogGoesInTheOrderSent) {
