@@ -19,6 +19,7 @@ from reference import RedisServer
 
 PROXIES = 2
 MAX_FAILURES = 20
+INFO_TRIES = 10  # INFO waits half a second for the shard groups, and a busy machine may need longer
 
 
 class Pair:
@@ -116,7 +117,11 @@ class Run:
     def check_keyspace(self, pair):
         """INFO's numbers of keys, with nothing under way: it does not wait for commands before it in a pipeline."""
         args = [b"INFO", b"keyspace"]
-        (ours, theirs), = pair.run(resp.encode(args), 1)
+        for _ in range(INFO_TRIES):
+            (ours, theirs), = pair.run(resp.encode(args), 1)
+            if b"keyspace_error:TIMEOUT" not in ours:
+                break
+            self.test.add(info_timeouts=1)
         if differences.keyspace_counts(resp.decode(ours)) != differences.keyspace_counts(resp.decode(theirs)):
             self.fail(args, ours, theirs)
 
@@ -158,7 +163,7 @@ def play(test, addresses):
     test.add(commands=sum(run.per_row.values()), rows=len(run.per_row), rarest_row=rarest,
              differed=sum(run.per_reason.values()))
     if run.failures:
-        raise Failure(f"{len(run.failures)} replies were not Redis's, the first to {run.failures[0]}")
+        raise Failure(f"{len(run.failures)} replies were not Redis's, the first to {[a[:80] for a in run.failures[0][:12]]}")
 
 
 def arguments(parser):
