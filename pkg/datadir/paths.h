@@ -11,6 +11,7 @@ struct Paths {
   std::string log() const { return dir + "/log"; }          // the raft log
   std::string state() const { return dir + "/state"; }      // the engine of the state machine
   std::string catalog() const { return dir + "/catalog"; }  // as a kv server has cached it
+  std::string lookups() const { return dir + "/lookups"; }  // pkg/kv/lookup_journal.h
 
   // Snapshots (pkg/snapshot/FORMAT.md).
   std::string incoming() const { return dir + "/incoming"; }  // being fetched

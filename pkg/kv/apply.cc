@@ -48,6 +48,7 @@ absl::Status ShardState::Commit() {
   overlay_.Clear();
   batch_->Clear();
   Publish();
+  if (lookups_ != nullptr) lookups_->Write();
   metrics_.OnWritten(apply_counts_, stats(), stopwatch_.Monotonic() - began);
   apply_counts_ = {};
   HandOverMessages();
@@ -126,6 +127,7 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
             system.applied_index);
   system.applied_index = entry.index;
   system.applied_term = entry.term;
+  if (lookups_ != nullptr) lookups_->BeginEntry(entry.index, entry.term, state_->slots.keys());
   outbox_.SetOpen(message_listener_ != nullptr && message_listener_->Wants(entry.term));
   if (committed.membership != nullptr || system.membership.empty()) ApplyMembership(committed);
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return Payload();

@@ -37,27 +37,29 @@ absl::Status CheckGroup(const GroupRecord& group, const storage::SystemRecord& s
 absl::StatusOr<std::unique_ptr<ShardState>> ShardState::Open(const ShardOptions& options,
                                                              const catalog::BirthCertificate& birth,
                                                              storage::Engine& engine,
-                                                             obs::Registry& metrics) {
+                                                             obs::Registry& metrics,
+                                                             LookupJournal* lookups) {
   GroupRecord group{.cluster_id = birth.cluster_id(), .gid = birth.gid()};
   if (birth.gid() == 0 || birth.hash_seed_size() != static_cast<int>(group.hash_seed.size())) {
     return absl::DataLossError("the birth certificate is not for a shard group");
   }
   std::copy(birth.hash_seed().begin(), birth.hash_seed().end(), group.hash_seed.begin());
-  std::unique_ptr<ShardState> state(
-      new ShardState(options, std::move(group), raftnode::BirthMembership(birth), engine, metrics));
+  std::unique_ptr<ShardState> state(new ShardState(
+      options, std::move(group), raftnode::BirthMembership(birth), engine, metrics, lookups));
   KDB_RETURN_IF_ERROR(state->Load());
   return state;
 }
 
 ShardState::ShardState(const ShardOptions& options, GroupRecord group, raftnode::Membership birth,
-                       storage::Engine& engine, obs::Registry& metrics)
+                       storage::Engine& engine, obs::Registry& metrics, LookupJournal* lookups)
     : options_(options),
       group_(std::move(group)),
       birth_(std::move(birth)),
       engine_(engine),
+      lookups_(lookups),
       metrics_(metrics),
       batch_(engine.NewBatch()),
-      overlay_(engine) {}
+      overlay_(lookups != nullptr ? *lookups : static_cast<const storage::Reader&>(engine)) {}
 
 std::vector<std::pair<std::string, std::string>> ShardState::KeyRanges() {
   return exec::HeadRanges();
@@ -99,7 +101,12 @@ absl::StatusOr<raft::Index> ShardState::PersistedIndex() const {
   return record.applied_index;
 }
 
-absl::Status ShardState::Flush() { return engine_.Flush(); }
+absl::Status ShardState::Flush() {
+  const raft::Index applied = applied_index_;
+  KDB_RETURN_IF_ERROR(engine_.Flush());
+  if (lookups_ != nullptr) lookups_->Forget(applied);
+  return absl::OkStatus();
+}
 
 ShardStats ShardState::stats() const {
   MutexLock lock(mu_);

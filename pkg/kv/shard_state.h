@@ -28,6 +28,7 @@
 #include "pkg/hashcheck/hash_listener.h"
 #include "pkg/kv/apply_metrics.h"
 #include "pkg/kv/entry.h"
+#include "pkg/kv/lookup_journal.h"
 #include "pkg/kv/message_listener.h"
 #include "pkg/kv/ownership.h"
 #include "pkg/kv/sessions.h"
@@ -91,11 +92,12 @@ class ShardState final : public raftnode::StateMachine {
  public:
   // Reads the engine's system records. `engine` outlives it. `birth` gives gid, hash seed and, for
   // an empty engine, the first configuration. DATA_LOSS when the records cannot be those of this
-  // group.
+  // group. `lookups`, if there is one, reads `engine` and outlives the state.
   static absl::StatusOr<std::unique_ptr<ShardState>> Open(const ShardOptions& options,
                                                           const catalog::BirthCertificate& birth,
                                                           storage::Engine& engine,
-                                                          obs::Registry& metrics);
+                                                          obs::Registry& metrics,
+                                                          LookupJournal* lookups = nullptr);
   // [first, second): where the records are of which writes ask the engine for the first byte alone.
   static std::vector<std::pair<std::string, std::string>> KeyRanges();
 
@@ -167,7 +169,7 @@ class ShardState final : public raftnode::StateMachine {
   };
 
   ShardState(const ShardOptions& options, GroupRecord group, raftnode::Membership birth,
-             storage::Engine& engine, obs::Registry& metrics);
+             storage::Engine& engine, obs::Registry& metrics, LookupJournal* lookups);
   // Reads the state from the engine and publishes it.
   absl::Status Load();
 
@@ -204,6 +206,7 @@ class ShardState final : public raftnode::StateMachine {
   const GroupRecord group_;
   const raftnode::Membership birth_;
   storage::Engine& engine_;
+  LookupJournal* const lookups_;
   ApplyMetrics metrics_;
   const SystemClock stopwatch_;         // for metrics only
   mutable exec::ScriptRunner scripts_;  // of apply and readers

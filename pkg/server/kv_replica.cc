@@ -29,6 +29,12 @@ std::string WithoutWatches(std::string_view batch) {
   return builder.Finish(decoded->header);
 }
 
+// ShardState refuses a certificate without the cluster's.
+SipKey GroupSecret(const catalog::BirthCertificate& birth) {
+  if (birth.hash_seed_size() != 2) return {};
+  return {birth.hash_seed(0) ^ birth.gid(), birth.hash_seed(1)};
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KvReplica>> KvReplica::Start(const KvReplicaOptions& options,
@@ -59,8 +65,11 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
           "kdb_shard_read_seconds", "Time of one read batch on the leader, including ReadIndex")) {}
 
 absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
-  KDB_ASSIGN_OR_RETURN(state_,
-                       kv::ShardState::Open(options_.shard, birth, env_.engine, env_.metrics));
+  lookups_ = std::make_unique<kv::LookupJournal>(options_.lookups, env_.engine, env_.fs,
+                                                 options_.raft.paths.lookups(), GroupSecret(birth),
+                                                 env_.logger);
+  KDB_ASSIGN_OR_RETURN(state_, kv::ShardState::Open(options_.shard, birth, env_.engine,
+                                                    env_.metrics, lookups_.get()));
   state_->SetHashListener(&hash_check_);
   state_->SetMessageListener(&messages_);
   OnMembership(state_->applied().membership);

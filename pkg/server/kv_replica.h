@@ -32,6 +32,7 @@ namespace kdb::server {
 struct KvReplicaOptions {
   raftnode::Options raft;
   kv::ShardOptions shard;
+  kv::LookupJournalOptions lookups;
   ExpiryOptions expiry;
   hashcheck::HashCheckOptions hash_check;
   pubsub::BrokerServer* broker =
@@ -123,6 +124,7 @@ class KvReplica final : public member::Replica {
   Readers readers_;
   Proposer proposer_;
   LogTimeWatch log_time_;
+  std::unique_ptr<kv::LookupJournal> lookups_;
   std::unique_ptr<kv::ShardState> state_;
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<member::LevelWatch> levels_;

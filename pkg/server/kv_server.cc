@@ -105,6 +105,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
   own.flush_log_bytes -= own.flush_log_bytes / 8 * (id % 3);  // not all members at the same time
   return KvReplica::Start({.raft = own,
                            .shard = options_.shard,
+                           .lookups = {},
                            .expiry = {},
                            .hash_check = options_.hash_check,
                            .broker = &pubsub_},

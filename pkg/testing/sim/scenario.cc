@@ -58,6 +58,7 @@ server::KvReplicaOptions ReplicaDefaults() {
   // Lists grow out of their heads.
   options.shard.limits.max_head_value_bytes = 100;
   options.shard.limits.chunk_bytes = 64;
+  options.lookups = {.min_keys = 0, .write_bytes = 64, .file_bytes = 1 << 10};
   return options;
 }
 
