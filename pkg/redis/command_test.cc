@@ -74,6 +74,9 @@ TEST(CommandTable, RoutesSuitTheKeys) {
     EXPECT_EQ(command->key_flags.empty(), !keyed) << command->name;
     const bool merged = command->route == Route::kSplitKeys || command->route == Route::kAllGroups;
     EXPECT_EQ(command->merge != Merge::kNone, merged) << command->name;
+    if (command->route == Route::kSplitKeys) {
+      EXPECT_TRUE(command->last_key == -1 && command->key_step > 0) << command->name;
+    }
     if (keyed) {
       EXPECT_NE(Writes(*command), (command->flags & kReadonly) != 0) << command->name;
     }

@@ -138,9 +138,8 @@ class Router final {
   void FanOut(OpPtr op);
   void Divide(ShardOp& op, size_t keys);
   OpPtr NewPart(const ShardOp& whole, std::vector<uint32_t> keys);
-  // With some of its keys, which are at positions_ of `args`; `outer`: where each stands in the
-  // client's command.
-  OpPtr CutPart(const ShardOp& whole, ArgSpan args, std::span<const uint32_t> keys,
+  // With some of its keys; `outer`: where each stands in the client's command.
+  OpPtr CutPart(const ShardOp& whole, std::span<const uint32_t> keys,
                 const std::vector<uint32_t>& outer);
   void Dispatch(OpPtr op);
   // Lets go what waited for the client's earlier ops at the group.

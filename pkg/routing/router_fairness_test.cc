@@ -1,6 +1,8 @@
 // What scans, large writes and clients that gave up may cost the others.
 #include <gmock/gmock.h>
 
+#include <set>
+
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {
@@ -56,28 +58,44 @@ TEST_F(RouterFairness, AClientsScansKeepTheirPlaceAmongItsReads) {
   EXPECT_EQ(link.reads.size(), 3u);
 }
 
+TEST_F(RouterFairness, AWriteOfAThousandKeysIsOneOpWithAllTheirSlots) {
+  ScriptedLink& link = Ready();
+  std::string wide = "del";
+  std::set<uint16_t> slots;
+  for (int i = 0; i < 1000; ++i) {
+    wide += " k" + std::to_string(i);
+    slots.insert(shard::SlotOf("k" + std::to_string(i)));
+  }
+  Send(wide);
+  Settle();
+  const wire::Batch batch = *wire::DecodeBatch(link.writes[0]);
+  ASSERT_EQ(batch.ops.size(), 1u);
+  EXPECT_EQ(batch.ops[0].commands[0].size(), 1001u);
+  EXPECT_THAT(batch.ops[0].slots, ::testing::ElementsAreArray(slots));
+}
+
 TEST_F(RouterFairness, AWriteOfManyKeysGoesInSteps) {
   ScriptedLink& link = Ready();
   std::string wide = "del";
-  for (int i = 0; i < 2500; ++i) wide += " k" + std::to_string(i);
+  for (int i = 0; i < 1250; ++i) wide += " k" + std::to_string(i);
   Send(wide);
   Send("set behind 1");
   Send("set a 1", others_[0]);
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);
   EXPECT_THAT(Commands(link.writes[0]), ElementsAre("del k0", "set a"));
-  link.Executed(0, {TextResult(":1000\r\n"), TextResult("+OK\r\n")});
+  link.Executed(0, {TextResult(":500\r\n"), TextResult("+OK\r\n")});
   Send("set b 1", others_[0]);
   Settle();
   ASSERT_EQ(link.writes.size(), 2u);
-  EXPECT_THAT(Commands(link.writes[1]), ElementsAre("del k1000", "set b"));
-  link.Executed(1, {TextResult(":1000\r\n"), TextResult("+OK\r\n")});
+  EXPECT_THAT(Commands(link.writes[1]), ElementsAre("del k500", "set b"));
+  link.Executed(1, {TextResult(":500\r\n"), TextResult("+OK\r\n")});
   Settle();
   ASSERT_EQ(link.writes.size(), 3u);
-  EXPECT_THAT(Commands(link.writes[2]), ElementsAre("del k2000", "set behind"));
+  EXPECT_THAT(Commands(link.writes[2]), ElementsAre("del k1000", "set behind"));
   TakeReplies();
-  link.Executed(2, {TextResult(":500\r\n"), TextResult("+OK\r\n")});
-  EXPECT_THAT(TakeReplies(), ElementsAre(EndsWith(": :2500"), EndsWith("+OK")));
+  link.Executed(2, {TextResult(":250\r\n"), TextResult("+OK\r\n")});
+  EXPECT_THAT(TakeReplies(), ElementsAre(EndsWith(": :1250"), EndsWith("+OK")));
 }
 
 TEST_F(RouterFairness, ReadsOfAClientThatIsGoneAreNotSent) {

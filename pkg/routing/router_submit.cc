@@ -16,6 +16,7 @@ namespace {
 constexpr size_t kKeptPositions = 1024;   // from one command to the next
 constexpr int kScanSlotShift = 48;        // a SCAN cursor is slot | hash48 (design 2)
 constexpr size_t kMostKeysAtOnce = 1000;  // of a write
+constexpr size_t kKeysOfStep = 500;       // of one with more
 
 std::string_view KeyAt(std::span<const std::string_view> args, int position) {
   return args[static_cast<size_t>(position)];
@@ -191,40 +192,39 @@ OpPtr Router::NewPart(const ShardOp& whole, std::vector<uint32_t> keys) {
 }
 
 bool Router::IsWide(const ShardOp& op) {
-  if (op.command->route != redis::Route::kSplitKeys || !op.writes()) return false;
-  const auto step = static_cast<size_t>(std::max(op.command->key_step, 1));
-  return op.args.size() > kMostKeysAtOnce * step + static_cast<size_t>(op.command->first_key);
+  return op.command->route == redis::Route::kSplitKeys && op.writes() &&
+         SplitArgs(*op.command, op.args).keys() > kMostKeysAtOnce;
 }
 
-OpPtr Router::CutPart(const ShardOp& whole, ArgSpan args, std::span<const uint32_t> keys,
+OpPtr Router::CutPart(const ShardOp& whole, std::span<const uint32_t> keys,
                       const std::vector<uint32_t>& outer) {
   std::vector<uint32_t> in_command;
+  in_command.reserve(keys.size());
   for (uint32_t key : keys) in_command.push_back(outer[key]);
   OpPtr part = NewPart(whole, std::move(in_command));
-  CutArgs(*whole.command, args, positions_, keys, &part->args);
-  AddSlots(*part, keys.size(), [&](size_t i) { return KeyAt(args, positions_[keys[i]]); });
+  const SplitArgs args(*whole.command, whole.args);
+  args.Cut(keys, &part->args);
+  AddSlots(*part, keys.size(), [&](size_t i) { return args.Key(keys[i]); });
   return part;
 }
 
 void Router::Split(OpPtr op) {
-  std::vector<std::string_view> args;
-  op->args.Views(&args);
-  redis::KeyPositions(*op->command, args, &positions_);
+  const SplitArgs args(*op->command, op->args);
   std::map<uint64_t, std::vector<uint32_t>> by_group;
-  for (uint32_t i = 0; i < positions_.size(); ++i) {
-    by_group[routes_[shard::SlotOf(KeyAt(args, positions_[i]))].owner.gid].push_back(i);
+  for (uint32_t i = 0; i < args.keys(); ++i) {
+    by_group[routes_[shard::SlotOf(args.Key(i))].owner.gid].push_back(i);
   }
   // Where the keys stand in the client's command.
-  std::vector<uint32_t> outer(positions_.size());
+  std::vector<uint32_t> outer(args.keys());
   std::iota(outer.begin(), outer.end(), 0);
   if (op->call != nullptr) outer = op->call->keys_of(op->part);
-  Divide(*op, positions_.size());
+  Divide(*op, args.keys());
   std::vector<OpPtr> parts;
   for (const auto& [gid, all] : by_group) {
-    const size_t most = op->writes() ? kMostKeysAtOnce : all.size();
+    const size_t most = op->writes() && all.size() > kMostKeysAtOnce ? kKeysOfStep : all.size();
     for (size_t at = 0; at < all.size(); at += most) {
       const auto keys = std::span(all).subspan(at, std::min(most, all.size() - at));
-      parts.push_back(CutPart(*op, args, keys, outer));
+      parts.push_back(CutPart(*op, keys, outer));
       parts.back()->step = keys.size() < all.size();
     }
   }

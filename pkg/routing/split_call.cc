@@ -72,20 +72,17 @@ std::string SplitCall::Failure(std::string_view text) const {
   return fmt::format("-{}\r\n", partly ? PartlyText(text) : text);
 }
 
-void CutArgs(const redis::Command& command, std::span<const std::string_view> args,
-             std::span<const int> positions, std::span<const uint32_t> keys, OwnedArgs* out) {
-  auto step = static_cast<size_t>(std::max(command.key_step, 1));
-  auto head = static_cast<size_t>(command.first_key);
+void SplitArgs::Cut(std::span<const uint32_t> keys, OwnedArgs* out) const {
   size_t bytes = 0;
   auto each = [&](auto&& take) {
-    for (size_t i = 0; i < head; ++i) take(args[i]);
+    for (size_t i = 0; i < head_; ++i) take(args_[i]);
     for (uint32_t key : keys) {
-      auto at = static_cast<size_t>(positions[key]);
-      for (size_t i = at; i < std::min(at + step, args.size()); ++i) take(args[i]);
+      const size_t at = head_ + key * step_;
+      for (size_t i = at; i < std::min(at + step_, args_.size()); ++i) take(args_[i]);
     }
   };
   each([&bytes](std::string_view arg) { bytes += arg.size(); });
-  out->Reserve(head + keys.size() * step, bytes);
+  out->Reserve(head_ + keys.size() * step_, bytes);
   each([out](std::string_view arg) { out->Add(arg); });
 }
 

@@ -67,9 +67,24 @@ class SplitCall {
   std::string unknown_;    // text of a part whose outcome is unknown
 };
 
-// The arguments of one part of a kSplitKeys command: what precedes the keys, and each of its keys
-// with what belongs to it. `positions` are the keys', `keys` indexes into them.
-void CutArgs(const redis::Command& command, std::span<const std::string_view> args,
-             std::span<const int> positions, std::span<const uint32_t> keys, OwnedArgs* out);
+// The arguments of a kSplitKeys command, by the numbers of its keys. They go on to the end.
+class SplitArgs {
+ public:
+  // `args` outlive it.
+  SplitArgs(const redis::Command& command, const OwnedArgs& args)
+      : args_(args),
+        head_(static_cast<size_t>(command.first_key)),
+        step_(static_cast<size_t>(command.key_step)) {}
+
+  size_t keys() const { return (args_.size() - head_ + step_ - 1) / step_; }
+  std::string_view Key(size_t number) const { return args_[head_ + number * step_]; }
+  // Those of one part: what precedes the keys, and each of `keys` with what belongs to it.
+  void Cut(std::span<const uint32_t> keys, OwnedArgs* out) const;
+
+ private:
+  const OwnedArgs& args_;
+  const size_t head_;
+  const size_t step_;
+};
 
 }  // namespace kdb::routing
