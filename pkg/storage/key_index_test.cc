@@ -39,6 +39,19 @@ TEST(KeyIndexTest, FindsAllWhileItGrows) {
   }
 }
 
+TEST(KeyIndexTest, LosesNoneThatComesWhileTheNextTableIsFilled) {
+  constexpr size_t kRecords = 200'000;  // the last tables are in huge pages
+  auto hash = [](const Named& record) { return std::hash<std::string>()(record.name); };
+  std::deque<Named> records;
+  KeyIndex<Named> index(0);
+  for (size_t i = 0; i < kRecords; ++i) {
+    Named& record = records.emplace_back(Named{std::to_string(i)});
+    index.Add(&record, hash(record));
+    ASSERT_EQ(index.Find(record.name, hash(record)), &record);
+  }
+  for (Named& record : records) ASSERT_EQ(index.Find(record.name, hash(record)), &record);
+}
+
 TEST(KeyIndexTest, DoesNotGrowForWhatWasExpected) {
   constexpr size_t kRecords = 5000;
   KeyIndex<Named> index(kRecords);

@@ -108,8 +108,13 @@ void Memtable::PutInOrder() const {
   MutexLock ordering(order_mu_);
   std::vector<Ordered<Record*>> records;
   {
-    MutexLock lock(mu_);
-    records.swap(unordered_);
+    std::deque<Ordered<Record*>> unordered;
+    {
+      MutexLock lock(mu_);
+      if (unordered_.empty()) return;
+      unordered.swap(unordered_);
+    }
+    records.assign(unordered.begin(), unordered.end());
   }
   std::sort(records.begin(), records.end(), InOrder());
   for (size_t i = 0; i < records.size();) {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <memory_resource>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "absl/functional/function_ref.h"
 #include "pkg/base/mutex.h"
 #include "pkg/storage/engine.h"
+#include "pkg/storage/huge_pages.h"
 #include "pkg/storage/key_index.h"
 #include "pkg/storage/merged_iterator.h"
 
@@ -107,10 +109,10 @@ class Memtable {
   mutable Mutex mu_;
   // Those of unordered_ follow when somebody asks for the order: a sorted insert costs far less.
   mutable absl::btree_set<Ordered<Record*>, InOrder> in_order_ ABSL_GUARDED_BY(mu_);
-  mutable std::vector<Ordered<Record*>> unordered_ ABSL_GUARDED_BY(mu_);
+  mutable std::deque<Ordered<Record*>> unordered_ ABSL_GUARDED_BY(mu_);
 
   // Of records, changes and their bytes: given back as a whole. Used by who adds.
-  std::pmr::monotonic_buffer_resource memory_{64 << 10};
+  std::pmr::monotonic_buffer_resource memory_{64 << 10, HugePages()};
   KeyIndex<Record> records_;
   std::atomic<size_t> bytes_ = 0;
 };
