@@ -25,21 +25,19 @@ constexpr int kShares = 3;  // of the memory: two generations and a batch
 // A longer value is left to readers who have time.
 constexpr size_t kMaxQuickValue = 32 << 10;
 constexpr size_t kKeptBatchBytes = 1 << 20;
-// The pause of a write when the younger generation is nearly full: several times what writing it to
-// the engine takes.
-constexpr std::chrono::nanoseconds kPausePerChange{12'000};
-constexpr std::chrono::nanoseconds kPausePerByte{20};
+// The pause of a write when the younger generation is three quarters full: a few times what writing
+// it to the engine takes.
+constexpr std::chrono::nanoseconds kPausePerChange{6000};
+constexpr std::chrono::nanoseconds kPausePerByte{10};
 constexpr std::chrono::nanoseconds kLongestPause{20'000'000};
 // Keys are learned in steps of about a millisecond: a sixth of a processor.
 constexpr size_t kLearnAtOnce = 2000;
 constexpr std::chrono::microseconds kLearnPause{5000};
-// While writes have to ask the engine, as they do when a restart applies the log again: one
-// look-up costs as much as learning fifty keys. The pause lets others take the lock.
+// While writes have to ask the engine: one look-up costs as much as learning fifty keys. The pause
+// lets others take the lock.
 constexpr size_t kLearnAtOnceInHurry = 20'000;
 constexpr std::chrono::microseconds kLearnPauseInHurry{100};
 constexpr size_t kLookUpsForHurry = 20;  // since the last step
-// With more keys than these steps learn, the look-ups of a restart cost less than learning all.
-constexpr size_t kMostStepsInHurry = 100;
 
 // All bytes lie in one string, which is used again.
 class Batch final : public WriteBatch {
@@ -272,17 +270,18 @@ class BufferedEngine final : public Engine {
     return view;
   }
 
-  // From nothing when the younger generation is half full to the whole pause when it is full.
+  // From nothing when the younger generation is half full to the longest pause when it is full.
   void Throttle(const Batch& changes) const {
     if (pause_ == nullptr) return;
     const std::shared_ptr<const View> view = Present();
     const size_t half = generation_bytes_ / 2, bytes = view->younger->bytes();
     if (view->written || bytes <= half || bytes >= generation_bytes_) return;
-    const std::chrono::nanoseconds whole = static_cast<int64_t>(changes.count()) * kPausePerChange +
+    const std::chrono::nanoseconds usual = static_cast<int64_t>(changes.count()) * kPausePerChange +
                                            static_cast<int64_t>(changes.bytes()) * kPausePerByte;
-    const double share = static_cast<double>(bytes - half) / static_cast<double>(half);
-    pause_(std::min(std::chrono::duration_cast<std::chrono::nanoseconds>(whole * share),
-                    kLongestPause));
+    const double factor =
+        static_cast<double>(bytes - half) / static_cast<double>(generation_bytes_ - bytes);
+    const auto pause = std::min<std::chrono::duration<double>>(usual * factor, kLongestPause);
+    pause_(std::chrono::duration_cast<std::chrono::nanoseconds>(pause));
   }
   // For the next batch.
   absl::Status MakeRoom() {
@@ -379,12 +378,10 @@ class BufferedEngine final : public Engine {
   // From the first on.
   void LearnKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
     learner_.Restart();
-    steps_in_hurry_ = 0;
     if (learner_.has_ranges() && !std::exchange(learning_, true)) LearnLater();
   }
   void LearnLater() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
-    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry &&
-                       ++steps_in_hurry_ <= kMostStepsInHurry;
+    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry;
     role_.PostAfter(hurry ? kLearnPauseInHurry : kLearnPause, [this, hurry] {
       MutexLock lock(older_mu_);
       learning_ = learner_.Step(*engine_, hurry ? kLearnAtOnceInHurry : kLearnAtOnce);
@@ -435,7 +432,6 @@ class BufferedEngine final : public Engine {
   Mutex older_mu_;
   KeyLearner learner_ ABSL_GUARDED_BY(older_mu_);
   size_t written_keys_ ABSL_GUARDED_BY(older_mu_) = 0;  // of the last generation
-  size_t steps_in_hurry_ ABSL_GUARDED_BY(older_mu_) = 0;
   bool learning_ ABSL_GUARDED_BY(older_mu_) = false;
   // Of who changes the younger generation, or which it is.
   Mutex write_mu_;
