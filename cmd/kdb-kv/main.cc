@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "cmd/process/memory.h"
 #include "cmd/storage/storage_server.h"
 #include "pkg/config/addresses.h"
@@ -43,13 +45,18 @@ void AddSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* roc
 }
 
 // The sizes that no setting gives. The operator shares out a pod's memory in the same way
-// (operator/resources/settings.cc), but for key-cache: it also runs releases without that.
+// (operator/resources/settings.cc), but with other bounds, and without key-cache: it also runs
+// releases without that.
 void FitToMemory(const process::Memory& memory, server::KvOptions* kv, rocks::Options* rocks) {
-  rocks->block_cache_bytes = process::ShareOf(memory, 20, 8, 1 << 10);
   rocks->memtable_bytes = process::ShareOf(memory, 8, 4, 64);
   kv->record_cache_bytes = process::ShareOf(memory, 12, 4, 256);
   kv->key_cache_bytes = process::ShareOf(memory, 5, 1, 256);
   kv->member.raft.log_cache_bytes = process::ShareOf(memory, 4, 4, 32);
+  // More is of no use to these: the block cache gets the rest of their shares.
+  const uint64_t others = 2 * rocks->memtable_bytes + kv->record_cache_bytes + kv->key_cache_bytes +
+                          kv->member.raft.log_cache_bytes;
+  const uint64_t all = process::ShareOf(memory, 57, 0, 1 << 20);
+  rocks->block_cache_bytes = std::max<uint64_t>(all - std::min(all, others), 8 << 20);
 }
 
 std::string Sizes(const server::KvOptions& kv, const rocks::Options& rocks) {
