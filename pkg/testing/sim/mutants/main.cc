@@ -2,7 +2,7 @@
 // mutants.h on, one at a time, and looks for the seeds that show them.
 //
 // The table says how many seeds that took. To see the last of N, by a program of the same build:
-//   KDB_MUTANT=name kdb-sim replay N-1
+//   KDB_MUTANT=name kdb-sim replay N-1 [its settings]
 //   KDB_MUTANT=name KDB_SEED=N raft_test --gtest_filter='SimulationTest.*'  (Finder::kCore)
 #include <fmt/format.h>
 
@@ -63,7 +63,7 @@ class Hunt {
     runner.Run(
         [this]() -> std::optional<Scenario> {
           if (next_ >= verdict_.seeds) return std::nullopt;
-          return Scenario::FromSeed(next_++);
+          return Scenario::FromSeed(next_++).With(mutant_.settings).value();
         },
         [this](uint64_t seed, const Result& result) { Judge(seed, result); });
     return std::move(verdict_);

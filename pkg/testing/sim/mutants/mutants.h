@@ -16,6 +16,8 @@ struct Mutant {
   Finder finder;
   int seeds;                  // within which it is found
   std::string_view found_by;  // regular expression: what a check that is about it says
+  // Of the cluster, whatever the seeds draw: for a race that few scenarios come near.
+  std::string_view settings = {};
 };
 
 inline constexpr Mutant kMutants[] = {
@@ -82,13 +84,15 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "another state than others"},
     {"lookups_outlive_their_entry",
      "a restart takes what one entry found out about a key for true of later entries",
-     Finder::kCluster, 400, "another state than others"},
+     Finder::kCluster, 100, "another state than others"},
     {"log_cut_before_flush", "the log is cut before the state machine has flushed what was in it",
      Finder::kCluster, 300, "entries between them are missing"},
     {"snapshot_over_newer_log",
      "a snapshot that was fetched takes the place of a log that has got further since",
      Finder::kCluster, 800,
-     "starts with a log up to|had acknowledged|this member acknowledged entry"},
+     "starts with a log up to|had acknowledged|this member acknowledged entry",
+     "segment=16384 flush-log=4096 log-keep=0 log-step=1 log-hold=16384 gap=150ms "
+     "faults=partition,one-way,transfer,stop,slow-disk,break-links,weather"},
     {"sessions_only_in_memory",
      "a replica that starts, on its own state or a snapshot, knows no session", Finder::kCluster,
      100, "another state than others"},
