@@ -3,7 +3,6 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
-#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <sys/resource.h>
 
@@ -89,9 +88,8 @@ rocksdb::Options RocksOptions(const Options& options) {
   // time.
   rocks.memtable_whole_key_filtering = true;
   rocks.memtable_prefix_bloom_size_ratio = kMemtableFilterRatio;
-  // Batches are sorted. With a hint, one for all keys, the search for a key's place begins at that
-  // of the last one.
-  rocks.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
+  // No memtable_insert_with_hint_prefix_extractor, although batches are sorted: with it, range
+  // deletions damage the memtable of RocksDB 7.8.
   rocks.max_background_jobs = options.background_jobs;
   rocks.table_factory = TableFactory(options);
   rocks.compression = BestOf({rocksdb::kLZ4Compression, rocksdb::kSnappyCompression});
