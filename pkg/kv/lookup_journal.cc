@@ -96,7 +96,7 @@ void LookupJournal::BeginEntry(raft::Index index, raft::Term term, uint64_t keys
 }
 
 void LookupJournal::Recall() {
-  if (!KDB_MUTANT(lookups_outlive_their_entry)) recalled_.clear();
+  if (!recalled_.empty() && !KDB_MUTANT(lookups_outlive_their_entry)) recalled_.clear();
   for (std::string_view rest = to_come_;; to_come_ = rest) {
     const std::optional<JournalEntry> entry = TakeEntry(&rest);
     if (!entry) break;

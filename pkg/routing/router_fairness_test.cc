@@ -176,6 +176,7 @@ TEST_F(RouterFairness, RefusedWritesWaitLongerAndLongerThoughReadsAreAnswered) {
 
 TEST_F(RouterFairness, ARefusedWriteWaitsForAsLongAsItWasOnItsWay) {
   ScriptedLink& link = Ready();
+  // NOLINTNEXTLINE(bugprone-string-constructor): it is meant to be large
   Send("set a " + std::string(10'000'000, 'v'));
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);

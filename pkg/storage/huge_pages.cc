@@ -30,8 +30,8 @@ class HugePageResource final : public std::pmr::memory_resource {
 }  // namespace
 
 std::pmr::memory_resource* HugePages() {
-  static auto* const resource = new HugePageResource;
-  return resource;
+  static auto* const kResource = new HugePageResource;
+  return kResource;
 }
 
 }  // namespace kdb::storage

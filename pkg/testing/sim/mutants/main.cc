@@ -40,6 +40,7 @@ struct Verdict {
 
 // By pkg/raft's own simulation, a program.
 Report RunCore(uint64_t seed) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the process has one thread
   setenv("KDB_SEED", std::to_string(seed + 1).c_str(), 1);  // it has no seed 0
   const int status = std::system("exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'");
   KDB_CHECK(status == 0, "wait status {}", status);
@@ -55,6 +56,7 @@ class Hunt {
   Verdict Run() {
     ProcessRunner runner(jobs_, [this](const Scenario& scenario) {
       // In a process of its own, before anything asks which mutant is active.
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): it has one thread
       if (!mutant_.name.empty()) setenv("KDB_MUTANT", std::string(mutant_.name).c_str(), 1);
       return mutant_.finder == Finder::kCluster ? sim::Run(scenario, false)
                                                 : RunCore(scenario.seed);
