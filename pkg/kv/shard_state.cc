@@ -102,10 +102,11 @@ absl::StatusOr<raft::Index> ShardState::PersistedIndex() const {
 }
 
 absl::Status ShardState::Flush() {
-  const raft::Index applied = applied_index_;
-  KDB_RETURN_IF_ERROR(engine_.Flush());
-  if (lookups_ != nullptr) lookups_->Forget(applied);
-  return absl::OkStatus();
+  if (lookups_ != nullptr) {
+    KDB_ASSIGN_OR_RETURN(const raft::Index persisted, PersistedIndex());
+    lookups_->Forget(persisted);
+  }
+  return engine_.Flush();
 }
 
 ShardStats ShardState::stats() const {
