@@ -26,7 +26,13 @@ absl::StatusOr<storage::Engine*> SimDisk::OpenMemoryEngine(const std::string& di
 }
 
 void SimDisk::BeginEnd(End how, Random& random) {
-  if (how == End::kPowerOff) files_->Crash(random);
+  if (how == End::kPowerOff && rocks_ != nullptr) {
+    // The number of draws depends on what RocksDB left unsynced: it must not shift all others.
+    Random own(random.Next());
+    files_->Crash(own);
+  } else if (how == End::kPowerOff) {
+    files_->Crash(random);
+  }
   if (how != End::kStop) faults().StopAfter(0);
 }
 
