@@ -259,9 +259,10 @@ void Driver::ProcessReady() {
   reads_.StartRound(raft_);
   while (raft_.HasReady()) {
     raft::Ready ready = raft_.TakeReady();
-    // Disks and peers first: they take longer than what is committed takes to be applied.
-    const bool persisted = Persist(ready);
+    // The longest way first: through a peer to its disk, then to this disk, then to the state. The
+    // log's thread may take the processor from this one as soon as it is woken.
     sender_.Send(std::move(ready.messages));
+    const bool persisted = Persist(ready);
     feed_.Add(std::move(ready.committed));
     if (persisted) {
       cache_.Persisted(ready.seq);
