@@ -40,31 +40,31 @@ void AddSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* roc
              "Memory for the newest records, which RocksDB gets later and in bulk", 0, 1ull << 40);
   s.AddBytes("key-cache", &kv->key_cache_bytes,
              "Memory for knowing which keys RocksDB has; 0: every write asks it", 0, 1ull << 40);
+  s.AddBytes("value-cache", &kv->value_cache_bytes,
+             "Memory for short values that are read; 0: every read asks RocksDB", 0, 1ull << 40);
   // The server passes for one of an earlier release: e2e/faults/upgrade_test.py.
   s.Add("max-apply-level", apply_level, "", 0, kv::kApplyLevel);
 }
 
 // The sizes that no setting gives. The operator shares out a pod's memory in the same way
-// (operator/resources/settings.cc), but with other bounds, and without key-cache: it also runs
-// releases without that.
+// (operator/resources/settings.cc), but with other bounds, and without key-cache and value-cache:
+// it also runs releases without these.
 void FitToMemory(const process::Memory& memory, server::KvOptions* kv, rocks::Options* rocks) {
+  rocks->block_cache_bytes = process::ShareOf(memory, 20, 8, 1 << 20);
   rocks->memtable_bytes = process::ShareOf(memory, 8, 4, 64);
   kv->record_cache_bytes = process::ShareOf(memory, 12, 4, 256);
   kv->key_cache_bytes = process::ShareOf(memory, 5, 1, 256);
   kv->member.raft.log_cache_bytes = process::ShareOf(memory, 4, 4, 32);
-  // More is of no use to these: the block cache gets the rest of their shares.
-  const uint64_t others = 2 * rocks->memtable_bytes + kv->record_cache_bytes + kv->key_cache_bytes +
-                          kv->member.raft.log_cache_bytes;
-  const uint64_t all = process::ShareOf(memory, 57, 0, 1 << 20);
-  rocks->block_cache_bytes = std::max<uint64_t>(all - std::min(all, others), 8 << 20);
+  // Within a limit, commands under way and the system's cache of files need room, too.
+  kv->value_cache_bytes = process::ShareOf(memory, memory.limited ? 10 : 40, 1, 1 << 20);
 }
 
 std::string Sizes(const server::KvOptions& kv, const rocks::Options& rocks) {
   return fmt::format(
       "block-cache {} MiB, memtable {} MiB, record-cache {} MiB, key-cache {} MiB, "
-      "log-cache {} MiB",
+      "value-cache {} MiB, log-cache {} MiB",
       rocks.block_cache_bytes >> 20, rocks.memtable_bytes >> 20, kv.record_cache_bytes >> 20,
-      kv.key_cache_bytes >> 20, kv.member.raft.log_cache_bytes >> 20);
+      kv.key_cache_bytes >> 20, kv.value_cache_bytes >> 20, kv.member.raft.log_cache_bytes >> 20);
 }
 
 }  // namespace

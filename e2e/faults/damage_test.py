@@ -14,7 +14,8 @@ from redis_client import Client
 
 KEYS = 2000
 LARGE = 5  # values that lie in blob files
-FLAGS = ["--memtable=1MiB", "--flush-log=1MiB", "--log-keep=0", "--segment-size=1MiB", "--block-cache=1MiB", "--record-cache=0"]
+FLAGS = ["--memtable=1MiB", "--flush-log=1MiB", "--log-keep=0", "--segment-size=1MiB", "--block-cache=1MiB", "--record-cache=0",
+         "--value-cache=0"]
 
 
 def write_all(client, rng):

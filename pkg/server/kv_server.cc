@@ -84,6 +84,7 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std:
   return storage::NewBufferedEngine(std::move(engine),
                                     {.bytes = options_.record_cache_bytes,
                                      .key_bytes = options_.key_cache_bytes,
+                                     .value_bytes = options_.value_cache_bytes,
                                      .seed = SystemSeed(),
                                      .key_ranges = kv::ShardState::KeyRanges(),
                                      .pause = [](auto time) { std::this_thread::sleep_for(time); }},

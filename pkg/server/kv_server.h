@@ -24,6 +24,7 @@ struct KvOptions : member::ServerOptions {
   size_t reader_threads = 2;
   size_t record_cache_bytes = 32 << 20;  // of the engine's write buffer
   size_t key_cache_bytes = 8 << 20;      // of what it knows of the keys in the engine
+  size_t value_cache_bytes = 8 << 20;    // of its short values
   kv::ShardOptions shard;
 };
 

@@ -12,8 +12,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
-#include "pkg/storage/key_cache.h"
-#include "pkg/storage/key_learner.h"
+#include "pkg/storage/engine_caches.h"
 #include "pkg/storage/memtable.h"
 #include "pkg/storage/merged_iterator.h"
 #include "pkg/storage/system_record.h"
@@ -30,14 +29,6 @@ constexpr size_t kKeptBatchBytes = 1 << 20;
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
 constexpr std::chrono::nanoseconds kPausePerByte{10};
 constexpr std::chrono::nanoseconds kLongestPause{20'000'000};
-// Keys are learned in steps of about a millisecond: a sixth of a processor.
-constexpr size_t kLearnAtOnce = 2000;
-constexpr std::chrono::microseconds kLearnPause{5000};
-// While writes have to ask the engine: one look-up costs as much as learning fifty keys. The pause
-// lets others take the lock.
-constexpr size_t kLearnAtOnceInHurry = 20'000;
-constexpr std::chrono::microseconds kLearnPauseInHurry{100};
-constexpr size_t kLookUpsForHurry = 20;  // since the last step
 
 // All bytes lie in one string, which is used again.
 class Batch final : public WriteBatch {
@@ -101,16 +92,17 @@ struct View {
   bool written = true;                    // `engine` has what `older` holds
   std::shared_ptr<const Reader> engine;
   std::shared_ptr<const Reader> memory;  // the same without its disk
+  uint64_t version = 0;                  // of these two, for the value cache
 };
 
 class Moment final : public Reader {
  public:
-  Moment(std::shared_ptr<const View> view, uint64_t number, bool memory_only)
-      : view_(std::move(view)), number_(number), memory_only_(memory_only) {}
+  Moment(std::shared_ptr<const View> view, uint64_t number, bool memory_only, EngineCaches& caches)
+      : view_(std::move(view)), number_(number), memory_only_(memory_only), caches_(caches) {}
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
     const Memtable::Change* change = Find(key);
-    if (change == nullptr) return engine().Get(key, value);
+    if (change == nullptr) return GetUnchanged(key, value);
     if (change->deleted) return false;
     if (memory_only_ && change->value.size() > kMaxQuickValue) {
       return absl::OutOfRangeError("a long value");
@@ -118,7 +110,9 @@ class Moment final : public Reader {
     *value = change->value;
     return true;
   }
-  void Prefetch(std::span<const std::string_view> keys) const override { PrefetchOrMiss(keys); }
+  void Prefetch(std::span<const std::string_view> keys) const override {
+    caches_.values().Prefetch(PrefetchOrMiss(keys));
+  }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,
                                         std::string_view upper) const override {
     return WithChanges(engine().NewIterator(lower, upper), lower, upper);
@@ -128,11 +122,14 @@ class Moment final : public Reader {
   }
 
   // Returns the keys that memory probably does not hold.
-  std::vector<Memtable::HashedKey> PrefetchOrMiss(std::span<const std::string_view> keys) const {
+  std::vector<std::string_view> PrefetchOrMiss(std::span<const std::string_view> keys) const {
     std::vector<Memtable::HashedKey> hashed(keys.begin(), keys.end());
     view_->younger->Prefetch(&hashed);
     if (view_->older != nullptr) view_->older->Prefetch(&hashed);
-    return hashed;
+    std::vector<std::string_view> missed;
+    missed.reserve(hashed.size());
+    for (const Memtable::HashedKey& key : hashed) missed.push_back(key.key);
+    return missed;
   }
   // Of what memory holds; nullptr: the engine has to be asked.
   const Memtable::Change* Find(std::string_view key) const {
@@ -141,9 +138,16 @@ class Moment final : public Reader {
     if (change != nullptr || view_->older == nullptr) return change;
     return view_->older->Find(hashed, number_);
   }
+  const Reader& engine() const { return memory_only_ ? *view_->memory : *view_->engine; }
 
  private:
-  const Reader& engine() const { return memory_only_ ? *view_->memory : *view_->engine; }
+  // Of a key that neither generation has: the version that `older` makes has the same.
+  absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value) const {
+    if (caches_.values().Get(key, view_->version + (view_->written ? 0 : 1), value)) return true;
+    KDB_ASSIGN_OR_RETURN(const bool found, engine().Get(key, value));
+    if (found) caches_.ValueMissed(key, *value, view_->version);
+    return found;
+  }
   std::unique_ptr<Iterator> WithChanges(std::unique_ptr<Iterator> it, std::string_view lower,
                                         std::string_view upper) const {
     if (!view_->written) {
@@ -157,6 +161,7 @@ class Moment final : public Reader {
   const std::shared_ptr<const View> view_;
   const uint64_t number_;
   const bool memory_only_;
+  EngineCaches& caches_;
 };
 
 // Locks are taken in the order of their declaration.
@@ -165,13 +170,12 @@ class BufferedEngine final : public Engine {
   BufferedEngine(std::unique_ptr<Engine> engine, const BufferOptions& options, Executor& executor)
       : generation_bytes_(options.bytes / kShares),
         engine_(std::move(engine)),
-        keys_(options.key_bytes, options.seed),
         pause_(options.pause),
-        learner_(keys_, options.key_bytes, options.key_ranges),
-        role_(executor) {
+        role_(executor),
+        caches_(*engine_, options, role_) {
+    MutexLock lock(caches_.engine_mu());
+    caches_.Restart();
     Publish(OverEngine(), 0);
-    MutexLock lock(older_mu_);
-    LearnKeys();
   }
   ~BufferedEngine() override { role_.Close(); }
 
@@ -184,17 +188,14 @@ class BufferedEngine final : public Engine {
       if (change->deleted) return std::nullopt;
       return FirstByteOf(change->value);
     }
-    if (const KeyCache::Answer known = keys_.Find(key); known.certain) return known.first_byte;
-    look_ups_.fetch_add(1, std::memory_order_relaxed);
-    KDB_ASSIGN_OR_RETURN(const std::optional<char> found, now.FirstByte(key));
-    // Nobody else changes it meanwhile.
-    if (found) keys_.Put(key, *found);
+    const KeyCache::Answer known = caches_.keys().Find(key);
+    if (known.certain) return known.first_byte;
+    KDB_ASSIGN_OR_RETURN(const std::optional<char> found, now.engine().FirstByte(key));
+    caches_.KeyMissed(key, found);
     return found;
   }
   void Prefetch(std::span<const std::string_view> keys) const override {
-    std::vector<std::string_view> missed;
-    for (const Memtable::HashedKey& key : Now().PrefetchOrMiss(keys)) missed.push_back(key.key);
-    keys_.Prefetch(missed);
+    caches_.keys().Prefetch(Now().PrefetchOrMiss(keys));
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,
                                         std::string_view upper) const override {
@@ -251,7 +252,7 @@ class BufferedEngine final : public Engine {
   }
   Moment Now(bool memory_only = false) const {
     MutexLock lock(mu_);
-    return {view_, moment_, memory_only};
+    return {view_, moment_, memory_only, caches_};
   }
   uint64_t LastMoment() const {
     MutexLock lock(mu_);
@@ -267,6 +268,7 @@ class BufferedEngine final : public Engine {
     auto view = std::make_shared<View>();
     view->engine = engine_->NewSnapshot();
     view->memory = engine_->NewMemorySnapshot();
+    view->version = caches_.values().version();
     return view;
   }
 
@@ -288,7 +290,7 @@ class BufferedEngine final : public Engine {
     std::shared_ptr<const View> view = Present();
     if (view->younger->bytes() < generation_bytes_ && !failed_) return absl::OkStatus();
     if (!view->written) {
-      MutexLock lock(older_mu_);
+      MutexLock lock(caches_.engine_mu());
       KDB_RETURN_IF_ERROR(WriteOlder());
     }
     BeginGeneration();
@@ -296,7 +298,7 @@ class BufferedEngine final : public Engine {
     // task may outlive the engine, and snapshots must not.
     role_.Post([this, oldest = std::exchange(view, nullptr)->older]() mutable {
       oldest.reset();
-      MutexLock lock(older_mu_);
+      MutexLock lock(caches_.engine_mu());
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
     });
@@ -314,11 +316,11 @@ class BufferedEngine final : public Engine {
     Publish(std::move(next), LastMoment());
   }
 
-  absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
+  absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(caches_.engine_mu()) {
     const std::shared_ptr<const View> before = Present();
     if (before->written) return absl::OkStatus();
     std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
-    AddWithKeys(*before->older, *batch);
+    caches_.AddChanges(*before->older, before->version + 1, *batch);
     if (KDB_MUTANT(flush_runs_ahead)) AddNewestSystemRecord(*batch);
     KDB_RETURN_IF_ERROR(engine_->Write(*batch));
     failed_ = false;
@@ -334,27 +336,15 @@ class BufferedEngine final : public Engine {
     Publish(std::move(after), LastMoment());
     return absl::OkStatus();
   }
-  // keys_ changes before the engine does. Until then, `older` is asked first and has these keys.
-  void AddWithKeys(const Memtable& older, WriteBatch& batch) {
-    KeyCache::Bulk keys(keys_);
-    older.AddTo(batch, [&keys](std::string_view key, const Memtable::Change& newest) {
-      if (newest.deleted) {
-        keys.Erase(key);
-      } else if (!newest.value.empty()) {  // else a key of an index
-        keys.Put(key, newest.value.front());
-      }
-      return true;
-    });
-  }
   // All that was written before the call.
   absl::Status WriteAll() {
-    MutexLock lock(older_mu_);
+    MutexLock lock(caches_.engine_mu());
     KDB_RETURN_IF_ERROR(WriteOlder());
     BeginGeneration();
     return WriteOlder();
   }
   absl::Status WriteThrough(const Batch& changes) {
-    MutexLock lock(older_mu_);
+    MutexLock lock(caches_.engine_mu());
     KDB_RETURN_IF_ERROR(WriteOlder());
     MutexLock write(write_mu_);
     std::vector<std::pair<std::string_view, std::string_view>> ranges;
@@ -369,25 +359,11 @@ class BufferedEngine final : public Engine {
     });
     changes.ForEach([&batch](const Batch::Change& change) { AddTo(*batch, change); });
     KDB_RETURN_IF_ERROR(engine_->Write(*batch));
+    caches_.Restart();
     Publish(OverEngine(), LastMoment() + 1);
-    keys_.Clear();
-    LearnKeys();
     return absl::OkStatus();
   }
 
-  // From the first on.
-  void LearnKeys() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
-    learner_.Restart();
-    if (learner_.has_ranges() && !std::exchange(learning_, true)) LearnLater();
-  }
-  void LearnLater() ABSL_EXCLUSIVE_LOCKS_REQUIRED(older_mu_) {
-    const bool hurry = look_ups_.exchange(0, std::memory_order_relaxed) >= kLookUpsForHurry;
-    role_.PostAfter(hurry ? kLearnPauseInHurry : kLearnPause, [this, hurry] {
-      MutexLock lock(older_mu_);
-      learning_ = learner_.Step(*engine_, hurry ? kLearnAtOnceInHurry : kLearnAtOnce);
-      if (learning_) LearnLater();
-    });
-  }
   // The index is fetched for all keys first: each would wait for memory.
   static void AddTo(Memtable& table, uint64_t moment, const Batch& changes) {
     std::vector<Memtable::HashedKey> keys;
@@ -423,16 +399,13 @@ class BufferedEngine final : public Engine {
 
   const size_t generation_bytes_;
   const std::unique_ptr<Engine> engine_;
-  mutable KeyCache keys_;  // of engine_
   const std::function<void(std::chrono::nanoseconds)> pause_;
-  std::atomic<bool> failed_ = false;          // to write the older generation
-  mutable std::atomic<size_t> look_ups_ = 0;  // that keys_ could not answer, since LearnLater
+  std::atomic<bool> failed_ = false;  // to write the older generation
+  GatedExecutor role_;
 
-  // Of who writes to engine_: the older generation, or all at once.
-  Mutex older_mu_;
-  KeyLearner learner_ ABSL_GUARDED_BY(older_mu_);
-  size_t written_keys_ ABSL_GUARDED_BY(older_mu_) = 0;  // of the last generation
-  bool learning_ ABSL_GUARDED_BY(older_mu_) = false;
+  // Its lock is that of who writes to engine_: the older generation, or all at once.
+  mutable EngineCaches caches_;
+  size_t written_keys_ ABSL_GUARDED_BY(caches_.engine_mu()) = 0;  // of the last generation
   // Of who changes the younger generation, or which it is.
   Mutex write_mu_;
   // The next generation, made ahead: clearing its index takes long.
@@ -440,8 +413,6 @@ class BufferedEngine final : public Engine {
   mutable Mutex mu_;
   std::shared_ptr<const View> view_ ABSL_GUARDED_BY(mu_);
   uint64_t moment_ ABSL_GUARDED_BY(mu_) = 0;  // up to which readers see
-
-  GatedExecutor role_;
 };
 
 }  // namespace

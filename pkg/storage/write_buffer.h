@@ -20,11 +20,12 @@
 namespace kdb::storage {
 
 struct BufferOptions {
-  size_t bytes = 0;      // of memory: two generations, and the batch that writes one
-  size_t key_bytes = 0;  // of memory for the keys that the engine below has (key_cache.h)
-  uint64_t seed = 0;     // of their hashes
-  // [first, second): where the keys are that FirstByte is asked for. They are read when the engine
-  // was opened, unless that is too much.
+  size_t bytes = 0;        // of memory: two generations, and the batch that writes one
+  size_t key_bytes = 0;    // of memory for the keys that the engine below has (key_cache.h)
+  size_t value_bytes = 0;  // and for its short values (value_cache.h)
+  uint64_t seed = 0;       // of their hashes
+  // [first, second), in order: where the keys are that FirstByte is asked for, and whose values are
+  // worth keeping. The keys are read when the engine was opened, unless that is too much.
   std::vector<std::pair<std::string, std::string>> key_ranges = {};
   // Has the caller of Write wait. While the older generation is being written and the younger one
   // fills up, every write pauses a little, so that none has to wait for all of it. Null: none does.

@@ -41,6 +41,11 @@ class HeldExecutor final : public Executor {
   std::deque<Task> tasks_;
 };
 
+BufferOptions WithCaches(size_t bytes) {
+  return {
+      .bytes = bytes, .key_bytes = 1 << 20, .value_bytes = 1 << 20, .key_ranges = {{"", "\xff"}}};
+}
+
 // What reaches the engine below, which may refuse it.
 class CountingEngine final : public ForwardingEngine {
  public:
@@ -74,8 +79,8 @@ class BufferUnderTest final : public EngineUnderTest {
 
  private:
   void Open() {
-    buffered_ = NewBufferedEngine(std::make_unique<ForwardingEngine>(*memory_),
-                                  {.bytes = bytes_, .key_bytes = 1 << 20}, executor_);
+    buffered_ = NewBufferedEngine(std::make_unique<ForwardingEngine>(*memory_), WithCaches(bytes_),
+                                  executor_);
   }
 
   const size_t bytes_;
@@ -98,13 +103,16 @@ class WriteBufferTest : public testing::Test {
   void Open(size_t bytes) {
     auto below = std::make_unique<CountingEngine>(*memory_);
     below_ = below.get();
-    engine_ =
-        NewBufferedEngine(std::move(below), {.bytes = bytes, .key_bytes = 1 << 20}, executor_);
+    engine_ = NewBufferedEngine(std::move(below), WithCaches(bytes), executor_);
   }
   absl::Status Put(std::string_view key, std::string_view value) {
     auto batch = engine_->NewBatch();
     batch->Put(key, value);
     return engine_->Write(*batch);
+  }
+  static std::string Read(const Reader& reader, std::string_view key) {
+    std::string value;
+    return reader.Get(key, &value).value() ? value : "(none)";
   }
 
   HeldExecutor executor_;
@@ -251,10 +259,12 @@ TEST_F(WriteBufferTest, SnapshotsOfAnyAgeStayAsTheyAre) {
       if (snapshots.empty() || !random.OneIn(4)) continue;
       const auto& [snapshot, then] = snapshots[random.Uniform(snapshots.size())];
       ASSERT_EQ(Contents(*snapshot), then);
-      const std::string key = std::to_string(random.Uniform(60));
-      std::string value;
-      const bool found = snapshot->Get(key, &value).value();
-      ASSERT_EQ(found ? value : "(none)", then.contains(key) ? then.at(key) : "(none)");
+      // In turns: what one of them brings into the value cache must not mislead the other.
+      for (int i = 0; i < 60; ++i) {
+        const std::string key = std::to_string(i);
+        ASSERT_EQ(Read(*snapshot, key), then.contains(key) ? then.at(key) : "(none)");
+        ASSERT_EQ(Read(*engine_, key), model.contains(key) ? model.at(key) : "(none)");
+      }
       if (snapshots.size() > 20) snapshots.pop_front();
     }
     snapshots.clear();
@@ -361,6 +371,70 @@ TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {
     return executor_.waited;
   };
   EXPECT_GT(time_to_learn(1), 10 * time_to_learn(100));
+}
+
+// What is changed behind the buffer's back tells whether a read asked the engine.
+class CachedValueTest : public WriteBufferTest {
+ protected:
+  void PutBelow(int keys, std::string_view value) {
+    auto batch = memory_->NewBatch();
+    for (int i = 0; i < keys; ++i) batch->Put(std::to_string(i), value);
+    ASSERT_TRUE(memory_->Write(*batch).ok());
+  }
+  // Until the buffer has a new snapshot of the engine, and no key in a generation.
+  void PassGenerations() {
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(engine_->Flush().ok());
+  }
+};
+
+TEST_F(CachedValueTest, AValueThatWasReadIsKeptAndFollowsWrites) {
+  PutBelow(2, "first");
+  Open(1 << 20);
+  EXPECT_EQ(Read(*engine_, "0"), "first");
+  EXPECT_EQ(Read(*engine_, "1"), "first");
+  ASSERT_TRUE(Put("1", "second").ok());
+  PassGenerations();
+  PutBelow(2, "asked");
+  PassGenerations();
+  EXPECT_EQ(Read(*engine_, "0"), "first");
+  EXPECT_EQ(Read(*engine_, "1"), "second");
+}
+
+TEST_F(CachedValueTest, AReplicaThatOnlyWritesKeepsNoValues) {
+  PutBelow(1, "first");
+  Open(1 << 20);
+  EXPECT_EQ(engine_->FirstByte("0").value(), 'f');
+  ASSERT_TRUE(Put("1", "second").ok());
+  executor_.Run();
+  PassGenerations();
+  PutBelow(2, "asked");
+  PassGenerations();
+  EXPECT_EQ(Read(*engine_, "0"), "asked");
+  EXPECT_EQ(Read(*engine_, "1"), "asked");
+}
+
+TEST_F(CachedValueTest, ReadsThatMissHaveOtherValuesLearned) {
+  PutBelow(5000, "first");
+  Open(1 << 20);
+  for (int i = 0; i < 200; ++i) EXPECT_EQ(Read(*engine_, std::to_string(i)), "first");
+  executor_.Run();
+  PutBelow(5000, "asked");
+  PassGenerations();
+  for (int i = 0; i < 5000; ++i) ASSERT_EQ(Read(*engine_, std::to_string(i)), "first") << i;
+}
+
+TEST_F(CachedValueTest, LearningAfterAFailedWriteBringsNoOldValueBack) {
+  PutBelow(100, "first");
+  Open(1 << 20);
+  for (int i = 50; i < 100; ++i) EXPECT_EQ(Read(*engine_, std::to_string(i)), "first");
+  ASSERT_TRUE(Put("1", "second").ok());
+  below_->status = absl::ResourceExhaustedError("disk full");
+  ASSERT_FALSE(engine_->Flush().ok());
+  executor_.Run();
+  EXPECT_EQ(Read(*engine_, "1"), "second");
+  below_->status = absl::OkStatus();
+  PassGenerations();
+  EXPECT_EQ(Read(*engine_, "1"), "second");
 }
 
 }  // namespace

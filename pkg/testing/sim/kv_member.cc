@@ -10,6 +10,7 @@ namespace {
 constexpr std::chrono::milliseconds kReportEvery{1000};
 constexpr size_t kBufferBytes = 48 << 10;  // full after some hundred commands
 constexpr size_t kKeyBytes = 32 << 10;
+constexpr size_t kValueBytes = 16 << 10;
 
 }  // namespace
 
@@ -21,10 +22,12 @@ KvMember::KvMember(const MemberServices& services, const datadir::Identity& iden
 KvMember::~KvMember() { Close(); }
 
 std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
-  return storage::NewBufferedEngine(
-      SimMember::OpenEngine(disk),
-      {.bytes = kBufferBytes, .key_bytes = kKeyBytes, .key_ranges = kv::ShardState::KeyRanges()},
-      machine().thread(SimMachine::kBackground));
+  return storage::NewBufferedEngine(SimMember::OpenEngine(disk),
+                                    {.bytes = kBufferBytes,
+                                     .key_bytes = kKeyBytes,
+                                     .value_bytes = kValueBytes,
+                                     .key_ranges = kv::ShardState::KeyRanges()},
+                                    machine().thread(SimMachine::kBackground));
 }
 
 absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(

@@ -1,0 +1,66 @@
+// What the write buffer (write_buffer.h) knows of the engine below it without asking: its keys, and
+// short values. This keeps both caches true to the engine, and fills them in the background.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "pkg/base/gated_executor.h"
+#include "pkg/base/mutex.h"
+#include "pkg/storage/engine.h"
+#include "pkg/storage/key_cache.h"
+#include "pkg/storage/memtable.h"
+#include "pkg/storage/range_walk.h"
+#include "pkg/storage/value_cache.h"
+#include "pkg/storage/write_buffer.h"
+
+namespace kdb::storage {
+
+// Thread-safe.
+class EngineCaches {
+ public:
+  // `engine` outlives it; `role` is closed before it ends.
+  EngineCaches(const Engine& engine, const BufferOptions& options, GatedExecutor& role);
+
+  const KeyCache& keys() const { return keys_; }
+  const ValueCache& values() const { return values_; }
+
+  // The engine had to be asked. Of a key, by who writes, so that nobody changes it meanwhile; of a
+  // value, by a reader of that version of the engine.
+  void KeyMissed(std::string_view key, std::optional<char> first_byte);
+  void ValueMissed(std::string_view key, std::string_view value, uint64_t version);
+
+  // Held by who writes to the engine.
+  Mutex& engine_mu() ABSL_LOCK_RETURNED(engine_mu_) { return engine_mu_; }
+  // Adds `changes` to the batch that makes `version` of the engine. The caches change before the
+  // engine does: until then, readers ask `changes` first.
+  void AddChanges(const Memtable& changes, uint64_t version, WriteBatch& batch)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
+  // The engine is new, or has changed in another way: a new version, of which nothing is known.
+  void Restart() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
+
+ private:
+  void LearnKeysLater();
+  void LearnKeys(size_t most);
+  void LearnValues();
+
+  const Engine& engine_;
+  GatedExecutor& role_;
+  const std::vector<RangeWalk::Range> ranges_;
+  KeyCache keys_;
+  ValueCache values_;
+  std::atomic<size_t> key_misses_ = 0;       // since the last step of learning
+  std::atomic<size_t> value_misses_ = 0;     // for which no step was taken yet
+  std::atomic<bool> values_wanted_ = false;  // there are more to learn, and room for them
+
+  Mutex engine_mu_;
+  RangeWalk key_walk_ ABSL_GUARDED_BY(engine_mu_);
+  RangeWalk value_walk_ ABSL_GUARDED_BY(engine_mu_);
+  bool learning_keys_ ABSL_GUARDED_BY(engine_mu_) = false;
+};
+
+}  // namespace kdb::storage

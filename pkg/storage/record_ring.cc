@@ -1,0 +1,145 @@
+#include "pkg/storage/record_ring.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace kdb::storage {
+namespace {
+
+// The index gets a ninth of the memory: it is full with the ring when records have about 90 bytes.
+constexpr size_t kIndexShare = 9;
+constexpr size_t kFirstSlots = 16;
+
+// Before a record's key and value.
+struct RecordSizes {
+  uint16_t key;
+  uint16_t value;
+};
+
+size_t RecordBytes(std::string_view key, std::string_view value) {
+  return sizeof(RecordSizes) + key.size() + value.size();
+}
+
+size_t MostKeys(size_t slots) { return slots / 4 * 3; }
+
+}  // namespace
+
+RecordRing::RecordRing(size_t bytes, Hasher hasher)
+    : most_slots_(bytes / kIndexShare / sizeof(Slot)),
+      ring_bytes_(bytes - most_slots_ * sizeof(Slot)),
+      hasher_(std::move(hasher)) {}
+
+RecordRing::Record RecordRing::RecordAt(size_t offset) const {
+  RecordSizes sizes{};
+  std::memcpy(&sizes, ring_.get() + offset, sizeof(sizes));
+  const char* key = ring_.get() + offset + sizeof(sizes);
+  return {{key, sizes.key}, {key + sizes.key, sizes.value}};
+}
+
+template <typename Matches>
+std::optional<size_t> RecordRing::Search(uint32_t hash, Matches matches) const {
+  if (slots_.empty()) return std::nullopt;
+  for (size_t at = Home(hash); slots_[at].offset != kFree; at = After(at)) {
+    if (slots_[at].hash == hash && matches(slots_[at].offset)) return at;
+  }
+  return std::nullopt;
+}
+
+std::optional<size_t> RecordRing::SlotOf(std::string_view key, uint32_t hash) const {
+  return Search(hash, [&](size_t offset) { return RecordAt(offset).key == key; });
+}
+
+std::optional<std::string_view> RecordRing::Find(std::string_view key, uint32_t hash) const {
+  const std::optional<size_t> slot = SlotOf(key, hash);
+  if (!slot) return std::nullopt;
+  return RecordAt(slots_[*slot].offset).value;
+}
+
+const char* RecordRing::AddressInIndex(uint32_t hash) const {
+  return slots_.empty() ? nullptr : reinterpret_cast<const char*>(&slots_[Home(hash)]);
+}
+
+const char* RecordRing::AddressOfRecord(uint32_t hash) const {
+  const std::optional<size_t> slot = Search(hash, [](size_t) { return true; });
+  return slot ? ring_.get() + slots_[*slot].offset : nullptr;
+}
+
+bool RecordRing::Put(std::string_view key, uint32_t hash, std::string_view value,
+                     WhenFull when_full) {
+  if (const std::optional<size_t> slot = SlotOf(key, hash)) {
+    const std::string_view old = RecordAt(slots_[*slot].offset).value;
+    if (old.size() == value.size()) {
+      std::ranges::copy(value, ring_.get() + (old.data() - ring_.get()));
+      return true;
+    }
+    FreeSlot(*slot);
+  }
+  const size_t bytes = RecordBytes(key, value);
+  while (!HasRoom(bytes)) {
+    if (when_full == WhenFull::kForget) return false;
+    DropOldest();
+  }
+  if (ring_ == nullptr) ring_ = std::make_unique_for_overwrite<char[]>(ring_bytes_);
+  const RecordSizes sizes = {static_cast<uint16_t>(key.size()),
+                             static_cast<uint16_t>(value.size())};
+  char* out = ring_.get() + next_;
+  std::memcpy(out, &sizes, sizeof(sizes));
+  std::ranges::copy(value, std::ranges::copy(key, out + sizeof(sizes)).out);
+  if (keys_ == MostKeys(slots_.size())) GrowIndex();
+  AddSlot({hash, static_cast<uint32_t>(next_)});
+  ++keys_;
+  next_ += bytes;
+  return true;
+}
+
+bool RecordRing::HasRoom(size_t bytes) const {
+  const size_t limit = oldest_ < lap_end_ ? oldest_ : ring_bytes_;
+  return next_ + bytes <= limit && keys_ < MostKeys(most_slots_);
+}
+
+void RecordRing::DropOldest() {
+  if (oldest_ == lap_end_) {
+    lap_end_ = std::exchange(next_, 0);
+    oldest_ = 0;
+  }
+  const Record record = RecordAt(oldest_);
+  const auto slot = Search(hasher_(record.key), [this](size_t at) { return at == oldest_; });
+  if (slot) FreeSlot(*slot);
+  oldest_ += RecordBytes(record.key, record.value);
+}
+
+void RecordRing::Erase(std::string_view key, uint32_t hash) {
+  if (const std::optional<size_t> slot = SlotOf(key, hash)) FreeSlot(*slot);
+}
+
+void RecordRing::Clear() {
+  slots_ = std::vector<Slot>();
+  ring_.reset();
+  keys_ = next_ = oldest_ = lap_end_ = 0;
+}
+
+void RecordRing::AddSlot(Slot slot) {
+  size_t at = Home(slot.hash);
+  while (slots_[at].offset != kFree) at = After(at);
+  slots_[at] = slot;
+}
+
+// The slots behind it are placed again, for a search ends at a free one.
+void RecordRing::FreeSlot(size_t slot) {
+  slots_[slot] = {};
+  --keys_;
+  for (size_t at = After(slot); slots_[at].offset != kFree; at = After(at)) {
+    AddSlot(std::exchange(slots_[at], {}));
+  }
+}
+
+void RecordRing::GrowIndex() {
+  std::vector<Slot> slots(std::min(std::max(2 * slots_.size(), kFirstSlots), most_slots_));
+  slots_.swap(slots);
+  for (const Slot& slot : slots) {
+    if (slot.offset != kFree) AddSlot(slot);
+  }
+}
+
+}  // namespace kdb::storage
