@@ -12,6 +12,9 @@
 namespace kdb::proxy {
 namespace {
 
+// Taking a request with so many apart keeps a thread busy for milliseconds.
+constexpr size_t kWideArguments = 20'000;
+
 // A peer that vanished is noticed after some minutes. Without TCP_USER_TIMEOUT, which would also
 // end a living one that reads nothing for as long: max-output bounds what waits for it.
 void ConfigureSocket(int fd) {
@@ -40,8 +43,9 @@ void Connection::Start() {
   WaitReadable();
 }
 
-void Connection::Resume(std::string input) {
+void Connection::Resume(std::string input, bool wide) {
   served_ = true;
+  wide_ = wide;
   input_ = std::move(input);
   Start();
   if (!input_.empty()) thread_.MarkDirty(*this);
@@ -118,12 +122,14 @@ size_t Connection::RunRequests(std::string_view data) {
     parser_.set_authenticated(info_.authenticated);
     switch (parser_.Parse(data.substr(used))) {
       case resp::RequestParser::Outcome::kNeedMore:
+        wide_ = parser_.arguments_wanted() >= kWideArguments;
         return used + parser_.consumed();
       case resp::RequestParser::Outcome::kError:
         FailProtocol(parser_.error());
         return data.size();
       case resp::RequestParser::Outcome::kRequest:
         used += parser_.consumed();
+        wide_ = parser_.args().size() >= kWideArguments;
         if (!parser_.args().empty()) Run(parser_.args());
         break;
       case resp::RequestParser::Outcome::kTooLarge:
@@ -178,8 +184,10 @@ void Connection::Turn() {
 
 bool Connection::MayMove() {
   const bool plain = subscriber_ == nullptr && transaction_.idle() && !held_ && !parser_.drops();
+  // A client may write all before it reads: it would wait for this connection, and that for it.
+  if (writing_) return false;
   // A command that was answered as given up may still be on its way, and keeps its place.
-  return served_ && plain && !ended_ && !retiring_ && (AwaitsReplies() || order_.idle());
+  return (served_ || wide_) && plain && !ended_ && !retiring_ && (AwaitsReplies() || order_.idle());
 }
 
 asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {

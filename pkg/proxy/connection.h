@@ -42,7 +42,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Start();
   // Instead of Start, when another thread served the client before. `input` is what that left
   // unread.
-  void Resume(std::string input);
+  void Resume(std::string input, bool wide);
   // Writes what it can, goes on reading if it may: once per turn of the loop in which anything
   // changed.
   void Turn();
@@ -140,6 +140,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool blocked_ = false;  // the router will wake it
   bool held_ = false;     // the next command depends on one that is under way
   bool served_ = false;   // it has sent a command for the shards: its handshake is over
+  bool wide_ = false;     // its last request, which may be unfinished, has very many arguments
   bool retiring_ = false;
   bool ended_ = false;  // runs no more: end of file, QUIT, a protocol error, drain
   bool eof_ = false;

@@ -137,14 +137,18 @@ void IoThread::Drop(Connection& connection) {
 }
 
 bool IoThread::Moves(Connection& connection) {
-  IoThread& home = *shared_.threads[shared_.packing.ThreadOf(connection.info_.id)];
+  const uint64_t id = connection.info_.id;
+  const ThreadPacking& packing = shared_.packing;
+  IoThread& home =
+      *shared_.threads[connection.wide_ ? packing.ThreadApart(id) : packing.ThreadOf(id)];
   if (&home == this || keeps_clients_ || !connection.MayMove()) return false;
   if (connection.AwaitsReplies()) return true;  // the last one brings it here again
   asio::ip::tcp::socket socket = connection.HandOver(home.io_);
   if (!socket.is_open()) return true;
   asio::post(home.io_, [&home, socket = std::move(socket), info = connection.info_,
-                        input = std::move(connection.input_)]() mutable {
-    if (!home.stopped_) home.Add(std::move(socket), std::move(info)).Resume(std::move(input));
+                        input = std::move(connection.input_), wide = connection.wide_]() mutable {
+    if (home.stopped_) return;
+    home.Add(std::move(socket), std::move(info)).Resume(std::move(input), wide);
   });
   Drop(connection);
   return true;

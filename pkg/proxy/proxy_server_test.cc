@@ -392,6 +392,33 @@ TEST_F(MovingClientsTest, APipelineGoesOnWhileItsClientMoves) {
   EXPECT_NE(shard_.last_session, session);
 }
 
+TEST_F(MovingClientsTest, ACommandOfVeryManyArgumentsRunsOnAThreadWithoutOtherClients) {
+  Start();
+  Client client(server_->port()), other(server_->port());
+  const uint64_t session = SessionOf(other);
+  std::string request = "*40001\r\n$3\r\nSET\r\n";
+  for (int i = 0; i < 40'000; ++i) request += "$1\r\nx\r\n";
+  client.Send(request);
+  ASSERT_EQ(client.Read(5), "+OK\r\n");
+  EXPECT_NE(shard_.last_session, session);
+  EXPECT_EQ(SessionOf(other), session);
+  Expect(client, "GET s", "$1\r\n1\r\n");
+  EXPECT_EQ(SessionOf(client), session);
+}
+
+TEST_F(MovingClientsTest, AClientThatReadsOnlyWhenItHasWrittenAllIsNotLeftWaiting) {
+  Start();
+  Client client(server_->port());
+  const std::string value(8 << 20, 'v');  // more than the sockets hold, in either direction
+  const std::string bulk = "$" + std::to_string(value.size()) + "\r\n" + value + "\r\n";
+  client.Send("*2\r\n$4\r\nECHO\r\n" + bulk + "*40001\r\n$3\r\nSET\r\n");
+  std::string arguments;
+  for (int i = 0; i < 40'000; ++i) arguments += "$400\r\n" + value.substr(0, 400) + "\r\n";
+  client.Send(arguments);
+  EXPECT_TRUE(client.Read(bulk.size()) == bulk);
+  EXPECT_EQ(client.Read(5), "+OK\r\n");
+}
+
 // The rest of its value would be taken for commands.
 TEST_F(MovingClientsTest, ARequestOverALimitIsDroppedToItsEnd) {
   options_.max_bulk_bytes = 1 << 20;

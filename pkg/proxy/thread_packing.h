@@ -22,10 +22,14 @@ class ThreadPacking {
   static constexpr int kFullFor = 2;
   static constexpr int kRoomyFor = 40;
 
-  explicit ThreadPacking(size_t threads) : loads_(threads) {}
+  explicit ThreadPacking(size_t threads) : threads_(threads), loads_(threads) {}
 
   // Changes with the load; who is on another thread then moves when it is at rest.
   size_t ThreadOf(uint64_t client) const { return client % used(); }
+  // For a client whose command would hold up the others: a thread without them, if there is one.
+  size_t ThreadApart(uint64_t client) const {
+    return used() < threads_ ? threads_ - 1 : ThreadOf(client);
+  }
   size_t used() const { return used_.load(std::memory_order_relaxed); }
 
   // What part of a core `thread` used since it last said so, which each does regularly. When the
@@ -35,6 +39,7 @@ class ThreadPacking {
  private:
   void Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const size_t threads_;
   std::atomic<size_t> used_ = 1;
   Mutex mu_;
   std::vector<double> loads_ ABSL_GUARDED_BY(mu_);

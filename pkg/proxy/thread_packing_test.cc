@@ -55,5 +55,12 @@ TEST(ThreadPackingTest, GivesAThreadUpWhenTheOthersKeepRoomWithoutIt) {
   EXPECT_EQ(packing.used(), 1u);
 }
 
+TEST(ThreadPackingTest, AClientIsPutApartOnlyWhileAThreadIsSpare) {
+  ThreadPacking packing(2);
+  EXPECT_EQ(packing.ThreadApart(4), 1u);
+  NoteAll(packing, 2, kBusy, ThreadPacking::kFullFor);
+  EXPECT_EQ(packing.ThreadApart(4), packing.ThreadOf(4));
+}
+
 }  // namespace
 }  // namespace kdb::proxy

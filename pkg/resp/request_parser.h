@@ -50,6 +50,10 @@ class RequestParser {
   const Args& args() const { return args_; }
   // Within a request over a limit: no other parser could tell the rest of it from commands.
   bool drops() const { return started_ && over_limit_ != Limit::kNone; }
+  // As many as the unfinished request has announced; 0 when not known.
+  size_t arguments_wanted() const {
+    return started_ && arguments_left_ >= 0 ? static_cast<size_t>(arguments_) : 0;
+  }
   size_t consumed() const { return consumed_; }
   // With the leading "ERR ", without CRLF; protocol errors as Redis words them. After kError every
   // later Parse fails.
