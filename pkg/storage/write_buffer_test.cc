@@ -1,8 +1,10 @@
 #include "pkg/storage/write_buffer.h"
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <deque>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -435,6 +437,34 @@ TEST_F(CachedValueTest, LearningAfterAFailedWriteBringsNoOldValueBack) {
   below_->status = absl::OkStatus();
   PassGenerations();
   EXPECT_EQ(Read(*engine_, "1"), "second");
+}
+
+// Write number n sets "n" and the key n % kKeys to n: a snapshot's "n" tells all its values.
+TEST_F(CachedValueTest, ReadersBesideTheWriterSeeTheirOwnMoment) {
+  constexpr int kKeys = 200, kWrites = 10'000;
+  const std::unique_ptr<Executor> background = NewThreadExecutor("write-buffer");
+  const auto engine = NewBufferedEngine(NewMemoryEngine(), WithCaches(10'000), *background);
+  auto write = [&](int n) {
+    auto batch = engine->NewBatch();
+    batch->Put("n", std::to_string(n));
+    batch->Put(std::to_string(n % kKeys), std::to_string(n));
+    if (n % 1000 == 0) batch->DeleteRange("x", "y");  // empties the caches
+    EXPECT_TRUE(engine->Write(*batch).ok());
+  };
+  for (int n = 0; n < kKeys; ++n) write(n);
+  std::atomic<bool> writing = true;
+  auto read = [&] {
+    do {
+      const std::unique_ptr<Snapshot> snapshot = engine->NewSnapshot();
+      const int last = std::stoi(Read(*snapshot, "n"));
+      for (int n = last; n > last - kKeys; --n) {
+        ASSERT_EQ(Read(*snapshot, std::to_string(n % kKeys)), std::to_string(n));
+      }
+    } while (writing);
+  };
+  const std::jthread first(read), second(read);
+  for (int n = kKeys; n < kWrites; ++n) write(n);
+  writing = false;
 }
 
 }  // namespace

@@ -86,7 +86,7 @@ inline constexpr Mutant kMutants[] = {
      "a restart takes what one entry found out about a key for true of later entries",
      Finder::kCluster, 100, "another state than others"},
     {"cache_keeps_deleted_value", "the value cache keeps a key that the engine has deleted",
-     Finder::kCluster, 100, ""},
+     Finder::kCluster, 100, "another state than others"},
     {"log_cut_before_flush", "the log is cut before the state machine has flushed what was in it",
      Finder::kCluster, 300, "entries between them are missing"},
     {"snapshot_over_newer_log",
