@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "pkg/base/random.h"
+#include "pkg/storage/prefetch.h"
 
 namespace kdb::storage {
 namespace {
@@ -14,6 +15,7 @@ constexpr uint32_t kTaken = 0x100;
 // Of the places: look-ups read one line, or a few. More at the end, when it cannot grow any more.
 constexpr size_t kMostPercent = 70;
 constexpr size_t kMostPercentAtEnd = 88;
+constexpr size_t kLinesAhead = 2;  // a nearly full cache often needs the next line, too
 
 std::array<SipKey, 2> SeedsOf(uint64_t seed) {
   Random random(seed);
@@ -88,24 +90,13 @@ void KeyCache::Prefetch(std::span<const std::string_view> keys) const {
   std::vector<const Line*> lines;
   lines.reserve(keys.size());
   for (const std::string_view key : keys) lines.push_back(FirstLineOf(HashOf(key)));
-  Prefetch(lines);
+  PrefetchLines<Line>(lines, kLinesAhead);
 }
 
 const KeyCache::Line* KeyCache::FirstLineOf(const Hash& hash) const {
   const Segment& segment = segments_[hash.segment];
   MutexLock lock(segment.mu);
   return segment.lines.data() + FirstLine(hash.high, segment.lines.size());
-}
-
-// Without a lock in between, which would wait for each. A nearly full cache often needs the next
-// line, too.
-void KeyCache::Prefetch(std::span<const Line* const> lines) {
-  for (const Line* line : lines) {
-    if (line == nullptr) continue;
-    __builtin_prefetch(line);
-    __builtin_prefetch(line + 1);
-  }
-  asm volatile("");  // else GCC 12 drops the calls of a function that only prefetches
 }
 
 void KeyCache::Put(std::string_view key, char first_byte) {
@@ -192,7 +183,7 @@ void KeyCache::Bulk::Add(std::string_view key, std::optional<char> first_byte) {
 }
 
 void KeyCache::Bulk::Flush() {
-  Prefetch(std::span(lines_).first(count_));
+  PrefetchLines<Line>(std::span(lines_).first(count_), kLinesAhead);
   for (const auto& [hash, first_byte] : std::span(changes_).first(std::exchange(count_, 0))) {
     first_byte ? cache_.Put(hash, *first_byte) : cache_.Erase(hash);
   }

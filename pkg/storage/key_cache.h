@@ -70,7 +70,6 @@ class KeyCache {
   Hash HashOf(std::string_view key) const;
   // Only to be prefetched: the segment may grow at any time.
   const Line* FirstLineOf(const Hash& hash) const;
-  static void Prefetch(std::span<const Line* const> lines);
   void Put(const Hash& hash, char first_byte);
   void Erase(const Hash& hash);
   struct Place {

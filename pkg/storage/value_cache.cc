@@ -7,6 +7,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/random.h"
+#include "pkg/storage/prefetch.h"
 #include "pkg/storage/record_ring.h"
 
 namespace kdb::storage {
@@ -14,7 +15,6 @@ namespace {
 
 constexpr size_t kFewestBytes = 16 << 10;
 constexpr size_t kSegmentBytes = 4 << 20;  // at least, unless there is only one
-constexpr size_t kCacheLine = 64;
 
 SipKey ValueSeedOf(uint64_t seed) {
   Random random(~seed);
@@ -23,16 +23,6 @@ SipKey ValueSeedOf(uint64_t seed) {
 
 bool IsShort(std::string_view key, std::string_view value) {
   return key.size() + value.size() <= ValueCache::kMaxRecordBytes;
-}
-
-// Without a lock in between, which would wait for each.
-void Fetch(std::span<const char* const> places, size_t lines) {
-  for (const char* place : places) {
-    for (size_t i = 0; place != nullptr && i < lines; ++i) {
-      __builtin_prefetch(place + i * kCacheLine);
-    }
-  }
-  asm volatile("");  // else GCC 12 drops the calls of a function that only prefetches
 }
 
 }  // namespace
@@ -83,13 +73,13 @@ void ValueCache::Prefetch(std::span<const std::string_view> keys) const {
     MutexLock lock(place.segment.mu);
     next.push_back(place.segment.ring.AddressInIndex(place.hash));
   }
-  Fetch(next, 1);
+  PrefetchLines<char>(next, 1);
   next.clear();
   for (const Place& place : places) {
     MutexLock lock(place.segment.mu);
     next.push_back(place.segment.ring.AddressOfRecord(place.hash));
   }
-  Fetch(next, 3);
+  PrefetchLines<char>(next, 3);
 }
 
 bool ValueCache::Fill(std::string_view key, std::string_view value, uint64_t version) {
