@@ -81,13 +81,17 @@ KvServer::~KvServer() {
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std::string& dir) {
   KDB_ASSIGN_OR_RETURN(auto engine, env().open_engine(dir));
+  auto warn = [logger = env().logger](const absl::Status& why) {
+    logger->warn("stopped filling a cache; commands may be slower: {}", why.ToString());
+  };
   return storage::NewBufferedEngine(std::move(engine),
                                     {.bytes = options_.record_cache_bytes,
                                      .key_bytes = options_.key_cache_bytes,
                                      .value_bytes = options_.value_cache_bytes,
                                      .seed = SystemSeed(),
                                      .key_ranges = kv::ShardState::KeyRanges(),
-                                     .pause = [](auto time) { std::this_thread::sleep_for(time); }},
+                                     .pause = [](auto time) { std::this_thread::sleep_for(time); },
+                                     .on_fill_error = warn},
                                     *buffer_writer_);
 }
 

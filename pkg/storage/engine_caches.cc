@@ -27,6 +27,7 @@ EngineCaches::EngineCaches(const Engine& engine, const BufferOptions& options, G
     : engine_(engine),
       role_(role),
       ranges_(options.key_ranges),
+      on_fill_error_(options.on_fill_error),
       keys_(options.key_bytes, options.seed),
       values_(options.value_bytes, options.seed),
       key_walk_(ranges_, kMostReadForKeys * options.key_bytes),
@@ -72,6 +73,13 @@ void EngineCaches::Restart() {
   if (!ranges_.empty() && !std::exchange(learning_keys_, true)) LearnKeysLater();
 }
 
+RangeWalk::State EngineCaches::Step(RangeWalk& walk, size_t most, RangeWalk::Visit visit) {
+  const absl::StatusOr<RangeWalk::State> state = walk.Step(engine_, most, visit);
+  if (state.ok()) return *state;
+  on_fill_error_(state.status());
+  return RangeWalk::State::kGivenUp;
+}
+
 void EngineCaches::LearnKeysLater() {
   const bool hurry = key_misses_.exchange(0, std::memory_order_relaxed) >= kMissesForHurry;
   role_.PostAfter(hurry ? kLearnPauseInHurry : kLearnPause,
@@ -82,7 +90,7 @@ void EngineCaches::LearnKeys(size_t most) {
   MutexLock lock(engine_mu_);
   const RangeWalk::State state = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_) {
     KeyCache::Bulk keys(keys_);  // ends before the cache is said to be complete
-    return key_walk_.Step(engine_, most, [&](std::string_view key, std::string_view value) {
+    return Step(key_walk_, most, [&](std::string_view key, std::string_view value) {
       if (!value.empty()) keys.Put(key, value.front());
       return !keys_.full();
     });
@@ -94,8 +102,8 @@ void EngineCaches::LearnKeys(size_t most) {
 
 void EngineCaches::LearnValues() {
   MutexLock lock(engine_mu_);
-  const RangeWalk::State state = value_walk_.Step(
-      engine_, kLearnAtOnce,
+  const RangeWalk::State state = Step(
+      value_walk_, kLearnAtOnce,
       [this](std::string_view key, std::string_view value) { return values_.Offer(key, value); });
   values_wanted_ = state == RangeWalk::State::kUnderWay;
   if (!values_wanted_) {

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -47,10 +48,14 @@ class EngineCaches {
   void LearnKeysLater();
   void LearnKeys(size_t most);
   void LearnValues();
+  // An error is reported, and ends the walk.
+  RangeWalk::State Step(RangeWalk& walk, size_t most, RangeWalk::Visit visit)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
 
   const Engine& engine_;
   GatedExecutor& role_;
   const std::vector<RangeWalk::Range> ranges_;
+  const std::function<void(const absl::Status&)> on_fill_error_;
   KeyCache keys_;
   ValueCache values_;
   std::atomic<size_t> key_misses_ = 0;       // since the last step of learning

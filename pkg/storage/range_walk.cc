@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "pkg/base/status.h"
+
 namespace kdb::storage {
 namespace {
 
@@ -12,7 +14,7 @@ constexpr size_t kKibibyteCosts = 2;
 
 }  // namespace
 
-RangeWalk::State RangeWalk::Step(const Engine& engine, size_t most, Visit visit) {
+absl::StatusOr<RangeWalk::State> RangeWalk::Step(const Engine& engine, size_t most, Visit visit) {
   const std::unique_ptr<Snapshot> now = engine.NewSnapshot();  // whose scans leave caches alone
   for (size_t cost = 0; cost < most; cost += kRangeCosts) {
     if (progress_.ranges == ranges_.size()) return State::kComplete;
@@ -24,8 +26,8 @@ RangeWalk::State RangeWalk::Step(const Engine& engine, size_t most, Visit visit)
       progress_.bytes += bytes;
       cost += 1 + (kKibibyteCosts * bytes >> 10);
     }
-    // An error is for those who need what cannot be read.
-    if (!it->status().ok() || progress_.bytes > most_bytes_) return State::kGivenUp;
+    KDB_RETURN_IF_ERROR(it->status());
+    if (progress_.bytes > most_bytes_) return State::kGivenUp;
     if (it->Valid()) {
       progress_.next = it->key();
     } else {

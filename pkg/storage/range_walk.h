@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
 #include "pkg/storage/engine.h"
 
 namespace kdb::storage {
@@ -27,7 +28,8 @@ class RangeWalk {
 
   void Restart() { progress_ = {}; }
   // Visits about `most` more records, or fewer long ones. Nobody writes to `engine` meanwhile.
-  State Step(const Engine& engine, size_t most, Visit visit);
+  // Errors are those of the engine's scan.
+  absl::StatusOr<State> Step(const Engine& engine, size_t most, Visit visit);
 
  private:
   struct Progress {

@@ -30,6 +30,9 @@ struct BufferOptions {
   // Has the caller of Write wait. While the older generation is being written and the younger one
   // fills up, every write pauses a little, so that none has to wait for all of it. Null: none does.
   std::function<void(std::chrono::nanoseconds)> pause = nullptr;
+  // Called by the executor when a cache stops being filled because the engine cannot be read. Reads
+  // and writes go on, and ask the engine for what the cache lacks. Must not call the engine.
+  std::function<void(const absl::Status&)> on_fill_error = [](const absl::Status&) {};
 };
 
 // As storage::Engine promises, with these differences:

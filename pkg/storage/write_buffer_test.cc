@@ -1,68 +1,18 @@
 #include "pkg/storage/write_buffer.h"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <deque>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "pkg/storage/write_buffer_fixture_test.h"
 #include "pkg/testing/engine/engine_contract_test.h"
 #include "pkg/testing/engine/forwarding_engine.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::storage {
 namespace {
-
-// Runs tasks when told to.
-class HeldExecutor final : public Executor {
- public:
-  void Post(Task task) override { tasks_.push_back(std::move(task)); }
-  void PostAfter(std::chrono::nanoseconds delay, Task task) override {
-    waited += delay;
-    Post(std::move(task));
-  }
-  size_t Backlog() const override { return tasks_.size(); }
-  void Run() {
-    while (!tasks_.empty()) {
-      Task task = std::move(tasks_.front());
-      tasks_.pop_front();
-      task();
-    }
-  }
-  void RunOne() {
-    Task task = std::move(tasks_.front());
-    tasks_.pop_front();
-    task();
-  }
-
-  std::chrono::nanoseconds waited{0};  // all delays together
-
- private:
-  std::deque<Task> tasks_;
-};
-
-BufferOptions WithCaches(size_t bytes) {
-  return {
-      .bytes = bytes, .key_bytes = 1 << 20, .value_bytes = 1 << 20, .key_ranges = {{"", "\xff"}}};
-}
-
-// What reaches the engine below, which may refuse it.
-class CountingEngine final : public ForwardingEngine {
- public:
-  using ForwardingEngine::ForwardingEngine;
-  absl::Status Write(WriteBatch& batch) override {
-    if (!status.ok()) return status;
-    ++writes;
-    changes += batch.count();
-    return ForwardingEngine::Write(batch);
-  }
-
-  absl::Status status;
-  size_t writes = 0;
-  size_t changes = 0;
-};
 
 class BufferUnderTest final : public EngineUnderTest {
  public:
@@ -99,29 +49,6 @@ INSTANTIATE_TEST_SUITE_P(WriteBuffer, EngineContract,
                                          [] {
                                            return std::make_unique<BufferUnderTest>(1 << 30);
                                          }));
-
-class WriteBufferTest : public testing::Test {
- protected:
-  void Open(size_t bytes) {
-    auto below = std::make_unique<CountingEngine>(*memory_);
-    below_ = below.get();
-    engine_ = NewBufferedEngine(std::move(below), WithCaches(bytes), executor_);
-  }
-  absl::Status Put(std::string_view key, std::string_view value) {
-    auto batch = engine_->NewBatch();
-    batch->Put(key, value);
-    return engine_->Write(*batch);
-  }
-  static std::string Read(const Reader& reader, std::string_view key) {
-    std::string value;
-    return reader.Get(key, &value).value() ? value : "(none)";
-  }
-
-  HeldExecutor executor_;
-  const std::unique_ptr<MemoryEngine> memory_ = NewMemoryEngine();
-  CountingEngine* below_ = nullptr;
-  std::unique_ptr<Engine> engine_;
-};
 
 TEST_F(WriteBufferTest, AKeyThatIsOverwrittenIsWrittenOnce) {
   Open(1 << 20);
@@ -373,98 +300,6 @@ TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {
     return executor_.waited;
   };
   EXPECT_GT(time_to_learn(1), 10 * time_to_learn(100));
-}
-
-// What is changed behind the buffer's back tells whether a read asked the engine.
-class CachedValueTest : public WriteBufferTest {
- protected:
-  void PutBelow(int keys, std::string_view value) {
-    auto batch = memory_->NewBatch();
-    for (int i = 0; i < keys; ++i) batch->Put(std::to_string(i), value);
-    ASSERT_TRUE(memory_->Write(*batch).ok());
-  }
-  // Until the buffer has a new snapshot of the engine, and no key in a generation.
-  void PassGenerations() {
-    for (int i = 0; i < 2; ++i) ASSERT_TRUE(engine_->Flush().ok());
-  }
-};
-
-TEST_F(CachedValueTest, AValueThatWasReadIsKeptAndFollowsWrites) {
-  PutBelow(2, "first");
-  Open(1 << 20);
-  EXPECT_EQ(Read(*engine_, "0"), "first");
-  EXPECT_EQ(Read(*engine_, "1"), "first");
-  ASSERT_TRUE(Put("1", "second").ok());
-  PassGenerations();
-  PutBelow(2, "asked");
-  PassGenerations();
-  EXPECT_EQ(Read(*engine_, "0"), "first");
-  EXPECT_EQ(Read(*engine_, "1"), "second");
-}
-
-TEST_F(CachedValueTest, AReplicaThatOnlyWritesKeepsNoValues) {
-  PutBelow(1, "first");
-  Open(1 << 20);
-  EXPECT_EQ(engine_->FirstByte("0").value(), 'f');
-  ASSERT_TRUE(Put("1", "second").ok());
-  executor_.Run();
-  PassGenerations();
-  PutBelow(2, "asked");
-  PassGenerations();
-  EXPECT_EQ(Read(*engine_, "0"), "asked");
-  EXPECT_EQ(Read(*engine_, "1"), "asked");
-}
-
-TEST_F(CachedValueTest, ReadsThatMissHaveOtherValuesLearned) {
-  PutBelow(5000, "first");
-  Open(1 << 20);
-  for (int i = 0; i < 200; ++i) EXPECT_EQ(Read(*engine_, std::to_string(i)), "first");
-  executor_.Run();
-  PutBelow(5000, "asked");
-  PassGenerations();
-  for (int i = 0; i < 5000; ++i) ASSERT_EQ(Read(*engine_, std::to_string(i)), "first") << i;
-}
-
-TEST_F(CachedValueTest, LearningAfterAFailedWriteBringsNoOldValueBack) {
-  PutBelow(100, "first");
-  Open(1 << 20);
-  for (int i = 50; i < 100; ++i) EXPECT_EQ(Read(*engine_, std::to_string(i)), "first");
-  ASSERT_TRUE(Put("1", "second").ok());
-  below_->status = absl::ResourceExhaustedError("disk full");
-  ASSERT_FALSE(engine_->Flush().ok());
-  executor_.Run();
-  EXPECT_EQ(Read(*engine_, "1"), "second");
-  below_->status = absl::OkStatus();
-  PassGenerations();
-  EXPECT_EQ(Read(*engine_, "1"), "second");
-}
-
-// Write number n sets "n" and the key n % kKeys to n: a snapshot's "n" tells all its values.
-TEST_F(CachedValueTest, ReadersBesideTheWriterSeeTheirOwnMoment) {
-  constexpr int kKeys = 200, kWrites = 10'000;
-  const std::unique_ptr<Executor> background = NewThreadExecutor("write-buffer");
-  const auto engine = NewBufferedEngine(NewMemoryEngine(), WithCaches(10'000), *background);
-  auto write = [&](int n) {
-    auto batch = engine->NewBatch();
-    batch->Put("n", std::to_string(n));
-    batch->Put(std::to_string(n % kKeys), std::to_string(n));
-    if (n % 1000 == 0) batch->DeleteRange("x", "y");  // empties the caches
-    EXPECT_TRUE(engine->Write(*batch).ok());
-  };
-  for (int n = 0; n < kKeys; ++n) write(n);
-  std::atomic<bool> writing = true;
-  auto read = [&] {
-    do {
-      const std::unique_ptr<Snapshot> snapshot = engine->NewSnapshot();
-      const int last = std::stoi(Read(*snapshot, "n"));
-      for (int n = last; n > last - kKeys; --n) {
-        ASSERT_EQ(Read(*snapshot, std::to_string(n % kKeys)), std::to_string(n));
-      }
-    } while (writing);
-  };
-  const std::jthread first(read), second(read);
-  for (int n = kKeys; n < kWrites; ++n) write(n);
-  writing = false;
 }
 
 }  // namespace
