@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "cmd/process/kv_sizes.h"
 #include "cmd/process/memory.h"
 #include "cmd/storage/storage_server.h"
 #include "pkg/config/addresses.h"
@@ -46,17 +47,14 @@ void AddSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* roc
   s.Add("max-apply-level", apply_level, "", 0, kv::kApplyLevel);
 }
 
-// The sizes that no setting gives. The operator shares out a pod's memory in the same way
-// (operator/resources/settings.cc), but with other bounds, and without key-cache and value-cache:
-// it also runs releases without these.
 void FitToMemory(const process::Memory& memory, server::KvOptions* kv, rocks::Options* rocks) {
-  rocks->block_cache_bytes = process::ShareOf(memory, 20, 8, 1 << 20);
-  rocks->memtable_bytes = process::ShareOf(memory, 8, 4, 64);
-  kv->record_cache_bytes = process::ShareOf(memory, 12, 4, 256);
-  kv->key_cache_bytes = process::ShareOf(memory, 5, 1, 256);
-  kv->member.raft.log_cache_bytes = process::ShareOf(memory, 4, 4, 32);
-  // Within a limit, commands under way and the system's cache of files need room, too.
-  kv->value_cache_bytes = process::ShareOf(memory, memory.limited ? 10 : 40, 1, 1 << 20);
+  const process::KvSizes sizes = process::KvSizesFor(memory);
+  rocks->block_cache_bytes = sizes.block_cache;
+  rocks->memtable_bytes = sizes.memtable;
+  kv->record_cache_bytes = sizes.record_cache;
+  kv->key_cache_bytes = sizes.key_cache;
+  kv->value_cache_bytes = sizes.value_cache;
+  kv->member.raft.log_cache_bytes = sizes.log_cache;
 }
 
 std::string Sizes(const server::KvOptions& kv, const rocks::Options& rocks) {

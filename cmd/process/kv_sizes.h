@@ -1,0 +1,24 @@
+// How a kv server shares out its memory where no setting gives a size.
+#pragma once
+
+#include <cstdint>
+
+#include "cmd/process/memory.h"
+
+namespace kdb::process {
+
+// In bytes, named after the settings.
+struct KvSizes {
+  uint64_t block_cache = 0;
+  uint64_t memtable = 0;  // there can be two
+  uint64_t record_cache = 0;
+  uint64_t key_cache = 0;
+  uint64_t value_cache = 0;
+  uint64_t log_cache = 0;
+};
+
+// The operator shares out a pod's memory in the same way (operator/resources/settings.cc), but with
+// other bounds, and without key-cache and value-cache: it also runs releases without these.
+KvSizes KvSizesFor(const Memory& memory);
+
+}  // namespace kdb::process
