@@ -119,6 +119,26 @@ absl::Status MetaClient::Move(uint64_t gid, const std::vector<uint32_t>& slots, 
   return Run<metapb::MoveRequest, metapb::MoveReply>(&Stub::Move, request, timeout).status();
 }
 
+absl::Status MetaClient::SetGroups(const std::vector<uint64_t>& gids, Timeout timeout) {
+  metapb::SetGroupsRequest request;
+  request.mutable_gids()->Assign(gids.begin(), gids.end());
+  return Run(&Stub::SetGroups, request, timeout).status();
+}
+
+absl::StatusOr<metapb::CancelMovesReply> MetaClient::CancelMoves(uint64_t index, Timeout timeout) {
+  metapb::CancelMovesRequest request;
+  request.set_index(index);
+  return Run(&Stub::CancelMoves, request, timeout);
+}
+
+absl::StatusOr<metapb::ListMovesReply> MetaClient::ListMoves(Timeout timeout) {
+  return Run(&Stub::ListMoves, metapb::ListMovesRequest(), timeout);
+}
+
+absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout timeout) {
+  return Run(&Stub::ListCrossSlot, metapb::ListCrossSlotRequest(), timeout);
+}
+
 absl::Status MetaClient::TransferLeader(uint64_t gid, uint64_t target, Timeout timeout) {
   metapb::TransferLeaderRequest request;
   request.set_gid(gid);
@@ -156,6 +176,10 @@ absl::StatusOr<metapb::QueryReply> MetaClient::Query(Timeout timeout) {
 absl::StatusOr<metapb::ReportReply> MetaClient::Report(const metapb::ReportRequest& request,
                                                        Timeout timeout) {
   return Run<metapb::ReportRequest, metapb::ReportReply>(&Stub::Report, request, timeout);
+}
+
+absl::Status MetaClient::ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout) {
+  return Run(&Stub::ReportProxy, request, timeout).status();
 }
 
 void MetaClient::Learn(const std::vector<std::string>& servers, const std::string& cluster_id) {

@@ -52,8 +52,13 @@ class MetaClient {
   // Returns when the group has a leader.
   absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses, Timeout timeout);
   absl::Status Leave(uint64_t gid, Timeout timeout);
-  // Returns when the group serves the slots.
+  // Returns when the group serves the slots that had no owner, and a move of the others is logged.
   absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots, Timeout timeout);
+  // These four are described in proto/meta.proto.
+  absl::Status SetGroups(const std::vector<uint64_t>& gids, Timeout timeout);
+  absl::StatusOr<metapb::CancelMovesReply> CancelMoves(uint64_t index, Timeout timeout);
+  absl::StatusOr<metapb::ListMovesReply> ListMoves(Timeout timeout);
+  absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot(Timeout timeout);
   // gid 0: the meta group. `target`: a member's Raft id.
   absl::Status TransferLeader(uint64_t gid, uint64_t target, Timeout timeout);
   // Errors as proto/meta.proto says.
@@ -67,6 +72,7 @@ class MetaClient {
   // From any server: the leader if it is known and answers.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);
+  absl::Status ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout);
 
   // Beside the seeds, these servers are tried from now on. Calls are for this cluster, unless one
   // was named before.
