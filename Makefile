@@ -6,6 +6,7 @@ JOBS ?= $(shell nproc)
 CTEST := ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306
+DEMO_GROUPS ?= 1
 FUZZ_SECONDS ?= 60
 MINUTES ?= 3
 SEEDS ?= 2000
@@ -107,9 +108,9 @@ e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; C
 	@cd e2e/kube && KDB_KIND_CLUSTER=$${KIND_CLUSTER:-eraftkdb} CASE="$(CASE)" CGO_ENABLED=0 \
 	  go test -mod=readonly -count=1 -timeout 150m -v -run '^TestCases$$' .
 
-demo: deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop)
+demo: deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
 	$(call build_preset,release,binaries)
-	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) \
+	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
 	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
 
 clean:  ## remove build output

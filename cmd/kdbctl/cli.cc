@@ -6,6 +6,7 @@
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
 #include "pkg/config/values.h"
+#include "pkg/ctl/rebalance_plan.h"
 
 namespace kdb {
 namespace {
@@ -30,6 +31,33 @@ const CLI::Validator kAddresses(
       return std::string();
     },
     "host:port", "addresses");
+
+// CLI11 alone reads "010" as 8, and does not say why it refuses a number.
+const CLI::Validator kShardGroup(
+    [](std::string& text) {
+      const absl::StatusOr<uint64_t> gid = ctl::ParseGroup(config::Clean(text));
+      if (!gid.ok()) return std::string(gid.status().message());
+      text = std::to_string(*gid);
+      return std::string();
+    },
+    "");
+
+const CLI::Validator kDecimal(
+    [](std::string& text) {
+      const absl::StatusOr<uint64_t> number = config::ParseNumber(text);
+      if (!number.ok()) {
+        const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
+        return digits ? text + " is too large" : std::string(number.status().message());
+      }
+      text = std::to_string(*number);
+      return std::string();
+    },
+    "");
+
+// The shell splits "1, 2" into two words.
+std::vector<std::string> ItemsOf(const std::vector<std::string>& words) {
+  return config::SplitList(CLI::detail::join(words, ","));
+}
 
 // How many of `unit`: as a number, or as a duration.
 CLI::Validator CountOf(std::chrono::milliseconds unit) {
@@ -63,12 +91,13 @@ Cli::Cli(CLI::App& app) {
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
   timeout_ = app.add_option("--timeout", timeout_s_,
                             "Timeout in seconds; if not set, kdbctl also gives up on servers that "
-                            "are unreachable for 5 seconds")
+                            "are unreachable for 5 seconds, and waits for moves without a limit")
                  ->check(CLI::Range(1, 3600))
                  ->transform(CountOf(std::chrono::seconds(1)))
                  ->capture_default_str();
   AddDemo(app);
   AddShard(app);
+  AddScaling(app);
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
@@ -98,7 +127,13 @@ void Cli::AddDemo(CLI::App& app) {
   demo->add_option("--dir", demo_.dir, "Directory for data, logs and demo.json")
       ->capture_default_str();
   demo->add_option("--port", demo_.port, "Port of the first proxy")->capture_default_str();
-  demo->add_option("--replicas", demo_.replicas, "Number of kv servers")->capture_default_str();
+  demo->add_option(
+          "--groups", demo_.groups,
+          "Number of shard groups. The first gets all slots; kdbctl rebalance spreads them")
+      ->transform(kDecimal)
+      ->capture_default_str();
+  demo->add_option("--replicas", demo_.replicas, "Number of kv servers in each group")
+      ->capture_default_str();
   demo->add_option("--proxies", demo_.proxies, "Number of proxies")->capture_default_str();
   demo->add_flag("--fresh", demo_.fresh, "Remove the data of earlier runs first");
   demo->add_flag("--no-supervise", no_supervise_, "Do not restart a server that dies");
@@ -134,13 +169,46 @@ void Cli::AddShard(CLI::App& app) {
   add->add_option("servers", servers_, "host:port, comma-separated")
       ->required()
       ->transform(kAddresses);
-  CLI::App* leave = Command(*shard, "leave", "Remove a group that owns no slots",
-                            [this] { return ctl::Cluster(ClusterOptions()).Leave(gid_); });
-  leave->add_option("gid", gid_, "Group")->required();
-  CLI::App* move = Command(*shard, "move", "Give slots to a group",
-                           [this] { return ctl::Cluster(ClusterOptions()).Move(gid_, slots_); });
-  move->add_option("gid", gid_, "Group")->required();
+  CLI::App* leave =
+      Command(*shard, "leave", "Retire a group that owns no slots; rebalance --groups empties one",
+              [this] { return ctl::Cluster(ClusterOptions()).Leave(gid_); });
+  leave->add_option("gid", gid_, "Group")->required()->transform(kShardGroup);
+  CLI::App* move =
+      Command(*shard, "move", "Give slots to a group, with their keys, and wait until it owns them",
+              [this] { return Moves().Move(gid_, CLI::detail::join(ItemsOf(slots_), ",")); });
+  move->add_option("gid", gid_, "Group")->required()->transform(kShardGroup);
   move->add_option("slots", slots_, "0-1023, or a list 1,5,9-20")->required();
+  AddNoWaitFlag(*move);
+}
+
+void Cli::AddNoWaitFlag(CLI::App& command) {
+  command.add_flag("--no-wait", move_args_.no_wait,
+                   "Return when the moves have started; kdbctl moves follows them");
+}
+
+void Cli::AddScaling(CLI::App& app) {
+  CLI::App* rebalance =
+      Command(app, "rebalance", "Spread the slots evenly over groups, moving as few as possible",
+              [this] { return Rebalance(); });
+  AddClusterOption(*rebalance);
+  listed_groups_ = rebalance->add_option(
+      "--groups", groups_,
+      "Ids of the groups, as in 1,2,3; not their number. A group that is left out is emptied and "
+      "retired for good (default: all joined groups that are not leaving)");
+  rebalance->add_flag(
+      "--dry-run", move_args_.dry_run,
+      "Change nothing; show the plan, and the commands whose keys lay in several slots");
+  AddNoWaitFlag(*rebalance);
+  CLI::App* moves = app.add_subcommand("moves", "Show the moves under way, and what they wait for");
+  moves->fallthrough();
+  AddClusterOption(*moves);
+  CLI::App* cancel =
+      Command(*moves, "cancel", "Cancel moves; slots that have moved stay with their new group",
+              [this] { return Moves().Cancel(plan_); });
+  cancel->add_option("plan", plan_, "Plan, as shown by moves; omitted: all")->transform(kDecimal);
+  moves->callback([this, cancel] {
+    if (!cancel->parsed()) action_ = [this] { return Moves().List(); };
+  });
 }
 
 CLI::App* Cli::AddMemberCommand(CLI::App& member, const std::string& name, const std::string& help,
@@ -224,7 +292,7 @@ void Cli::AddLeadership(CLI::App& app) {
 
 void Cli::AddMaintenance(CLI::App& app) {
   AddClusterOption(*Command(app, "status",
-                            "Show groups, members, leader, term, lag, slots, keys, bytes",
+                            "Show groups, members, leader, term, lag, slots, keys, bytes, moves",
                             [this] { return ctl::Cluster(ClusterOptions()).Status(); }));
   CLI::App* bootstrap =
       Command(app, "bootstrap", "Form the meta group from servers; done once per cluster", [this] {
@@ -290,6 +358,17 @@ ctl::ClusterOptions Cli::ClusterOptions() const {
           .timeout = timeout,
           .connect = timeout_->count() > 0 ? timeout : kUnreachable,
           .output = output_ == "json" ? ctl::Output::kJson : ctl::Output::kText};
+}
+
+ctl::MoveCommands Cli::Moves() {
+  if (timeout_->count() > 0) move_args_.limit = std::chrono::seconds(timeout_s_);
+  return {ClusterOptions(), move_args_, terminal_};
+}
+
+absl::Status Cli::Rebalance() {
+  if (listed_groups_->count() == 0) return Moves().Rebalance({});
+  KDB_ASSIGN_OR_RETURN(const std::vector<uint64_t> gids, ctl::ParseGroups(ItemsOf(groups_)));
+  return Moves().Rebalance(gids);
 }
 
 ctl::KvCommands Cli::Kv() const {

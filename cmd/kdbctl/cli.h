@@ -12,6 +12,8 @@
 #include "pkg/ctl/demo.h"
 #include "pkg/ctl/kv_commands.h"
 #include "pkg/ctl/member_commands.h"
+#include "pkg/ctl/move_commands.h"
+#include "pkg/ctl/terminal.h"
 
 namespace kdb {
 
@@ -28,6 +30,8 @@ class Cli {
                     Action action);
   void AddDemo(CLI::App& app);
   void AddShard(CLI::App& app);
+  void AddScaling(CLI::App& app);
+  void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
   void AddLeadership(CLI::App& app);
   void AddMembers(CLI::App& app);
@@ -41,6 +45,8 @@ class Cli {
   absl::Status Cordon() const;
   absl::Status Uncordon() const;
   ctl::MemberCommands Members() const { return {ClusterOptions(), member_args_}; }
+  ctl::MoveCommands Moves();
+  absl::Status Rebalance();
   ctl::KvCommands Kv() const;
 
   Action action_;
@@ -56,7 +62,12 @@ class Cli {
   bool no_supervise_ = false;
   uint64_t gid_ = 0;
   uint64_t member_ = 0;
-  std::string servers_, slots_, address_, level_;
+  std::string servers_, address_, level_;
+  std::vector<std::string> slots_, groups_;
+  CLI::Option* listed_groups_ = nullptr;
+  uint64_t plan_ = 0;
+  ctl::MoveArgs move_args_;
+  ctl::ProcessTerminal terminal_;
   std::string cordon_ttl_ = "5m";
   ctl::MemberArgs member_args_;
   CLI::Option* listed_group_ = nullptr;

@@ -17,6 +17,7 @@ import urllib.request
 import instrumented
 
 PORTS = 70  # kdbctl demo takes so many from its --port on
+GROUP_PORTS = 20  # and so many more for each group id after 1
 PR_SET_PDEATHSIG = 1
 
 
@@ -47,14 +48,14 @@ def wait_for(what, condition, timeout, step=0.02):
         time.sleep(step)
 
 
-def free_ports():
-    """The first of PORTS ports in a row that nothing listens on, below the ephemeral ones."""
+def free_ports(count=PORTS):
+    """The first of `count` ports in a row that nothing listens on, below the ephemeral ones."""
     rng = random.SystemRandom()
     for _ in range(1000):
         base = rng.randrange(12_400, 32_000, PORTS)
         sockets = []
         try:
-            for port in range(base, base + PORTS):
+            for port in range(base, base + count):
                 s = socket.socket()
                 sockets.append(s)
                 s.bind(("127.0.0.1", port))
@@ -93,14 +94,16 @@ def die_with_parent():
 class Cluster:
     """Not thread-safe. Use as a context manager: leaving it ends every process."""
 
-    def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None):
+    def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None, groups=1, group_ids=1):
+        """Group 1 gets all slots. Ports are found for `group_ids` groups, or for `groups` if that is more."""
         self.build = pathlib.Path(build)
         self.dir = pathlib.Path(directory)
         self.binaries = self.build / binaries
         self.proxies = proxies
         self.kv_flags = list(kv_flags)
         self.env = dict(os.environ, **(env or {}))
-        self.port = free_ports()
+        self.groups = groups
+        self.port = free_ports(PORTS + GROUP_PORTS * (max(groups, group_ids) - 1))
         self.demo = None
         self.ends = collections.Counter()  # by name, since start(): those that are the test's doing
 
@@ -118,6 +121,8 @@ class Cluster:
         offset = self.log.stat().st_size if self.log.exists() else 0
         argv = [self.build / "bin" / "kdbctl", "demo", "--dir", self.dir, "--port", str(self.port), "--proxies",
                 str(self.proxies), "--binaries", self.binaries]
+        if self.groups > 1:  # the kdbctl of an earlier release lacks the option
+            argv += ["--groups", str(self.groups)]
         for flag in self.kv_flags:
             argv += [f"--kv-flag={flag}"]
         with open(self.log, "ab") as log:
@@ -264,9 +269,11 @@ class Cluster:
         except OSError as e:
             return [str(e)]
 
+    def ctl_argv(self, *args):
+        return [self.build / "bin" / "kdbctl", "--meta", ",".join(p["address"] for p in self.processes("meta")), *args]
+
     def ctl(self, *args, timeout=30):
-        meta = ",".join(p["address"] for p in self.processes("meta"))
-        return subprocess.run([self.build / "bin" / "kdbctl", "--meta", meta, *args], stdin=subprocess.DEVNULL,
+        return subprocess.run(self.ctl_argv(*args), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=instrumented.seconds(timeout), check=False)
 
     def ctl_until_done(self, *args, timeout=20):

@@ -9,6 +9,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
+#include "pkg/ctl/move_format.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/slot_table.h"
@@ -147,11 +148,13 @@ absl::Status Cluster::Status() {
     fmt::print("cluster {}, catalog version {}\n", reply.catalog().cluster_id(),
                reply.catalog().version());
     PrintTable(rows);
+    fmt::print("{}", ScalingText(reply.catalog()));
     return absl::OkStatus();
   }
   nlohmann::json json{{"cluster", reply.catalog().cluster_id()},
                       {"catalog_version", reply.catalog().version()},
                       {"members", nlohmann::json::array()}};
+  json.update(ScalingJson(reply.catalog()));
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   fmt::print("{}\n", json.dump(2));
   return absl::OkStatus();
@@ -200,12 +203,6 @@ absl::Status Cluster::Join(uint64_t gid, const std::vector<std::string>& address
 
 absl::Status Cluster::Leave(uint64_t gid) {
   KDB_RETURN_IF_ERROR(meta_.Leave(gid, options_.timeout));
-  return Done();
-}
-
-absl::Status Cluster::Move(uint64_t gid, const std::string& slots) {
-  KDB_ASSIGN_OR_RETURN(std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
-  KDB_RETURN_IF_ERROR(meta_.Move(gid, {parsed.begin(), parsed.end()}, options_.timeout));
   return Done();
 }
 

@@ -27,8 +27,8 @@ class Cluster {
  public:
   explicit Cluster(const ClusterOptions& options);
 
-  // Groups, members, leader, term, lag, slots, keys, bytes. A member that does not answer, or at
-  // whose address another directory does, is shown as unknown.
+  // Groups, members, leader, term, lag, slots, keys, bytes, moves. A member is shown as unknown if
+  // it does not answer, or if a server with another directory answers at its address.
   absl::Status Status();
   // Once in a cluster's life: makes the servers at these addresses the meta group.
   absl::Status Bootstrap(const std::vector<std::string>& addresses);
@@ -36,7 +36,6 @@ class Cluster {
   absl::Status Register(uint64_t gid, const std::vector<std::string>& addresses);
   absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses);
   absl::Status Leave(uint64_t gid);
-  absl::Status Move(uint64_t gid, const std::string& slots);
   absl::Status TransferLeader(uint64_t gid, uint64_t member);
   // proto/meta.proto says what these do.
   absl::Status Cordon(const metapb::CordonRequest& request);

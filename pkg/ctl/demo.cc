@@ -2,19 +2,20 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <grpcpp/grpcpp.h>
-#include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <map>
-#include <nlohmann/json.hpp>
 
+#include "pkg/base/mutex.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/demo_dir.h"
 #include "pkg/ctl/probe.h"
+#include "pkg/ctl/rebalance_plan.h"
+#include "pkg/ctl/terminal.h"
 #include "pkg/ctl/transcript.h"
 #include "pkg/env/errno_status.h"
 #include "pkg/env/file_system.h"
@@ -27,22 +28,6 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kStartTimeout{60'000};
 constexpr milliseconds kStep{20};
-constexpr uint64_t kGroup = 1;
-
-sigset_t Signals() {
-  sigset_t set;
-  sigemptyset(&set);
-  sigaddset(&set, SIGINT);
-  sigaddset(&set, SIGTERM);
-  return set;
-}
-
-// SIGINT or SIGTERM came, within `timeout`.
-bool WaitForSignal(milliseconds timeout) {
-  sigset_t set = Signals();
-  timespec wait{timeout.count() / 1000, (timeout.count() % 1000) * 1'000'000};
-  return sigtimedwait(&set, nullptr, &wait) > 0;
-}
 
 void Say(const std::string& line) {
   fmt::print("{}\n", line);
@@ -52,14 +37,17 @@ void Say(const std::string& line) {
 class Demo {
  public:
   Demo(const DemoOptions& options, std::vector<DemoProcess> processes)
-      : options_(options), fs_(NewPosixFileSystem()), processes_(std::move(processes)) {}
+      : options_(options),
+        fs_(NewPosixFileSystem()),
+        processes_(std::move(processes)),
+        listed_(processes_) {}
 
   absl::Status Run() {
     KDB_RETURN_IF_ERROR(Prepare());
     auto start = std::chrono::steady_clock::now();
-    supervisor_ =
-        std::make_unique<Supervisor>(SupervisorOptions{.restart = options_.supervise}, Specs(),
-                                     [this](const auto& children) { WriteState(children); });
+    supervisor_ = std::make_unique<Supervisor>(
+        SupervisorOptions{.restart = options_.supervise}, Specs(processes_),
+        [this](const auto& children) { WriteState(children); });
     absl::Status status = Serve(start);
     Say("stopping");
     absl::Status stopped = supervisor_->Stop();
@@ -73,7 +61,7 @@ class Demo {
     KDB_RETURN_IF_ERROR(CheckPrograms());
     KDB_ASSIGN_OR_RETURN(DemoDir dir, DemoDir::Claim(*fs_, options_.dir));
     dir_ = std::make_unique<DemoDir>(std::move(dir));
-    KDB_RETURN_IF_ERROR(CheckPorts());
+    KDB_RETURN_IF_ERROR(CheckPorts(processes_));
     if (options_.fresh) KDB_RETURN_IF_ERROR(dir_->Clear());
     KDB_RETURN_IF_ERROR(CreateDirs(*fs_, options_.dir + "/logs"));
     WriteState({});
@@ -105,8 +93,8 @@ class Demo {
     return absl::OkStatus();
   }
 
-  absl::Status CheckPorts() const {
-    for (const DemoProcess& p : processes_) {
+  static absl::Status CheckPorts(const std::vector<DemoProcess>& processes) {
+    for (const DemoProcess& p : processes) {
       for (const std::string& address : {p.address, p.admin, p.kv_api}) {
         if (address.empty()) continue;
         int port = std::atoi(address.c_str() + address.rfind(':') + 1);
@@ -121,64 +109,126 @@ class Demo {
     return absl::OkStatus();
   }
 
-  std::vector<ChildSpec> Specs() const {
+  static std::vector<ChildSpec> Specs(const std::vector<DemoProcess>& processes) {
     std::vector<ChildSpec> specs;
-    for (const DemoProcess& p : processes_) specs.push_back(p.spec);
+    for (const DemoProcess& p : processes) specs.push_back(p.spec);
     return specs;
   }
 
-  std::vector<std::string> Addresses(const std::string& kind) const {
+  std::vector<std::string> Addresses(const std::string& kind, uint64_t gid = 0) const {
     std::vector<std::string> addresses;
     for (const DemoProcess& p : processes_) {
-      if (p.kind == kind) addresses.push_back(p.address);
+      if (p.kind == kind && p.gid == gid) addresses.push_back(p.address);
     }
     return addresses;
   }
 
   absl::Status Serve(std::chrono::steady_clock::time_point start) {
-    KDB_RETURN_IF_ERROR(BringUp());
+    rpc::MetaClient meta({.seeds = Addresses("meta")}, Random(SystemSeed()));
+    KDB_ASSIGN_OR_RETURN(const catalog::Catalog catalog, BringUpMeta(meta));
+    groups_ =
+        ChooseDemoGroups(catalog, options_.groups, [this](uint64_t gid) { return HasData(gid); });
+    KDB_ASSIGN_OR_RETURN(const bool play, ShouldPlay(catalog));
+    // The script joins group 1 itself, and expects no other group.
+    KDB_RETURN_IF_ERROR(play ? meta.Register(1, Addresses("kv", 1), kStartTimeout)
+                             : BringUpGroups(meta));
+    if (!play) KDB_RETURN_IF_ERROR(AssignFreeSlots(meta, catalog));
+    KDB_RETURN_IF_ERROR(AwaitAll("proxy", 0, "/readyz"));
+    for (const std::string& server : Addresses("meta")) KDB_RETURN_IF_ERROR(AwaitGroup(server));
     Say(fmt::format("healthy after {} ms", std::chrono::duration_cast<milliseconds>(
                                                std::chrono::steady_clock::now() - start)
                                                .count()));
-    absl::Status played = options_.script.empty()
-                              ? absl::OkStatus()
-                              : PlayTranscript(transcript_, static_cast<int>(options_.port));
+    const absl::Status played =
+        play ? PlayTranscript(transcript_, static_cast<int>(options_.port)) : absl::OkStatus();
     if (options_.check) {
       if (played.ok()) Say("the transcript matches");
       return played;
     }
     if (!played.ok()) Say(fmt::format("note: {}", std::string(played.message())));
+    if (play && groups_.size() > 1) KDB_RETURN_IF_ERROR(BringUpGroups(meta));
     Say(HowToConnect(options_, processes_));
     while (!WaitForSignal(milliseconds(60'000))) {
     }
     return absl::OkStatus();
   }
 
-  // Servers up, meta bootstrapped, the group registered and, without a script, joined with all
-  // slots; proxies ready.
-  absl::Status BringUp() {
-    for (const DemoProcess& p : processes_) {
-      if (p.kind != "proxy") KDB_RETURN_IF_ERROR(Await(p, "/startupz"));
-    }
-    rpc::MetaClient meta({.seeds = Addresses("meta")}, Random(SystemSeed()));
+  absl::StatusOr<catalog::Catalog> BringUpMeta(rpc::MetaClient& meta) {
+    KDB_RETURN_IF_ERROR(AwaitAll("meta", 0, "/startupz"));
+    KDB_RETURN_IF_ERROR(AwaitAll("kv", 1, "/startupz"));
     KDB_RETURN_IF_ERROR(meta.Bootstrap(Addresses("meta"), kStartTimeout).status());
+    KDB_RETURN_IF_ERROR(AwaitAll("meta", 0, "/readyz"));
+    KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta.Query(kStartTimeout));
+    return reply.catalog();
+  }
+
+  bool HasData(uint64_t gid) const {
+    const absl::StatusOr<std::vector<DemoProcess>> servers = DemoGroupLayout(options_, gid);
+    return servers.ok() && ::access(servers->front().dir.c_str(), F_OK) == 0;
+  }
+
+  // In a cluster that was scaled, the script's `shardgroup move` would take all slots back.
+  absl::StatusOr<bool> ShouldPlay(const catalog::Catalog& catalog) const {
+    if (options_.script.empty()) return false;
+    const auto& groups = catalog.groups();
+    if (std::none_of(groups.begin(), groups.end(), [this](const catalog::Group& group) {
+          return group.gid() != 1 && HasData(group.gid());
+        })) {
+      return true;
+    }
+    const std::string why = fmt::format(
+        "the script is not played, because the cluster in {} has groups other than group 1; "
+        "--fresh starts anew",
+        options_.dir);
+    if (options_.check) return absl::FailedPreconditionError(why);
+    Say(fmt::format("note: {}", why));
+    return false;
+  }
+
+  absl::Status BringUpGroups(rpc::MetaClient& meta) {
+    for (const DemoGroup& group : groups_) {
+      if (group.gid != 1) KDB_RETURN_IF_ERROR(StartGroup(group.gid));
+    }
+    for (const DemoGroup& group : groups_) {
+      if (group.gid != 1) KDB_RETURN_IF_ERROR(AwaitAll("kv", group.gid, "/startupz"));
+      if (group.leaving) continue;  // it may be retired at any moment
+      KDB_RETURN_IF_ERROR(meta.Register(group.gid, Addresses("kv", group.gid), kStartTimeout));
+      KDB_RETURN_IF_ERROR(meta.Join(group.gid, Addresses("kv", group.gid), kStartTimeout));
+    }
+    for (const DemoGroup& group : groups_) {
+      if (!group.leaving) KDB_RETURN_IF_ERROR(AwaitAll("kv", group.gid, "/readyz"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status StartGroup(uint64_t gid) {
+    KDB_ASSIGN_OR_RETURN(const std::vector<DemoProcess> servers, DemoGroupLayout(options_, gid));
+    KDB_RETURN_IF_ERROR(CheckPorts(servers));
+    processes_.insert(processes_.end(), servers.begin(), servers.end());
+    {
+      MutexLock lock(mu_);
+      listed_ = processes_;
+    }
+    supervisor_->Add(Specs(servers));
+    return absl::OkStatus();
+  }
+
+  // The first group gets the slots without an owner. All others stay where they are.
+  absl::Status AssignFreeSlots(rpc::MetaClient& meta, const catalog::Catalog& catalog) const {
+    const shard::SlotGroups owners = GroupsOfSlots(catalog);
+    std::vector<uint32_t> slots;
+    for (uint32_t slot = 0; slot < shard::kSlots; ++slot) {
+      if (owners[slot] == 0) slots.push_back(slot);
+    }
+    if (slots.empty()) return absl::OkStatus();
+    const auto first = std::find_if(groups_.begin(), groups_.end(),
+                                    [](const DemoGroup& group) { return !group.leaving; });
+    return meta.Move(first->gid, slots, kStartTimeout);
+  }
+
+  absl::Status AwaitAll(const std::string& kind, uint64_t gid, const std::string& probe) {
     for (const DemoProcess& p : processes_) {
-      if (p.kind == "meta") KDB_RETURN_IF_ERROR(Await(p, "/readyz"));
+      if (p.kind == kind && p.gid == gid) KDB_RETURN_IF_ERROR(Await(p, probe));
     }
-    KDB_RETURN_IF_ERROR(meta.Register(kGroup, Addresses("kv"), kStartTimeout));
-    if (options_.script.empty()) {
-      KDB_RETURN_IF_ERROR(meta.Join(kGroup, Addresses("kv"), kStartTimeout));
-      std::vector<uint32_t> slots;
-      for (uint32_t slot = 0; slot < 1024; ++slot) slots.push_back(slot);
-      KDB_RETURN_IF_ERROR(meta.Move(kGroup, slots, kStartTimeout));
-      for (const DemoProcess& p : processes_) {
-        if (p.kind == "kv") KDB_RETURN_IF_ERROR(Await(p, "/readyz"));
-      }
-    }
-    for (const DemoProcess& p : processes_) {
-      if (p.kind == "proxy") KDB_RETURN_IF_ERROR(Await(p, "/readyz"));
-    }
-    for (const std::string& server : Addresses("meta")) KDB_RETURN_IF_ERROR(AwaitGroup(server));
     return absl::OkStatus();
   }
 
@@ -233,27 +283,21 @@ class Demo {
   }
 
   void WriteState(const std::vector<Supervisor::Child>& children) {
-    nlohmann::json state{{"port", options_.port}, {"supervisor_pid", getpid()}};
-    for (const DemoProcess& p : processes_) {
-      nlohmann::json process{{"name", p.name},         {"kind", p.kind},     {"address", p.address},
-                             {"admin", p.admin},       {"pid", 0},           {"restarts", 0},
-                             {"log", p.spec.log_path}, {"argv", p.spec.argv}};
-      if (!p.dir.empty()) process["data"] = p.dir;
-      if (!p.kv_api.empty()) process["kv_api"] = p.kv_api;
-      for (const Supervisor::Child& child : children) {
-        if (child.name != p.name) continue;
-        process["pid"] = child.pid;
-        process["restarts"] = child.restarts;
-      }
-      state["processes"].push_back(std::move(process));
+    std::string state;
+    {
+      MutexLock lock(mu_);
+      state = DemoState(options_, listed_, children);
     }
-    absl::Status s = dir_->WriteState(state.dump(2) + "\n");
+    const absl::Status s = dir_->WriteState(state);
     if (!s.ok()) Say(fmt::format("note: {}", std::string(s.message())));
   }
 
   const DemoOptions options_;
   const std::unique_ptr<FileSystem> fs_;
-  const std::vector<DemoProcess> processes_;
+  std::vector<DemoProcess> processes_;
+  std::vector<DemoGroup> groups_;
+  Mutex mu_;
+  std::vector<DemoProcess> listed_ ABSL_GUARDED_BY(mu_);  // a copy for the supervisor's thread
   std::vector<Exchange> transcript_;
   std::unique_ptr<DemoDir> dir_;
   std::unique_ptr<Supervisor> supervisor_;

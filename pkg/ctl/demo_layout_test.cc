@@ -1,10 +1,14 @@
 #include <gmock/gmock.h>
 
+#include <set>
+
 #include "pkg/ctl/demo.h"
+#include "pkg/ctl/move_test_util.h"
 
 namespace kdb::ctl {
 namespace {
 
+using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Not;
 
@@ -37,6 +41,51 @@ TEST(DemoLayout, RefusesWhatDoesNotFit) {
   options.proxies = 1;
   options.port = 65500;
   EXPECT_FALSE(DemoLayout(options).ok());
+  options.port = 65460;
+  EXPECT_TRUE(DemoLayout(options).ok());
+  EXPECT_FALSE(DemoGroupLayout(options, 2).ok());
+  options.port = 20000;
+  for (const uint64_t groups : {0, 11}) {
+    options.groups = groups;
+    EXPECT_THAT(DemoLayout(options).status().ToString(), HasSubstr("--groups"));
+  }
+}
+
+TEST(DemoLayout, GroupsShareNoPortAndNoDirectory) {
+  DemoOptions options;
+  options.replicas = options.proxies = 10;
+  std::vector<DemoProcess> processes = *DemoLayout(options);
+  for (const uint64_t gid : {2, 3}) {
+    const std::vector<DemoProcess> group = *DemoGroupLayout(options, gid);
+    processes.insert(processes.end(), group.begin(), group.end());
+  }
+  std::set<std::string> used;
+  for (const DemoProcess& p : processes) {
+    for (const std::string& name : {p.name, p.address, p.admin, p.kv_api, p.dir}) {
+      EXPECT_TRUE(name.empty() || used.insert(name).second) << name;
+    }
+  }
+  EXPECT_TRUE(used.contains("kdb-demo/kv-0"));
+  EXPECT_TRUE(used.contains("kdb-demo/kv-3-9"));
+}
+
+std::vector<DemoGroup> Chosen(const catalog::Catalog& catalog, uint64_t count, bool has_data) {
+  return ChooseDemoGroups(catalog, count, [has_data](uint64_t) { return has_data; });
+}
+
+TEST(DemoGroups, RunsTheGroupsOfEarlierRuns) {
+  EXPECT_THAT(Chosen({}, 2, false), ElementsAre(DemoGroup{1}, DemoGroup{2}));
+  EXPECT_THAT(Chosen(TwoGroups(512).catalog(), 1, true), ElementsAre(DemoGroup{1}, DemoGroup{2}));
+}
+
+TEST(DemoGroups, NewGroupsGetUnusedIds) {
+  catalog::Catalog catalog = TwoGroups(0).catalog();
+  EXPECT_THAT(Chosen(catalog, 2, false), ElementsAre(DemoGroup{1}, DemoGroup{3}));
+  catalog.mutable_groups()->DeleteSubrange(0, 1);
+  catalog.add_retired(1);
+  EXPECT_THAT(Chosen(catalog, 2, true), ElementsAre(DemoGroup{2}, DemoGroup{3}));
+  EXPECT_THAT(Chosen(WithSecondLeaving(TwoGroups(512)).catalog(), 2, true),
+              ElementsAre(DemoGroup{1}, DemoGroup{2, true}, DemoGroup{3}));
 }
 
 }  // namespace

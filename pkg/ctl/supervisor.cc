@@ -61,6 +61,11 @@ std::string DescribeEnd(int status) {
 Supervisor::Supervisor(const SupervisorOptions& options, std::vector<ChildSpec> specs,
                        std::function<void(const std::vector<Child>&)> on_change)
     : options_(options), on_change_(std::move(on_change)) {
+  Add(std::move(specs));
+  thread_ = std::thread([this] { Run(); });
+}
+
+void Supervisor::Add(std::vector<ChildSpec> specs) {
   MutexLock lock(mu_);
   for (ChildSpec& spec : specs) {
     State state;
@@ -70,7 +75,6 @@ Supervisor::Supervisor(const SupervisorOptions& options, std::vector<ChildSpec> 
     state.backoff = options_.first_restart;
     states_.push_back(std::move(state));
   }
-  thread_ = std::thread([this] { Run(); });
 }
 
 Supervisor::~Supervisor() {

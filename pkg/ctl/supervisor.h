@@ -46,6 +46,9 @@ class Supervisor {
   // Stops what still runs.
   ~Supervisor();
 
+  // Starts more children.
+  void Add(std::vector<ChildSpec> specs);
+
   // SIGTERM by rank, SIGKILL after the timeout; waits. An error names the children that had to be
   // killed or that ended with a status other than 0.
   absl::Status Stop();
