@@ -1,7 +1,11 @@
 #include "pkg/storage/engine_caches.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <utility>
+
+#include "pkg/base/check.h"
 
 namespace kdb::storage {
 namespace {
@@ -20,6 +24,47 @@ constexpr std::chrono::microseconds kLearnPauseInHurry{100};
 constexpr size_t kMissesForHurry = 20;
 // Reads that miss pay for learning values: a replica that nobody reads holds none.
 constexpr size_t kMissesPerStep = 40;
+// Records that are read to find the keys in deleted parts of key ranges: about 50 ms.
+constexpr size_t kMostReadForParts = 100'000;
+
+// How deletions meet the key ranges.
+struct Overlap {
+  KeyCache::Tags whole;         // by the index of the key range
+  std::vector<KeyRange> parts;  // of other key ranges, in order
+};
+
+Overlap OverlapOf(std::span<const KeyRange> ranges, std::span<const KeyRange> deleted) {
+  Overlap overlap;
+  for (const KeyRange& gone : deleted) {
+    auto range = std::ranges::partition_point(
+        ranges, [&gone](const KeyRange& before) { return before.second <= gone.first; });
+    for (; range != ranges.end() && range->first < gone.second; ++range) {
+      if (gone.first <= range->first && range->second <= gone.second) {
+        overlap.whole.set(range - ranges.begin());
+      } else {
+        overlap.parts.emplace_back(std::max(gone.first, range->first),
+                                   std::min(gone.second, range->second));
+      }
+    }
+  }
+  return overlap;
+}
+
+// Finds the tags of keys that come in ascending order. A key's tag is the index of its key range.
+class TagCursor {
+ public:
+  explicit TagCursor(std::span<const KeyRange> ranges) : ranges_(ranges) {}
+
+  std::optional<KeyCache::Tag> TagOf(std::string_view key) {
+    while (at_ < ranges_.size() && ranges_[at_].second <= key) ++at_;
+    if (at_ == ranges_.size() || key < ranges_[at_].first) return std::nullopt;
+    return at_;
+  }
+
+ private:
+  const std::span<const KeyRange> ranges_;
+  KeyCache::Tag at_ = 0;
+};
 
 }  // namespace
 
@@ -31,29 +76,44 @@ EngineCaches::EngineCaches(const Engine& engine, const BufferOptions& options, G
       keys_(options.key_bytes, options.seed),
       values_(options.value_bytes, options.seed),
       key_walk_(ranges_, kMostReadForKeys * options.key_bytes),
-      value_walk_(ranges_, kMostReadForValues * options.value_bytes) {}
+      value_walk_(ranges_, kMostReadForValues * options.value_bytes) {
+  KDB_CHECK(ranges_.size() <= KeyCache::kTags, "{} key ranges are too many", ranges_.size());
+}
 
 void EngineCaches::KeyMissed(std::string_view key, std::optional<char> first_byte) {
   key_misses_.fetch_add(1, std::memory_order_relaxed);
-  if (first_byte) keys_.Put(key, *first_byte);
+  if (!first_byte) return;
+  if (const std::optional<size_t> range = RangeOf(ranges_, key)) {
+    keys_.Put(key, *first_byte, static_cast<KeyCache::Tag>(*range));
+  }
 }
 
 void EngineCaches::ValueMissed(std::string_view key, std::string_view value, uint64_t version) {
-  if (!InRanges(ranges_, key) || !values_.Fill(key, value, version)) return;
+  if (!RangeOf(ranges_, key) || !values_.Fill(key, value, version)) return;
   // One step waits at most: generations are written by the same role.
   if (values_wanted_ && ++value_misses_ == kMissesPerStep) role_.Post([this] { LearnValues(); });
 }
 
-void EngineCaches::AddChanges(const Memtable& changes, uint64_t version, WriteBatch& batch) {
-  const bool has_values = values_.Advance(version);
-  KeyCache::Bulk keys(keys_);
-  changes.AddTo(batch, [&](std::string_view key, const Memtable::Change& newest) {
-    // An empty value is that of a key of an index.
-    if (newest.deleted) {
-      keys.Erase(key);
-    } else if (!newest.value.empty()) {
-      keys.Put(key, newest.value.front());
+void EngineCaches::AddChanges(const Generation& changes, uint64_t version, WriteBatch& batch) {
+  bool has_values = values_.Advance(version);
+  // The ranges go first: the changes that are left in them are newer.
+  const DeletedRanges* deleted = changes.ranges.get();
+  if (deleted != nullptr) {
+    deleted->AddTo(batch);
+    if (ForgetKeys(deleted->Joined())) {
+      has_values = has_values && values_.EraseIf([deleted](std::string_view key) {
+        return deleted->Contains(key);
+      });
+      StartLearning();  // there may be room now
     }
+  }
+  KeyCache::Bulk keys(keys_);
+  TagCursor tags(ranges_);
+  changes.table->AddTo(batch, [&](std::string_view key, const Memtable::Change& newest) {
+    if (deleted != nullptr && deleted->DeletedAfter(key, newest.moment)) return false;
+    const std::optional<KeyCache::Tag> tag = tags.TagOf(key);
+    if (!tag) return true;
+    newest.deleted ? keys.Erase(key) : keys.Put(key, FirstByteOf(newest.value), *tag);
     if (!has_values) return true;
     if (newest.deleted || newest.value.empty()) {
       values_.Erase(key);
@@ -64,12 +124,30 @@ void EngineCaches::AddChanges(const Memtable& changes, uint64_t version, WriteBa
   });
 }
 
-void EngineCaches::Restart() {
-  keys_.Clear();
-  values_.Clear();
-  key_walk_.Restart();
+bool EngineCaches::ForgetKeys(std::span<const KeyRange> deleted) {
+  const Overlap overlap = OverlapOf(ranges_, deleted);
+  if (overlap.whole.any()) keys_.EraseTagged(overlap.whole);
+  if (overlap.parts.empty()) return overlap.whole.any();
+  // Tags cannot name a part of a key range, but the engine still has its keys.
+  RangeWalk walk(overlap.parts, SIZE_MAX);
+  const RangeWalk::State state =
+      Step(walk, kMostReadForParts, [this](std::string_view key, std::string_view) {
+        keys_.Erase(key);
+        return true;
+      });
+  if (state != RangeWalk::State::kComplete) {
+    keys_.Clear();
+    key_walk_.Restart();
+  }
+  return true;
+}
+
+void EngineCaches::StartLearning() {
   value_walk_.Restart();
   values_wanted_ = true;
+  if (keys_.complete() || (learning_keys_ && !keys_.full())) return;
+  keys_.Reopen();
+  key_walk_.Restart();
   if (!ranges_.empty() && !std::exchange(learning_keys_, true)) LearnKeysLater();
 }
 
@@ -90,8 +168,9 @@ void EngineCaches::LearnKeys(size_t most) {
   MutexLock lock(engine_mu_);
   const RangeWalk::State state = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_) {
     KeyCache::Bulk keys(keys_);  // ends before the cache is said to be complete
+    TagCursor tags(ranges_);
     return Step(key_walk_, most, [&](std::string_view key, std::string_view value) {
-      if (!value.empty()) keys.Put(key, value.front());
+      keys.Put(key, FirstByteOf(value), *tags.TagOf(key));
       return !keys_.full();
     });
   }();

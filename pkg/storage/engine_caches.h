@@ -7,21 +7,23 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutex.h"
 #include "pkg/storage/engine.h"
+#include "pkg/storage/generation.h"
 #include "pkg/storage/key_cache.h"
-#include "pkg/storage/memtable.h"
 #include "pkg/storage/range_walk.h"
 #include "pkg/storage/value_cache.h"
 #include "pkg/storage/write_buffer.h"
 
 namespace kdb::storage {
 
-// Thread-safe.
+// Thread-safe. The caches hold only keys of BufferOptions::key_ranges, so deleting other ranges
+// costs them nothing.
 class EngineCaches {
  public:
   // `engine` outlives it; `role` is closed before it ends.
@@ -39,12 +41,14 @@ class EngineCaches {
   Mutex& engine_mu() ABSL_LOCK_RETURNED(engine_mu_) { return engine_mu_; }
   // Adds `changes` to the batch that makes `version` of the engine. The caches change before the
   // engine does: until then, readers ask `changes` first.
-  void AddChanges(const Memtable& changes, uint64_t version, WriteBatch& batch)
+  void AddChanges(const Generation& changes, uint64_t version, WriteBatch& batch)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
-  // The engine is new, or has changed in another way: a new version, of which nothing is known.
-  void Restart() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
+  // Starts to fill the caches in the background. They keep their contents.
+  void StartLearning() ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
 
  private:
+  // Erases the keys of `deleted` from the key cache. False: no key range was touched.
+  bool ForgetKeys(std::span<const KeyRange> deleted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(engine_mu_);
   void LearnKeysLater();
   void LearnKeys(size_t most);
   void LearnValues();

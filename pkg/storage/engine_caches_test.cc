@@ -129,7 +129,7 @@ TEST_F(CachedValueTest, ReadersBesideTheWriterSeeTheirOwnMoment) {
     auto batch = engine->NewBatch();
     batch->Put("n", std::to_string(n));
     batch->Put(std::to_string(n % kKeys), std::to_string(n));
-    if (n % 1000 == 0) batch->DeleteRange("x", "y");  // empties the caches
+    if (n % 1000 == 0) batch->DeleteRange("x", "y");
     EXPECT_TRUE(engine->Write(*batch).ok());
   };
   for (int n = 0; n < kKeys; ++n) write(n);

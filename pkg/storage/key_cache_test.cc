@@ -27,6 +27,23 @@ TEST(KeyCacheTest, KnowsWhatWasPutIn) {
   EXPECT_EQ(cache.Find("b").first_byte, std::nullopt);
 }
 
+TEST(KeyCacheTest, ErasesKeysByTheirTags) {
+  constexpr uint64_t kKeys = 10 * KeyCache::kTags;
+  KeyCache cache(1 << 20, 1);
+  for (uint64_t i = 0; i < kKeys; ++i) cache.Put(Key(i), static_cast<char>(i), i % KeyCache::kTags);
+  cache.SetComplete();
+  Random random(1);
+  KeyCache::Tags tags;
+  for (size_t tag = 0; tag < tags.size(); ++tag) tags[tag] = random.OneIn(2);
+  cache.EraseTagged(tags);
+  EXPECT_TRUE(cache.complete());
+  for (uint64_t i = 0; i < kKeys; ++i) {
+    const bool erased = tags[i % KeyCache::kTags];
+    ASSERT_EQ(cache.Find(Key(i)).first_byte,
+              erased ? std::nullopt : std::optional(static_cast<char>(i)));
+  }
+}
+
 TEST(KeyCacheTest, IsCompleteWhenItWasToldAndUntilItIsCleared) {
   KeyCache cache(1 << 20, 1);
   EXPECT_FALSE(cache.complete());

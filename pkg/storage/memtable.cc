@@ -152,8 +152,8 @@ void Memtable::AddTo(WriteBatch& batch, Wanted wanted) const {
 class Memtable::RecordIterator final : public ChangeIterator {
  public:
   RecordIterator(const Memtable& table, uint64_t moment, std::string_view lower,
-                 std::string_view upper)
-      : table_(table), moment_(moment), lower_(lower), upper_(upper) {}
+                 std::string_view upper, const DeletedRanges* deleted)
+      : table_(table), moment_(moment), lower_(lower), upper_(upper), deleted_(deleted) {}
 
   bool Valid() const override { return at_ < read_.size(); }
   void SeekToFirst() override { Start(/*forward=*/true, lower_, /*inclusive=*/true); }
@@ -232,7 +232,10 @@ class Memtable::RecordIterator final : public ChangeIterator {
     last_ = record;
     if (record == nullptr) return false;
     const Change* change = AsOf(*record, moment_);
-    if (change != nullptr) read_.push_back({record, change});
+    if (change != nullptr &&
+        (deleted_ == nullptr || !deleted_->DeletedAfter(record->key(), change->moment))) {
+      read_.push_back({record, change});
+    }
     return n + 1 < count_;
   }
 
@@ -240,6 +243,7 @@ class Memtable::RecordIterator final : public ChangeIterator {
   const uint64_t moment_;
   const std::string lower_;
   const std::string upper_;
+  const DeletedRanges* const deleted_;
   bool forward_ = true;
   size_t count_ = kFirstRead;  // of the next read
   std::vector<Item> read_;
@@ -248,9 +252,10 @@ class Memtable::RecordIterator final : public ChangeIterator {
 };
 
 std::unique_ptr<ChangeIterator> Memtable::NewIterator(uint64_t moment, std::string_view lower,
-                                                      std::string_view upper) const {
+                                                      std::string_view upper,
+                                                      const DeletedRanges* deleted) const {
   PutInOrder();
-  return std::make_unique<RecordIterator>(*this, moment, lower, upper);
+  return std::make_unique<RecordIterator>(*this, moment, lower, upper, deleted);
 }
 
 }  // namespace kdb::storage

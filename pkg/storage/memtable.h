@@ -15,6 +15,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
 #include "pkg/base/mutex.h"
+#include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/huge_pages.h"
 #include "pkg/storage/key_index.h"
@@ -54,9 +55,11 @@ class Memtable {
   void Prefetch(std::vector<HashedKey>* keys) const;
   // The same of the first thing that Put or Delete reads.
   void PrefetchIndex(const HashedKey& key) const { records_.Prefetch(key.hash); }
-  // The table must outlive it.
+  // Skips changes that `deleted`, if not null, has deleted since. It and the table must outlive the
+  // iterator.
   std::unique_ptr<ChangeIterator> NewIterator(uint64_t moment, std::string_view lower,
-                                              std::string_view upper) const;
+                                              std::string_view upper,
+                                              const DeletedRanges* deleted) const;
   // Adds the last change of each key for which `wanted` holds, in the order of keys; none of a key
   // that came and went. Nobody adds to the table meanwhile.
   using Wanted = absl::FunctionRef<bool(std::string_view key, const Change& newest)>;

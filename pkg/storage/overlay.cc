@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/key_hash.h"
 #include "pkg/storage/merged_iterator.h"
 
@@ -25,39 +26,6 @@ struct Entry {
 // Entries by key, for iterators.
 using SortedEntries = std::map<std::string_view, const Entry*>;
 
-// Disjoint intervals [begin, end) of which the base's keys are gone.
-class DeletedRanges {
- public:
-  bool empty() const { return ends_.empty(); }
-  void Clear() { ends_.clear(); }
-  void AddTo(WriteBatch& batch) const {
-    for (const auto& [begin, end] : ends_) batch.DeleteRange(begin, end);
-  }
-
-  void Add(std::string_view begin, std::string_view end) {
-    std::string from(begin), to(end);
-    auto it = ends_.upper_bound(from);
-    if (it != ends_.begin() && std::prev(it)->second >= from) --it;
-    while (it != ends_.end() && it->first <= to) {
-      from = std::min(from, it->first);
-      to = std::max(to, it->second);
-      it = ends_.erase(it);
-    }
-    ends_.emplace(std::move(from), std::move(to));
-  }
-
-  // The interval that contains `key`, or nullptr.
-  const std::pair<const std::string, std::string>* Find(std::string_view key) const {
-    auto it = ends_.upper_bound(key);
-    if (it == ends_.begin()) return nullptr;
-    --it;
-    return key < it->second ? &*it : nullptr;
-  }
-
- private:
-  std::map<std::string, std::string, std::less<>> ends_;  // begin -> end
-};
-
 // What a savepoint needs to go back: entries that are older than it, as they were.
 struct Savepoint {
   struct Before {
@@ -71,59 +39,6 @@ struct Savepoint {
   size_t entries = 0;
   size_t bytes = 0;
   size_t bytes_since_mark = 0;
-};
-
-// The base's keys that no interval hides.
-class ShownKeys final : public Iterator {
- public:
-  ShownKeys(std::unique_ptr<Iterator> base, const DeletedRanges& hidden)
-      : base_(std::move(base)), hidden_(hidden) {}
-
-  bool Valid() const override { return base_->Valid(); }
-  void SeekToFirst() override {
-    base_->SeekToFirst();
-    SkipForward();
-  }
-  void SeekToLast() override {
-    base_->SeekToLast();
-    SkipBackward();
-  }
-  void Seek(std::string_view key) override {
-    base_->Seek(key);
-    SkipForward();
-  }
-  void SeekForPrev(std::string_view key) override {
-    base_->SeekForPrev(key);
-    SkipBackward();
-  }
-  void Next() override {
-    base_->Next();
-    SkipForward();
-  }
-  void Prev() override {
-    base_->Prev();
-    SkipBackward();
-  }
-  std::string_view key() const override { return base_->key(); }
-  std::string_view value() const override { return base_->value(); }
-  absl::Status status() const override { return base_->status(); }
-
- private:
-  const std::pair<const std::string, std::string>* Hiding() const {
-    return base_->Valid() ? hidden_.Find(base_->key()) : nullptr;
-  }
-  void SkipForward() {
-    while (const auto* range = Hiding()) base_->Seek(range->second);
-  }
-  void SkipBackward() {
-    while (const auto* range = Hiding()) {
-      base_->SeekForPrev(range->first);
-      if (base_->Valid() && base_->key() == range->first) base_->Prev();
-    }
-  }
-
-  const std::unique_ptr<Iterator> base_;
-  const DeletedRanges& hidden_;
 };
 
 // The overlay's own changes within [lower, upper).
@@ -251,14 +166,14 @@ class Overlay::Impl {
       if (it->second->deleted) return std::nullopt;
       return FirstByteOf(it->second->value);
     }
-    if (!ranges_.empty() && ranges_.Find(key) != nullptr) return std::nullopt;
+    if (!ranges_.empty() && ranges_.Contains(key)) return std::nullopt;
     return base_.FirstByte(key);
   }
   std::unique_ptr<Iterator> NewIterator(std::string_view lower, std::string_view upper) {
     std::unique_ptr<Iterator> base = base_.NewIterator(lower, upper);
     if (empty()) return base;
     Sort();
-    if (!ranges_.empty()) base = std::make_unique<ShownKeys>(std::move(base), ranges_);
+    base = ranges_.Hide(std::move(base));
     return MergeIterators(std::move(base), std::make_unique<EntryIterator>(sorted_, lower, upper));
   }
 
@@ -271,7 +186,7 @@ class Overlay::Impl {
       *value = it->second->value;
       return true;
     }
-    if (!ranges_.empty() && ranges_.Find(key) != nullptr) return false;
+    if (!ranges_.empty() && ranges_.Contains(key)) return false;
     return base_.Get(key, value);
   }
 

@@ -37,10 +37,11 @@ absl::StatusOr<RangeWalk::State> RangeWalk::Step(const Engine& engine, size_t mo
   return State::kUnderWay;
 }
 
-bool InRanges(std::span<const RangeWalk::Range> ranges, std::string_view key) {
+std::optional<size_t> RangeOf(std::span<const KeyRange> ranges, std::string_view key) {
   const auto range = std::ranges::partition_point(
-      ranges, [key](const RangeWalk::Range& before) { return before.second <= key; });
-  return range != ranges.end() && range->first <= key;
+      ranges, [key](const KeyRange& before) { return before.second <= key; });
+  if (range == ranges.end() || range->first > key) return std::nullopt;
+  return range - ranges.begin();
 }
 
 }  // namespace kdb::storage

@@ -3,13 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/engine.h"
 
 namespace kdb::storage {
@@ -17,7 +18,7 @@ namespace kdb::storage {
 // Not thread-safe.
 class RangeWalk {
  public:
-  using Range = std::pair<std::string, std::string>;  // [first, second)
+  using Range = KeyRange;
   enum class State : uint8_t { kUnderWay, kComplete, kGivenUp };
   // False: the cache is full.
   using Visit = absl::FunctionRef<bool(std::string_view key, std::string_view value)>;
@@ -43,7 +44,7 @@ class RangeWalk {
   Progress progress_;
 };
 
-// Whether one of `ranges`, which are in order, has the key.
-bool InRanges(std::span<const RangeWalk::Range> ranges, std::string_view key);
+// The index of the range that has the key, if one does. `ranges` are in order.
+std::optional<size_t> RangeOf(std::span<const KeyRange> ranges, std::string_view key);
 
 }  // namespace kdb::storage

@@ -113,6 +113,20 @@ void RecordRing::Erase(std::string_view key, uint32_t hash) {
   if (const std::optional<size_t> slot = SlotOf(key, hash)) FreeSlot(*slot);
 }
 
+void RecordRing::EraseIf(absl::FunctionRef<bool(std::string_view key)> doomed) {
+  std::vector<Slot> slots(slots_.size());
+  slots_.swap(slots);
+  for (const Slot& slot : slots) {
+    if (slot.offset == kFree) continue;
+    if (doomed(RecordAt(slot.offset).key)) {
+      --keys_;
+    } else {
+      AddSlot(slot);
+    }
+  }
+  if (empty()) Clear();
+}
+
 void RecordRing::Clear() {
   slots_ = std::vector<Slot>();
   ring_.reset();

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+
 namespace kdb::storage {
 
 // Not thread-safe. A record is shorter than 64 KiB and than half of the ring.
@@ -27,7 +29,10 @@ class RecordRing {
   // False: there was no room, and the ring does not have the key any more.
   bool Put(std::string_view key, uint32_t hash, std::string_view value, WhenFull when_full);
   void Erase(std::string_view key, uint32_t hash);
+  // Reads every key. If none is left, the ring gives its memory back.
+  void EraseIf(absl::FunctionRef<bool(std::string_view key)> doomed);
   void Clear();
+  bool empty() const { return keys_ == 0; }
 
   // What Find reads first and second, only to be prefetched; may be null.
   const char* AddressInIndex(uint32_t hash) const;

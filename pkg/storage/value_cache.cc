@@ -114,13 +114,16 @@ void ValueCache::Erase(std::string_view key) {
   place.segment.ring.Erase(key, place.hash);
 }
 
-void ValueCache::Clear() {
-  if (!Advance(version_ + 1)) return;
+bool ValueCache::EraseIf(absl::FunctionRef<bool(std::string_view key)> doomed) {
+  bool any_left = false;
   for (const std::unique_ptr<Segment>& segment : segments_) {
     MutexLock lock(segment->mu);
-    segment->ring.Clear();
+    segment->ring.EraseIf(doomed);
+    any_left |= !segment->ring.empty();
   }
-  used_ = false;
+  // No reader has the new version yet, so Fill adds nothing meanwhile.
+  used_ = any_left;
+  return any_left;
 }
 
 }  // namespace kdb::storage

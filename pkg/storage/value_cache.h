@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "pkg/base/siphash.h"
 
 namespace kdb::storage {
@@ -41,8 +42,9 @@ class ValueCache {
   // The key has this value. It pushes no other key out; false: there was no room.
   bool Offer(std::string_view key, std::string_view value);
   void Erase(std::string_view key);
-  // Advances, too.
-  void Clear();
+  // Call it after Advance. Reads every key, and locks one segment at a time. Returns false if the
+  // cache is empty now, as Advance does.
+  bool EraseIf(absl::FunctionRef<bool(std::string_view key)> doomed);
 
  private:
   class Segment;

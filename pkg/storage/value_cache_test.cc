@@ -39,12 +39,20 @@ TEST(ValueCacheTest, AValueThatGrowsTooLongIsForgotten) {
   EXPECT_FALSE(cache.Fill("k", longest + "v", 0));
 }
 
-TEST(ValueCacheTest, ClearMakesANewVersionThatHoldsNothing) {
+TEST(ValueCacheTest, EraseIfKeepsTheOtherKeys) {
   ValueCache cache(20 << 20, 1);
-  for (int i = 0; i < 100; ++i) ASSERT_TRUE(cache.Fill(std::to_string(i), "v", 0));
-  cache.Clear();
-  ASSERT_TRUE(cache.Fill("other", "v", 1));
-  for (int i = 0; i < 100; ++i) EXPECT_EQ(Cached(cache, std::to_string(i), 1), "(none)");
+  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(cache.Fill(std::to_string(i), "v", 0));
+  cache.Advance(1);
+  EXPECT_TRUE(cache.EraseIf([](std::string_view key) { return key.ends_with('7'); }));
+  for (int i = 0; i < 1000; ++i) {
+    EXPECT_EQ(Cached(cache, std::to_string(i), 1), i % 10 == 7 ? "(none)" : "v");
+  }
+  cache.Advance(2);
+  EXPECT_FALSE(cache.EraseIf([](std::string_view) { return true; }));
+  EXPECT_FALSE(cache.Advance(3)) << "an empty cache needs no changes";
+  ASSERT_TRUE(cache.Fill("other", "v", 3));
+  EXPECT_EQ(Cached(cache, "other", 3), "v");
+  EXPECT_EQ(Cached(cache, "1", 3), "(none)");
 }
 
 TEST(ValueCacheTest, WithoutMemoryItHoldsNothing) {

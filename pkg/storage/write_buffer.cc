@@ -13,8 +13,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
 #include "pkg/storage/engine_caches.h"
-#include "pkg/storage/memtable.h"
-#include "pkg/storage/merged_iterator.h"
+#include "pkg/storage/generation.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::storage {
@@ -23,6 +22,8 @@ namespace {
 constexpr int kShares = 3;  // of the memory: two generations and a batch
 // A longer value is left to readers who have time.
 constexpr size_t kMaxQuickValue = 32 << 10;
+// This many deleted ranges end a generation: every batch that deletes one copies them all.
+constexpr size_t kMostRanges = 1024;
 constexpr size_t kKeptBatchBytes = 1 << 20;
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
@@ -87,9 +88,9 @@ class Batch final : public WriteBatch {
 
 // What a moment is looked up in.
 struct View {
-  std::shared_ptr<Memtable> younger = std::make_shared<Memtable>();
-  std::shared_ptr<const Memtable> older;  // null at first
-  bool written = true;                    // `engine` has what `older` holds
+  Generation younger = {std::make_shared<Memtable>()};
+  Generation older;     // has no table at first
+  bool written = true;  // `engine` has what `older` holds
   std::shared_ptr<const Reader> engine;
   std::shared_ptr<const Reader> memory;  // the same without its disk
   uint64_t version = 0;                  // of these two, for the value cache
@@ -124,8 +125,8 @@ class Moment final : public Reader {
   // Returns the keys that memory probably does not hold.
   std::vector<std::string_view> PrefetchOrMiss(std::span<const std::string_view> keys) const {
     std::vector<Memtable::HashedKey> hashed(keys.begin(), keys.end());
-    view_->younger->Prefetch(&hashed);
-    if (view_->older != nullptr) view_->older->Prefetch(&hashed);
+    view_->younger.table->Prefetch(&hashed);
+    if (view_->older.table != nullptr) view_->older.table->Prefetch(&hashed);
     std::vector<std::string_view> missed;
     missed.reserve(hashed.size());
     for (const Memtable::HashedKey& key : hashed) missed.push_back(key.key);
@@ -134,9 +135,9 @@ class Moment final : public Reader {
   // Of what memory holds; nullptr: the engine has to be asked.
   const Memtable::Change* Find(std::string_view key) const {
     const Memtable::HashedKey hashed(key);
-    const Memtable::Change* change = view_->younger->Find(hashed, number_);
-    if (change != nullptr || view_->older == nullptr) return change;
-    return view_->older->Find(hashed, number_);
+    const Memtable::Change* change = view_->younger.Find(hashed, number_);
+    if (change != nullptr || view_->older.table == nullptr) return change;
+    return view_->older.Find(hashed, number_);
   }
   const Reader& engine() const { return memory_only_ ? *view_->memory : *view_->engine; }
 
@@ -150,12 +151,9 @@ class Moment final : public Reader {
   }
   std::unique_ptr<Iterator> WithChanges(std::unique_ptr<Iterator> it, std::string_view lower,
                                         std::string_view upper) const {
-    if (!view_->written) {
-      it = MergeIterators(std::move(it), view_->older->NewIterator(number_, lower, upper));
-    }
-    std::unique_ptr<ChangeIterator> younger =
-        view_->younger->NewIterator(KDB_MUTANT(scan_misses_memory) ? 0 : number_, lower, upper);
-    return MergeIterators(std::move(it), std::move(younger), view_);
+    if (!view_->written) it = view_->older.Over(std::move(it), number_, lower, upper);
+    const uint64_t moment = KDB_MUTANT(scan_misses_memory) ? 0 : number_;
+    return view_->younger.Over(std::move(it), moment, lower, upper, view_);
   }
 
   const std::shared_ptr<const View> view_;
@@ -174,7 +172,7 @@ class BufferedEngine final : public Engine {
         role_(executor),
         caches_(*engine_, options, role_) {
     MutexLock lock(caches_.engine_mu());
-    caches_.Restart();
+    caches_.StartLearning();
     Publish(OverEngine(), 0);
   }
   ~BufferedEngine() override { role_.Close(); }
@@ -212,14 +210,20 @@ class BufferedEngine final : public Engine {
 
   absl::Status Write(WriteBatch& batch) override {
     const auto& changes = static_cast<const Batch&>(batch);
-    if (changes.has_ranges()) return WriteThrough(changes);
     Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
     MutexLock lock(write_mu_);
-    const std::shared_ptr<const View> view = Present();
-    const uint64_t moment = LastMoment() + 1;
-    AddTo(*view->younger, moment, changes);
-    Publish(view, moment);
+    std::shared_ptr<const View> view = Present();
+    std::shared_ptr<DeletedRanges> ranges;
+    if (changes.has_ranges()) {
+      const DeletedRanges* before = view->younger.ranges.get();
+      ranges = std::make_shared<DeletedRanges>(before == nullptr ? DeletedRanges() : *before);
+      auto next = std::make_shared<View>(*view);
+      next->younger.ranges = ranges;
+      view = std::move(next);
+    }
+    const uint64_t moment = AddTo(*view->younger.table, ranges.get(), LastMoment() + 1, changes);
+    Publish(std::move(view), moment);
     return absl::OkStatus();
   }
 
@@ -239,10 +243,14 @@ class BufferedEngine final : public Engine {
   }
   uint64_t ApproximateBytes() const override {
     const std::shared_ptr<const View> view = Present();
-    const uint64_t waiting = view->written ? 0 : view->older->bytes();
-    return engine_->ApproximateBytes() + view->younger->bytes() + waiting;
+    const uint64_t waiting = view->written ? 0 : view->older.table->bytes();
+    return engine_->ApproximateBytes() + view->younger.table->bytes() + waiting;
   }
-  uint64_t UnflushedRangeDeletes() const override { return engine_->UnflushedRangeDeletes(); }
+  uint64_t UnflushedRangeDeletes() const override {
+    const std::shared_ptr<const View> view = Present();
+    const uint64_t waiting = view->written ? 0 : view->older.range_count();
+    return engine_->UnflushedRangeDeletes() + view->younger.range_count() + waiting;
+  }
   void StopWaiting() override { engine_->StopWaiting(); }
 
  private:
@@ -276,7 +284,7 @@ class BufferedEngine final : public Engine {
   void Throttle(const Batch& changes) const {
     if (pause_ == nullptr) return;
     const std::shared_ptr<const View> view = Present();
-    const size_t half = generation_bytes_ / 2, bytes = view->younger->bytes();
+    const size_t half = generation_bytes_ / 2, bytes = view->younger.table->bytes();
     if (view->written || bytes <= half || bytes >= generation_bytes_) return;
     const std::chrono::nanoseconds usual = static_cast<int64_t>(changes.count()) * kPausePerChange +
                                            static_cast<int64_t>(changes.bytes()) * kPausePerByte;
@@ -288,7 +296,9 @@ class BufferedEngine final : public Engine {
   // For the next batch.
   absl::Status MakeRoom() {
     std::shared_ptr<const View> view = Present();
-    if (view->younger->bytes() < generation_bytes_ && !failed_) return absl::OkStatus();
+    const bool has_room = view->younger.table->bytes() < generation_bytes_ &&
+                          view->younger.range_count() < kMostRanges;
+    if (has_room && !failed_) return absl::OkStatus();
     if (!view->written) {
       MutexLock lock(caches_.engine_mu());
       KDB_RETURN_IF_ERROR(WriteOlder());
@@ -297,7 +307,7 @@ class BufferedEngine final : public Engine {
     // With the oldest generation, for giving its memory back takes long. Not with the view: the
     // task may outlive the engine, and snapshots must not.
     role_.Post([this, oldest = std::exchange(view, nullptr)->older]() mutable {
-      oldest.reset();
+      oldest = {};
       MutexLock lock(caches_.engine_mu());
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
@@ -311,7 +321,8 @@ class BufferedEngine final : public Engine {
     if (!present->written) return;
     auto next = std::make_shared<View>(*present);
     next->older = present->younger;
-    next->younger = spare_ ? std::move(spare_) : std::make_shared<Memtable>(next->older->keys());
+    next->younger = {spare_ ? std::move(spare_)
+                            : std::make_shared<Memtable>(next->older.table->keys())};
     next->written = false;
     Publish(std::move(next), LastMoment());
   }
@@ -320,7 +331,7 @@ class BufferedEngine final : public Engine {
     const std::shared_ptr<const View> before = Present();
     if (before->written) return absl::OkStatus();
     std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
-    caches_.AddChanges(*before->older, before->version + 1, *batch);
+    caches_.AddChanges(before->older, before->version + 1, *batch);
     if (KDB_MUTANT(flush_runs_ahead)) AddNewestSystemRecord(*batch);
     KDB_RETURN_IF_ERROR(engine_->Write(*batch));
     failed_ = false;
@@ -328,7 +339,7 @@ class BufferedEngine final : public Engine {
     std::shared_ptr<View> after = OverEngine();
     after->older = before->older;
     // A flush may have ended one generation early.
-    const size_t keys = before->older->keys();
+    const size_t keys = before->older.table->keys();
     auto spare = std::make_shared<Memtable>(std::max(keys, std::exchange(written_keys_, keys)));
     MutexLock lock(write_mu_);
     spare_.swap(spare);
@@ -343,52 +354,28 @@ class BufferedEngine final : public Engine {
     BeginGeneration();
     return WriteOlder();
   }
-  absl::Status WriteThrough(const Batch& changes) {
-    MutexLock lock(caches_.engine_mu());
-    KDB_RETURN_IF_ERROR(WriteOlder());
-    MutexLock write(write_mu_);
-    std::vector<std::pair<std::string_view, std::string_view>> ranges;
-    changes.ForEach([&](const Batch::Change& change) {
-      if (change.kind == Batch::Kind::kDeleteRange) ranges.emplace_back(change.key, change.value);
-    });
-    const std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
-    Present()->younger->AddTo(*batch, [&ranges](std::string_view key, const Memtable::Change&) {
-      return std::none_of(ranges.begin(), ranges.end(), [key](const auto& range) {
-        return range.first <= key && key < range.second;
-      });
-    });
-    changes.ForEach([&batch](const Batch::Change& change) { AddTo(*batch, change); });
-    KDB_RETURN_IF_ERROR(engine_->Write(*batch));
-    caches_.Restart();
-    Publish(OverEngine(), LastMoment() + 1);
-    return absl::OkStatus();
-  }
 
-  // The index is fetched for all keys first: each would wait for memory.
-  static void AddTo(Memtable& table, uint64_t moment, const Batch& changes) {
+  // Returns the last moment that it used. Each range deletion starts a moment, so that it hides the
+  // batch's earlier changes but not its later ones. `ranges` may be null if the batch deletes none.
+  static uint64_t AddTo(Memtable& table, DeletedRanges* ranges, uint64_t moment,
+                        const Batch& changes) {
+    // The index is fetched for all keys first: each would wait for memory.
     std::vector<Memtable::HashedKey> keys;
     keys.reserve(changes.count());
     changes.ForEach(
         [&](const Batch::Change& change) { table.PrefetchIndex(keys.emplace_back(change.key)); });
     auto key = keys.begin();
     changes.ForEach([&](const Batch::Change& change) {
-      if (change.kind == Batch::Kind::kDelete) {
-        table.Delete(moment, *key++);
+      if (change.kind == Batch::Kind::kDeleteRange) {
+        ranges->Add(change.key, change.value, ++moment);
+      } else if (change.kind == Batch::Kind::kDelete) {
+        table.Delete(moment, *key);
       } else {
-        table.Put(moment, *key++, change.value, /*is_new=*/change.kind == Batch::Kind::kInsert);
+        table.Put(moment, *key, change.value, /*is_new=*/change.kind == Batch::Kind::kInsert);
       }
+      ++key;
     });
-  }
-  static void AddTo(WriteBatch& batch, const Batch::Change& change) {
-    switch (change.kind) {
-      case Batch::Kind::kPut:
-      case Batch::Kind::kInsert:
-        return batch.Put(change.key, change.value);
-      case Batch::Kind::kDelete:
-        return batch.Delete(change.key);
-      case Batch::Kind::kDeleteRange:
-        return batch.DeleteRange(change.key, change.value);
-    }
+    return moment;
   }
   // For a mutant.
   void AddNewestSystemRecord(WriteBatch& batch) const {
@@ -403,7 +390,7 @@ class BufferedEngine final : public Engine {
   std::atomic<bool> failed_ = false;  // to write the older generation
   GatedExecutor role_;
 
-  // Its lock is that of who writes to engine_: the older generation, or all at once.
+  // Its lock is held while the older generation is written to engine_.
   mutable EngineCaches caches_;
   size_t written_keys_ ABSL_GUARDED_BY(caches_.engine_mu()) = 0;  // of the last generation
   // Of who changes the younger generation, or which it is.

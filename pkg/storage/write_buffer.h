@@ -2,7 +2,8 @@
 // below sorted, each key once. A key that is overwritten a thousand times costs that one insert.
 //
 // Two generations of changes are in memory. The younger one grows. The older one is written by a
-// task of its own, and then only saves look-ups until the next takes its place.
+// task of its own, and then only saves look-ups until the next takes its place. Range deletions
+// wait in a generation like other changes, and hide the keys below it.
 #pragma once
 
 #include <chrono>
@@ -25,7 +26,9 @@ struct BufferOptions {
   size_t value_bytes = 0;  // and for its short values (value_cache.h)
   uint64_t seed = 0;       // of their hashes
   // [first, second), in order: where the keys are that FirstByte is asked for, and whose values are
-  // worth keeping. The keys are read when the engine was opened, unless that is too much.
+  // worth keeping. The keys are read when the engine was opened, unless that is too much. At most
+  // KeyCache::kTags ranges. Deleting whole ones, or anything between them, keeps the rest cached.
+  // So does deleting up to about 100,000 records from within them; more empty the key cache.
   std::vector<std::pair<std::string, std::string>> key_ranges = {};
   // Has the caller of Write wait. While the older generation is being written and the younger one
   // fills up, every write pauses a little, so that none has to wait for all of it. Null: none does.
@@ -38,7 +41,6 @@ struct BufferOptions {
 // As storage::Engine promises, with these differences:
 // - A crash keeps what a generation ended with, or what was flushed.
 // - Write may find out only later that the engine below cannot write: the next one then fails.
-// - Range deletions are written at once, with all that waits.
 //
 // `executor` runs that task, and outlives the engine.
 std::unique_ptr<Engine> NewBufferedEngine(std::unique_ptr<Engine> engine,

@@ -16,6 +16,7 @@
 #include "pkg/storage/engine.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/storage/system_record.h"
+#include "pkg/testing/engine/contents_test.h"
 #include "pkg/testing/engine/damaged_reader_test.h"
 
 namespace kdb::storage {
@@ -28,18 +29,6 @@ class EngineUnderTest {
   // Loses some suffix of what was not flushed and opens the engine again.
   virtual void Crash(Random& random) = 0;
 };
-
-using Model = std::map<std::string, std::string>;
-
-inline Model Contents(Iterator& it) {
-  Model contents;
-  for (it.SeekToFirst(); it.Valid(); it.Next()) {
-    contents.emplace(std::string(it.key()), std::string(it.value()));
-  }
-  EXPECT_TRUE(it.status().ok()) << it.status();
-  return contents;
-}
-inline Model Contents(const Reader& reader) { return Contents(*reader.NewIterator("", "")); }
 
 class EngineContract
     : public testing::TestWithParam<std::function<std::unique_ptr<EngineUnderTest>()>> {
