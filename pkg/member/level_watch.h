@@ -38,6 +38,8 @@ class LevelWatch {
 
   // In force, as far as this member knows. It never falls.
   uint32_t level() const;
+  // The highest level that this member supports, and all others that it has heard from.
+  uint32_t reachable() const { return Reachable(parts_.group.OtherLevels()); }
 
   void StartLeading();
   void StopLeading();

@@ -79,6 +79,11 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"Join", [&](auto& meta) { return meta.Join(3, spare, kPatience); }},
       {"Leave", [](auto& meta) { return meta.Leave(2, kPatience); }},
       {"Move", [](auto& meta) { return meta.Move(1, {0}, kPatience); }},
+      {"SetGroups", [](auto& meta) { return meta.SetGroups({1}, kPatience); }},
+      {"CancelMoves", [](auto& meta) { return meta.CancelMoves(0, kPatience).status(); }},
+      {"ListMoves", [](auto& meta) { return meta.ListMoves(kPatience).status(); }},
+      {"ListCrossSlot", [](auto& meta) { return meta.ListCrossSlot(kPatience).status(); }},
+      {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience); }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},
       {"TransferLeader", [](auto& meta) { return meta.TransferLeader(0, 1, kPatience); }},
       {"Cordon",
@@ -118,7 +123,11 @@ TEST_F(AdminCallsTest, RefusalsNameTheGroupsAndMembersThatThereAre) {
   const std::string not_joined =
       "group 2 is registered but has not joined, so it has no members yet";
   std::vector<Row> rows = {
-      {"Leave", [](auto& meta) { return meta.Leave(9, kPatience); }, no_group},
+      {"SetGroups",
+       [](auto& meta) {
+         return meta.SetGroups({1, 9}, kPatience);
+       },
+       no_group},
       {"Move", [](auto& meta) { return meta.Move(9, {0}, kPatience); }, no_group},
       {"Move", [](auto& meta) { return meta.Move(2, {0}, kPatience); },
        "group 2 has not joined the cluster: join it first"},
@@ -186,11 +195,14 @@ TEST_F(AdminCallsTest, WhoIsToJoinIsAskedOnlyAtAddressesThatMakeSense) {
 }
 
 TEST_F(AdminCallsTest, ACallThatIsTooLargeForTheLogIsRefused) {
-  ExpectRefused(
-      {"Move",
-       [](auto& meta) { return meta.Move(1, std::vector<uint32_t>(1 << 20, 0), kPatience); },
-       "the limit is 1048576"},
-      cluster_.client());
+  metapb::ReportRequest report;
+  report.set_cluster_id(cluster_.Catalog().cluster_id());
+  report.set_gid(1);
+  report.set_members_index(9);
+  report.add_members()->set_name(std::string(1 << 20, 'x'));
+  ExpectRefused({"Report", [&](auto& meta) { return meta.Report(report, kPatience).status(); },
+                 "the limit is 1048576"},
+                cluster_.client());
 }
 
 TEST_F(AdminCallsTest, SoDoesAServerThatIsAskedItself) {

@@ -9,6 +9,7 @@
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::meta {
 
@@ -34,6 +35,9 @@ absl::Status CheckAddresses(const std::vector<std::string>& addresses, size_t ma
 }
 
 absl::Status NoSuchGroup(const catalog::Catalog& catalog, uint64_t gid) {
+  if (std::binary_search(catalog.retired().begin(), catalog.retired().end(), gid)) {
+    return absl::NotFoundError(fmt::format("there is no group {}: it has left the cluster", gid));
+  }
   std::vector<uint64_t> known;
   for (const catalog::Group& group : catalog.groups()) known.push_back(group.gid());
   return absl::NotFoundError(
@@ -51,6 +55,38 @@ absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid) {
         "group {} is registered but has not joined, so it has no members yet: join it first", gid));
   }
   return NoSuchGroup(catalog, gid);
+}
+
+bool HasJoined(const catalog::Group& group) {
+  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
+}
+
+absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid) {
+  for (const catalog::Group& group : catalog.groups()) {
+    if (group.gid() != gid) continue;
+    if (HasJoined(group)) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("group {} has not joined the cluster: join it first", gid));
+  }
+  return NoSuchGroup(catalog, gid);
+}
+
+absl::Status CheckNotLeaving(const catalog::Group& group) {
+  if (group.state() != catalog::Group::LEAVING) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("group {} is leaving the cluster: to keep it, list it in kdbctl rebalance "
+                  "--groups; nothing was changed",
+                  group.gid()));
+}
+
+absl::Status CheckSlots(const google::protobuf::RepeatedField<uint32_t>& slots) {
+  if (slots.empty()) return absl::InvalidArgumentError("no slots were given");
+  for (uint32_t slot : slots) {
+    if (slot < shard::kSlots) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("slot {} is out of range (0-{})", slot, shard::kSlots - 1));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckMember(const catalog::Group& group, uint64_t id) {

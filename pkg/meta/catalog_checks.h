@@ -23,6 +23,16 @@ absl::Status NoSuchGroup(const catalog::Catalog& catalog, uint64_t gid);
 // registered.
 absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid);
 
+// True for a joined or leaving group.
+bool HasJoined(const catalog::Group& group);
+// NOT_FOUND: there is no such group. FAILED_PRECONDITION: it has not joined yet.
+absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid);
+// FAILED_PRECONDITION says how to take the group back.
+absl::Status CheckNotLeaving(const catalog::Group& group);
+
+// INVALID_ARGUMENT: the list is empty, or a slot is out of range.
+absl::Status CheckSlots(const google::protobuf::RepeatedField<uint32_t>& slots);
+
 // NOT_FOUND: the group has no such member.
 absl::Status CheckMember(const catalog::Group& group, uint64_t id);
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,7 +13,10 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/coding.h"
+#include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/catalog_state.h"
+#include "pkg/meta/move_plans.h"
+#include "pkg/meta/slot_owners.h"
 #include "pkg/shard/slot_table.h"
 #include "pkg/testing/engine/memory_engine.h"
 
@@ -45,6 +49,29 @@ void CheckCatalog(const catalog::Catalog& catalog) {
   }
 }
 
+// Groups and their movers rely on these, and the reconciler on a list that it can plan for.
+void CheckMoves(const metalog::State& state) {
+  const catalog::Catalog& catalog = state.catalog();
+  const Owners owners = OwnersOf(catalog);
+  std::set<uint32_t> moving;
+  for (const catalog::Move& move : catalog.moves()) {
+    KDB_CHECK(!move.slots().empty() && move.from() != move.to());
+    KDB_CHECK(CheckJoined(catalog, move.to()).ok());
+    KDB_CHECK(move.cancelled() || CheckNotLeaving(*FindGroup(state, move.to())).ok());
+    for (uint32_t slot : move.slots()) {
+      KDB_CHECK(owners[slot].gid == move.from() && owners[slot].epoch < move.index());
+      KDB_CHECK(moving.insert(slot).second);
+    }
+  }
+  KDB_CHECK(!catalog.plan_due() || !catalog.wanted().empty());
+  for (uint64_t gid : catalog.wanted()) {
+    KDB_CHECK(FindGroup(state, gid)->state() == catalog::Group::JOINED);
+  }
+  for (uint64_t gid : catalog.retired()) KDB_CHECK(FindGroup(state, gid) == nullptr);
+  if (LevelOf(catalog) >= kMovesLevel) return;
+  KDB_CHECK(catalog.moves().empty() && catalog.wanted().empty() && catalog.retired().empty());
+}
+
 class Script {
  public:
   explicit Script(std::string_view in) : in_(in) {}
@@ -74,7 +101,10 @@ class Script {
     if (!status.ok()) return;
     log_.push_back(std::move(committed));
     CheckCatalog(one_by_one_.state->state()->catalog());
+    CheckMoves(state());
   }
+
+  const metalog::State& state() const { return *one_by_one_.state->state(); }
 
   template <typename Members>
   void AddMembers(Members* members) {
@@ -90,7 +120,9 @@ class Script {
 
   std::string Entry() {
     metalog::Command command;
-    switch (Byte() % 10) {
+    const uint8_t kind = Byte();
+    if (kind >= 128) return MoveEntry(kind).SerializeAsString();
+    switch (kind % 10) {
       case 0:
         return std::string(in_.Bytes(std::min<size_t>(Byte(), in_.rest().size())));
       case 1:
@@ -129,6 +161,90 @@ class Script {
         break;
     }
     return command.SerializeAsString();
+  }
+
+  metalog::Command MoveEntry(uint8_t kind) {
+    metalog::Command command;
+    switch (kind % 8) {
+      case 0:
+        JoinGroup(Gid());
+        command.mutable_raise_level()->set_level(Byte() % 4);
+        break;
+      case 1:
+        command.mutable_set_groups();
+        for (int n = Byte() % 4; n > 0; --n) command.mutable_set_groups()->add_gids(Gid());
+        break;
+      case 2:
+        command.mutable_cancel_move()->set_index(Byte() % 2 == 0 ? 0 : AnyMove().index());
+        break;
+      case 3:
+        command.mutable_leave()->set_gid(Gid());
+        command.mutable_leave()->set_if_leaving(true);
+        break;
+      case 4:
+      case 5:
+        FillPlan(*command.mutable_plan_moves());
+        break;
+      case 6:
+        FillMoved(*command.mutable_slots_moved());
+        break;
+      default:
+        if (state().assignments().empty()) break;
+        command.mutable_slots_owned()->set_gid(state().assignments(0).gid());
+        command.mutable_slots_owned()->set_assignment(state().assignments(0).index());
+    }
+    return command;
+  }
+
+  // Random commands rarely get a group this far.
+  void JoinGroup(uint64_t gid) {
+    metalog::Command command;
+    command.mutable_register_group()->set_gid(gid);
+    catalog::Member member;
+    member.set_id(1);
+    member.set_uuid("u" + std::to_string(gid));
+    member.set_address("h" + std::to_string(gid));
+    *command.mutable_register_group()->add_members() = member;
+    Add(command.SerializeAsString());
+    catalog::BirthCertificate& birth = *command.mutable_decide_birth()->mutable_certificate();
+    birth = Birth();
+    birth.set_gid(gid);
+    *birth.mutable_members(0) = member;
+    Add(command.SerializeAsString());
+    command.mutable_mark_joined()->set_gid(gid);
+    Add(command.SerializeAsString());
+  }
+
+  catalog::Move AnyMove() {
+    const auto& moves = state().catalog().moves();
+    return moves.empty() ? catalog::Move() : moves[Byte() % moves.size()];
+  }
+
+  void FillPlan(metalog::PlanMoves& plan) {
+    const catalog::Catalog& catalog = state().catalog();
+    if (catalog.plan_due() && Byte() % 4 != 0) {
+      plan = EvenPlan(state(), std::vector(catalog.wanted().begin(), catalog.wanted().end()));
+      return plan.set_due_at(catalog.version());
+    }
+    const Owners owners = OwnersOf(catalog);
+    for (int n = Byte() % 4; n > 0; --n) {
+      metalog::PlanMoves::Step& step = *plan.add_steps();
+      const uint32_t slot = Byte() % 17 * 64;  // the last one is out of range
+      step.set_from(Byte() % 8 == 0 ? Gid() : owners[slot % shard::kSlots].gid);
+      step.set_to(Gid());
+      step.add_slots(slot);
+    }
+  }
+
+  void FillMoved(metalog::SlotsMoved& moved) {
+    const catalog::Move move = AnyMove();
+    moved.set_from(move.from());
+    metalog::SlotsMoved::Part& part = *moved.add_parts();
+    part.set_index(move.index());
+    part.set_to(move.to());
+    part.set_ended(Byte() % 2 == 0);
+    if (Byte() % 2 == 0) *part.mutable_slots() = move.slots();
+    for (int n = Byte() % 4; n > 0; --n) part.add_slots(Byte() % 17 * 64);
   }
 
   // Mostly of the servers that are registered.

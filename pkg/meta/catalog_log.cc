@@ -20,6 +20,16 @@ absl::Status Passive() { return absl::UnavailableError("this meta server is not 
 
 }  // namespace
 
+void CatalogLog::Attach(member::Replica* replica, member::LevelWatch* levels) {
+  levels_.Set(levels);
+  replica_.Set(replica);
+}
+
+void CatalogLog::Detach() {
+  replica_.Revoke();
+  levels_.Revoke();
+}
+
 absl::Status CatalogLog::With(absl::FunctionRef<void(raftnode::RaftNode&)> use) const {
   const auto replica = replica_.Use();
   if (replica == nullptr) return Passive();
@@ -42,6 +52,11 @@ absl::Status CatalogLog::CheckLeader() const {
   if (replica == nullptr) return Passive();
   const bool leads = replica->group().leadership().role == raft::Role::kLeader;
   return leads ? absl::OkStatus() : NotLeader();
+}
+
+uint32_t CatalogLog::ReachableLevel() const {
+  const auto levels = levels_.Use();
+  return levels == nullptr ? kApplyLevel : levels->reachable();
 }
 
 absl::Status CatalogLog::NotLeader() const {
@@ -78,6 +93,16 @@ absl::Status CatalogLog::Barrier(SteadyTime deadline) {
   }));
   absl::Status status = outcome.WaitUntil(deadline).value_or(Late("the read"));
   return absl::IsFailedPrecondition(status) ? NotLeader() : status;
+}
+
+absl::Status CatalogLog::AwaitRaise(SteadyTime deadline) {
+  Outcome<absl::Status> outcome;
+  if (const auto levels = levels_.Use()) {
+    levels->RunBehindRaise([outcome] { outcome.Set(absl::OkStatus()); });
+  } else {
+    return Passive();
+  }
+  return outcome.WaitUntil(deadline).value_or(Late("the raise of the apply level"));
 }
 
 absl::Status CatalogLog::TransferLeader(raft::NodeId target, SteadyTime deadline) {

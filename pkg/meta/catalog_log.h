@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/revocable.h"
+#include "pkg/member/level_watch.h"
 #include "pkg/member/replica.h"
 #include "pkg/meta/state_hub.h"
 #include "proto/meta_log.pb.h"
@@ -21,16 +22,19 @@ class CatalogLog {
   // Of one that is logged; a raft message must hold it.
   static constexpr size_t kMaxCommandBytes = 1 << 20;
 
-  // From now on calls go to `replica`, until Detach.
-  void Attach(member::Replica* replica) { replica_.Set(replica); }
+  // From now on calls go to `replica` and `levels`, until Detach.
+  void Attach(member::Replica* replica, member::LevelWatch* levels);
   // Waits for calls that use the replica at this moment.
-  void Detach() { replica_.Revoke(); }
+  void Detach();
 
   Leadership leadership() const;
   bool IsLeader() const { return leadership().role == raft::Role::kLeader; }
   raft::NodeId self() const;
   // OK on the leader, else rpc::NotLeader.
   absl::Status CheckLeader() const;
+
+  // The highest apply level that this member supports, and all others that it has heard from.
+  uint32_t ReachableLevel() const;
 
   // These block until `deadline` at most. UNAVAILABLE: the outcome is not known, commands may be
   // repeated.
@@ -40,6 +44,8 @@ class CatalogLog {
   absl::StatusOr<uint64_t> Propose(const metalog::Command& command, SteadyTime deadline);
   // OK: the hub's state has all that was committed before the call.
   absl::Status Barrier(SteadyTime deadline);
+  // Waits for a raise of the apply level if one is near, as it is in a new cluster.
+  absl::Status AwaitRaise(SteadyTime deadline);
   absl::Status TransferLeader(raft::NodeId target, SteadyTime deadline);
 
  private:
@@ -48,6 +54,7 @@ class CatalogLog {
   absl::Status NotLeader() const;
 
   Revocable<member::Replica> replica_;
+  Revocable<member::LevelWatch> levels_;
 };
 
 }  // namespace kdb::meta

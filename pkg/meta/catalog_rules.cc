@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <string_view>
 
@@ -12,33 +11,17 @@
 #include "pkg/member/member_plan.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/cordons.h"
-#include "pkg/shard/slot_table.h"
+#include "pkg/meta/move_rules.h"
+#include "pkg/meta/slot_owners.h"
 
 namespace kdb::meta {
 namespace {
-
-using shard::kSlots;
-using shard::Slot;
-using shard::SlotOwner;
-using Owners = std::array<SlotOwner, kSlots>;
-
-constexpr uint64_t kFirstEpoch = 1;
 
 catalog::Group* MutableGroup(metalog::State* state, uint64_t gid) {
   for (catalog::Group& group : *state->mutable_catalog()->mutable_groups()) {
     if (group.gid() == gid) return &group;
   }
   return nullptr;
-}
-
-Owners OwnersOf(const catalog::Catalog& catalog) {
-  Owners owners{};
-  for (const catalog::SlotRange& range : catalog.slots()) {
-    for (uint32_t s = range.first(); s <= range.last() && s < kSlots; ++s) {
-      owners[s] = {.gid = range.gid(), .epoch = range.epoch()};
-    }
-  }
-  return owners;
 }
 
 // Executes one command. Each kind's function returns the refusal, or sets *changed.
@@ -50,6 +33,10 @@ class Rules {
   bool catalog_changed() const { return catalog_changed_; }
 
   absl::Status Execute(const metalog::Command& command) {
+    if (LevelOf(command) > LevelOf(state_->catalog())) {
+      return absl::FailedPreconditionError(
+          fmt::format("the command needs apply level {} of the meta group", LevelOf(command)));
+    }
     switch (command.kind_case()) {
       case metalog::Command::kRegisterGroup:
         return Register(command.register_group());
@@ -58,7 +45,7 @@ class Rules {
       case metalog::Command::kMarkJoined:
         return MarkJoined(command.mark_joined().gid());
       case metalog::Command::kLeave:
-        return Leave(command.leave().gid());
+        return Leave(command.leave());
       case metalog::Command::kAssignSlots:
         return Assign(command.assign_slots());
       case metalog::Command::kSlotsOwned:
@@ -71,8 +58,17 @@ class Rules {
         return Changed(ApplyCordon(command.cordon(), index_, state_->mutable_catalog()));
       case metalog::Command::kUncordon:
         return Changed(ApplyUncordon(command.uncordon(), state_->mutable_catalog()));
-      // Not the catalog's: CatalogState.
+      case metalog::Command::kPlanMoves:
+        return Changed(ApplyPlanMoves(command.plan_moves(), index_, state_));
+      case metalog::Command::kCancelMove:
+        return Changed(ApplyCancelMove(command.cancel_move(), state_->mutable_catalog()));
+      case metalog::Command::kSlotsMoved:
+        return Changed(ApplySlotsMoved(command.slots_moved(), state_->mutable_catalog()));
+      case metalog::Command::kSetGroups:
+        return Changed(ApplySetGroups(command.set_groups(), state_));
       case metalog::Command::kRaiseLevel:
+        return RaiseLevel(command.raise_level().level());
+      // CatalogState handles these.
       case metalog::Command::kCheckHash:
       case metalog::Command::kHashVerdict:
       case metalog::Command::KIND_NOT_SET:
@@ -86,8 +82,7 @@ class Rules {
     const uint64_t gid = command.gid();
     if (gid == 0) return absl::InvalidArgumentError("group 0 is the meta group");
     KDB_RETURN_IF_ERROR(CheckMembers(command));
-    const auto& retired = state_->retired();
-    if (std::find(retired.begin(), retired.end(), gid) != retired.end()) {
+    if (IsRetired(gid)) {
       return absl::FailedPreconditionError(fmt::format(
           "group {} has left the cluster, and ids are never reused: use another id", gid));
     }
@@ -194,58 +189,66 @@ class Rules {
     return Changed();
   }
 
-  absl::Status Leave(uint64_t gid) {
-    catalog::Group* group = MutableGroup(state_, gid);
-    if (group == nullptr) {
-      // A repeated call.
-      const auto& retired = state_->retired();
-      bool left = std::find(retired.begin(), retired.end(), gid) != retired.end();
-      return left ? Ok() : NoSuchGroup(state_->catalog(), gid);
-    }
-    int owned = 0;
-    for (const SlotOwner& owner : Assigned()) owned += owner.gid == gid;
-    if (owned > 0) {
-      return absl::FailedPreconditionError(
-          fmt::format("group {} owns {} slots: it can leave when it owns none", gid, owned));
-    }
-    if (group->state() != catalog::Group::REGISTERED) Retire(gid);
-    auto* groups = state_->mutable_catalog()->mutable_groups();
-    groups->erase(std::find_if(groups->begin(), groups->end(),
-                               [gid](const catalog::Group& g) { return g.gid() == gid; }));
+  absl::Status RaiseLevel(uint32_t level) {
+    catalog::Catalog* catalog = state_->mutable_catalog();
+    if (level <= LevelOf(*catalog)) return Ok();
+    if (!has_moves()) catalog->mutable_retired()->Swap(state_->mutable_retired());
+    catalog->set_apply_level(level);
     return Changed();
   }
 
+  absl::Status Leave(const metalog::Leave& command) {
+    const uint64_t gid = command.gid();
+    if (IsRetired(gid)) return Ok();
+    const catalog::Group* group = FindGroup(*state_, gid);
+    if (command.if_leaving() && (group == nullptr || group->state() != catalog::Group::LEAVING)) {
+      return Ok();
+    }
+    if (group == nullptr) return RetireUnknown(gid);
+    KDB_RETURN_IF_ERROR(CheckMayLeave(*state_, gid));
+    if (has_moves() || group->state() != catalog::Group::REGISTERED) Retire(gid);
+    const auto erase = [](auto* list, auto unwanted) {
+      list->erase(std::remove_if(list->begin(), list->end(), unwanted), list->end());
+    };
+    const auto of_group = [gid](const auto& entry) { return entry.gid() == gid; };
+    erase(state_->mutable_births(), of_group);
+    erase(state_->mutable_catalog()->mutable_groups(), of_group);
+    erase(state_->mutable_catalog()->mutable_wanted(), [gid](uint64_t id) { return id == gid; });
+    return Changed();
+  }
+
+  // The operator deletes the volumes of a group that never joined only once its id is retired.
+  absl::Status RetireUnknown(uint64_t gid) {
+    if (!has_moves() || gid == 0 || retired()->size() >= kMaxRetired) {
+      return NoSuchGroup(state_->catalog(), gid);
+    }
+    Retire(gid);
+    return Changed();
+  }
+
+  bool has_moves() const { return LevelOf(state_->catalog()) >= kMovesLevel; }
+  google::protobuf::RepeatedField<uint64_t>* retired() const {
+    return has_moves() ? state_->mutable_catalog()->mutable_retired() : state_->mutable_retired();
+  }
+  bool IsRetired(uint64_t gid) const {
+    return std::binary_search(retired()->begin(), retired()->end(), gid);
+  }
   void Retire(uint64_t gid) {
-    auto* births = state_->mutable_births();
-    births->erase(std::remove_if(births->begin(), births->end(),
-                                 [gid](const auto& birth) { return birth.gid() == gid; }),
-                  births->end());
-    state_->add_retired(gid);
-    std::sort(state_->mutable_retired()->begin(), state_->mutable_retired()->end());
+    retired()->Add(gid);
+    std::sort(retired()->begin(), retired()->end());
   }
 
   absl::Status Assign(const metalog::AssignSlots& command) {
-    const catalog::Group* group = FindGroup(*state_, command.gid());
-    if (group == nullptr) return NoSuchGroup(state_->catalog(), command.gid());
-    if (group->state() != catalog::Group::JOINED) {
-      return absl::FailedPreconditionError(
-          fmt::format("group {} has not joined the cluster: join it first", command.gid()));
-    }
-    if (command.slots().empty()) return absl::InvalidArgumentError("no slots were given");
-    const Owners owners = Assigned();
+    KDB_RETURN_IF_ERROR(CheckJoined(state_->catalog(), command.gid()));
+    KDB_RETURN_IF_ERROR(CheckNotLeaving(*FindGroup(*state_, command.gid())));
+    KDB_RETURN_IF_ERROR(CheckSlots(command.slots()));
+    const shard::SlotGroups owners = AssignedGroups(*state_);
     std::set<uint32_t> added;
     for (uint32_t slot : command.slots()) {
-      if (slot >= kSlots) {
-        return absl::InvalidArgumentError(
-            fmt::format("slot {} is out of range (0-{})", slot, kSlots - 1));
-      }
-      const SlotOwner& owner = owners[slot];
-      if (owner.gid == command.gid()) continue;
-      if (owner.gid != 0) {
-        return absl::FailedPreconditionError(fmt::format(
-            "slot {} belongs to group {}: moving a slot that has an owner is not supported by this "
-            "version",
-            slot, owner.gid));
+      if (owners[slot] == command.gid()) continue;
+      if (owners[slot] != 0) {
+        return absl::FailedPreconditionError(
+            fmt::format("slot {} already belongs to group {}", slot, owners[slot]));
       }
       added.insert(slot);
     }
@@ -258,19 +261,6 @@ class Rules {
     return Ok();
   }
 
-  // Who owns slots, or is about to.
-  Owners Assigned() const {
-    Owners owners = OwnersOf(state_->catalog());
-    for (const metalog::Assignment& assignment : state_->assignments()) Give(assignment, &owners);
-    return owners;
-  }
-
-  static void Give(const metalog::Assignment& assignment, Owners* owners) {
-    for (uint32_t slot : assignment.slots()) {
-      (*owners)[slot] = {.gid = assignment.gid(), .epoch = assignment.epoch()};
-    }
-  }
-
   // Proxies hear of an owner only now: a group refuses what comes before, and of two commands of a
   // client that it met on the way the later one could be executed first.
   absl::Status SlotsOwned(const metalog::SlotsOwned& command) {
@@ -280,10 +270,9 @@ class Rules {
     });
     if (it == assignments->end()) return Ok();
     Owners owners = OwnersOf(state_->catalog());
-    Give(*it, &owners);
+    for (uint32_t slot : it->slots()) owners[slot] = {.gid = it->gid(), .epoch = it->epoch()};
     assignments->erase(it);
-    const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners);
-    state_->mutable_catalog()->mutable_slots()->Assign(ranges.begin(), ranges.end());
+    SetOwners(owners, state_->mutable_catalog());
     return Changed();
   }
 
@@ -366,7 +355,16 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 }
 
 // Not the newest level: members of an earlier release apply what they know.
-uint32_t LevelOf(const metalog::Command&) { return kBirthLevel; }
+uint32_t LevelOf(const metalog::Command& command) {
+  const bool moves = command.has_plan_moves() || command.has_cancel_move() ||
+                     command.has_slots_moved() || command.has_set_groups() ||
+                     command.leave().if_leaving();
+  return moves ? kMovesLevel : kBirthLevel;
+}
+
+uint32_t LevelOf(const catalog::Catalog& catalog) {
+  return std::max(kBirthLevel, catalog.apply_level());
+}
 
 const catalog::Group* FindGroup(const metalog::State& state, uint64_t gid) {
   for (const catalog::Group& group : state.catalog().groups()) {
@@ -402,9 +400,9 @@ std::vector<std::string> LeaderFirst(const catalog::Group& group, uint64_t leade
 }
 
 absl::Status OtherServers(const catalog::Group& group) {
-  return absl::FailedPreconditionError(fmt::format(
-      "group {} is registered with other servers: {}; use these, or have the group leave first",
-      group.gid(), fmt::join(AddressesOf(group), ",")));
+  return absl::FailedPreconditionError(
+      fmt::format("group {} is registered with other servers: {}; use these, or use another id",
+                  group.gid(), fmt::join(AddressesOf(group), ",")));
 }
 
 }  // namespace kdb::meta

@@ -12,8 +12,12 @@
 namespace kdb::meta {
 
 // The newest semantics that this program applies, and those of a cluster at its birth.
-inline constexpr uint32_t kApplyLevel = 1;
+inline constexpr uint32_t kApplyLevel = 2;
 inline constexpr uint32_t kBirthLevel = 1;
+// The level that brings moves, SetGroups, and the catalog's list of retired groups.
+inline constexpr uint32_t kMovesLevel = 2;
+// Leave retires no id that was never registered once the list is this long.
+inline constexpr int kMaxRetired = 10'000;
 // Of a catalog that was not changed since its birth: log index 1 is a leader's no-op, so changes
 // come later.
 inline constexpr uint64_t kBirthVersion = 1;
@@ -29,6 +33,9 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // The semantics that `command` needs: those that brought its kind, or the meaning that it has now.
 uint32_t LevelOf(const metalog::Command& command);
+
+// The apply level that is in force.
+uint32_t LevelOf(const catalog::Catalog& catalog);
 
 // nullptr when there is none.
 const catalog::Group* FindGroup(const metalog::State& state, uint64_t gid);

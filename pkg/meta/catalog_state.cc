@@ -148,8 +148,8 @@ absl::StatusOr<Payload> CatalogState::Execute(const raft::Entry& entry, Staged* 
     return Refusal("the log entry is not a command", version);
   }
   KDB_RETURN_IF_ERROR(CheckKnown(command, entry.index));
-  if (command.has_raise_level() || command.has_check_hash() || command.has_hash_verdict()) {
-    staged->level = std::max(staged->level, command.raise_level().level());
+  staged->level = std::max(staged->level, command.raise_level().level());
+  if (command.has_check_hash() || command.has_hash_verdict()) {
     if (command.has_check_hash()) staged->hash_point = entry.index;
     if (command.has_hash_verdict()) {
       staged->verdict = {command.hash_verdict().index(), command.hash_verdict().digest()};

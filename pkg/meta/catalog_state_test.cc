@@ -182,6 +182,17 @@ TEST_F(CatalogStateTest, CommandsNeedNoMoreThanTheirLevel) {
   EXPECT_EQ(command.level(), kBirthLevel);
 }
 
+TEST_F(CatalogStateTest, AReleaseOfLevelOneHaltsAtEveryCommandOfMoves) {
+  auto old = CatalogState::Open(MetaBirth(), *engine_, nullptr, kBirthLevel);
+  for (const char* line : {"raise level=2", "groups gids=1", "plan steps=0>1:0", "cancel index=0",
+                           "moved from=1 index=2 to=2 slots=0", "retire gid=1"}) {
+    std::vector<Payload> results;
+    const absl::Status status =
+        (*old)->Apply({{EntryOf(1, EncodeCommand(*ParseCommand(line)))}}, &results);
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << line;
+  }
+}
+
 TEST_F(CatalogStateTest, ALevelIsRaisedForEver) {
   metalog::Command raise;
   raise.mutable_raise_level()->set_level(kApplyLevel + 1);
@@ -191,7 +202,7 @@ TEST_F(CatalogStateTest, ALevelIsRaisedForEver) {
   std::vector<Payload> results;
   absl::Status halted = (*Open())->Apply({{EntryOf(1, EncodeCommand(raise))}}, &results);
   EXPECT_TRUE(absl::IsFailedPrecondition(halted)) << halted;
-  EXPECT_THAT(std::string(halted.message()), HasSubstr("needs apply level 2"));
+  EXPECT_THAT(std::string(halted.message()), HasSubstr("needs apply level 3"));
   const std::vector<raftnode::CommittedEntry> log = {EntryOf(1, EncodeCommand(raise)),
                                                      EntryOf(2, EncodeCommand(lower))};
   ASSERT_TRUE((*newer)->Apply(log, &results).ok());

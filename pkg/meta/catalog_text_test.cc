@@ -20,6 +20,16 @@ std::vector<std::string> Split(const std::string& text, char separator) {
   return parts;
 }
 
+// "0-3,9", also out of range or twice.
+void AddSlots(const std::string& text, google::protobuf::RepeatedField<uint32_t>* slots) {
+  for (const std::string& part : Split(text, ',')) {
+    std::vector<std::string> ends = Split(part, '-');
+    for (uint64_t s = std::stoull(ends.front()); s <= std::stoull(ends.back()); ++s) {
+      slots->Add(static_cast<uint32_t>(s));
+    }
+  }
+}
+
 class Words {
  public:
   explicit Words(const std::string& line) {
@@ -77,6 +87,59 @@ std::string CordonsText(const catalog::Group& group) {
   return text;
 }
 
+std::string MovesText(const catalog::Catalog& catalog) {
+  std::string text;
+  for (const catalog::Move& m : catalog.moves()) {
+    text += fmt::format("move {} from {} to {}: {} of {} slots{}\n", m.index(), m.from(), m.to(),
+                        shard::FormatSlots({m.slots().begin(), m.slots().end()}), m.planned(),
+                        m.cancelled() ? ", cancelled" : "");
+  }
+  if (!catalog.wanted().empty()) {
+    text += fmt::format("wanted {}{}\n", fmt::join(catalog.wanted(), ","),
+                        catalog.plan_due() ? ", plan due" : "");
+  }
+  if (catalog.apply_level() != 0) {
+    text += fmt::format("level {}, retired [{}]\n", catalog.apply_level(),
+                        fmt::join(catalog.retired(), ","));
+  }
+  return text;
+}
+
+bool ParseMoveCommand(Words& words, metalog::Command* command) {
+  const std::string& kind = words.kind();
+  if (kind == "raise") {
+    command->mutable_raise_level()->set_level(static_cast<uint32_t>(words.Number("level")));
+  } else if (kind == "groups") {
+    metalog::SetGroups* groups = command->mutable_set_groups();
+    for (const std::string& gid : Split(words.Text("gids"), ','))
+      groups->add_gids(std::stoull(gid));
+  } else if (kind == "cancel") {
+    command->mutable_cancel_move()->set_index(words.Number("index"));
+  } else if (kind == "retire") {
+    command->mutable_leave()->set_gid(words.Number("gid"));
+    command->mutable_leave()->set_if_leaving(true);
+  } else if (kind == "plan") {
+    metalog::PlanMoves* plan = command->mutable_plan_moves();
+    if (words.Has("due")) plan->set_due_at(words.Number("due"));
+    for (const std::string& text : Split(words.Text("steps"), ';')) {
+      metalog::PlanMoves::Step* step = plan->add_steps();
+      step->set_from(std::stoull(text));
+      step->set_to(std::stoull(text.substr(text.find('>') + 1)));
+      AddSlots(text.substr(text.find(':') + 1), step->mutable_slots());
+    }
+  } else if (kind == "moved") {
+    command->mutable_slots_moved()->set_from(words.Number("from"));
+    metalog::SlotsMoved::Part* part = command->mutable_slots_moved()->add_parts();
+    part->set_index(words.Number("index"));
+    part->set_to(words.Number("to"));
+    part->set_ended(words.Has("ended"));
+    AddSlots(words.Text("slots"), part->mutable_slots());
+  } else {
+    return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 absl::StatusOr<metalog::Command> ParseCommand(const std::string& line) {
@@ -101,12 +164,7 @@ absl::StatusOr<metalog::Command> ParseCommand(const std::string& line) {
     command.mutable_leave()->set_gid(words.Number("gid"));
   } else if (kind == "assign") {
     command.mutable_assign_slots()->set_gid(words.Number("gid"));
-    for (const std::string& part : Split(words.Text("slots"), ',')) {
-      std::vector<std::string> ends = Split(part, '-');
-      for (uint64_t s = std::stoull(ends.front()); s <= std::stoull(ends.back()); ++s) {
-        command.mutable_assign_slots()->add_slots(static_cast<uint32_t>(s));
-      }
-    }
+    AddSlots(words.Text("slots"), command.mutable_assign_slots()->mutable_slots());
   } else if (kind == "owned") {
     command.mutable_slots_owned()->set_gid(words.Number("gid"));
     command.mutable_slots_owned()->set_assignment(words.Number("assignment"));
@@ -126,7 +184,7 @@ absl::StatusOr<metalog::Command> ParseCommand(const std::string& line) {
     command.mutable_uncordon()->set_gid(words.Number("gid"));
     command.mutable_uncordon()->set_member(words.Number("member"));
     if (words.Has("lapsed")) command.mutable_uncordon()->set_index(words.Number("lapsed"));
-  } else {
+  } else if (!ParseMoveCommand(words, &command)) {
     return absl::InvalidArgumentError(fmt::format("unknown command: {}", line));
   }
   return command;
@@ -168,7 +226,7 @@ std::string StateText(const metalog::State& state) {
                         shard::FormatSlots(slots));
   }
   for (uint64_t gid : state.retired()) text += fmt::format("retired {}\n", gid);
-  return text;
+  return text + MovesText(catalog);
 }
 
 catalog::BirthCertificate MetaBirth() {

@@ -15,6 +15,8 @@ namespace kdb::meta {
 //   leader gid=1 member=2 term=3 | nothing
 //   members gid=1 index=20 servers=1@10.0.0.1:80/u1
 //   cordon gid=1 member=2 ttl=60000 | uncordon gid=1 member=2 [lapsed=7]
+//   raise level=2 | groups gids=1,2 | cancel index=9 | retire gid=1 (only if it is leaving)
+//   plan steps=1>2:0-3,9;0>2:10 [due=12] | moved from=1 index=9 to=2 slots=0-1 [ended=1]
 absl::StatusOr<metalog::Command> ParseCommand(const std::string& line);
 
 std::string ResultText(const metalog::Result& result);

@@ -20,27 +20,50 @@ MetaReplica::MetaReplica(const MetaReplicaOptions& options, const catalog::Birth
     : member::Replica(birth, self, env, options.hash_check, kReadyLag),
       options_(options),
       links_(links),
+      levels_(ForLevels()),
       was_ready_(env.clock.Monotonic()) {}
 
 absl::Status MetaReplica::Open(const catalog::BirthCertificate& birth) {
   raftnode::Options raft = options_.raft;
   raft.disk.full_percent = 100;  // a catalog is small: it changes as long as there is any room
-  KDB_ASSIGN_OR_RETURN(
-      state_,
-      CatalogState::Open(birth, env_.engine, [this](const StatePtr& state) { Publish(state); }));
+  KDB_ASSIGN_OR_RETURN(state_,
+                       CatalogState::Open(
+                           birth, env_.engine, [this](const StatePtr& state) { Publish(state); },
+                           options_.known_level));
   Publish(state_->state());
   state_->SetHashListener(&hash_check_);
   group_.OnRemoved([this](const absl::Status& why) { links_.hub.Stop(why); });
   group_.SetMembership(state_->applied().membership);
   KDB_RETURN_IF_ERROR(StartNode(raft, birth, *state_));
-  links_.log.Attach(this);
+  look_at_levels_ = std::make_unique<Periodic>(
+      env_.executors.background, member::LevelWatch::kLookEvery, [this] { levels_.Look(); });
+  links_.log.Attach(this, &levels_);
   links_.hub.Poke();  // leadership may have changed before calls could see it
   return absl::OkStatus();
 }
 
 MetaReplica::~MetaReplica() {
   links_.log.Detach();
+  look_at_levels_.reset();
+  levels_.StopLeading();
+  levels_.Look();  // releases the calls that wait for a raise
   StopNode();
+}
+
+member::LevelWatch::Parts MetaReplica::ForLevels() {
+  const auto propose = [this](uint32_t level, std::function<void(bool)> done) {
+    metalog::Command command;
+    command.mutable_raise_level()->set_level(level);
+    node().Propose(
+        EncodeCommand(command),
+        [done = std::move(done)](const absl::StatusOr<Payload>& result) { done(result.ok()); });
+  };
+  return {.group = group_,
+          .clock = env_.clock,
+          .logger = env_.logger,
+          .known = options_.known_level,
+          .applied = [this] { return level_.load(); },
+          .propose = propose};
 }
 
 void MetaReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
@@ -58,6 +81,7 @@ void MetaReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
 }
 
 void MetaReplica::Publish(const StatePtr& state) {
+  level_ = LevelOf(state->catalog());
   links_.hub.Publish(state);
   cordon_.Follow(state->catalog());
 }
@@ -70,6 +94,12 @@ void MetaReplica::Look() {
 }
 
 void MetaReplica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) {
+  const member::GroupView::Leadership before = group_.leadership();
+  if (role != raft::Role::kLeader) {
+    levels_.StopLeading();
+  } else if (before.role != role || before.term != term) {
+    levels_.StartLeading();
+  }
   Replica::OnLeadership(role, term, leader);
   links_.hub.Poke();
 }

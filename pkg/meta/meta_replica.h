@@ -1,12 +1,14 @@
 // A replica of the catalog: its Raft node, its state, and what calls and watchers see of both.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/hashcheck/hash_check.h"
+#include "pkg/member/level_watch.h"
 #include "pkg/member/replica.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/catalog_state.h"
@@ -17,6 +19,7 @@ namespace kdb::meta {
 struct MetaReplicaOptions {
   raftnode::Options raft;
   hashcheck::HashCheckOptions hash_check;
+  uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
 };
 
 // Thread-safe.
@@ -43,6 +46,7 @@ class MetaReplica final : public member::Replica {
   MetaReplica(const MetaReplicaOptions& options, const catalog::BirthCertificate& birth,
               raft::NodeId self, const member::ReplicaEnvironment& env, const Links& links);
   absl::Status Open(const catalog::BirthCertificate& birth);
+  member::LevelWatch::Parts ForLevels();
   void Publish(const StatePtr& state);
   void ProposeHash(const std::optional<raft::StateHash>& verdict,
                    std::function<void(bool)> done) override;
@@ -57,6 +61,9 @@ class MetaReplica final : public member::Replica {
   const MetaReplicaOptions options_;
   const Links links_;
   std::unique_ptr<CatalogState> state_;
+  std::atomic<uint32_t> level_ = kBirthLevel;  // of the published state
+  member::LevelWatch levels_;
+  std::unique_ptr<Periodic> look_at_levels_;
   Clock::Duration was_ready_{0};  // when it was, last; the background role's
 };
 

@@ -13,6 +13,12 @@ constexpr int kLongCalls = 8;            // Join, Move, Bootstrap, ... at a time
 constexpr int kShortCalls = 2;           // Query and Report at a time
 constexpr size_t kMaxQueuedCalls = 256;  // waiting for either
 
+member::ServerOptions WithKnownLevel(const MetaOptions& options) {
+  member::ServerOptions server = options;
+  server.member.apply_level = options.known_level;
+  return server;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MetaServer>> MetaServer::Start(const MetaOptions& options,
@@ -28,11 +34,12 @@ absl::StatusOr<std::unique_ptr<MetaServer>> MetaServer::Start(const MetaOptions&
 
 MetaServer::MetaServer(const MetaOptions& options, const member::Environment& env,
                        std::unique_ptr<datadir::DataDirectory> opened, Random random)
-    : MemberServer(options, env, std::move(opened)),
+    : MemberServer(WithKnownLevel(options), env, std::move(opened)),
       options_(options),
-      reconciler_(options.reconciler, log_, hub_, admin_client(), *reconciling_, env.clock,
-                  env.logger, env.metrics),
-      operations_(log_, hub_, reconciler_, admin_client(), env.clock),
+      reports_(env.clock),
+      reconciler_(options.reconciler, log_, hub_, reports_, admin_client(), *reconciling_,
+                  env.clock, env.logger, env.metrics),
+      operations_(options.operations, log_, hub_, reports_, reconciler_, admin_client(), env.clock),
       probe_(admin_client()),
       founding_(directory(), admin_client(), random,
                 [this](const catalog::BirthCertificate& certificate) {
@@ -63,8 +70,9 @@ MetaServer::~MetaServer() {
 absl::StatusOr<std::unique_ptr<member::Replica>> MetaServer::StartReplica(
     const datadir::Identity& identity, const raftnode::Options& raft,
     const member::ReplicaEnvironment& env) {
-  return MetaReplica::Start({.raft = raft, .hash_check = options_.hash_check}, *identity.birth,
-                            identity.self()->id(), env, {log_, hub_});
+  return MetaReplica::Start(
+      {.raft = raft, .hash_check = options_.hash_check, .known_level = options_.known_level},
+      *identity.birth, identity.self()->id(), env, {log_, hub_});
 }
 
 void MetaServer::OnMemberStarted() {

@@ -19,6 +19,8 @@ namespace kdb::meta {
 
 struct MetaOptions : member::ServerOptions {
   ReconcilerOptions reconciler;
+  OperationsOptions operations;
+  uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
 };
 
 // Thread-safe.
@@ -49,6 +51,7 @@ class MetaServer final : public member::MemberServer {
   const MetaOptions options_;
   StateHub hub_;
   CatalogLog log_;
+  Reports reports_;
   const std::unique_ptr<Executor> reconciling_ = NewThreadExecutor("reconciler");
   Reconciler reconciler_;
   Operations operations_;

@@ -215,7 +215,7 @@ TEST(MetaServerTest, FollowersNameTheLeader) {
     return status.error_code() == grpc::StatusCode::FAILED_PRECONDITION &&
            rpc::LeaderHint(context) == cluster.process(cluster.Leader()).address();
   });
-  EXPECT_EQ(cluster.client().Leave(77, kPatience).code(), absl::StatusCode::kNotFound);
+  EXPECT_EQ(cluster.client().Move(77, {0}, kPatience).code(), absl::StatusCode::kNotFound);
 }
 
 TEST(MetaServerTest, JoinRefusesWhatCannotBe) {
@@ -312,27 +312,6 @@ TEST(MetaServerTest, ATransferGoesToWhoeverLeadsTheGroup) {
   kvs[2]->Lead(true, 2);
   ASSERT_EQ(cluster.client().TransferLeader(1, 2, kPatience), absl::OkStatus());
   EXPECT_EQ(kvs[2]->successor(), 2u);
-}
-
-TEST(MetaServerTest, ASlotWithAnOwnerStays) {
-  TestCluster cluster(1);
-  cluster.Bootstrap();
-  rpc::MetaClient& client = cluster.client();
-  auto one = FakeKvs(1), two = FakeKvs(1);
-  one[0]->Lead(true, 1);
-  two[0]->Lead(true, 1);
-  EXPECT_EQ(client.Move(1, {0}, kPatience).code(), absl::StatusCode::kNotFound);
-  ASSERT_EQ(client.Join(1, AddressesOf(one), kPatience), absl::OkStatus());
-  ASSERT_EQ(client.Join(2, AddressesOf(two), kPatience), absl::OkStatus());
-  ASSERT_EQ(client.Move(1, {5}, kPatience), absl::OkStatus());
-  absl::Status status = client.Move(2, {4, 5}, kPatience);
-  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_THAT(Message(status), HasSubstr("slot 5 belongs to group 1: moving a slot that has an "
-                                         "owner is not supported by this version"));
-  EXPECT_THAT(two[0]->owned(), SizeIs(0));
-  EXPECT_EQ(client.Leave(1, kPatience).code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_EQ(client.Leave(2, kPatience), absl::OkStatus());
-  EXPECT_EQ(client.Leave(2, kPatience), absl::OkStatus());
 }
 
 TEST(MetaServerTest, ReportsChangeTheLeaderOnlyByNewerTerms) {

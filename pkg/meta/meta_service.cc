@@ -92,6 +92,45 @@ grpc::ServerUnaryReactor* MetaService::Move(grpc::CallbackServerContext* context
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::SetGroups(grpc::CallbackServerContext* context,
+                                                 const metapb::SetGroupsRequest* request,
+                                                 metapb::SetGroupsReply*) {
+  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+    return parts_.operations.SetGroups(*request, deadline);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::CancelMoves(grpc::CallbackServerContext* context,
+                                                   const metapb::CancelMovesRequest* request,
+                                                   metapb::CancelMovesReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.CancelMoves(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::ListMoves(grpc::CallbackServerContext* context,
+                                                 const metapb::ListMovesRequest* request,
+                                                 metapb::ListMovesReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.ListMoves(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::ListCrossSlot(grpc::CallbackServerContext* context,
+                                                     const metapb::ListCrossSlotRequest* request,
+                                                     metapb::ListCrossSlotReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.ListCrossSlot(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::ReportProxy(grpc::CallbackServerContext* context,
+                                                   const metapb::ReportProxyRequest* request,
+                                                   metapb::ReportProxyReply*) {
+  return RunOn(parts_.short_calls, context,
+               [this, request](SteadyTime) { return parts_.operations.ReportProxy(*request); });
+}
+
 grpc::ServerUnaryReactor* MetaService::TransferLeader(grpc::CallbackServerContext* context,
                                                       const metapb::TransferLeaderRequest* request,
                                                       metapb::TransferLeaderReply*) {

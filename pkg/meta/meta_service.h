@@ -18,7 +18,7 @@ namespace kdb::meta {
 class MetaService final : public metapb::Meta::CallbackService {
  public:
   // All references outlive the service; the pools are stopped after the gRPC server. `long_calls`:
-  // those that wait for other servers; `short_calls`: Query and Report.
+  // those that wait for other servers; `short_calls`: Query and the reports.
   struct Parts {
     Founding& founding;
     Operations& operations;
@@ -45,6 +45,21 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* Move(grpc::CallbackServerContext* context,
                                  const metapb::MoveRequest* request,
                                  metapb::MoveReply* reply) override;
+  grpc::ServerUnaryReactor* SetGroups(grpc::CallbackServerContext* context,
+                                      const metapb::SetGroupsRequest* request,
+                                      metapb::SetGroupsReply* reply) override;
+  grpc::ServerUnaryReactor* CancelMoves(grpc::CallbackServerContext* context,
+                                        const metapb::CancelMovesRequest* request,
+                                        metapb::CancelMovesReply* reply) override;
+  grpc::ServerUnaryReactor* ListMoves(grpc::CallbackServerContext* context,
+                                      const metapb::ListMovesRequest* request,
+                                      metapb::ListMovesReply* reply) override;
+  grpc::ServerUnaryReactor* ListCrossSlot(grpc::CallbackServerContext* context,
+                                          const metapb::ListCrossSlotRequest* request,
+                                          metapb::ListCrossSlotReply* reply) override;
+  grpc::ServerUnaryReactor* ReportProxy(grpc::CallbackServerContext* context,
+                                        const metapb::ReportProxyRequest* request,
+                                        metapb::ReportProxyReply* reply) override;
   grpc::ServerUnaryReactor* Query(grpc::CallbackServerContext* context,
                                   const metapb::QueryRequest* request,
                                   metapb::QueryReply* reply) override;

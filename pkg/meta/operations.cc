@@ -75,9 +75,16 @@ absl::Status CheckAddress(const catalog::Catalog& catalog,
 
 }  // namespace
 
-Operations::Operations(CatalogLog& log, StateHub& hub, Reconciler& reconciler,
-                       rpc::AdminCalls& admin, const Clock& clock)
-    : log_(log), hub_(hub), reconciler_(reconciler), admin_(admin), clock_(clock) {}
+Operations::Operations(const OperationsOptions& options, CatalogLog& log, StateHub& hub,
+                       Reports& reports, Reconciler& reconciler, rpc::AdminCalls& admin,
+                       const Clock& clock)
+    : options_(options),
+      log_(log),
+      hub_(hub),
+      reports_(reports),
+      reconciler_(reconciler),
+      admin_(admin),
+      clock_(clock) {}
 
 absl::Status Operations::Register(const metapb::RegisterRequest& request, SteadyTime deadline) {
   KDB_ASSIGN_OR_RETURN(StatePtr state, Fresh(request.cluster_id(), deadline));
@@ -99,6 +106,8 @@ absl::Status Operations::Join(const metapb::JoinRequest& request, SteadyTime dea
   if (group != nullptr) {
     if (addresses.empty()) addresses = AddressesOf(*group);
     if (!MeansTheServersOf(*state, *group, addresses)) return OtherServers(*group);
+    // Join does not take it back: a repeated call would undo a later SetGroups.
+    KDB_RETURN_IF_ERROR(CheckNotLeaving(*group));
   }
   if (group == nullptr || group->state() == catalog::Group::REGISTERED) {
     // Again for one that is registered: a directory may have been replaced since.
@@ -108,39 +117,8 @@ absl::Status Operations::Join(const metapb::JoinRequest& request, SteadyTime dea
   reconciler_.Kick();
   return WaitForGroup(gid, deadline, "has no leader", [gid](const metalog::State& now) {
     const catalog::Group* g = FindGroup(now, gid);
-    return g != nullptr && g->state() == catalog::Group::JOINED && g->leader() != 0;
+    return g != nullptr && HasJoined(*g) && g->leader() != 0;
   });
-}
-
-absl::Status Operations::Leave(const metapb::LeaveRequest& request, SteadyTime deadline) {
-  KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
-  metalog::Command command;
-  command.mutable_leave()->set_gid(request.gid());
-  return log_.Propose(command, deadline).status();
-}
-
-absl::Status Operations::Move(const metapb::MoveRequest& request, SteadyTime deadline) {
-  KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
-  const uint64_t gid = request.gid();
-  metalog::Command command;
-  command.mutable_assign_slots()->set_gid(gid);
-  command.mutable_assign_slots()->mutable_slots()->CopyFrom(request.slots());
-  KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
-  reconciler_.Kick();
-  // A repeated call waits too: an assignment of before may not be carried out yet.
-  const std::set<uint32_t> wanted(request.slots().begin(), request.slots().end());
-  return WaitForGroup(gid, deadline, "does not serve the slots yet",
-                      [&wanted, gid](const metalog::State& now) {
-                        for (const metalog::Assignment& assignment : now.assignments()) {
-                          if (assignment.gid() != gid) continue;
-                          const auto& slots = assignment.slots();
-                          if (std::any_of(slots.begin(), slots.end(),
-                                          [&](uint32_t slot) { return wanted.contains(slot); })) {
-                            return false;
-                          }
-                        }
-                        return true;
-                      });
 }
 
 absl::Status Operations::TransferLeader(const metapb::TransferLeaderRequest& request,
@@ -230,6 +208,8 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
   // Once a second from every group, also from one that has left: only a change is worth a log
   // entry.
   if (group == nullptr) return NoSuchGroup(state->catalog(), request.gid());
+  reports_.groups.Record(request, state->catalog());
+  hub_.Poke();
   if (request.members_index() > group->members_index()) {
     metalog::Command command;
     metalog::ReportMembers* report = command.mutable_report_members();
@@ -237,10 +217,11 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
     report->set_index(request.members_index());
     report->mutable_members()->CopyFrom(request.members());
     KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
-    state = hub_.Latest();
-    group = FindGroup(*state, request.gid());
-    if (group == nullptr) return NoSuchGroup(state->catalog(), request.gid());
   }
+  KDB_RETURN_IF_ERROR(LogMoved(request, deadline));
+  state = hub_.Latest();
+  group = FindGroup(*state, request.gid());
+  if (group == nullptr) return NoSuchGroup(state->catalog(), request.gid());
   if (request.term() <= group->leader_term()) return state->catalog().version();
   metalog::Command command;
   command.mutable_report_leader()->set_gid(request.gid());
@@ -256,6 +237,7 @@ absl::Status Operations::Admit(const std::string& cluster_id) const {
 
 absl::StatusOr<StatePtr> Operations::Fresh(const std::string& cluster_id, SteadyTime deadline) {
   KDB_RETURN_IF_ERROR(Admit(cluster_id));
+  KDB_RETURN_IF_ERROR(log_.AwaitRaise(deadline));
   KDB_RETURN_IF_ERROR(log_.Barrier(deadline));
   return hub_.Latest();
 }

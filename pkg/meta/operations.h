@@ -2,6 +2,7 @@
 // waits until the reconciler has carried it out.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -14,19 +15,32 @@
 
 namespace kdb::meta {
 
+struct OperationsOptions {
+  // A call waits this long for newer reports before it refuses because of a report. A group that
+  // has just joined, or was just upgraded, needs a moment to raise its level and to say so.
+  std::chrono::milliseconds await_reports{2500};
+};
+
 // Thread-safe. Calls block until `deadline` at most and may be repeated: what is so already is OK
 // and changes nothing. On a server that does not lead: NotLeader. UNAVAILABLE: not done in time,
 // with what it waited for; it goes on.
 class Operations {
  public:
   // All references outlive the object.
-  Operations(CatalogLog& log, StateHub& hub, Reconciler& reconciler, rpc::AdminCalls& admin,
-             const Clock& clock);
+  Operations(const OperationsOptions& options, CatalogLog& log, StateHub& hub, Reports& reports,
+             Reconciler& reconciler, rpc::AdminCalls& admin, const Clock& clock);
 
   absl::Status Register(const metapb::RegisterRequest& request, SteadyTime deadline);
   absl::Status Join(const metapb::JoinRequest& request, SteadyTime deadline);
   absl::Status Leave(const metapb::LeaveRequest& request, SteadyTime deadline);
   absl::Status Move(const metapb::MoveRequest& request, SteadyTime deadline);
+  absl::Status SetGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline);
+  absl::Status CancelMoves(const metapb::CancelMovesRequest& request, SteadyTime deadline,
+                           metapb::CancelMovesReply* reply);
+  absl::Status ListMoves(const metapb::ListMovesRequest& request, SteadyTime deadline,
+                         metapb::ListMovesReply* reply);
+  absl::Status ListCrossSlot(const metapb::ListCrossSlotRequest& request, SteadyTime deadline,
+                             metapb::ListCrossSlotReply* reply);
   absl::Status TransferLeader(const metapb::TransferLeaderRequest& request, SteadyTime deadline);
   // Errors as proto/meta.proto says.
   absl::Status Cordon(const metapb::CordonRequest& request, SteadyTime deadline);
@@ -38,6 +52,7 @@ class Operations {
                            memberpb::ListMembersReply* reply);
   // The catalog's version.
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
+  absl::Status ReportProxy(const metapb::ReportProxyRequest& request);
 
  private:
   // How every call begins: this server leads, and the cluster that is meant (empty: any).
@@ -57,8 +72,22 @@ class Operations {
   absl::Status WaitForGroup(uint64_t gid, SteadyTime deadline, const char* what,
                             absl::FunctionRef<bool(const metalog::State&)> condition);
 
+  // These are in operations_moves.cc.
+  // Says why meta cannot move slots yet: FAILED_PRECONDITION if a member runs an older release.
+  absl::Status CheckMovesLevel(const metalog::State& state) const;
+  // Below the level of moves: gives slots that have no owner to the group.
+  absl::Status Assign(const metalog::State& state, const metapb::MoveRequest& request,
+                      SteadyTime deadline);
+  absl::Status StartMoves(const metalog::State& state, const metapb::MoveRequest& request,
+                          SteadyTime deadline);
+  // Returns the last result of `check`, which is repeated for each report while it fails.
+  absl::Status AwaitReports(SteadyTime deadline, absl::FunctionRef<absl::Status()> check);
+  absl::Status LogMoved(const metapb::ReportRequest& request, SteadyTime deadline);
+
+  const OperationsOptions options_;
   CatalogLog& log_;
   StateHub& hub_;
+  Reports& reports_;
   Reconciler& reconciler_;
   rpc::AdminCalls& admin_;
   const Clock& clock_;

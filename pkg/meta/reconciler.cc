@@ -1,10 +1,13 @@
 #include "pkg/meta/reconciler.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
+#include "pkg/meta/move_plans.h"
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/shard/group_name.h"
 
@@ -16,16 +19,21 @@ constexpr std::chrono::milliseconds kCallTimeout{2000};
 }  // namespace
 
 Reconciler::Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateHub& hub,
-                       rpc::AdminCalls& admin, Executor& executor, const Clock& clock,
-                       obs::Logger logger, obs::Registry& metrics)
+                       Reports& reports, rpc::AdminCalls& admin, Executor& executor,
+                       const Clock& clock, obs::Logger logger, obs::Registry& metrics)
     : options_(options),
       log_(log),
       hub_(hub),
+      reports_(reports),
       admin_(admin),
       clock_(clock),
       logger_(std::move(logger)),
       failures_(metrics.AddCounter("kdb_meta_reconcile_failures_total",
                                    "Reconcile passes over a group that left work undone")),
+      moves_(metrics.AddGauge("kdb_meta_moves",
+                              "Moves of slots that have not ended; 0 unless this server leads")),
+      slots_left_(metrics.AddGauge("kdb_meta_move_slots_left",
+                                   "Slots that have yet to move; 0 unless this server leads")),
       passes_(executor) {}
 
 void Reconciler::Start(const catalog::BirthCertificate& birth, raft::NodeId self) {
@@ -65,10 +73,14 @@ absl::Status Reconciler::Trouble(uint64_t gid) const {
 bool Reconciler::Pass() {
   const CatalogLog::Leadership leadership = log_.leadership();
   const StatePtr state = hub_.Latest();
-  if (leadership.role != raft::Role::kLeader || state == nullptr) return true;
+  const bool leads = leadership.role == raft::Role::kLeader && state != nullptr;
+  ShowMoves(leads ? state.get() : nullptr);
+  if (!leads) return true;
   if (std::exchange(term_, leadership.term) != leadership.term) {
     told_.clear();
     cordons_ = {};
+    reports_.groups.ForgetEmpty();
+    reports_.proxies.StartLeading(term_);
     MutexLock lock(mu_);
     trouble_.clear();
   }
@@ -77,6 +89,8 @@ bool Reconciler::Pass() {
 
 bool Reconciler::ReconcileAll(const metalog::State& state) {
   bool done = EndCordons(state.catalog()).ok();
+  done &= PlanSpread(state).ok();
+  done &= RetireDrained(state).ok();
   FindSilent(state);
   done &= DeliverBirth(meta_birth_, state.catalog().meta()).ok();
   for (const catalog::Group& group : state.catalog().groups()) {
@@ -93,6 +107,8 @@ bool Reconciler::ReconcileAll(const metalog::State& state) {
     }
     last = status;
   }
+  MutexLock lock(mu_);
+  std::erase_if(trouble_, [&](const auto& of) { return FindGroup(state, of.first) == nullptr; });
   return done;
 }
 
@@ -105,6 +121,52 @@ absl::Status Reconciler::EndCordons(const catalog::Catalog& catalog) {
                   shard::GroupName(end.gid()));
   }
   return absl::OkStatus();
+}
+
+// Waits for moves and assignments: only their end shows which group owns which slot.
+absl::Status Reconciler::PlanSpread(const metalog::State& state) {
+  const catalog::Catalog& catalog = state.catalog();
+  if (!catalog.plan_due() || !catalog.moves().empty() || !state.assignments().empty()) {
+    return absl::OkStatus();
+  }
+  metalog::Command command;
+  metalog::PlanMoves& plan = *command.mutable_plan_moves();
+  plan = EvenPlan(state, {catalog.wanted().data(), static_cast<size_t>(catalog.wanted_size())});
+  plan.set_due_at(catalog.version());
+  KDB_RETURN_IF_ERROR(Propose(command));
+  int slots = 0;
+  for (const metalog::PlanMoves::Step& step : plan.steps()) slots += step.slots_size();
+  logger_->info("planned an even spread over groups {}: {} slots get a new owner",
+                fmt::join(catalog.wanted(), ","), slots);
+  Kick();  // the plan may have assigned slots
+  return absl::OkStatus();
+}
+
+absl::Status Reconciler::RetireDrained(const metalog::State& state) {
+  reports_.groups.Follow(state);
+  for (const catalog::Group& group : state.catalog().groups()) {
+    if (group.state() != catalog::Group::LEAVING || !reports_.groups.IsDrained(group.gid())) {
+      continue;
+    }
+    metalog::Command command;
+    command.mutable_leave()->set_gid(group.gid());
+    command.mutable_leave()->set_if_leaving(true);
+    KDB_RETURN_IF_ERROR(Propose(command));
+    if (FindGroup(*hub_.Latest(), group.gid()) == nullptr) {
+      logger_->info("group {} has left the cluster: its servers can be stopped", group.gid());
+    }
+  }
+  return absl::OkStatus();
+}
+
+void Reconciler::ShowMoves(const metalog::State* state) {
+  int moves = 0, slots = 0;
+  if (state != nullptr) {
+    moves = state->catalog().moves_size();
+    for (const catalog::Move& move : state->catalog().moves()) slots += move.slots_size();
+  }
+  moves_.Set(moves);
+  slots_left_.Set(slots);
 }
 
 absl::Status Reconciler::ReconcileGroup(const metalog::State& state, const catalog::Group& group) {

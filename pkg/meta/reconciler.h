@@ -1,9 +1,11 @@
 // Carries out, on the leader, what is decided in meta's log and not yet done outside it: birth
-// certificates, leaders of groups, ownership of slots, the end of cordons. It works from the
-// replicated state alone, so a new leader goes on where the old one fell.
+// certificates, leaders of groups, ownership of slots, the end of cordons, the plan of a rebalance,
+// the retirement of groups. It works from the replicated state alone, so a new leader goes on where
+// the old one fell.
 //
-// One pass is an ordered list of idempotent tasks: cordons that lapse; meta's own certificate; then
-// for each group: certificate, joined, leader, slots.
+// One pass is an ordered list of idempotent tasks: cordons that lapse; the plan that is due; groups
+// that have drained; meta's own certificate; then for each group: certificate, joined, leader,
+// slots.
 #pragma once
 
 #include <chrono>
@@ -21,6 +23,8 @@
 #include "pkg/base/mutex.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/cordons.h"
+#include "pkg/meta/group_reports.h"
+#include "pkg/meta/proxy_reports.h"
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/rpc/admin_calls.h"
@@ -32,11 +36,19 @@ struct ReconcilerOptions {
   std::chrono::milliseconds retry{200};     // a pass that left work is followed by another
 };
 
+// What groups and proxies have reported to this server while it led.
+struct Reports {
+  explicit Reports(const Clock& clock) : groups(clock), proxies(clock) {}
+
+  GroupReports groups;
+  ProxyReports proxies;
+};
+
 // Thread-safe.
 class Reconciler {
  public:
   // All references outlive the object. `executor` runs the passes, which block.
-  Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateHub& hub,
+  Reconciler(const ReconcilerOptions& options, CatalogLog& log, StateHub& hub, Reports& reports,
              rpc::AdminCalls& admin, Executor& executor, const Clock& clock, obs::Logger logger,
              obs::Registry& metrics);
 
@@ -58,6 +70,10 @@ class Reconciler {
   bool Pass();
   bool ReconcileAll(const metalog::State& state);
   absl::Status EndCordons(const catalog::Catalog& catalog);
+  absl::Status PlanSpread(const metalog::State& state);
+  absl::Status RetireDrained(const metalog::State& state);
+  // nullptr: this server does not lead.
+  void ShowMoves(const metalog::State* state);
   void FindSilent(const metalog::State& state);
   // Members that are not known to have the certificate, at their present addresses. Who is no
   // member of `group` any more needs none.
@@ -73,10 +89,13 @@ class Reconciler {
   const ReconcilerOptions options_;
   CatalogLog& log_;
   StateHub& hub_;
+  Reports& reports_;
   rpc::AdminCalls& admin_;
   const Clock& clock_;
   const obs::Logger logger_;
   obs::Counter& failures_;
+  obs::Gauge& moves_;
+  obs::Gauge& slots_left_;
 
   // Of the passes.
   catalog::BirthCertificate meta_birth_;          // empty: the founders have theirs

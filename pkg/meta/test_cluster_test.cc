@@ -204,7 +204,9 @@ grpc::ServerUnaryReactor* FakeKv::Query(grpc::CallbackServerContext* context,
   return Answer(context, absl::OkStatus());
 }
 
-MetaProcess::MetaProcess(const std::string& dir) : fs_(NewPosixFileSystem()) {
+MetaProcess::MetaProcess(const std::string& dir, uint32_t known_level) : fs_(NewPosixFileSystem()) {
+  options_.known_level = known_level;
+  options_.operations.await_reports = std::chrono::milliseconds(20);
   options_.member.data_dir = dir;
   options_.listen.address = "127.0.0.1:0";
   options_.admin_listen = "127.0.0.1:0";
@@ -252,10 +254,16 @@ void MetaProcess::Wipe() {
   Start();
 }
 
-TestCluster::TestCluster(int servers) {
+void MetaProcess::Upgrade(uint32_t known_level) {
+  Stop();
+  options_.known_level = known_level;
+  Start();
+}
+
+TestCluster::TestCluster(int servers, uint32_t known_level) : known_level_(known_level) {
   rpc::MetaClientOptions options;
   for (int i = 0; i < servers; ++i) {
-    processes_.push_back(std::make_unique<MetaProcess>(dir_ / std::to_string(i)));
+    processes_.push_back(std::make_unique<MetaProcess>(dir_ / std::to_string(i), known_level));
     options.seeds.push_back(processes_.back()->address());
   }
   client_ = std::make_unique<rpc::MetaClient>(options, Random(SystemSeed()));
@@ -273,6 +281,7 @@ void TestCluster::Bootstrap() {
   auto cluster = client_->Bootstrap(addresses(), kPatience);
   ASSERT_TRUE(cluster.ok()) << cluster.status();
   Leader();
+  Eventually("the apply level", [&] { return LevelOf(Catalog()) == known_level_; });
 }
 
 catalog::Catalog TestCluster::Catalog() {

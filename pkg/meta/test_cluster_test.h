@@ -92,13 +92,16 @@ class FakeKv final : public shardpb::Admin::CallbackService {
 // Its engine is in memory, so a start replays the whole log.
 class MetaProcess {
  public:
-  explicit MetaProcess(const std::string& dir);
+  explicit MetaProcess(const std::string& dir, uint32_t known_level = kApplyLevel);
   ~MetaProcess();
 
   void Start();
   void Stop();
   // Starts again, at its address, on an empty directory.
   void Wipe();
+  // Starts again as a release that supports this apply level.
+  void Upgrade(uint32_t known_level);
+  double Gauge(const std::string& name) { return metrics_->AddGauge(name, "").Value(); }
   // Its engine finds damage at the next write.
   void Damage() { bad_write_ = true; }
   // The same, at the next flush.
@@ -122,20 +125,21 @@ class MetaProcess {
 class TestCluster {
  public:
   // Servers that run and are passive.
-  explicit TestCluster(int servers);
+  explicit TestCluster(int servers, uint32_t known_level = kApplyLevel);
   ~TestCluster();
 
   MetaProcess& process(size_t i) { return *processes_[i]; }
   size_t size() const { return processes_.size(); }
   std::vector<std::string> addresses() const;
   rpc::MetaClient& client() { return *client_; }
-  // Bootstraps, and waits until the group answers.
+  // Bootstraps, and waits until the group answers and has raised its apply level.
   void Bootstrap();
   catalog::Catalog Catalog();
   // The server that leads, once there is one.
   size_t Leader();
 
  private:
+  const uint32_t known_level_;
   testing::TemporaryDirectory dir_;
   std::vector<std::unique_ptr<MetaProcess>> processes_;
   std::unique_ptr<rpc::MetaClient> client_;

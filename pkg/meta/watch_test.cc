@@ -182,9 +182,9 @@ TEST(WatchTest, ASlowWatcherSkipsVersions) {
   RawWatch watch(cluster.addresses()[0]);
   ASSERT_TRUE(watch.Read());
   auto kvs = FakeKvs(1);
-  for (int i = 0; i < 20; ++i) {
-    ASSERT_EQ(cluster.client().Register(1, AddressesOf(kvs), kPatience), absl::OkStatus());
-    ASSERT_EQ(cluster.client().Leave(1, kPatience), absl::OkStatus());
+  for (uint64_t gid = 1; gid <= 20; ++gid) {
+    ASSERT_EQ(cluster.client().Register(gid, AddressesOf(kvs), kPatience), absl::OkStatus());
+    ASSERT_EQ(cluster.client().Leave(gid, kPatience), absl::OkStatus());
   }
   const uint64_t last = cluster.Catalog().version();
   uint64_t version = watch.version();

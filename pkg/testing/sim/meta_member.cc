@@ -36,13 +36,14 @@ class MetaMember::Witness final : public meta::StateHub::Subscriber {
 };
 
 MetaMember::MetaMember(const MemberServices& services, const datadir::Identity& identity)
-    : SimMember(services, identity, /*apply_level=*/0),
+    : SimMember(services, identity, meta::kApplyLevel),
       witness_(std::make_shared<Witness>(world(), hub_)),
+      reports_(machine().clock),
       admin_(world(), machine().endpoint(), machine().clock),
       reconciling_(machine().thread(SimMachine::kBackground), machine().clock),
-      reconciler_({}, log_, hub_, admin_, reconciling_, machine().clock, services_.logger,
+      reconciler_({}, log_, hub_, reports_, admin_, reconciling_, machine().clock, services_.logger,
                   machine().metrics),
-      operations_(log_, hub_, reconciler_, admin_, machine().clock) {
+      operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock) {
   hub_.Subscribe(witness_);
   for (int i = 0; i < kCallThreads; ++i) {
     calls_.emplace_back(*machine().workers()[i % 2], machine().clock);

@@ -43,6 +43,7 @@ class MetaMember final : public SimMember {
   meta::StateHub hub_;
   const std::shared_ptr<Witness> witness_;
   meta::CatalogLog log_;
+  meta::Reports reports_;
   SimAdmin admin_;
   testing::LockstepExecutor reconciling_;
   meta::Reconciler reconciler_;

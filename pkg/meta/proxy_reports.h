@@ -1,0 +1,60 @@
+// The proxies' counts of commands with keys in several slots. Only meta's leader has them, and only
+// in memory: every report repeats all that its proxy has counted since it started.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "pkg/base/clock.h"
+#include "pkg/base/mutex.h"
+#include "proto/meta.pb.h"
+
+namespace kdb::meta {
+
+// Thread-safe.
+class ProxyReports {
+ public:
+  // A proxy that is silent for this long has stopped, and its counts are dropped.
+  static constexpr std::chrono::seconds kForgetAfter{30};
+  // Proxies report every 5 s. This leaves room for one report that went to the old leader.
+  static constexpr std::chrono::seconds kHearAllWithin{12};
+  static constexpr size_t kMaxProxies = 1024;
+  static constexpr int kMaxCounts = 128;   // per report
+  static constexpr int kMaxExamples = 5;   // per count; more are dropped
+  static constexpr size_t kMaxText = 128;  // bytes of a name; longer examples are cut
+  static constexpr char kUndeclared[] = "eval (undeclared keys)";
+
+  // `clock` outlives the object.
+  explicit ProxyReports(const Clock& clock) : clock_(clock) {}
+
+  // This server has become leader, at most a moment ago.
+  void StartLeading(uint64_t term);
+
+  // INVALID_ARGUMENT: a name is missing or too long, or there are too many counts.
+  // RESOURCE_EXHAUSTED: kMaxProxies others report already.
+  absl::Status Record(const metapb::ReportProxyRequest& report);
+  // `term`: of this leader. `undeclared_scripts`: the groups' count, which becomes a row of its
+  // own.
+  metapb::ListCrossSlotReply List(uint64_t term, uint64_t undeclared_scripts);
+
+ private:
+  struct Report {
+    SteadyTime at;
+    metapb::ReportProxyRequest counted;
+  };
+
+  void ForgetSilentLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const Clock& clock_;
+
+  Mutex mu_;
+  uint64_t term_ ABSL_GUARDED_BY(mu_) = 0;
+  // The start of the term, or the last report that was refused for lack of room.
+  SteadyTime hears_all_since_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Report> reports_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace kdb::meta

@@ -1,0 +1,81 @@
+#include "pkg/meta/proxy_reports.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "pkg/testing/fake_clock.h"
+
+namespace kdb::meta {
+namespace {
+
+class ProxyReportsTest : public ::testing::Test {
+ protected:
+  static metapb::ReportProxyRequest From(const std::string& proxy, uint64_t period_ms,
+                                         uint64_t execs) {
+    metapb::ReportProxyRequest report;
+    report.set_proxy(proxy);
+    report.set_period_ms(period_ms);
+    metapb::CrossSlotCount& count = *report.add_counts();
+    count.set_command("exec");
+    count.set_atomic(true);
+    count.set_count(execs);
+    count.add_examples("user:");
+    count.add_examples(proxy);
+    return report;
+  }
+
+  testing::SimLoop loop_{1};
+  testing::FakeClock clock_{loop_, 0};
+  ProxyReports reports_{clock_};
+};
+
+TEST_F(ProxyReportsTest, SumsTheNewestReportOfEachProxy) {
+  for (const auto& report : {From("a", 5, 1), From("a", 10, 2), From("a", 5, 1), From("b", 7, 4)}) {
+    ASSERT_TRUE(reports_.Record(report).ok());
+  }
+  const metapb::ListCrossSlotReply reply = reports_.List(1, 3);
+  EXPECT_EQ(reply.proxies(), 2u);
+  EXPECT_EQ(reply.period_ms(), 10u);
+  ASSERT_EQ(reply.counts_size(), 2);
+  EXPECT_EQ(reply.counts(0).command(), "eval (undeclared keys)");
+  EXPECT_TRUE(reply.counts(0).atomic());
+  EXPECT_EQ(reply.counts(0).count(), 3u);
+  EXPECT_EQ(reply.counts(1).count(), 6u);
+  EXPECT_THAT(reply.counts(1).examples(), ::testing::ElementsAre("user:", "a", "b"));
+}
+
+TEST_F(ProxyReportsTest, ForgetsAProxyThatHasStopped) {
+  ASSERT_TRUE(reports_.Record(From("a", 5, 1)).ok());
+  loop_.RunFor(ProxyReports::kForgetAfter * 2);
+  EXPECT_EQ(reports_.List(1, 0).counts_size(), 0);
+}
+
+TEST_F(ProxyReportsTest, IsCompleteAfterLeadingForAWhile) {
+  reports_.StartLeading(2);
+  EXPECT_FALSE(reports_.List(2, 0).complete());
+  loop_.RunFor(ProxyReports::kHearAllWithin);
+  EXPECT_TRUE(reports_.List(2, 0).complete());
+  EXPECT_FALSE(reports_.List(3, 0).complete());
+}
+
+TEST_F(ProxyReportsTest, BoundsWhatItKeeps) {
+  reports_.StartLeading(1);
+  loop_.RunFor(ProxyReports::kHearAllWithin);
+  EXPECT_TRUE(absl::IsInvalidArgument(reports_.Record(From("", 1, 1))));
+  EXPECT_TRUE(absl::IsInvalidArgument(reports_.Record(From(std::string(1000, 'p'), 1, 1))));
+  metapb::ReportProxyRequest wide = From("a", 1, 1);
+  for (int i = 0; i < ProxyReports::kMaxCounts; ++i) wide.add_counts()->set_command("del");
+  EXPECT_TRUE(absl::IsInvalidArgument(reports_.Record(wide)));
+  for (size_t i = 0; i < ProxyReports::kMaxProxies; ++i) {
+    ASSERT_TRUE(reports_.Record(From(std::to_string(i), 1, UINT64_MAX / 2)).ok());
+  }
+  EXPECT_TRUE(absl::IsResourceExhausted(reports_.Record(From("one more", 1, 1))));
+  EXPECT_TRUE(reports_.Record(From("0", 2, 1)).ok());
+  const metapb::ListCrossSlotReply reply = reports_.List(1, 0);
+  EXPECT_FALSE(reply.complete());
+  EXPECT_EQ(reply.counts(0).count(), UINT64_MAX);
+  EXPECT_EQ(reply.counts(0).examples_size(), ProxyReports::kMaxExamples);
+}
+
+}  // namespace
+}  // namespace kdb::meta
