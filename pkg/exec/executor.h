@@ -62,7 +62,10 @@ struct Environment {
   const storage::Reader& reader;       // for writes: the overlay itself
   storage::Overlay* writer = nullptr;  // nullptr: reads only
   SipKey hash_seed = {};
-  const SlotSet& owned;  // keyless commands cover these
+  SlotSet owned;  // keyless commands cover these
+  // Slots that are being handed over. A script that needs one is stopped, and sent again later.
+  SlotSet frozen = {};
+  const SlotSet* declared = nullptr;  // the slots that the op names; nullptr: not known
   KeyCounts& counts;
   Limits limits;
   int64_t now_ms = 0;  // log time: what expires by it is hidden from readers and deleted by writers
@@ -90,6 +93,8 @@ struct Environment {
   // Set by a command that may write more than its arguments say (Command::may_write) and went
   // beyond a limit: the caller takes back all that it changed, and keeps its reply, an error.
   bool undo = false;
+  // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
+  bool met_frozen = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
   std::optional<absl::FunctionRef<bool()>> is_late = {};
   // Set by a command that ended for that; its reply means nothing.

@@ -95,7 +95,7 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
        {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
-        &redis::kKdbEvents, &redis::kKdbSetEvents}) {
+        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
     if (command->name == name) return command;
   }
   return nullptr;

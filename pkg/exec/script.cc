@@ -60,6 +60,7 @@ absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::stri
   const ScriptRunner::Lease interpreter(*call.env.scripts);
   KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
   call.env.undo = interpreter->stopped();
+  host.Finish(call.reply_begin, call.reply);
   return absl::OkStatus();
 }
 

@@ -1,10 +1,14 @@
 #include "pkg/exec/script_host.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "pkg/base/clock.h"
 #include "pkg/base/mutant.h"
 #include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/script_runner.h"
+#include "pkg/redis/internal_commands.h"
 #include "pkg/redis/parse.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -68,11 +72,30 @@ ScriptHost::ScriptHost(Environment& env, bool read_only)
       read_only_(read_only),
       written_before_(env.writer == nullptr ? 0 : env.writer->bytes_since_mark()) {}
 
-bool ScriptHost::OwnsKeys(const redis::Command& command, std::span<const std::string_view> args) {
+ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
+                                     std::span<const std::string_view> args) {
+  if (command.route == redis::Route::kAllGroups || command.route == redis::Route::kScan) {
+    undeclared_ |= env_.declared != nullptr && !env_.declared->all();
+    return env_.frozen.any() ? Reach::kFrozen : Reach::kHere;
+  }
   redis::KeyPositions(command, args, &positions_);
-  return std::all_of(positions_.begin(), positions_.end(), [&](int position) {
-    return env_.owned[shard::SlotOf(args[static_cast<size_t>(position)])];
-  });
+  Reach reach = Reach::kHere;
+  for (int position : positions_) {
+    const shard::Slot slot = shard::SlotOf(args[static_cast<size_t>(position)]);
+    undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
+    if (env_.owned[slot]) continue;
+    reach = std::max(reach, env_.frozen[slot] ? Reach::kFrozen : Reach::kElsewhere);
+  }
+  return reach;
+}
+
+void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
+  if (undeclared_) env_.scripts->CountUndeclared();
+  if (stopped_by_ == Reach::kHere) return;
+  env_.undo = true;
+  env_.met_frozen = stopped_by_ == Reach::kFrozen;
+  reply.Rewind(reply_begin);
+  reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written", kNotHere));
 }
 
 std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
@@ -85,7 +108,10 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
   const bool elsewhere = row.route == redis::Route::kProxy || row.route == redis::Route::kCatalog;
   if (elsewhere && !AnsweredHere(row.name)) return kNotAllowed;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
-  return OwnsKeys(row, args) ? std::string_view() : kNotHere;
+  const Reach reach = Locate(row, args);
+  // Below that level the script goes on, and keeps what it wrote.
+  if (env_.level >= redis::kMoveLevel && stopped_by_ == Reach::kHere) stopped_by_ = reach;
+  return reach == Reach::kHere ? std::string_view() : kNotHere;
 }
 
 bool ScriptHost::Knows(std::span<const std::string_view> args) const {
@@ -99,6 +125,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   const redis::Command* command = nullptr;
   if (const std::string_view error = Judge(args, &command); !error.empty()) {
     writer.Error(error);
+    if (stopped_by_ != Reach::kHere) meter.Exhaust(kNotHere);  // pcall must not catch it
     return absl::OkStatus();
   }
   if (AnsweredHere(command->name)) {

@@ -1,6 +1,8 @@
 // What all scripts of a shard group share: compiled programs, and interpreters that wait for work.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -29,6 +31,10 @@ class ScriptRunner {
   // INVALID_ARGUMENT with the command's error.
   absl::StatusOr<Script> Compile(const std::string& digest, std::string_view text);
 
+  // Counts scripts that used a slot which their op did not name. A move may break those.
+  void CountUndeclared() { undeclared_.fetch_add(1, std::memory_order_relaxed); }
+  uint64_t undeclared() const { return undeclared_.load(std::memory_order_relaxed); }
+
   // An interpreter for one script, which comes back by itself.
   class Lease {
    public:
@@ -45,6 +51,7 @@ class ScriptRunner {
 
  private:
   const script::Limits limits_;
+  std::atomic<uint64_t> undeclared_ = 0;
   Mutex mu_;
   std::map<std::string, Script, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;                                    // of their texts

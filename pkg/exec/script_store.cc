@@ -49,12 +49,38 @@ absl::StatusOr<bool> ScriptStore::Read(const storage::Reader& state, std::string
   std::string bytes;
   KDB_ASSIGN_OR_RETURN(const bool found, state.Get(ScriptKey(digest), &bytes));
   if (!found) return false;
+  if (!Decode(bytes, record)) return BadRecord("script record", bytes, kVersion);
+  return true;
+}
+
+bool ScriptStore::Decode(std::string_view bytes, Record* record) {
   ByteReader in(bytes);
   const auto version = in.Little<uint8_t>();
   record->order = in.Varint();
-  if (!in.ok() || version != kVersion) return BadRecord("script record", bytes, kVersion);
   record->text = in.rest();
-  return true;
+  return in.ok() && version == kVersion;
+}
+
+std::pair<std::string, std::string> ScriptStore::TextKeys() {
+  return {Prefix(kScript), Prefix(kOrder)};
+}
+
+bool ScriptStore::IsText(std::string_view key, std::string_view value) {
+  const std::string prefix = Prefix(kScript);
+  Record record;
+  return key.starts_with(prefix) && key.size() == prefix.size() + kHexDigits / 2 &&
+         Decode(value, &record);
+}
+
+absl::Status ScriptStore::AddCopy(std::string_view key, std::string_view value) {
+  const std::string_view digest = key.substr(Prefix(kScript).size());
+  Record record;
+  if (!Decode(value, &record)) return BadRecord("script record", value, kVersion);
+  if (record.order == 0) {
+    KDB_ASSIGN_OR_RETURN(const bool loaded, AddLoaded(digest, record.text));
+    if (loaded) return absl::OkStatus();
+  }
+  return AddEvaluated(digest, record.text);
 }
 
 absl::StatusOr<bool> ScriptStore::Find(const storage::Reader& state, std::string_view digest,

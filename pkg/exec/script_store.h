@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -29,7 +30,15 @@ class ScriptStore {
   static absl::StatusOr<bool> Find(const storage::Reader& state, std::string_view digest,
                                    std::string* text);
 
+  // [first, second) of the records that hold the scripts' texts. A move copies them.
+  static std::pair<std::string, std::string> TextKeys();
+  // Whether this is such a record.
+  static bool IsText(std::string_view key, std::string_view value);
+
   // --- For commands that write.
+  // Adds the script of another group's record, which IsText. A loaded script stays loaded while
+  // there is room.
+  absl::Status AddCopy(std::string_view key, std::string_view value);
   absl::Status AddEvaluated(std::string_view digest, std::string_view text);
   // False: there is no room.
   absl::StatusOr<bool> AddLoaded(std::string_view digest, std::string_view text);
@@ -49,6 +58,7 @@ class ScriptStore {
     uint64_t next = 1;
   };
 
+  static bool Decode(std::string_view bytes, Record* record);
   static absl::StatusOr<bool> Read(const storage::Reader& state, std::string_view digest,
                                    Record* record);
   void Write(std::string_view digest, uint64_t order, std::string_view text);

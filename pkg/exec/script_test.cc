@@ -109,7 +109,8 @@ TEST_F(ScriptTest, ReplicasWithDifferentPastsComeToTheSameBytes) {
 TEST_F(ScriptTest, KeysOfOtherGroupsAreRefused) {
   shard_.owned().reset(shard::SlotOf("far"));
   EXPECT_EQ(Run(Eval("return redis.pcall('get', 'far')")),
-            "-ERR Script attempted to access a non local key in a cluster node\r\n");
+            "-ERR Script attempted to access a non local key in a cluster node: it belongs to "
+            "another shard group; nothing was written\r\n");
   EXPECT_EQ(Run(Eval("return redis.call('get', 'near')")), "$-1\r\n");
 }
 

@@ -9,8 +9,10 @@
 #include "pkg/base/status.h"
 #include "pkg/kv/entry.h"
 #include "pkg/kv/look_ahead.h"
+#include "pkg/kv/move_step.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/shard_state.h"
+#include "pkg/redis/internal_commands.h"
 
 namespace kdb::kv {
 namespace {
@@ -41,10 +43,19 @@ absl::Status ShardState::Apply(std::span<const raftnode::CommittedEntry> entries
   return Undo(status);
 }
 
+// A hash check needs a snapshot of exactly its entry. The mover waits until its step is visible.
+bool ShardState::CommitFollows(const raft::Entry& entry) const {
+  if (entry.type != raft::EntryType::kNormal) return false;
+  const std::string_view bytes = entry.data.view();
+  return HasKind(bytes, EntryKind::kHashCheck) ||
+         (HasKind(bytes, EntryKind::kMoveStep) && !KDB_MUTANT(last_round_before_freeze_visible));
+}
+
 absl::Status ShardState::Commit() {
   if (apply_counts_.entries == 0) return absl::OkStatus();
   const Clock::Duration began = stopwatch_.Monotonic();
   if (absl::Status status = Write(); !status.ok()) return Undo(status);
+  dirty_.Note(overlay_);
   overlay_.Clear();
   batch_->Clear();
   Publish();
@@ -92,6 +103,8 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
   for (const raftnode::CommittedEntry& committed : entries) {
     if (overlay_.bytes() > kMaxStagedBytes) break;
     KDB_ASSIGN_OR_RETURN(Payload result, ApplyEntry(committed));
+    // Expiry forgets its bound for a slot that is not served, and a restart would bring it back.
+    for (shard::Slot slot : state_->slots.TakeNewlyOwned()) state_->LookForExpiries(slot);
     results->push_back(std::move(result));
     ++apply_counts_.entries;
   }
@@ -161,6 +174,8 @@ absl::StatusOr<Payload> ShardState::ApplyKind(const DecodedEntry& entry) {
       return Payload();
     case EntryKind::kHashVerdict:
       return ApplyHashVerdict(entry.body);
+    case EntryKind::kMoveStep:
+      return ApplyMove(entry.body);
   }
   return Payload(Refuse(wire::BatchCode::kMalformed));
 }
@@ -205,8 +220,12 @@ absl::StatusOr<std::string> ShardState::ExecuteNext(const wire::BatchHeader& hea
   auto batch = wire::DecodeBatch(bytes);
   if (!batch.ok()) return Refuse(wire::BatchCode::kMalformed, header);
   exec::Environment env = WriteEnvironment();
+  const bool moves = env.level >= redis::kMoveLevel;
   OpRunner runner(state_->slots.ownership(), env, apply_counts_.results,
-                  {.slots = &state_->slots, .max_written_bytes = options_.max_batch_written_bytes});
+                  {.slots = &state_->slots,
+                   .max_written_bytes = options_.max_batch_written_bytes,
+                   .log_time_ms = &state_->system.log_time_ms,
+                   .refused = moves ? &state_->sessions.Refused(header.session) : nullptr});
   wire::BatchReplyBuilder results;
   results.Start(header.session, header.seq, state_->system.log_time_ms);
   const size_t limit = options_.max_batch_reply_bytes;
@@ -255,11 +274,20 @@ absl::StatusOr<Payload> ShardState::ApplyExpireKeys(std::string_view body) {
 Payload ShardState::ApplyOwnSlots(std::string_view body) {
   auto own = DecodeOwnSlots(body);
   if (!own.ok()) return Payload(Refuse(wire::BatchCode::kMalformed));
-  std::vector<shard::Slot> refused = state_->slots.Own(*own);
-  state_->LookForExpiries();
+  std::vector<shard::Slot> refused = state_->slots.Own(*own, state_->system.apply_level);
   if (refused.empty()) return Payload();
   return Payload(fmt::format("a later epoch or assignment was seen for slots {}",
                              shard::FormatSlots(refused)));
+}
+
+Payload ShardState::ApplyMove(std::string_view body) {
+  auto step = DecodeMoveStep(body);
+  if (!step.ok() || state_->system.apply_level < redis::kMoveLevel) {
+    return Payload(Refuse(wire::BatchCode::kMalformed));
+  }
+  const raft::Index index = state_->system.applied_index;
+  return Payload(EncodeStepResult(
+      {.index = index, .accepted = ApplyMoveStep(*step, index, state_->slots, overlay_)}));
 }
 
 absl::StatusOr<Payload> ShardState::ApplyRaiseLevel(std::string_view body) {

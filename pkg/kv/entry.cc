@@ -39,13 +39,13 @@ absl::StatusOr<DecodedEntry> DecodeEntry(std::string_view bytes) {
   auto kind = in.Little<uint8_t>();
   auto time = in.Little<int64_t>();
   if (!in.ok() || version == 0 || kind == 0) return Malformed("the head");
-  if (kind > static_cast<uint8_t>(EntryKind::kHashVerdict)) return Newer("kind", kind);
+  if (kind > static_cast<uint8_t>(EntryKind::kMoveStep)) return Newer("kind", kind);
   return DecodedEntry{static_cast<EntryKind>(kind), time, in.rest()};
 }
 
-bool IsHashCheck(std::string_view bytes) {
+bool HasKind(std::string_view bytes, EntryKind kind) {
   return bytes.size() >= kHeadBytes && bytes[0] == kEntryVersion &&
-         bytes[1] == static_cast<char>(EntryKind::kHashCheck);
+         bytes[1] == static_cast<char>(kind);
 }
 
 std::string EncodeStateHash(const raft::StateHash& hash) {

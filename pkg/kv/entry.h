@@ -24,6 +24,7 @@ enum class EntryKind : uint8_t {
   kRaiseLevel = 8,      // body: the apply level from here on; a replica that does not know it halts
   kHashCheck = 9,       // every replica hashes its state as of here
   kHashVerdict = 10,    // body: StateHash, what a quorum had at an earlier kHashCheck
+  kMoveStep = 11,       // body: MoveStep (move_step.h); result: StepResult
 };
 
 // The entry's bytes: one allocation, the batch copied once.
@@ -38,8 +39,8 @@ struct DecodedEntry {
 // no release writes it.
 absl::StatusOr<DecodedEntry> DecodeEntry(std::string_view bytes);
 
-// Whether an entry's bytes are a kHashCheck; cheap.
-bool IsHashCheck(std::string_view bytes);
+// Whether an entry's bytes are of this kind; cheap.
+bool HasKind(std::string_view bytes, EntryKind kind);
 
 struct OwnSlots {
   std::vector<shard::Slot> slots;

@@ -9,8 +9,10 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
+#include "pkg/kv/importer.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/internal_commands.h"
 #include "pkg/resp/reply_writer.h"
 
 namespace kdb::kv {
@@ -24,12 +26,20 @@ bool RunsOnShards(const redis::Command& command) {
   return command.route != redis::Route::kProxy && command.route != redis::Route::kCatalog;
 }
 
+bool IsRefusal(wire::ResultCode code) {
+  return code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
+         code == wire::ResultCode::kFrozen;
+}
+
 }  // namespace
 
 absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results) {
   result_ = {};
   reply_.clear();
+  if (op.resume) SetRefused(op, false);
   KDB_RETURN_IF_ERROR(Judge(op, room));
+  // Later ops of the session are on their way already, and must not overtake this one.
+  if (IsRefusal(result_.code)) SetRefused(op, true);
   result_.reply = reply_;
   ++counts_[static_cast<size_t>(result_.code)];
   results.AddResult(result_);
@@ -64,19 +74,41 @@ absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
 
 bool OpRunner::CheckSlots(const wire::Op& op) {
   claimed_.reset();
+  bool waits = false;
   for (uint16_t slot : op.slots) {
     if (slot >= shard::kSlots) {
       Fail(op.resp_version, "ERR malformed op: no such slot");
       return false;
     }
-    if (!ownership_.owned[slot]) {
-      result_.code = wire::ResultCode::kNotOwner;
-      result_.epoch = ownership_.epochs[slot];
+    if (!ownership_.owned[slot] && !ownership_.frozen[slot]) {
+      RefuseSlot(slot);
       return false;
     }
+    waits |= ownership_.frozen[slot] || (scope_.refused != nullptr && (*scope_.refused)[slot]);
     claimed_.set(slot);
   }
-  return true;
+  if (waits) AnswerFrozen();
+  return !waits;
+}
+
+// `moved` names no addresses: a stored reply must be the same on all replicas.
+void OpRunner::RefuseSlot(shard::Slot slot) {
+  const SlotRecord& record = ownership_.records[slot];
+  result_.code = record.peer != 0 ? wire::ResultCode::kMoved : wire::ResultCode::kNotOwner;
+  result_.gid = record.peer;
+  result_.epoch = record.epoch;
+}
+
+void OpRunner::SetRefused(const wire::Op& op, bool refused) {
+  if (scope_.refused == nullptr) return;
+  for (uint16_t slot : op.slots) {
+    if (slot < shard::kSlots) scope_.refused->set(slot, refused);
+  }
+}
+
+void OpRunner::AnswerFrozen() {
+  result_.code = wire::ResultCode::kFrozen;
+  reply_.clear();
 }
 
 bool OpRunner::CheckKeys(const redis::Command& command, const wire::CommandArgs& args) {
@@ -108,14 +140,24 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
   const wire::CommandArgs& args = op.commands.front();
   const redis::Command* command = Admit(op, args);
   if (command == nullptr) return absl::OkStatus();
+  resp::ReplyWriter reply(static_cast<resp::Version>(op.resp_version), reply_);
+  if (IsImport(*command)) {
+    return Importer(env_, *scope_.slots, *scope_.log_time_ms).Run(*command, args[1], reply);
+  }
   // A write happens: its reply is kept whatever its size.
   const bool bounded = op.bounded_reply && !redis::Writes(*command);
   std::optional<Savepoint> before;
   if (command->may_write) before.emplace(env_, scope_.slots);
-  resp::ReplyWriter reply(static_cast<resp::Version>(op.resp_version), reply_);
-  KDB_RETURN_IF_ERROR(
-      Execute(*command, args, std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX), reply));
+  // Its part of a command for all groups: another part may cover this group's other slots.
+  const bool narrowed = command->route == redis::Route::kAllGroups && !op.slots.empty() &&
+                        env_.level >= redis::kMoveLevel;
+  if (narrowed) env_.owned = claimed_;
+  const absl::Status executed =
+      Execute(*command, args, std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX), reply);
+  if (narrowed) env_.owned = ownership_.owned;
+  KDB_RETURN_IF_ERROR(executed);
   if (env_.undo && before.has_value()) before->RollBack();
+  if (env_.met_frozen) AnswerFrozen();
   if (env_.gave_up) {
     result_.code = wire::ResultCode::kLate;
     reply_.clear();
@@ -131,6 +173,7 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.limits.max_reply_bytes = std::min(limits_.max_reply_bytes, reply_limit);
   env_.reply_too_large = false;
   env_.undo = false;
+  env_.met_frozen = false;
   env_.gave_up = false;
   return exec::Execute(command, args, env_, reply);
 }

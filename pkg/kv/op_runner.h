@@ -29,6 +29,8 @@ inline constexpr std::string_view kKeyElsewhere = "ERR malformed op: a key is in
 struct WriteScope {
   Slots* slots = nullptr;               // the environment's counts
   size_t max_written_bytes = SIZE_MAX;  // since the writer's mark; then no command begins any more
+  int64_t* log_time_ms = nullptr;       // the state's: kdb.own may raise it
+  RefusedSlots* refused = nullptr;      // the session's; nullptr below the level of moves
 };
 
 // Not thread-safe. A batch is trusted in nothing: what cannot be executed is a result, never an
@@ -38,7 +40,10 @@ class OpRunner {
   // All outlive the runner; `counts` is added to. `scope`: of a batch that writes.
   OpRunner(const Ownership& ownership, exec::Environment& env, ResultCounts& counts,
            const WriteScope& scope = {})
-      : ownership_(ownership), env_(env), limits_(env.limits), counts_(counts), scope_(scope) {}
+      : ownership_(ownership), env_(env), limits_(env.limits), counts_(counts), scope_(scope) {
+    env_.frozen = ownership.frozen;
+    env_.declared = &claimed_;
+  }
 
   // Appends exactly one result. What only reads is answered with an error when its reply would take
   // more than `room` bytes and one value. A non-OK status is the engine's, and nothing may be kept
@@ -48,8 +53,12 @@ class OpRunner {
  private:
   // Into result_ and reply_.
   absl::Status Judge(const wire::Op& op, size_t room);
-  // False when a slot is not owned or not a slot: the result says so.
+  // False when a slot is not served, for this session, or is not a slot: the result says so.
   bool CheckSlots(const wire::Op& op);
+  void RefuseSlot(shard::Slot slot);
+  // Marks the op's slots as refused for its session, or lifts that.
+  void SetRefused(const wire::Op& op, bool refused);
+  void AnswerFrozen();
   // False when the op does not name the slot of one of its keys: the proxy's ownership checks did
   // not cover it.
   bool CheckKeys(const redis::Command& command, const wire::CommandArgs& args);

@@ -1,4 +1,4 @@
-// Which slots a group serves, as an immutable value.
+// Which slots a group serves, and where the others are, as an immutable value.
 #pragma once
 
 #include <array>
@@ -13,11 +13,17 @@ namespace kdb::kv {
 // Immutable once published: shared by readers and the apply thread.
 struct Ownership {
   exec::SlotSet owned;
-  std::array<uint64_t, shard::kSlots> epochs = {};
+  exec::SlotSet frozen;
+  std::array<SlotRecord, shard::kSlots> records = {};  // their counts are left at 0
 
   void Set(shard::Slot slot, const SlotRecord& record) {
     owned.set(slot, record.state == SlotState::kOwned);
-    epochs[slot] = record.epoch;
+    frozen.set(slot, record.state == SlotState::kFrozen);
+    records[slot] = {.state = record.state,
+                     .epoch = record.epoch,
+                     .move = record.move,
+                     .attempt = record.attempt,
+                     .peer = record.peer};
   }
 };
 

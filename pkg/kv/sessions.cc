@@ -24,7 +24,30 @@ absl::StatusOr<Sessions> Sessions::Load(const SessionLimits& limits,
   }
   KDB_RETURN_IF_ERROR(it->status());
   KDB_RETURN_IF_ERROR(sessions.LoadReplies(reader));
+  KDB_RETURN_IF_ERROR(sessions.LoadRefused(reader));
   return sessions;
+}
+
+absl::Status Sessions::LoadRefused(const storage::Reader& reader) {
+  KeyRange range = RefusedKeys();
+  auto it = reader.NewIterator(range.lower, range.upper);
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    KDB_ASSIGN_OR_RETURN(uint64_t id, DecodeRefusedKey(it->key()));
+    auto found = sessions_.find(id);
+    if (found == sessions_.end()) {
+      return DamageError(fmt::format("session {} has refused slots, but is not open", id));
+    }
+    KDB_ASSIGN_OR_RETURN(found->second.refused, DecodeRefusedRecord(it->value()));
+    found->second.stored_refused = found->second.refused;
+  }
+  return it->status();
+}
+
+void Sessions::StoreRefused(uint64_t id, Session& session, storage::Overlay& writer) {
+  if (session.refused == session.stored_refused) return;
+  session.stored_refused = session.refused;
+  if (session.refused.none()) return writer.Delete(RefusedKey(id));
+  writer.Put(RefusedKey(id), EncodeRefusedRecord(session.refused));
 }
 
 // Replies are the last ones of their session, without a hole.
@@ -56,6 +79,8 @@ bool Sessions::Close(uint64_t session, storage::Overlay& writer) {
   auto it = sessions_.find(session);
   if (it == sessions_.end()) return false;
   while (!it->second.sizes.empty()) DropOldest(session, it->second, writer);
+  it->second.refused.reset();
+  StoreRefused(session, it->second, writer);
   writer.Delete(SessionKey(session));
   sessions_.erase(it);
   return true;
@@ -97,6 +122,7 @@ void Sessions::Record(const wire::BatchHeader& header, std::string_view reply, i
   session.sizes.push_back(reply.size());
   session.bytes += reply.size();
   Trim(header.session, session, writer);
+  StoreRefused(header.session, session, writer);
   Touch(header.session, session);
 }
 

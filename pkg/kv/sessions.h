@@ -57,6 +57,10 @@ class Sessions {
   void Record(const wire::BatchHeader& header, std::string_view reply, int64_t log_time_ms,
               storage::Overlay& writer);
 
+  // The slots on which the session's ops are refused until one resumes. The session is open. A
+  // change is stored by the next Record.
+  RefusedSlots& Refused(uint64_t session) { return sessions_.at(session).refused; }
+
   size_t size() const { return sessions_.size(); }
   void WriteChanged(storage::WriteBatch& batch);
 
@@ -66,11 +70,15 @@ class Sessions {
     std::deque<size_t> sizes;  // of the stored replies, the newest (record.last) at the back
     size_t bytes = 0;
     bool changed = false;
+    RefusedSlots refused;
+    RefusedSlots stored_refused;  // as the session's record 05 has them
 
     uint64_t first_stored() const { return record.last - sizes.size() + 1; }
   };
 
   absl::Status LoadReplies(const storage::Reader& reader);
+  absl::Status LoadRefused(const storage::Reader& reader);
+  static void StoreRefused(uint64_t id, Session& session, storage::Overlay& writer);
   void Trim(uint64_t id, Session& session, storage::Overlay& writer) const;
   static void DropOldest(uint64_t id, Session& session, storage::Overlay& writer);
   void Touch(uint64_t id, Session& session);

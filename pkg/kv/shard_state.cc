@@ -84,7 +84,7 @@ absl::Status ShardState::Load() {
   std::string events;
   KDB_RETURN_IF_ERROR(engine_.Get(exec::EventsKey(), &events).status());
   outbox_.SetEvents(redis::ParseEventClasses(events).value_or(0));
-  state->LookForExpiries();
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) state->LookForExpiries(slot);
   state_ = std::move(state);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),
                 std::make_shared<AllCounts>(state_->slots.counts())});
@@ -123,10 +123,17 @@ absl::StatusOr<std::vector<SessionInfo>> ShardState::OpenSessions() const {
   return ListSessions(*engine_.NewSnapshot());
 }
 
-void ShardState::State::LookForExpiries() {
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (slots.Expires(slot) > 0) expiries.Lower(slot, 0);
+void ShardState::State::LookForExpiries(shard::Slot slot) {
+  if (slots.Expires(slot) > 0) expiries.Lower(slot, 0);
+}
+
+absl::StatusOr<ShardState::SlotsView> ShardState::ReadSlots() const {
+  if (SlotsView slots = PublishedSlots(); slots.ownership != nullptr && slots.counts != nullptr) {
+    return slots;
   }
+  KDB_ASSIGN_OR_RETURN(const Slots read, Slots::Load(*engine_.NewSnapshot()));
+  return SlotsView{std::make_shared<Ownership>(read.ownership()),
+                   std::make_shared<AllCounts>(read.counts())};
 }
 
 void ShardState::Publish() {

@@ -27,6 +27,7 @@
 #include "pkg/exec/script_runner.h"
 #include "pkg/hashcheck/hash_listener.h"
 #include "pkg/kv/apply_metrics.h"
+#include "pkg/kv/dirty_records.h"
 #include "pkg/kv/entry.h"
 #include "pkg/kv/lookup_journal.h"
 #include "pkg/kv/message_listener.h"
@@ -45,7 +46,7 @@
 namespace kdb::kv {
 
 // The newest semantics of apply that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = 2;
+inline constexpr uint32_t kApplyLevel = 3;
 
 // They decide results, so they must be the same on every member of a group.
 struct ShardOptions {
@@ -59,6 +60,8 @@ struct ShardOptions {
   // A few bytes can write a large value (SETRANGE, EXPIRE), and all is in memory at once.
   size_t max_batch_written_bytes = 128 << 20;
   uint32_t known_apply_level = kApplyLevel;  // tests of upgrades know more
+  // Memory for the keys that change while their slots move. It decides no result.
+  size_t max_dirty_bytes = 16 << 20;
 };
 
 // What a read makes of keys that have expired by its time, but not by the applied log time.
@@ -109,10 +112,7 @@ class ShardState final : public raftnode::StateMachine {
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) override;
   bool IsQuick(const raft::Entry& entry) const override;
-  // A snapshot taken behind the next entry would be of another moment.
-  bool CommitFollows(const raft::Entry& entry) const override {
-    return entry.type == raft::EntryType::kNormal && IsHashCheck(entry.data.view());
-  }
+  bool CommitFollows(const raft::Entry& entry) const override;
   bool staged() const override { return apply_counts_.entries > 0; }
   absl::Status Commit() override;
   absl::StatusOr<raft::Index> PersistedIndex() const override;
@@ -138,6 +138,20 @@ class ShardState final : public raftnode::StateMachine {
   int64_t applied_log_time_ms() const { return applied_log_time_ms_; }
   ShardStats stats() const;
   exec::SlotSet owned() const;
+  uint64_t undeclared_scripts() const { return scripts_.undeclared(); }
+
+  // Shared by the readers that use them and the apply thread that replaces them.
+  using OwnershipView = std::shared_ptr<const Ownership>;
+  using CountsView = std::shared_ptr<const AllCounts>;
+  struct SlotsView {
+    OwnershipView ownership;
+    CountsView counts;
+  };
+  // For the mover. The slots as of applied_index() or later; errors are the engine's.
+  absl::StatusOr<SlotsView> ReadSlots() const;
+  // Has every change up to applied_index().
+  DirtyRecords& dirty() { return dirty_; }
+  const storage::Engine& engine() const { return engine_; }
 
  private:
   // What is replicated, but for the user's data and the replies.
@@ -148,16 +162,8 @@ class ShardState final : public raftnode::StateMachine {
     Sessions sessions;
     exec::ExpiryBounds expiries;
 
-    // The expiry of any key may be due.
-    void LookForExpiries();
-  };
-  // Shared by the readers that use it and the apply thread that replaces it.
-  using OwnershipView = std::shared_ptr<const Ownership>;
-  using CountsView = std::shared_ptr<const AllCounts>;
-  // What the engine's newest write says of the slots. Null: a write that changes it is under way.
-  struct SlotsView {
-    OwnershipView ownership;
-    CountsView counts;
+    // The expiry of any key of the slot may be due.
+    void LookForExpiries(shard::Slot slot);
   };
   // A moment of the engine, who owned what in it, and perhaps how much there was.
   struct View {
@@ -184,6 +190,7 @@ class ShardState final : public raftnode::StateMachine {
   Payload ApplyEndSessions(std::string_view body);
   absl::StatusOr<Payload> ApplyExpireKeys(std::string_view body);
   Payload ApplyOwnSlots(std::string_view body);
+  Payload ApplyMove(std::string_view body);
   absl::StatusOr<Payload> ApplyRaiseLevel(std::string_view body);
   Payload ApplyHashVerdict(std::string_view body);
   absl::Status Halt(std::string_view why) const;
@@ -210,6 +217,7 @@ class ShardState final : public raftnode::StateMachine {
   ApplyMetrics metrics_;
   const SystemClock stopwatch_;         // for metrics only
   mutable exec::ScriptRunner scripts_;  // of apply and readers
+  DirtyRecords dirty_{options_.max_dirty_bytes};
   hashcheck::HashListener* hash_listener_ = nullptr;
   MessageListener* message_listener_ = nullptr;
 
@@ -231,6 +239,7 @@ class ShardState final : public raftnode::StateMachine {
 
   mutable Mutex mu_;
   ShardStats stats_ ABSL_GUARDED_BY(mu_);
+  // As of the engine's newest write. A part is null while a write that changes it is under way.
   SlotsView slots_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -6,6 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/redis/internal_commands.h"
 
 namespace kdb::kv {
 namespace {
@@ -39,7 +40,7 @@ absl::StatusOr<Slots> Slots::Load(const storage::Reader& reader) {
   KDB_RETURN_IF_ERROR(ForEachRecord(reader, [&](shard::Slot slot, const SlotRecord& record) {
     slots.records_[slot] = record;
     slots.ownership_.Set(slot, record);
-    if (record.state == SlotState::kOwned) slots.keys_ += record.keys;
+    if (record.held()) slots.keys_ += record.keys;
   }));
   return slots;
 }
@@ -83,23 +84,33 @@ void Slots::RollBack() {
   SetSavepoint();
 }
 
-std::vector<shard::Slot> Slots::Own(const OwnSlots& own) {
+void Slots::Set(shard::Slot slot, const SlotRecord& record) {
+  KDB_CHECK(!saves_, "slot {} changes its state under a savepoint", slot);
+  const SlotRecord& before = records_[slot];
+  if (before.held()) keys_ -= before.keys;
+  if (record.held()) keys_ += record.keys;
+  if (record.state == SlotState::kOwned && !ownership_.owned[slot]) newly_owned_.push_back(slot);
+  records_[slot] = record;
+  ownership_.Set(slot, record);
+  ownership_changed_ = true;
+  Touch(slot);
+}
+
+std::vector<shard::Slot> Slots::Own(const OwnSlots& own, uint32_t level) {
   std::vector<shard::Slot> refused;
   for (shard::Slot slot : own.slots) {
-    SlotRecord& record = records_[slot];
-    if (std::tie(own.epoch, own.assignment) > std::tie(record.epoch, record.move)) {
-      if (record.state != SlotState::kOwned) keys_ += record.keys;
-      record = {.state = SlotState::kOwned,
-                .epoch = own.epoch,
-                .move = own.assignment,
-                .keys = record.keys,
-                .expires = record.expires,
-                .deletion = record.deletion};
-      ownership_.Set(slot, record);
-      ownership_changed_ = true;
-      Touch(slot);
+    const SlotRecord& record = records_[slot];
+    const bool free = record.state == SlotState::kAbsent && record.peer == 0;
+    if ((free || level < redis::kMoveLevel) &&
+        std::tie(own.epoch, own.assignment) > std::tie(record.epoch, record.move)) {
+      Set(slot, {.state = SlotState::kOwned,
+                 .epoch = own.epoch,
+                 .move = own.assignment,
+                 .keys = record.keys,
+                 .expires = record.expires,
+                 .deletion = record.deletion});
     }
-    if (record.state != SlotState::kOwned) refused.push_back(slot);
+    if (!record.held()) refused.push_back(slot);
   }
   return refused;
 }

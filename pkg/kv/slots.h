@@ -43,13 +43,18 @@ class Slots final : public exec::KeyCounts {
   void RollBack();
   void ReleaseSavepoint() { saves_ = false; }
 
-  // First ownership (design 5, step 0). What a higher epoch or assignment was seen for is left
-  // alone; the slots that are not owned at `own.epoch` or a later one afterwards.
-  std::vector<shard::Slot> Own(const OwnSlots& own);
+  // Every change of a slot's state goes through here. No savepoint is set.
+  void Set(shard::Slot slot, const SlotRecord& record);
+  // The slots that became owned since the last call.
+  std::vector<shard::Slot> TakeNewlyOwned() { return std::exchange(newly_owned_, {}); }
+
+  // First ownership (design 5) at apply level `level`. Leaves a slot alone that has seen a higher
+  // epoch or assignment, or a move. Returns the slots that are not held afterwards.
+  std::vector<shard::Slot> Own(const OwnSlots& own, uint32_t level);
 
   const SlotRecord& record(shard::Slot slot) const { return records_[slot]; }
   const Ownership& ownership() const { return ownership_; }
-  uint64_t keys() const { return keys_; }  // of owned slots
+  uint64_t keys() const { return keys_; }  // of owned and frozen slots
   // Some record has changed since the last WriteChanged, and ownership.
   bool changed() const { return !changed_.empty(); }
   bool ownership_changed() const { return ownership_changed_; }
@@ -68,6 +73,7 @@ class Slots final : public exec::KeyCounts {
   std::vector<shard::Slot> changed_;
   exec::SlotSet is_changed_;
   bool ownership_changed_ = false;
+  std::vector<shard::Slot> newly_owned_;
 
   // The records that have changed since the savepoint, as they were.
   bool saves_ = false;

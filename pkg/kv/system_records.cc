@@ -10,7 +10,7 @@ constexpr uint8_t kVersion = 1;
 constexpr uint8_t kSlotWithDeletion = 2;  // the version of a slot record that has one
 
 // The byte after the slot; 0 is storage's system record.
-enum Kind : uint8_t { kGroup = 1, kSlot = 2, kSession = 3, kReply = 4 };
+enum Kind : uint8_t { kGroup = 1, kSlot = 2, kSession = 3, kReply = 4, kRefused = 5 };
 
 std::string Prefix(uint8_t kind) {
   std::string key;
@@ -53,6 +53,20 @@ std::string ReplyKey(uint64_t session, uint64_t seq) {
   return key;
 }
 
+std::string RefusedKey(uint64_t session) {
+  std::string key = Prefix(kRefused);
+  AppendBig(key, session);
+  return key;
+}
+
+KeyRange RecordsOfSlot(shard::Slot slot) {
+  KeyRange range;
+  AppendBig(range.lower, slot);
+  AppendBig(range.upper, static_cast<shard::Slot>(slot + 1));
+  return range;
+}
+
+KeyRange RefusedKeys() { return All(kRefused); }
 KeyRange SlotKeys() { return All(kSlot); }
 KeyRange SessionKeys() { return All(kSession); }
 KeyRange ReplyKeys() { return All(kReply); }
@@ -67,6 +81,12 @@ absl::StatusOr<shard::Slot> DecodeSlotKey(std::string_view key) {
 
 absl::StatusOr<uint64_t> DecodeSessionKey(std::string_view key) {
   auto suffix = Suffix(key, kSession, sizeof(uint64_t));
+  if (!suffix.ok()) return suffix.status();
+  return LoadBig<uint64_t>(suffix->data());
+}
+
+absl::StatusOr<uint64_t> DecodeRefusedKey(std::string_view key) {
+  auto suffix = Suffix(key, kRefused, sizeof(uint64_t));
   if (!suffix.ok()) return suffix.status();
   return LoadBig<uint64_t>(suffix->data());
 }
@@ -127,6 +147,29 @@ absl::StatusOr<SessionRecord> DecodeSessionRecord(std::string_view bytes) {
   record.active_ms = in.Little<int64_t>();
   if (!in.done() || version != kVersion) return BadRecord("session record", bytes, kVersion);
   return record;
+}
+
+std::string EncodeRefusedRecord(const RefusedSlots& slots) {
+  std::string out;
+  AppendLittle(out, kVersion);
+  for (size_t first = 0; first < slots.size(); first += 8) {
+    uint8_t byte = 0;
+    for (size_t bit = 0; bit < 8; ++bit) byte |= slots[first + bit] ? 1 << bit : 0;
+    AppendLittle(out, byte);
+  }
+  return out;
+}
+
+absl::StatusOr<RefusedSlots> DecodeRefusedRecord(std::string_view bytes) {
+  ByteReader in(bytes);
+  RefusedSlots slots;
+  const auto version = in.Little<uint8_t>();
+  for (size_t first = 0; first < slots.size(); first += 8) {
+    const auto byte = in.Little<uint8_t>();
+    for (size_t bit = 0; bit < 8; ++bit) slots[first + bit] = (byte >> bit & 1) != 0;
+  }
+  if (!in.done() || version != kVersion) return BadRecord("refused slots", bytes, kVersion);
+  return slots;
 }
 
 std::string EncodeGroupRecord(const GroupRecord& record) {

@@ -2,6 +2,7 @@
 // FORMAT.md has the bytes. Decoders answer with damage on what no encoder wrote (BadRecord).
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -31,6 +32,9 @@ struct SlotRecord {
   // The newest rev of a deletion (pkg/exec/watch.h); 0: none since apply level 1.
   uint64_t deletion = 0;
 
+  // The group has every acknowledged write of the slot, and no other group serves it.
+  bool held() const { return state == SlotState::kOwned || state == SlotState::kFrozen; }
+
   friend bool operator==(const SlotRecord&, const SlotRecord&) = default;
 };
 
@@ -55,6 +59,7 @@ std::string GroupKey();
 std::string SlotKey(shard::Slot slot);
 std::string SessionKey(uint64_t session);
 std::string ReplyKey(uint64_t session, uint64_t seq);
+std::string RefusedKey(uint64_t session);
 
 // All keys of one kind: [first, second).
 struct KeyRange {
@@ -64,9 +69,13 @@ struct KeyRange {
 KeyRange SlotKeys();
 KeyRange SessionKeys();
 KeyRange ReplyKeys();
+KeyRange RefusedKeys();
+// The user's data in one slot.
+KeyRange RecordsOfSlot(shard::Slot slot);
 
 absl::StatusOr<shard::Slot> DecodeSlotKey(std::string_view key);
 absl::StatusOr<uint64_t> DecodeSessionKey(std::string_view key);
+absl::StatusOr<uint64_t> DecodeRefusedKey(std::string_view key);
 struct ReplyId {
   uint64_t session;
   uint64_t seq;
@@ -77,6 +86,10 @@ std::string EncodeSlotRecord(const SlotRecord& record);
 absl::StatusOr<SlotRecord> DecodeSlotRecord(std::string_view bytes);
 std::string EncodeSessionRecord(const SessionRecord& record);
 absl::StatusOr<SessionRecord> DecodeSessionRecord(std::string_view bytes);
+// The slots on which a session's ops are refused until one resumes.
+using RefusedSlots = std::bitset<shard::kSlots>;
+std::string EncodeRefusedRecord(const RefusedSlots& slots);
+absl::StatusOr<RefusedSlots> DecodeRefusedRecord(std::string_view bytes);
 std::string EncodeGroupRecord(const GroupRecord& record);
 absl::StatusOr<GroupRecord> DecodeGroupRecord(std::string_view bytes);
 

@@ -58,6 +58,7 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
       result_.code = wire::ResultCode::kLate;
       return;
     case QueueEnd::kUndone:
+      if (env_.met_frozen) return AnswerFrozen();
       result_.code = wire::ResultCode::kFailed;
       return;
   }

@@ -70,4 +70,26 @@ inline constexpr Command kKdbSetEvents{.name = "kdb.setevents",
                                        .syntax = "letters",
                                        .level = 1};
 
+// The apply level that brings moves (design 5).
+inline constexpr uint32_t kMoveLevel = 3;
+
+// Both bring slots into a group, and their argument is a wire::Import. A group without room refuses
+// kdb.import. It takes kdb.own all the same, because nobody serves those slots meanwhile.
+inline constexpr Command kKdbImport{.name = "kdb.import",
+                                    .arity = 2,
+                                    .flags = kWrite | kDenyOom,
+                                    .route = Route::kSingle,
+                                    .group = "internal",
+                                    .summary = "Begins, continues or seals the import of slots",
+                                    .syntax = "op",
+                                    .level = kMoveLevel};
+inline constexpr Command kKdbOwn{.name = "kdb.own",
+                                 .arity = 2,
+                                 .flags = kWrite,
+                                 .route = Route::kSingle,
+                                 .group = "internal",
+                                 .summary = "Makes the group the owner of imported slots",
+                                 .syntax = "op",
+                                 .level = kMoveLevel};
+
 }  // namespace kdb::redis

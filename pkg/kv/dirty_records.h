@@ -1,0 +1,70 @@
+// Notes which records of moving slots have changed since they were last sent (design 5). It keeps
+// keys alone: a round reads the newest values, so a hot key is sent once per round.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "pkg/base/mutex.h"
+#include "pkg/exec/executor.h"
+#include "pkg/shard/slot.h"
+#include "pkg/storage/overlay.h"
+
+namespace kdb::kv {
+
+// What has to be sent of one slot: first the deleted ranges, then the records.
+struct DirtySlot {
+  std::set<std::pair<std::string, std::string>> ranges;
+  bool all = false;                                 // every record; `keys` is empty then
+  std::map<std::string, size_t, std::less<>> keys;  // with the size of each one's newest value
+};
+// Scripts and the key events setting are under shard::kSystemSlot.
+using DirtySlots = std::map<shard::Slot, DirtySlot>;
+
+struct DirtySize {
+  size_t records = 0;
+  size_t bytes = 0;  // of their keys and values
+  bool all = false;  // a whole slot is dirty, and its size is not known
+};
+
+// Thread-safe. Follows one set of slots at a time.
+class DirtyRecords {
+ public:
+  // When the keys take more memory than `max_bytes`, slots become dirty as a whole instead.
+  explicit DirtyRecords(size_t max_bytes) : max_bytes_(max_bytes) {}
+
+  // Follows these slots from now on. They are dirty as a whole, and so are the shared records.
+  void Start(std::span<const shard::Slot> slots);
+  void Stop();
+  // Notes the changes of `written`. Call it after the engine has them: a reader that calls Take and
+  // then takes a snapshot sees each change in that snapshot, or in the next Take.
+  void Note(const storage::Overlay& written);
+
+  DirtySlots Take();
+  DirtySize size() const;
+
+ private:
+  class Noter;
+  void NoteKeyLocked(std::string_view key, size_t value_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteRangeLocked(std::string_view begin, std::string_view end)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Accounts for a new key or range of `slot`. False: the whole slot is dirty instead.
+  bool FitsLocked(shard::Slot slot, size_t key_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const size_t max_bytes_;
+  std::atomic<bool> following_ = false;  // spares writes the lock while nothing moves
+
+  mutable Mutex mu_;
+  exec::SlotSet slots_ ABSL_GUARDED_BY(mu_);
+  DirtySlots dirty_ ABSL_GUARDED_BY(mu_);
+  DirtySize size_ ABSL_GUARDED_BY(mu_);
+  size_t memory_ ABSL_GUARDED_BY(mu_) = 0;  // noted since the last Take
+};
+
+}  // namespace kdb::kv
