@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "pkg/base/coding.h"
+#include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/growth.h"
@@ -142,6 +143,10 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
   if (!calendar) {
     return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("no log time yet"))));
   }
+  if (const uint32_t one_in = one_in_.load(std::memory_order_relaxed);
+      one_in > 1 && throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
+    return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("a move catches up"))));
+  }
   std::string without_growth;
   if (no_room_.load(std::memory_order_relaxed)) {
     const size_t refused = kv::RefuseGrowth(batch, env_.engine, &without_growth);
@@ -218,6 +223,38 @@ void KvReplica::OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::
       [done = std::move(done)](absl::StatusOr<Payload> r) mutable { done(r.status()); });
 }
 
+raft::Term KvReplica::SettledTerm() const {
+  const raft::Term term = leads_in_.load(std::memory_order_relaxed);
+  if (term == 0 || failed_) return 0;
+  const raft::RaftStatus status = RaftStatus();
+  const bool settled = status.role == raft::Role::kLeader && status.term == term &&
+                       state_->applied_index() >= status.term_start;
+  return settled ? term : 0;
+}
+
+void KvReplica::ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) {
+  proposer_.Propose(kv::EntryKind::kMoveStep, kv::EncodeMoveStep(step), std::move(done));
+}
+
+void KvReplica::OnUnreadable(const absl::Status& why) {
+  OnFatal(WithContext("reading the state for a move", why));
+}
+
+void KvReplica::FillReport(metapb::ReportRequest& report) const {
+  const kv::ShardStats stats = state_->stats();
+  report.set_keys(stats.keys);
+  report.set_apply_level(stats.apply_level);
+  report.set_sessions(stats.sessions);
+  report.set_no_room(no_room_.load(std::memory_order_relaxed));
+  report.set_undeclared_scripts(state_->undeclared_scripts());
+  report.set_disk_warn_percent(static_cast<uint32_t>(options_.raft.disk.warn_percent));
+  // A size of 0 says that it is not known. The node asks too, and logs the error.
+  if (const auto space = env_.fs.DiskSpace(options_.raft.paths.log()); space.ok()) {
+    report.set_disk_bytes(space->total_bytes);
+    report.set_disk_free_bytes(space->available_bytes);
+  }
+}
+
 void KvReplica::OnMembership(const raftnode::Membership& membership) {
   Replica::OnMembership(membership);
   proposer_.SetVoters(membership.conf.voters);
@@ -249,6 +286,8 @@ void KvReplica::OnFatal(const absl::Status& status) {
 
 void KvReplica::OnDisk(const raftnode::DiskStatus& disk) {
   no_room_.store(disk.refuses_growth(), std::memory_order_relaxed);
+  disk_short_.store(disk.level >= raftnode::DiskLevel::kWarn || disk.quorum_full,
+                    std::memory_order_relaxed);
   Replica::OnDisk(disk);
 }
 

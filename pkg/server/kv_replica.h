@@ -23,9 +23,11 @@
 #include "pkg/server/expiry.h"
 #include "pkg/server/log_time_watch.h"
 #include "pkg/server/logged_messages.h"
+#include "pkg/server/move_source.h"
 #include "pkg/server/proposer.h"
 #include "pkg/server/readers.h"
 #include "proto/catalog.pb.h"
+#include "proto/meta.pb.h"
 
 namespace kdb::server {
 
@@ -40,7 +42,7 @@ struct KvReplicaOptions {
 };
 
 // Thread-safe.
-class KvReplica final : public member::Replica {
+class KvReplica final : public member::Replica, public MoveSource {
  public:
   static constexpr uint64_t kReadyLag = 10'000;  // entries
 
@@ -82,6 +84,16 @@ class KvReplica final : public member::Replica {
   std::string LeaderAddress() const { return group_.LeaderAddress(); }
   // Also that log time is ahead.
   std::string Trouble() const override;
+  // Adds the group's keys, level, sessions, room and script count to a report for meta.
+  void FillReport(metapb::ReportRequest& report) const;
+
+  kv::ShardState& state() override { return *state_; }
+  raft::Term SettledTerm() const override;
+  void ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) override;
+  int64_t LogNowMs() override { return proposer_.NowMs(); }
+  bool DiskIsShort() const override { return disk_short_.load(std::memory_order_relaxed); }
+  void Throttle(uint32_t one_in) override { one_in_.store(one_in, std::memory_order_relaxed); }
+  void OnUnreadable(const absl::Status& why) override;
 
  private:
   struct UnderWay;
@@ -136,6 +148,9 @@ class KvReplica final : public member::Replica {
   std::atomic<bool> no_room_ = false;  // for more data
   std::atomic<int> early_pause_ = 0;   // reads that are not executed early
   std::atomic<int> memory_pause_ = 0;  // reads that are not tried in memory
+  std::atomic<bool> disk_short_ = false;
+  std::atomic<uint32_t> one_in_ = 1;     // write batches that are taken, while a move catches up
+  std::atomic<uint32_t> throttled_ = 0;  // counts write batches meanwhile
   obs::Counter& refused_;
   obs::Counter& refused_growth_;
   obs::Histogram& read_latency_;

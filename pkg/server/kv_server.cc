@@ -51,7 +51,12 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
                ClusterOf(directory().identity())),
       admin_service_(directory(), host(), catalog_, options.version, env.logger),
       commands_(loop(), env.metrics),
-      pubsub_(loop(), env.metrics) {
+      pubsub_(loop(), env.metrics),
+      meta_(std::make_unique<rpc::MetaClient>(rpc::MetaClientOptions{.seeds = MetaServers()},
+                                              Random(SystemSeed()))),
+      mover_(options.mover, env, [this] {
+        if (reporter_->Backlog() == 0) urgent_reports_.Post([this] { Report(); });
+      }) {
   for (size_t i = 0; i < options.reader_threads; ++i) {
     readers_.push_back(NewThreadExecutor(fmt::format("read-{}", i)));
   }
@@ -71,10 +76,10 @@ absl::Status KvServer::Open() {
 KvServer::~KvServer() {
   obs::StopLog log(env().clock, env().logger);
   log.Step("the calls to meta");
-  if (meta_) meta_->Cancel();
+  meta_->Cancel();
   report_.reset();
   watcher_.reset();
-  reporter_.reset();
+  urgent_reports_.Close();
   log.End();
   Stop();
 }
@@ -127,25 +132,26 @@ void KvServer::OnMemberStarted() {
                   .leads = [&replica] { return replica.leads(); },
                   .leader_address = [&replica] { return replica.LeaderAddress(); }});
   catalog_.Adopt(birth.cluster_id());
+  mover_.Attach(replica, birth.gid());
   FollowCatalog();
 }
 
 void KvServer::OnMemberStopping() {
+  mover_.Detach();
   commands_.Detach();
   pubsub_.Detach();
 }
 
+// The seeds may have been replaced since they were configured.
+std::vector<std::string> KvServer::MetaServers() const {
+  return rpc::WithLearned(options_.meta_seeds, rpc::MetaServersOf(catalog_.Get()));
+}
+
 void KvServer::StartMetaClients() {
-  // The seeds may have been replaced since they were configured.
-  const std::vector<std::string> servers =
-      rpc::WithLearned(options_.meta_seeds, rpc::MetaServersOf(catalog_.Get()));
-  meta_ = std::make_unique<rpc::MetaClient>(rpc::MetaClientOptions{.seeds = servers},
-                                            Random(SystemSeed()));
-  reporter_ = NewThreadExecutor("report");
   report_ = std::make_unique<Periodic>(*reporter_, kReportEvery, [this] { Report(); });
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
       rpc::CatalogWatcherOptions{
-          .meta_seeds = servers, .kv_seeds = {}, .cluster_id = catalog_.cluster_id()},
+          .meta_seeds = MetaServers(), .kv_seeds = {}, .cluster_id = catalog_.cluster_id()},
       [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }, env().logger,
       Random(SystemSeed()));
 }
@@ -158,7 +164,9 @@ void KvServer::OnCatalog(const catalog::Catalog& catalog) {
 
 // The cached one, so that a member that starts while meta is down knows of its cordon.
 void KvServer::FollowCatalog() {
-  if (const auto member = host().Use()) ReplicaOf(*member).FollowCatalog(catalog_.Get());
+  const catalog::Catalog catalog = catalog_.Get();
+  if (const auto member = host().Use()) ReplicaOf(*member).FollowCatalog(catalog);
+  mover_.SetCatalog(catalog);
 }
 
 void KvServer::Report() {
@@ -173,7 +181,8 @@ void KvServer::Report() {
   report.set_leader(member->id());
   report.set_term(raft.term);
   report.set_applied(raft.applied);
-  report.set_keys(replica.ShardStats().keys);
+  replica.FillReport(report);
+  mover_.FillReport(report);
   report.set_bytes(member->EngineBytes());
   const raftnode::Membership membership = replica.group().membership();
   report.set_members_index(membership.index);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/base/gated_executor.h"
 #include "pkg/base/periodic.h"
 #include "pkg/member/member_server.h"
 #include "pkg/pubsub/broker_server.h"
@@ -16,6 +17,7 @@
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/command_stream.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/server/mover_thread.h"
 
 namespace kdb::server {
 
@@ -26,6 +28,7 @@ struct KvOptions : member::ServerOptions {
   size_t key_cache_bytes = 8 << 20;      // of what it knows of the keys in the engine
   size_t value_cache_bytes = 8 << 20;    // of its short values
   kv::ShardOptions shard;
+  MoverOptions mover;
 };
 
 // Thread-safe.
@@ -51,6 +54,7 @@ class KvServer final : public member::MemberServer {
   void OnMemberStarted() override;
   void OnMemberStopping() override;
 
+  std::vector<std::string> MetaServers() const;
   void StartMetaClients();
   void OnCatalog(const catalog::Catalog& catalog);
   void FollowCatalog();
@@ -65,7 +69,9 @@ class KvServer final : public member::MemberServer {
   const std::unique_ptr<Executor> buffer_writer_ = NewThreadExecutor("write-buffer");
 
   std::unique_ptr<rpc::MetaClient> meta_;
-  std::unique_ptr<Executor> reporter_;
+  const std::unique_ptr<Executor> reporter_ = NewThreadExecutor("report");
+  GatedExecutor urgent_reports_{*reporter_};
+  MoverThread mover_;
   std::unique_ptr<Periodic> report_;
   std::unique_ptr<rpc::CatalogWatcher> watcher_;
 };

@@ -120,6 +120,18 @@ inline constexpr Mutant kMutants[] = {
     {"script_reads_machine_clock", "a script's time is that of the machine that executes it",
      Finder::kCluster, 100, "another state than others"},
 
+    // Moves.
+    {"hand_over_before_seal", "slots are handed over before the target has all their records",
+     Finder::kCluster, 500, "not linearizable"},
+    {"last_round_before_freeze_visible", "the last round misses the writes just before the freeze",
+     Finder::kCluster, 500, "not linearizable"},
+    {"purge_before_own", "the source deletes slots that the target does not own yet",
+     Finder::kCluster, 500, "not linearizable"},
+    {"old_attempt_accepted", "a deposed leader's records replace newer ones at the target",
+     Finder::kCluster, 500, "not linearizable"},
+    {"rev_not_lifted", "the target gives a key a version that a client has watched before",
+     Finder::kCluster, 500, "whose sum is not 0"},
+
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
      "not linearizable|counter .* is|log .* times"},

@@ -1,0 +1,60 @@
+#include "pkg/routing/import_sender.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/parse.h"
+#include "pkg/routing/router_errors.h"
+
+namespace kdb::routing {
+namespace {
+
+absl::StatusOr<int64_t> ParseImportReply(std::string_view reply) {
+  constexpr size_t kFrame = 3;  // the type's byte and the newline
+  const std::string text(reply.size() < kFrame ? reply : reply.substr(1, reply.size() - kFrame));
+  if (const std::optional<int64_t> time = redis::ParseInteger(text); time && reply[0] == ':') {
+    return *time;
+  }
+  if (text.starts_with("OOM")) return absl::ResourceExhaustedError(text);
+  if (text.starts_with(wire::kImportLevel) || IsUpgradeReply(reply)) {
+    return absl::UnimplementedError(text);
+  }
+  if (text.starts_with(wire::kImportStale) || text.starts_with("ERR")) {
+    return absl::FailedPreconditionError(text);
+  }
+  return absl::UnavailableError(text);
+}
+
+}  // namespace
+
+ImportSender::ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock,
+                           Random random)
+    : executor_(executor), router_({}, links, executor, clock, random, router_metrics_) {}
+
+void ImportSender::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
+  table_ = table;
+  router_.SetCatalog(std::move(table));
+}
+
+void ImportSender::Send(uint64_t gid, const wire::Import& import, Done done) {
+  auto finish = [&executor = executor_,
+                 done = std::move(done)](absl::StatusOr<int64_t> result) mutable {
+    executor.Post([done = std::move(done), result = std::move(result)]() mutable { done(result); });
+  };
+  if (table_ == nullptr || table_->group(gid) == nullptr) {
+    return finish(absl::UnavailableError(fmt::format("the catalog has no group {} yet", gid)));
+  }
+  const redis::Command& command =
+      import.kind == wire::ImportKind::kOwn ? redis::kKdbOwn : redis::kKdbImport;
+  const std::string argument = wire::EncodeImport(import);
+  router_.SubmitToGroup(gid, command, {command.name, argument}, order_,
+                        [finish = std::move(finish)](const std::string& reply) mutable {
+                          finish(ParseImportReply(reply));
+                        });
+}
+
+}  // namespace kdb::routing

@@ -1,0 +1,45 @@
+// Sends the ops that bring slots into a shard group (design 5), as a proxy sends commands: in
+// order, once each, and to whichever member leads. It needs nothing of a kv server.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "pkg/obs/metrics.h"
+#include "pkg/routing/router.h"
+#include "pkg/wire/import.h"
+
+namespace kdb::routing {
+
+// Not thread-safe: all of it runs on the executor.
+class ImportSender {
+ public:
+  // The group's log time when it executed the op, in ms. Errors:
+  //   FAILED_PRECONDITION  the slots are not in that attempt, or the op is malformed
+  //   UNIMPLEMENTED        the group's apply level is too low
+  //   RESOURCE_EXHAUSTED   the group has no room
+  //   UNAVAILABLE          no answer in time, or no such group; the op may have been executed
+  // An op can fail although the next one succeeds.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
+
+  // All references outlive the sender.
+  ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock, Random random);
+
+  void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
+  // `done` runs in a task of its own, and may do so after the sender is gone. It is dropped if the
+  // sender goes before the answer comes.
+  void Send(uint64_t gid, const wire::Import& import, Done done);
+  // Before the end: gives back the sessions that the groups keep for this sender.
+  void CloseSessions() { router_.CloseSessions(); }
+
+ private:
+  Executor& executor_;
+  obs::Registry router_metrics_;  // not exported: their names are those of a proxy
+  Router router_;
+  ClientOrder order_;
+  std::shared_ptr<const shard::SlotTable> table_;  // shared with the router
+};
+
+}  // namespace kdb::routing
