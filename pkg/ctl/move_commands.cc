@@ -195,7 +195,7 @@ absl::Status MoveCommands::Wait(uint64_t version, size_t slots, Judge judge) {
           reply.ok() ? "its catalog is out of date" : std::string(reply.status().message()),
           kMovesGoOn));
     } else {
-      bar.Show({.slots_left = progress.slots_left, .waits_for = "meta has no leader that answers"});
+      bar.Show({.slots_left = progress.slots_left, .waits_for = "meta's leader"});
     }
     if (args_.limit.has_value() && terminal_.Now() - start >= *args_.limit) {
       return absl::DeadlineExceededError(fmt::format("not done within --timeout, with {} left. {}",

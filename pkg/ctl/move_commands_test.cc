@@ -147,7 +147,7 @@ TEST_F(MoveCommandsTest, AWaitOutlastsAFailOverAndOldCatalogs) {
   meta_.Script({TwoGroups(1024), TwoGroups(1024), due, NoLeader(), TwoGroups(1024), Finished()});
   EXPECT_EQ(Commands({}, Output::kJson).Rebalance({}), absl::OkStatus());
   EXPECT_THAT(terminal_.err, HasSubstr("Warning: with several groups"));
-  EXPECT_THAT(terminal_.err, HasSubstr("waiting: meta has no leader"));
+  EXPECT_THAT(terminal_.err, HasSubstr("waiting for meta's leader"));
   EXPECT_EQ(nlohmann::json::parse(terminal_.out)["finished"], true);
 }
 
@@ -175,7 +175,7 @@ TEST_F(MoveCommandsTest, AScaleInWaitsUntilTheGroupIsRetired) {
   retired.mutable_catalog()->mutable_groups()->RemoveLast();
   meta_.Script({TwoGroups(512), WithSecondLeaving(TwoGroups(1024, 12, {1})), retired});
   EXPECT_EQ(Commands().Rebalance({1}), absl::OkStatus());
-  EXPECT_THAT(terminal_.err, HasSubstr("512/512 slots, waiting: group 2 is retired within"));
+  EXPECT_THAT(terminal_.err, HasSubstr("512/512 slots, waiting for group 2 to retire"));
   EXPECT_THAT(terminal_.out, HasSubstr("Group 2 is retired: stop its servers"));
 }
 

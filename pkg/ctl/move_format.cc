@@ -49,7 +49,7 @@ std::string PendingLines(const catalog::Catalog& catalog) {
 std::string MoveState(const metapb::MoveView& view) {
   const std::string wait = WaitText(view.progress());
   if (wait.empty()) return view.move().cancelled() ? "cancelled" : "moving";
-  return fmt::format("{}waiting: {}", view.move().cancelled() ? "cancelled; " : "", wait);
+  return fmt::format("{}waiting for {}", view.move().cancelled() ? "cancelled; " : "", wait);
 }
 
 nlohmann::json MoveJson(const catalog::Move& move) {

@@ -9,7 +9,7 @@
 
 namespace kdb::ctl {
 
-// Why a move does not advance; empty if it does.
+// Completes "waiting for"; empty if the move advances.
 std::string WaitText(const metapb::MoveProgress& progress);
 
 // The table of `kdbctl moves`.

@@ -15,11 +15,11 @@ TEST(MoveFormat, ListsMovesWithTheirWaits) {
   metapb::ListMovesReply reply = WithMove(WithMove(TwoGroups(1024), 512, 911), 5, 5, true);
   reply.mutable_moves(0)->mutable_progress()->set_keys_left(70000);
   reply.mutable_moves(0)->mutable_progress()->set_bytes_per_second(12'340'000);
-  reply.mutable_moves(1)->mutable_progress()->set_waits_for("no leader\n");
+  reply.mutable_moves(1)->mutable_progress()->set_waits_for("a leader\n");
   EXPECT_EQ(MovesText(reply),
             "PLAN    FROM  TO      SLOTS LEFT   KEYS LEFT    MB/S  STATE\n"
             "11      1     2       400 of 512       70000    12.3  moving\n"
-            "11      1     2         1 of 512           0     0.0  cancelled; waiting: no "
+            "11      1     2         1 of 512           0     0.0  cancelled; waiting for a "
             "leader\\x0a\n");
   const nlohmann::json first = MovesJson(reply)["moves"][0];
   EXPECT_EQ(first["slots"], "512-911");

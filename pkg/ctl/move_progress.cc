@@ -35,11 +35,11 @@ Progress SumOf(const std::vector<const metapb::MoveView*>& views) {
 Progress AfterTheMoves(const catalog::Catalog& catalog, size_t uneven, size_t without_owner) {
   if (uneven > without_owner) return {.state = Progress::State::kCancelled, .slots_left = uneven};
   if (uneven > 0) {
-    return {.slots_left = uneven, .waits_for = "the groups take the slots that had no owner"};
+    return {.slots_left = uneven, .waits_for = "groups to take the slots that had no owner"};
   }
   for (const catalog::Group& group : catalog.groups()) {
     if (group.state() != catalog::Group::LEAVING) continue;
-    return {.waits_for = fmt::format("group {} is retired within a minute", group.gid())};
+    return {.waits_for = fmt::format("group {} to retire, within a minute", group.gid())};
   }
   return {.state = Progress::State::kDone};
 }
@@ -80,7 +80,7 @@ Progress ProgressOfRebalance(const metapb::ListMovesReply& reply,
   }
   if (catalog.plan_due()) {
     return {.slots_left = uneven,
-            .waits_for = catalog.moves().empty() ? "meta plans the moves" : "earlier moves end"};
+            .waits_for = catalog.moves().empty() ? "meta's plan" : "earlier moves to end"};
   }
   std::vector<const metapb::MoveView*> views;
   for (const metapb::MoveView& view : reply.moves()) {

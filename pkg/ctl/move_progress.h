@@ -23,7 +23,7 @@ struct Progress {
   uint64_t keys_left = 0;  // in those slots
   uint64_t keys_sent = 0;
   uint64_t bytes_per_second = 0;
-  std::string waits_for = {};  // empty: some move advances
+  std::string waits_for = {};  // completes "waiting for"; empty: some move advances
 };
 
 // Done when `gid` owns `slots`, which are ascending.

@@ -59,7 +59,8 @@ std::string ProgressBar::Describe(const Progress& progress) const {
     const auto taken = std::chrono::ceil<std::chrono::seconds>(terminal_.Now() - start_);
     return fmt::format("{} in {}", text, TimeText(taken));
   }
-  if (!progress.waits_for.empty()) return fmt::format("{}, waiting: {}", text, progress.waits_for);
+  if (!progress.waits_for.empty())
+    return fmt::format("{}, waiting for {}", text, progress.waits_for);
   text += fmt::format(", {:.1f} MB/s", static_cast<double>(progress.bytes_per_second) / 1e6);
   if (const auto left = TimeLeft(progress)) text += fmt::format(", {} left", TimeText(*left));
   return text;

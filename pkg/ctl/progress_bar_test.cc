@@ -32,8 +32,8 @@ TEST(ProgressBar, NeverWraps) {
   FakeTerminal terminal;
   terminal.columns = 24;
   ProgressBar bar(terminal, 4);
-  bar.Show({.slots_left = 4, .waits_for = "group 2 has no leader"});
-  EXPECT_EQ(terminal.err, "\r0/4 slots, waiting: gro\x1b[K");
+  bar.Show({.slots_left = 4, .waits_for = "a leader in group 2"});
+  EXPECT_EQ(terminal.err, "\r0/4 slots, waiting for \x1b[K");
 }
 
 TEST(ProgressBar, EstimatesByKeysBeforeASlotHasMoved) {
@@ -56,7 +56,7 @@ TEST(ProgressBar, PrintsFewPlainLinesToAFile) {
     bar.Show({.state = Progress::State::kDone});
   }
   EXPECT_EQ(terminal.err,
-            "0/4 slots, waiting: room\n0/4 slots, waiting: room\n"
+            "0/4 slots, waiting for room\n0/4 slots, waiting for room\n"
             "2/4 slots, 0.0 MB/s, 11 s left\n4/4 slots in 11 s\n");
 }
 

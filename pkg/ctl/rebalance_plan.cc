@@ -42,6 +42,27 @@ absl::Status CheckTakesSlots(const catalog::Catalog& catalog, uint64_t gid) {
                                 : fmt::format("the groups are {}", fmt::join(known, ","))));
 }
 
+// Meta ignores the list that it has while slots move, even if somebody moves them by hand.
+absl::Status CheckMovesServe(const catalog::Catalog& catalog, const std::vector<uint64_t>& gids) {
+  shard::SlotGroups owners = GroupsOfSlots(catalog);
+  bool moving = false;
+  for (const catalog::Move& move : catalog.moves()) {
+    if (move.cancelled()) continue;
+    moving = true;
+    for (uint32_t slot : move.slots()) {
+      if (slot < shard::kSlots) owners[slot] = move.to();
+    }
+  }
+  if (!moving) return absl::OkStatus();
+  for (const shard::PlannedMove& move : shard::PlanRebalance(owners, gids)) {
+    if (move.from == 0) continue;
+    return absl::FailedPreconditionError(
+        "other moves are under way: wait for them (kdbctl moves), or cancel them (kdbctl moves "
+        "cancel); nothing was changed");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<uint64_t> ParseGroup(std::string_view text) {
@@ -114,7 +135,9 @@ absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vect
   const shard::SlotGroups owners = GroupsOfSlots(catalog);
   plan.moves = shard::PlanRebalance(owners, gids);
   for (const shard::PlannedMove& move : plan.moves) plan.slots += move.slots.size();
-  if (!std::equal(gids.begin(), gids.end(), catalog.wanted().begin(), catalog.wanted().end())) {
+  if (std::equal(gids.begin(), gids.end(), catalog.wanted().begin(), catalog.wanted().end())) {
+    KDB_RETURN_IF_ERROR(CheckMovesServe(catalog, gids));
+  } else {
     for (const catalog::Move& move : catalog.moves()) plan.replaced += move.cancelled() ? 0 : 1;
   }
   plan.first_split = CountOwners(owners) == 1 && gids.size() > 1;

@@ -32,7 +32,8 @@ struct RebalancePlan {
 };
 
 // `gids` is ascending and distinct; empty means all joined groups that are not leaving.
-// NOT_FOUND or FAILED_PRECONDITION name a group that cannot take slots.
+// NOT_FOUND or FAILED_PRECONDITION name a group that cannot take slots, or moves that are in the
+// way.
 absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vector<uint64_t> gids);
 
 }  // namespace kdb::ctl

@@ -57,6 +57,11 @@ TEST(PlanFor, CountsTheMovesThatAnotherListCancels) {
   EXPECT_EQ(PlanFor(catalog, {1})->replaced, 1);
 }
 
+TEST(PlanFor, RefusesAListThatMetaWouldIgnore) {
+  const catalog::Catalog catalog = WithMove(TwoGroups(512, 11, {1, 2}), 5, 9).catalog();
+  EXPECT_THAT(PlanFor(catalog, {}).status().ToString(), HasSubstr("other moves are under way"));
+}
+
 TEST(PlanFor, SaysWhyAGroupCannotTakeSlots) {
   catalog::Catalog catalog = TwoGroups(1024).catalog();
   catalog.add_groups()->set_gid(3);
