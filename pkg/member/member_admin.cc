@@ -39,6 +39,16 @@ void FillRaft(const raft::RaftStatus& raft, shardpb::StatusReply* reply) {
   }
 }
 
+void FillTrouble(Replica& replica, shardpb::StatusReply* reply) {
+  reply->set_trouble(replica.Trouble());
+  if (reply->trouble().empty()) return reply->clear_trouble_code();
+  if (!replica.group().DiskTrouble().empty()) {
+    return reply->set_trouble_code(shardpb::StatusReply::DISK_FULL);
+  }
+  reply->set_trouble_code(replica.Ready().ok() ? shardpb::StatusReply::OTHER
+                                               : shardpb::StatusReply::NOT_READY);
+}
+
 // One that is missing is the keeper's to refuse.
 absl::Status CheckAddress(const memberpb::ChangeMembersRequest& request) {
   for (const std::string* address :
@@ -129,8 +139,9 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
   const absl::Status quarantined = directory_.Quarantined();
   reply->set_role(quarantined.ok() ? "passive" : "quarantined");
   reply->set_trouble(std::string(quarantined.message()));
+  if (!quarantined.ok()) reply->set_trouble_code(shardpb::StatusReply::QUARANTINED);
   if (auto member = host_.Use()) {
-    reply->set_trouble(member->replica().Trouble());
+    FillTrouble(member->replica(), reply);
     FillRaft(member->replica().RaftStatus(), reply);
     FillStatus(*member, reply);
   }

@@ -116,6 +116,9 @@ TEST(MetaServerTest, ItsStatusSaysWhyItIsNotReady) {
   Eventually("all to be well", [&] { return trouble().empty(); });
   cluster.process(1).Stop();
   Eventually("the other's absence to be told", [&] { return trouble() == "no leader is known"; });
+  const auto status = admin.Status({cluster.addresses()[0]}, kPatience)[0];
+  ASSERT_TRUE(status.ok()) << status.status();
+  EXPECT_EQ(status->trouble_code(), shardpb::StatusReply::NOT_READY);
 }
 
 TEST(MetaServerTest, BootstrapIsOnceForAll) {
