@@ -16,9 +16,14 @@ meta:
     className: ""
   resources: {}
 
-# The data: `count` groups of 1, 3 or 5 replicas. The count cannot change yet.
+# The data: `count` groups of 1, 3 or 5 replicas.
 shards:
+  # When it changes, slots move while clients go on. Groups that leave lose their pods and volumes.
   count: 1
+  # true: scale out from one group even if clients use atomic commands with keys of several slots.
+  allowCrossGroup: false
+  # Spread the groups' leaders over the nodes.
+  balanceLeaders: true
   replicas: 3
   storage:
     size: 10Gi

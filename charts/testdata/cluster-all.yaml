@@ -8,6 +8,8 @@ meta:
   resources: {requests: {cpu: 0.5, memory: 64Mi}}
 shards:
   count: 2
+  allowCrossGroup: true
+  balanceLeaders: false
   replicas: 5
   storage: {size: 1Ti, className: fast}
   resources: {requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4294967296}}

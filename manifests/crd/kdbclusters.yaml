@@ -35,6 +35,7 @@ spec:
         - {name: Members, type: string, jsonPath: .status.members}
         - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
         - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
+        - {name: Scaling, type: string, jsonPath: .status.scaling.summary}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
@@ -143,15 +144,29 @@ spec:
                   default: {}
                   properties:
                     count:
-                      description: Number of shard groups. It cannot change yet.
+                      description: >-
+                        Number of shard groups, from 1 to 1024. When it changes, slots move while clients go on. Groups that are no
+                        longer needed give their data to the others, and then their pods and volumes are deleted.
                       type: integer
                       format: int32
                       minimum: 1
-                      maximum: 64
+                      maximum: 1024
                       default: 1
                       x-kubernetes-validations:
-                        - rule: self == oldSelf
-                          message: "the number of shard groups cannot change yet: keep it, or create a new cluster with the number you need and copy the data"
+                        - rule: self >= 1
+                          message: "the data needs at least one shard group: to remove the database, delete the KDBCluster"
+                        - rule: self <= 1024
+                          message: "there are 1024 slots, and every shard group needs one: use at most 1024 groups"
+                    allowCrossGroup:
+                      description: >-
+                        Scale out from one group even if clients use transactions, scripts or other atomic commands with keys of
+                        several slots. Those fail with CROSSSLOT when their keys are in different groups.
+                      type: boolean
+                      default: false
+                    balanceLeaders:
+                      description: Spread the leaders of the shard groups evenly over the nodes, with at most one transfer in 30 seconds.
+                      type: boolean
+                      default: true
                     replicas:
                       description: Number of members of each group. One does not survive the loss of its node; three survive one loss, five survive two. It cannot become smaller yet.
                       type: integer
@@ -334,6 +349,20 @@ spec:
                 members:
                   description: Healthy members and all members, of meta and all shard groups, such as 7/7.
                   type: string
+                scaling:
+                  description: Present while the number of groups differs from shards.count, or slots move.
+                  type: object
+                  properties:
+                    reason:
+                      description: ScalingOut, ScalingIn, MovingSlots, or why scaling waits. The condition Progressing says more.
+                      type: string
+                    slotsLeft:
+                      description: Slots that still have to move.
+                      type: integer
+                      format: int32
+                    summary:
+                      description: Both in one line, for `kubectl get`.
+                      type: string
                 groups:
                   description: The groups as their leaders see them; gid 0 is meta.
                   type: array
@@ -347,6 +376,9 @@ spec:
                         description: Number of the group.
                         type: integer
                         format: int64
+                      state:
+                        description: Joining, Joined, Leaving (it gives its slots away) or Retired (its objects are being deleted).
+                        type: string
                       leader:
                         description: Id of the member that leads; 0 if none is known.
                         type: integer
@@ -379,9 +411,10 @@ spec:
                               format: int64
                 conditions:
                   description: >-
-                    Ready is True when every member and proxy works. Available is True when clients are served. Progressing is True
-                    while the operator still has something to do. FaultTolerant is True when every group goes on without any one
-                    node. Unknown means that the operator could not find out.
+                    Ready is True when every member and proxy works; scaling does not change it.
+                    Available is True when clients are served. Progressing is True while the operator still has something to do.
+                    FaultTolerant is True when every group goes on without any one node.
+                    Unknown means that the operator could not find out.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

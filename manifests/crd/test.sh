@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh [KUBECTL OPTION...]: asks the API server which KDBClusters it takes. It must take all of testdata/accepted, and refuse
-# all of testdata/refused with the message in the file's first line. A file refused/update-* changes accepted/full.yaml.
+# all of testdata/refused with the message in the file's first line. A file update-* changes accepted/full.yaml.
 #
 # The CRD must be installed. Everything is a dry run, but for the KDBCluster `full`: it is created with `paused: true`, and
 # deleted at the end.
@@ -37,8 +37,8 @@ refused() {
   fi
 }
 
-for file in accepted/*.yaml; do taken "$file"; done
 trap '"${kubectl[@]}" delete --ignore-not-found -f accepted/full.yaml >/dev/null' EXIT
 "${kubectl[@]}" apply -f accepted/full.yaml >/dev/null
+for file in accepted/*.yaml; do taken "$file"; done
 for file in refused/*.yaml; do refused "$file"; done
 exit "$failed"

@@ -9,6 +9,8 @@ using kube::At;
 using kube::PartAt;
 using kube::TextAt;
 
+constexpr int kMostShardGroups = 1024;  // one for each slot
+
 Json ObjectAt(const Json& object, const char* pointer) {
   const Json& part = PartAt(object, pointer);
   return part.is_object() ? part : Json::object();
@@ -52,6 +54,11 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.pull_policy = TextAt(spec, "/imagePullPolicy");
   cluster.meta = ParseServers(PartAt(spec, "/meta"), "1Gi");
   cluster.shard_groups = At<int>(spec, "/shards/count", 1);
+  if (cluster.shard_groups < 1 || cluster.shard_groups > kMostShardGroups) {
+    return absl::InvalidArgumentError("spec.shards.count must be between 1 and 1024");
+  }
+  cluster.allow_cross_group = At<bool>(spec, "/shards/allowCrossGroup", false);
+  cluster.balance_leaders = At<bool>(spec, "/shards/balanceLeaders", true);
   cluster.shard = ParseServers(PartAt(spec, "/shards"), "10Gi");
   cluster.proxy = ParseProxies(PartAt(spec, "/proxy"));
   cluster.auth = !At<bool>(spec, "/auth/disabled", false);
@@ -65,6 +72,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.paused = At<bool>(spec, "/paused", false);
   cluster.delete_data = TextAt(spec, "/deletionPolicy") == "Delete";
   cluster.cluster_id = TextAt(object, "/status/clusterID");
+  cluster.scaling = TextAt(object, "/status/scaling/reason");
   cluster.status = ObjectAt(object, "/status");
   return cluster;
 }

@@ -42,6 +42,8 @@ struct Cluster {
   std::string pull_policy;  // empty: Kubernetes's default
   Servers meta;
   int shard_groups = 1;
+  bool allow_cross_group = false;
+  bool balance_leaders = true;
   Servers shard;  // each of them
   Proxies proxy;
   bool auth = true;
@@ -52,13 +54,14 @@ struct Cluster {
   bool delete_data = false;  // with the cluster
 
   std::string cluster_id;  // of the status
+  std::string scaling;     // the reason of status.scaling; empty: the status has none
   Json status;
 
   std::string PasswordSecret() const { return auth_secret.empty() ? name + "-auth" : auth_secret; }
 };
 
 // Fields that are missing have the defaults of the CRD. INVALID_ARGUMENT: the object has no name or
-// image.
+// image, or a number of shard groups that the CRD refuses.
 absl::StatusOr<Cluster> ParseCluster(const Json& object);
 
 }  // namespace kdb::api

@@ -15,7 +15,17 @@ TEST(ClusterTest, HasTheDefaultsOfTheApi) {
   EXPECT_EQ(cluster->proxy.replicas, 2);
   EXPECT_EQ(cluster->PasswordSecret(), "my-auth");
   EXPECT_TRUE(cluster->auth);
+  EXPECT_FALSE(cluster->allow_cross_group);
+  EXPECT_TRUE(cluster->balance_leaders);
   EXPECT_FALSE(cluster->delete_data);
+}
+
+TEST(ClusterTest, HasOneGroupAtLeastAndOneForEachSlotAtMost) {
+  for (const int count : {-1, 0, 1, 1024, 1025}) {
+    const auto cluster = ParseCluster({{"metadata", {{"name", "my"}}},
+                                       {"spec", {{"image", "i"}, {"shards", {{"count", count}}}}}});
+    EXPECT_EQ(cluster.ok(), count == 1 || count == 1024) << count;
+  }
 }
 
 TEST(ClusterTest, NeedsAnImage) {

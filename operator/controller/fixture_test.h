@@ -6,8 +6,10 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "operator/controller/reconciler.h"
 #include "operator/kube/fake_api_test.h"
@@ -20,7 +22,10 @@ using kube::Json;
 
 class ReconcilerFixture : public ::testing::Test {
  protected:
-  ReconcilerFixture() { Restart(); }
+  ReconcilerFixture() {
+    EXPECT_TRUE(api_.Create(kube::kStorageClass, {{"metadata", {{"name", "standard"}}}}).ok());
+    Restart();
+  }
 
   // The operator ends, and another one begins.
   void Restart() {
@@ -54,25 +59,60 @@ class ReconcilerFixture : public ::testing::Test {
     }
   }
 
-  // Every StatefulSet has its pods, which are ready; every Deployment says that it has.
+  // Every StatefulSet has its pods and claims, and the pods of deleted ones are gone. Every
+  // Deployment says that its pods are new and ready.
   void RunPods() {
+    for (const std::string& name : api_.NamesOf(kube::kPod)) {
+      if (api_.Get(kube::kStatefulSet, "shop", name.substr(0, name.rfind('-'))).ok()) continue;
+      ASSERT_TRUE(api_.Delete(kube::kPod, "shop", name, "").ok());
+    }
     for (const std::string& name : api_.NamesOf(kube::kStatefulSet)) {
-      const Json set = *api_.Get(kube::kStatefulSet, "shop", name);
+      const Json set = Get(kube::kStatefulSet, name);
+      Patch(kube::kStatefulSet, name,
+            {{"status",
+              {{"observedGeneration", set["metadata"]["generation"]},
+               {"updateRevision", RevisionOf(set)}}}});
       for (int i = 0; i < set["spec"]["replicas"]; ++i) RunPod(set, i);
     }
     for (const std::string& name : api_.NamesOf(kube::kDeployment)) {
-      const Json replicas = (*api_.Get(kube::kDeployment, "shop", name))["spec"]["replicas"];
+      const Json deployment = Get(kube::kDeployment, name);
+      const int replicas = deployment["spec"]["replicas"];
       Patch(kube::kDeployment, name,
-            {{"status", {{"replicas", replicas}, {"readyReplicas", replicas}}}});
+            {{"status",
+              {{"observedGeneration", deployment["metadata"]["generation"]},
+               {"replicas", replicas},
+               {"updatedReplicas", replicas - old_proxies_},
+               {"readyReplicas", replicas}}}});
     }
+  }
+  static std::string RevisionOf(const Json& set) {
+    return std::to_string(std::hash<std::string>()(set["spec"]["template"].dump()));
+  }
+  void MakeClaim(const Json& set, const std::string& pod, bool bound) {
+    Json claim = set["spec"]["volumeClaimTemplates"][0];
+    claim["metadata"]["name"] = "data-" + pod;
+    claim["metadata"]["namespace"] = "shop";
+    claim["spec"]["storageClassName"] = "standard";
+    claim["status"]["phase"] = bound ? "Bound" : "Pending";
+    const absl::Status made = api_.Create(kube::kVolumeClaim, claim).status();
+    ASSERT_TRUE(made.ok() || absl::IsAlreadyExists(made));
   }
   void RunPod(const Json& set, int ordinal) {
     const std::string service = set["metadata"]["name"];
     const std::string name = fmt::format("{}-{}", service, ordinal);
     if (api_.Get(kube::kPod, "shop", name).ok()) return;
+    const bool fits = !unschedulable_.contains(service);
+    MakeClaim(set, name, fits);
     Json pod = set["spec"]["template"];
     pod["metadata"]["name"] = name;
     pod["metadata"]["namespace"] = "shop";
+    pod["metadata"]["labels"]["controller-revision-hash"] = RevisionOf(set);
+    if (!fits) {
+      pod["status"] = Json::parse(R"({"phase": "Pending", "conditions": [
+          {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]})");
+      ASSERT_TRUE(api_.Create(kube::kPod, pod).ok());
+      return;
+    }
     pod["spec"]["nodeName"] = fmt::format("node-{}", ordinal);
     pod["status"] = {{"phase", "Running"},
                      {"conditions", {{{"type", "Ready"}, {"status", "True"}}}}};
@@ -87,6 +127,16 @@ class ReconcilerFixture : public ::testing::Test {
   }
   void Patch(const kube::Kind& kind, const std::string& name, const Json& patch) {
     ASSERT_TRUE(api_.Patch(kind, "shop", name, patch).ok()) << name;
+  }
+  void PatchSpec(const std::string& spec) {
+    Patch(kube::kCluster, "my", {{"spec", Json::parse(spec)}});
+  }
+  Json Get(const kube::Kind& kind, const std::string& name) {
+    return api_.Get(kind, "shop", name).value();
+  }
+  void LoseVolume(const std::string& address) {
+    servers_.servers.erase(address);
+    servers_.Start(address, "new");
   }
 
   Json Status() {
@@ -118,6 +168,8 @@ class ReconcilerFixture : public ::testing::Test {
   obs::Registry metrics_;
   std::unique_ptr<Reconciler> reconciler_;
   int started_ = 0;
+  std::set<std::string> unschedulable_;  // StatefulSets whose new pods fit on no node
+  int old_proxies_ = 0;
 };
 
 }  // namespace kdb::controller

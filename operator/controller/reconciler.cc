@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "operator/controller/status.h"
@@ -21,17 +22,31 @@ using tasks::Scope;
 constexpr milliseconds kWhenDone{15'000};
 constexpr milliseconds kWhenWaiting{1000};
 constexpr milliseconds kWhenFailed{10'000};
+constexpr milliseconds kBetweenProgressWrites{5000};
 
-milliseconds NextLook(const Outcome& outcome, bool ready) {
-  if (outcome.kind == Outcome::Kind::kFail) return kWhenFailed;
-  return outcome.done() && ready ? kWhenDone : kWhenWaiting;
+milliseconds NextLook(const tasks::Pass& pass, bool ready) {
+  const bool failed = pass.Worst(tasks::Concern::kHealth).kind == Outcome::Kind::kFail;
+  milliseconds next = ready || failed ? kWhenDone : kWhenWaiting;
+  for (const auto& [task, outcome] : pass.results) {
+    if (!outcome || outcome->done()) continue;
+    next = std::min(next, outcome->kind == Outcome::Kind::kFail ? kWhenFailed : kWhenWaiting);
+  }
+  return next;
 }
 
-const Json& ReadyCondition(const Json& status) {
-  for (const Json& condition : kube::PartAt(status, "/conditions")) {
-    if (kube::TextAt(condition, "/type") == "Ready") return condition;
-  }
-  return kube::PartAt(status, "/none");
+// Both are about the same spec and the same scaling, and no condition changes more than its
+// message.
+bool OnlyProgressDiffers(const Json& before, const Json& status) {
+  const auto same = [](const Json& a, const Json& b, const char* field) {
+    return kube::PartAt(a, field) == kube::PartAt(b, field);
+  };
+  const Json& conditions = kube::PartAt(status, "/conditions");
+  return status.contains("scaling") && same(before, status, "/scaling/reason") &&
+         same(before, status, "/observedGeneration") &&
+         std::all_of(conditions.begin(), conditions.end(), [&](const Json& condition) {
+           const Json& old = ConditionIn(before, kube::TextAt(condition, "/type"));
+           return same(old, condition, "/status") && same(old, condition, "/reason");
+         });
 }
 
 // The fields of `status` that differ, and null for those that are gone.
@@ -67,15 +82,17 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
     return std::nullopt;
   }
   const std::shared_ptr<Cluster> cluster = ClusterOf(key, *wanted);
-  Scope scope{*wanted, env_.api, env_.store, *cluster->database, cluster->memory};
-  std::string task;
-  const Outcome outcome = RunTasks(scope, &task);
-  Log(key, *cluster, task, outcome);
-  Json status = StatusOf(scope, outcome, Timestamp(env_.clock.WallMillis()));
-  const bool ready = kube::TextAt(ReadyCondition(status), "/status") == "True";
-  if (!wanted->deleting) Publish(scope, outcome, std::move(status));
+  Scope scope{*wanted, env_.api, env_.store, *cluster->database, cluster->memory, start};
+  const tasks::Pass pass = tasks::RunTasks(tasks::kTasks, scope);
+  Log(key, *cluster, pass);
+  bool ready = false;
+  if (!wanted->deleting) {
+    const Json status = StatusOf(scope, pass, Timestamp(env_.clock.WallMillis()));
+    ready = kube::TextAt(ConditionIn(status, "Ready"), "/status") == "True";
+    Publish(scope, pass, status, *cluster);
+  }
   pass_seconds_.Observe(Seconds(env_.clock.Monotonic() - start));
-  return NextLook(outcome, ready);
+  return NextLook(pass, ready);
 }
 
 // A cluster that was made anew under its old name begins without what was known of the old one.
@@ -87,6 +104,7 @@ std::shared_ptr<Reconciler::Cluster> Reconciler::ClusterOf(const Key& key,
   if (cluster == nullptr || cluster->uid != wanted.uid) {
     cluster = std::make_shared<Cluster>();
     cluster->uid = wanted.uid;
+    cluster->memory.last_transfer = env_.clock.Monotonic();
   }
   if (cluster->database == nullptr || cluster->cluster_id != wanted.cluster_id) {
     cluster->cluster_id = wanted.cluster_id;
@@ -101,28 +119,13 @@ void Reconciler::Forget(const Key& key) {
   clusters_gauge_.Set(static_cast<double>(clusters_.size()));
 }
 
-Outcome Reconciler::RunTasks(Scope& scope, std::string* task) {
-  if (scope.cluster.paused && !scope.cluster.deleting) {
-    *task = "paused";
-    return tasks::AskServers(scope);
-  }
-  for (const tasks::Task& next : tasks::kTasks) {
-    *task = next.name;
-    if (Outcome outcome = next.run(scope); !outcome.done()) {
-      // The status tells how the servers are, whichever task has to wait.
-      if (scope.servers.empty()) tasks::AskServers(scope);
-      return outcome;
-    }
-  }
-  *task = "all";
-  return tasks::Done();
-}
-
 // Without a change there is no write.
-void Reconciler::Publish(const Scope& scope, const Outcome& outcome, Json status) {
+void Reconciler::Publish(const Scope& scope, const tasks::Pass& pass, const Json& status,
+                         Cluster& known) {
   const api::Cluster& cluster = scope.cluster;
   const Json patch = Difference(cluster.status, status);
   if (patch.empty()) return;
+  if (scope.now < known.next_progress && OnlyProgressDiffers(cluster.status, status)) return;
   absl::Status written =
       env_.api.PatchStatus(kube::kCluster, cluster.ns, cluster.name, {{"status", patch}}).status();
   if (!written.ok()) {
@@ -133,38 +136,16 @@ void Reconciler::Publish(const Scope& scope, const Outcome& outcome, Json status
     return;
   }
   writes_.Increment();
-  const Json& ready = ReadyCondition(status);
-  if (kube::TextAt(ReadyCondition(cluster.status), "/reason") != kube::TextAt(ready, "/reason")) {
-    Announce(cluster, outcome, ready);
-  }
+  known.next_progress = env_.clock.Monotonic() + kBetweenProgressWrites;
+  for (const Event& event : EventsOf(cluster, pass, status)) Announce(cluster, event);
 }
 
-// As `kubectl describe` shows it.
-void Reconciler::Announce(const api::Cluster& cluster, const Outcome& outcome, const Json& ready) {
-  const bool passing =
-      outcome.kind == Outcome::Kind::kWait && kube::TextAt(ready, "/reason") == outcome.reason;
-  const bool well = kube::TextAt(ready, "/status") == "True" || passing;
+// `kubectl describe` shows it.
+void Reconciler::Announce(const api::Cluster& cluster, const Event& event) {
   const int64_t millis = env_.clock.WallMillis();
-  const std::string now = Timestamp(millis);
-  const Json event{
-      {"apiVersion", "v1"},
-      {"kind", "Event"},
-      {"metadata",
-       {{"name", fmt::format("{}.{:x}", cluster.name, millis)}, {"namespace", cluster.ns}}},
-      {"involvedObject",
-       {{"apiVersion", kube::kCluster.version},
-        {"kind", kube::kCluster.name},
-        {"name", cluster.name},
-        {"namespace", cluster.ns},
-        {"uid", cluster.uid}}},
-      {"type", well ? "Normal" : "Warning"},
-      {"reason", kube::TextAt(ready, "/reason")},
-      {"message", kube::TextAt(ready, "/message")},
-      {"source", {{"component", "kdb-operator"}}},
-      {"firstTimestamp", now},
-      {"lastTimestamp", now},
-      {"count", 1}};
-  absl::Status status = env_.api.Create(kube::kEvent, event).status();
+  const Json object =
+      EventObject(cluster, event, fmt::format("{:x}.{:08x}", millis, ++events_), Timestamp(millis));
+  absl::Status status = env_.api.Create(kube::kEvent, object).status();
   if (!status.ok()) {
     env_.logger->warn("{}/{}: cannot write an event: {}", cluster.ns, cluster.name,
                       std::string(status.message()));
@@ -172,16 +153,22 @@ void Reconciler::Announce(const api::Cluster& cluster, const Outcome& outcome, c
 }
 
 // A line for every change, not for every pass.
-void Reconciler::Log(const Key& key, Cluster& cluster, const std::string& task,
-                     const Outcome& outcome) {
-  std::string line = outcome.done()
-                         ? "all tasks are done"
-                         : fmt::format("{}: {}: {}", task, outcome.reason, outcome.message);
-  if (line == cluster.last_line) return;
-  const bool bad = outcome.kind == Outcome::Kind::kFail || outcome.kind == Outcome::Kind::kRetry;
-  env_.logger->log(bad ? spdlog::level::warn : spdlog::level::info, "{}/{}: {}", key.first,
-                   key.second, line);
-  cluster.last_line = std::move(line);
+void Reconciler::Log(const Key& key, Cluster& cluster, const tasks::Pass& pass) {
+  std::map<std::string_view, std::string> lines;
+  for (const auto& [task, outcome] : pass.results) {
+    if (!outcome || outcome->done()) continue;
+    const std::string& line = lines[task->name] =
+        fmt::format("{}: {}: {}", task->name, outcome->reason, outcome->message);
+    if (line == cluster.logged[task->name]) continue;
+    const bool bad = outcome->kind != Outcome::Kind::kWait;
+    env_.logger->log(bad ? spdlog::level::warn : spdlog::level::info, "{}/{}: {}", key.first,
+                     key.second, line);
+  }
+  if (lines.empty() && !cluster.logged_done) {
+    env_.logger->info("{}/{}: all tasks are done", key.first, key.second);
+  }
+  cluster.logged_done = lines.empty();
+  cluster.logged = std::move(lines);
 }
 
 }  // namespace kdb::controller

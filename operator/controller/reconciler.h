@@ -1,17 +1,19 @@
-// Makes clusters into what their KDBClusters ask for: a pass runs the tasks in order until one has
-// to wait, and writes the status last.
+// Makes clusters into what their KDBClusters ask for: a pass runs the tasks in order, and writes
+// the status last.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "operator/controller/events.h"
 #include "operator/controller/key.h"
 #include "operator/kube/store.h"
 #include "operator/tasks/database.h"
-#include "operator/tasks/outcome.h"
+#include "operator/tasks/pass.h"
 #include "operator/tasks/scope.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
@@ -46,22 +48,23 @@ class Reconciler {
     std::string cluster_id;
     std::unique_ptr<tasks::Database> database;
     tasks::Memory memory;
-    std::string last_line;  // logged
+    std::map<std::string_view, std::string> logged;  // the last line of each unfinished task
+    bool logged_done = false;
+    std::chrono::nanoseconds next_progress{0};  // no status write for progress alone before this
   };
 
   std::shared_ptr<Cluster> ClusterOf(const Key& key, const api::Cluster& wanted);
   void Forget(const Key& key);
-  tasks::Outcome RunTasks(tasks::Scope& scope, std::string* task);
-  void Publish(const tasks::Scope& scope, const tasks::Outcome& outcome, kube::Json status);
-  void Announce(const api::Cluster& cluster, const tasks::Outcome& outcome,
-                const kube::Json& ready);
-  void Log(const Key& key, Cluster& cluster, const std::string& task,
-           const tasks::Outcome& outcome);
+  void Publish(const tasks::Scope& scope, const tasks::Pass& pass, const kube::Json& status,
+               Cluster& known);
+  void Announce(const api::Cluster& cluster, const Event& event);
+  void Log(const Key& key, Cluster& cluster, const tasks::Pass& pass);
 
   const Environment env_;
   obs::Histogram& pass_seconds_;
   obs::Counter& writes_;
   obs::Gauge& clusters_gauge_;
+  std::atomic<uint64_t> events_ = 0;  // keeps their names apart
 
   Mutex mu_;
   std::map<Key, std::shared_ptr<Cluster>> clusters_ ABSL_GUARDED_BY(mu_);

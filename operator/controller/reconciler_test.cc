@@ -132,6 +132,21 @@ TEST_F(IdentityTest, NorAfterTheClusterWasDeletedAndMadeAnew) {
   EXPECT_THAT(servers_.calls, ElementsAre("bootstrap", "join 1", "move 1 0-1023"));
 }
 
+TEST_F(IdentityTest, NorBesideTheVolumesOfAGroupWithAHigherId) {
+  const Json labels{{"app.kubernetes.io/instance", "my"}, {api::kGroupLabel, "4"}};
+  ASSERT_TRUE(
+      api_.Create(kube::kVolumeClaim,
+                  {{"metadata",
+                    {{"name", "data-my-shard-4-0"}, {"namespace", "shop"}, {"labels", labels}}},
+                   {"status", {{"phase", "Bound"}}}})
+          .ok());
+  CreateCluster();
+  Settle();
+  EXPECT_EQ(Condition("Ready"), "False ForeignVolumes");
+  EXPECT_THAT(Message("Ready"), HasSubstr("data-my-shard-4-0"));
+  EXPECT_THAT(servers_.calls, IsEmpty());
+}
+
 TEST_F(IdentityTest, ANewClusterOfTheSameNameHasTheDataThatWasKept) {
   CreateCluster();
   Settle();
@@ -154,6 +169,8 @@ TEST_F(IdentityTest, DeletesAllDataWhenThatIsAskedFor) {
   EXPECT_THAT(api_.NamesOf(kube::kSecret), ElementsAre("my-auth"));
   Pass();
   EXPECT_THAT(api_.NamesOf(kube::kSecret), IsEmpty());
+  EXPECT_THAT(api_.NamesOf(kube::kVolumeClaim), IsEmpty());
+  Pass();
   EXPECT_THAT(api_.NamesOf(kube::kCluster), IsEmpty());
 }
 
@@ -171,8 +188,7 @@ TEST_F(MembersTest, AServerThatLostItsVolumeTakesItsOwnPlace) {
   Settle();
   servers_.calls.clear();
   const std::string address = "my-shard-1-1.my-shard-1.shop.svc:8088";
-  servers_.servers.erase(address);
-  servers_.Start(address, "new");
+  LoseVolume(address);
   Pass();
   EXPECT_THAT(servers_.calls, ElementsAre("replace 1 2 " + address));
   EXPECT_EQ(Condition("Ready"), "False MembersUnavailable");
@@ -244,21 +260,13 @@ TEST_F(BadInputTest, SaysWhichImageCannotBePulled) {
 // However many there are, and though no server ever answered.
 TEST_F(BadInputTest, ACorrectedTemplateReplacesPodsThatCannotRun) {
   CreateCluster();
+  unschedulable_ = {"my-meta", "my-shard-1"};
+  Settle();
+  EXPECT_EQ(Condition("Ready"), "False Unschedulable");
+  PatchSpec(R"({"podTemplate": {"spec": {"priorityClassName": "high"}}})");
   Pass();
   RunPods();
-  servers_.servers.clear();
-  for (const std::string& pod : api_.NamesOf(kube::kPod)) {
-    Patch(kube::kPod, pod, Json::parse(R"({
-        "metadata": {"labels": {"controller-revision-hash": "old"}},
-        "status": {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False",
-                                                       "reason": "Unschedulable"}]}})"));
-  }
-  Pass();
-  EXPECT_EQ(Condition("Ready"), "False Unschedulable");
-  for (const char* set : {"my-meta", "my-shard-1"}) {
-    Patch(kube::kStatefulSet, set,
-          {{"status", {{"updateRevision", "new"}, {"observedGeneration", 1}}}});
-  }
+  unschedulable_.clear();
   Pass();
   EXPECT_THAT(api_.NamesOf(kube::kPod), IsEmpty());
   Settle();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/obstacles.h"
 #include "operator/tasks/pods.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/slot.h"
@@ -28,6 +29,15 @@ struct Condition {
   std::string reason;
   std::string message;
 };
+
+std::vector<const Server*> VitalServers(const Scope& scope) {
+  const tasks::Gids vital = scope.VitalGroups();
+  std::vector<const Server*> servers;
+  for (const Server& server : scope.servers) {
+    if (vital.contains(server.gid)) servers.push_back(&server);
+  }
+  return servers;
+}
 
 bool IsHealthy(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
@@ -58,11 +68,12 @@ Json GroupJson(const Scope& scope, const catalog::Group& group) {
     for (uint32_t slot = range.first(); slot <= range.last(); ++slot) slots.push_back(slot);
   }
   Json json{{"gid", group.gid()}, {"leader", 0}, {"members", Json::array()}};
+  json["state"] = group.state() == catalog::Group::LEAVING ? "Leaving"
+                  : tasks::HasJoined(group)                ? "Joined"
+                                                           : "Joining";
   if (group.gid() != 0) json["slots"] = shard::FormatSlots(slots);
   for (const Server* server : scope.Group(group.gid())) {
-    if (server->status && server->status->role() == "leader") {
-      json["leader"] = server->status->member_id();
-    }
+    if (server->Leads()) json["leader"] = server->status->member_id();
   }
   for (const catalog::Member& member : group.members()) {
     json["members"].push_back(MemberJson(scope, member));
@@ -73,6 +84,10 @@ Json GroupJson(const Scope& scope, const catalog::Group& group) {
 Json Groups(const Scope& scope) {
   Json groups = Json::array();
   for (const catalog::Group* group : scope.AllGroups()) groups.push_back(GroupJson(scope, *group));
+  for (uint64_t gid : scope.roster.waiting) {
+    if (scope.FindGroup(gid) == nullptr) groups.push_back({{"gid", gid}, {"state", "Joining"}});
+  }
+  for (uint64_t gid : scope.roster.retired) groups.push_back({{"gid", gid}, {"state", "Retired"}});
   return groups;
 }
 
@@ -94,9 +109,8 @@ Condition Available(const Scope& scope, const Outcome& outcome) {
   for (const catalog::SlotRange& range : scope.catalog->slots()) {
     owned += range.last() - range.first() + 1;
     const auto group = scope.Group(range.gid());
-    const bool led = std::any_of(group.begin(), group.end(), [](const Server* server) {
-      return server->status && server->status->role() == "leader";
-    });
+    const bool led = std::any_of(group.begin(), group.end(),
+                                 [](const Server* server) { return server->Leads(); });
     if (!led) leaderless.insert(range.gid());
   }
   if (owned < shard::kSlots) return {"False", "Creating", "some slots have no owner yet"};
@@ -108,59 +122,10 @@ Condition Available(const Scope& scope, const Outcome& outcome) {
   return {"False", "NoProxies", "no proxy is ready"};
 }
 
-// Of its pods, and of those volumes without which they cannot run.
-std::optional<tasks::Problem> FindProblem(const Scope& scope) {
-  const api::Cluster& cluster = scope.cluster;
-  for (const kube::Object& claim : scope.store.Of(kube::kVolumeClaim, cluster.ns, cluster.name)) {
-    if (kube::TextAt(*claim, "/status/phase") != "Pending") continue;
-    const std::string name = kube::TextAt(*claim, "/spec/storageClassName");
-    if (name.empty()) {
-      return tasks::Problem{"StorageClassMissing",
-                            "Kubernetes has no default StorageClass: name one in "
-                            "spec.meta.storage.className and spec.shards.storage.className"};
-    }
-    if (absl::IsNotFound(scope.api.Get(kube::kStorageClass, "", name).status())) {
-      return tasks::Problem{"StorageClassMissing",
-                            fmt::format("there is no StorageClass {}: create it, or delete this "
-                                        "KDBCluster and its claims and name another",
-                                        name)};
-    }
-  }
-  for (const kube::Object& pod : scope.store.Of(kube::kPod, cluster.ns, cluster.name)) {
-    if (auto problem = tasks::ProblemOf(*pod)) return problem;
-  }
-  return std::nullopt;
-}
-
-// Kubernetes refuses to make pods: a quota, or a policy.
-std::optional<tasks::Problem> FindRefusal(const Scope& scope) {
-  const api::Cluster& cluster = scope.cluster;
-  for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment}) {
-    for (const kube::Object& owner : scope.store.Of(kind, cluster.ns, cluster.name)) {
-      if (kube::At<int>(*owner, "/status/replicas", 0) >=
-          kube::At<int>(*owner, "/spec/replicas", 0)) {
-        continue;
-      }
-      const std::string fields = "reason=FailedCreate,type=Warning";
-      auto events = scope.api.List(kube::kEvent, {.ns = cluster.ns, .fields = fields});
-      if (!events.ok()) return std::nullopt;
-      for (const Json& event : kube::PartAt(*events, "/items")) {
-        // The Deployment's pods are made by its ReplicaSet, whose name begins with its own.
-        if (!kube::TextAt(event, "/involvedObject/name").starts_with(kube::NameOf(*owner)))
-          continue;
-        const std::string message = kube::TextAt(event, "/message");
-        return tasks::Problem{
-            message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
-      }
-      return std::nullopt;
-    }
-  }
-  return std::nullopt;
-}
-
 // A cluster that was made anew may ask for fewer replicas than its groups have members.
 std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
   for (const catalog::Group* group : scope.AllGroups()) {
+    if (!tasks::HasJoined(*group)) continue;
     const auto& members = group->members();
     const bool all_have = std::all_of(members.begin(), members.end(), [&](const auto& member) {
       return scope.At(member.address()) != nullptr;
@@ -175,17 +140,25 @@ std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
   return std::nullopt;
 }
 
+bool HasFullDisk(const shardpb::StatusReply& status) {
+  // Older servers send only the text.
+  if (status.trouble_code() == shardpb::StatusReply::NO_CODE) {
+    return status.trouble().find("disk") != std::string::npos;
+  }
+  return status.trouble_code() == shardpb::StatusReply::DISK_FULL;
+}
+
 std::optional<tasks::Problem> TroubleOf(const Scope& scope) {
   if (auto problem = FindMembersWithoutPod(scope)) return problem;
-  for (const Server& server : scope.servers) {
-    if (!server.status || server.status->trouble().empty()) continue;
-    const std::string& trouble = server.status->trouble();
-    return tasks::Problem{trouble.find("disk") != trouble.npos ? "DiskFull" : "MembersUnavailable",
-                          fmt::format("{}: {}", server.pod, trouble)};
+  const std::vector<const Server*> servers = VitalServers(scope);
+  for (const Server* server : servers) {
+    if (!server->status || server->status->trouble().empty()) continue;
+    return tasks::Problem{HasFullDisk(*server->status) ? "DiskFull" : "MembersUnavailable",
+                          fmt::format("{}: {}", server->pod, server->status->trouble())};
   }
-  for (const Server& server : scope.servers) {
-    if (IsHealthy(scope, server)) continue;
-    return tasks::Problem{"MembersUnavailable", fmt::format("{} is not ready", server.pod)};
+  for (const Server* server : servers) {
+    if (IsHealthy(scope, *server)) continue;
+    return tasks::Problem{"MembersUnavailable", fmt::format("{} is not ready", server->pod)};
   }
   const int ready = ReadyProxies(scope);
   if (ready >= scope.cluster.proxy.replicas) return std::nullopt;
@@ -200,15 +173,39 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
     return {"True", "Healthy", "every member and proxy works"};
   }
   // The cause, rather than what follows from it.
-  if (auto cause = FindProblem(scope)) return {"False", cause->reason, cause->message};
-  if (auto cause = FindRefusal(scope)) return {"False", cause->reason, cause->message};
+  if (auto cause = tasks::FindObstacle(scope, scope.VitalGroups())) {
+    return {"False", cause->reason, cause->message};
+  }
   if (!outcome.done()) return {"False", outcome.reason, outcome.message};
   return {"False", problem->reason, problem->message};
 }
 
-Condition Progressing(const Outcome& outcome, const Condition& ready) {
-  if (outcome.kind == Outcome::Kind::kFail) return {"False", outcome.reason, outcome.message};
+// If its tasks did not run, scaling is where the last status had it.
+Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
+  Outcome outcome = pass.Worst(tasks::Concern::kScaling);
+  const std::string& before = scope.cluster.scaling;
+  if (!outcome.done() || before.empty() || !pass.SkippedAny(tasks::Concern::kScaling)) {
+    return outcome;
+  }
+  return tasks::Wait(before, "the operator is paused; moves that have begun go on");
+}
+
+// `summary` is a column of `kubectl get`.
+Json ScalingJson(const Scope& scope, const Outcome& scaling) {
+  const size_t left = scope.SlotsLeft();
+  return {{"reason", scaling.reason},
+          {"slotsLeft", left},
+          {"summary",
+           left == 0 ? scaling.reason : fmt::format("{}: {} slots left", scaling.reason, left)}};
+}
+
+// Scaling that waits for a user is still True: scripts wait for False to know that it is over.
+Condition Progressing(const Outcome& outcome, const Outcome& scaling, const Condition& ready) {
+  if (outcome.kind == Outcome::Kind::kFail) {
+    return {scaling.done() ? "False" : "True", outcome.reason, outcome.message};
+  }
   if (!outcome.done()) return {"True", outcome.reason, outcome.message};
+  if (!scaling.done()) return {"True", scaling.reason, scaling.message};
   if (std::string_view(ready.status) == "True") return {"False", "Done", "all is as specified"};
   return {"True", ready.reason, "waiting for pods"};
 }
@@ -217,12 +214,12 @@ Condition Progressing(const Outcome& outcome, const Condition& ready) {
 Condition FaultTolerant(const Scope& scope) {
   std::map<std::pair<uint64_t, std::string>, int> members;
   std::map<uint64_t, int> sizes;
-  for (const Server& server : scope.servers) {
-    const kube::Object pod = scope.PodOf(server);
+  for (const Server* server : VitalServers(scope)) {
+    const kube::Object pod = scope.PodOf(*server);
     const std::string node = pod == nullptr ? "" : kube::TextAt(*pod, "/spec/nodeName");
-    if (node.empty()) return {"Unknown", "WaitingForPods", server.pod + " has no node yet"};
-    ++members[{server.gid, node}];
-    ++sizes[server.gid];
+    if (node.empty()) return {"Unknown", "WaitingForPods", server->pod + " has no node yet"};
+    ++members[{server->gid, node}];
+    ++sizes[server->gid];
   }
   for (const auto& [place, count] : members) {
     const auto& [gid, node] = place;
@@ -245,11 +242,9 @@ Json ConditionJson(const Scope& scope, const std::string& type, const Condition&
             {"message", condition.message},
             {"observedGeneration", scope.cluster.generation},
             {"lastTransitionTime", now}};
-  for (const Json& before : kube::PartAt(scope.cluster.status, "/conditions")) {
-    if (kube::TextAt(before, "/type") == type &&
-        kube::TextAt(before, "/status") == condition.status) {
-      json["lastTransitionTime"] = kube::TextAt(before, "/lastTransitionTime");
-    }
+  const Json& before = ConditionIn(scope.cluster.status, type);
+  if (kube::TextAt(before, "/status") == condition.status) {
+    json["lastTransitionTime"] = kube::TextAt(before, "/lastTransitionTime");
   }
   return json;
 }
@@ -273,7 +268,16 @@ std::string ProxySelector(const api::Cluster& cluster) {
 
 }  // namespace
 
-Json StatusOf(const Scope& scope, const Outcome& outcome, const std::string& now) {
+const Json& ConditionIn(const Json& status, const std::string& type) {
+  for (const Json& condition : kube::PartAt(status, "/conditions")) {
+    if (kube::TextAt(condition, "/type") == type) return condition;
+  }
+  return kube::PartAt(status, "/none");
+}
+
+Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& now) {
+  const Outcome outcome = pass.Worst(tasks::Concern::kHealth);
+  const Outcome scaling = Scaling(scope, pass);
   Condition ready = Ready(scope, outcome);
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const auto healthy =
@@ -289,10 +293,11 @@ Json StatusOf(const Scope& scope, const Outcome& outcome, const std::string& now
       {"conditions",
        {ConditionJson(scope, "Ready", ready, now),
         ConditionJson(scope, "Available", Available(scope, outcome), now),
-        ConditionJson(scope, "Progressing", Progressing(outcome, ready), now),
+        ConditionJson(scope, "Progressing", Progressing(outcome, scaling, ready), now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now)}}};
   if (!scope.cluster_id.empty()) status["clusterID"] = scope.cluster_id;
   if (std::string versions = Versions(scope); !versions.empty()) status["version"] = versions;
+  if (!scaling.done()) status["scaling"] = ScalingJson(scope, scaling);
   if (scope.catalog) status["groups"] = Groups(scope);
   return status;
 }

@@ -3,13 +3,15 @@
 
 #include <string>
 
-#include "operator/tasks/outcome.h"
+#include "operator/tasks/pass.h"
 #include "operator/tasks/scope.h"
 
 namespace kdb::controller {
 
-// `outcome`: of the last task that ran. `now`: RFC 3339. What could not be found out is Unknown.
-kube::Json StatusOf(const tasks::Scope& scope, const tasks::Outcome& outcome,
-                    const std::string& now);
+// `now`: RFC 3339. A condition that could not be found out is Unknown.
+kube::Json StatusOf(const tasks::Scope& scope, const tasks::Pass& pass, const std::string& now);
+
+// Null if the status has no condition of this type.
+const kube::Json& ConditionIn(const kube::Json& status, const std::string& type);
 
 }  // namespace kdb::controller

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <map>
 #include <string>
 #include <tuple>
@@ -80,6 +81,7 @@ class FakeApi final : public Api {
     if (!uid.empty() && TextAt(it->second, "/metadata/uid") != uid) {
       return absl::AbortedError("the UID in the precondition does not match");
     }
+    if (!may_write()) return absl::UnavailableError("no answer");
     ++writes;
     if (PartAt(it->second, "/metadata/finalizers").empty()) {
       objects_.erase(it);
@@ -110,6 +112,8 @@ class FakeApi final : public Api {
   int writes = 0;  // that changed something
   // By the object's name: why it is refused.
   std::map<std::string, absl::Status> refusals;
+  // Asked before every change. If it says no, the call fails and changes nothing.
+  std::function<bool()> may_write = [] { return true; };
 
  private:
   using Key = std::tuple<Kind, std::string, std::string>;
@@ -126,9 +130,10 @@ class FakeApi final : public Api {
   }
 
   absl::StatusOr<Json> Store(const Key& key, Json next) {
+    if (objects_.contains(key) && objects_.at(key) == next) return next;
+    if (!may_write()) return absl::UnavailableError("no answer");
     Json& present = objects_[key];
     Json& metadata = next["metadata"];
-    if (present == next) return present;
     ++writes;
     if (!present.is_null()) {
       const bool same_spec = PartAt(present, "/spec") == PartAt(next, "/spec");

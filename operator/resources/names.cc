@@ -26,12 +26,6 @@ std::string MetaSeed(const api::Cluster& cluster) {
   return fmt::format("{}.{}.svc:{}", ServersName(cluster, 0), cluster.ns, kMetaPort);
 }
 
-std::vector<uint64_t> ShardGroups(const api::Cluster& cluster) {
-  std::vector<uint64_t> groups;
-  for (int gid = 1; gid <= cluster.shard_groups; ++gid) groups.push_back(gid);
-  return groups;
-}
-
 Json Selector(const api::Cluster& cluster, const std::string& component, uint64_t gid) {
   Json labels{{"app.kubernetes.io/name", "eraftkdb"}, {"app.kubernetes.io/instance", cluster.name}};
   if (!component.empty()) labels["app.kubernetes.io/component"] = component;

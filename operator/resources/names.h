@@ -25,7 +25,6 @@ std::string IdentityName(const api::Cluster& cluster);
 std::vector<std::string> Addresses(const api::Cluster& cluster, uint64_t gid);
 // host:port behind which all meta servers are.
 std::string MetaSeed(const api::Cluster& cluster);
-std::vector<uint64_t> ShardGroups(const api::Cluster& cluster);
 
 // component: meta, shard or proxy; empty: of the whole cluster.
 kube::Json Labels(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);

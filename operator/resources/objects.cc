@@ -119,22 +119,18 @@ Desired ProxyService(const Cluster& cluster) {
 
 }  // namespace
 
-std::vector<Desired> Objects(const Cluster& cluster) {
-  std::vector<Desired> objects;
-  for (const char* component : {"meta", "shard", "proxy"}) {
-    objects.push_back(SettingsMap(cluster, component));
-  }
-  std::vector<uint64_t> groups = ShardGroups(cluster);
-  groups.insert(groups.begin(), 0);
-  for (uint64_t gid : groups) {
-    objects.push_back(HeadlessService(cluster, gid));
-    objects.push_back(ServersSet(cluster, gid));
-    objects.push_back(Budget(cluster, ServersName(cluster, gid), gid == 0 ? "meta" : "shard", gid));
-  }
-  objects.push_back(ProxyService(cluster));
-  objects.push_back(ProxyDeployment(cluster));
-  objects.push_back(Budget(cluster, ProxyName(cluster), "proxy", 0));
-  return objects;
+std::vector<Desired> SettingsObjects(const Cluster& cluster) {
+  return {SettingsMap(cluster, "meta"), SettingsMap(cluster, "shard")};
+}
+
+std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid) {
+  return {HeadlessService(cluster, gid), ServersSet(cluster, gid),
+          Budget(cluster, ServersName(cluster, gid), gid == 0 ? "meta" : "shard", gid)};
+}
+
+std::vector<Desired> ProxyObjects(const Cluster& cluster) {
+  return {SettingsMap(cluster, "proxy"), ProxyService(cluster), ProxyDeployment(cluster),
+          Budget(cluster, ProxyName(cluster), "proxy", 0)};
 }
 
 Json PasswordSecret(const Cluster& cluster, const std::string& password) {

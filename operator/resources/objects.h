@@ -1,6 +1,7 @@
 // All objects of a cluster, as pure functions of its spec.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,8 +14,11 @@ struct Desired {
   kube::Json object;
 };
 
-// What follows the cluster in all it does; deleted with it. In an order in which they can be made.
-std::vector<Desired> Objects(const api::Cluster& cluster);
+// These follow the spec and are deleted with the cluster. Each list is in the order of creation.
+// No object depends on the number of shard groups, so scaling restarts no pod.
+std::vector<Desired> SettingsObjects(const api::Cluster& cluster);              // of meta and kv
+std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid);  // gid 0: meta
+std::vector<Desired> ProxyObjects(const api::Cluster& cluster);
 
 // Made once, never changed, and kept with the volumes.
 kube::Json PasswordSecret(const api::Cluster& cluster, const std::string& password);

@@ -42,6 +42,16 @@ const std::map<std::string, Cluster>& Clusters() {
   return clusters;
 }
 
+std::vector<Desired> Objects(const Cluster& cluster) {
+  std::vector<Desired> all;
+  for (const auto& part :
+       {SettingsObjects(cluster), ProxyObjects(cluster), ServerObjects(cluster, 0),
+        ServerObjects(cluster, 1), ServerObjects(cluster, 2)}) {
+    all.insert(all.end(), part.begin(), part.end());
+  }
+  return all;
+}
+
 // "CLUSTER KIND NAME"
 std::string Print(const std::string& command) {
   std::istringstream words(command);

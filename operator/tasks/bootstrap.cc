@@ -42,14 +42,30 @@ Outcome MetaLost(const Scope& scope) {
                           meta, scope.cluster_id));
 }
 
+// An earlier cluster that was scaled may have left volumes under ids that no server starts on now.
+Outcome CheckOtherClaims(const Scope& scope) {
+  Gids gids = FindGroupObjects(scope.cluster, scope.store).claims;
+  std::erase_if(gids, [&](uint64_t gid) { return !scope.Group(gid).empty(); });
+  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
+    if (kube::TextAt(*claim, "/status/phase") != "Bound") continue;
+    return Fail("ForeignVolumes",
+                fmt::format("the claim {} is from an earlier cluster, whose meta volumes are "
+                            "missing; if its data is not needed, delete it",
+                            kube::NameOf(*claim)));
+  }
+  return Done();
+}
+
 // All must answer: one that does not may have the data of an earlier cluster.
 Outcome Found(Scope& scope) {
   for (const Server& server : scope.servers) {
+    if (!server.status && !scope.IsCore(server.gid)) continue;  // the count was lowered
     if (!server.status) {
       return Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod));
     }
     if (!server.status->cluster_id().empty()) return Foreign(server, "");
   }
+  if (Outcome outcome = CheckOtherClaims(scope); !outcome.done()) return outcome;
   absl::StatusOr<std::string> id = scope.database.Bootstrap(resources::Addresses(scope.cluster, 0));
   if (!id.ok()) return Retry("Creating", id.status());
   return Record(scope, *id);

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "proto/meta.pb.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::tasks {
@@ -35,6 +36,13 @@ class Database {
   virtual absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) = 0;
   // The member leads only while no other can.
   virtual absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds ttl) = 0;
+  virtual absl::Status TransferLeader(uint64_t gid, uint64_t member) = 0;
+
+  // These are described in proto/meta.proto. They need meta's apply level 2.
+  virtual absl::Status SetGroups(const std::vector<uint64_t>& gids) = 0;
+  virtual absl::Status Leave(uint64_t gid) = 0;
+  virtual absl::StatusOr<metapb::ListMovesReply> ListMoves() = 0;
+  virtual absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() = 0;
 };
 
 // Opens the database behind a meta seed. `cluster_id`: servers of another cluster refuse calls;

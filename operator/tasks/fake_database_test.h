@@ -1,12 +1,17 @@
 // The servers of a cluster as the operator sees them, for tests.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "operator/tasks/database.h"
+#include "operator/tasks/fake_moves_test.h"
+#include "pkg/base/status.h"
 
 namespace kdb::tasks {
 
@@ -17,7 +22,37 @@ struct FakeServers {
   catalog::Catalog catalog;
   std::vector<std::string> calls;  // that change something
   absl::Status meta = absl::OkStatus();
+  absl::Status meta_leader = absl::OkStatus();
   absl::Status founding = absl::OkStatus();
+  absl::Status set_groups = absl::OkStatus();
+  uint32_t meta_level = 2;
+  metapb::ListCrossSlotReply cross_slot;
+  std::map<uint64_t, metapb::GroupUsage> usage;
+  metapb::MoveProgress progress;  // of every move
+  // Asked before every change. If it says no, the call fails and changes nothing.
+  std::function<bool()> may_write = [] { return true; };
+
+  FakeServers() { cross_slot.set_complete(true); }
+
+  absl::Status Note(std::string call) {
+    if (!may_write()) return absl::UnavailableError("no answer");
+    calls.push_back(std::move(call));
+    return absl::OkStatus();
+  }
+  void SetUsage(uint64_t gid, uint64_t bytes, uint64_t disk_bytes) {
+    metapb::GroupUsage& group = usage[gid];
+    group.set_gid(gid);
+    group.set_bytes(bytes);
+    group.set_disk_bytes(disk_bytes);
+    group.set_disk_free_bytes(disk_bytes - bytes);
+    group.set_disk_warn_percent(80);
+  }
+  void SetLeader(uint64_t gid, uint64_t member) {
+    for (auto& [address, server] : servers) {
+      if (server.gid() != gid || server.member_id() == 0) continue;
+      server.set_role(server.member_id() == member ? "leader" : "follower");
+    }
+  }
 
   void Start(const std::string& address, const std::string& uuid) {
     shardpb::StatusReply& server = servers[address];
@@ -36,10 +71,12 @@ struct FakeServers {
       member.set_uuid(servers.at(address).uuid());
       Accept(gid, member);
     }
-    shardpb::StatusReply& leader = servers.at(addresses[0]);
-    for (const catalog::Member& member : group->members()) {
-      leader.add_progress()->set_id(member.id());
+    for (const std::string& address : addresses) {
+      for (const catalog::Member& member : group->members()) {
+        servers.at(address).add_progress()->set_id(member.id());
+      }
     }
+    if (gid != 0) SetUsage(gid, 1000, 1'000'000);
   }
   void Accept(uint64_t gid, const catalog::Member& member) {
     shardpb::StatusReply& server = servers.at(member.address());
@@ -70,41 +107,70 @@ class FakeDatabase final : public Database {
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override {
     if (!servers_.founding.ok()) return servers_.founding;
     if (!servers_.catalog.cluster_id().empty()) return servers_.catalog.cluster_id();
-    servers_.calls.emplace_back("bootstrap");
+    KDB_RETURN_IF_ERROR(servers_.Note("bootstrap"));
     servers_.catalog.set_cluster_id("c" + std::to_string(++clusters));
     servers_.Born(0, addresses, servers_.catalog.mutable_meta());
     return servers_.catalog.cluster_id();
   }
   absl::StatusOr<catalog::Catalog> Catalog() override {
     if (!servers_.meta.ok()) return servers_.meta;
+    servers_.catalog.set_apply_level(servers_.meta_level);
     return servers_.catalog;
   }
   absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses) override {
-    servers_.calls.push_back("join " + std::to_string(gid));
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("join {}", gid)));
+    if (FakeMoves(servers_.catalog).IsRetired(gid)) {
+      return absl::FailedPreconditionError("ids are never reused");
+    }
     servers_.Born(gid, addresses, servers_.catalog.add_groups());
     return absl::OkStatus();
   }
   absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots) override {
-    servers_.calls.push_back("move " + std::to_string(gid) + " " + std::to_string(slots.front()) +
-                             "-" + std::to_string(slots.back()));
-    catalog::SlotRange& range = *servers_.catalog.add_slots();
-    range.set_first(slots.front());
-    range.set_last(slots.back());
-    range.set_gid(gid);
+    KDB_RETURN_IF_ERROR(
+        servers_.Note(fmt::format("move {} {}-{}", gid, slots.front(), slots.back())));
+    FakeMoves(servers_.catalog).Give(gid, slots);
     return absl::OkStatus();
   }
   absl::Status Add(uint64_t gid, const std::string& address) override {
-    servers_.calls.push_back("add " + std::to_string(gid) + " " + address);
-    return absl::OkStatus();
+    return servers_.Note(fmt::format("add {} {}", gid, address));
   }
   absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) override {
-    servers_.calls.push_back("replace " + std::to_string(gid) + " " + std::to_string(member) + " " +
-                             address);
-    return absl::OkStatus();
+    return servers_.Note(fmt::format("replace {} {} {}", gid, member, address));
   }
   absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds) override {
-    servers_.calls.push_back("cordon " + std::to_string(gid) + " " + std::to_string(member));
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("cordon {} {}", gid, member)));
+    servers_.SetLeader(gid, member == 1 ? 2 : 1);
     return absl::OkStatus();
+  }
+  absl::Status TransferLeader(uint64_t gid, uint64_t member) override {
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("transfer {} {}", gid, member)));
+    servers_.SetLeader(gid, member);
+    return absl::OkStatus();
+  }
+  absl::Status SetGroups(const std::vector<uint64_t>& gids) override {
+    KDB_RETURN_IF_ERROR(servers_.set_groups);
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("groups {}", fmt::join(gids, ","))));
+    return FakeMoves(servers_.catalog).SetGroups(gids);
+  }
+  absl::Status Leave(uint64_t gid) override {
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("leave {}", gid)));
+    return FakeMoves(servers_.catalog).Leave(gid);
+  }
+  absl::StatusOr<metapb::ListMovesReply> ListMoves() override {
+    KDB_RETURN_IF_ERROR(servers_.meta_leader);
+    metapb::ListMovesReply reply;
+    *reply.mutable_catalog() = servers_.catalog;
+    for (const catalog::Move& move : servers_.catalog.moves()) {
+      metapb::MoveView& view = *reply.add_moves();
+      *view.mutable_move() = move;
+      *view.mutable_progress() = servers_.progress;
+    }
+    for (const auto& [gid, usage] : servers_.usage) *reply.add_groups() = usage;
+    return reply;
+  }
+  absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {
+    KDB_RETURN_IF_ERROR(servers_.meta_leader);
+    return servers_.cross_slot;
   }
 
   inline static int clusters = 0;

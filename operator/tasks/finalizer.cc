@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 
@@ -18,10 +19,7 @@ absl::Status SetFinalizers(Scope& scope, const std::vector<std::string>& finaliz
 
 absl::Status DeleteAll(Scope& scope, const kube::Kind& kind) {
   for (const kube::Object& object : scope.store.Of(kind, scope.cluster.ns, scope.cluster.name)) {
-    if (!kube::TextAt(*object, "/metadata/deletionTimestamp").empty()) continue;
-    absl::Status status = scope.api.Delete(kind, scope.cluster.ns, kube::NameOf(*object),
-                                           kube::TextAt(*object, "/metadata/uid"));
-    if (!status.ok() && !absl::IsNotFound(status) && !absl::IsAborted(status)) return status;
+    KDB_RETURN_IF_ERROR(DeleteObject(scope, kind, *object));
   }
   return absl::OkStatus();
 }

@@ -1,6 +1,7 @@
+#include "operator/tasks/groups.h"
+
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <map>
 #include <vector>
 
@@ -11,68 +12,68 @@
 namespace kdb::tasks {
 namespace {
 
-const catalog::Group* GroupOf(const catalog::Catalog& catalog, uint64_t gid) {
-  const auto& groups = catalog.groups();
-  const auto it = std::find_if(groups.begin(), groups.end(),
-                               [&](const catalog::Group& group) { return group.gid() == gid; });
-  return it == groups.end() ? nullptr : &*it;
-}
-
 Outcome Join(Scope& scope, uint64_t gid) {
-  for (const Server* server : scope.Group(gid)) {
+  if (Outcome outcome = CheckVolumes(scope, gid); !outcome.done()) return outcome;
+  const std::vector<const Server*> servers = scope.Group(gid);
+  if (servers.empty()) return Wait("WaitingForPods", fmt::format("group {} has no pods yet", gid));
+  for (const Server* server : servers) {
     if (!server->status) {
       return Wait("WaitingForPods", fmt::format("{} does not answer yet", server->pod));
-    }
-    const std::string& id = server->status->cluster_id();
-    if (!id.empty() && id != scope.cluster_id) {
-      return Fail(
-          "ForeignVolumes",
-          fmt::format("the volume of {} belongs to cluster {}, not to {}; if its data is not "
-                      "needed, delete the claim data-{} and the pod",
-                      server->pod, id, scope.cluster_id, server->pod));
     }
   }
   absl::Status status = scope.database.Join(gid, resources::Addresses(scope.cluster, gid));
   return status.ok() ? Done() : Retry("Creating", status);
 }
 
-// Asks again where the tasks before have changed something, or meta had not answered.
-Outcome Refresh(Scope& scope) {
-  absl::StatusOr<catalog::Catalog> catalog = scope.database.Catalog();
-  if (!catalog.ok()) return Retry("MetaUnavailable", catalog.status());
-  scope.catalog = *std::move(catalog);
-  return Done();
-}
-
-}  // namespace
-
-Outcome JoinGroups(Scope& scope) {
-  if (!scope.catalog) {
-    if (Outcome outcome = Refresh(scope); !outcome.done()) return outcome;
-  }
-  bool joined = false;
-  for (uint64_t gid : resources::ShardGroups(scope.cluster)) {
-    const catalog::Group* group = GroupOf(*scope.catalog, gid);
-    if (group != nullptr && group->state() == catalog::Group::JOINED) continue;
-    if (Outcome outcome = Join(scope, gid); !outcome.done()) return outcome;
-    joined = true;
-  }
-  return joined ? Refresh(scope) : Done();
-}
-
-Outcome AssignSlots(Scope& scope) {
+// The slots without an owner, by the chosen group that gets them.
+std::map<uint64_t, std::vector<uint32_t>> FirstShares(const Scope& scope) {
   std::vector<bool> owned(shard::kSlots);
   for (const catalog::SlotRange& range : scope.catalog->slots()) {
     for (uint32_t slot = range.first(); slot <= range.last(); ++slot) owned[slot] = true;
   }
+  const std::vector<uint64_t> gids(scope.roster.chosen.begin(), scope.roster.chosen.end());
   std::map<uint64_t, std::vector<uint32_t>> shares;
   for (uint32_t slot = 0; slot < shard::kSlots; ++slot) {
-    if (!owned[slot]) shares[slot * scope.cluster.shard_groups / shard::kSlots + 1].push_back(slot);
+    if (!owned[slot]) shares[gids[slot * gids.size() / shard::kSlots]].push_back(slot);
   }
-  for (const auto& [gid, slots] : shares) {
+  return shares;
+}
+
+}  // namespace
+
+Outcome CheckVolumes(const Scope& scope, uint64_t gid) {
+  for (const Server* server : scope.Group(gid)) {
+    if (!server->status) continue;
+    const std::string& id = server->status->cluster_id();
+    if (id.empty() || id == scope.cluster_id) continue;
+    return Fail("ForeignVolumes",
+                fmt::format("the volume of {} belongs to cluster {}, not to {}; if its data is not "
+                            "needed, delete the claim data-{} and the pod",
+                            server->pod, id, scope.cluster_id, server->pod));
+  }
+  return Done();
+}
+
+Outcome JoinChosen(Scope& scope) {
+  Outcome worst;
+  for (uint64_t gid : scope.roster.chosen) {
+    const catalog::Group* group = scope.FindGroup(gid);
+    if (group != nullptr && HasJoined(*group)) continue;
+    const Outcome outcome = Join(scope, gid);
+    // A failed call may have taken seconds, and the next pass has repairs to look for.
+    if (outcome.kind == Outcome::Kind::kRetry) return outcome;
+    KeepWorse(outcome, &worst);
+  }
+  return worst;
+}
+
+Outcome AssignSlots(Scope& scope) {
+  if (!scope.roster.founding) return Done();
+  if (Outcome outcome = JoinChosen(scope); !outcome.done()) return outcome;
+  for (const auto& [gid, slots] : FirstShares(scope)) {
     if (absl::Status s = scope.database.Move(gid, slots); !s.ok()) return Retry("Creating", s);
   }
-  return shares.empty() ? Done() : Refresh(scope);
+  return Wait("Creating", "the shard groups take their slots");
 }
 
 }  // namespace kdb::tasks

@@ -38,21 +38,29 @@ Outcome AddMissing(Scope& scope, const catalog::Group& group) {
   return Done();
 }
 
-}  // namespace
-
-Outcome KeepMembers(Scope& scope) {
-  for (const catalog::Group* group : scope.AllGroups()) {
-    if (Outcome outcome = AddMissing(scope, *group); !outcome.done()) return outcome;
-    for (const catalog::Member& member : group->members()) {
-      if (!LostItsVolume(scope, *group, member)) continue;
-      absl::Status status = scope.database.Replace(group->gid(), member.id(), member.address());
-      if (!status.ok()) return Retry("MembersUnavailable", status);
-      return Wait("MembersUnavailable",
-                  fmt::format("the server at {} lost its data, and gets a copy of its group's",
-                              member.address()));
-    }
+Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
+  for (const catalog::Member& member : group.members()) {
+    if (!LostItsVolume(scope, group, member)) continue;
+    absl::Status status = scope.database.Replace(group.gid(), member.id(), member.address());
+    if (!status.ok()) return Retry("MembersUnavailable", status);
+    return Wait("MembersUnavailable",
+                fmt::format("the server at {} lost its data, and gets a copy of its group's",
+                            member.address()));
   }
   return Done();
+}
+
+}  // namespace
+
+// Each group makes one change at a time, and waits for no other group.
+Outcome KeepMembers(Scope& scope) {
+  Outcome worst;
+  for (const catalog::Group* group : scope.AllGroups()) {
+    if (!HasJoined(*group)) continue;
+    const Outcome replaced = ReplaceLost(scope, *group);
+    KeepWorse(replaced.done() ? AddMissing(scope, *group) : replaced, &worst);
+  }
+  return worst;
 }
 
 }  // namespace kdb::tasks

@@ -9,12 +9,15 @@
 
 namespace kdb::tasks {
 
+// The reason while slots move although the number of groups is as specified.
+inline constexpr char kMovingSlots[] = "MovingSlots";
+
 struct Outcome {
   enum class Kind {
-    kDone,   // the next task runs
-    kWait,   // the pass ends: something is under way
-    kRetry,  // the pass ends: a call failed, and may succeed in a moment
-    kFail,   // the pass ends: somebody has to do something
+    kDone,   // the tasks that need this one may run
+    kWait,   // something is under way
+    kRetry,  // a call failed, and may succeed in a moment
+    kFail,   // somebody has to do something
   };
 
   Kind kind = Kind::kDone;
@@ -33,6 +36,12 @@ inline Outcome Retry(std::string reason, const absl::Status& error) {
 }
 inline Outcome Fail(std::string reason, std::string message) {
   return {Outcome::Kind::kFail, std::move(reason), std::move(message)};
+}
+
+// Keeps the first failure, else the first outcome that is not done.
+inline void KeepWorse(const Outcome& next, Outcome* worst) {
+  const bool first_failure = next.kind == Outcome::Kind::kFail && worst->kind != next.kind;
+  if (worst->done() || first_failure) *worst = next;
 }
 
 }  // namespace kdb::tasks

@@ -64,4 +64,22 @@ absl::Status RpcDatabase::Cordon(uint64_t gid, uint64_t member, milliseconds ttl
   return meta_.Cordon(request, kChangeTimeout);
 }
 
+absl::Status RpcDatabase::TransferLeader(uint64_t gid, uint64_t member) {
+  return meta_.TransferLeader(gid, member, kChangeTimeout);
+}
+
+absl::Status RpcDatabase::SetGroups(const std::vector<uint64_t>& gids) {
+  return meta_.SetGroups(gids, kChangeTimeout);
+}
+
+absl::Status RpcDatabase::Leave(uint64_t gid) { return meta_.Leave(gid, kChangeTimeout); }
+
+absl::StatusOr<metapb::ListMovesReply> RpcDatabase::ListMoves() {
+  return meta_.ListMoves(kQueryTimeout);
+}
+
+absl::StatusOr<metapb::ListCrossSlotReply> RpcDatabase::ListCrossSlot() {
+  return meta_.ListCrossSlot(kQueryTimeout);
+}
+
 }  // namespace kdb::tasks

@@ -24,6 +24,11 @@ class RpcDatabase final : public Database {
   absl::Status Add(uint64_t gid, const std::string& address) override;
   absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) override;
   absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds ttl) override;
+  absl::Status TransferLeader(uint64_t gid, uint64_t member) override;
+  absl::Status SetGroups(const std::vector<uint64_t>& gids) override;
+  absl::Status Leave(uint64_t gid) override;
+  absl::StatusOr<metapb::ListMovesReply> ListMoves() override;
+  absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override;
 
  private:
   rpc::AdminClient& admin_;

@@ -1,4 +1,4 @@
-# spec.shards.count in body should be greater than or equal to 1
+# the data needs at least one shard group
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: refused}

@@ -1,4 +1,3 @@
-# the number of shard groups cannot change yet
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: full}
@@ -10,7 +9,9 @@ spec:
     storage: {size: 1Gi, className: fast}
     resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
   shards:
-    count: 8
+    count: 1024
+    allowCrossGroup: true
+    balanceLeaders: false
     replicas: 5
     storage: {size: 1.5Ti}
     resources: {requests: {cpu: 2, memory: 4Gi}, limits: {memory: 4Gi}}

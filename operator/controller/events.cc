@@ -1,0 +1,68 @@
+#include "operator/controller/events.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "operator/controller/status.h"
+
+namespace kdb::controller {
+namespace {
+
+using kube::TextAt;
+
+std::optional<Event> ReadyEvent(const api::Cluster& cluster, const tasks::Outcome& outcome,
+                                const kube::Json& status) {
+  const kube::Json& ready = ConditionIn(status, "Ready");
+  const std::string reason = TextAt(ready, "/reason");
+  if (reason == TextAt(ConditionIn(cluster.status, "Ready"), "/reason")) return std::nullopt;
+  const bool passing = outcome.kind == tasks::Outcome::Kind::kWait && reason == outcome.reason;
+  return Event{TextAt(ready, "/status") != "True" && !passing, reason, TextAt(ready, "/message")};
+}
+
+std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outcome& outcome,
+                                  const kube::Json& status) {
+  const std::string reason = TextAt(status, "/scaling/reason");
+  if (reason == cluster.scaling || reason == tasks::kMovingSlots) return std::nullopt;
+  const std::string count = fmt::format("shards.count is {}", cluster.shard_groups);
+  if (!reason.empty()) {
+    return Event{outcome.kind == tasks::Outcome::Kind::kFail, reason,
+                 fmt::format("{}: {}", count, outcome.message)};
+  }
+  if (cluster.scaling == tasks::kMovingSlots) return std::nullopt;
+  return Event{false, "Scaled", count + ", and the cluster has that many groups"};
+}
+
+}  // namespace
+
+std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
+                            const kube::Json& status) {
+  std::vector<Event> events;
+  for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
+                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status)}) {
+    if (event) events.push_back(*event);
+  }
+  return events;
+}
+
+kube::Json EventObject(const api::Cluster& cluster, const Event& event, const std::string& suffix,
+                       const std::string& now) {
+  return {{"apiVersion", "v1"},
+          {"kind", "Event"},
+          {"metadata", {{"name", cluster.name + "." + suffix}, {"namespace", cluster.ns}}},
+          {"involvedObject",
+           {{"apiVersion", kube::kCluster.version},
+            {"kind", kube::kCluster.name},
+            {"name", cluster.name},
+            {"namespace", cluster.ns},
+            {"uid", cluster.uid}}},
+          {"type", event.warning ? "Warning" : "Normal"},
+          {"reason", event.reason},
+          {"message", event.message},
+          {"source", {{"component", "kdb-operator"}}},
+          {"firstTimestamp", now},
+          {"lastTimestamp", now},
+          {"count", 1}};
+}
+
+}  // namespace kdb::controller

@@ -1,0 +1,85 @@
+// Leaders are spread over the nodes. At first member 1 leads every group, on node-0.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/controller/scaling_fixture_test.h"
+
+namespace kdb::controller {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+class LeadersTest : public ScalingFixture {
+ protected:
+  void Enable() { PatchSpec(R"({"shards": {"balanceLeaders": true}})"); }
+  void PassAfter(int seconds) {
+    clock_.now += std::chrono::seconds(seconds);
+    Pass();
+  }
+  shardpb::StatusReply& ServerOf(int gid, int ordinal) {
+    return servers_.servers.at(
+        fmt::format("my-shard-{0}-{1}.my-shard-{0}.shop.svc:8088", gid, ordinal));
+  }
+};
+
+TEST_F(LeadersTest, OneMovesEveryThirtySecondsUntilTheNodesDifferByOne) {
+  Found(4);
+  Enable();
+  PassAfter(30);
+  EXPECT_THAT(servers_.calls, ElementsAre("transfer 1 2"));
+  EXPECT_EQ(Condition("Progressing"), "False Done");
+  PassAfter(29);
+  Restart();  // a new operator does not know when the last one was
+  PassAfter(1);
+  EXPECT_THAT(servers_.calls, SizeIs(1));
+  for (int i = 0; i < 3; ++i) PassAfter(30);
+  EXPECT_THAT(servers_.calls, ElementsAre("transfer 1 2", "transfer 2 3"));
+}
+
+TEST_F(LeadersTest, NoneMovesIfThatIsTurnedOff) {
+  Found(2);
+  PassAfter(60);
+  EXPECT_THAT(servers_.calls, IsEmpty());
+}
+
+TEST_F(LeadersTest, OnlyAHealthyUncordonedVoterThatHasCaughtUpTakesOver) {
+  Found(3);
+  Enable();
+  servers_.catalog.mutable_groups(0)->add_cordons()->set_member(2);
+  ServerOf(1, 0).mutable_progress(2)->set_learner(true);
+  ServerOf(2, 1).set_trouble("91 % of the disk used");
+  Patch(kube::kPod, "my-shard-2-2", {{"status", {{"conditions", nullptr}}}});
+  ServerOf(3, 0).set_last_index(50'000);
+  PassAfter(30);
+  EXPECT_THAT(servers_.calls, IsEmpty());
+  ServerOf(3, 0).mutable_progress(2)->set_match(50'000);
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("transfer 3 3"));
+}
+
+TEST_F(LeadersTest, NoneMovesWhileSlotsMove) {
+  Found(3);
+  Enable();
+  SetCount(2);
+  for (int i = 0; i < 3; ++i) {
+    PassAfter(30);
+    meta_.Step();
+  }
+  EXPECT_THAT(servers_.calls, ElementsAre("groups 1,2"));
+}
+
+TEST_F(LeadersTest, NoneMovesWhileServersRestart) {
+  Found(2);
+  Enable();
+  PatchSpec(R"({"config": {"kv": {"log-level": "debug"}}})");
+  for (int i = 0; i < 4; ++i) {
+    PassAfter(30);
+    RunPods();
+  }
+  EXPECT_THAT(servers_.calls, IsEmpty());
+}
+
+}  // namespace
+}  // namespace kdb::controller

@@ -1,0 +1,46 @@
+#include "operator/tasks/pass.h"
+
+#include <algorithm>
+
+#include "pkg/base/check.h"
+
+namespace kdb::tasks {
+namespace {
+
+bool NeedsAreDone(const Pass& pass, const Task& task) {
+  return std::all_of(task.needs.begin(), task.needs.end(), [&](std::string_view need) {
+    if (need.empty()) return true;
+    const auto earlier = std::find_if(pass.results.begin(), pass.results.end(),
+                                      [&](const TaskResult& r) { return r.task->name == need; });
+    KDB_CHECK(earlier != pass.results.end());
+    return earlier->outcome.has_value() && earlier->outcome->done();
+  });
+}
+
+}  // namespace
+
+Outcome Pass::Worst(Concern concern) const {
+  Outcome worst;
+  for (const TaskResult& result : results) {
+    if (result.task->concern == concern && result.outcome) KeepWorse(*result.outcome, &worst);
+  }
+  return worst;
+}
+
+bool Pass::SkippedAny(Concern concern) const {
+  return std::any_of(results.begin(), results.end(), [&](const TaskResult& result) {
+    return result.task->concern == concern && !result.outcome;
+  });
+}
+
+Pass RunTasks(std::span<const Task> tasks, Scope& scope) {
+  const bool paused = scope.cluster.paused && !scope.cluster.deleting;
+  Pass pass;
+  for (const Task& task : tasks) {
+    const bool runs = paused ? pass.results.empty() : NeedsAreDone(pass, task);
+    pass.results.push_back({&task, runs ? std::optional(task.run(scope)) : std::nullopt});
+  }
+  return pass;
+}
+
+}  // namespace kdb::tasks

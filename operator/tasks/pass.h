@@ -1,0 +1,28 @@
+// Runs the tasks once. A task that is not done stops only the tasks that need it.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "operator/tasks/tasks.h"
+
+namespace kdb::tasks {
+
+struct TaskResult {
+  const Task* task;
+  std::optional<Outcome> outcome;  // nothing: it was skipped
+};
+
+struct Pass {
+  std::vector<TaskResult> results;
+
+  // The first failure among these tasks, else the first outcome that is not done, else Done.
+  Outcome Worst(Concern concern) const;
+  bool SkippedAny(Concern concern) const;
+};
+
+// A paused cluster gets the first task only, which changes nothing.
+Pass RunTasks(std::span<const Task> tasks, Scope& scope);
+
+}  // namespace kdb::tasks

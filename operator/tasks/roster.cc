@@ -1,0 +1,114 @@
+#include "operator/tasks/roster.h"
+
+#include <algorithm>
+#include <charconv>
+#include <string>
+
+#include "operator/resources/names.h"
+#include "pkg/shard/slot.h"
+
+namespace kdb::tasks {
+namespace {
+
+void CollectGroups(const api::Cluster& cluster, const kube::Store& store, const kube::Kind& kind,
+                   Gids* gids) {
+  for (const kube::Object& object : store.Of(kind, cluster.ns, cluster.name)) {
+    if (const uint64_t gid = GroupOfObject(*object); gid != 0) gids->insert(gid);
+  }
+}
+
+// False for a group that somebody joined by hand from servers elsewhere.
+bool RunsInOurPods(const api::Cluster& cluster, const catalog::Group& group) {
+  const std::string prefix = resources::ServersName(cluster, group.gid()) + "-";
+  return std::any_of(group.members().begin(), group.members().end(),
+                     [&](const auto& member) { return member.address().starts_with(prefix); });
+}
+
+bool AllSlotsAreOwned(const catalog::Catalog& catalog) {
+  size_t owned = 0;
+  for (const catalog::SlotRange& range : catalog.slots()) owned += range.last() - range.first() + 1;
+  return owned == shard::kSlots;
+}
+
+// Claims count too: a new group must not start on volumes that an earlier one left.
+uint64_t HighestId(const catalog::Catalog& catalog, const GroupObjects& objects) {
+  uint64_t highest = 0;
+  for (const catalog::Group& group : catalog.groups()) highest = std::max(highest, group.gid());
+  for (uint64_t gid : catalog.retired()) highest = std::max(highest, gid);
+  for (const Gids* gids : {&objects.sets, &objects.others, &objects.claims}) {
+    if (!gids->empty()) highest = std::max(highest, *gids->rbegin());
+  }
+  return highest;
+}
+
+}  // namespace
+
+uint64_t GroupOfObject(const kube::Json& object) {
+  const kube::Json& labels = kube::PartAt(object, "/metadata/labels");
+  const std::string text = labels.is_object() ? labels.value(api::kGroupLabel, "") : "";
+  uint32_t gid = 0;  // narrower than an id, so that no label can exhaust the ids
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), gid);
+  return error == std::errc() && end == text.data() + text.size() ? gid : 0;
+}
+
+GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& store) {
+  GroupObjects objects;
+  CollectGroups(cluster, store, kube::kStatefulSet, &objects.sets);
+  CollectGroups(cluster, store, kube::kService, &objects.others);
+  CollectGroups(cluster, store, kube::kDisruptionBudget, &objects.others);
+  CollectGroups(cluster, store, kube::kVolumeClaim, &objects.claims);
+  return objects;
+}
+
+Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& objects) {
+  Roster roster{.founding = true, .waiting = objects.sets};
+  for (int gid = 1; gid <= cluster.shard_groups; ++gid) roster.chosen.insert(gid);
+  roster.core = roster.chosen;
+  return roster;
+}
+
+Roster RosterWithoutCatalog(const GroupObjects& objects) { return {.core = objects.sets}; }
+
+Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
+                const GroupObjects& objects) {
+  Roster roster{.founding = !AllSlotsAreOwned(catalog), .waiting = objects.sets};
+  roster.waiting.insert(objects.others.begin(), objects.others.end());
+  for (uint64_t gid : catalog.retired()) {
+    if (roster.waiting.erase(gid) > 0 || objects.claims.contains(gid)) roster.retired.insert(gid);
+  }
+  Gids staying, leaving;
+  for (const catalog::Group& group : catalog.groups()) {
+    roster.waiting.erase(group.gid());
+    if (!RunsInOurPods(cluster, group)) continue;
+    if (!HasJoined(group)) {
+      roster.waiting.insert(group.gid());
+      continue;
+    }
+    roster.core.insert(group.gid());
+    (group.state() == catalog::Group::LEAVING ? leaving : staying).insert(group.gid());
+  }
+  const auto count = static_cast<size_t>(cluster.shard_groups);
+  for (const Gids* candidates : {&staying, &leaving, &roster.waiting}) {
+    for (uint64_t gid : *candidates) {
+      if (roster.chosen.size() < count) roster.chosen.insert(gid);
+    }
+  }
+  for (uint64_t gid = HighestId(catalog, objects) + 1; roster.chosen.size() < count; ++gid) {
+    roster.chosen.insert(gid);
+    roster.fresh.insert(gid);
+  }
+  if (roster.founding) roster.core.insert(roster.chosen.begin(), roster.chosen.end());
+  return roster;
+}
+
+Gids SlotOwners(const catalog::Catalog& catalog) {
+  Gids owners;
+  for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());
+  return owners;
+}
+
+bool HasJoined(const catalog::Group& group) {
+  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
+}
+
+}  // namespace kdb::tasks

@@ -1,0 +1,49 @@
+// Decides which shard groups a cluster should have. Meta never reuses an id, so the ids are not
+// simply 1 to count. The decision follows from the catalog and the existing objects alone.
+#pragma once
+
+#include <cstdint>
+#include <set>
+
+#include "operator/api/cluster.h"
+#include "operator/kube/store.h"
+#include "proto/catalog.pb.h"
+
+namespace kdb::tasks {
+
+using Gids = std::set<uint64_t>;
+
+// The shard groups that have objects in Kubernetes.
+struct GroupObjects {
+  Gids sets = {};    // a StatefulSet
+  Gids others = {};  // a Service or a budget
+  Gids claims = {};
+};
+
+struct Roster {
+  // The cluster does not exist yet, or some slots have no owner.
+  bool founding = false;
+  // The `count` groups that should share the slots. Empty while the catalog is not known.
+  Gids chosen = {};
+  // The groups that the cluster consists of now: joined ones, and the chosen ones while founding.
+  Gids core = {};
+  Gids waiting = {};  // these have objects or are registered, but have not joined
+  Gids fresh = {};    // chosen ids that have no objects yet
+  Gids retired = {};  // meta has retired these, and some of their objects are left
+};
+
+// The shard group in the object's labels; 0: none.
+uint64_t GroupOfObject(const kube::Json& object);
+GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& store);
+
+Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& objects);
+Roster RosterWithoutCatalog(const GroupObjects& objects);
+Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
+                const GroupObjects& objects);
+
+// The groups that own slots.
+Gids SlotOwners(const catalog::Catalog& catalog);
+// JOINED or LEAVING.
+bool HasJoined(const catalog::Group& group);
+
+}  // namespace kdb::tasks

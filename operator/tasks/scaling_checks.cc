@@ -1,0 +1,117 @@
+#include "operator/tasks/scaling_checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "operator/tasks/rollouts.h"
+#include "pkg/shard/rebalance.h"
+
+namespace kdb::tasks {
+namespace {
+
+// Leaders report every second.
+constexpr uint64_t kOldestReportMs = 30'000;
+
+Outcome CheckCrossGroup(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  if (cluster.allow_cross_group || cluster.shard_groups == 1) return Done();
+  if (SlotOwners(*scope.catalog).size() > 1) return Done();
+  const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
+  if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
+  std::vector<std::string> commands;
+  for (const metapb::CrossSlotCount& count : seen->counts()) {
+    if (count.atomic() && count.count() > 0) commands.push_back(count.command());
+  }
+  if (commands.empty()) {
+    if (seen->complete()) return Done();
+    return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta");
+  }
+  // The counts stay out of the message: they change all the time.
+  return Fail("CrossGroupCommands",
+              fmt::format("clients use keys of several slots in: {}. With more than one group, "
+                          "these commands can fail with CROSSSLOT. `kdbctl rebalance --dry-run` "
+                          "shows examples. Give such keys a common {{tag}} and restart the "
+                          "proxies, or set spec.shards.allowCrossGroup to scale out anyway",
+                          fmt::join(commands, ", ")));
+}
+
+const metapb::GroupUsage* UsageOf(const Scope& scope, uint64_t gid) {
+  for (const metapb::GroupUsage& usage : scope.moves->groups()) {
+    if (usage.gid() == gid && usage.age_ms() <= kOldestReportMs) return &usage;
+  }
+  return nullptr;
+}
+
+Outcome AwaitReport(const Scope& scope, uint64_t gid) {
+  return Wait(ScalingReason(scope), fmt::format("waiting for group {} to report its size", gid));
+}
+
+Outcome CheckDisk(const metapb::GroupUsage& usage, uint64_t incoming) {
+  if (usage.disk_bytes() == 0) return Done();  // its file system does not tell
+  const uint64_t used = usage.disk_bytes() - std::min(usage.disk_bytes(), usage.disk_free_bytes());
+  const uint64_t percent = (used + incoming) * 100 / usage.disk_bytes();
+  if (percent < usage.disk_warn_percent()) return Done();
+  return Fail("NoRoom",
+              fmt::format("the data of the leaving groups would fill the disk of group {} to {} %, "
+                          "and disk-warn is {} %: raise spec.shards.storage.size, delete data, or "
+                          "keep more groups",
+                          usage.gid(), percent, usage.disk_warn_percent()));
+}
+
+}  // namespace
+
+std::string ScalingReason(const Scope& scope) {
+  const Roster& roster = scope.roster;
+  for (const Gids* gids : {&roster.core, &roster.waiting}) {
+    if (!std::includes(roster.chosen.begin(), roster.chosen.end(), gids->begin(), gids->end())) {
+      return "ScalingIn";
+    }
+  }
+  return "ScalingOut";
+}
+
+Outcome CheckMeta(const Scope& scope) {
+  if (scope.catalog->apply_level() < kMetaLevelOfMoves) {
+    return Fail("UpgradeNeeded",
+                "some meta servers run a release that cannot move slots: set a newer spec.image, "
+                "or set spec.shards.count back");
+  }
+  return scope.moves ? Done() : Wait(ScalingReason(scope), "waiting for meta's leader to answer");
+}
+
+Outcome CheckScaling(Scope& scope) {
+  if (const auto pending = PendingRestart(scope)) {
+    return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending));
+  }
+  if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
+  return CheckCrossGroup(scope);
+}
+
+// Meta knows the size of a group, not of a slot: a group's slots count as equally large.
+Outcome CheckRoom(const Scope& scope, const Gids& gids) {
+  const Gids owners = SlotOwners(*scope.catalog);
+  if (std::includes(gids.begin(), gids.end(), owners.begin(), owners.end())) return Done();
+  shard::SlotGroups slots{};
+  for (const catalog::SlotRange& range : scope.catalog->slots()) {
+    for (uint32_t slot = range.first(); slot <= range.last(); ++slot) slots[slot] = range.gid();
+  }
+  std::map<uint64_t, uint64_t> incoming;
+  const std::vector<uint64_t> list(gids.begin(), gids.end());
+  for (const shard::PlannedMove& move : shard::PlanRebalance(slots, list)) {
+    const metapb::GroupUsage* source = UsageOf(scope, move.from);
+    if (source == nullptr) return AwaitReport(scope, move.from);
+    const auto owned = static_cast<uint64_t>(std::count(slots.begin(), slots.end(), move.from));
+    incoming[move.to] += source->bytes() * move.slots.size() / owned;
+  }
+  for (const auto& [gid, bytes] : incoming) {
+    const metapb::GroupUsage* target = UsageOf(scope, gid);
+    if (target == nullptr) return AwaitReport(scope, gid);
+    if (Outcome outcome = CheckDisk(*target, bytes); !outcome.done()) return outcome;
+  }
+  return Done();
+}
+
+}  // namespace kdb::tasks

@@ -1,0 +1,28 @@
+// The checks before a step of scaling. Each is Done when the step may go ahead.
+#pragma once
+
+#include <string>
+
+#include "operator/tasks/outcome.h"
+#include "operator/tasks/scope.h"
+
+namespace kdb::tasks {
+
+// Meta has moves from this apply level on.
+inline constexpr uint32_t kMetaLevelOfMoves = 2;
+
+// ScalingIn while a group that is not chosen is left, else ScalingOut.
+std::string ScalingReason(const Scope& scope);
+
+// Meta can move slots, and its leader has confirmed the catalog.
+Outcome CheckMeta(const Scope& scope);
+
+// All pods run the newest template, and CheckMeta holds. If one group has all slots and more are
+// chosen, clients must also use no command that would fail across groups.
+Outcome CheckScaling(Scope& scope);
+
+// The data of the groups that `gids` leaves out fits on the others' disks, below disk-warn. Needs
+// scope.moves.
+Outcome CheckRoom(const Scope& scope, const Gids& gids);
+
+}  // namespace kdb::tasks
