@@ -51,6 +51,7 @@ enum class Merge : uint8_t {
   kAllOk,       // +OK when all said so, else the first error
   kConcat,      // arrays are joined
   kAnyNonNull,  // RANDOMKEY: one of the non-null replies
+  kEachTrue,    // SCRIPT EXISTS: element i is 1 if it is 1 in every array
 };
 
 struct Command;

@@ -4,7 +4,7 @@
 // - A write waits for its earlier reads that run outside the log.
 // - A step of a write of many keys waits for all that is in the log.
 // - Reads outside the log overlap only within one read batch, which the shard answers from one
-//   state.
+//   state. If the shard refuses one of them, later ones on its slots are done again after it.
 // - A read that rode the log in vain is done again outside of it, once the client's ops that are in
 //   the log are answered. Until then its later writes to that slot wait, and its later reads of
 //   that slot that rode the log are done again, too: order holds per slot.
@@ -46,6 +46,7 @@ struct ClientState {
   bool gone = false;
   Clock::Duration deadline = ClientOrder::kNoDeadline;
   uint32_t parked = 0;                 // ops in kParked
+  uint64_t first_parked = UINT64_MAX;  // no higher than the lowest number among them
   absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
 
   Lane* Find(uint64_t gid);

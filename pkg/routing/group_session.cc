@@ -17,6 +17,8 @@ constexpr size_t kRefusedBytesPerMs = 100'000;
 // A shard group reads several batches at a time, each on one thread: none should have it all.
 constexpr size_t kMostReadOps = 128;
 constexpr size_t kReadsInFlight = 4;
+// The servers of a retired group usually run a little longer, and answer.
+constexpr auto kRetiredPatience = milliseconds(2000);
 
 }  // namespace
 
@@ -67,9 +69,37 @@ void GroupSession::Close() {
   if (window_.session() == 0 || leader_.link() == nullptr || !window_.empty()) return;
   leader_.link()->CloseSession(window_.session());
   window_.Reset(0);
+  refused_.reset();
+}
+
+void GroupSession::CloseWhenIdle() {
+  closing_ = true;
+  router_.WantFlush();
+}
+
+void GroupSession::Retire() {
+  if (std::exchange(retired_, true)) return;
+  router_.WantFlush();
+  executor_.PostAfter(kRetiredPatience, [self = self_] {
+    if (*self == nullptr) return;
+    (*self)->given_up_ = true;
+    (*self)->router_.WantFlush();
+  });
+}
+
+void GroupSession::EvictAll() {
+  if (!window_.empty() && (given_up_ || !window_.AnyDoubtful())) {
+    window_.NoteLinkLost();
+    AbandonSession();
+  }
+  while (!writes_.empty()) router_.Evict(writes_.PopFront());
+  for (ReadWindow& window : reads_) {
+    for (OpPtr& op : window.TakeAll()) router_.Evict(std::move(op));
+  }
 }
 
 void GroupSession::Flush() {
+  if (retired_) EvictAll();
   if (holding_ && window_.empty()) {
     holding_ = false;
     // What is queued behind ops that were refused goes back to its place behind them. Then those
@@ -79,7 +109,10 @@ void GroupSession::Flush() {
     Requeue();
   }
   DropUnwanted();
-  if (idle()) return;
+  if (idle()) {
+    if (!opening_ && std::exchange(closing_, false)) Close();
+    return;
+  }
   if (leader_.link() == nullptr) return leader_.Want();
   if (leaving_) return;
   if (!backing_off_[kReads] && !AwaitsLevel()) {

@@ -9,6 +9,7 @@
 #include <bitset>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,6 +58,13 @@ class GroupSession final : private ShardLinkHandler {
   bool has_leader() const { return leader_.confirmed(); }
   // At the end: nothing may be in flight.
   void Close();
+  // The group has lost its slots: closes the session once nothing is in flight.
+  void CloseWhenIdle();
+  // The group has left the cluster: its ops go back to the router. Batches that it may have
+  // executed get a little time for their answer, and then their outcome is unknown.
+  void Retire();
+  // It is retired and has no op any more.
+  bool ended() const { return retired_ && idle(); }
 
  private:
   enum Direction { kReads, kWrites };
@@ -90,16 +98,20 @@ class GroupSession final : private ShardLinkHandler {
   void SendReadBatch(ReadBatch& batch);
   void SendWrites();
   void ResendRefused();
-  void FormBatch();
-  std::vector<OpPtr> NextOps();
+  // False: no op can go now.
+  bool FormBatch();
+  // `first`: for a batch before which none is unanswered.
+  std::vector<OpPtr> NextOps(bool first);
   void Fill(WriteBatch& batch, std::vector<OpPtr> ops);
   void Encode(WriteBatch& batch, bool resume);
-  bool Resumes(const ShardOp& op, std::bitset<shard::kSlots>* before);
+  void PlanResumes(WriteBatch& batch);
+  // Whether the group refuses the op unless a slot is resumed.
+  bool Blocked(const ShardOp& op) const;
   void Send(WriteBatch& batch);
   void DropUnwanted(std::vector<OpPtr>& ops);
 
   void OnExecuted(uint64_t seq, const std::vector<wire::Result>& results);
-  void NoteSlots(const ShardOp& op, wire::ResultCode code);
+  void NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code);
   void OnGap(WriteBatch& batch, uint64_t last);
   void OnTrimmed(uint64_t seq);
   void OnMalformed(uint64_t seq);
@@ -110,6 +122,7 @@ class GroupSession final : private ShardLinkHandler {
   // The end of an op that was not executed.
   void Refuse(OpPtr op, std::string_view reply);
   void AbandonSession();
+  void EvictAll();
   void BackOff(Direction direction, size_t refused_bytes);
 
   // --- group_session_levels.cc
@@ -149,6 +162,9 @@ class GroupSession final : private ShardLinkHandler {
   std::array<int, 2> refusals_{};      // in a row, by Direction
   bool leaving_ = false;  // the member said that it does not lead; other answers are due
   std::string leave_hint_;
+  bool closing_ = false;  // CloseWhenIdle
+  bool retired_ = false;
+  bool given_up_ = false;  // the time for the answers of a retired group is over
 
   LeaderLink leader_;  // last: its callbacks need the rest
 };

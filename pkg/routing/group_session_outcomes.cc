@@ -89,23 +89,42 @@ void GroupSession::OnWriteReply(std::string_view batch_reply) {
 
 void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& results) {
   refusals_[kWrites] = 0;
+  const bool early = seq != window_.ack_below();  // an earlier batch has to be sent again
+  const std::vector<shard::Slot> lifts = std::move(window_.Find(seq)->lifts);
   std::vector<OpPtr> ops = window_.Take(seq);
-  const bool matches = results.size() == ops.size();
+  if (results.size() != lifts.size() + ops.size()) {
+    for (OpPtr& op : ops) router_.OnOutcomeUnknown(std::move(op));
+    return;
+  }
+  // The group refused these lifts, so an op on one of their slots is refused for a reason.
+  std::bitset<shard::kSlots> unserved;
+  for (size_t i = 0; i < lifts.size(); ++i) {
+    NoteSlots(std::span(lifts).subspan(i, 1), results[i].code);
+    unserved[lifts[i]] = refused_[lifts[i]];
+  }
   for (size_t i = 0; i < ops.size(); ++i) {
-    if (matches) {
-      NoteSlots(*ops[i], results[i].code);
-      router_.OnResult(std::move(ops[i]), results[i]);
+    const ShardOp& op = *ops[i];
+    const wire::Result& result = results[lifts.size() + i];
+    const bool blocked = result.code == wire::ResultCode::kFrozen && !op.resumes && Blocked(op) &&
+                         std::none_of(op.slots.begin(), op.slots.end(),
+                                      [&unserved](shard::Slot slot) { return unserved[slot]; });
+    NoteSlots(op.slots, result.code);
+    if (blocked) {
+      router_.OnBlocked(std::move(ops[i]));
+    } else if (early && op.rides() && result.code == wire::ResultCode::kReply) {
+      // An older read in that batch may have to be done again, and would see a later moment.
+      router_.ReadAgain(std::move(ops[i]));
     } else {
-      router_.OnOutcomeUnknown(std::move(ops[i]));
+      router_.OnResult(std::move(ops[i]), result);
     }
   }
 }
 
-void GroupSession::NoteSlots(const ShardOp& op, wire::ResultCode code) {
+void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code) {
   const bool refused = code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
                        code == wire::ResultCode::kFrozen;
   if (!refused && code != wire::ResultCode::kReply) return;
-  for (shard::Slot slot : op.slots) refused_[slot] = refused;
+  for (shard::Slot slot : slots) refused_[slot] = refused;
 }
 
 void GroupSession::OnTrimmed(uint64_t seq) {

@@ -25,8 +25,7 @@ void GroupSession::SendWrites() {
   if (window_.AnyRefused()) return ResendRefused();
   while (window_.size() < limits_.max_in_flight && !holding_ && !writes_.empty()) {
     const size_t in_flight = window_.empty() ? 0 : window_.batches().back()->ops.size();
-    if (!WorthABatch(writes_.size(), in_flight)) return;
-    FormBatch();
+    if (!WorthABatch(writes_.size(), in_flight) || !FormBatch()) return;
   }
 }
 
@@ -44,31 +43,36 @@ void GroupSession::ResendRefused() {
   for (const auto& batch : window_.batches()) {
     metrics_.batches_resent.Increment();
     if (batch->bytes.empty()) {
+      const bool first = batch == window_.batches().front();
       DropUnwanted(batch->ops);
-      if (takes_new && !holding_) Fill(*batch, NextOps());
-      Encode(*batch, /*resume=*/batch == window_.batches().front());
+      if (takes_new && !holding_) Fill(*batch, NextOps(first));
+      Encode(*batch, /*resume=*/first);
     }
     Send(*batch);
     takes_new |= batch.get() == last_full;
   }
 }
 
-void GroupSession::FormBatch() {
+bool GroupSession::FormBatch() {
   bool first = window_.empty();
-  std::vector<OpPtr> ops = NextOps();
-  if (ops.empty()) return;
+  std::vector<OpPtr> ops = NextOps(first);
+  if (ops.empty()) return false;
   WriteBatch& batch = window_.Append();
   Fill(batch, std::move(ops));
   Encode(batch, /*resume=*/first);
   Send(batch);
+  return true;
 }
 
-// Of the queue, what fits into one batch.
-std::vector<OpPtr> GroupSession::NextOps() {
+// Takes as many ops from the queue as fit into one batch.
+std::vector<OpPtr> GroupSession::NextOps(bool first) {
+  const bool cannot_resume = !first && refused_.any();
   std::vector<OpPtr> ops;
   size_t bytes = 0, args = 0;
   while (ops.size() < limits_.max_batch_ops && args < kMaxBatchArgs && !writes_.empty()) {
     if (!ops.empty() && bytes + writes_.front().bytes() > limits_.max_batch_bytes) break;
+    // It would only be refused. It leads the next batch once the earlier ones are answered.
+    if (cannot_resume && Blocked(writes_.front()) && !router_.MustWait(writes_.front())) break;
     OpPtr op = writes_.PopFront();
     if (op->unwanted()) {
       router_.Drop(std::move(op));
@@ -97,13 +101,14 @@ void GroupSession::Fill(WriteBatch& batch, std::vector<OpPtr> ops) {
 void GroupSession::Encode(WriteBatch& batch, bool resume) {
   Clock::Duration now = clock_.Monotonic();
   int64_t log_now = log_time_.At(now);
-  std::bitset<shard::kSlots> before;
   batch.resumes = false;
+  batch.lifts.clear();
+  for (const OpPtr& op : batch.ops) op->resumes = false;
+  if (resume && refused_.any()) PlanResumes(batch);
+  for (shard::Slot slot : batch.lifts) encoder_.AddLift(slot);
   for (const OpPtr& op : batch.ops) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
-    const bool resumes = resume && Resumes(*op, &before);
-    batch.resumes |= resumes;
-    encoder_.Add(*op, log_now, now, resumes);
+    encoder_.Add(*op, log_now, now, op->resumes);
   }
   wire::BatchHeader header;
   header.session = window_.session();
@@ -112,19 +117,28 @@ void GroupSession::Encode(WriteBatch& batch, bool resume) {
   batch.bytes = encoder_.Finish(header);
 }
 
-// The group refuses a session's ops of a slot from the first refusal to the first op that resumes,
-// which lifts that for all of its slots. So only the oldest op of a slot may do it. `before` has
-// the slots of older ops of the batch that were or are refused; who shares one may be refused
-// again.
-bool GroupSession::Resumes(const ShardOp& op, std::bitset<shard::kSlots>* before) {
-  auto any_in = [&op](const std::bitset<shard::kSlots>& set) {
-    return std::any_of(op.slots.begin(), op.slots.end(),
-                       [&set](shard::Slot slot) { return set[slot]; });
-  };
-  if (!any_in(refused_)) return false;
-  const bool resumes = !any_in(*before) && !router_.MustWait(op);
-  for (shard::Slot slot : op.slots) before->set(slot);
-  return resumes;
+bool GroupSession::Blocked(const ShardOp& op) const {
+  return std::any_of(op.slots.begin(), op.slots.end(),
+                     [this](shard::Slot slot) { return refused_[slot]; });
+}
+
+// The group refuses a session's ops of a slot from the first refusal until an op resumes, which
+// lifts the block for all of that op's slots. Any op of this batch may be refused, too. So an op
+// may only resume if no earlier one of the batch shares a slot with it. Otherwise its blocked slots
+// are lifted one by one, before the first op.
+void GroupSession::PlanResumes(WriteBatch& batch) {
+  std::bitset<shard::kSlots> before;
+  auto taken = [&before](shard::Slot slot) -> bool { return before[slot]; };
+  for (const OpPtr& op : batch.ops) {
+    if (Blocked(*op) && !router_.MustWait(*op)) {
+      op->resumes = std::none_of(op->slots.begin(), op->slots.end(), taken);
+      for (shard::Slot slot : op->slots) {
+        if (!op->resumes && refused_[slot] && !before[slot]) batch.lifts.push_back(slot);
+      }
+      batch.resumes |= op->resumes || !batch.lifts.empty();
+    }
+    for (shard::Slot slot : op->slots) before.set(slot);
+  }
 }
 
 void GroupSession::Send(WriteBatch& batch) {

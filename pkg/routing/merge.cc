@@ -70,6 +70,19 @@ std::string Concat(resp::Version version, std::span<const PartReply> parts) {
   return Join(version, all);
 }
 
+std::string EachTrue(resp::Version version, std::span<const PartReply> parts) {
+  std::optional<std::vector<std::string_view>> all = Elements(parts.front().reply);
+  if (!all.has_value()) return Broken();
+  for (const PartReply& part : parts.subspan(1)) {
+    auto elements = Elements(part.reply);
+    if (!elements.has_value() || elements->size() != all->size()) return Broken();
+    for (size_t i = 0; i < all->size(); ++i) {
+      if ((*elements)[i] != ":1\r\n") (*all)[i] = (*elements)[i];
+    }
+  }
+  return Join(version, *all);
+}
+
 std::string AnyNonNull(std::span<const PartReply> parts, Random& random) {
   std::vector<const PartReply*> candidates;
   for (const PartReply& part : parts) {
@@ -94,6 +107,8 @@ std::string MergeReplies(redis::Merge merge, resp::Version version, uint32_t key
       return Concat(version, parts);
     case redis::Merge::kAnyNonNull:
       return AnyNonNull(parts, random);
+    case redis::Merge::kEachTrue:
+      return EachTrue(version, parts);
     case redis::Merge::kAllOk:
     case redis::Merge::kNone:
       return parts.front().reply;

@@ -31,6 +31,14 @@ TEST(MergeTest, PicksAKeyWhereThereIsOne) {
   EXPECT_EQ(Merged(redis::Merge::kAnyNonNull, 0, {{{}, "$-1\r\n"}, {{}, "$-1\r\n"}}), "$-1\r\n");
 }
 
+TEST(MergeTest, AScriptExistsIfEveryGroupHasIt) {
+  EXPECT_EQ(Merged(redis::Merge::kEachTrue, 0,
+                   {{{}, "*3\r\n:1\r\n:0\r\n:1\r\n"}, {{}, "*3\r\n:1\r\n:1\r\n:0\r\n"}}),
+            "*3\r\n:1\r\n:0\r\n:0\r\n");
+  EXPECT_TRUE(Merged(redis::Merge::kEachTrue, 0, {{{}, "*1\r\n:1\r\n"}, {{}, "*0\r\n"}})
+                  .starts_with("-ERR"));
+}
+
 TEST(MergeTest, RepliesThatDoNotFitAreAnError) {
   for (const char* odd : {"$1\r\na\r\n", "*2\r\n:1\r\n", "*1\r\n", "", "*-1\r\n", "*x\r\n"}) {
     EXPECT_TRUE(Merged(redis::Merge::kInKeyOrder, 1, {{{0}, odd}}).starts_with("-ERR")) << odd;

@@ -18,11 +18,9 @@ void ModelGroup::Depose() {
   ++term_;
 }
 
-void ModelGroup::MoveSlot(shard::Slot slot, ModelGroup& to, uint64_t epoch) {
-  foreign_.insert(slot);
-  forward_[slot] = {to.gid_, epoch};
-  to.foreign_.erase(slot);
-  to.forward_.erase(slot);
+void ModelGroup::HandOver(shard::Slot slot, ModelGroup& to, uint64_t epoch) {
+  slots_[slot] = {.state = wire::ResultCode::kMoved, .gid = to.gid_, .epoch = epoch};
+  to.slots_[slot] = {};
   for (auto it = data_.begin(); it != data_.end();) {
     if (shard::SlotOf(it->first) == slot) {
       to.data_[it->first] = it->second;
@@ -43,9 +41,12 @@ std::string ModelGroup::Command(const wire::CommandArgs& args) {
     reply.Integer(static_cast<int64_t>(versions_[key]));
     return out;
   }
-  if (args[0] == "append") {
-    ++versions_[key];
-    reply.Integer(static_cast<int64_t>(data_[key].append(args[2]).size()));
+  if (args[0] == "append" || args[0] == "script" || args[0] == "appendmany") {
+    for (size_t i = 1; i < args.size(); i += 2) {
+      ++versions_[std::string(args[i])];
+      data_[std::string(args[i])].append(args[i + 1]);
+    }
+    reply.Integer(1);
     return out;
   }
   auto it = data_.find(key);
@@ -53,27 +54,47 @@ std::string ModelGroup::Command(const wire::CommandArgs& args) {
   return out;
 }
 
+std::string ModelGroup::ForAllKeys(const wire::Op& op) {
+  const wire::CommandArgs& args = op.commands.front();
+  size_t keys = 0;
+  for (auto& [key, value] : data_) {
+    const shard::Slot slot = shard::SlotOf(key);
+    const bool covered = op.slots.empty()
+                             ? slots_[slot].state == wire::ResultCode::kReply
+                             : std::binary_search(op.slots.begin(), op.slots.end(), slot);
+    if (!covered) continue;
+    ++keys;
+    if (args[0] != "appendall") continue;
+    ++versions_[key];
+    value.append(args[1]);
+  }
+  return ":" + std::to_string(keys) + "\r\n";
+}
+
 wire::Result ModelGroup::Refusal(const wire::Op& op, Session* session) {
-  wire::Result result;
-  bool refused = false;
-  for (shard::Slot slot : op.slots) {
-    if (op.resume && session != nullptr) session->refused.erase(slot);
-    refused |= session != nullptr && session->refused.contains(slot);
-  }
-  for (shard::Slot slot : op.slots) {
-    if (!refused && forward_.contains(slot)) {
-      result.code = wire::ResultCode::kMoved;
-      result.gid = forward_[slot].gid;
-      result.epoch = forward_[slot].epoch;
-      return result;
+  if (session != nullptr && !session->refused.empty()) {
+    for (shard::Slot slot : op.slots) {
+      if (op.resume) session->refused.erase(slot);
+      if (session->refused.contains(slot)) return {.code = wire::ResultCode::kFrozen};
     }
-    if (refused || foreign_.contains(slot)) result.code = wire::ResultCode::kFrozen;
   }
-  return result;
+  for (shard::Slot slot : op.slots) {
+    const SlotState& at = slots_[slot];
+    if (at.state == wire::ResultCode::kReply) continue;
+    return {.code = at.state, .gid = at.gid, .epoch = at.epoch};
+  }
+  // "script key token" also looks at all keys, which it does not declare.
+  auto frozen = [](const SlotState& at) { return at.state == wire::ResultCode::kFrozen; };
+  if (op.commands.front()[0] == "script" && std::any_of(slots_.begin(), slots_.end(), frozen)) {
+    return {.code = wire::ResultCode::kFrozen};
+  }
+  return {};
 }
 
 std::string ModelGroup::Execute(const wire::Op& op) {
   ++executed_;
+  const std::string_view name = op.commands.front()[0];
+  if (name == "dbsize" || name == "appendall") return ForAllKeys(op);
   if (op.kind == wire::OpKind::kSingle) return Command(op.commands.front());
   for (const wire::Watch& watch : op.watches) {
     if (versions_[std::string(watch.key)] != watch.rev) return "*-1\r\n";
@@ -86,13 +107,16 @@ std::string ModelGroup::Execute(const wire::Op& op) {
 void ModelGroup::Run(const wire::Op& op, Session* session, wire::BatchReplyBuilder& reply) {
   wire::Result result = Refusal(op, session);
   std::string text;
-  if (result.code != wire::ResultCode::kReply) {
+  if (session == nullptr && read_batch_full_) {
+    result = {.code = wire::ResultCode::kByIndex};
+  } else if (result.code != wire::ResultCode::kReply) {
     if (session != nullptr) session->refused.insert(op.slots.begin(), op.slots.end());
   } else if (op.not_after_ms != 0 && LogTime() > op.not_after_ms) {
     result.code = wire::ResultCode::kLate;
   } else if ((op.bounded_reply || (faults_.full_read_batches && session == nullptr)) &&
              faults_.large_reply_one_in > 0 && loop_.random().OneIn(faults_.large_reply_one_in)) {
     result.code = wire::ResultCode::kByIndex;
+    read_batch_full_ = true;
   } else {
     text = Execute(op);
     result.reply = text;
@@ -135,6 +159,7 @@ std::string ModelGroup::Read(uint64_t id, const std::string& bytes) {
   wire::Batch batch = *wire::DecodeBatch(bytes);
   wire::BatchReplyBuilder reply;
   reply.Start(0, id, LogTime());
+  read_batch_full_ = false;
   for (const wire::Op& op : batch.ops) Run(op, nullptr, reply);
   return reply.Finish();
 }
@@ -157,7 +182,11 @@ class ModelLink final : public ShardLink {
       });
     });
   }
-  void CloseSession(uint64_t /*session*/) override {}
+  void CloseSession(uint64_t session) override {
+    ToMember([session](State& s) {
+      if (s.Leads()) s.group.sessions_.erase(session);
+    });
+  }
   void SendWrite(std::string batch) override {
     ToMember([batch = std::move(batch)](State& s) { s.Propose(batch); });
   }
@@ -265,7 +294,7 @@ class ModelLink final : public ShardLink {
 
   void ToMember(absl::AnyInvocable<void(State&)> deliver) {
     State& s = *state_;
-    if (s.broken) return;
+    if (s.broken || s.group.down_) return;
     if (s.Breaks()) return s.Break();
     s.member_at =
         std::max(s.member_at, s.loop.Now()) + microseconds(1 + s.loop.random().Uniform(300));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <map>
 #include <memory>
@@ -43,16 +44,23 @@ class ModelGroup {
   const std::string& leader() const { return leader_; }
   // Until Elect nobody leads. Proposals under way may still be executed, or not.
   void Depose();
-  void Elect() { leader_ = members_[loop_.random().Uniform(members_.size())]; }
-  void ForgetSessions() { sessions_.clear(); }
-  void Own(shard::Slot slot, bool owned) {
-    if (owned) {
-      foreign_.erase(slot);
-    } else {
-      foreign_.insert(slot);
-    }
+  void Elect() {
+    if (!down_) leader_ = members_[loop_.random().Uniform(members_.size())];
   }
-  void MoveSlot(shard::Slot slot, ModelGroup& to, uint64_t epoch);
+  void ForgetSessions() { sessions_.clear(); }
+  // Its servers are gone: nothing is answered any more.
+  void ShutDown() {
+    Depose();
+    down_ = true;
+  }
+  size_t sessions() const { return sessions_.size(); }
+
+  // The steps of a move. A slot is absent at first.
+  void Own(shard::Slot slot) { slots_[slot] = {.state = wire::ResultCode::kReply}; }
+  void Freeze(shard::Slot slot) { slots_[slot] = {.state = wire::ResultCode::kFrozen}; }
+  // `to` gets the slot's keys, and serves them after its Own.
+  void HandOver(shard::Slot slot, ModelGroup& to, uint64_t epoch);
+  void Create(const std::string& key) { data_[key]; }
   const std::map<std::string, std::string>& data() const { return data_; }
   uint64_t executed() const { return executed_; }
 
@@ -61,11 +69,12 @@ class ModelGroup {
   struct Session {
     uint64_t last = 0;
     std::map<uint64_t, std::string> replies;
-    std::set<shard::Slot> refused;  // answered moved or frozen, until a resume
+    std::set<shard::Slot> refused;  // slots of refused ops, until a resume
   };
-  struct Forward {
-    uint64_t gid;
-    uint64_t epoch;
+  struct SlotState {
+    wire::ResultCode state = wire::ResultCode::kNotOwner;  // the answer to its ops
+    uint64_t gid = 0;                                      // if it has moved
+    uint64_t epoch = 0;
   };
 
   uint64_t NewSession() {
@@ -80,6 +89,8 @@ class ModelGroup {
   wire::Result Refusal(const wire::Op& op, Session* session);
   std::string Execute(const wire::Op& op);
   std::string Command(const wire::CommandArgs& args);
+  // dbsize, and "appendall token", which appends to every key.
+  std::string ForAllKeys(const wire::Op& op);
   int64_t LogTime() const {
     return 1'000'000 + std::chrono::duration_cast<std::chrono::milliseconds>(loop_.Now()).count();
   }
@@ -94,8 +105,9 @@ class ModelGroup {
   std::map<uint64_t, Session> sessions_;
   std::map<std::string, std::string> data_;
   std::map<std::string, uint64_t> versions_;  // how often a key was changed
-  std::set<shard::Slot> foreign_;             // not owned
-  std::map<shard::Slot, Forward> forward_;    // handed off
+  std::array<SlotState, shard::kSlots> slots_;
+  bool down_ = false;
+  bool read_batch_full_ = false;
   uint64_t executed_ = 0;
 };
 

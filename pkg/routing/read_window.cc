@@ -42,6 +42,17 @@ std::vector<OpPtr> ReadWindow::TakeUnwanted() {
   return taken;
 }
 
+std::vector<OpPtr> ReadWindow::TakeAll() {
+  std::vector<OpPtr> taken;
+  for (std::deque<ReadBatch>* batches : {&in_flight_, &waiting_}) {
+    for (ReadBatch& batch : *batches) {
+      std::move(batch.ops.begin(), batch.ops.end(), std::back_inserter(taken));
+    }
+    batches->clear();
+  }
+  return taken;
+}
+
 ReadBatch ReadWindow::Take(uint64_t id) {
   auto it = std::find_if(in_flight_.begin(), in_flight_.end(),
                          [id](const ReadBatch& batch) { return batch.id == id; });

@@ -38,6 +38,8 @@ class ReadWindow {
   ReadBatch* Next();
   // The oldest batches that were not sent and of which every op is unwanted.
   std::vector<OpPtr> TakeUnwanted();
+  // Those in flight, too.
+  std::vector<OpPtr> TakeAll();
   // The batch with this id, no longer in flight; no ops when it is not there.
   ReadBatch Take(uint64_t id);
   bool AnyOutstanding() const;

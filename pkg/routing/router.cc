@@ -49,25 +49,32 @@ void Router::Route(OpPtr op) {
   if (op->unwanted()) return Release(std::move(op));
   if (op->slots.empty()) {
     if (!AnyOwner()) return routes_.Park(std::move(op));
-    if (op->command->route != redis::Route::kScan) return FanOut(std::move(op));
-    std::string end = PlaceCursor(*op);
+    std::string end = PlaceKeyless(*op);
     if (!end.empty()) return AnswerHere(std::move(op), std::move(end));
   }
   if (IsWide(*op)) return Split(std::move(op));
   if (!routes_.HaveOneOwner(op->slots)) {
     // First: a part that has to wait must not hold up the others, whose slots later ops may use.
     if (op->command->route == redis::Route::kSplitKeys) return Split(std::move(op));
+    if (op->for_all_groups()) return FanOut(std::move(op));
     if (routes_.SpanGroups(op->slots)) return AnswerHere(std::move(op), kCrossSlotReply);
   }
-  if (routes_.MustWait(*op)) return routes_.Park(std::move(op));
-  op->gid = routes_[op->slots.front()].owner.gid;
+  const uint64_t gid = routes_[op->slots.front()].owner.gid;
+  if (op->refused_by == gid || routes_.MustWait(*op)) return routes_.Park(std::move(op));
+  op->refused_by = 0;
+  op->gid = gid;
   Dispatch(std::move(op));
 }
 
 // The op has its group: its client's earlier ops there decide whether it may go, and which way.
 void Router::Dispatch(OpPtr op) {
   Group& group = GroupOf(op->gid);
-  for (shard::Slot slot : op->slots) ++group.unresolved[slot];
+  if (op->probe) {  // no op has to wait for it
+    ++group.probes;
+  } else {
+    for (shard::Slot slot : op->slots) ++group.unresolved[slot];
+  }
+  op->counted = true;
   if (op->client == nullptr) {
     op->state = op->writes() ? OpState::kLogged : OpState::kReading;
     return group.session->Enqueue(std::move(op));
@@ -118,18 +125,25 @@ void Router::Flush() {
   for (const auto& [client, gid] : std::exchange(taken_back_, {})) Pump(client.get(), gid);
   if (unpark_wanted_) Unpark();
   for (auto& [gid, group] : groups_) group.session->Flush();
+  if (!taken_back_.empty()) return;  // lanes may still have ops for a group that has left
+  std::erase_if(groups_, [](const auto& group) { return group.second.session->ended(); });
 }
 
 // --- Results.
 
 void Router::OnResult(OpPtr op, const wire::Result& result) {
   answered_ = true;
+  if (op->probe) return OnProbed(std::move(op), result);
   const bool failed = result.code == wire::ResultCode::kFailed;
   switch (result.code) {
     case wire::ResultCode::kReply:
     case wire::ResultCode::kFailed:
       if (op->rides() && (failed || op->client->Find(op->gid)->IsOvertaken(*op))) {
         return ReadAgain(std::move(op));
+      }
+      // An older read of the client was refused, and will see a later moment than this one saw.
+      if (op->state == OpState::kReading && routes_.BehindParked(*op)) {
+        return TakeBack(std::move(op));
       }
       LeaveGroup(*op);
       Answer(*op, PartEnd::kReply, std::string(result.reply));
@@ -178,14 +192,23 @@ void Router::ReadAgain(OpPtr op) {
 
 void Router::Leave(ShardOp& op) {
   if (op.client != nullptr && op.state != OpState::kTurn) op.client->Find(op.gid)->Leave(op);
+  Uncount(op);
+  op.state = OpState::kParked;
+  op.gid = 0;
+}
+
+void Router::Uncount(ShardOp& op) {
+  if (!std::exchange(op.counted, false)) return;
+  if (op.probe) {
+    --GroupOf(op.gid).probes;
+    return;
+  }
   std::vector<uint32_t>& unresolved = GroupOf(op.gid).unresolved;
   for (shard::Slot slot : op.slots) {
     if (--unresolved[slot] > 0 || routes_[slot].draining != op.gid) continue;
     routes_[slot].draining = 0;
     WantUnpark();
   }
-  op.state = OpState::kParked;
-  op.gid = 0;
 }
 
 void Router::LeaveGroup(ShardOp& op) {

@@ -30,6 +30,7 @@
 #include "pkg/resp/reply_writer.h"
 #include "pkg/routing/client_lanes.h"
 #include "pkg/routing/client_order.h"
+#include "pkg/routing/cross_slot_tally.h"
 #include "pkg/routing/deadline_list.h"
 #include "pkg/routing/group_session.h"
 #include "pkg/routing/router_errors.h"
@@ -52,12 +53,13 @@ struct RouterOptions {
 
 // Exactly one RESP reply in the version asked for.
 using ReplyDone = absl::AnyInvocable<void(std::string reply)>;
-// One reply per shard group that owns slots; or a RESP error alone.
+// Replies that together cover every owned slot once, or a RESP error alone. A group sends several
+// if slots moved to it meanwhile.
 using RepliesDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
 
 // Not thread-safe. Moves ops from state to state (shard_op.h). Parts: submitting (router_submit.cc,
 // router_transaction.cc), routing and results (router.cc), deadlines (router_deadlines.cc), parked
-// ops (router_park.cc).
+// ops and catalogs (router_park.cc), refusals (router_refusals.cc).
 class Router final {
  public:
   // All references outlive the router.
@@ -98,6 +100,8 @@ class Router final {
   void SetResume(absl::AnyInvocable<void()> resume) { resume_ = std::move(resume); }
   // Whether a shard group has answered a command since the last call.
   bool TakeAnswered() { return std::exchange(answered_, false); }
+  // The commands with keys in several slots since the last call.
+  CrossSlotTally TakeCrossSlots() { return std::exchange(cross_slots_, {}); }
   // Nothing queued or in flight: for draining.
   bool idle() const { return queued_ops_ == 0; }
   // The newest catalog asks to be refreshed (a shard answered with a newer epoch): for the watcher.
@@ -111,6 +115,9 @@ class Router final {
   struct Group {
     std::unique_ptr<GroupSession> session;
     std::vector<uint32_t> unresolved = std::vector<uint32_t>(shard::kSlots);  // ops there, by slot
+    bool serves = false;  // it got slots, and no catalog has taken the last one away
+    bool listed = false;  // some catalog had it
+    size_t probes = 0;    // without an answer
   };
 
   // --- Submitting.
@@ -126,14 +133,19 @@ class Router final {
   // Slots of a SCAN and of a transaction; returns the reply if there is one already.
   std::string PlaceCursor(ShardOp& op);
   std::string PlaceTransaction(ShardOp& op);
+  // Slots of a SCAN or of a command for all groups, which depend on the owners. As above.
+  std::string PlaceKeyless(ShardOp& op);
+  // Counts a command with several slots. Two of its keys give examples.
+  void CountCrossSlot(std::string_view name, bool atomic, std::string_view first_key,
+                      std::string_view last_key);
 
   // --- Routing.
   // To its group, or to where it waits for one.
   void Route(OpPtr op);
   // Whether it writes more keys than others should wait for: then it is executed in steps.
   static bool IsWide(const ShardOp& op);
-  // Parts of it go on in its place: one for each group that has some of its keys, or for each
-  // group. One that is wide has several parts for a group.
+  // Parts of it go on in its place: one for each group that has some of its keys, or some of its
+  // slots. One that is wide has several parts for a group.
   void Split(OpPtr op);
   void FanOut(OpPtr op);
   void Divide(ShardOp& op, size_t keys);
@@ -150,6 +162,8 @@ class Router final {
   friend class GroupSession;
   // The shard's answer to an op. `result` points into a buffer that is gone afterwards.
   void OnResult(OpPtr op, const wire::Result& result);
+  // The group may have refused a logged op only because it had refused an earlier one.
+  void OnBlocked(OpPtr op);
   // It cannot be known whether the op was executed.
   void OnOutcomeUnknown(OpPtr op);
   // Ends an op that is unwanted.
@@ -157,6 +171,8 @@ class Router final {
   // Whether an op that was not sent, or not executed, has to go back behind older ones: TakeBack.
   bool MustWait(const ShardOp& op) const { return routes_.MustWait(op); }
   void TakeBack(OpPtr op);
+  // Its group has left the cluster, and has not executed it.
+  void Evict(OpPtr op);
   // Calls Flush soon, once for all that is queued until then.
   void WantFlush();
   // After HoldForResume: every earlier batch is answered.
@@ -168,8 +184,8 @@ class Router final {
   void Leave(ShardOp& op);
   // The same, and its client's next ops there go on.
   void LeaveGroup(ShardOp& op);
-  void OnRefused(OpPtr op, const wire::Result& result);
-  void FollowMove(shard::Slot slot, const wire::Result& result);
+  // Its slots need not wait for it any more if they have moved.
+  void Uncount(ShardOp& op);
   void Answer(ShardOp& op, PartEnd how, std::string text);
   // The end of an op that no group answers.
   void AnswerHere(OpPtr op, std::string reply);
@@ -191,11 +207,21 @@ class Router final {
   // --- Parked ops.
   bool AnyOwner() const { return table_ != nullptr && !table_->serving_groups().empty(); }
   void LearnOwner(shard::Slot slot, const shard::SlotOwner& owner);
+  // Ends the sessions with groups that have lost their slots, or have left.
+  void ReviewGroups();
   // Unpark at the next Flush: some parked ops may go.
   void WantUnpark();
   void Unpark();
   void SweepParked(const ShardOp& expired);
-  void ArmRefusedTimer();
+
+  // --- Refusals.
+  void OnRefused(OpPtr op, const wire::Result& result);
+  // Closes the slots of a logged op that was refused; with `pause`, at least until the next retry.
+  void CloseSlots(const ShardOp& op, bool pause);
+  // Asks the op's group about each of its slots: `moved` does not say which one it means.
+  void Probe(const ShardOp& op);
+  void OnProbed(OpPtr probe, const wire::Result& result);
+  void ArmRefusedTimer(Clock::Duration pause);
   void RetryRefused();
 
   // --- Load and metrics.
@@ -217,6 +243,7 @@ class Router final {
   std::shared_ptr<const shard::SlotTable> table_;  // null: none yet. Shared by all routers
   SlotRoutes routes_;
   std::vector<int> positions_;  // scratch
+  CrossSlotTally cross_slots_;
   bool unpark_wanted_ = false;
   bool unparking_ = false;  // new ops may not go before those that Unpark has yet to look at
   // Whose op was taken back, and from which group: other ops may wait for it there.

@@ -17,12 +17,14 @@ void Router::ExpireOps() {
   while (!deadlines_.empty() && deadlines_.oldest()->deadline <= now) {
     ShardOp& op = *deadlines_.oldest();
     AnswerTimeout(op);
+    Uncount(op);  // it is never sent to another group, so nothing can overtake it there
     SweepBeside(op);
   }
   ArmDeadline();
 }
 
 void Router::AnswerTimeout(ShardOp& op) {
+  if (op.probe) return Answer(op, PartEnd::kTimeout, {});
   std::string where = Whereabouts(op, op.gid);
   bool unknown = op.writes() && op.batch != nullptr && op.batch->doubts > 0;
   if (unknown) {

@@ -36,8 +36,8 @@ std::string What(Awaited awaited, std::string_view where) {
 }  // namespace
 
 std::string Whereabouts(const ShardOp& op, uint64_t gid) {
-  return op.slots.empty() ? fmt::format("shard group {}", gid)
-                          : fmt::format("slot {}", op.slots.front());
+  if (!op.slots.empty() && !op.for_all_groups()) return fmt::format("slot {}", op.slots.front());
+  return gid == 0 ? "a slot" : fmt::format("shard group {}", gid);
 }
 
 std::string TimeoutText(Awaited awaited, std::string_view where, Clock::Duration deadline) {
@@ -72,6 +72,10 @@ std::string PartlyText(std::string_view failure) {
 
 std::string NotForShardsReply(std::string_view command) {
   return fmt::format("-ERR '{}' does not run on shards\r\n", command);
+}
+
+std::string RetiredReply(uint64_t gid) {
+  return fmt::format("-ERR shard group {} has left the cluster; nothing was executed\r\n", gid);
 }
 
 std::string UpgradeReply(std::string_view command, uint64_t gid) {

@@ -26,7 +26,7 @@ enum class Awaited : uint8_t {
   kAnswer,       // sent, or about to be
 };
 
-// "slot 5", or "shard group 2" for what has no slot.
+// "slot 5". For a command without keys "shard group 2", or "a slot" while it is at no group.
 std::string Whereabouts(const ShardOp& op, uint64_t gid);
 
 std::string TimeoutText(Awaited awaited, std::string_view where, Clock::Duration deadline);
@@ -39,6 +39,8 @@ std::string ForgottenText(uint64_t gid);
 // Of several parts at several groups some were executed; `failure` is another's text.
 std::string PartlyText(std::string_view failure);
 std::string NotForShardsReply(std::string_view command);
+// For a command that was meant for this group alone.
+std::string RetiredReply(uint64_t gid);
 // The group's apply level is below the command's.
 std::string UpgradeReply(std::string_view command, uint64_t gid);
 bool IsUpgradeReply(std::string_view reply);

@@ -93,14 +93,16 @@ TEST_F(RouterErrorTexts, TheOwnerRefusesTheSlot) {
 
 TEST_F(RouterErrorTexts, TheFormerOwnerIsSilent) {
   ScriptedLink& link = Ready();
+  Set(other_);
+  Settle();
   Set(client_);
   Settle();
+  router_->SetCatalog(TableOf(2, {{1, 1, 0}, {2, 0, 1023, 9}}));
+  link.Executed(0, {CodeResult(wire::ResultCode::kMoved, 2, 9)});
   link.handler.OnBroken(absl::UnavailableError("gone"));
-  router_->SetCatalog(TableOf(2, {{2, 0, 1023, 9}}));
-  Set(other_);
   RunFor(milliseconds(10001));
   EXPECT_EQ(TakeReplies(),
-            (Replies{Told(UnansweredText(slot_, seconds(10))), Timeout(Awaited::kFormerOwner)}));
+            (Replies{Timeout(Awaited::kFormerOwner), Told(UnansweredText(slot_, seconds(10)))}));
 }
 
 TEST_F(RouterErrorTexts, TheCommandCameTooLate) {

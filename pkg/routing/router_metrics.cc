@@ -15,6 +15,9 @@ constexpr char kErrorsHelp[] = "Commands that the proxy itself answered with an 
 constexpr char kRefused[] = "kdb_proxy_ops_rerouted_total";
 constexpr char kRefusedHelp[] =
     "Ops that a group did not execute because it does not serve their slot";
+constexpr char kCrossSlot[] = "kdb_proxy_cross_slot_commands_total";
+constexpr char kCrossSlotHelp[] =
+    "Commands with keys in several slots: atomic ones fail across groups, split ones are cut";
 
 }  // namespace
 
@@ -40,6 +43,8 @@ RouterMetrics::RouterMetrics(obs::Registry& registry)
       unknowns(registry.AddCounter(kErrors, kErrorsHelp, {{"code", "unknown"}})),
       moved(registry.AddCounter(kRefused, kRefusedHelp, {{"reason", "moved"}})),
       refused(registry.AddCounter(kRefused, kRefusedHelp, {{"reason", "refused"}})),
+      cross_slot_atomic(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "atomic"}})),
+      cross_slot_split(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "split"}})),
       queued_ops(registry.AddGauge("kdb_proxy_queued_ops", "Ops that wait for an answer")),
       queued_bytes(registry.AddGauge("kdb_proxy_queued_bytes",
                                      "Memory used by ops that wait for an answer")),

@@ -22,6 +22,8 @@ struct RouterMetrics {
   obs::Counter& unknowns;
   obs::Counter& moved;
   obs::Counter& refused;
+  obs::Counter& cross_slot_atomic;
+  obs::Counter& cross_slot_split;
   obs::Gauge& queued_ops;
   obs::Gauge& queued_bytes;
   obs::Gauge& parked_ops;

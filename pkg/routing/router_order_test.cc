@@ -132,6 +132,20 @@ TEST_F(RouterOrder, AReadBehindOneThatComesByIndexIsReadAgain) {
               ElementsAre("set x 1: +OK", "get b: $1 b", "get a: $1 2", "get a: $1 2"));
 }
 
+TEST_F(RouterOrder, AReadThatIsAnsweredBeforeAnEarlierBatchIsReadAgain) {
+  ScriptedLink& link = Ready();
+  Send("set x 1");
+  Send("get a");
+  Settle();
+  Send("set y 1");
+  Send("get a");
+  Settle();
+  link.Executed(1, {TextResult("+OK\r\n"), TextResult("$1\r\n1\r\n")});
+  link.Executed(0, {TextResult("+OK\r\n"), CodeResult(wire::ResultCode::kByIndex)});
+  Settle();
+  EXPECT_THAT(Commands(link.reads.at(0).second), ElementsAre("get a", "get a"));
+}
+
 TEST_F(RouterOrder, AWriteWaitsForItsClientsReads) {
   ScriptedLink& link = Ready();
   Send("get a");

@@ -1,19 +1,20 @@
 // Exactly once, in order, and transactions as a whole, under random faults: clients append tokens
 // to lists and read them back through broken links, elections, busy shards, forgotten sessions and
-// slots that move. KDB_SEED=n runs one seed.
+// slots that move, also out of a group that then leaves. KDB_SEED=n runs one seed.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_split.h"
 #include "pkg/resp/reply_reader.h"
-#include "pkg/routing/model_shard_test.h"
+#include "pkg/routing/model_cluster_test.h"
 #include "pkg/routing/router_fixture_test.h"
 #include "pkg/testing/seeds.h"
 
@@ -25,6 +26,7 @@ using std::chrono::milliseconds;
 constexpr int kClients = 6;
 constexpr int kCommands = 120;  // per client
 constexpr int kSeeds = 300;
+constexpr int kSeedsWithMoves = 100;  // each takes longer
 
 constexpr redis::Command kWatch{.name = "kdb.watch",
                                 .arity = -2,
@@ -35,6 +37,34 @@ constexpr redis::Command kWatch{.name = "kdb.watch",
                                 .route = redis::Route::kSingle,
                                 .level = 1};
 
+// The model's writes beside APPEND.
+constexpr redis::Command kAppendAll{.name = "appendall",
+                                    .arity = 2,
+                                    .flags = redis::kWrite,
+                                    .route = redis::Route::kAllGroups,
+                                    .merge = redis::Merge::kSum};
+constexpr redis::Command kAppendMany{.name = "appendmany",
+                                     .arity = -3,
+                                     .flags = redis::kWrite,
+                                     .first_key = 1,
+                                     .last_key = -1,
+                                     .key_step = 2,
+                                     .route = redis::Route::kSplitKeys,
+                                     .merge = redis::Merge::kSum};
+constexpr redis::Command kModelScript{.name = "script",
+                                      .arity = 3,
+                                      .flags = 0,
+                                      .first_key = 1,
+                                      .last_key = 1,
+                                      .key_step = 1,
+                                      .route = redis::Route::kSingle,
+                                      .may_write = true};
+
+struct Trouble {
+  bool faults = false;
+  bool moves = false;
+};
+
 // One client's command: a token appended to a list, or a look at the list. A transaction does it
 // with two lists; or it appends to a list that was watched and still is as it was seen then.
 struct Step {
@@ -42,6 +72,7 @@ struct Step {
   std::vector<size_t> lists;
   std::string token;
   bool watched = false;
+  bool atomic = true;
   std::string seen;
   std::string reply;  // empty: none yet
 
@@ -62,11 +93,14 @@ struct Step {
   }
 };
 
-// Transactions by how they ended, over all runs.
+// Over all runs.
 struct Tally {
-  int executed = 0;
+  int executed = 0;  // transactions, as the next two
   int conflicts = 0;
   int apart = 0;
+  int errors = 0;  // others than -CROSSSLOT
+  int retired = 0;
+  std::vector<Clock::Duration> waits;  // for replies
 };
 
 bool Holds(std::string_view list, std::string_view token) {
@@ -83,28 +117,28 @@ struct Client {
 
 class RandomRun {
  public:
-  RandomRun(uint64_t seed, bool moves)
+  RandomRun(uint64_t seed, Trouble trouble)
       : loop_(seed),
         executor_(loop_.NewExecutor("proxy")),
         links_(loop_, *executor_, faults_),
-        moves_(moves) {
+        trouble_(trouble) {
     Random random(seed);
-    faults_.break_link_one_in = 20 + random.Uniform(200);
-    faults_.busy_one_in = 5 + random.Uniform(50);
-    faults_.disk_full = true;
-    faults_.full_read_batches = true;
-    faults_.large_reply_one_in = 2 + random.Uniform(10);
+    if (trouble.faults) {
+      faults_.break_link_one_in = 20 + random.Uniform(200);
+      faults_.busy_one_in = 5 + random.Uniform(50);
+      faults_.disk_full = true;
+      faults_.full_read_batches = true;
+      faults_.large_reply_one_in = 2 + random.Uniform(10);
+    }
     RouterOptions options;
-    options.max_batch_ops = 1 + random.Uniform(20);
+    if (trouble.faults) options.max_batch_ops = 1 + random.Uniform(20);
     options.deadline = milliseconds(400);
     router_ = std::make_unique<Router>(options, links_, *executor_, clock_, Random(seed), metrics_);
-    groups_.push_back(&links_.Add(1, {"1a", "1b", "1c"}));
-    groups_.push_back(&links_.Add(2, {"2a", "2b", "2c"}));
-    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) owner_[slot] = slot < 512 ? 0 : 1;
-    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot)
-      groups_[1 - owner_[slot]]->Own(slot, false);
-    for (int i = 0; i < 4; ++i) lists_.push_back(KeyIn(0, 1023, i * 7));
-    router_->SetCatalog(TableOf(1, {{1, 0, 511}, {2, 512, 1023}}));
+    cluster_.emplace(loop_, links_, *router_, /*late_catalogs=*/random.OneIn(2));
+    for (int i = 0; i < 4; ++i) {
+      lists_.push_back(KeyIn(0, 1023, i * 7));
+      cluster_->OwnerOf(shard::SlotOf(lists_.back())).Create(lists_.back());
+    }
     clients_.resize(kClients);
   }
 
@@ -119,10 +153,13 @@ class RandomRun {
     for (int i = 0; i < kClients; ++i) Check(i);
   }
   void AddTo(Tally* tally) const {
+    tally->retired += cluster_->retired();
+    tally->waits.insert(tally->waits.end(), waits_.begin(), waits_.end());
     for (const Client& client : clients_) {
       for (const Step& step : client.steps) {
         tally->executed += step.reply.starts_with("*") && step.reply != "*-1\r\n";
         tally->conflicts += step.reply == "*-1\r\n";
+        tally->errors += step.reply.starts_with('-') && !step.reply.starts_with("-CROSSSLOT");
         tally->apart += step.reply.starts_with("-CROSSSLOT");
       }
     }
@@ -150,6 +187,8 @@ class RandomRun {
 
   void SendOne(int i) {
     if (loop_.random().OneIn(10)) return Watch(i, AnyList());
+    if (loop_.random().OneIn(30)) return CountKeys(i);
+    if (loop_.random().OneIn(8)) return SendOtherWrite(i);
     Step step;
     step.read = loop_.random().OneIn(2);
     step.lists.push_back(AnyList());
@@ -165,12 +204,37 @@ class RandomRun {
                     std::move(done));
   }
 
+  void CountKeys(int i) {
+    router_->Submit(*redis::FindCommand("dbsize"), {"dbsize"}, resp::Version::kResp2, At(i).order,
+                    [this](const std::string& reply) {
+                      if (trouble_.faults && reply.starts_with("-TIMEOUT")) return;
+                      EXPECT_EQ(reply, ":" + std::to_string(lists_.size()) + "\r\n");
+                    });
+  }
+
+  // To all lists, to two that may be in different groups, or by a script.
+  void SendOtherWrite(int i) {
+    const uint64_t kind = loop_.random().Uniform(5);
+    const redis::Command& command = kind == 0 ? kAppendAll : kind < 3 ? kAppendMany : kModelScript;
+    const size_t count = kind == 0 ? lists_.size() : kind < 3 ? 2 : 1;
+    Step step;
+    step.atomic = false;
+    const size_t first = AnyList();
+    for (size_t n = 0; n < count; ++n) step.lists.push_back((first + n) % lists_.size());
+    ReplyDone done = Add(i, &step);
+    std::vector<std::string_view> args{command.name};
+    for (size_t list : step.lists) args.insert(args.end(), {lists_[list], step.token});
+    if (kind == 0) args = {command.name, step.token};
+    router_->Submit(command, args, resp::Version::kResp2, At(i).order, std::move(done));
+  }
+
   // The next step of a client: what to do with its reply.
   ReplyDone Add(int i, Step* step) {
     const size_t index = At(i).steps.size();
     step->token = std::to_string(i) + "." + std::to_string(index) + ";";
     At(i).steps.push_back(*step);
-    return [this, i, index](std::string reply) {
+    return [this, i, index, sent = clock_.Monotonic()](std::string reply) {
+      waits_.push_back(clock_.Monotonic() - sent);
       Client& c = At(i);
       EXPECT_TRUE(c.steps[index].reply.empty()) << "answered twice";
       c.steps[index].reply = std::move(reply);
@@ -217,7 +281,14 @@ class RandomRun {
 
   void Fault() {
     Random& random = loop_.random();
-    ModelGroup& group = *groups_[random.Uniform(groups_.size())];
+    if (trouble_.faults) Disturb(cluster_->group(1 + random.Uniform(ModelCluster::kGroups)));
+    if (trouble_.moves && random.OneIn(2)) cluster_->MoveAnywhere(shard::SlotOf(lists_[AnyList()]));
+    if (trouble_.moves && random.OneIn(20)) cluster_->ScaleIn();
+    if (!Done()) loop_.After(milliseconds(random.Uniform(60)), [this] { Fault(); });
+  }
+
+  void Disturb(ModelGroup& group) {
+    Random& random = loop_.random();
     switch (random.Uniform(8)) {
       case 0:
         group.Depose();
@@ -232,27 +303,9 @@ class RandomRun {
         group.ForgetSessions();
         group.Elect();
         break;
-      case 3:
-        if (moves_) MoveOne();
-        break;
       default:
         break;
     }
-    if (!Done()) loop_.After(milliseconds(random.Uniform(60)), [this] { Fault(); });
-  }
-
-  // Frozen for a while, then at the other group.
-  void MoveOne() {
-    shard::Slot slot = shard::SlotOf(lists_[loop_.random().Uniform(lists_.size())]);
-    if (!moving_.insert(slot).second) return;
-    groups_[owner_[slot]]->Own(slot, false);
-    loop_.After(milliseconds(loop_.random().Uniform(100)), [this, slot] {
-      size_t from = owner_[slot];
-      moving_.erase(slot);
-      if (loop_.random().OneIn(3)) return groups_[from]->Own(slot, true);  // unfrozen
-      owner_[slot] = 1 - from;
-      groups_[from]->MoveSlot(slot, *groups_[1 - from], ++epoch_);
-    });
   }
 
   // The tokens of client `i` in a list, as indexes into its steps, in order.
@@ -267,12 +320,8 @@ class RandomRun {
     return indexes;
   }
 
-  std::string Value(const std::string& list) const {
-    for (ModelGroup* group : groups_) {
-      auto it = group->data().find(list);
-      if (it != group->data().end()) return it->second;
-    }
-    return {};
+  std::string Value(const std::string& list) {
+    return cluster_->OwnerOf(shard::SlotOf(list)).data().at(list);
   }
 
   void Check(int i) {
@@ -280,16 +329,19 @@ class RandomRun {
     for (size_t list = 0; list < lists_.size(); ++list) {
       CheckList(i, list, Tokens(final_[list], i), steps.size(), "at the end");
     }
+    std::vector<size_t> longest(lists_.size());  // that the client has seen
     for (size_t index = 0; index < steps.size(); ++index) {
       const Step& step = steps[index];
       if (!step.read) {
-        CheckWhole(step, step.lists, final_);
+        if (step.atomic) CheckWhole(step, step.lists, final_);
         continue;
       }
       EXPECT_TRUE(step.refused() || !step.reply.starts_with('-')) << "a read: " << step.reply;
       const std::vector<std::string> seen = step.Seen();
       for (size_t n = 0; n < seen.size(); ++n) {
         CheckList(i, step.lists[n], Tokens(seen[n], i), index, "in a read");
+        EXPECT_GE(seen[n].size(), std::exchange(longest[step.lists[n]], seen[n].size()))
+            << step.token << " saw less than an earlier read";
       }
       if (seen.size() == 2) CheckSnapshot(step, seen);
     }
@@ -329,7 +381,7 @@ class RandomRun {
   void CheckSnapshot(const Step& read, const std::vector<std::string>& seen) {
     for (const Client& client : clients_) {
       for (const Step& step : client.steps) {
-        if (step.read || step.lists.size() < 2) continue;
+        if (step.read || !step.atomic || step.lists.size() < 2) continue;
         if (!step.On(read.lists[0]) || !step.On(read.lists[1])) continue;
         EXPECT_EQ(Holds(seen[0], step.token), Holds(seen[1], step.token))
             << read.token << " saw half of " << step.token;
@@ -343,23 +395,21 @@ class RandomRun {
   ModelFaults faults_;
   std::unique_ptr<testing::SimExecutor> executor_;
   ModelLinks links_;
-  const bool moves_;
-  std::vector<ModelGroup*> groups_;
-  std::array<size_t, shard::kSlots> owner_{};
-  std::set<shard::Slot> moving_;
-  uint64_t epoch_ = 1;
+  const Trouble trouble_;
+  std::vector<Clock::Duration> waits_;
   std::vector<std::string> lists_;
   std::vector<std::string> final_;  // their values at the end
   std::vector<Client> clients_;
   std::unique_ptr<Router> router_;
+  std::optional<ModelCluster> cluster_;
 };
 
-Tally RunSeeds(bool moves) {
+Tally RunSeeds(Trouble trouble) {
   Tally tally;
-  const testing::Seeds seeds = testing::SeedsToRun(kSeeds);
+  const testing::Seeds seeds = testing::SeedsToRun(trouble.moves ? kSeedsWithMoves : kSeeds);
   for (uint64_t seed = seeds.first; seed <= seeds.last && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("KDB_SEED=" + std::to_string(seed));
-    RandomRun run(seed, moves);
+    RandomRun run(seed, trouble);
     run.Run();
     run.AddTo(&tally);
   }
@@ -367,14 +417,26 @@ Tally RunSeeds(bool moves) {
 }
 
 TEST(RouterRandom, ExactlyOnceInOrderUnderFaults) {
-  const Tally tally = RunSeeds(false);
+  const Tally tally = RunSeeds({.faults = true});
   EXPECT_GT(tally.executed, 0);
   EXPECT_GT(tally.conflicts, 0);
 }
+
 TEST(RouterRandom, ExactlyOnceInOrderWhileSlotsMove) {
-  const Tally tally = RunSeeds(true);
+  const Tally tally = RunSeeds({.faults = true, .moves = true});
   EXPECT_GT(tally.executed, 0);
   EXPECT_GT(tally.apart, 0);
+  EXPECT_GT(tally.retired, 0);
+}
+
+// Times are those of the model. Its freezes last up to 20 ms, and follow each other closely.
+TEST(RouterRandom, MovesAloneCauseNoErrorAndShortPauses) {
+  Tally tally = RunSeeds({.moves = true});
+  EXPECT_GT(tally.retired, 0);
+  EXPECT_EQ(tally.errors, 0);
+  std::sort(tally.waits.begin(), tally.waits.end());
+  const Clock::Duration p99 = tally.waits.at(tally.waits.size() * 99 / 100);
+  EXPECT_LE(Seconds(p99), 0.050);
 }
 
 }  // namespace

@@ -168,8 +168,8 @@ TEST_F(RouterSlots, AnAtomicCommandWhoseSlotsMoveApartIsRefused) {
   ScriptedLink& one = Ready();
   Send("msetnx " + low_ + " 1 " + high_ + " 2");
   Settle();
-  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9)});
   router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 1023, 9}}));
+  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9)});
   RunFor(25 * kMs);
   EXPECT_THAT(TakeReplies()[0], HasSubstr("-CROSSSLOT"));
   EXPECT_EQ(one.writes.size(), 1u);
@@ -319,18 +319,23 @@ TEST_F(RouterSlots, OlderCatalogsAreIgnored) {
 
 TEST_F(RouterSlots, MovedOpsFollowInOrderAndNewOnesWait) {
   ScriptedLink& one = Ready();
+  bool wanted = false;
+  router_->SetCatalogWanted([&wanted] { wanted = true; });
   Send("append a 1");
   Settle();
   Send("append a 2");
   Settle();
-  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9, "2x,2y")});
+  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9)});
   Send("append a 3");  // must not overtake the second, which the first group has yet to answer
   Settle();
   EXPECT_EQ(links_.Of(2), nullptr);
-  one.Executed(1, {CodeResult(ResultCode::kMoved, 2, 9, "2x,2y")});
+  one.Executed(1, {CodeResult(ResultCode::kMoved, 2, 9)});
+  Settle();
+  EXPECT_EQ(links_.Of(2), nullptr) << "no catalog has the group yet";
+  EXPECT_TRUE(wanted);
+  router_->SetCatalog(TableOf(2, {{1, 0, 1023}, {2, 1, 0}}));
   Settle();
   ScriptedLink& two = *links_.Of(2);
-  EXPECT_EQ(two.address, "2x");
   two.Opened(3);
   Settle();
   ASSERT_EQ(two.writes.size(), 1u);
@@ -432,7 +437,7 @@ TEST_F(RouterSlots, AMovedPartIsCutAnew) {
   ScriptedLink& one = Ready();
   Send("mset " + low_ + " L " + high_ + " H");
   Settle();
-  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9, "")});
+  one.Executed(0, {CodeResult(ResultCode::kMoved, 2, 9)});
   Settle();
   router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 1023, 9}}));
   RunFor(25 * kMs);

@@ -72,7 +72,10 @@ OpPtr Router::NewOp(const redis::Command& command, resp::Version version, Client
 }
 
 void Router::Register(ShardOp& op) {
-  if (op.number == 0) op.number = ++last_number_;
+  if (op.number == 0) {
+    op.number = last_number_ + 1;
+    last_number_ = op.number + op.args.size();  // leaves numbers for its steps
+  }
   deadlines_.Insert(op);
   ++queued_ops_;
   op.accounted = op.cost();
@@ -83,6 +86,7 @@ void Router::Register(ShardOp& op) {
 }
 
 void Router::Start(OpPtr op, std::string reply) {
+  if (reply.empty() && op->slots.empty() && AnyOwner()) reply = PlaceKeyless(*op);
   Register(*op);
   if (!reply.empty()) return AnswerHere(std::move(op), std::move(reply));
   if (!unparking_) return Route(std::move(op));
@@ -96,6 +100,10 @@ void Router::Submit(const redis::Command& command, const std::vector<std::string
   op->done = std::move(done);
   Own(args, &op->args);
   std::string reply = Place(command, args, *op);
+  if (op->slots.size() > 1) {
+    CountCrossSlot(command.name, /*atomic=*/command.route != redis::Route::kSplitKeys,
+                   KeyAt(args, positions_.front()), KeyAt(args, positions_.back()));
+  }
   Start(std::move(op), std::move(reply));
 }
 
@@ -148,6 +156,23 @@ std::string Router::FindKeys(const redis::Command& command, ArgSpan args) {
   for (int position : positions_) {
     const size_t bytes = KeyAt(args, position).size();
     if (bytes > options_.max_key_bytes) return LongKeyReply(bytes, options_.max_key_bytes);
+  }
+  return {};
+}
+
+void Router::CountCrossSlot(std::string_view name, bool atomic, std::string_view first_key,
+                            std::string_view last_key) {
+  (atomic ? metrics_.cross_slot_atomic : metrics_.cross_slot_split).Increment();
+  CrossSlotTally::Row& row = cross_slots_.Count(name, atomic);
+  row.Sample(first_key);
+  row.Sample(last_key);
+}
+
+std::string Router::PlaceKeyless(ShardOp& op) {
+  if (op.command->route == redis::Route::kScan) return PlaceCursor(op);
+  op.slots.reserve(shard::kSlots);
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (routes_[slot].owner.gid != 0) op.slots.push_back(slot);
   }
   return {};
 }
@@ -225,7 +250,8 @@ void Router::Split(OpPtr op) {
     for (size_t at = 0; at < all.size(); at += most) {
       const auto keys = std::span(all).subspan(at, std::min(most, all.size() - at));
       parts.push_back(CutPart(*op, keys, outer));
-      parts.back()->step = keys.size() < all.size();
+      parts.back()->step = op->step || keys.size() < all.size();
+      parts.back()->number += at / most;
     }
   }
   Release(std::move(op));
@@ -235,23 +261,23 @@ void Router::Split(OpPtr op) {
   }
 }
 
+// The cut goes by owner alone. A group of an earlier release covers all of its slots, whichever a
+// part names. It never gets a second part, because no slot moves to it or from it.
 void Router::FanOut(OpPtr op) {
-  const std::vector<uint64_t>& groups = table_->serving_groups();
-  if (groups.size() == 1) {
-    op->gid = groups.front();
-    return Dispatch(std::move(op));
-  }
   Divide(*op, 0);
-  std::vector<OpPtr> parts;
-  for (uint64_t gid : groups) {
-    OpPtr& part = parts.emplace_back(NewPart(*op, {}));
-    part->args = op->args;
-    part->gid = gid;
+  std::map<uint64_t, OpPtr> parts;
+  for (shard::Slot slot : op->slots) {
+    OpPtr& part = parts[routes_[slot].owner.gid];
+    if (part == nullptr) {
+      part = NewPart(*op, {});
+      part->args = op->args;
+    }
+    part->slots.push_back(slot);
   }
   Release(std::move(op));
-  for (OpPtr& part : parts) {
+  for (auto& [gid, part] : parts) {
     Register(*part);
-    Dispatch(std::move(part));
+    Route(std::move(part));
   }
 }
 

@@ -57,18 +57,26 @@ std::string Router::PlaceTransaction(ShardOp& op) {
   }
   bool all_keys = false;
   std::vector<std::string_view> args;
+  std::string_view first_key, last_key;  // examples
   for (const QueuedCommand& queued : transaction.commands) {
-    if (queued.command->name == "publish") continue;  // any group can
+    if (queued.command->name == "publish") continue;                 // any group can
+    if (queued.command->merge == redis::Merge::kEachTrue) continue;  // it asks that group alone
     queued.args.Views(&args);
     std::string error = Place(*queued.command, args, op);
     if (!error.empty()) return error;
     const redis::Route route = queued.command->route;
-    all_keys |= route == redis::Route::kAllGroups || route == redis::Route::kScan;
+    if (route == redis::Route::kAllGroups || route == redis::Route::kScan) {
+      all_keys = true;
+    } else if (!positions_.empty()) {
+      last_key = args[static_cast<size_t>(positions_.back())];
+      if (first_key.empty()) first_key = args[static_cast<size_t>(positions_.front())];
+    }
   }
   for (const WatchedKey& watched : transaction.watches) op.AddSlot(shard::SlotOf(watched.key));
   // What looks at all keys is one step only where one group has all of them.
   for (shard::Slot slot = 0; all_keys && slot < shard::kSlots; ++slot) op.AddSlot(slot);
   if (op.slots.empty()) op.AddSlot(0);
+  if (op.slots.size() > 1) CountCrossSlot("exec", /*atomic=*/true, first_key, last_key);
   return {};
 }
 

@@ -136,6 +136,7 @@ TEST_F(RouterTransaction, SlotsThatMoveApartWhileItWaitsRefuseIt) {
   EXPECT_THAT(TakeReplies(), ElementsAre(kCrossSlot));
   EXPECT_EQ(one.writes.size(), 1u);
   EXPECT_EQ(links_.Of(2), nullptr);
+  links_.Of(1)->ReadExecuted(0, {});  // the probes
   EXPECT_TRUE(router_->idle());
 }
 

@@ -131,13 +131,11 @@ inline wire::Result TextResult(std::string_view reply) {
   result.reply = reply;
   return result;
 }
-inline wire::Result CodeResult(wire::ResultCode code, uint64_t gid = 0, uint64_t epoch = 0,
-                               std::string_view addresses = {}) {
+inline wire::Result CodeResult(wire::ResultCode code, uint64_t gid = 0, uint64_t epoch = 0) {
   wire::Result result;
   result.code = code;
   result.gid = gid;
   result.epoch = epoch;
-  result.addresses = addresses;
   return result;
 }
 

@@ -86,7 +86,8 @@ struct ShardOp {
   const redis::Command* command = nullptr;
   OwnedArgs args;
   std::unique_ptr<Transaction> transaction;  // instead of `args`
-  Slots slots;                               // sorted; empty: all that the group owns
+  // Sorted. Empty for an op of SubmitToGroup, and for a keyless one while no slot has an owner.
+  Slots slots;
   OpState state = OpState::kParked;
   uint64_t gid = 0;  // its group; 0 exactly if it is parked
   uint8_t resp_version = 2;
@@ -98,7 +99,14 @@ struct ShardOp {
   bool step = false;
   // A read that rode the log in vain: too large, or there was no room. It does not ride again.
   bool rode = false;
-  uint64_t number = 0;   // in the order submitted; the parts of a command share its
+  bool resumes = false;  // it was last encoded with the resume bit
+  bool probe = false;    // no client's command: it asks whether its slot has moved
+  bool counted = false;  // in its group's unresolved ops
+  uint8_t refusals = 0;  // how often it had to rest; saturates
+  // This group refused it, and gets it again only after a pause. 0: it does not rest.
+  uint64_t refused_by = 0;
+  // In the order submitted. Parts share the command's number, but its steps count up from there.
+  uint64_t number = 0;
   size_t accounted = 0;  // cost() when it came
   Clock::Duration submitted{};
   Clock::Duration sent{};
@@ -122,8 +130,10 @@ struct ShardOp {
   bool rides() const { return state == OpState::kLogged && !writes(); }
   // It may walk over all keys: nobody else should wait behind it.
   bool walks() const {
+    if (for_all_groups()) return command->group != "scripting";
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
+  bool for_all_groups() const { return command->route == redis::Route::kAllGroups; }
   void AddSlot(shard::Slot slot) {
     if (slots.empty() || slots.back() < slot) return slots.push_back(slot);
     auto it = std::lower_bound(slots.begin(), slots.end(), slot);
@@ -132,11 +142,19 @@ struct ShardOp {
   // It need not be sent: it was answered, or its client is gone and it is a read. A write whose
   // client is gone is executed, as Redis does, unless the client had a deadline for its answer.
   bool unwanted() const;  // client_lanes.cc
-  size_t bytes() const { return transaction == nullptr ? args.bytes() : transaction->bytes; }
+  size_t bytes() const {
+    if (transaction != nullptr) return transaction->bytes;
+    return args.bytes() + (for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0);
+  }
   size_t cost() const { return sizeof(ShardOp) + bytes(); }
 };
 
 using OpPtr = std::unique_ptr<ShardOp>;
+
+// The router sends this with one slot to learn the slot's state, or to resume it. The reply does
+// not matter: it is a cheap command without keys that every release knows.
+inline constexpr redis::Command kSlotProbe{
+    .name = "dbsize", .arity = 1, .flags = redis::kReadonly, .route = redis::Route::kSingle};
 
 // First in, first out, without allocating.
 class OpQueue {

@@ -6,13 +6,20 @@
 #include "pkg/routing/client_lanes.h"
 
 namespace kdb::routing {
+namespace {
+
+void NoteUnparked(ClientState* client) {
+  if (client != nullptr && --client->parked == 0) client->first_parked = UINT64_MAX;
+}
+
+}  // namespace
 
 bool SlotRoutes::Learn(shard::Slot slot, const shard::SlotOwner& owner) {
   SlotRoute& route = slots_[slot];
   if (owner.epoch <= route.owner.epoch) return false;
   const bool changed = owner.gid != route.owner.gid;
   route.owner = owner;
-  if (changed) route.refused = false;
+  if (changed) route.refused = route.paused = false;
   return changed;
 }
 
@@ -33,15 +40,35 @@ bool SlotRoutes::SpanGroups(const ShardOp::Slots& slots) const {
 }
 
 bool SlotRoutes::MustWait(const ShardOp& op) const {
-  const bool ordered = op.client != nullptr && op.client->parked > 0;
-  return std::any_of(op.slots.begin(), op.slots.end(), [&](shard::Slot slot) {
-    return !slots_[slot].open() || (ordered && slots_[slot].first_parked < op.number);
-  });
+  return BehindParked(op) || std::any_of(op.slots.begin(), op.slots.end(),
+                                         [this](shard::Slot slot) { return !slots_[slot].open(); });
+}
+
+bool SlotRoutes::BehindParked(const ShardOp& op) const {
+  if (op.client == nullptr || op.client->first_parked >= op.number || op.slots.empty())
+    return false;
+  if (op.command->route == redis::Route::kScan) {  // it walks on from the slot that it names
+    return std::any_of(slots_.begin() + op.slots.front(), slots_.end(),
+                       [&](const SlotRoute& route) {
+                         return route.owner.gid != 0 && route.first_parked < op.number;
+                       });
+  }
+  return std::any_of(op.slots.begin(), op.slots.end(),
+                     [&](shard::Slot slot) { return slots_[slot].first_parked < op.number; });
+}
+
+void SlotRoutes::Wake() {
+  for (SlotRoute& route : slots_) route.paused = false;
+  if (parked_.empty()) return;
+  for (ShardOp* op = &parked_.front(); op != nullptr; op = op->next.get()) op->refused_by = 0;
 }
 
 void SlotRoutes::Park(OpPtr op) {
   op->state = OpState::kParked;
-  if (op->client != nullptr) ++op->client->parked;
+  if (op->client != nullptr) {
+    ++op->client->parked;
+    op->client->first_parked = std::min(op->client->first_parked, op->number);
+  }
   for (shard::Slot slot : op->slots) {
     slots_[slot].first_parked = std::min(slots_[slot].first_parked, op->number);
   }
@@ -50,10 +77,8 @@ void SlotRoutes::Park(OpPtr op) {
 
 std::vector<OpPtr> SlotRoutes::TakeParked() {
   std::vector<OpPtr> ops = parked_.TakeInOrder();
-  for (const OpPtr& op : ops) {
-    if (op->client != nullptr) --op->client->parked;
-    for (shard::Slot slot : op->slots) slots_[slot].first_parked = UINT64_MAX;
-  }
+  for (const OpPtr& op : ops) NoteUnparked(op->client);
+  for (SlotRoute& route : slots_) route.first_parked = UINT64_MAX;
   return ops;
 }
 
@@ -61,7 +86,7 @@ std::vector<OpPtr> SlotRoutes::TakeUnwanted() {
   std::vector<OpPtr> ops;
   while (!parked_.empty() && parked_.front().unwanted()) {
     ops.push_back(parked_.PopFront());
-    if (ops.back()->client != nullptr) --ops.back()->client->parked;
+    NoteUnparked(ops.back()->client);
   }
   return ops;
 }

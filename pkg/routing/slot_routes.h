@@ -12,8 +12,10 @@ namespace kdb::routing {
 
 struct SlotRoute {
   shard::SlotOwner owner;
-  uint64_t draining = 0;               // the former owner, while it has unresolved ops of the slot
-  bool refused = false;                // the owner answered frozen or not_owner; it is asked again
+  uint64_t draining = 0;  // the former owner, while it has unresolved ops of the slot
+  // The owner refused a logged op of the slot. It stays closed until all batches are answered.
+  bool refused = false;
+  bool paused = false;  // that op had no other slot: `refused` also lasts until the next retry
   uint64_t first_parked = UINT64_MAX;  // the lowest number among parked ops of the slot
 
   bool open() const { return owner.gid != 0 && draining == 0 && !refused; }
@@ -35,7 +37,11 @@ class SlotRoutes {
   // Whether `op`, which is not parked, has to be: a slot is not open, or an older op of the client
   // may wait for the slot and another one. That must not hold up other clients.
   bool MustWait(const ShardOp& op) const;
+  // The second reason alone.
+  bool BehindParked(const ShardOp& op) const;
   void Park(OpPtr op);
+  // Ends the rest of all refused ops, and the pause of all slots.
+  void Wake();
   size_t parked() const { return parked_.size(); }
   // All, in the order submitted. Those that still have to wait are parked again, in that order.
   std::vector<OpPtr> TakeParked();

@@ -15,6 +15,7 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.resume = resume;
   scratch_.bounded_reply = op.rides();
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
+  if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
   AddCommands(op);
   // The estimate of log time lags behind it, so not_after is never later than the deadline. It is
   // at least 1: 0 means none.
@@ -24,6 +25,14 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.not_after_ms = log_now_ms == 0 ? 0 : std::max<int64_t>(1, log_now_ms + left_ms);
   builder_.AddOp(scratch_);
   if (op.transaction != nullptr) scratch_ = {};  // may be large
+}
+
+void OpEncoder::AddLift(shard::Slot slot) {
+  wire::Op lift;
+  lift.resume = true;
+  lift.slots.push_back(slot);
+  lift.commands.push_back({kSlotProbe.name});
+  builder_.AddOp(lift);
 }
 
 void OpEncoder::AddCommands(const ShardOp& op) {
@@ -52,6 +61,11 @@ bool WriteWindow::AnyOutstanding() const {
 bool WriteWindow::AnyRefused() const {
   return std::any_of(batches_.begin(), batches_.end(),
                      [](const auto& batch) { return !batch->outstanding; });
+}
+
+bool WriteWindow::AnyDoubtful() const {
+  return std::any_of(batches_.begin(), batches_.end(),
+                     [](const auto& batch) { return batch->doubts > 0; });
 }
 
 WriteBatch& WriteWindow::Append() {

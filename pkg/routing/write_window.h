@@ -24,7 +24,9 @@ struct WriteBatch {
   std::vector<OpPtr> ops;
   bool outstanding = false;  // sent on the present link, not answered
   uint32_t doubts = 0;       // sends that may have reached a log and whose fate is not known
-  bool resumes = false;      // some of `ops` was sent to resume its slot
+  bool resumes = false;      // it was encoded to resume a slot
+  // In `bytes`, one probe for each of these slots comes before `ops`, and resumes it.
+  std::vector<shard::Slot> lifts;
 
   // They are in no batch any more.
   std::vector<OpPtr> TakeOps() {
@@ -41,6 +43,8 @@ class OpEncoder {
  public:
   // With not_after in log time, which is `log_now_ms` at `now`; 0: unknown, no not_after.
   void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume);
+  // A probe that resumes `slot`.
+  void AddLift(shard::Slot slot);
   // The batch of what was added since the last.
   std::string Finish(const wire::BatchHeader& header) { return builder_.Finish(header); }
 
@@ -62,6 +66,8 @@ class WriteWindow {
   bool AnyOutstanding() const;
   // Some batch has to be sent again.
   bool AnyRefused() const;
+  // Some batch may have been executed.
+  bool AnyDoubtful() const;
   std::deque<std::unique_ptr<WriteBatch>>& batches() { return batches_; }
 
   // A batch with the next number and no ops.

@@ -141,6 +141,9 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "not linearizable"},
     {"write_overtakes_read", "a client's write takes effect before its earlier read",
      Finder::kCluster, 100, "not linearizable"},
+    {"all_groups_without_slots",
+     "a command for all groups misses a slot that moves, or covers it twice", Finder::kCluster, 500,
+     "DBSIZE|FLUSHALL|not linearizable"},
 };
 
 }  // namespace kdb::sim

@@ -1,0 +1,82 @@
+#include "pkg/routing/cross_slot_tally.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include "pkg/redis/internal_commands.h"
+#include "pkg/routing/router_fixture_test.h"
+
+namespace kdb::routing {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+std::vector<std::string> TallyLines(const CrossSlotTally& tally) {
+  std::vector<std::string> lines;
+  for (const CrossSlotTally::Row& row : tally.rows()) {
+    lines.push_back(fmt::format("{} {} {} [{}]", row.command, row.atomic ? "atomic" : "split",
+                                row.count, fmt::join(row.examples, " ")));
+  }
+  return lines;
+}
+
+TEST(KeyPrefixTest, IsNeverTheWholeKey) {
+  EXPECT_EQ(KeyPrefix("session:4711:token"), "session:");
+  EXPECT_EQ(KeyPrefix(":1:views"), ":1:");
+  EXPECT_EQ(KeyPrefix("0123456789abcdef0123456789:x"), "0123");
+  EXPECT_EQ(KeyPrefix("jobs:"), "jo");
+  EXPECT_EQ(KeyPrefix("a"), "");
+  EXPECT_EQ(KeyPrefix(""), "");
+}
+
+TEST(CrossSlotTallyTest, AddsCountsAndKeepsFewExamples) {
+  CrossSlotTally sum, more;
+  for (const char* key : {"a:1", "a:2", "b:1"}) sum.Count("mset", false).Sample(key);
+  for (const char* key : {"b:2", "c:1", "d:1", "e:1"}) more.Count("mset", false).Sample(key);
+  more.Count("exec", true);
+  sum.Add(more);
+  EXPECT_THAT(TallyLines(sum), ElementsAre("mset split 7 [a: b: c: d:]", "exec atomic 1 []"));
+}
+
+class RouterCrossSlots : public RouterFixture {
+ protected:
+  void Exec(const std::vector<std::vector<std::string_view>>& commands) {
+    std::vector<QueuedCommand> queued;
+    for (const std::vector<std::string_view>& args : commands) {
+      QueuedCommand& command = queued.emplace_back();
+      ASSERT_TRUE(redis::Resolve(args, &command.command).ok());
+      for (std::string_view arg : args) command.args.Add(arg);
+    }
+    router_->SubmitTransaction(std::move(queued), {}, resp::Version::kResp2, client_,
+                               [](const std::string&) {});
+  }
+};
+
+TEST_F(RouterCrossSlots, CommandsThatWorkWithAnyNumberOfGroupsAreNotCounted) {
+  Ready();
+  for (const char* text : {"set a 1", "rename {u}a {u}b", "flushall", "scan 0", "eval x 0"})
+    Send(text);
+  Exec({{"set", "{u}a", "1"}, {"get", "{u}b"}, {"script", "exists", "x"}});
+  EXPECT_THAT(TallyLines(router_->TakeCrossSlots()), IsEmpty());
+}
+
+TEST_F(RouterCrossSlots, OthersCountOnceUnderTheClientsName) {
+  Ready();
+  Send("mset user:1 x cart:1 y");
+  Send("rename user:1 old:1");
+  router_->Submit(redis::kKdbWatch, {"kdb.watch", "a:1", "b:1"}, resp::Version::kResp2, client_,
+                  [](const std::string&) {});
+  Exec({{"incr", "from:1"}, {"mset", "x:1", "1", "to:1", "1"}});
+  Exec({{"flushall"}});
+  router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 1023, 9}}));
+  Settle();
+  EXPECT_THAT(TallyLines(router_->TakeCrossSlots()),
+              ElementsAre("mset split 1 [user: cart:]", "rename atomic 1 [user: old:]",
+                          "watch atomic 1 [a: b:]", "exec atomic 2 [from: to:]"));
+  EXPECT_THAT(TallyLines(router_->TakeCrossSlots()), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kdb::routing

@@ -1,0 +1,119 @@
+// Ops that a group did not execute because a slot is frozen, has moved, or has not arrived yet.
+// README.md has the rules.
+#include <utility>
+
+#include "pkg/routing/router.h"
+
+namespace kdb::routing {
+namespace {
+
+// A freeze lasts a few log entries. An op that is refused for longer waits for an election or a
+// repair, and each attempt of a write costs an entry.
+constexpr auto kQuickRetry = std::chrono::milliseconds(5);
+constexpr auto kSlowRetry = std::chrono::milliseconds(20);
+constexpr uint8_t kQuickRetries = 20;
+
+// A script is also refused for keys that it did not declare, and a transaction may hold one.
+bool NamesTheCause(const ShardOp& op) {
+  return op.slots.size() == 1 && !op.command->may_write && op.transaction == nullptr;
+}
+
+}  // namespace
+
+void Router::OnRefused(OpPtr op, const wire::Result& result) {
+  const bool moved = result.code == wire::ResultCode::kMoved;
+  (moved ? metrics_.moved : metrics_.refused).Increment();
+  if (op->answered || op->slots.empty()) {  // a group never refuses an op without slots
+    LeaveGroup(*op);
+    return AnswerHere(std::move(op), kRefusedReply);
+  }
+  if (moved && op->slots.size() == 1) LearnOwner(op->slots.front(), {result.gid, result.epoch});
+  if (moved && op->slots.size() > 1) Probe(*op);
+  // `moved` says where the slot is, but only a catalog has the addresses of that group.
+  const bool lost =
+      moved ? table_->group(result.gid) == nullptr : result.code == wire::ResultCode::kNotOwner;
+  if (lost && catalog_wanted_) catalog_wanted_();
+  if (op->state == OpState::kLogged) CloseSlots(*op, /*pause=*/NamesTheCause(*op));
+  op->refused_by = op->gid;
+  if (op->refusals <= kQuickRetries) ++op->refusals;
+  ArmRefusedTimer(op->refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);
+  TakeBack(std::move(op));
+}
+
+void Router::OnBlocked(OpPtr op) {
+  metrics_.refused.Increment();
+  if (op->answered) return Drop(std::move(op));
+  CloseSlots(*op, /*pause=*/false);
+  TakeBack(std::move(op));
+}
+
+void Router::CloseSlots(const ShardOp& op, bool pause) {
+  bool reopen = false;
+  for (shard::Slot slot : op.slots) {
+    SlotRoute& route = routes_[slot];
+    if (route.owner.gid != op.gid) continue;  // it drains
+    route.refused = true;
+    route.paused |= pause;
+    reopen |= !route.paused;
+  }
+  if (reopen) GroupOf(op.gid).session->HoldForResume();
+}
+
+// The catalog would tell, too, but later, and not while meta is down.
+void Router::Probe(const ShardOp& op) {
+  const bool known = !routes_.HaveOneOwner(op.slots) || routes_[op.slots[0]].owner.gid != op.gid;
+  if (known || GroupOf(op.gid).probes > 0) return;
+  for (shard::Slot slot : op.slots) {
+    OpPtr probe = NewOp(kSlotProbe, resp::Version::kResp2, ClientRef());
+    probe->probe = true;
+    probe->done = [](const std::string& /*reply*/) {};
+    probe->args.Add(kSlotProbe.name);
+    probe->slots.push_back(slot);
+    probe->gid = op.gid;
+    Register(*probe);
+    Dispatch(std::move(probe));
+  }
+}
+
+void Router::OnProbed(OpPtr probe, const wire::Result& result) {
+  const shard::Slot slot = probe->slots.front();
+  Drop(std::move(probe));
+  if (result.code == wire::ResultCode::kMoved) LearnOwner(slot, {result.gid, result.epoch});
+}
+
+void Router::ArmRefusedTimer(Clock::Duration pause) {
+  if (std::exchange(refused_armed_, true)) return;
+  executor_.PostAfter(pause, [self = self_] {
+    if (*self != nullptr) (*self)->RetryRefused();
+  });
+}
+
+void Router::RetryRefused() {
+  refused_armed_ = false;
+  routes_.Wake();
+  WantUnpark();
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    const SlotRoute& route = routes_[slot];
+    if (!route.refused) continue;
+    if (route.draining != 0) {
+      ArmRefusedTimer(kSlowRetry);
+    } else {
+      GroupOf(route.owner.gid).session->HoldForResume();
+    }
+  }
+}
+
+void Router::OnReadyToResume(uint64_t gid) {
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    SlotRoute& route = routes_[slot];
+    if (!route.refused || route.paused || route.owner.gid != gid) continue;
+    if (route.draining == 0) {
+      route.refused = false;
+    } else {  // the slot was elsewhere meanwhile, and ops still are
+      ArmRefusedTimer(kQuickRetry);
+    }
+  }
+  Unpark();
+}
+
+}  // namespace kdb::routing
