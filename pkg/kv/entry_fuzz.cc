@@ -17,11 +17,13 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/status.h"
 #include "pkg/hashcheck/state_hasher.h"
+#include "pkg/kv/move_step.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/testing/engine/memory_engine.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/import.h"
 
 namespace kdb::kv {
 namespace {
@@ -148,12 +150,43 @@ class Script {
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");
       case 3:
+        if (step >= 64) return Move();
         return Add(EntryKind::kExpireKeys, "");
       case 4:  // a good head, and any body
         return Add(EntryKind::kBatch, Batch(NextHeader()).substr(0, 29).append(Text()));
       default:
         return Add(EntryKind::kBatch, Batch(NextHeader()));
     }
+  }
+
+  // A step of a move at its source or at its target, in any order.
+  void Move() {
+    const uint8_t what = Byte() % 11;
+    if (what == 10) return Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kApplyLevel));
+    const uint64_t move = 2 + Byte() % 3;
+    const std::vector<shard::Slot> slots = {shard::SlotOf(OneOf(kKeys))};
+    if (what < 6) {
+      const auto kind = static_cast<MoveStep::Kind>(what + 1);
+      const bool exports = kind == MoveStep::Kind::kExport;
+      if (exports) attempt_ = log_.size() + 1;
+      return Add(EntryKind::kMoveStep,
+                 EncodeMoveStep({kind, move, attempt_, exports ? 2U : 0U, slots}));
+    }
+    wire::Import import{.kind = static_cast<wire::ImportKind>(what - 5),
+                        .move = move,
+                        .attempt = attempt_,
+                        .rev = Byte(),
+                        .slots = slots};
+    if (import.kind == wire::ImportKind::kSeal) import.counts.resize(1);
+    if (import.kind == wire::ImportKind::kPut) import.changes = Text();
+    // Records are taken on trust, so only ops that bring none, or malformed ones, can be made up.
+    if (!import.changes.empty() && wire::DecodeChanges(import.changes).ok()) return;
+    const std::string argument = EncodeImport(import);
+    wire::Op op;
+    op.commands = {{what == 9 ? redis::kKdbOwn.name : redis::kKdbImport.name, argument}};
+    wire::BatchBuilder builder;
+    builder.AddOp(op);
+    Add(EntryKind::kBatch, builder.Finish(NextHeader()));
   }
 
   wire::BatchHeader NextHeader() {
@@ -222,6 +255,7 @@ class Script {
   ByteReader in_;
   int64_t now_ms_ = 1'700'000'000'000;
   uint64_t seq_ = 0;
+  uint64_t attempt_ = 0;  // the newest export
   Log log_;
   std::vector<Payload> results_;  // of the steady replica
   Replica steady_, crashing_;

@@ -9,9 +9,12 @@
 #include <set>
 
 #include "pkg/base/siphash.h"
+#include "pkg/kv/move_step.h"
 #include "pkg/kv/replica_fixture_test.h"
+#include "pkg/kv/round_reader.h"
 #include "pkg/redis/command.h"
 #include "pkg/testing/golden.h"
+#include "pkg/wire/import.h"
 
 namespace kdb::kv {
 namespace {
@@ -134,6 +137,8 @@ class LogPlayer {
     if (kind == "raise_level") {
       log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(line.Number("level", uint32_t{0})));
     }
+    if (kind == "move_step") AppendMoveStep(line);
+    if (kind == "import") AppendImport(line, session);
     if (kind == "hash_check") log_.Add(EntryKind::kHashCheck);
     if (kind == "hash_verdict") {
       log_.Add(EntryKind::kHashVerdict, EncodeStateHash({.index = log_.Last(), .digest = 1}));
@@ -143,6 +148,42 @@ class LogPlayer {
       log_.Conf(replica_.state().applied().membership,
                 {{{raft::ConfChangeKind::kRemove, line.Number("id", raft::NodeId{1})}}, ""});
     }
+  }
+
+  void AppendMoveStep(const Line& line) {
+    log_.Add(EntryKind::kMoveStep,
+             EncodeMoveStep({.kind = line.Number("kind", MoveStep::Kind::kExport),
+                             .move = line.Number("move", uint64_t{0}),
+                             .attempt = line.Number("attempt", uint64_t{0}),
+                             .peer = line.Number("peer", uint64_t{0}),
+                             .slots = *shard::ParseSlots(line.Text("slots"))}));
+    // A `put` brings back the records that the slots had when they were last frozen.
+    if (line.Number("kind", MoveStep::Kind::kExport) != MoveStep::Kind::kFreeze) return;
+    DirtyRecords all(SIZE_MAX);
+    all.Start(*shard::ParseSlots(line.Text("slots")));
+    frozen_records_ = RoundReader(replica_.engine(), all.Take()).Next(SIZE_MAX).value();
+  }
+
+  void AppendImport(const Line& line, uint64_t session) {
+    wire::Import import{.kind = line.Number("kind", wire::ImportKind::kBegin),
+                        .move = line.Number("move", uint64_t{0}),
+                        .attempt = line.Number("attempt", uint64_t{0}),
+                        .level = line.Number("level", uint32_t{0}),
+                        .rev = line.Number("rev", uint64_t{0}),
+                        .log_time_ms = log_.now_ms + line.Number("ahead", int64_t{0}),
+                        .slots = *shard::ParseSlots(line.Text("slots"))};
+    if (import.kind == wire::ImportKind::kPut) import.changes = frozen_records_;
+    if (import.kind == wire::ImportKind::kSeal) {
+      import.counts = {
+          {.keys = line.Number("keys", uint64_t{0}),
+           .expires = line.Number("expires", uint64_t{0}),
+           .deletion = line.Number("deletion", uint64_t{0}) }};
+    }
+    const std::string argument = EncodeImport(import);
+    wire::Op op;
+    op.commands = {{import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import", argument}};
+    ++seq_;
+    log_.Batch({session, seq_, seq_}, {op});
   }
 
   // The session's next, unless the line says which.
@@ -169,6 +210,7 @@ class LogPlayer {
     op.kind = line.Number("kind", op.kind);
     op.resp_version = line.Number("resp", op.resp_version);
     op.bounded_reply = line.Number("bounded_reply", false);
+    op.resume = line.Number("resume", false);
     op.no_room = line.Number("no_room", false);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
@@ -196,6 +238,7 @@ class LogPlayer {
   Replica replica_;
   uint64_t session_ = 0;  // the newest
   uint64_t seq_ = 0;      // its last
+  std::string frozen_records_;
 };
 
 TEST(GoldenLogTest, ResultsAndStateStayTheSameWithinAnApplyLevel) {
