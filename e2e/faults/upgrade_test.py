@@ -26,15 +26,19 @@ def arguments(parser):
 
 
 class Release:
-    """What the cluster's servers are when they start next."""
+    """The programs that the cluster's servers run at their next start. Without --old, kdb-kv pretends to know only `level`."""
 
-    def __init__(self, test):
+    def __init__(self, test, level=0):
+        self.level = level
         self.programs = test.work / "programs"
         self.settings = test.work / "kv.yaml"
         self.old = pathlib.Path(test.args.old).resolve() if test.args.old else None
         self.new = test.build / "bin"
         self.programs.mkdir()
-        self.use(self.old or self.new, "" if self.old else "max-apply-level: 0\n")
+        self.downgrade()
+
+    def downgrade(self):
+        self.use(self.old or self.new, "" if self.old else f"max-apply-level: {self.level}\n")
 
     def upgrade(self):
         self.use(self.new, "")
@@ -92,7 +96,7 @@ def check_hashes(cluster):
 def check_no_way_back(test, cluster, release):
     """A server of the earlier release refuses the state, says why, and leaves it as it is."""
     name = cluster.names("kv")[0]
-    release.use(release.old or release.new, "" if release.old else "max-apply-level: 0\n")
+    release.downgrade()
     cluster.signal([name], signal.SIGTERM)
     wait_for(f"{name} refuses", lambda: "needs apply level 3" in cluster.last_words(name), 30)
     test.say(f"{name}: {cluster.last_words(name)}")

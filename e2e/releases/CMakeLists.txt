@@ -4,3 +4,4 @@ add_test(NAME process.releases
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/releases_test.py --build ${CMAKE_BINARY_DIR} --name releases)
 set_tests_properties(process.releases PROPERTIES LABELS process RUN_SERIAL ON)
 process_test_time(releases)
+process_test(upgrade_move upgrade_move_test.py)

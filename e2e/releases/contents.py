@@ -1,14 +1,45 @@
-"""What is written into a kept data directory, in two parts: the first one is flushed, the second one is in the raft log alone."""
+"""The commands that fill a kept data directory, in two parts: the first is flushed, the second is only in the raft log."""
 
 import random
 
 FAR_MS = 4_102_444_800_000  # the year 2100
 BINARY = bytes(range(256))
+EVENTS = "xE"  # notify-keyspace-events, as CONFIG GET spells it
+SCRIPTS = ("loaded", "evaluated", "loaded late", "evaluated late", "flushed")  # each returns its name
+JOURNAL_KEYS = 500_000  # a replica with this many keys writes a look-up journal
+
+_FILLER_STEP = 2000  # keys per command
+_FILLER_SCRIPT = """
+local words = {}
+for i = tonumber(ARGV[1]), ARGV[2] - 1 do
+  words[#words + 1] = 'filler:' .. i
+  words[#words + 1] = tostring(i)
+end
+return redis.call('MSET', unpack(words))"""
 
 
 def noise(size: int) -> bytes:
     """Does not compress, and is the same in every run."""
     return random.Random(1).randbytes(size)
+
+
+def numbered(kibibytes: int) -> bytes:
+    """Compresses well, but no two chunks are equal."""
+    return b"".join(b"%04d" % i * 256 for i in range(kibibytes))
+
+
+def script(name: str) -> str:
+    return f"return '{name}'"
+
+
+def filler(keys: int) -> list[tuple[object, ...]]:
+    """Sets filler:0 to 0, filler:1 to 1, and so on. Scripts do it, so that the log stays short."""
+    return [("EVAL", _FILLER_SCRIPT, 0, first, min(first + _FILLER_STEP, keys)) for first in range(0, keys, _FILLER_STEP)]
+
+
+def journal_block() -> tuple[object, ...]:
+    """Sets filler keys again, with enough look-ups for one block of the journal. Scripts make none."""
+    return ("MSET", *(word for i in range(_FILLER_STEP) for word in (f"filler:{i}", i)))
 
 
 def flushed(now_ms: int) -> list[tuple[object, ...]]:
@@ -29,6 +60,15 @@ def flushed(now_ms: int) -> list[tuple[object, ...]]:
         ("DEL", "deleted:first"),
         ("INCRBY", "number", 41),
         ("INCRBYFLOAT", "fraction", "0.1"),
+        ("SET", "chunked", numbered(65)),
+        ("SET", "chunked:expires", numbered(70), "PXAT", FAR_MS),
+        ("SET", "chunked:changed", numbered(80)),
+        ("SET", "chunked:replaced", numbered(66)),
+        ("SCRIPT", "LOAD", script("flushed")),
+        ("SCRIPT", "FLUSH"),
+        ("SCRIPT", "LOAD", script("loaded")),
+        ("EVAL", script("evaluated"), 0),
+        ("CONFIG", "SET", "notify-keyspace-events", EVENTS),
     ]
 
 
@@ -43,4 +83,10 @@ def unflushed() -> list[tuple[object, ...]]:
         ("MSET", "several:a", "1", "several:b", "2"),
         ("SET", "late", noise(100)),
         ("PEXPIREAT", "late", FAR_MS),
+        ("SETRANGE", "chunked:changed", 16_380, "across two chunks"),
+        ("APPEND", "chunked:changed", "and a new one"),
+        ("SET", "chunked:replaced", "small"),
+        ("SET", "chunked:late", numbered(67)),
+        ("SCRIPT", "LOAD", script("loaded late")),
+        ("EVAL", script("evaluated late"), 0),
     ]

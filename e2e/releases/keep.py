@@ -14,20 +14,13 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "faults"))  # cluster, redis_client
 
 from cluster import Cluster, Failure
-from contents import flushed, unflushed
-from redis_client import Client, ErrorReply
+from contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
+from stored import read_stored, write
 
 MOST_BYTES = 300_000  # of an archive: they stay in the repository for good
 # What a process leaves that no other one reads.
 LITTER = ("LOCK", "LOG", "LOG.old.*", "*.spare")
 KINDS = {"meta": 0, "kv": 1}  # the programs, and their groups
-
-
-def write(cluster: Cluster, commands: list[tuple[object, ...]]) -> None:
-    with Client(cluster.port) as client:
-        for words in commands:
-            if isinstance(reply := client.run(*words), ErrorReply):
-                raise Failure(f"{words[:2]}: {reply!r}")
 
 
 def leave_one(cluster: Cluster, gid: int) -> str:
@@ -39,23 +32,9 @@ def leave_one(cluster: Cluster, gid: int) -> str:
     return leader["name"]
 
 
-def read_keys(cluster: Cluster) -> dict[str, dict[str, object]]:
-    """By key, all in Latin-1: the value and the expiry, in ms since 1970 or -1."""
-    keys = {word for command in flushed(0) + unflushed() for word in command[1:]}
-    found = {}
-    with Client(cluster.port) as client:
-        for key in sorted(k if isinstance(k, bytes) else str(k).encode() for k in keys):
-            if (value := client.run("GET", key)) is not None:
-                expires = int(client.run("PEXPIRETIME", key)[1:])
-                found[key.decode("latin-1")] = {"value": value.decode("latin-1"), "expires_ms": expires}
-        if (size := client.run("DBSIZE")) != b":%d" % len(found):
-            raise Failure(f"{len(found)} keys are known, and DBSIZE says {size!r}")
-    return found
-
-
 def describe(cluster: Cluster) -> dict[str, object]:
     return {
-        "keys": read_keys(cluster),
+        **read_stored(cluster.port, JOURNAL_KEYS),
         "members": {str(gid): json.loads(cluster.ctl_until_done("-o", "json", "member", "list", str(gid)))["members"]
                     for gid in KINDS.values()},
         "groups": json.loads(cluster.ctl_until_done("-o", "json", "shard", "query")),
@@ -80,13 +59,17 @@ def pack(archive: pathlib.Path, directories: dict[str, pathlib.Path], expected: 
 
 def keep(build: pathlib.Path, archive: pathlib.Path) -> None:
     with tempfile.TemporaryDirectory() as work:
-        cluster = Cluster(build, pathlib.Path(work) / "cluster", kv_flags=["--segment-size=1MiB"])
+        # The record cache holds all filler keys, so none reaches a table. That also needs a machine that sets them in
+        # 3 s of CPU: a log that takes longer to apply is flushed, and the archive gets too large.
+        cluster = Cluster(build, pathlib.Path(work) / "cluster", kv_flags=["--segment-size=1MiB", "--record-cache=1GiB"])
         with cluster:
-            write(cluster, flushed(int(time.time() * 1000)))
+            write(cluster.port, flushed(int(time.time() * 1000)))
             cluster.stop()
             cluster.start()
             kept = {kind: leave_one(cluster, gid) for kind, gid in KINDS.items()}
-            write(cluster, unflushed())
+            write(cluster.port, [*filler(JOURNAL_KEYS), *unflushed(), journal_block()])
+            if not any((cluster.dir / kept["kv"]).glob("lookups/*")):
+                raise Failure("the kv server wrote no look-up journal")
             expected = describe(cluster)
             cluster.demo.send_signal(signal.SIGSTOP)  # else it would start them again
             cluster.kill(kept.values())
@@ -108,6 +91,7 @@ def main() -> None:
     size = archive.stat().st_size
     print(f"{archive}: {size} bytes")
     if size > MOST_BYTES:
+        archive.unlink()
         sys.exit(f"that is more than {MOST_BYTES}: write less")
 
 

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Today's programs on the data directories that earlier releases wrote: every key, the members and the slots are as they were."""
+"""Today's programs on the data directories that earlier releases wrote: keys, scripts, settings, members and slots are as they
+were. Then half of the slots move to a new group, and everything is compared again.
+"""
 
 import json
 import pathlib
 import subprocess
 import sys
 import tarfile
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "faults"))  # harness, cluster
@@ -15,44 +16,49 @@ import instrumented
 from cluster import Failure, die_with_parent, free_ports, http, wait_for
 from harness import play_all, run
 from redis_client import Client
+from stored import HALVES, check_stored, compare, slots_by_group
 
 GROUPS = {"meta": 0, "kv": 1}
 
 
 class Servers:
-    """One meta, one kv and one proxy, on ports that are free today. Use as a context manager."""
+    """One meta, one kv and one proxy, and a second kv on request, on ports that are free today. Use as a context manager."""
 
     def __init__(self, build, directory):
         self.build = build
         self.dir = directory
         port = free_ports()
         self.redis_port = port
-        self.addresses = {"meta": f"127.0.0.1:{port + 1}", "kv": f"127.0.0.1:{port + 2}"}
-        self.admins = {kind: f"127.0.0.1:{port + 10 + i}" for i, kind in enumerate(("meta", "kv", "proxy"))}
+        self.addresses = {"meta": f"127.0.0.1:{port + 1}", "kv": f"127.0.0.1:{port + 2}", "kv-2": f"127.0.0.1:{port + 3}"}
+        self.admins = {name: f"127.0.0.1:{port + 10 + i}" for i, name in enumerate((*self.addresses, "proxy"))}
         self.processes = []
 
     def __enter__(self):
         meta = self.addresses["meta"]
         try:
             self._start("meta", "--listen", meta, "--data-dir", self.dir / "meta")
-            self._start("kv", "--listen", self.addresses["kv"], "--data-dir", self.dir / "kv", "--meta", meta)
+            self.start_kv("kv")
             self._start("proxy", "--listen", f"127.0.0.1:{self.redis_port}", "--meta", meta)
         except Failure:
             self.__exit__()
             raise
         return self
 
-    def _start(self, kind, *flags):
-        path = self.dir / f"{kind}.log"
+    def start_kv(self, name):
+        self._start(name, "--listen", self.addresses[name], "--data-dir", self.dir / name, "--meta", self.addresses["meta"])
+
+    def _start(self, name, *flags):
+        kind = name.partition("-")[0]
+        path = self.dir / f"{name}.log"
         with open(path, "ab") as log:
-            argv = [self.build / "bin" / f"kdb-{kind}", "--admin-listen", self.admins[kind], *flags]
+            argv = [self.build / "bin" / f"kdb-{kind}", "--admin-listen", self.admins[name], *flags]
             process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
         self.processes.append(process)
 
         def started():
             if process.poll() is not None:
                 raise Failure(f"kdb-{kind} ended: {path.read_text().splitlines()[-3:]}")
-            return http(self.admins[kind], "/startupz")[0] == 200
+            return http(self.admins[name], "/startupz")[0] == 200
 
         wait_for(f"kdb-{kind} started, see {path}", started, 30)
 
@@ -81,11 +87,6 @@ class Servers:
         return json.loads(last.stdout)
 
 
-def compare(what, found, expected):
-    if found != expected:
-        raise Failure(f"{what}: {str(found)[:500]}, not {str(expected)[:500]}")
-
-
 def tell_address(servers, kind, member):
     address = servers.addresses[kind]
     servers.ctl("member", "--server", address, "update", str(GROUPS[kind]), str(member), address)
@@ -107,16 +108,19 @@ def check_slots(servers, expected):
             [[g["gid"], g["state"], g["slots"]] for g in expected["groups"]])
 
 
-def check_keys(servers, keys):
-    now_ms = time.time() * 1000
-    alive = {key: k for key, k in keys.items() if k["expires_ms"] < 0 or k["expires_ms"] > now_ms}
-    with Client(servers.redis_port) as client:
-        for key, wanted in keys.items():
-            name = key.encode("latin-1")
-            value, expires = (alive[key]["value"].encode("latin-1"), alive[key]["expires_ms"]) if key in alive else (None, -2)
-            compare(f"GET {key!r}", client.run("GET", name), value)
-            compare(f"PEXPIRETIME {key!r}", client.run("PEXPIRETIME", name), b":%d" % expires)
-        wait_for("what expired is gone", lambda: client.run("DBSIZE") == b":%d" % len(alive), 20)
+def check_data(servers, expected):
+    # The server may still be applying its log, which has the filler keys.
+    wait_for("the kv server is ready", lambda: http(servers.admins["kv"], "/readyz")[0] == 200, 60, step=0.1)
+    check_stored(servers.redis_port, expected)
+    if "cannot read the look-up journal" in (servers.dir / "kv.log").read_text(errors="replace"):
+        raise Failure(f"the look-up journal was not read, see {servers.dir / 'kv.log'}")
+
+
+def move_half(servers):
+    servers.start_kv("kv-2")
+    servers.ctl("shard", "join", "2", servers.addresses["kv-2"])
+    servers.ctl("rebalance")
+    compare("slots after the move", slots_by_group(servers.ctl("shard", "query")), HALVES)
 
 
 def check_writes(servers):
@@ -133,13 +137,16 @@ def open_release(test, archive):
     with Servers(test.build, directory) as servers:
         check_members(servers, expected)
         check_slots(servers, expected)
-        check_keys(servers, expected["keys"])
+        check_data(servers, expected)
         check_writes(servers)
     with Servers(test.build, directory) as servers:  # what today's programs wrote beside it
         for kind, gid in GROUPS.items():
             tell_address(servers, kind, expected["members"][str(gid)][0]["id"])
-        check_keys(servers, expected["keys"])
-    test.say(f"{archive.name}: {len(expected['keys'])} keys")
+        check_data(servers, expected)
+        move_half(servers)
+        check_data(servers, expected)
+        check_writes(servers)
+    test.say(f"{archive.name}: {len(expected['keys']) + expected.get('filler', 0)} keys")
 
 
 def releases(test):

@@ -1,0 +1,124 @@
+"""Writes the commands of contents.py, describes what a cluster then holds, and compares a cluster with such a description."""
+
+import hashlib
+import time
+
+import instrumented
+from cluster import Failure, wait_for
+from contents import SCRIPTS, flushed, script, unflushed
+from redis_client import Client, ErrorReply, command
+
+# Keys all over the slots, so that every group of a small cluster gets some.
+PROBES = [f"probe:{i}" for i in range(32)]
+HALVES = {1: list(range(512)), 2: list(range(512, 1024))}  # after a rebalance from group 1 to group 2
+
+
+def compare(what, found, expected):
+    if found != expected:
+        raise Failure(f"{what}: {str(found)[:500]}, not {str(expected)[:500]}")
+
+
+def slots_by_group(groups):
+    """From the JSON of `kdbctl shard query`: gid -> slots in order."""
+    return {g["gid"]: sorted(slot for run in g["slots"] for slot in range(run["first"], run["last"] + 1)) for g in groups}
+
+
+def connect(port):
+    return Client(port, timeout=instrumented.seconds(60))
+
+
+def read_array(client):
+    """The next reply, which is an array without arrays in it."""
+    header = client.reply()
+    if not header.startswith(b"*"):
+        raise Failure(f"{header!r} is not an array")
+    return [client.reply() for _ in range(int(header[1:]))]
+
+
+def run_array(client, *words):
+    client.send(command(*words))
+    return read_array(client)
+
+
+def write(port, commands):
+    with connect(port) as client:
+        for words in commands:
+            if isinstance(reply := client.run(*words), ErrorReply):
+                raise Failure(f"{words[:2]}: {reply!r}")
+
+
+def read_keys(client):
+    """By key, all in Latin-1: the value and the expiry, in ms since 1970 or -1."""
+    keys = {word for words in flushed(0) + unflushed() for word in words[1:]}
+    found = {}
+    for key in sorted(k if isinstance(k, bytes) else str(k).encode() for k in keys):
+        if len(key) <= 1024 and (value := client.run("GET", key)) is not None:  # longer words are values
+            expires = int(client.run("PEXPIRETIME", key)[1:])
+            found[key.decode("latin-1")] = {"value": value.decode("latin-1"), "expires_ms": expires}
+    return found
+
+
+def run_script(client, sha, key):
+    """The script's reply in the key's group. None: the group does not know the script."""
+    reply = client.run("EVALSHA", sha, 1, key)
+    return None if reply.startswith(b"-NOSCRIPT") else reply.decode("latin-1")
+
+
+def read_events_setting(client):
+    return run_array(client, "CONFIG", "GET", "notify-keyspace-events")[1].decode()
+
+
+def read_stored(port, filler_keys):
+    """The keys, the scripts' replies by SHA-1, and the key events setting. The cluster has no other keys but the filler."""
+    digests = [hashlib.sha1(script(name).encode()).hexdigest() for name in SCRIPTS]
+    with connect(port) as client:
+        keys = read_keys(client)
+        compare("DBSIZE", client.run("DBSIZE"), b":%d" % (len(keys) + filler_keys))
+        return {"keys": keys, "scripts": {sha: run_script(client, sha, PROBES[0]) for sha in digests},
+                "events": read_events_setting(client), "filler": filler_keys}
+
+
+def check_keys(client, keys, others):
+    now_ms = time.time() * 1000
+    alive = {key: k for key, k in keys.items() if k["expires_ms"] < 0 or k["expires_ms"] > now_ms}
+    for key in keys:
+        name = key.encode("latin-1")
+        value, expires = (alive[key]["value"].encode("latin-1"), alive[key]["expires_ms"]) if key in alive else (None, -2)
+        compare(f"GET {key!r}", client.run("GET", name), value)
+        compare(f"PEXPIRETIME {key!r}", client.run("PEXPIRETIME", name), b":%d" % expires)
+    count = len(alive) + others
+    wait_for(f"DBSIZE is {count}", lambda: client.run("DBSIZE") == b":%d" % count, 20)
+
+
+def check_filler(client, keys, step=2000):
+    for first in range(0, keys, step):
+        numbers = range(first, min(first + step, keys))
+        values = run_array(client, "MGET", *(f"filler:{n}" for n in numbers))
+        compare(f"filler keys from {first}", values, [b"%d" % n for n in numbers])
+
+
+def check_events(port, client, setting):
+    """Every group follows the setting, which has the events of expired keys."""
+    compare("notify-keyspace-events", read_events_setting(client), setting)
+    with connect(port) as subscriber:
+        run_array(subscriber, "SUBSCRIBE", "__keyevent@0__:expired")
+        for key in PROBES:
+            compare(f"SET {key}", client.run("SET", key, "v", "PX", 1), b"+OK")
+        missing = {key.encode() for key in PROBES}
+        try:
+            while missing:
+                missing.discard(read_array(subscriber)[2])
+        except TimeoutError:
+            raise Failure(f"no event says that these keys expired: {sorted(missing)}") from None
+
+
+def check_stored(port, expected, others=0):
+    """`expected` is from read_stored; the first release had only keys. The cluster has `others` more keys."""
+    with connect(port) as client:
+        check_keys(client, expected["keys"], expected.get("filler", 0) + others)
+        check_filler(client, expected.get("filler", 0))
+        for sha, reply in expected.get("scripts", {}).items():
+            for key in PROBES:
+                compare(f"EVALSHA {sha} 1 {key}", run_script(client, sha, key), reply)
+        if "events" in expected:
+            check_events(port, client, expected["events"])
