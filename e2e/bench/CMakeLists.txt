@@ -22,6 +22,11 @@ add_executable(resp_group_bench resp_group_bench.cc)
 target_include_directories(resp_group_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_group_bench PRIVATE kdb_resp asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt Threads::Threads)
 
+add_executable(resp_move_bench resp_move_bench.cc)
+target_include_directories(resp_move_bench PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
+                      Threads::Threads)
+
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME e2e.bench COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py)
 set_tests_properties(e2e.bench PROPERTIES LABELS unit TIMEOUT 60)

@@ -21,18 +21,20 @@ sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
 import disk
 import footprint
+import move
 import report
 import scale
 import snapshot
 import speed
 from clients import NotMeasured
-from systems import Etcd, Kdb, Redis
+from systems import Etcd, Kdb, Redis, RedisCluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VALID_SECONDS, VALID_ROUNDS = 10, 3
 QUICK_SECONDS, QUICK_KEYS = 2, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
-# Offsets from --port; kdbctl demo takes 70 ports.
+# Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
+PORTS = 70 + 20 * (max(move.GROUPS) - 1)
 REDIS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 82, 100
 
 
@@ -44,9 +46,9 @@ def _options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release", help="CMake's build directory")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build/bench", help="data, logs and the summary")
-    parser.add_argument("--port", type=int, default=23300, help="first of 170 ports")
-    parser.add_argument("--only", choices=("speed", "footprint", "snapshot", "scale"), help="one part instead of all")
-    parser.add_argument("--points", default="", help="only points whose title contains this")
+    parser.add_argument("--port", type=int, default=23300, help=f"first of {PORTS} ports")
+    parser.add_argument("--only", choices=("speed", "footprint", "snapshot", "scale", "move"), help="one part instead of all")
+    parser.add_argument("--points", default="", help="only points whose title contains this; those of the move part are under_load, scale_out and groups")
     parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
                         help="an older build's directory: its binaries run beside this one's, and this one must not be slower")
@@ -81,15 +83,19 @@ def _about(options, file_system):
 
 def _require(options):
     """Everything that would make a run fail later."""
-    for program in ("redis-server", "redis-benchmark", "etcd"):
+    for program in ("redis-server", "redis-benchmark", "redis-cli", "etcd"):
         if not shutil.which(program):
             raise NotMeasured(f"{program} is not installed: run `make deps`")
     binaries = [build / "bin" / name for build in (options.build, options.baseline) if build
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
-    for binary in (*binaries, options.build / "e2e/bench/grpc_put_bench"):
+    if options.only != "move":
+        binaries.append(options.build / "e2e/bench/grpc_put_bench")
+    if options.only in (None, "move"):
+        binaries.append(options.build / "e2e/bench/resp_move_bench")
+    for binary in binaries:
         if not binary.exists():
             raise NotMeasured(f"{binary} is not there: run `make build`")
-    for port in range(options.port, options.port + BASELINE_OFFSET + 70):
+    for port in range(options.port, options.port + PORTS):
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
@@ -145,6 +151,28 @@ def _scale(options, about):
         return {}, [f"scale: {error}"]
 
 
+def _move(options):
+    def cluster_of(groups):
+        return Kdb(options.dir / "kdb-move", options.port, options.build, groups=groups)
+
+    sizes = move.QUICK if options.quick else move.FULL
+    binary = options.build / "e2e/bench/resp_move_bench"
+    redis = RedisCluster(options.dir / "redis-cluster", options.port + BASELINE_OFFSET)
+    steps = {"under_load": lambda: move.under_load(cluster_of(2), binary, sizes, say),
+             "scale_out": lambda: move.scale_out(cluster_of(2), redis, binary, sizes, say),
+             "groups": lambda: move.group_costs(cluster_of, sizes, say)}
+    figures, failures = {}, []
+    for name, step in steps.items():
+        if options.points not in name:
+            continue
+        try:
+            figures[name] = step()
+        except (NotMeasured, OSError) as error:
+            failures.append(f"move, {name}: {error}")
+            say(f"not measured: {failures[-1]}")
+    return figures, failures
+
+
 def _write(options, summary, rows):
     text = report.markdown(summary, rows)
     (options.dir / "summary.json").write_text(json.dumps(summary, indent=2) + "\n")
@@ -157,7 +185,7 @@ def _run(options):
     options.dir.mkdir(parents=True, exist_ok=True)
     about = _about(options, disk.require_real(options.dir))
     _require(options)
-    runs, figures, transfer, scaled, single, failures = {}, {}, {}, {}, {}, []
+    runs, figures, transfer, scaled, moved, single, failures = {}, {}, {}, {}, {}, {}, []
     if options.only in (None, "footprint"):
         figures, failed = _footprint(options, about)
         single |= footprint.summary(figures)
@@ -170,13 +198,17 @@ def _run(options):
         scaled, failed = _scale(options, about)
         single |= scale.summary(scaled)
         failures += failed
+    if options.only in (None, "move"):
+        moved, failed = _move(options)
+        single |= move.summary(moved)
+        failures += failed
     if options.only in (None, "speed"):
         runs, failed = _speed(options, about)
         failures += failed
     rows = report.compare(runs)
     judged = report.verdicts(rows, single)
     _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "scale": scaled,
-                     "verdicts": judged, "not_measured": failures}, rows)
+                     "move": moved, "verdicts": judged, "not_measured": failures}, rows)
     missed = [v["figure"] for v in judged if v["met_must"] is False]
     if missed:
         say(f"musts missed: {'; '.join(missed)}")

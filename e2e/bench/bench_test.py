@@ -7,6 +7,7 @@ import unittest
 
 import clients
 import disk
+import move
 import procfs
 import report
 import scale
@@ -111,7 +112,7 @@ class ReportTest(unittest.TestCase):
         self.assertIn("kv-0 5.0", text)  # entries per fdatasync
         self.assertIn("| 500.0 | 0.01 |", text)  # CPU per op of a kv
         self.assertIn("| 2.5 s | <= 3 s | pass |", text)
-        self.assertIn("| SET c=50 | 512 | 0.977 | >= 0.9x: pass |", text)
+        self.assertIn("| SET c=50 | 512 | 0.977 | >= 0.9x: pass | >= 0.95x: pass |", text)
         self.assertIn("voted after 17.5 s, with 2,148 MB", text)
         self.assertIn("- that", text)
 
@@ -132,6 +133,39 @@ class ScaleTest(unittest.TestCase):
         self.assertEqual(scale.allowed_bytes(log), 1028 << 20)
         with self.assertRaises(clients.NotMeasured):
             scale.allowed_bytes("nothing")
+
+
+def writes(ops, seconds, longest_ms, errors=0):
+    return {"ops": ops, "seconds": seconds, "longest_ms": longest_ms, "errors": errors}
+
+
+class MoveTest(unittest.TestCase):
+    FIGURES = {
+        "under_load": {
+            "a": {"load": "half", "still": [writes(1000, 1, [5])], "moving": [writes(1000, 1, [20]), writes(2000, 3, [60], 1)]},
+            "b": {"load": "half", "still": [writes(1000, 1, [5])], "moving": [writes(1000, 1, [10])]},
+            "c": {"load": "full", "still": [writes(1000, 1, [5])], "moving": [writes(600, 1, [200], 2)]}},
+        "scale_out": {"keys": 20, "kdb": writes(9, 5, [30, 40]), "redis": writes(9, 10, [7], 3),
+                      "memory": {"peak": 3 << 20, "allowed": 4 << 20}},
+        "groups": [{"groups": 2, "ops_per_s": 5000, "cpu_us": 12.5, "kv_cpu_us": 9, "idle_cores": 0.015}]}
+
+    def test_a_pause_is_the_longest_wait_of_one_client_in_one_move(self):
+        total = move.totals([writes(1, 1, list(range(100))), writes(1, 1, list(range(100, 200)))])
+        self.assertEqual((total["pause_p99_ms"], total["pause_max_ms"]), (197, 199))
+
+    def test_the_worst_point_of_a_load_counts(self):
+        verdicts = report.verdicts([], move.summary(self.FIGURES))
+        self.assertEqual([(v["value"], v["met_must"]) for v in verdicts],
+                         [(3, False), (0.75, True), (0.6, False), (60, False), (200, True), (0.5, True), (0, True), (0.75, True)])
+
+    def test_a_step_that_failed_has_no_verdict(self):
+        self.assertEqual(move.summary({"groups": self.FIGURES["groups"]}), {})
+
+    def test_tables(self):
+        text = "\n".join(report.move_lines(self.FIGURES))
+        self.assertIn("| a | 1,000 | 750 | 0.75x | 1 | 2.00 (1.00 - 3.00) | 60 | 5 |", text)
+        self.assertIn("| Redis Cluster | 10.0 | 3 | 7 |\n| ERaftKDB | 5.0 | 0 | 40 |", text)
+        self.assertIn("| 2 | 5,000 | 12.5 | 9.0 | 1.5 |", text)
 
 
 if __name__ == "__main__":

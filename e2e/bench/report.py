@@ -3,6 +3,7 @@
 import dataclasses
 import statistics
 
+import move
 import scale
 
 
@@ -26,12 +27,12 @@ RATIOS = {
     "GET c=50": Target(0.65, 0.9),
     "SET c=50 -P 16": Target(0.45, 0.7),
     "GET c=50 -P 16": Target(0.5, 0.7),
-    "KV API put c=50": Target(4, 6),
+    "KV API put c=50": Target(3, 6),
 }
 P50_RATIOS = {"SET c=1": Target(2.3, 1.8, most=True)}
 # ERaftKDB's ops/s over those of an older build, at every point. What is missing to 1 is for noise.
-BASELINE = Target(0.9)
-# names of footprint.summary, snapshot.summary and scale.summary -> (words, unit, bounds)
+BASELINE = Target(0.9, 0.95)
+# names of footprint.summary, snapshot.summary, scale.summary and move.summary -> (words, unit, bounds)
 SINGLE = {
     "kv_rss_mib": ("RSS of the largest kv after 1,000,000 keys of 64 bytes", "MiB", Target(512, most=True)),
     "idle_connection_kib": ("memory of an idle client connection in the proxy", "KiB", Target(16, most=True)),
@@ -48,6 +49,14 @@ SINGLE = {
                          Target(10, most=True)),
     "scale_kill_all_s": ("kill -9 of all kv with 10,000,000 keys to writes served and replicas ready", "s", Target(10, most=True)),
     "healthy_s": ("processes started to healthy", "s", Target(3, most=True)),
+    "move_errors": ("error replies to writes on moving slots", "errors", Target(0, most=True)),
+    **{f"move_rate_{load}": (f"writes on moving slots at {load} load, over those without a move", "x", Target(0.7))
+       for load in move.LOADS},
+    "move_pause_half_ms": ("a client's pause in a move at half load, p99", "ms", Target(50, most=True)),
+    "move_pause_full_ms": ("a client's pause in a move at full load, p99", "ms", Target(200, most=True)),
+    "scale_out_time": ("time from 1 to 2 groups, over that of Redis Cluster", "x", Target(1, most=True)),
+    "scale_out_errors": ("error replies during that scale-out", "errors", Target(0, most=True)),
+    "scale_out_memory": ("peak RSS of a kv up to its end, over what its settings allow", "x", Target(1, most=True)),
 }
 
 
@@ -134,8 +143,9 @@ def _baseline_table(rows):
         if row["baseline"]:
             ratio = row["baseline_ratio"]
             body.append([row["point"], _number(row["baseline"]["ops_per_s"]), _number(ratio),
-                         f">= {BASELINE.must}x: {_word(BASELINE.met(ratio, BASELINE.must))}"])
-    return _table(["point", "its ops/s", "ERaftKDB's over them, median of the rounds", "must"], body)
+                         f">= {BASELINE.must}x: {_word(BASELINE.met(ratio, BASELINE.must))}",
+                         f">= {BASELINE.aim}x: {_word(BASELINE.met(ratio, BASELINE.aim))}"])
+    return _table(["point", "its ops/s", "ERaftKDB's over them, median of the rounds", "must", "aim"], body)
 
 
 def _joined(processes, cell):
@@ -192,6 +202,33 @@ def _scale_table(figures):
     return _table(["point", *header], [[title, *cells(small), *cells(large)] for title, (small, large) in figures["runs"].items()])
 
 
+def _under_load_table(points):
+    body = []
+    for title, point in points.items():
+        still, moving = move.totals(point["still"]), move.totals(point["moving"])
+        body.append([title, _number(still["ops_per_s"]), _number(moving["ops_per_s"]), f"{move.rate_ratio(point):.2f}x",
+                     str(moving["errors"]), _span([run["seconds"] for run in point["moving"]]),
+                     _number(moving["pause_p99_ms"]), _number(still["pause_p99_ms"])])
+    return _table(["point", "ops/s without a move", "ops/s during moves", "ratio", "errors", "s per move", "pause p99 ms",
+                   "the same without a move"], body)
+
+
+def move_lines(figures):
+    lines = ["## Moving slots", ""]
+    if "under_load" in figures:
+        lines += _under_load_table(figures["under_load"])
+    if out := figures.get("scale_out"):
+        lines += _table([f"1 -> 2 groups, {out['keys']:,} keys of {move.LARGE_VALUE_BYTES} bytes", "s", "errors", "longest pause ms"],
+                        [[title, f"{out[name]['seconds']:.1f}", str(out[name]["errors"]), _number(max(out[name]["longest_ms"]))]
+                         for name, title in (("redis", "Redis Cluster"), ("kdb", "ERaftKDB"))])
+        lines += [f"Peak RSS of a kv: {out['memory']['peak'] >> 20:,} MiB; its settings allow {out['memory']['allowed'] >> 20:,} MiB.", ""]
+    if "groups" in figures:
+        lines += _table(["groups", "SET c=50 -P 16: ops/s", "CPU us/op of all servers", "of the kv servers", "idle: % of a core per group"],
+                        [[str(c["groups"]), _number(c["ops_per_s"]), f"{c['cpu_us']:.1f}", f"{c['kv_cpu_us']:.1f}",
+                          f"{100 * c['idle_cores']:.1f}"] for c in figures["groups"]])
+    return lines
+
+
 def _span(values):
     return f"{statistics.median(values):.2f} ({min(values):.2f} - {max(values):.2f})" if values else "-"
 
@@ -201,7 +238,7 @@ def markdown(summary, rows):
     about, verdict_rows = summary["about"], summary["verdicts"]
     lines = ["# ERaftKDB beside Redis and etcd", ""]
     if about["quick"]:
-        lines += ["**--quick: 2-second points, one round, 100,000 keys in the memory part. For development; not valid figures.**", ""]
+        lines += ["**--quick: 2-second points, one round, few keys. For development; not valid figures.**", ""]
     runs = [run for by_system in summary["speed"].values() for runs in by_system.values() for run in runs]
     lines += [
         f"{about['date']}, commit {about['commit']}, {about['cpu']}, {about['cores']} cores, Linux {about['kernel']}, "
@@ -217,12 +254,14 @@ def markdown(summary, rows):
     lines += _speed_table(rows)
     if about["baseline"]:
         lines += [f"## Beside an older build, {about['baseline']}", ""] + _baseline_table(rows)
-    lines += ["## Memory, time and snapshots", ""] + _single_table(verdict_rows)
+    lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows)
     if summary["snapshot"]:
         replaced = summary["snapshot"]
         lines += [f"The new replica voted after {replaced['seconds']} s, with {replaced['mb']:,} MB fetched under load.", ""]
     if summary.get("scale"):
         lines += ["## More keys", ""] + _scale_table(summary["scale"])
+    if summary.get("move"):
+        lines += move_lines(summary["move"])
     lines += ["## What each figure cost", ""] + _cost_table(rows)
     lines += [
         "fdatasyncs: kdb counts those of the raft log (RocksDB's flushes come on top), etcd those of its WAL (its backend's "

@@ -31,7 +31,7 @@ def _cpu_s(cluster):
     return sum(procfs.sample(pid)["cpu_s"] for pid in cluster.pids().values())
 
 
-def _settle(cluster):
+def settle(cluster):
     """Waits for flushes and compactions: they count for the run that caused them, and do not slow the next."""
     def idle():
         before = _cpu_s(cluster)
@@ -44,7 +44,7 @@ def _settle(cluster):
 def _run(cluster, keys, test, pipeline, requests):
     before = _cpu_s(cluster)
     run = RedisBenchmark(test, _CONNECTIONS, pipeline, keys).run(cluster.port, int(requests))
-    _settle(cluster)
+    settle(cluster)
     return {**run, "cpu_s": round(_cpu_s(cluster) - before, 3)}
 
 
@@ -56,7 +56,8 @@ def allowed_bytes(log):
     return (sum(mib.values()) + mib["memtable"]) << 20
 
 
-def _memory(cluster):
+def memory(cluster):
+    """The highest RSS that a kv server has had, and what its settings allow, in bytes."""
     servers = [process for process in cluster.processes().values() if process["kind"] == "kv"]
     return {"peak": max(procfs.peak_rss_bytes(server["pid"]) for server in servers),
             "allowed": allowed_bytes(pathlib.Path(servers[0]["log"]).read_text(errors="replace"))}
@@ -78,14 +79,14 @@ def _measure(clusters, rounds, say):
                 runs[title][keys].append(run)
                 say(f"{title:15} {keys:>10,} keys {run['ops_per_s']:9.0f}/s  p99 {run['p99_ms']:.3f} ms")
     large = clusters[max(sizes)]
-    memory = _memory(large)
+    peak = memory(large)
     kill = {}
     for name, how in (("one", footprint.kill_leader), ("all", footprint.kill_all)):
         RedisBenchmark("set", _CONNECTIONS, 16, max(sizes)).run(large.port, int(_BEFORE_KILL * unit))
         kill[name] = how(large, max(sizes))
-    say(f"memory: {memory}; kill: {kill}")
+    say(f"memory: {peak}; kill: {kill}")
     return {"keys": sizes, "runs": {title: list(by_keys.values()) for title, by_keys in runs.items()},
-            "memory": memory, "kill": kill}
+            "memory": peak, "kill": kill}
 
 
 def measure(small, large, keys, rounds, say):
@@ -98,7 +99,7 @@ def measure(small, large, keys, rounds, say):
             began = time.monotonic()
             load_keys(cluster.port, count, chunk=5000)
             say(f"{count:,} keys loaded in {time.monotonic() - began:.0f} s")
-            _settle(cluster)
+            settle(cluster)
         return _measure(clusters, rounds, say)
 
 

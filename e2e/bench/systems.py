@@ -156,6 +156,52 @@ class Redis(System):
         return costs
 
 
+class RedisCluster(System):
+    """Two masters without replicas, as durable as `Redis`. The first one begins with all slots. Takes four ports."""
+
+    name = "redis"
+
+    def __init__(self, directory, port):
+        super().__init__(directory)
+        self.port = port
+        self._ports = (port, port + 1)
+
+    def start(self):
+        self._fresh_directory()
+        for port in self._ports:
+            directory = self.directory / str(port)
+            directory.mkdir()
+            self._spawn(f"redis-{port}", ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", str(directory),
+                                          "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+                                          "--cluster-enabled", "yes", "--cluster-port", str(port + 2)])
+        wait_for("both redis-servers answer", lambda: self._all_say(b"cluster_state:"))
+        with RespConnection(self.port) as connection:
+            connection.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+            connection.run("CLUSTER", "MEET", "127.0.0.1", self._ports[1], self._ports[1] + 2)
+        wait_for("the Redis cluster is formed", lambda: self._all_say(b"cluster_state:ok", b"cluster_known_nodes:2"))
+
+    def _ask_all(self, *words):
+        for port in self._ports:
+            with RespConnection(port) as connection:
+                yield connection.run(*words)
+
+    def _all_say(self, *lines):
+        self._check_running()
+        try:
+            return all(line in info for info in self._ask_all("CLUSTER", "INFO") for line in lines)
+        except (OSError, NotMeasured):
+            return False
+
+    def keys(self):
+        return sum(int(reply[1:]) for reply in self._ask_all("DBSIZE"))
+
+    def rebalance(self, timeout_s):
+        done = subprocess.run(["redis-cli", "--cluster", "rebalance", f"127.0.0.1:{self.port}", "--cluster-use-empty-masters"],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout_s, check=False)
+        if done.returncode != 0 or b":0" in self._ask_all("DBSIZE"):
+            raise NotMeasured(f"redis-cli --cluster rebalance: {(done.stdout + done.stderr).strip()[-300:]}")
+
+
 class Etcd(System):
     """Debian's etcd, three members, default settings."""
 
@@ -209,10 +255,11 @@ class Etcd(System):
 
 
 class Kdb(System):
-    """`kdbctl demo`: 3 meta, 3 kv, 1 proxy, default settings."""
+    """`kdbctl demo`: 3 meta, 3 kv in each group, 1 proxy, default settings. The first group begins with all slots."""
 
-    def __init__(self, directory, port, build, name="kdb"):
+    def __init__(self, directory, port, build, name="kdb", groups=1):
         super().__init__(directory)
+        self._groups = groups
         self.name = name
         self.port = port
         self._kdbctl = pathlib.Path(build) / "bin" / "kdbctl"
@@ -225,8 +272,9 @@ class Kdb(System):
             self._fresh_directory()
         log = self.directory / "kdbctl.log"
         log.unlink(missing_ok=True)
-        self._spawn("kdbctl", [str(self._kdbctl), "demo", "--dir", str(self._data), "--port", str(self.port)])
-        healthy = wait_for("kdbctl demo is healthy", lambda: self._said(log, r"healthy after (\d+) ms"), 90)
+        groups = ["--groups", str(self._groups)] if self._groups > 1 else []  # an older build may lack the option
+        self._spawn("kdbctl", [str(self._kdbctl), "demo", "--dir", str(self._data), "--port", str(self.port), *groups])
+        healthy = wait_for("kdbctl demo is healthy", lambda: self._said(log, r"healthy after (\d+) ms"), 90 * self._groups)
         self.healthy_ms = int(healthy[1])
         wait_for("kdbctl demo is ready", lambda: self._said(log, r"ready: "))
 
@@ -253,6 +301,13 @@ class Kdb(System):
         if done.returncode != 0:
             raise NotMeasured(f"kdbctl {' '.join(arguments)}: {done.stderr.strip()}")
         return done.stdout
+
+    def keys(self):
+        with RespConnection(self.port) as connection:
+            return int(connection.run("DBSIZE")[1:])
+
+    def rebalance(self, timeout_s):
+        self.ctl("--timeout", str(timeout_s), "rebalance")
 
     def members(self):
         """Of the one shard group."""
