@@ -68,7 +68,7 @@ size_t Subscriber::Count(pubsubpb::Kind kind) const {
 // --- Order.
 
 uint64_t Subscriber::WayOf(const Row& row, Args args) const {
-  if (row.run == &Subscriber::Publish) return index_.OwnerOf(args[1]);
+  if (row.run == &Subscriber::Publish) return broker_ ? *broker_ : index_.OwnerOf(args[1]);
   return row.run == &Subscriber::Query ? kAsking : kSubscribing;
 }
 
@@ -231,6 +231,7 @@ void Subscriber::Publish(const Row& row, Args args, uint64_t number) {
   message.set_kind(row.kind);
   message.set_channel(args[1].data(), args[1].size());
   message.set_payload(args[2].data(), args[2].size());
+  broker_ = way_;
   index_.Ask(client_->id(), number, way_, std::move(request));
 }
 
@@ -277,6 +278,8 @@ void Subscriber::OnOutcome(const pubsub::Outcome& outcome) {
     if (done || !subscribes) return Reply(number, std::move(confirmation.reply));
     TakeBack(confirmation.changes);
   }
+  // The group may stay down. Its next channel may belong to one that works.
+  if (!done && newest_->run == &Subscriber::Publish) broker_.reset();
   if (outcome.upgrading != 0) {
     return Reply(number, routing::UpgradeReply(newest_->name, outcome.upgrading));
   }

@@ -114,6 +114,8 @@ class Subscriber {
   size_t under_way_ = 0;         // commands that started and have no reply yet
   uint64_t way_ = 0;             // theirs
   const Row* newest_ = nullptr;  // of them
+  // All of its messages go this way, so that a slot's move does not reorder them.
+  std::optional<uint64_t> broker_;
   std::deque<Confirmation> confirmations_;
   std::optional<uint64_t> confirming_;  // the newest of these whose reply is not out yet
   std::string held_;                    // messages behind it

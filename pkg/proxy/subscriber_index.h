@@ -70,7 +70,7 @@ class SubscriberIndex final : public pubsub::Receiver {
   void Announce(uint64_t client, uint64_t number, pubsub::Changes changes);
   // Takes it to shard group `gid`, or to any if that is 0.
   void Ask(uint64_t client, uint64_t number, uint64_t gid, pubsubpb::Request request);
-  // The group that messages of a channel go to; 0: not known.
+  // The group that owns the channel's slot; 0: not known.
   uint64_t OwnerOf(std::string_view channel) const;
 
   void Deliver(std::vector<pubsub::Happening> happenings) override;

@@ -7,6 +7,7 @@
 
 #include "pkg/proxy/reply_queue.h"
 #include "pkg/pubsub/limits.h"
+#include "pkg/routing/router_fixture_test.h"
 #include "pkg/testing/sim_loop.h"
 
 namespace kdb::proxy {
@@ -277,6 +278,21 @@ TEST_F(SubscriberTest, WhatWaitsForAConfirmationIsBounded) {
   EXPECT_FALSE(c.client->cut_off);
   Message("a", large);
   EXPECT_TRUE(c.client->cut_off);
+}
+
+TEST_F(SubscriberTest, AConnectionKeepsItsBrokerUntilThatFails) {
+  Connected old = Connect(), fresh = Connect();
+  index_.SetCatalog(routing::TableOf(1, {{1, 0, 1023}}));
+  Run(old, {"publish", "c", "1"});
+  AnswerAll();
+  index_.SetCatalog(routing::TableOf(2, {{1, 1, 0}, {2, 0, 1023, 9}}));
+  Run(old, {"publish", "c", "2"});
+  Run(fresh, {"publish", "c", "3"});
+  EXPECT_EQ(cluster_.asked.at(0).gid, 1u);
+  EXPECT_EQ(cluster_.asked.at(1).gid, 2u);
+  Deliver({pubsub::Outcome{.ticket = cluster_.asked[0].ticket, .error = "TIMEOUT no leader"}});
+  Run(old, {"publish", "c", "4"});
+  EXPECT_EQ(cluster_.asked.at(2).gid, 2u);
 }
 
 }  // namespace

@@ -30,29 +30,50 @@ Feed::~Feed() { *self_ = nullptr; }
 
 void Feed::SetCatalog(const shard::SlotTable& table) {
   const std::vector<uint64_t>& serving = table.serving_groups();
-  for (uint64_t gid : serving) {
-    std::unique_ptr<GroupFeed>& group = groups_[gid];
-    if (group == nullptr) {
-      group = std::make_unique<GroupFeed>(
-          gid, options_.deadline,
-          GroupFeed::Parts{.links = links_, .executor = executor_, .clock = clock_, .owner = *this},
-          Random(random_.Next()));
-    }
-    std::vector<std::string> members;
-    std::string leader;
-    for (const catalog::Member& member : table.group(gid)->members()) {
-      members.push_back(member.address());
-      if (member.id() == table.group(gid)->leader()) leader = member.address();
-    }
-    group->SetMembers(std::move(members), leader);
+  for (const catalog::Group& listed : table.catalog().groups()) {
+    const bool serves = std::binary_search(serving.begin(), serving.end(), listed.gid());
+    const bool joined =
+        listed.state() == catalog::Group::JOINED || listed.state() == catalog::Group::LEAVING;
+    if (serves || joined) Join(listed, serves);
   }
-  std::erase_if(groups_, [&](const auto& group) {
-    const bool gone = !std::binary_search(serving.begin(), serving.end(), group.first);
-    if (gone) group.second->Close();
-    return gone;
-  });
-  SubmitEarly();
+  for (auto& [gid, group] : groups_) {
+    if (table.group(gid) != nullptr || group.left_at.has_value()) continue;
+    group.serves = false;
+    group.leaving = true;
+    group.left_at = clock_.Monotonic();
+  }
+  DropLeft();
+  PlaceHeld();
   AnswerWaiters();
+}
+
+void Feed::Join(const catalog::Group& listed, bool serves) {
+  Group& group = groups_[listed.gid()];
+  if (group.feed == nullptr) {
+    group.feed = std::make_unique<GroupFeed>(
+        listed.gid(), options_.deadline,
+        GroupFeed::Parts{.links = links_, .executor = executor_, .clock = clock_, .owner = *this},
+        Random(random_.Next()));
+  }
+  group.serves = serves;
+  group.leaving = listed.state() == catalog::Group::LEAVING;
+  std::vector<std::string> members;
+  std::string leader;
+  for (const catalog::Member& member : listed.members()) {
+    members.push_back(member.address());
+    if (member.id() == listed.leader()) leader = member.address();
+  }
+  group.feed->SetMembers(std::move(members), leader);
+}
+
+void Feed::DropLeft() {
+  std::erase_if(groups_, [this](const auto& entry) {
+    const Group& group = entry.second;
+    if (!group.left_at.has_value()) return false;
+    if (group.feed->has_leader() && clock_.Monotonic() - *group.left_at < kLinger) return false;
+    group.feed->Close();
+    return true;
+  });
 }
 
 // --- Subscriptions.
@@ -72,7 +93,7 @@ void Feed::Count(size_t receiver, const Change& change) {
   const uint32_t subscribers = change.more ? ++interest->second : --interest->second;
   change.more ? ++subscriptions_[receiver] : --subscriptions_[receiver];
   for (const auto& [gid, group] : groups_) {
-    if (group->has_leader()) group->AddInterest(change.kind, change.name, subscribers);
+    if (group.feed->has_leader()) group.feed->AddInterest(change.kind, change.name, subscribers);
   }
   if (subscribers == 0) interests.erase(interest);
 }
@@ -91,8 +112,11 @@ void Feed::AnswerWaiters() {
   uint64_t known = groups_.empty() ? 0 : UINT64_MAX;
   uint64_t upgrading = 0;
   for (const auto& [gid, group] : groups_) {
-    known = std::min(known, group->known());
-    if (group->upgrading()) upgrading = gid;
+    // A spare group that is down, or of an earlier release, must not slow every SUBSCRIBE.
+    const bool away = group.feed->upgrading() || group.feed->LeaderlessFor(kSubscribePatience);
+    if (group.left_at.has_value() || (!group.serves && away)) continue;
+    known = std::min(known, group.feed->known());
+    if (group.feed->upgrading()) upgrading = gid;
   }
   const Clock::Duration now = clock_.Monotonic();
   while (!waiters_.empty()) {
@@ -106,40 +130,74 @@ void Feed::AnswerWaiters() {
 // --- Messages and queries.
 
 void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request) {
-  auto group = groups_.find(gid);
-  if (group == groups_.end()) {
-    group = std::find_if(groups_.begin(), groups_.end(),
-                         [](const auto& g) { return g.second->has_leader(); });
-    if (group == groups_.end()) group = groups_.begin();
-  }
-  size_t bytes = early_bytes_;
-  for (const auto& [_, other] : groups_) bytes += other->bytes();
-  const size_t more = request.ByteSizeLong();
-  if (bytes > 0 && bytes + more > kMaxPublishingBytes) {
+  size_t bytes = held_bytes_;
+  for (const auto& [_, group] : groups_) bytes += group.feed->bytes();
+  if (bytes > 0 && bytes + request.ByteSizeLong() > kMaxPublishingBytes) {
     return OnHappening(Outcome{
         .ticket = ticket,
         .error = "TIMEOUT too many messages of this proxy wait to be published; this one was not"});
   }
-  if (group == groups_.end()) {
-    early_bytes_ += more;
-    early_.push_back({ticket, std::move(request), clock_.Monotonic() + options_.deadline});
-    return;
+  Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
+}
+
+GroupFeed* Feed::AnyGroup() {
+  auto rank = [](const Group& group) { return std::pair(group.feed->has_leader(), group.serves); };
+  const Group* best = nullptr;
+  for (const auto& [gid, group] : groups_) {
+    if (!group.leaving && (best == nullptr || rank(group) > rank(*best))) best = &group;
   }
-  group->second->Submit(ticket, std::move(request));
-  FlushSoon();
+  return best == nullptr ? nullptr : best->feed.get();
 }
 
-void Feed::SubmitEarly() {
-  if (groups_.empty()) return;
-  early_bytes_ = 0;
-  for (Early& early : std::exchange(early_, {})) Submit(early.ticket, 0, std::move(early.request));
+// Brokers do not know of each other. So the next one gets messages only after the former one has
+// answered all of its own, and these have had some time to reach the other proxies.
+GroupFeed* Feed::BrokerOf(uint64_t gid) {
+  uint64_t& broker = brokers_.try_emplace(gid, gid).first->second;
+  const auto found = groups_.find(broker);
+  const Group* former = found == groups_.end() ? nullptr : &found->second;
+  if (former != nullptr && !former->leaving) return former->feed.get();
+  GroupFeed* next = AnyGroup();
+  if (next == nullptr) return former == nullptr || former->left_at ? nullptr : former->feed.get();
+  if (former != nullptr && !former->feed->QuietFor(kHandOverPause)) return nullptr;
+  broker = next->gid();
+  return next;
 }
 
-void Feed::ExpireEarly() {
-  for (; !early_.empty() && early_.front().deadline <= clock_.Monotonic(); early_.pop_front()) {
-    early_bytes_ -= early_.front().request.ByteSizeLong();
-    OnHappening(Outcome{.ticket = early_.front().ticket,
-                        .error = "TIMEOUT no shard group owns any slot; nothing was published"});
+void Feed::Place(Held held) {
+  GroupFeed* group = nullptr;
+  if (!held_gids_.contains(held.gid)) {
+    group = held.request.has_query() ? AnyGroup() : nullptr;
+    if (group == nullptr) group = BrokerOf(held.gid);
+  }
+  if (group != nullptr) {
+    group->Submit(held.ticket, std::move(held.request));
+    return FlushSoon();
+  }
+  held_gids_.insert(held.gid);
+  held_bytes_ += held.request.ByteSizeLong();
+  held_.push_back(std::move(held));
+  if (AnyGroup() == nullptr || std::exchange(retry_posted_, true)) return;  // else SetCatalog tries
+  executor_.PostAfter(kHandOverPause / 2, [self = self_] {
+    if (*self == nullptr) return;
+    (*self)->retry_posted_ = false;
+    (*self)->PlaceHeld();
+  });
+}
+
+void Feed::PlaceHeld() {
+  held_bytes_ = 0;
+  held_gids_.clear();
+  for (Held& held : std::exchange(held_, {})) Place(std::move(held));
+}
+
+void Feed::ExpireHeld() {
+  for (; !held_.empty() && held_.front().deadline <= clock_.Monotonic(); held_.pop_front()) {
+    held_bytes_ -= held_.front().request.ByteSizeLong();
+    const std::string why = AnyGroup() == nullptr
+                                ? "no shard group owns any slot"
+                                : "a shard group that leaves did not answer earlier messages";
+    OnHappening(Outcome{.ticket = held_.front().ticket,
+                        .error = "TIMEOUT " + why + "; nothing was published"});
   }
 }
 
@@ -162,7 +220,7 @@ void Feed::FlushSoon() {
 
 void Feed::Flush() {
   flush_posted_ = false;
-  for (const auto& [gid, group] : groups_) group->Flush(change_);
+  for (const auto& [gid, group] : groups_) group.feed->Flush(change_);
   for (size_t i = 0; i < receivers_.size(); ++i) {
     if (!happenings_[i].empty()) receivers_[i]->Deliver(std::exchange(happenings_[i], {}));
   }
@@ -170,9 +228,10 @@ void Feed::Flush() {
 }
 
 void Feed::Tick() {
-  for (const auto& [gid, group] : groups_) group->Tick();
+  for (const auto& [gid, group] : groups_) group.feed->Tick();
+  DropLeft();
   AnswerWaiters();
-  ExpireEarly();
+  ExpireHeld();
   executor_.PostAfter(kTick, [self = self_] {
     if (*self != nullptr) (*self)->Tick();
   });

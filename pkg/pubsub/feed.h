@@ -1,8 +1,9 @@
 // A proxy's part in pub/sub: tells the leader of every shard group what its clients subscribe to,
 // takes their messages there, and hands out what comes.
 //
-// Subscriptions go to all groups, for scripts and key events publish where they run. A message goes
-// to one group, and at most once.
+// Subscriptions go to all joined groups, with or without slots: scripts and key events publish
+// where they run, and a slot may move there at any time. A message goes to one group, and at most
+// once.
 #pragma once
 
 #include <array>
@@ -12,6 +13,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,10 +46,11 @@ class Feed final : private GroupFeed::Owner {
 
   void SetCatalog(const shard::SlotTable& table);
 
-  // The outcome comes when every group with slots knows of the changes, or after
+  // The outcome comes when every group knows of the changes, or after
   // kSubscribePatience. An error: they must be taken back.
   void Subscribe(const Ticket& ticket, const Changes& changes);
-  // At group `gid`, or any if there is no such group. Requests to one group are answered in order.
+  // Messages with the same `gid` are published in order: at that group, or always at the same other
+  // one if it leaves or is not known. A query goes to any group.
   void Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request);
 
  private:
@@ -56,9 +60,17 @@ class Feed final : private GroupFeed::Owner {
     Clock::Duration deadline;
   };
 
-  // What came before any group with slots was known.
-  struct Early {
+  struct Group {
+    std::unique_ptr<GroupFeed> feed;
+    bool serves = false;                     // it has slots
+    bool leaving = false;                    // or has left
+    std::optional<Clock::Duration> left_at;  // when the catalog lost it
+  };
+
+  // A request that has no group yet: none is known, or its broker is being replaced.
+  struct Held {
     Ticket ticket;
+    uint64_t gid;
     pubsubpb::Request request;
     Clock::Duration deadline;
   };
@@ -67,8 +79,15 @@ class Feed final : private GroupFeed::Owner {
   void OnProgress() override { AnswerWaiters(); }
   void OnHappening(Happening happening) override;
 
-  void SubmitEarly();
-  void ExpireEarly();
+  void Join(const catalog::Group& listed, bool serves);
+  void DropLeft();
+  // The best group that stays; null: there is none.
+  GroupFeed* AnyGroup();
+  // The group that takes the messages for `gid`; null: they have to wait.
+  GroupFeed* BrokerOf(uint64_t gid);
+  void Place(Held held);
+  void PlaceHeld();
+  void ExpireHeld();
   void Count(size_t receiver, const Change& change);
   void AnswerWaiters();
   void FlushSoon();
@@ -90,11 +109,14 @@ class Feed final : private GroupFeed::Owner {
   std::vector<uint64_t> subscriptions_;                                  // by receiver
   uint64_t change_ = 0;                                                  // the newest of interests_
   std::deque<Waiter> waiters_;
-  std::deque<Early> early_;
-  size_t early_bytes_ = 0;
+  std::deque<Held> held_;
+  std::set<uint64_t> held_gids_;  // later messages for these wait, too
+  size_t held_bytes_ = 0;
+  bool retry_posted_ = false;
   std::vector<std::vector<Happening>> happenings_;  // by receiver, to be delivered
   bool flush_posted_ = false;
-  std::map<uint64_t, std::unique_ptr<GroupFeed>> groups_;  // those with slots
+  std::map<uint64_t, Group> groups_;
+  std::map<uint64_t, uint64_t> brokers_;  // for each gid given to Submit, the group that it uses
 };
 
 }  // namespace kdb::pubsub

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <optional>
 
 #include "pkg/pubsub/limits.h"
 #include "pkg/testing/fake_clock.h"
@@ -96,18 +97,20 @@ class FeedTest : public ::testing::Test, private BrokerLinks {
  protected:
   FeedTest() { SetGroups(1); }
 
-  void SetGroups(uint64_t count) {
+  // With `spare`, one more group in that state has no slots.
+  void SetGroups(uint64_t count, std::optional<catalog::Group::State> spare = {}) {
     catalog::Catalog catalog;
     catalog.set_version(++version_);
-    for (uint64_t gid = 1; gid <= count; ++gid) {
+    for (uint64_t gid = 1; gid <= count + (spare ? 1 : 0); ++gid) {
       catalog::Group& group = *catalog.add_groups();
       group.set_gid(gid);
-      group.set_state(catalog::Group::JOINED);
+      group.set_state(gid > count ? *spare : catalog::Group::JOINED);
       for (uint64_t id : {1, 2}) {
         catalog::Member& member = *group.add_members();
         member.set_id(id);
         member.set_address("g" + std::to_string(gid) + "m" + std::to_string(id));
       }
+      if (gid > count) continue;
       catalog::SlotRange& range = *catalog.add_slots();
       range.set_first(static_cast<uint32_t>(gid - 1));
       range.set_last(static_cast<uint32_t>(gid == count ? 1023 : gid - 1));
@@ -296,6 +299,7 @@ TEST_F(FeedTest, WaitsUntilAGroupIsKnown) {
   To().Lead();
   EXPECT_THAT(To().requests, ElementsAre("a", "b"));
   SetGroups(0);
+  Run(kLinger + milliseconds(100));
   thread_.Take();
   Publish(3, "c");
   Run(seconds(11));
@@ -307,6 +311,79 @@ TEST_F(FeedTest, AGroupThatLeavesAnswersItsRequests) {
   Publish(1, "a", 2);
   SetGroups(1);
   EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("1: TIMEOUT shard group 2 has left")));
+}
+
+TEST_F(FeedTest, SubscribesAtAJoinedGroupBeforeItHasSlots) {
+  SetGroups(1, catalog::Group::BORN);
+  EXPECT_EQ(open_.size(), 1u);
+  SetGroups(1, catalog::Group::JOINED);
+  To(1).Lead();
+  To(2).Lead();
+  Subscribe(1, "a");
+  EXPECT_THAT(To(2).interests, ElementsAre("a:1"));
+  To(1).KnowAll();
+  Run();
+  EXPECT_THAT(thread_.Take(), IsEmpty());
+  To(2).KnowAll();
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre("1: 0"));
+}
+
+TEST_F(FeedTest, ASpareGroupThatIsDownDelaysNoSubscription) {
+  SetGroups(1, catalog::Group::JOINED);
+  To(1).Lead();
+  Run(kSubscribePatience);
+  Subscribe(1, "a");
+  To(1).KnowAll();
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre("1: 0"));
+}
+
+TEST_F(FeedTest, AGroupThatLostItsSlotsStaysTheBroker) {
+  SetGroups(2);
+  To(2).Lead();
+  Publish(1, "a", 2);
+  SetGroups(1, catalog::Group::JOINED);
+  Publish(2, "b", 2);
+  EXPECT_THAT(To(2).requests, ElementsAre("a", "b"));
+  EXPECT_THAT(thread_.Take(), IsEmpty());
+}
+
+TEST_F(FeedTest, MessagesChangeTheirBrokerOnlyAfterALeavingOneHasAnswered) {
+  SetGroups(2);
+  To(1).Lead();
+  To(2).Lead();
+  Publish(1, "a", 2);
+  SetGroups(1, catalog::Group::LEAVING);
+  Publish(2, "b", 2);
+  Publish(3, "other", 1);
+  Run(milliseconds(500));
+  To(2).Answer(1);
+  Run(kHandOverPause - milliseconds(2));
+  Publish(4, "c", 2);
+  EXPECT_THAT(To(1).requests, ElementsAre("other"));
+  Run(kHandOverPause);
+  EXPECT_THAT(To(1).requests, ElementsAre("other", "b", "c"));
+  SetGroups(2);  // it stays after all
+  Publish(5, "d", 2);
+  EXPECT_THAT(To(1).requests, ElementsAre("other", "b", "c", "d"));
+  EXPECT_THAT(To(2).requests, ElementsAre("a"));
+}
+
+TEST_F(FeedTest, AnswersAndMessagesOfAGroupThatJustLeftStillArrive) {
+  SetGroups(2);
+  To(1).Lead();
+  To(2).Lead();
+  Publish(1, "a", 2);
+  SetGroups(1);
+  Subscribe(2, "c");
+  To(1).KnowAll();
+  To(2).Say([](auto& frame) { frame.add_events()->mutable_message()->set_channel("c"); });
+  To(2).Answer(1);
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre("2: 0", "c=", "1: 1"));
+  Run(kLinger + milliseconds(100));
+  EXPECT_EQ(open_.size(), 1u);
 }
 
 }  // namespace

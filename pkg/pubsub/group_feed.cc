@@ -21,7 +21,8 @@ GroupFeed::GroupFeed(uint64_t gid, std::chrono::milliseconds deadline, const Par
       deadline_(deadline),
       parts_(parts),
       search_(random),
-      self_(std::make_shared<GroupFeed*>(this)) {}
+      self_(std::make_shared<GroupFeed*>(this)),
+      led_at_(parts.clock.Monotonic()) {}
 
 GroupFeed::~GroupFeed() { *self_ = nullptr; }
 
@@ -58,7 +59,7 @@ void GroupFeed::Connect() {
 
 void GroupFeed::DropLink() {
   link_.reset();
-  has_leader_ = false;
+  if (std::exchange(has_leader_, false)) led_at_ = parts_.clock.Monotonic();
   known_ = told_ = 0;
   frame_.Clear();
   frame_bytes_ = 0;
@@ -219,6 +220,7 @@ void GroupFeed::Fail(Pending& pending, std::string error) {
 void GroupFeed::End(Pending& pending, Outcome outcome) {
   if (std::exchange(pending.done, true)) return;
   bytes_ -= pending.bytes;
+  ended_at_ = parts_.clock.Monotonic();
   parts_.owner.OnHappening(std::move(outcome));
 }
 

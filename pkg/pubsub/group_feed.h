@@ -58,6 +58,13 @@ class GroupFeed final : private BrokerLinkHandler {
   bool upgrading() const { return upgrading_; }
   // Of requests without an answer.
   size_t bytes() const { return bytes_; }
+  // No request waits for an answer, and none has for `span`.
+  bool QuietFor(Clock::Duration span) const {
+    return bytes_ == 0 && parts_.clock.Monotonic() >= ended_at_ + span;
+  }
+  bool LeaderlessFor(Clock::Duration span) const {
+    return !has_leader_ && parts_.clock.Monotonic() >= led_at_ + span;
+  }
 
   // For a leader that is there; Flush sends it.
   void AddInterest(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers);
@@ -113,6 +120,8 @@ class GroupFeed final : private BrokerLinkHandler {
   uint64_t known_ = 0;
   uint64_t told_ = 0;  // the newest change in what was sent
   Clock::Duration heard_at_{};
+  Clock::Duration led_at_;                             // when the search for a leader began
+  Clock::Duration ended_at_ = Clock::Duration::min();  // of the last request
 
   pubsubpb::FeedFrame frame_;  // to be sent
   size_t frame_bytes_ = 0;

@@ -30,5 +30,9 @@ inline constexpr std::chrono::milliseconds kLeaderSilence{2500};
 // A subscription counts when every shard group knows it. One that has no leader is not waited for
 // any longer: it learns it later.
 inline constexpr std::chrono::milliseconds kSubscribePatience{2000};
+// Before messages go to another broker, the last ones of a leaving group get this head start.
+inline constexpr std::chrono::milliseconds kHandOverPause{20};
+// A feed listens this much longer to a group that has left: messages may still be on their way.
+inline constexpr std::chrono::milliseconds kLinger{2000};
 
 }  // namespace kdb::pubsub
