@@ -1,5 +1,8 @@
 #include "pkg/proxy/catalog_admin.h"
 
+#include <fmt/format.h>
+
+#include <set>
 #include <utility>
 
 #include "pkg/base/mutex.h"
@@ -11,13 +14,41 @@ using std::chrono::milliseconds;
 
 constexpr auto kChangeTimeout = milliseconds(60000);
 constexpr size_t kMaxWaiting = 64;  // calls; more are refused
+constexpr auto kMovePoll = milliseconds(100);
+
+// OK: `gid` owns all of `slots`. DEADLINE_EXCEEDED: the others are on their way. Else ABORTED.
+absl::Status StateOfMove(const catalog::Catalog& catalog, uint64_t gid,
+                         const std::vector<uint32_t>& slots) {
+  std::set<uint32_t> left(slots.begin(), slots.end());
+  for (const catalog::SlotRange& range : catalog.slots()) {
+    if (range.gid() == gid)
+      left.erase(left.lower_bound(range.first()), left.upper_bound(range.last()));
+  }
+  const size_t missing = left.size();
+  if (missing == 0) return absl::OkStatus();
+  for (const catalog::Move& move : catalog.moves()) {
+    if (move.to() != gid) continue;
+    for (uint32_t slot : move.slots()) left.erase(slot);
+  }
+  if (!left.empty()) {
+    return absl::AbortedError(
+        fmt::format("the move was cancelled: shard group {} has {} of the {} slots", gid,
+                    slots.size() - missing, slots.size()));
+  }
+  return absl::DeadlineExceededError(
+      fmt::format("the move goes on: {} of {} slots are left; repeat the command to wait for them",
+                  missing, slots.size()));
+}
 
 class MetaCatalogAdmin final : public CatalogAdmin {
  public:
-  MetaCatalogAdmin(rpc::MetaClientOptions meta, Random random, milliseconds query_timeout)
+  MetaCatalogAdmin(rpc::MetaClientOptions meta, Random random, milliseconds query_timeout,
+                   milliseconds move_patience)
       : query_timeout_(query_timeout),
+        move_patience_(move_patience),
         meta_(std::move(meta), random),
         queries_(NewThreadExecutor("meta-query")),
+        background_(NewThreadExecutor("meta-report")),
         changes_(NewThreadExecutor("meta-change")) {}
   // Ends the calls under way, so that the threads can be joined.
   ~MetaCatalogAdmin() override { meta_.Cancel(); }
@@ -42,8 +73,18 @@ class MetaCatalogAdmin final : public CatalogAdmin {
     Change(std::move(done), [this, gid] { return meta_.Leave(gid, kChangeTimeout); });
   }
   void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) override {
-    Change(std::move(done), [this, gid, slots = std::move(slots)] {
+    auto logged = [this, gid, slots, done = std::move(done)](absl::Status status) mutable {
+      if (!status.ok()) return done(std::move(status));
+      AwaitMove({gid, std::move(slots), Steady::now() + move_patience_, std::move(done)}, {});
+    };
+    Change(std::move(logged), [this, gid, slots = std::move(slots)] {
       return meta_.Move(gid, slots, kChangeTimeout);
+    });
+  }
+  void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
+    if (background_->Backlog() >= kMaxWaiting) return done(TooMany());
+    background_->Post([this, request = std::move(request), done = std::move(done)]() mutable {
+      done(meta_.ReportProxy(request, query_timeout_));
     });
   }
   void Learn(const std::vector<std::string>& meta_servers, const std::string& cluster_id) override {
@@ -51,6 +92,32 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   }
 
  private:
+  using Steady = std::chrono::steady_clock;
+
+  struct Moving {
+    uint64_t gid;
+    std::vector<uint32_t> slots;
+    Steady::time_point until;
+    Done done;
+  };
+
+  void AwaitMove(Moving moving, milliseconds pause) {
+    background_->PostAfter(pause, [this, moving = std::move(moving)]() mutable {
+      // Only the leader answers this call. A follower's catalog may not have the move yet.
+      const absl::StatusOr<metapb::ListMovesReply> reply = meta_.ListMoves(query_timeout_);
+      // An earlier release only assigns slots without an owner, and has waited for that.
+      if (absl::IsUnimplemented(reply.status())) return moving.done(absl::OkStatus());
+      const absl::Status state =
+          reply.ok() ? StateOfMove(reply->catalog(), moving.gid, moving.slots)
+                     : absl::DeadlineExceededError(
+                           "the move has begun, but meta does not say how far it is: " +
+                           std::string(reply.status().message()));
+      const bool waits = absl::IsDeadlineExceeded(state) && !absl::IsCancelled(reply.status());
+      if (!waits || Steady::now() >= moving.until) return moving.done(state);
+      AwaitMove(std::move(moving), kMovePoll);
+    });
+  }
+
   // Who comes while a question is under way waits for the next: an answer must not be older than
   // who asked.
   void AskForAll() {
@@ -74,12 +141,14 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   }
 
   const milliseconds query_timeout_;
+  const milliseconds move_patience_;
   rpc::MetaClient meta_;
   Mutex mu_;
   std::vector<QueryDone> asking_ ABSL_GUARDED_BY(mu_);
   // A change may take long; questions do not wait for it.
   std::unique_ptr<Executor> queries_;
-  std::unique_ptr<Executor> changes_;
+  std::unique_ptr<Executor> background_;  // reports, and looks at moves
+  std::unique_ptr<Executor> changes_;     // ends first: it posts to background_
 };
 
 // For a proxy that was given kv servers only: they serve the catalog, and cannot change it.
@@ -89,6 +158,7 @@ class NoMeta final : public CatalogAdmin {
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(Unavailable()); }
   void Leave(uint64_t, Done done) override { done(Unavailable()); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(Unavailable()); }
+  void ReportProxy(metapb::ReportProxyRequest, Done done) override { done(Unavailable()); }
 
  private:
   static absl::Status Unavailable() {
@@ -99,9 +169,10 @@ class NoMeta final : public CatalogAdmin {
 }  // namespace
 
 std::unique_ptr<CatalogAdmin> NewMetaCatalogAdmin(rpc::MetaClientOptions meta, Random random,
-                                                  milliseconds query_timeout) {
+                                                  milliseconds query_timeout,
+                                                  milliseconds move_patience) {
   if (meta.seeds.empty()) return std::make_unique<NoMeta>();
-  return std::make_unique<MetaCatalogAdmin>(std::move(meta), random, query_timeout);
+  return std::make_unique<MetaCatalogAdmin>(std::move(meta), random, query_timeout, move_patience);
 }
 
 }  // namespace kdb::proxy

@@ -28,17 +28,20 @@ class CatalogAdmin {
   // When the group has a leader.
   virtual void Join(uint64_t gid, std::vector<std::string> addresses, Done done) = 0;
   virtual void Leave(uint64_t gid, Done done) = 0;
-  // When the new owner serves the slots.
+  // When the new owner serves the slots. DEADLINE_EXCEEDED: their move takes longer, and goes on.
+  // ABORTED: it was cancelled.
   virtual void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) = 0;
+  virtual void ReportProxy(metapb::ReportProxyRequest request, Done done) = 0;
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.
   virtual void Learn(const std::vector<std::string>&, const std::string&) {}
 };
 
 // Over gRPC; without seeds every call is UNAVAILABLE. Calls wait for one another: there are few.
-// Query answers within `query_timeout`.
+// Query answers within `query_timeout`. Move waits up to `move_patience` for slots that move.
 std::unique_ptr<CatalogAdmin> NewMetaCatalogAdmin(
     rpc::MetaClientOptions meta, Random random,
-    std::chrono::milliseconds query_timeout = std::chrono::seconds(2));
+    std::chrono::milliseconds query_timeout = std::chrono::seconds(2),
+    std::chrono::milliseconds move_patience = std::chrono::seconds(60));
 
 }  // namespace kdb::proxy

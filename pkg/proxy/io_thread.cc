@@ -298,6 +298,7 @@ void IoThread::Tick() {
   last_tick_.store(clock().Monotonic(), std::memory_order_relaxed);
   if (router_ != nullptr) {  // else this stops
     shard_probe_.Turn(clock().Monotonic());
+    shared_.cross_slots.Add(router_->TakeCrossSlots());
     if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
   }
   CutOffLargest();  // a client that reads nothing has no Turn

@@ -19,6 +19,7 @@
 #include "pkg/net/dialer.h"
 #include "pkg/obs/log.h"
 #include "pkg/proxy/connection.h"
+#include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/events_keeper.h"
 #include "pkg/proxy/local_command.h"
 #include "pkg/proxy/shard_watch.h"
@@ -53,6 +54,7 @@ struct IoShared {
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
   ShardWatch shards{};
+  CrossSlotTotals cross_slots{};
 
   // For who waits until every thread is drained.
   Mutex drain_mu{};

@@ -39,8 +39,21 @@ std::optional<uint64_t> ParseGid(LocalCall& call) {
   return std::nullopt;
 }
 
+std::vector<std::pair<std::string_view, std::string>> ChangesOf(const catalog::Group& group,
+                                                                const catalog::Catalog& catalog) {
+  std::vector<std::pair<std::string_view, std::string>> changes;
+  if (group.state() == catalog::Group::LEAVING) changes.emplace_back("state", "leaving");
+  for (const catalog::Move& move : catalog.moves()) {
+    if (move.from() != group.gid()) continue;
+    const std::vector<shard::Slot> slots(move.slots().begin(), move.slots().end());
+    changes.emplace_back("move", fmt::format("{} to {}{}", shard::FormatSlots(slots), move.to(),
+                                             move.cancelled() ? " (cancelled)" : ""));
+  }
+  return changes;
+}
+
 // One flat array: per group `shardgroup`, gid, `servers`, then id and address of each member; ids
-// from 0.
+// from 0. Pairs follow for a group that leaves (`state`) and for each move out of it (`move`).
 std::string FormatGroups(resp::Version version, const catalog::Catalog& catalog) {
   std::string body;
   resp::ReplyWriter items(version, body);
@@ -53,6 +66,11 @@ std::string FormatGroups(resp::Version version, const catalog::Catalog& catalog)
     for (const catalog::Member& member : group.members()) {
       items.Bulk(std::to_string(member.id() - 1));
       items.Bulk(member.address());
+      count += 2;
+    }
+    for (const auto& [name, value] : ChangesOf(group, catalog)) {
+      items.Bulk(name);
+      items.Bulk(value);
       count += 2;
     }
   }

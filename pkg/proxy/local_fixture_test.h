@@ -32,7 +32,12 @@ class ScriptedCatalog final : public CatalogAdmin {
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(status); }
   void Leave(uint64_t, Done done) override { done(status); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(status); }
+  void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
+    reports.push_back(std::move(request));
+    done(status);
+  }
 
+  std::vector<metapb::ReportProxyRequest> reports;
   absl::StatusOr<metapb::QueryReply> reply = metapb::QueryReply();
   absl::Status status;
   bool hold = false;

@@ -203,6 +203,27 @@ constexpr Section kSections[] = {
     {"cluster", ClusterSection},
 };
 
+std::string MoveFields(const catalog::Catalog& catalog) {
+  std::string fields;
+  int number = 0;
+  for (const catalog::Move& move : catalog.moves()) {
+    fields.append(fmt::format("move{}:from={},to={},slots={},slots_left={},cancelled={:d}\r\n",
+                              number++, move.from(), move.to(), move.planned(), move.slots_size(),
+                              move.cancelled()));
+  }
+  number = 0;
+  for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() != catalog::Group::LEAVING) continue;
+    uint32_t slots = 0;
+    for (const catalog::SlotRange& range : catalog.slots()) {
+      if (range.gid() == group.gid()) slots += range.last() - range.first() + 1;
+    }
+    fields.append(
+        fmt::format("leaving{}:group={},slots_left={}\r\n", number++, group.gid(), slots));
+  }
+  return fields;
+}
+
 bool ByDefault(std::string_view name) {
   return std::all_of(std::begin(kSections), std::end(kSections),
                      [name](const Section& s) { return s.by_default || s.name != name; });
@@ -269,7 +290,7 @@ std::string MetaSection(const absl::StatusOr<metapb::QueryReply>& meta) {
         fmt::format("meta server:\r\nserver_id: {},server_address: {},status: {},Role: {}\r\n",
                     server.id() - 1, server.address(), status, role));
   }
-  return text + fields;
+  return text + fields + MoveFields(meta->catalog());
 }
 
 }  // namespace kdb::proxy

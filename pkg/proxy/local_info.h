@@ -22,8 +22,8 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
 // "# Keyspace" from each group's reply to redis::kKdbKeyspace. avg_ttl is 0, Redis's "not known".
 std::string KeyspaceSection(const std::vector<std::string>& replies);
 // "# Meta": a block per meta server, as the original demo prints them, then a field for each, since
-// parsers keep one of several lines with the same name. A line with the reason when meta does not
-// answer.
+// parsers keep one of several lines with the same name. Then a field for each move and each leaving
+// group. A line with the reason when meta does not answer.
 std::string MetaSection(const absl::StatusOr<metapb::QueryReply>& meta);
 
 }  // namespace kdb::proxy

@@ -45,7 +45,8 @@ void Wait(LocalCall& call) {
 int64_t CertainReplicas(const catalog::Catalog& catalog) {
   int64_t certain = INT64_MAX;
   for (const catalog::Group& group : catalog.groups()) {
-    if (group.state() != catalog::Group::JOINED) continue;
+    if (group.state() != catalog::Group::JOINED && group.state() != catalog::Group::LEAVING)
+      continue;
     int64_t voters =
         std::count_if(group.members().begin(), group.members().end(),
                       [](const auto& m) { return m.role() == catalog::Member::VOTER; });

@@ -50,6 +50,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.run_id = NewRunId(random_);
   info_.max_clients = options.max_clients;
   info_.started = clock_.Monotonic();
+  reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), shared_.cross_slots,
+                    *catalog_, logger_);
 }
 
 absl::Status ProxyServer::Start() {
@@ -79,6 +81,10 @@ absl::Status ProxyServer::Start() {
   housekeeping_ = NewThreadExecutor("housekeeping");
   password_check_ =
       std::make_unique<Periodic>(*housekeeping_, kPasswordCheck, [this] { passwords_.Check(); });
+  cross_slot_report_ = std::make_unique<Periodic>(*housekeeping_, CrossSlotReporter::kTurn, [this] {
+    // The catalog names the cluster, and a report must not reach another one.
+    if (loaded_.load()) reporter_->Turn(clock_.Monotonic() - info_.started);
+  });
   return absl::OkStatus();
 }
 
@@ -165,8 +171,8 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   if (!(*table)->serving_groups().empty()) shared_.shards.Expect(clock_.Monotonic());
   // First: who was answered by the table finds the server ready.
   loaded_.store(true);
+  feed_.SetCatalog(*table);  // before the threads can name a new group to it
   for (const auto& thread : threads_) thread->SetCatalog(*table);
-  feed_.SetCatalog(*table);
 }
 
 absl::Status ProxyServer::readiness() const {
@@ -215,6 +221,7 @@ void ProxyServer::Stop() {
   if (std::exchange(stopped_, true)) return;
   draining_.store(true);
   password_check_.reset();
+  cross_slot_report_.reset();
   housekeeping_.reset();
   for (const auto& acceptor : acceptors_) acceptor->Stop();
   if (kv_server_ != nullptr) kv_server_->Stop();
@@ -222,6 +229,7 @@ void ProxyServer::Stop() {
   for (const auto& thread : threads_) thread->Stop();
   watcher_.reset();
   catalog_.reset();
+  reporter_.reset();
   clients_.SetThreads({});
   acceptors_.clear();
   kv_server_.reset();

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "pkg/proxy/acceptor.h"
 #include "pkg/proxy/catalog_admin.h"
 #include "pkg/proxy/client_list.h"
+#include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/io_thread.h"
 #include "pkg/proxy/kv_api_server.h"
 #include "pkg/pubsub/feed_thread.h"
@@ -99,6 +101,7 @@ class ProxyServer {
   std::unique_ptr<CatalogAdmin> catalog_;
   ThreadPacking packing_;
   IoShared shared_;
+  std::optional<CrossSlotReporter> reporter_;  // ends after catalog_, which calls it back
   std::atomic<uint64_t> next_client_id_ = 1;
   std::atomic<bool> loaded_ = false;
   std::atomic<bool> draining_ = false;
@@ -110,6 +113,7 @@ class ProxyServer {
   std::unique_ptr<rpc::CatalogWatcher> watcher_;
   std::unique_ptr<Executor> housekeeping_;
   std::unique_ptr<Periodic> password_check_;
+  std::unique_ptr<Periodic> cross_slot_report_;
 };
 
 }  // namespace kdb::proxy

@@ -54,7 +54,7 @@ constexpr Command kShardgroupSubcommands[] = {
      .categories = kCategories,
      .group = "cluster",
      .since = "0.1.0",
-     .summary = "Lists the shard groups and their members",
+     .summary = "Lists the shard groups, their members and their moves",
      .complexity = "O(N) with N the number of groups"},
 };
 

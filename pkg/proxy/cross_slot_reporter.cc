@@ -1,0 +1,43 @@
+#include "pkg/proxy/cross_slot_reporter.h"
+
+namespace kdb::proxy {
+
+void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
+  if (more.rows().empty()) return;
+  MutexLock lock(mu_);
+  tally_.Add(more);
+}
+
+routing::CrossSlotTally CrossSlotTotals::Get() const {
+  MutexLock lock(mu_);
+  return tally_;
+}
+
+void CrossSlotReporter::Turn(Clock::Duration uptime) {
+  if (turns_to_wait_-- > 0) return;
+  turns_to_wait_ = kTurnsPerReport - 1;
+  metapb::ReportProxyRequest request;
+  request.set_proxy(proxy_);
+  request.set_period_ms(
+      static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count()));
+  const routing::CrossSlotTally tally = totals_.Get();
+  for (const routing::CrossSlotTally::Row& row : tally.rows()) {
+    metapb::CrossSlotCount& count = *request.add_counts();
+    count.set_command(std::string(row.command));
+    count.set_atomic(row.atomic);
+    count.set_count(row.count);
+    for (const std::string& example : row.examples) count.add_examples(example);
+  }
+  meta_.ReportProxy(std::move(request), [this](const absl::Status& status) { OnAnswer(status); });
+}
+
+// Each report has all counts, so a lost one needs no retry. An earlier release of meta does not
+// know the call.
+void CrossSlotReporter::OnAnswer(const absl::Status& status) {
+  const bool failed = !status.ok() && !absl::IsUnimplemented(status);
+  if (failing_.exchange(failed) || !failed) return;
+  logger_->info("cannot report commands with keys in several slots to meta: {}",
+                std::string(status.message()));
+}
+
+}  // namespace kdb::proxy

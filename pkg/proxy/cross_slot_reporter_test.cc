@@ -1,0 +1,64 @@
+#include "pkg/proxy/cross_slot_reporter.h"
+
+#include <gmock/gmock.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "pkg/proxy/local_fixture_test.h"
+
+namespace kdb::proxy {
+namespace {
+
+class CrossSlotReporterTest : public ::testing::Test {
+ protected:
+  void RunFor(std::chrono::milliseconds span) {
+    for (const auto end = uptime_ + span; uptime_ < end;) {
+      uptime_ += CrossSlotReporter::kTurn;
+      reporter_.Turn(uptime_);
+    }
+  }
+  void CountExec(std::string_view key) {
+    routing::CrossSlotTally tally;
+    tally.Count("exec", true).Sample(key);
+    totals_.Add(tally);
+  }
+
+  std::chrono::milliseconds uptime_{0};
+  std::ostringstream log_;
+  CrossSlotTotals totals_;
+  ScriptedCatalog meta_;
+  CrossSlotReporter reporter_{"p/1", totals_, meta_, obs::StreamLogger(log_)};
+};
+
+TEST_F(CrossSlotReporterTest, ReportsAtOnceAndThenEveryFiveSecondsAllSinceTheStart) {
+  RunFor(CrossSlotReporter::kTurn);
+  ASSERT_EQ(meta_.reports.size(), 1u);
+  EXPECT_EQ(meta_.reports[0].counts_size(), 0);
+  CountExec("user:1");
+  RunFor(std::chrono::seconds(5));
+  CountExec("cart:1");
+  RunFor(std::chrono::seconds(5));
+  ASSERT_EQ(meta_.reports.size(), 3u);
+  const metapb::ReportProxyRequest& last = meta_.reports.back();
+  EXPECT_EQ(last.proxy(), "p/1");
+  EXPECT_EQ(last.period_ms(), 10500u);
+  ASSERT_EQ(last.counts_size(), 1);
+  EXPECT_EQ(last.counts(0).command(), "exec");
+  EXPECT_TRUE(last.counts(0).atomic());
+  EXPECT_EQ(last.counts(0).count(), 2u);
+  EXPECT_THAT(last.counts(0).examples(), ::testing::ElementsAre("user:", "cart:"));
+}
+
+TEST_F(CrossSlotReporterTest, IsQuietAboutAnOldMetaAndLogsOtherFailuresOnce) {
+  meta_.status = absl::UnimplementedError("");
+  RunFor(std::chrono::seconds(15));
+  EXPECT_EQ(meta_.reports.size(), 3u) << "meta may be upgraded at any time";
+  EXPECT_EQ(log_.str(), "");
+  meta_.status = absl::UnavailableError("nobody there");
+  RunFor(std::chrono::seconds(15));
+  EXPECT_EQ(std::ranges::count(log_.str(), '\n'), 1) << log_.str();
+}
+
+}  // namespace
+}  // namespace kdb::proxy
