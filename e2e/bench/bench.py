@@ -48,7 +48,8 @@ def _options():
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build/bench", help="data, logs and the summary")
     parser.add_argument("--port", type=int, default=23300, help=f"first of {PORTS} ports")
     parser.add_argument("--only", choices=("speed", "footprint", "snapshot", "scale", "move"), help="one part instead of all")
-    parser.add_argument("--points", default="", help="only points whose title contains this; those of the move part are under_load, scale_out and groups")
+    parser.add_argument("--points", default="",
+                        help="only points whose title contains this; those of the move part are under_load, scale_out and groups")
     parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
                         help="an older build's directory: its binaries run beside this one's, and this one must not be slower")
