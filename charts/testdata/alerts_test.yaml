@@ -94,3 +94,33 @@ tests:
             exp_annotations:
               summary: Syncs of my-shard-1-0 take longer than a second. Check its disk.
               description: A leader with such a disk hands over leadership. See docs/operations.md#slow-disks.
+
+  - name: moves that stand still or fail again and again alert, and those that advance do not
+    interval: 1m
+    input_series:
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="idle", pod="meta"}', values: 0x30}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="still", pod="meta"}', values: 512x20 0x10}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="still", pod="follower"}', values: 0x30}
+      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="still", pod="kv"}', values: 900x30}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="failing", pod="meta"}', values: 512x20 0x10}
+      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+900x30}
+      - {series: 'kdb_move_attempts_given_up_total{app_kubernetes_io_instance="failing", pod="kv"}', values: 0+1x30}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="large-slot", pod="meta"}', values: 1x30}
+      - {series: 'kdb_move_bytes_total{app_kubernetes_io_instance="large-slot", pod="kv"}', values: 0+900x30}
+      - {series: 'kdb_meta_move_slots_left{app_kubernetes_io_instance="advancing", pod="meta"}', values: 512-10x30}
+      - {series: 'kdb_move_slots_total{app_kubernetes_io_instance="advancing", pod="kv"}', values: 0+10x30}
+      - {series: 'kdb_move_attempts_given_up_total{app_kubernetes_io_instance="advancing", pod="kv"}', values: 0+1x30}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: KdbMoveStuck}
+      - eval_time: 15m
+        alertname: KdbMoveStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, app_kubernetes_io_instance: still}
+            exp_annotations:
+              summary: "still: a move of slots does not advance. `kdbctl moves` says what it waits for."
+              description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+          - exp_labels: {severity: warning, app_kubernetes_io_instance: failing}
+            exp_annotations:
+              summary: "failing: a move of slots does not advance. `kdbctl moves` says what it waits for."
+              description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+      - {eval_time: 25m, alertname: KdbMoveStuck}

@@ -105,6 +105,22 @@ groups:
             Check time synchronization on its machines.
           description: See docs/guarantees.md#expiry.
 
+      # Slots change owner in portions, so one large slot may take long. Data that is sent counts as progress, unless attempts fail.
+      - alert: KdbMoveStuck
+        expr: |
+          max by (namespace, app_kubernetes_io_instance) (kdb_meta_move_slots_left) > 0
+          unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_slots_total[5m])) > 0
+          unless (
+            sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_bytes_total[5m])) > 0
+            unless sum by (namespace, app_kubernetes_io_instance) (increase(kdb_move_attempts_given_up_total[5m])) > 0
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.app_kubernetes_io_instance }}: a move of slots does not advance. `kdbctl moves` says what it waits for.
+          description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+
       - alert: KdbCommandsFail
         expr: sum by (namespace, app_kubernetes_io_instance, pod) (rate(kdb_proxy_errors_total[5m])) > 0
         for: 5m
