@@ -15,6 +15,7 @@ import (
 
 	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/chaos/history"
+	"eraftkdb/e2e/chaos/mover"
 	"eraftkdb/e2e/chaos/nemesis"
 	"eraftkdb/e2e/chaos/report"
 	"eraftkdb/e2e/chaos/workload"
@@ -22,6 +23,9 @@ import (
 
 // A history with fewer acknowledged operations proves nothing.
 const leastOperations = 1000
+
+// For the last move, once all faults are healed.
+var lastMoveLimit = cluster.Scaled(60 * time.Second)
 
 type options struct {
 	build, binaries, dir string
@@ -41,6 +45,7 @@ type run struct {
 	cluster *cluster.Cluster
 	load    *workload.Load
 	nemesis *nemesis.Nemesis
+	mover   *mover.Mover
 
 	mu       sync.Mutex
 	failures []string
@@ -122,10 +127,11 @@ func (r *run) skip(format string, args ...interface{}) {
 
 // harm runs load and faults for the time that was asked for; it ends early at the first failure.
 func (r *run) harm(ctx context.Context) {
-	r.load = workload.New(workload.Options{Proxies: r.cluster.ProxyAddresses(), Seed: r.seed, Groups: cluster.Groups,
+	r.load = workload.New(workload.Options{Proxies: r.cluster.ProxyAddresses(), Seed: r.seed, Groups: cluster.Moving,
 		GroupOf: cluster.GroupOfSlot})
 	r.nemesis = nemesis.New(r.cluster, r.load, r.seed, r.say)
 	r.load.Start()
+	finishMoves := r.startMoves(ctx)
 	deadline := time.Now().Add(r.length)
 	for ctx.Err() == nil && !r.failed() && time.Now().Before(deadline) {
 		if err := r.nemesis.Round(ctx, deadline); err != nil {
@@ -133,7 +139,27 @@ func (r *run) harm(ctx context.Context) {
 		}
 		r.say("operations: %s", report.Counts(r.load.Counts()))
 	}
+	finishMoves()
 	r.load.Stop()
+}
+
+// startMoves moves slots in the background. The function that it returns waits for the last move.
+func (r *run) startMoves(ctx context.Context) func() {
+	r.mover = mover.New(r.cluster.Admin, r.load.Now, r.seed)
+	ctx, cancel := context.WithCancel(ctx)
+	stop, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		if err := r.mover.Run(ctx, stop); err != nil {
+			r.fail("%v", err)
+		}
+	}()
+	return func() {
+		defer cancel()
+		close(stop)
+		defer time.AfterFunc(lastMoveLimit, cancel).Stop()
+		<-ended
+	}
 }
 
 // judge reads all back, has the replicas compared, ends the servers, and asks the checkers.
@@ -216,7 +242,8 @@ func (r *run) measure() {
 	stalls, total := r.load.Stalls.All()
 	r.report.Stalls, r.report.Stalled = stalls, total.Seconds()
 	r.report.Kinds = report.KindsOf(r.nemesis.Events, r.load)
-	r.report.Targets = report.TargetsOf(r.report.Kinds)
+	r.report.Moves = report.MovesOf(r.mover.Steps, r.nemesis.Events, r.load)
+	r.report.Targets = append(report.TargetsOf(r.report.Kinds), report.MovesTarget(r.report.Moves))
 	r.report.Recovery = report.SpreadOf(r.nemesis.Recoveries)
 	if r.failed() {
 		return // before its time: the report says what was missed

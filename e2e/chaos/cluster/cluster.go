@@ -21,7 +21,10 @@ const (
 	spares  = 2 // kv hosts that no server runs on at first
 
 	hosts = Members + Groups*Members + Proxies + spares
-	slots = 1024
+
+	Slots       = 1024
+	FirstMoving = Slots / 2  // the slots from here on move between the groups; those below stay, so that gaps can be told by group
+	Moving      = Groups + 1 // stands for the group of a slot that moves
 )
 
 const (
@@ -214,10 +217,10 @@ func (c *Cluster) Start(ctx context.Context) error {
 func (c *Cluster) bringUp(ctx context.Context) error {
 	commands := [][]string{{"bootstrap", strings.Join(c.addresses(Meta, 0), ",")}}
 	for group := 1; group <= Groups; group++ {
-		first, last := (group-1)*slots/Groups, group*slots/Groups-1
+		first, last := (group-1)*FirstMoving/Groups, group*FirstMoving/Groups-1
 		commands = append(commands,
 			[]string{"shard", "join", fmt.Sprint(group), strings.Join(c.addresses(KV, group), ",")},
-			[]string{"shard", "move", fmt.Sprint(group), fmt.Sprintf("%d-%d", first, last)})
+			[]string{"shard", "move", fmt.Sprint(group), fmt.Sprintf("%d-%d,%d-%d", first, last, FirstMoving+first, FirstMoving+last)})
 	}
 	for _, command := range commands {
 		if _, err := c.Admin(ctx, startLimit, command...); err != nil {
@@ -227,8 +230,14 @@ func (c *Cluster) bringUp(ctx context.Context) error {
 	return nil
 }
 
-// GroupOfSlot is the group that owns a slot.
-func GroupOfSlot(slot int) int { return slot*Groups/slots + 1 }
+// GroupOfSlot is the group that owns a slot for the whole run, or Moving. A rebalance gives away a group's highest slots, so it
+// leaves the others in place.
+func GroupOfSlot(slot int) int {
+	if slot >= FirstMoving {
+		return Moving
+	}
+	return slot*Groups/FirstMoving + 1
+}
 
 // AwaitReady returns nil when every server is; an error that names those that are not when the limit is over.
 func (c *Cluster) AwaitReady(ctx context.Context, limit time.Duration) error {

@@ -205,7 +205,7 @@ func (n *Nemesis) heal(ctx context.Context, r running) error {
 	return nil
 }
 
-// recover waits until writes of every group are acknowledged, by way of every proxy, and every server is ready again.
+// recover waits until writes of every group and of the moving slots are acknowledged, by way of every proxy, and every server is ready again.
 func (n *Nemesis) recover(ctx context.Context) error {
 	healed, patience, acks := n.load.Now(), cluster.NewPatience(progressLimit), n.load.Acks
 	err := awaitGroups(ctx, patience, "", func(group int) bool { return acks.Since(workload.AnyProxy, group, healed) })
@@ -228,10 +228,10 @@ func (n *Nemesis) recover(ctx context.Context) error {
 }
 
 func awaitGroups(ctx context.Context, patience *cluster.Patience, way string, acknowledged func(group int) bool) error {
-	for group := 1; group <= cluster.Groups; group++ {
+	for group := 1; group <= cluster.Moving; group++ {
 		for !acknowledged(group) {
 			if patience.Over() {
-				return fmt.Errorf("no write of group %d was acknowledged%s within %s of the end of all faults", group, way, progressLimit)
+				return fmt.Errorf("no write of %s was acknowledged%s within %s of the end of all faults", groupName(group), way, progressLimit)
 			}
 			if ctx.Err() != nil {
 				return ctx.Err()
@@ -240,6 +240,13 @@ func awaitGroups(ctx context.Context, patience *cluster.Patience, way string, ac
 		}
 	}
 	return nil
+}
+
+func groupName(group int) string {
+	if group == cluster.Moving {
+		return "the moving slots"
+	}
+	return fmt.Sprintf("group %d", group)
 }
 
 func names(servers []*cluster.Server) string {

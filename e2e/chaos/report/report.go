@@ -29,6 +29,7 @@ type Report struct {
 	Stalls     int            `json:"stalls"`  // times in which the machine stood still
 	Stalled    float64        `json:"stalled_seconds"`
 	Kinds      []Kind         `json:"faults"`
+	Moves      []MoveKind     `json:"moves"`
 	Recovery   Spread         `json:"recovery_ms"` // from the end of all faults to a write in every group
 	Targets    []Target       `json:"targets"`
 	Rerun      string         `json:"rerun"`
@@ -118,6 +119,7 @@ func (r *Report) Markdown() string {
 	}
 	r.operations(p)
 	r.faults(p)
+	r.moves(p)
 	r.targets(p)
 	return b.String()
 }
