@@ -118,19 +118,19 @@ absl::Status GroupReports::CheckNoSessions(uint64_t gid) const {
   const auto since = empty_since_.find(gid);
   const auto waited =
       since == empty_since_.end() ? Clock::Duration(0) : clock_.Now() - since->second;
-  if (waited >= kSessionGrace) return absl::OkStatus();
+  if (waited >= session_grace_) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
       "group {} still has {} open sessions, whose commands may be unanswered: it can leave when "
       "they are closed, or in {} s",
       gid, report->usage.sessions(),
-      std::chrono::ceil<std::chrono::seconds>(kSessionGrace - waited).count()));
+      std::chrono::ceil<std::chrono::seconds>(session_grace_ - waited).count()));
 }
 
 bool GroupReports::IsDrained(uint64_t gid) const {
   MutexLock lock(mu_);
   const auto since = empty_since_.find(gid);
   if (since == empty_since_.end()) return false;
-  if (clock_.Now() - since->second >= kSessionGrace) return true;
+  if (clock_.Now() - since->second >= session_grace_) return true;
   const Report* report = FreshLocked(gid);
   // An older release does not report its sessions.
   return report != nullptr && report->at > since->second &&

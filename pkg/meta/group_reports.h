@@ -29,7 +29,8 @@ class GroupReports {
   static constexpr size_t kMaxWaitText = 256;  // bytes
 
   // `clock` outlives the object.
-  explicit GroupReports(const Clock& clock) : clock_(clock) {}
+  explicit GroupReports(const Clock& clock, Clock::Duration session_grace = kSessionGrace)
+      : clock_(clock), session_grace_(session_grace) {}
 
   // Ignores a report of an older term than the last one.
   void Record(const metapb::ReportRequest& report, const catalog::Catalog& catalog);
@@ -66,6 +67,7 @@ class GroupReports {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
+  const Clock::Duration session_grace_;
 
   mutable Mutex mu_;
   std::map<uint64_t, Report> reports_ ABSL_GUARDED_BY(mu_);

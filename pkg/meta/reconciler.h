@@ -38,7 +38,8 @@ struct ReconcilerOptions {
 
 // What groups and proxies have reported to this server while it led.
 struct Reports {
-  explicit Reports(const Clock& clock) : groups(clock), proxies(clock) {}
+  explicit Reports(const Clock& clock, Clock::Duration session_grace = GroupReports::kSessionGrace)
+      : groups(clock, session_grace), proxies(clock) {}
 
   GroupReports groups;
   ProxyReports proxies;

@@ -26,7 +26,7 @@ namespace kdb::testing {
 enum class OpKind {
   kGet,     // -> the value, or nil
   kSet,     // argument: value; -> OK
-  kDel,     // -> 1, or 0 when there was no such key
+  kDel,     // -> 1, or 0 when there was no such key; nil: the reply does not say (FLUSHALL)
   kIncr,    // argument: what to add; -> the sum
   kAppend,  // argument: what to append; -> the length
   kExpire,  // argument: a value that may vanish by itself from `call` on; always open

@@ -31,6 +31,12 @@ void ExpectNo(std::string_view text, std::string_view blamed) {
   EXPECT_NE(report.problems[0].find(blamed), std::string::npos) << report.problems[0];
 }
 
+TEST(Linearizability, ADeletionNeedNotSayWhatItFound) {
+  ExpectYes(
+      "1 2 a DEL x -> (nil)\n3 4 a SET x 1 -> OK\n5 6 b DEL x -> (nil)\n7 8 a GET x -> (nil)");
+  ExpectNo("1 2 a SET x 1 -> OK\n3 4 b DEL x -> (nil)\n5 6 a GET x -> 1", "GET x");
+}
+
 TEST(Linearizability, SequentialHistories) {
   ExpectYes("");
   ExpectYes(R"(

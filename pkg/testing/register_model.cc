@@ -38,7 +38,7 @@ std::optional<RegisterModel::State> RegisterModel::Step(const Operation& op, Sta
       if (!Returned(op, "OK")) return std::nullopt;
       return Number(op.argument);
     case OpKind::kDel:
-      if (!Returned(op, state == kAbsent ? "0" : "1")) return std::nullopt;
+      if (op.result.has_value() && !Returned(op, state == kAbsent ? "0" : "1")) return std::nullopt;
       return kAbsent;
     case OpKind::kIncr:
       return Incr(op, state);

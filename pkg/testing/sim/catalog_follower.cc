@@ -6,14 +6,6 @@
 #include "pkg/testing/sim/sim_server.h"
 
 namespace kdb::sim {
-namespace {
-
-using std::chrono::milliseconds;
-
-// A watch brings news at once; here they wait for the next question.
-constexpr milliseconds kAskEvery{100};
-
-}  // namespace
 
 struct CatalogFollower::State {
   World& world;
@@ -46,7 +38,9 @@ void CatalogFollower::Refresh() {
 
 void CatalogFollower::Poll(const std::shared_ptr<State>& state) {
   if (state->gone) return;
-  const milliseconds pause(kAskEvery.count() / 2 + state->world.loop.random().Uniform(100));
+  // A watch brings news at once; here they wait for the next question.
+  const auto every = static_cast<uint64_t>(state->world.scenario.catalog_every.count());
+  const std::chrono::milliseconds pause(every / 2 + state->world.loop.random().Uniform(every));
   state->world.loop.After(pause, [state] { Poll(state); });
   if (std::exchange(state->answered, false)) {
     state->failures = 0;

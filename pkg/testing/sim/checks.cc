@@ -62,9 +62,23 @@ void AddOperations(const Call& call, std::vector<Operation>& history) {
   }
 }
 
+void AddFlush(const Call& call, const std::vector<std::string>& keys,
+              std::vector<Operation>& history) {
+  for (const std::string& key : keys) {
+    history.push_back({.key = key,
+                       .kind = OpKind::kDel,
+                       .call = call.call,
+                       .ret = call.ret,
+                       .client = call.client});
+  }
+}
+
 void CheckHistory(const std::vector<Call>& calls, World& world) {
   std::vector<Operation> history;
+  const std::vector<std::string> keys = Client::Keys(world.scenario);
   for (const Call& call : calls) {
+    if (call.args[0] == "flushall" && call.outcome != Outcome::kNothing)
+      AddFlush(call, keys, history);
     // Accounts are judged by their sums: whether a transaction took effect is a choice too many.
     if (call.outcome != Outcome::kNothing && !IsOf(call, 'x')) AddOperations(call, history);
   }

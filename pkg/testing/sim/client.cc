@@ -21,7 +21,10 @@ constexpr uint64_t kExpiring = 8;
 constexpr uint64_t kScripted = 2;
 
 std::string Key(char kind, uint64_t i) { return fmt::format("{}{}", kind, i); }
-std::string PairKey(uint64_t i, char side) { return fmt::format("p{}{}", i, side); }
+// An MSET is atomic only within a group, and a move may separate any two slots.
+std::string PairKey(const Scenario& scenario, uint64_t i, char side) {
+  return scenario.moves ? fmt::format("p{{p{}}}{}", i, side) : fmt::format("p{}{}", i, side);
+}
 
 }  // namespace
 
@@ -34,6 +37,22 @@ Client::Client(World& world, OpLog& log, SimProxy& proxy, int number)
       // One that waits for no write of its own sees what a deposed leader would still serve.
       reads_only_(number % 3 == 2),
       random_(world.loop.random().Next()) {}
+
+std::vector<std::string> Client::Keys(const Scenario& scenario) {
+  std::vector<std::string> keys = AccountKeys(scenario);
+  for (const auto& [kind, count] : {std::pair('r', kRegisters),
+                                    {'n', kNumbers},
+                                    {'c', kCounters},
+                                    {'a', kLogs},
+                                    {'t', kExpiring},
+                                    {'s', kScripted}}) {
+    for (uint64_t i = 0; i < count; ++i) keys.push_back(Key(kind, i));
+  }
+  for (uint64_t i = 0; i < 2 * kPairs; ++i) keys.push_back(PairKey(scenario, i / 2, "xy"[i % 2]));
+  return keys;
+}
+
+std::string Client::AnyCounter() { return Key('c', random_.Uniform(kCounters)); }
 
 void Client::Start() {
   stopped_ = false;
@@ -63,7 +82,13 @@ void Client::Next() {
   if (stopped_) return;
   Connect();
   if (proxy_.running() && under_way_ < static_cast<size_t>(world_.scenario.pipeline)) {
-    !world_.scenario.quiet&& random_.OneIn(8) ? UseAccount() : Send(DrawCommand());
+    if (world_.scenario.moves && random_.OneIn(10)) {
+      UseKeyspace();
+    } else if (!world_.scenario.quiet && random_.OneIn(8)) {
+      UseAccount();
+    } else {
+      Send(DrawCommand());
+    }
   }
   // A reply schedules, too; this is for a full pipeline and for a proxy that is down.
   ScheduleNext();
@@ -72,12 +97,23 @@ void Client::Next() {
 void Client::Send(std::vector<std::string> args, Then then) {
   Post(std::move(args), std::move(then),
        [this](const std::vector<std::string>& sent, routing::ReplyDone done) {
-         const std::vector<std::string_view> views(sent.begin(), sent.end());
-         const redis::Command* command = nullptr;
-         absl::Status resolved = exec::ResolveOnShard(views, &command);
-         KDB_CHECK(resolved.ok(), "{}", resolved.ToString());
-         proxy_.router().Submit(*command, views, resp::Version::kResp2, order_, std::move(done));
+         Submit(sent, std::move(done));
        });
+}
+
+void Client::SendAs(std::vector<std::string> call, std::vector<std::string> args, Then then) {
+  Post(std::move(call), std::move(then),
+       [this, args = std::move(args)](const auto&, routing::ReplyDone done) {
+         Submit(args, std::move(done));
+       });
+}
+
+void Client::Submit(const std::vector<std::string>& args, routing::ReplyDone done) {
+  const std::vector<std::string_view> views(args.begin(), args.end());
+  const redis::Command* command = nullptr;
+  absl::Status resolved = exec::ResolveOnShard(views, &command);
+  KDB_CHECK(resolved.ok(), "{}", resolved.ToString());
+  proxy_.router().Submit(*command, views, resp::Version::kResp2, order_, std::move(done));
 }
 
 void Client::Post(std::vector<std::string> args, Then then, SubmitCall submit) {
@@ -116,6 +152,7 @@ void Client::WriteAll() {
     Send({"set", Key('t', i), Unique(), "px", std::string(kOutlivesAll)});
   }
   UseAllAccounts(/*write=*/true);
+  if (world_.scenario.moves) LoadScript();  // a write at every group with slots
 }
 
 void Client::ReadAll() {
@@ -128,8 +165,10 @@ void Client::ReadAll() {
   read('c', kCounters);
   read('a', kLogs);
   read('t', kExpiring);
-  for (uint64_t i = 0; i < kPairs; ++i) Send({"mget", PairKey(i, 'x'), PairKey(i, 'y')});
+  for (uint64_t i = 0; i < kPairs; ++i)
+    Send({"mget", PairKey(world_.scenario, i, 'x'), PairKey(world_.scenario, i, 'y')});
   UseAllAccounts(/*write=*/false);
+  if (world_.scenario.moves) ReadWide();
 }
 
 std::vector<std::string> Client::DrawCommand() {
@@ -159,7 +198,7 @@ std::vector<std::string> Client::Draw() {
       return DrawScript();
     case 10:
     case 11: {
-      std::string key = Key('c', random_.Uniform(kCounters));
+      std::string key = AnyCounter();
       return random_.OneIn(3) ? std::vector<std::string>{"get", key}
                               : std::vector<std::string>{"incr", key};
     }
@@ -217,13 +256,15 @@ std::vector<std::string> Client::DrawMany() {
 
 std::vector<std::string> Client::DrawPair() {
   uint64_t pair = random_.Uniform(kPairs);
-  if (random_.OneIn(2)) return {"mget", PairKey(pair, 'x'), PairKey(pair, 'y')};
+  if (random_.OneIn(2))
+    return {"mget", PairKey(world_.scenario, pair, 'x'), PairKey(world_.scenario, pair, 'y')};
   return WritePair(pair);
 }
 
 std::vector<std::string> Client::WritePair(uint64_t pair) {
   std::string value = Unique();
-  return {"mset", PairKey(pair, 'x'), value, PairKey(pair, 'y'), value};
+  return {"mset", PairKey(world_.scenario, pair, 'x'), value, PairKey(world_.scenario, pair, 'y'),
+          value};
 }
 
 std::vector<std::string> Client::DrawExpiring() {

@@ -19,6 +19,10 @@ namespace kdb::sim {
 // A TTL (ms) that no run reaches, whatever its clocks do.
 inline constexpr std::string_view kOutlivesAll = "36000000";
 
+// The keys that a wide MSET writes, and the value that it gives them first and then overwrites.
+inline constexpr size_t kWideKeys = 160;
+inline constexpr std::string_view kOverwritten = "overwritten";
+
 // Not thread-safe. Keys by their first letters, for the checks:
 //   r  registers: SET, GET, DEL, APPEND      n  numbers: INCR, INCRBY, GET, SET, DEL
 //   c  counters: INCR and GET only           a  logs: APPEND of unique words and GET only
@@ -26,10 +30,14 @@ inline constexpr std::string_view kOutlivesAll = "36000000";
 //   t  SET with a TTL, half of them kOutlivesAll; GET
 //   s  what scripts make of their time and random numbers: replicas must agree
 //   x  accounts of two keys, whose sum stays 0: transactions with WATCH (transfers.cc)
+//   w  in scenarios with moves: one wide MSET writes all of them (keyspace_calls.cc)
 class Client {
  public:
   // All outlive it. `number`: unique in the simulation.
   Client(World& world, OpLog& log, SimProxy& proxy, int number);
+
+  // All keys of the workload, except the wide ones.
+  static std::vector<std::string> Keys(const Scenario& scenario);
 
   // Sends until Stop; again with each life of the proxy.
   void Start();
@@ -58,7 +66,26 @@ class Client {
   void Post(std::vector<std::string> args, Then then, SubmitCall submit);
   void OnReply(uint64_t connection, size_t number, std::string_view reply, const Then& then);
 
-  std::string AccountKey(uint64_t account, bool first) const;
+  void Submit(const std::vector<std::string>& args, routing::ReplyDone done);
+  // Sends `args`, which the log has as `call`.
+  void SendAs(std::vector<std::string> call, std::vector<std::string> args, Then then = {});
+
+  // These are in keyspace_calls.cc.
+  void UseKeyspace();
+  void WriteWide();
+  void ReadWide();
+  void ScanWide();
+  // `found`: the keys so far, as elements of a reply.
+  void ScanOn(const std::string& cursor, std::vector<std::string> found, routing::ReplyDone done);
+  void LoadScript();
+  void CountByScript();
+
+  static std::string AccountKey(const Scenario& scenario, uint64_t account, bool first);
+  static std::vector<std::string> AccountKeys(const Scenario& scenario);
+  std::string AccountKey(uint64_t account, bool first) const {
+    return AccountKey(world_.scenario, account, first);
+  }
+  std::string AnyCounter();
   void UseAccount();
   void UseAllAccounts(bool write);
   void ReadAccount(uint64_t account);
@@ -95,6 +122,7 @@ class Client {
   size_t under_way_ = 0;
   bool scheduled_ = false;
   bool stopped_ = false;
+  std::string script_sha_;  // empty until this client has loaded the script
   uint64_t values_ = 0;
   uint64_t successes_ = 0;
 };

@@ -51,6 +51,9 @@ void ClockWatch::Mark() {
 void ClockWatch::CheckWentOn(std::chrono::milliseconds span) {
   Look();
   for (const auto& [gid, now] : newest_) {
+    const auto& ranges = world_.catalog.slots();
+    const auto owns = [gid = gid](const catalog::SlotRange& range) { return range.gid() == gid; };
+    if (std::none_of(ranges.begin(), ranges.end(), owns)) continue;  // it got no write
     const storage::SystemRecord& then = marked_[gid];
     const int64_t passed_ms = now.log_time_ms - then.log_time_ms;
     if (now.applied_term != then.applied_term || passed_ms >= span.count() / 2) continue;
@@ -62,14 +65,18 @@ void ClockWatch::CheckWentOn(std::chrono::milliseconds span) {
 void ClockWatch::Look() {
   Seen seen{.at = world_.loop.Now(), .latest_ms = 0, .reached_ms = INT64_MAX};
   for (const auto& group : cluster_.groups()) {
-    if (group->gid() == 0) continue;
-    seen.latest_ms = std::max(seen.latest_ms, Look(*group));
+    if (group->gid() != 0) seen.latest_ms = std::max(seen.latest_ms, Latest(*group));
+  }
+  for (const auto& group : cluster_.groups()) {
+    if (group->gid() == 0 || world_.IsRetired(group->gid())) continue;
+    // A move takes the source's log time along.
+    Look(*group, world_.scenario.moves ? seen.latest_ms : Latest(*group));
     seen.reached_ms = std::min(seen.reached_ms, newest_[group->gid()].log_time_ms);
   }
   seen_.push_back(seen);
 }
 
-int64_t ClockWatch::Look(const ServerGroup& group) {
+int64_t ClockWatch::Latest(const ServerGroup& group) {
   const int64_t now_ms =
       kEpochMs + std::chrono::duration_cast<std::chrono::milliseconds>(world_.loop.Now()).count();
   std::vector<int64_t> ahead_ms;
@@ -77,8 +84,10 @@ int64_t ClockWatch::Look(const ServerGroup& group) {
     ahead_ms.push_back(server->machine().clock.MostAheadMs());
   }
   std::sort(ahead_ms.begin(), ahead_ms.end(), std::greater<>());
-  const size_t needed = HadOneVoter(group) ? 1 : 2;
-  const int64_t latest_ms = now_ms + ahead_ms[needed - 1] + kToleranceMs;
+  return now_ms + ahead_ms[HadOneVoter(group) ? 0 : 1] + kToleranceMs;
+}
+
+void ClockWatch::Look(const ServerGroup& group, int64_t latest_ms) {
   storage::SystemRecord& newest = newest_[group.gid()];
   for (const auto& server : group.servers()) {
     if (server->member() == nullptr) continue;
@@ -87,11 +96,10 @@ int64_t ClockWatch::Look(const ServerGroup& group) {
     if (record->log_time_ms > latest_ms) {
       world_.Problem(fmt::format("log time of {} is {} ms ahead of what {} clocks said",
                                  server->name(), record->log_time_ms - latest_ms + kToleranceMs,
-                                 needed));
+                                 HadOneVoter(group) ? 1 : 2));
     }
     if (record->applied_index > newest.applied_index) newest = *std::move(record);
   }
-  return latest_ms;
 }
 
 bool ClockWatch::HadOneVoter(const ServerGroup& group) {

@@ -43,8 +43,9 @@ class ClockWatch {
   };
 
   void Look();
-  // Returns the latest that log time may be.
-  int64_t Look(const ServerGroup& group);
+  // The latest that the group's log time may be, by its own clocks.
+  int64_t Latest(const ServerGroup& group);
+  void Look(const ServerGroup& group, int64_t latest_ms);
   // Then it followed that one's clock, and log time does not go back.
   bool HadOneVoter(const ServerGroup& group);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/base/check.h"
+#include "pkg/meta/catalog_checks.h"
 #include "pkg/shard/slot.h"
 #include "pkg/testing/sim/meta_member.h"
 
@@ -35,14 +36,20 @@ Cluster::Cluster(World& world) : world_(world) {
 
 // Equal shares of the slots.
 void Cluster::StartOperators() {
-  const auto shards = static_cast<uint32_t>(world_.scenario.shards);
+  const Scenario& scenario = world_.scenario;
+  const auto shards = static_cast<uint32_t>(scenario.shards);
+  const auto owners = static_cast<uint32_t>(
+      std::max(1, scenario.shards - (scenario.moves ? scenario.empty_shards : 0)));
+  const auto first_slot = [owners](uint32_t i) {
+    return std::min(i, owners) * shard::kSlots / owners;
+  };
   for (uint32_t i = 0; i < shards; ++i) {
     const ServerGroup& group = *groups_[i + 1];
-    operators_.push_back(std::make_unique<Operator>(
-        world_, GroupPlan{.gid = group.gid(),
-                          .addresses = group.birthplaces(),
-                          .first_slot = i * shard::kSlots / shards,
-                          .last_slot = (i + 1) * shard::kSlots / shards - 1}));
+    operators_.push_back(
+        std::make_unique<Operator>(world_, GroupPlan{.gid = group.gid(),
+                                                     .addresses = group.birthplaces(),
+                                                     .first_slot = first_slot(i),
+                                                     .end_slot = first_slot(i + 1)}));
   }
 }
 
@@ -65,11 +72,12 @@ void Cluster::Bootstrap() {
 
 bool Cluster::Boot() {
   constexpr std::chrono::milliseconds kLookEvery{200};
-  for (auto left = kBootLimit; left > kLookEvery; left -= kLookEvery) {
+  const auto limit = kBootLimit + kBootLimit * world_.scenario.shards / 32;
+  for (auto left = limit; left > kLookEvery; left -= kLookEvery) {
     if (world_.loop.RunUntil([this] { return OwnsAllSlots() && AllRun(); }, kLookEvery)) {
       return true;
     }
-    if (left > kBootLimit / 2 && world_.loop.random().OneIn(8)) EndMetaLeader();
+    if (left > limit - kBootLimit / 2 && world_.loop.random().OneIn(8)) EndMetaLeader();
   }
   return false;
 }
@@ -100,7 +108,9 @@ bool Cluster::OwnsAllSlots() const {
   for (const catalog::SlotRange& range : state.catalog().slots()) {
     slots += range.last() - range.first() + 1;
   }
-  return slots == shard::kSlots && state.assignments().empty();
+  const auto& groups = state.catalog().groups();
+  const auto joined = std::count_if(groups.begin(), groups.end(), meta::HasJoined);
+  return slots == shard::kSlots && joined == world_.scenario.shards && state.assignments().empty();
 }
 
 }  // namespace kdb::sim

@@ -2,6 +2,7 @@
 
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/settled_clock.h"
@@ -35,6 +36,7 @@ Faults::Faults(World& world, Cluster& cluster, std::vector<std::unique_ptr<Membe
 
 void Faults::Start() {
   world_.on_sent = [this](testing::EndpointId from, const raft::Message& m) { OnSent(from, m); };
+  world_.hold_back = [this](auto from, const auto& send) { return HoldBack(from, send); };
   for (const PlannedFault& fault : PlanFaults(world_.scenario)) {
     world_.loop.After(fault.at, [this, fault] {
       if (!healed_) Inject(fault);
@@ -62,6 +64,20 @@ void Faults::Heal(SimServer* lost) {
   for (const auto& proxy : cluster_.proxies()) {
     proxy->SetDrift(0);
     if (!proxy->running()) proxy->Start();
+  }
+  if (world_.scenario.moves && world_.scenario.Has(Fault::kClock)) SetClocksAlike();
+}
+
+// Moves wait while the log times of their groups differ, and log time only steps forward.
+void Faults::SetClocksAlike() {
+  constexpr int64_t kMarginMs = 4000;  // more than a drifting leader gets ahead of the clocks
+  int64_t ahead_ms = 0;
+  for (SimServer* server : cluster_.servers()) {
+    ahead_ms = std::max(ahead_ms, server->machine().clock.MostAheadMs());
+  }
+  const int64_t wall_ms = kEpochMs + world_.loop.Now() / milliseconds(1) + ahead_ms + kMarginMs;
+  for (SimServer* server : cluster_.servers()) {
+    server->machine().clock.JumpWall(wall_ms - server->machine().clock.WallMillis());
   }
 }
 
@@ -223,6 +239,9 @@ void Faults::BreakLinks() {
   SimProxy& proxy = AnyProxy();
   world_.trace.Note("faults", "links of {} break", proxy.name());
   proxy.BreakLinks("simulated");
+  if (!world_.scenario.moves) return;
+  const SimServer* leader = AnyLeader();
+  if (leader != nullptr && leader->kv() != nullptr) leader->kv()->BreakMoverLinks("simulated");
 }
 
 void Faults::SlowDisk() {

@@ -68,6 +68,14 @@ class Faults {
   void Ambush();
   void OnSent(testing::EndpointId from, const raft::Message& message);
 
+  // Holds back what a mover sends next, deposes its leader, and delivers it when the next one
+  // works.
+  bool HoldBack(testing::EndpointId from, const std::function<void()>& send);
+  void ReleaseHeld(uint64_t number);
+  // Sets all wall clocks to a time that no group's log time is ahead of.
+  void SetClocksAlike();
+  SimServer& ServerAt(testing::EndpointId endpoint) const;
+
   Duration Between(Duration min, Duration max);
   // Mostly a shard group.
   size_t AnyGroup();
@@ -86,6 +94,15 @@ class Faults {
     Duration off{0};  // so long the victim is without power
   };
   std::optional<Trap> trap_;
+  struct Straggler {
+    uint64_t number = 0;
+    uint64_t skips = 0;     // sends of any mover before it begins
+    uint64_t patience = 0;  // sends of other movers before it ends
+    testing::EndpointId from = 0;
+    std::vector<std::function<void()>> held = {};
+  };
+  std::optional<Straggler> straggler_;
+  uint64_t stragglers_ = 0;
   std::vector<uint64_t> injected_;
   bool healed_ = false;
 };

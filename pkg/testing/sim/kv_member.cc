@@ -17,17 +17,24 @@ constexpr size_t kValueBytes = 16 << 10;
 KvMember::KvMember(const MemberServices& services, const datadir::Identity& identity)
     : SimMember(services, identity, services.apply_level),
       catalog_(machine().disk.files(), datadir::Paths{kDataDir}.catalog(), services_.logger,
-               self_.cluster_id) {}
+               self_.cluster_id),
+      links_(world(), machine().endpoint(), machine().thread(SimMachine::kMover),
+             StreamLinks::User::kMover) {}
 
-KvMember::~KvMember() { Close(); }
+KvMember::~KvMember() {
+  mover_.reset();
+  Close();
+}
 
 std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
-  return storage::NewBufferedEngine(SimMember::OpenEngine(disk),
-                                    {.bytes = kBufferBytes,
-                                     .key_bytes = kKeyBytes,
-                                     .value_bytes = kValueBytes,
-                                     .key_ranges = kv::ShardState::KeyRanges()},
-                                    machine().thread(SimMachine::kBackground));
+  auto engine = storage::NewBufferedEngine(SimMember::OpenEngine(disk),
+                                           {.bytes = kBufferBytes,
+                                            .key_bytes = kKeyBytes,
+                                            .value_bytes = kValueBytes,
+                                            .key_ranges = kv::ShardState::KeyRanges()},
+                                           machine().thread(SimMachine::kBackground));
+  if (!world().scenario.moves) return engine;
+  return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
 }
 
 absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
@@ -38,12 +45,41 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();
-  follower_ = std::make_unique<CatalogFollower>(
-      world(), machine().endpoint(),
-      [this](const catalog::Catalog& catalog) { catalog_.Update(catalog); });
+  follower_ = std::make_unique<CatalogFollower>(world(), machine().endpoint(),
+                                                [this](const catalog::Catalog& catalog) {
+                                                  if (catalog_.Update(catalog)) TellMover();
+                                                });
   report_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kReportEvery,
                                        [this] { Report(); });
+  if (world().scenario.moves) {
+    StartMover();
+    broker_.emplace(machine().thread(SimMachine::kBackground));
+  }
   return replica;
+}
+
+// A member that stops drops the tasks of its machine, so they may refer to it.
+void KvMember::StartMover() {
+  const auto on_report = [this](std::vector<metapb::MoveReport> moves, bool urgent) {
+    moves_ = std::move(moves);
+    if (urgent) machine().thread(SimMachine::kBackground).Post([this] { Report(); });
+  };
+  mover_ = std::make_unique<server::Mover>(
+      world().scenario.mover, server::Mover::Parts{.gid = self_.gid,
+                                                   .source = *replica_,
+                                                   .links = links_,
+                                                   .executor = machine().thread(SimMachine::kMover),
+                                                   .clock = machine().clock,
+                                                   .metrics = machine().metrics,
+                                                   .logger = services_.logger,
+                                                   .seed = world().loop.random().Next(),
+                                                   .on_report = on_report});
+  TellMover();
+}
+
+void KvMember::TellMover() {
+  if (mover_ == nullptr) return;
+  machine().thread(SimMachine::kMover).Post([this] { mover_->SetCatalog(catalog_.Get()); });
 }
 
 absl::StatusOr<std::optional<catalog::Catalog>> KvMember::NewerCatalog(uint64_t version) {
@@ -62,9 +98,13 @@ void KvMember::Report() {
   report.set_gid(self_.gid);
   report.set_leader(self_.id);
   report.set_term(status.term);
+  report.set_applied(status.applied);
+  replica_->FillReport(report);
+  report.mutable_moves()->Assign(moves_.begin(), moves_.end());
   const raftnode::Membership membership = group().membership();
   report.set_members_index(membership.index);
   for (const auto& [_, member] : membership.members) *report.add_members() = member;
+  world().reports.Add(report.ByteSizeLong());
   // Once a second anyway: the outcome does not matter.
   CallMeta(
       world(), machine().endpoint(), follower_->meta_servers(),

@@ -2,11 +2,16 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/server/mover.h"
+#include "pkg/testing/sim/broker_stream.h"
 #include "pkg/testing/sim/catalog_follower.h"
 #include "pkg/testing/sim/sim_member.h"
+#include "pkg/testing/sim/stream_links.h"
 
 namespace kdb::sim {
 
@@ -17,12 +22,17 @@ class KvMember final : public SimMember {
   ~KvMember() override;
 
   server::KvReplica& replica() { return *replica_; }
+  // Only in scenarios with moves.
+  SimBroker& broker() { return broker_.value(); }
+  void BreakMoverLinks(const std::string& why) { links_.Break(why); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
 
  private:
   std::unique_ptr<storage::Engine> OpenEngine(storage::Engine& disk) override;
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const raftnode::Options& raft, const member::ReplicaEnvironment& env) override;
+  void StartMover();
+  void TellMover();
   // To meta's leader, while this member leads.
   void Report();
 
@@ -30,6 +40,10 @@ class KvMember final : public SimMember {
   server::CatalogCache catalog_;
   std::unique_ptr<CatalogFollower> follower_;
   std::unique_ptr<Periodic> report_;
+  StreamLinks links_;
+  std::unique_ptr<server::Mover> mover_;
+  std::vector<metapb::MoveReport> moves_;  // as the mover reported them last
+  std::optional<SimBroker> broker_;
 };
 
 }  // namespace kdb::sim

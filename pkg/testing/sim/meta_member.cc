@@ -5,12 +5,15 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/rpc/refusals.h"
 #include "pkg/testing/sim/server_call.h"
 
 namespace kdb::sim {
 namespace {
 
-constexpr int kCallThreads = 4;
+// Much shorter than in servers, so that groups with the sessions of dead proxies leave within a
+// run.
+constexpr std::chrono::seconds kSessionGrace{3};
 constexpr std::chrono::milliseconds kCallLimit{2000};
 
 }  // namespace
@@ -38,14 +41,14 @@ class MetaMember::Witness final : public meta::StateHub::Subscriber {
 MetaMember::MetaMember(const MemberServices& services, const datadir::Identity& identity)
     : SimMember(services, identity, meta::kApplyLevel),
       witness_(std::make_shared<Witness>(world(), hub_)),
-      reports_(machine().clock),
+      reports_(machine().clock, kSessionGrace),
       admin_(world(), machine().endpoint(), machine().clock),
       reconciling_(machine().thread(SimMachine::kBackground), machine().clock),
       reconciler_({}, log_, hub_, reports_, admin_, reconciling_, machine().clock, services_.logger,
                   machine().metrics),
       operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock) {
   hub_.Subscribe(witness_);
-  for (int i = 0; i < kCallThreads; ++i) {
+  for (int i = 0; i < world().scenario.meta_threads; ++i) {
     calls_.emplace_back(*machine().workers()[i % 2], machine().clock);
   }
 }
@@ -82,6 +85,12 @@ void MetaMember::Serve(MetaCall call, MetaAnswer answer) {
   thread->Post([this, call = std::move(call), answer = std::move(answer)] {
     answer(call(operations_, machine().clock.Now() + kCallLimit));
   });
+}
+
+bool MayRepeat(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsCancelled(status) || absl::IsResourceExhausted(status) ||
+         !rpc::LeaderOf(status).empty();
 }
 
 void CallMeta(World& world, testing::EndpointId caller, const std::vector<std::string>& servers,

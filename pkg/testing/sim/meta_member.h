@@ -51,6 +51,9 @@ class MetaMember final : public SimMember {
   std::deque<testing::LockstepExecutor> calls_;
 };
 
+// True if the call may succeed when it is repeated, perhaps at another server.
+bool MayRepeat(const absl::Status& status);
+
 // Asks all of these meta servers at once, where a client would go from one to the next until it
 // finds the leader: others refuse. `answer` hears each.
 void CallMeta(World& world, testing::EndpointId caller, const std::vector<std::string>& servers,

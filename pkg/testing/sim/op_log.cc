@@ -75,6 +75,11 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       call.outcome = Outcome::kNothing;
       return CheckDeadline(call);
     }
+    if (call.args[0] == "incr" && reply.text.ends_with("nothing was written")) {
+      call.outcome = Outcome::kNothing;
+      call.refused = true;
+      return;
+    }
     // A group's leader raises the apply level when it has heard from all members, which faults
     // delay. Simulation sees to it that this happens in the end.
     if ((world_.scenario.upgrades || !world_.scenario.faults.empty()) &&

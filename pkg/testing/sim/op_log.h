@@ -26,6 +26,7 @@ struct Call {
   int64_t ret = testing::Operation::kOpen;
   Outcome outcome = Outcome::kOpen;
   bool answered = false;
+  bool refused = false;  // kNothing, and rightly so: its script met a key of another group
   // kDone: one per key; nullopt: nil.
   std::vector<std::optional<std::string>> results{};
 };

@@ -4,21 +4,11 @@
 
 #include <utility>
 
-#include "pkg/rpc/refusals.h"
-
 namespace kdb::sim {
 namespace {
 
-constexpr testing::EndpointId kDesk = kFirstProxy - 1;
 constexpr std::chrono::milliseconds kRepeatEvery{1000};
 constexpr const char* kStepNames[] = {"register", "join", "move"};
-
-// It may be otherwise when the call is made again, perhaps to another server.
-bool MayRepeat(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-         absl::IsCancelled(status) || absl::IsResourceExhausted(status) ||
-         !rpc::LeaderOf(status).empty();
-}
 
 template <typename Request>
 Request For(const GroupPlan& plan) {
@@ -35,6 +25,8 @@ Operator::Operator(World& world, GroupPlan plan) : world_(world), plan_(std::mov
 }
 
 void Operator::Repeat() {
+  // Where slots move, a repeated call would take them back.
+  if (stopped_ || (step_ == kSteps && world_.scenario.moves)) return;
   Ask();
   world_.loop.After(kRepeatEvery, [this] { Repeat(); });
 }
@@ -66,7 +58,7 @@ MetaCall Operator::CallOf(Step step) const {
     default:
       metapb::MoveRequest request;
       request.set_gid(plan_.gid);
-      for (uint32_t slot = plan_.first_slot; slot <= plan_.last_slot; ++slot) {
+      for (uint32_t slot = plan_.first_slot; slot < plan_.end_slot; ++slot) {
         request.add_slots(slot);
       }
       return [request](auto& meta, SteadyTime deadline) { return meta.Move(request, deadline); };
@@ -74,6 +66,7 @@ MetaCall Operator::CallOf(Step step) const {
 }
 
 void Operator::OnAnswer(Step step, const absl::Status& status) {
+  if (stopped_) return;
   if (!status.ok() && !MayRepeat(status)) {
     world_.Problem(fmt::format("meta refuses to {} group {}: {}", kStepNames[step], plan_.gid,
                                status.ToString()));
@@ -82,6 +75,7 @@ void Operator::OnAnswer(Step step, const absl::Status& status) {
   ++done_;
   if (step != step_) return;
   step_ = static_cast<Step>(step + 1);
+  if (step_ == kMove && plan_.first_slot == plan_.end_slot) step_ = kSteps;
   world_.trace.Note("operator", "group {}: {} is done", plan_.gid, kStepNames[step]);
   if (step_ < kSteps) Ask();
 }

@@ -17,7 +17,7 @@ struct GroupPlan {
   uint64_t gid = 0;
   std::vector<std::string> addresses;
   uint32_t first_slot = 0;
-  uint32_t last_slot = 0;
+  uint32_t end_slot = 0;  // after the last one
 };
 
 // Not thread-safe.
@@ -26,6 +26,7 @@ class Operator {
   // `world` outlives it and what it leaves in the loop, as it does itself.
   Operator(World& world, GroupPlan plan);
 
+  void Stop() { stopped_ = true; }
   // Calls that were carried out.
   size_t done() const { return done_; }
 
@@ -40,6 +41,7 @@ class Operator {
   World& world_;
   const GroupPlan plan_;
   size_t done_ = 0;
+  bool stopped_ = false;
   Step step_ = kRegister;  // the first that is not done; kSteps: all are
 };
 

@@ -50,6 +50,23 @@ routing::RouterOptions DrawRouter(Random& random) {
   return options;
 }
 
+// Small portions and ops make many steps out of little data.
+void DrawMoves(Random& random, Scenario& s) {
+  s.moves = random.OneIn(4);
+  if (s.moves) {
+    s.shards = OneOf(random, {2, 3});
+    s.empty_shards = OneOf(random, {0, 1});
+    s.quiet = false;
+  }
+  s.flushes = random.OneIn(3) && s.moves;
+  s.move_gap = OneOf(random, {milliseconds(200), milliseconds(700)});
+  s.mover.portion_slots = OneOf<size_t>(random, {24, 64, 512});
+  s.mover.op_bytes = OneOf<size_t>(random, {100, 256 << 10});
+  s.mover.freeze_records = OneOf<size_t>(random, {2, 1000});
+  s.mover.freeze_limit = OneOf(random, {milliseconds(100), milliseconds(500)});
+  s.replica.shard.max_dirty_bytes = OneOf<size_t>(random, {4 << 10, 16 << 20});
+}
+
 }  // namespace
 
 server::KvReplicaOptions ReplicaDefaults() {
@@ -89,6 +106,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.snapshot_part_bytes = OneOf<uint32_t>(random, {1 << 9, 1 << 12, 256 << 10});
   s.router = DrawRouter(random);
   s.upgrades = random.OneIn(4);
+  DrawMoves(random, s);
   return s;
 }
 

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/routing/router.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/server/move_source.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim_network.h"
 
@@ -94,6 +95,17 @@ struct Scenario {
   uint64_t snapshot_bytes_per_second = 0;  // as member::SnapshotOptions
   uint32_t snapshot_part_bytes = 256 << 10;
   routing::RouterOptions router;
+
+  // Slots move between the groups (scaler.h), and clients also use commands that span all of them.
+  bool moves = false;
+  int empty_shards = 0;                     // the last groups start without slots
+  bool flushes = false;                     // clients use FLUSHALL, too
+  std::chrono::milliseconds move_gap{500};  // mean, between calls to meta
+  server::MoverOptions mover;
+
+  // These differ only when meta's traffic is measured (traffic.h), and have no text form.
+  std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog
+  int meta_threads = 4;                          // for calls
 };
 
 }  // namespace kdb::sim

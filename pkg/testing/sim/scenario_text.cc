@@ -53,6 +53,15 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("silence-every", s.replica.expiry.sessions_every);
   visit("deadline", s.router.deadline);
   visit("batch-ops", s.router.max_batch_ops);
+  visit("moves", s.moves);
+  visit("empty-shards", s.empty_shards);
+  visit("flushes", s.flushes);
+  visit("move-gap", s.move_gap);
+  visit("portion", s.mover.portion_slots);
+  visit("op-bytes", s.mover.op_bytes);
+  visit("freeze-records", s.mover.freeze_records);
+  visit("freeze-limit", s.mover.freeze_limit);
+  visit("dirty-bytes", s.replica.shard.max_dirty_bytes);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
@@ -152,6 +161,9 @@ absl::Status ReadSetting(std::string_view name, std::string_view text, Scenario&
 
 // What a simulation cannot do without.
 absl::Status Check(const Scenario& s) {
+  if (s.move_gap.count() == 0 || s.mover.portion_slots == 0 || s.mover.op_bytes == 0) {
+    return absl::InvalidArgumentError("scenario: move-gap, portion and op-bytes must not be 0");
+  }
   if (s.metas > 0 && s.shards > 0 && s.servers > 0 && s.proxies > 0 && s.clients_per_proxy > 0 &&
       s.pipeline > 0 && s.fault_gap.count() > 0 && !s.faults.empty() &&
       s.calm.max_delay >= s.calm.min_delay) {

@@ -9,7 +9,8 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
 constexpr const char* kNames[SimMachine::kThreads] = {
-    "raft", "log", "apply", "catch_up", "background", "snapshots", "members", "work-1", "work-2"};
+    "raft",      "log",     "apply", "catch_up", "background",
+    "snapshots", "members", "mover", "work-1",   "work-2"};
 
 }  // namespace
 

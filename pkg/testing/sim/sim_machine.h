@@ -25,6 +25,7 @@ class SimMachine {
     kBackground,
     kSnapshots,
     kMembers,
+    kMover,
     kWork1,
     kWork2,
     kThreads
@@ -48,7 +49,7 @@ class SimMachine {
   void SetDrift(double ppm);
 
   testing::EndpointId endpoint() const { return endpoint_; }
-  Executor& thread(Thread thread) { return *threads_[thread]; }
+  testing::SimExecutor& thread(Thread thread) { return *threads_[thread]; }
   raftnode::Executors roles();
   // For reads of a kv server, calls of a meta server.
   std::vector<Executor*> workers();

@@ -3,29 +3,28 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "pkg/obs/metrics.h"
 #include "pkg/routing/router.h"
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/sim/catalog_follower.h"
-#include "pkg/testing/sim/stream.h"
+#include "pkg/testing/sim/stream_links.h"
 #include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
 
 // Not thread-safe; Start and Kill are not called from its own tasks.
-class SimProxy final : private routing::ShardLinkFactory {
+class SimProxy final {
  public:
   // `world` outlives it.
   SimProxy(World& world, int number);
-  ~SimProxy() override;
+  ~SimProxy();
 
   // It knows no catalog until a server gives it one.
   void Start();
   // The process dies with all that its clients have under way.
   void Kill();
-  void BreakLinks(const std::string& why);
+  void BreakLinks(const std::string& why) { links_.Break(why); }
   void SetDrift(double ppm);
 
   bool running() const { return router_ != nullptr; }
@@ -37,11 +36,7 @@ class SimProxy final : private routing::ShardLinkFactory {
   uint64_t life() const { return life_; }
 
  private:
-  class Link;
-
   void OnCatalog(const catalog::Catalog& catalog);
-  std::unique_ptr<routing::ShardLink> Connect(uint64_t gid, const std::string& address,
-                                              routing::ShardLinkHandler& handler) override;
 
   World& world_;
   const std::string name_;
@@ -49,9 +44,9 @@ class SimProxy final : private routing::ShardLinkFactory {
   testing::FakeClock clock_;
   obs::Registry metrics_;
   std::unique_ptr<testing::SimExecutor> executor_;
+  StreamLinks links_;
   std::unique_ptr<routing::Router> router_;
   std::unique_ptr<CatalogFollower> follower_;
-  std::vector<Link*> links_;  // open ones, oldest first
   uint64_t life_ = 0;
 };
 

@@ -31,7 +31,7 @@ SimServer::SimServer(World& world, datadir::ServerKind kind, int number)
 SimServer::~SimServer() { Stop(End::kKill); }
 
 void SimServer::Start() {
-  if (running_) return;
+  if (running_ || dismantled_) return;
   ++life_;
   running_ = true;
   powered_ = true;
@@ -114,6 +114,11 @@ void SimServer::Stop(End how) {
   member_.reset();
   machine_.Thaw();
   machine_.disk.FinishEnd(how, world_.loop.random());
+}
+
+void SimServer::Dismantle() {
+  dismantled_ = true;
+  Stop(End::kPowerOff);
 }
 
 void SimServer::LoseDisk() {

@@ -28,6 +28,8 @@ class SimServer {
   void Start();
   void Stop(End how);
 
+  // It stops, and never starts again.
+  void Dismantle();
   // Its power fails, and its disk comes back empty. It does not start by itself.
   void LoseDisk();
   // From now on it answers at another address, and at no other.
@@ -98,6 +100,7 @@ class SimServer {
   uint64_t life_ = 0;
   bool running_ = false;
   bool powered_ = true;
+  bool dismantled_ = false;
   End fatal_end_ = End::kPowerOff;
   std::optional<uint64_t> install_fails_after_;
   bool led_ = false;

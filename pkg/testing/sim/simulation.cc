@@ -13,8 +13,11 @@
 #include "pkg/testing/sim/clock_watch.h"
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/faults.h"
+#include "pkg/testing/sim/keyspace_checks.h"
 #include "pkg/testing/sim/late_writes.h"
 #include "pkg/testing/sim/member_changes.h"
+#include "pkg/testing/sim/messages.h"
+#include "pkg/testing/sim/scaler.h"
 #include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
@@ -32,6 +35,8 @@ constexpr uint64_t kProgressCalls = 5;
 constexpr seconds kChangeLimit{30};
 // A member that was away may have to fetch a snapshot, at a hundred kilobytes a second.
 constexpr seconds kSettleLimit{30};
+// For all slots of a group, in small portions.
+constexpr seconds kMoveLimit{60};
 // Between looks at what should go on by itself.
 constexpr milliseconds kPause{200};
 
@@ -54,6 +59,9 @@ class Simulation {
   bool TakeChanges();
   bool DrainClients();
   bool UseAll();
+  bool EndMoves();
+  bool ScaleWithoutFaults();
+  bool MayStep() const;
   bool ReadFirst();
   bool AllSucceed(void (Client::*use)());
   bool AllDo(void (Client::*use)());
@@ -62,6 +70,8 @@ class Simulation {
   void CompareReplicas();
   void CompareReplicas(const ServerGroup& group, const raftnode::Membership& members);
   bool CatalogKnows(const ServerGroup& group, const raftnode::Membership& members);
+  // Like SimLoop::RunUntil, for a condition that is costly to check.
+  bool Poll(const std::function<bool()>& done, seconds limit);
   bool Require(bool holds, const char* what);
   Report MakeReport() const;
 
@@ -73,7 +83,10 @@ class Simulation {
   std::vector<std::unique_ptr<Client>> clients_;
   Faults faults_;
   ClockWatch clocks_;
+  Scaler scaler_;
+  Messages messages_;
   size_t done_in_faults_ = 0;
+  uint64_t moved_in_faults_ = 0;
 };
 
 Simulation::Simulation(const Scenario& scenario, bool print_trace)
@@ -81,7 +94,9 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       cluster_(world_),
       log_(world_),
       faults_(world_, cluster_, members_, clients_),
-      clocks_(world_, cluster_) {
+      clocks_(world_, cluster_),
+      scaler_(world_, cluster_),
+      messages_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
   }
@@ -102,15 +117,18 @@ Report Simulation::Run() {
       Require(ResumeProgress(), "no progress after all was healed") &&
       Require(FinishUpgrade(), "no progress during the upgrade") &&
       Require(!LogIsHeld() || EndChanges(), "a change of the members did not end under load") &&
+      Require(EndMoves(), "a move did not end under load") &&
       Require(DrainClients(), "calls without an answer") &&
       Require(EndChanges(), "a change of the members did not end") &&
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
-      Require(LevelIsRaised(), "the apply level was not raised") && UseAll()) {
-    CheckAccounts(log_.calls(), world_);
+      Require(LevelIsRaised(), "the apply level was not raised") && UseAll() &&
+      ScaleWithoutFaults()) {
+    if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     CheckGroups();
     clocks_.CheckWentOn(kPause);
   }
   CheckCalls(log_.calls(), world_);
+  CheckKeyspaceCalls(log_.calls(), world_);
   CheckLateWrites(
       log_.calls(), [this](int64_t call) { return clocks_.DecidedAt(call); }, world_);
   return MakeReport();
@@ -121,10 +139,16 @@ void Simulation::RunFaults() {
   faults_.Start();
   clocks_.Start();
   const Scenario& scenario = world_.scenario;
+  if (scenario.moves) {
+    scaler_.Start();
+    messages_.Start();
+  }
   world_.loop.RunFor(scenario.fault_time);
   world_.loop.RunUntil([&] { return log_.done() >= scenario.calls; },
                        scenario.max_fault_time() - scenario.fault_time);
   done_in_faults_ = log_.done();
+  moved_in_faults_ = world_.slots.moved();
+  scaler_.Stop();
 }
 
 // All is healed, but a machine of one group comes back only when the others have gone on without
@@ -161,7 +185,8 @@ bool Simulation::FinishUpgrade() {
 bool Simulation::LevelIsRaised() {
   auto raised = [this] {
     return std::all_of(
-        cluster_.groups().begin() + 1, cluster_.groups().end(), [](const auto& group) {
+        cluster_.groups().begin() + 1, cluster_.groups().end(), [this](const auto& group) {
+          if (world_.IsRetired(group->gid())) return true;
           const SimServer* leader = group->leader();
           return leader != nullptr && leader->kv()->replica().apply_level() == kv::kApplyLevel;
         });
@@ -184,8 +209,10 @@ bool Simulation::EachIsAnswered() {
 
 bool Simulation::EndChanges() {
   auto idle = [this] {
-    return std::all_of(members_.begin(), members_.end(),
-                       [](const auto& members) { return members->idle(); });
+    for (size_t gid = 0; gid < members_.size(); ++gid) {
+      if (!members_[gid]->idle() && !world_.IsRetired(gid)) return false;
+    }
+    return true;
   };
   return world_.loop.RunUntil(idle, kChangeLimit);
 }
@@ -222,6 +249,45 @@ bool Simulation::UseAll() {
          Require(AllSucceed(&Client::ReadAll), "the last reads failed");
 }
 
+bool Simulation::EndMoves() {
+  return world_.loop.RunUntil([this] { return scaler_.NoMoveIsLeft(); }, kMoveLimit);
+}
+
+// Nothing is broken any more, so clients must notice nothing of one more rebalance.
+bool Simulation::ScaleWithoutFaults() {
+  if (!world_.scenario.moves) return true;
+  messages_.Probe();
+  if (!Require(Poll([this] { return messages_.AllAreConnected(); }, kProgressLimit),
+               "a proxy gets no messages from some group")) {
+    return false;
+  }
+  messages_.Rely();
+  const size_t first = log_.calls().size();
+  for (const auto& client : clients_) client->Start();
+  const bool spread = scaler_.Spread(scaler_.AnyGroups(), kMoveLimit);
+  messages_.Stop();
+  if (!Require(spread, "the last rebalance did not end") ||
+      !Require(DrainClients(), "calls without an answer")) {
+    return false;
+  }
+  world_.loop.RunFor(kPause);
+  messages_.CheckDelivered();
+  for (size_t i = first; i < log_.calls().size() && !MayStep(); ++i) {
+    const Call& call = log_.calls()[i];
+    if (call.outcome == Outcome::kDone || call.refused) continue;
+    world_.Problem(fmt::format("call #{} failed during a rebalance without faults", i));
+  }
+  return Require(Poll([this] { return world_.slots.MatchesCatalog(); }, kProgressLimit),
+                 "a group keeps slots that are not its own") &&
+         Require(AllSucceed(&Client::ReadAll), "the reads after the rebalance failed");
+}
+
+bool Simulation::Poll(const std::function<bool()>& done, seconds limit) {
+  const testing::SimLoop::Duration end = world_.loop.Now() + limit;
+  while (!done() && world_.loop.Now() < end) world_.loop.RunFor(kPause);
+  return done();
+}
+
 // A proxy may still look for the leader of a group that its clients did not need since the heal.
 // From then on nothing fails.
 bool Simulation::ReadFirst() {
@@ -233,13 +299,16 @@ bool Simulation::ReadFirst() {
   return true;
 }
 
-// Once more where log time may yet step forward, with other members or after clocks jumped: who
-// reckoned his deadline by the old one is late.
-bool Simulation::AllSucceed(void (Client::*use)()) {
+// Log time may yet step forward, with other members or after clocks jumped. A command whose
+// deadline was set by the old time is then late.
+bool Simulation::MayStep() const {
   const Scenario& scenario = world_.scenario;
-  const bool may_step = scenario.Has(Fault::kMembers) || scenario.Has(Fault::kLostDisk) ||
-                        scenario.Has(Fault::kClock);
-  return AllDo(use) || (may_step && AllDo(use));
+  return scenario.Has(Fault::kMembers) || scenario.Has(Fault::kLostDisk) ||
+         scenario.Has(Fault::kClock);
+}
+
+bool Simulation::AllSucceed(void (Client::*use)()) {
+  return AllDo(use) || (MayStep() && AllDo(use));
 }
 
 // Through each proxy, one after the other: it may be stuck where others are not.
@@ -257,6 +326,10 @@ bool Simulation::AllDo(void (Client::*use)()) {
 }
 
 bool Simulation::MetaServes() {
+  if (world_.scenario.moves) {
+    auto served = [this, before = scaler_.done()] { return scaler_.done() > before; };
+    return world_.loop.RunUntil(served, kProgressLimit);
+  }
   return std::all_of(
       cluster_.operators().begin(), cluster_.operators().end(), [this](const auto& calls) {
         auto served = [&calls, before = calls->done()] { return calls->done() > before; };
@@ -268,6 +341,7 @@ void Simulation::CheckGroups() {
   Require(MetaServes(), "meta carries out no call");
   for (size_t i = 0; i < members_.size(); ++i) {
     const ServerGroup& group = *cluster_.groups()[i];
+    if (world_.IsRetired(group.gid())) continue;
     const raftnode::Membership& members = members_[i]->members();
     auto quiet = [&] { return group.OthersAreQuiet(members); };
     Require(world_.loop.RunUntil(quiet, kSettleLimit), "a member that was removed serves still");
@@ -284,9 +358,10 @@ void Simulation::CompareReplicas() {
 }
 
 void Simulation::CompareReplicas(const ServerGroup& group, const raftnode::Membership& members) {
-  auto settled = [&] { return group.Settled(members); };
+  auto settled = [&] { return world_.IsRetired(group.gid()) || group.Settled(members); };
   if (!Require(world_.loop.RunUntil(settled, kSettleLimit), "the replicas did not catch up"))
     return;
+  if (world_.IsRetired(group.gid())) return;
   std::vector<uint64_t> digests;
   for (SimMember* member : group.Running(members)) {
     absl::StatusOr<uint64_t> digest = hashcheck::StateDigest(member->engine());
@@ -326,9 +401,12 @@ Report Simulation::MakeReport() const {
   report.changes = world_.changes;
   report.transfers = world_.transfers;
   report.snapshots = world_.snapshots;
+  report.moved_slots = moved_in_faults_;
+  report.cancels = scaler_.cancels();
+  report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   for (const Call& call : log_.calls()) {
     if (call.outcome == Outcome::kOpen) ++report.unknown;
-    if (call.outcome == Outcome::kNothing) ++report.timeouts;
+    if (call.outcome == Outcome::kNothing && !call.refused) ++report.timeouts;
   }
   report.simulated_seconds = static_cast<double>(world_.loop.Now().count()) / 1e9;
   return report;

@@ -22,6 +22,9 @@ struct Report {
   uint64_t changes = 0;            // carried out, and the next two: as World has them
   uint64_t transfers = 0;
   uint64_t snapshots = 0;
+  uint64_t moved_slots = 0;  // before all was healed
+  uint64_t cancels = 0;      // of moves
+  uint64_t retired = 0;      // groups
   double simulated_seconds = 0;
 };
 

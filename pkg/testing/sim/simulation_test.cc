@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/testing/sim/traffic.h"
+
 namespace kdb::sim {
 namespace {
 
@@ -20,6 +22,21 @@ TEST(SimulationDeterminismTest, SameSeedSameTraceOnRocksDb) {
     scenario.engine = EngineKind::kRocks;
     EXPECT_EQ(TraceOf(scenario), TraceOf(scenario));
   }
+}
+
+TEST(SimulationDeterminismTest, SameTraceWhileSlotsMove) {
+  const Scenario scenario =
+      *Scenario::FromSeed(1).With("moves=1 shards=3 upgrades=0 time=3s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_GT(report.moved_slots, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
+TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
+  const absl::StatusOr<std::string> table = MeasureTraffic(4);
+  ASSERT_TRUE(table.ok()) << table.status();
+  EXPECT_NE(table->find("| idle (10.0 s) | reports from groups | 4 |"), std::string::npos)
+      << *table;
 }
 
 TEST(SimulationDeterminismTest, OtherSeedOtherTrace) {

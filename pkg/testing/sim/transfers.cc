@@ -30,10 +30,17 @@ int64_t Number(const std::optional<std::string>& text) {
 }  // namespace
 
 // Of several groups each has all slots of some hash tags, but two keys may be in different ones.
-std::string Client::AccountKey(uint64_t account, bool first) const {
+std::string Client::AccountKey(const Scenario& scenario, uint64_t account, bool first) {
   const char side = first ? 'a' : 'b';
-  return world_.scenario.shards == 1 ? fmt::format("x{}{}", account, side)
-                                     : fmt::format("x{{{}}}{}", account, side);
+  return scenario.shards == 1 ? fmt::format("x{}{}", account, side)
+                              : fmt::format("x{{{}}}{}", account, side);
+}
+
+std::vector<std::string> Client::AccountKeys(const Scenario& scenario) {
+  std::vector<std::string> keys;
+  for (uint64_t i = 0; i < 2 * kAccounts; ++i)
+    keys.push_back(AccountKey(scenario, i / 2, i % 2 == 0));
+  return keys;
 }
 
 void Client::UseAccount() {

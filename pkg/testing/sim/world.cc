@@ -1,5 +1,6 @@
 #include "pkg/testing/sim/world.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/check.h"
@@ -24,11 +25,16 @@ void World::Problem(std::string what) {
   if (problems.size() < kMaxProblems) problems.push_back(std::move(what));
 }
 
-void World::SeenCatalog(const catalog::Catalog& catalog) {
-  const std::string bytes = catalog.SerializeAsString();
-  const auto [it, fresh] = catalogs_.try_emplace(catalog.version(), bytes);
-  KDB_CHECK(fresh || it->second == bytes, "there are two catalogs of version {}",
-            catalog.version());
+void World::SeenCatalog(const catalog::Catalog& seen) {
+  const std::string bytes = seen.SerializeAsString();
+  const auto [it, fresh] = catalogs_.try_emplace(seen.version(), bytes);
+  KDB_CHECK(fresh || it->second == bytes, "there are two catalogs of version {}", seen.version());
+  if (fresh) catalogs.Add(bytes.size());
+  if (seen.version() > catalog.version()) catalog = seen;
+}
+
+bool World::IsRetired(uint64_t gid) const {
+  return std::binary_search(catalog.retired().begin(), catalog.retired().end(), gid);
 }
 
 SimServer* World::HostAt(const std::string& address) const {

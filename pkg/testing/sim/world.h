@@ -9,6 +9,7 @@
 
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/scenario.h"
+#include "pkg/testing/sim/slot_watch.h"
 #include "pkg/testing/sim/trace.h"
 #include "pkg/testing/sim_loop.h"
 #include "pkg/testing/sim_network.h"
@@ -18,9 +19,20 @@ namespace kdb::sim {
 
 // Wall clocks begin here.
 inline constexpr int64_t kEpochMs = 1'700'000'000'000;
-inline constexpr testing::EndpointId kFirstProxy = 100;  // servers: their numbers
+inline constexpr testing::EndpointId kFirstProxy = 10'000;     // servers: their numbers
+inline constexpr testing::EndpointId kDesk = kFirstProxy - 1;  // calls to meta come from here
 
 class SimServer;
+
+struct Volume {
+  uint64_t messages = 0;
+  uint64_t bytes = 0;
+
+  void Add(size_t size) {
+    ++messages;
+    bytes += size;
+  }
+};
 
 struct World {
   World(const Scenario& scenario, bool print_trace);
@@ -32,6 +44,7 @@ struct World {
   GroupWatch& Watch(uint64_t gid) { return watches_[gid]; }
   // A version names one catalog, whoever has it.
   void SeenCatalog(const catalog::Catalog& catalog);
+  bool IsRetired(uint64_t gid) const;
 
   const Scenario scenario;
   testing::SimLoop loop;
@@ -42,12 +55,18 @@ struct World {
   std::vector<std::string> meta_seeds;
   std::vector<std::string> kv_seeds;
   std::vector<std::string> problems;
+  catalog::Catalog catalog;  // the newest that any process has had
+  SlotWatch slots{catalog};
+  Volume catalogs;  // each version once
+  Volume reports;   // from groups to meta
   // What faults set going and was carried out.
   uint64_t changes = 0;    // of members
   uint64_t transfers = 0;  // of leadership
   uint64_t snapshots = 0;  // fetched, and started from
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
+  // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.
+  std::function<bool(testing::EndpointId, const std::function<void()>& send)> hold_back;
 
  private:
   std::map<uint64_t, GroupWatch> watches_;    // by group

@@ -9,8 +9,10 @@
 #include <thread>
 
 #include "pkg/base/random.h"
+#include "pkg/shard/slot.h"
 #include "pkg/testing/sim/runner/suite.h"
 #include "pkg/testing/sim/simulation.h"
+#include "pkg/testing/sim/traffic.h"
 
 namespace kdb::sim {
 namespace {
@@ -100,6 +102,13 @@ int Replay(const std::vector<std::string>& words) {
   return report.problems.empty() ? 0 : kFailed;
 }
 
+int Traffic(int groups) {
+  const absl::StatusOr<std::string> table = MeasureTraffic(groups);
+  if (!table.ok()) return Fail(table.status());
+  fmt::print("{}", *table);
+  return 0;
+}
+
 int Main(int argc, char** argv) {
   CLI::App app("Simulates whole clusters under faults, deterministically.", "kdb-sim");
   app.require_subcommand(1);
@@ -112,7 +121,14 @@ int Main(int argc, char** argv) {
                    "A seed, with settings if need be, or what a failed run printed")
       ->required();
   replay->footer(kExitCodes);
+  int groups = 256;
+  CLI::App* traffic =
+      app.add_subcommand("traffic", "Measure meta's traffic, idle and in a rebalance");
+  traffic->add_option("--groups", groups, "Shard groups, of three servers each")
+      ->capture_default_str()
+      ->check(CLI::Range(2, int{shard::kSlots}));
   CLI11_PARSE(app, argc, argv);
+  if (traffic->parsed()) return Traffic(groups);
   return run->parsed() ? Run(std::move(flags), argv[0]) : Replay(words);
 }
 

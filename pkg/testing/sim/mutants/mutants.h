@@ -20,6 +20,11 @@ struct Mutant {
   std::string_view settings = {};
 };
 
+inline constexpr std::string_view kBusyMoves =
+    "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
+inline constexpr std::string_view kAmbushedMoves =
+    "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 gap=150ms faults=ambush";
+
 inline constexpr Mutant kMutants[] = {
     // Votes and terms.
     {"vote_before_sync", "a voter forgets its vote in a power failure, and gives another",
@@ -122,15 +127,18 @@ inline constexpr Mutant kMutants[] = {
 
     // Moves.
     {"hand_over_before_seal", "slots are handed over before the target has all their records",
-     Finder::kCluster, 500, "not linearizable"},
+     Finder::kCluster, 300, "with other data than|counts .* keys", kAmbushedMoves},
     {"last_round_before_freeze_visible", "the last round misses the writes just before the freeze",
-     Finder::kCluster, 500, "not linearizable"},
+     Finder::kCluster, 300, "with other data than|counts .* keys|not linearizable", kBusyMoves},
     {"purge_before_own", "the source deletes slots that the target does not own yet",
-     Finder::kCluster, 500, "not linearizable"},
+     Finder::kCluster, 100, "before another group owns it", kBusyMoves},
     {"old_attempt_accepted", "a deposed leader's records replace newer ones at the target",
-     Finder::kCluster, 500, "not linearizable"},
+     Finder::kCluster, 300, "goes back from|with other data than|counts .* keys", kAmbushedMoves},
     {"rev_not_lifted", "the target gives a key a version that a client has watched before",
-     Finder::kCluster, 500, "whose sum is not 0"},
+     Finder::kCluster, 100, "ahead of its group", kBusyMoves},
+    {"all_groups_without_slots",
+     "a command for all groups misses a slot that moves, or covers it twice", Finder::kCluster, 100,
+     "(DBSIZE|KEYS) (finds|shows)|NOSCRIPT", kBusyMoves},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
@@ -141,9 +149,6 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "not linearizable"},
     {"write_overtakes_read", "a client's write takes effect before its earlier read",
      Finder::kCluster, 100, "not linearizable"},
-    {"all_groups_without_slots",
-     "a command for all groups misses a slot that moves, or covers it twice", Finder::kCluster, 500,
-     "DBSIZE|FLUSHALL|not linearizable"},
 };
 
 }  // namespace kdb::sim

@@ -39,6 +39,9 @@ std::string ToJson(const Report& report) {
                       {"changes", report.changes},
                       {"transfers", report.transfers},
                       {"snapshots", report.snapshots},
+                      {"moved_slots", report.moved_slots},
+                      {"cancels", report.cancels},
+                      {"retired", report.retired},
                       {"simulated_seconds", report.simulated_seconds}};
   // Values in problems may be any bytes.
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -57,6 +60,9 @@ Report FromJson(const std::string& text) {
           .changes = json["changes"],
           .transfers = json["transfers"],
           .snapshots = json["snapshots"],
+          .moved_slots = json["moved_slots"],
+          .cancels = json["cancels"],
+          .retired = json["retired"],
           .simulated_seconds = json["simulated_seconds"]};
 }
 

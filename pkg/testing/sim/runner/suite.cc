@@ -22,6 +22,8 @@ constexpr std::chrono::seconds kProgressEvery{10};
 // check. It is about 90. Of many runs: one alone may have met the worst.
 constexpr uint64_t kLeastPercentAnswered = 60;
 constexpr uint64_t kManyRuns = 30;
+// Only a quarter of all runs moves slots, and not all of these cancel a move or retire a group.
+constexpr uint64_t kRunsWithMoves = 200;
 // More are rarely more bugs.
 constexpr size_t kMaxMinimized = 3;
 
@@ -55,9 +57,12 @@ class Suite {
   uint64_t in_faults_ = 0;   // of these
   uint64_t unknown_ = 0;
   uint64_t timeouts_ = 0;
-  uint64_t changes_ = 0;  // and the next two: as Report
+  uint64_t changes_ = 0;  // these six: as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
+  uint64_t moved_slots_ = 0;
+  uint64_t cancels_ = 0;
+  uint64_t retired_ = 0;
   double simulated_seconds_ = 0;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
@@ -86,15 +91,19 @@ std::string Suite::Weakness() const {
     return fmt::format("{} of {} commands were answered while faults went on, not {} %", in_faults_,
                        commands, kLeastPercentAnswered);
   }
-  if (options_.all_kinds && (changes_ == 0 || transfers_ == 0 || snapshots_ == 0)) {
+  if (options_.all_kinds &&
+      (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
+       (ended_ >= kRunsWithMoves && std::min({moved_slots_, cancels_, retired_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
   return "";
 }
 
 std::string Suite::CarriedOut() const {
-  return fmt::format("{} changes of members, {} transfers of leadership, {} snapshots", changes_,
-                     transfers_, snapshots_);
+  return fmt::format(
+      "{} changes of members, {} transfers of leadership, {} snapshots, {} slots moved under "
+      "faults, {} moves cancelled, {} groups retired",
+      changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_);
 }
 
 std::optional<Scenario> Suite::Next() {
@@ -114,6 +123,9 @@ void Suite::Count(uint64_t number, Result result) {
   changes_ += report.changes;
   transfers_ += report.transfers;
   snapshots_ += report.snapshots;
+  moved_slots_ += report.moved_slots;
+  cancels_ += report.cancels;
+  retired_ += report.retired;
   simulated_seconds_ += report.simulated_seconds;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];

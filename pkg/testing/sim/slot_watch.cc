@@ -1,0 +1,192 @@
+#include "pkg/testing/sim/slot_watch.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "pkg/base/check.h"
+#include "pkg/base/siphash.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/encoding.h"
+#include "pkg/redis/internal_commands.h"
+#include "pkg/storage/system_record.h"
+
+namespace kdb::sim {
+namespace {
+
+using kv::SlotState;
+
+class NotingBatch final : public storage::WriteBatch {
+ public:
+  explicit NotingBatch(std::unique_ptr<storage::WriteBatch> batch) : batch_(std::move(batch)) {}
+
+  void Put(std::string_view key, std::string_view value) override {
+    Note(key);
+    batch_->Put(key, value);
+  }
+  void Insert(std::string_view key, std::string_view value) override {
+    Note(key);
+    batch_->Insert(key, value);
+  }
+  void Delete(std::string_view key) override {
+    Note(key);
+    batch_->Delete(key);
+  }
+  void DeleteRange(std::string_view begin, std::string_view end) override {
+    const shard::Slot last = exec::SlotOfRecord(end);
+    for (shard::Slot s = exec::SlotOfRecord(begin); s <= last && s < shard::kSlots; ++s) {
+      slots_.set(s);
+    }
+    batch_->DeleteRange(begin, end);
+  }
+  void Clear() override {
+    slots_.reset();
+    batch_->Clear();
+  }
+  size_t bytes() const override { return batch_->bytes(); }
+  size_t count() const override { return batch_->count(); }
+
+  storage::WriteBatch& inner() { return *batch_; }
+  const exec::SlotSet& slots() const { return slots_; }
+
+ private:
+  void Note(std::string_view key) {
+    if (const shard::Slot slot = exec::SlotOfRecord(key); slot < shard::kSlots) {
+      slots_.set(slot);
+    } else if (key >= records_.lower && key < records_.upper) {
+      slots_.set(kv::DecodeSlotKey(key).value());
+    }
+  }
+
+  const std::unique_ptr<storage::WriteBatch> batch_;
+  const kv::KeyRange records_ = kv::SlotKeys();
+  exec::SlotSet slots_;
+};
+
+auto Progress(const kv::SlotRecord& r) { return std::tuple(r.epoch, r.move, r.attempt); }
+
+}  // namespace
+
+absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, shard::Slot slot) {
+  Seen seen;
+  std::string bytes;
+  KDB_ASSIGN_OR_RETURN(seen.has_record, state.Get(kv::SlotKey(slot), &bytes));
+  if (seen.has_record) {
+    KDB_ASSIGN_OR_RETURN(seen.record, kv::DecodeSlotRecord(bytes));
+  }
+  seen.newest_rev = seen.record.deletion;
+  const kv::KeyRange range = kv::RecordsOfSlot(slot);
+  const std::unique_ptr<storage::Iterator> it = state.NewScan(range.lower, range.upper);
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    const uint64_t hash = SipHash24({SipHash24({}, it->key()), 0}, it->value());
+    ++seen.records;
+    seen.digest += hash;
+    const auto kind = static_cast<exec::RecordKind>(it->key()[exec::kKeyPrefixBytes - 1] & 15);
+    if (kind == exec::RecordKind::kExpiry) ++seen.expiries;
+    if (kind != exec::RecordKind::kHead) continue;
+    exec::Head head;
+    KDB_CHECK(exec::DecodeHead(it->value(), &head), "slot {} has a bad head", slot);
+    ++seen.heads;
+    seen.newest_rev = std::max(seen.newest_rev, head.rev);
+    if (!head.expire_ms.has_value()) seen.lasting_digest += hash;
+  }
+  KDB_RETURN_IF_ERROR(it->status());
+  return seen;
+}
+
+absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
+                                const exec::SlotSet& slots) {
+  KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(state));
+  Group& group = groups_[gid];
+  if (system.applied_index <= group.applied) return absl::OkStatus();
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!slots[slot]) continue;
+    KDB_ASSIGN_OR_RETURN(Seen now, Read(state, slot));
+    const Seen& before = group.slots[slot];
+    const bool had_it = now.record.held() || now.record.state == SlotState::kMoved;
+    now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
+    CheckChange(gid, slot, before, now);
+    if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
+    KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
+              "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
+    group.slots[slot] = now;
+  }
+  group.applied = system.applied_index;
+  group.level = system.apply_level;
+  return absl::OkStatus();
+}
+
+void SlotWatch::CheckChange(uint64_t gid, shard::Slot slot, const Seen& before,
+                            const Seen& now) const {
+  const kv::SlotRecord &was = before.record, &is = now.record;
+  KDB_CHECK(now.has_record >= before.has_record && Progress(is) >= Progress(was),
+            "slot {} of group {} goes back from (epoch {}, move {}, attempt {}) to ({}, {}, {})",
+            slot, gid, was.epoch, was.move, was.attempt, is.epoch, is.move, is.attempt);
+  const bool stays_frozen = was.state == SlotState::kFrozen && was.move == is.move &&
+                            was.attempt == is.attempt &&
+                            (is.state == SlotState::kFrozen || is.state == SlotState::kMoved);
+  KDB_CHECK(!stays_frozen || before.digest == now.digest,
+            "slot {} of group {} has changed while it was frozen", slot, gid);
+  const bool had_data = was.held() || was.state == SlotState::kMoved;
+  const bool deleted = is.state == SlotState::kAbsent || is.state == SlotState::kImporting;
+  // The target answers `own` before its engine has the entry, so the catalog may know first.
+  KDB_CHECK(!had_data || !deleted ||
+                std::max(holders_[slot].epoch, EpochInCatalog(slot)) > before.held_epoch,
+            "group {} deletes slot {} before another group owns it", gid, slot);
+}
+
+void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint64_t rev) {
+  KDB_CHECK(now.heads == now.record.keys && now.expiries == now.record.expires,
+            "slot {} of group {} counts {} keys and {} expiries, but has {} and {}", slot, gid,
+            now.record.keys, now.record.expires, now.heads, now.expiries);
+  KDB_CHECK(now.newest_rev <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot,
+            now.newest_rev, gid, rev);
+  const Holder last = std::exchange(holders_[slot], {gid, now.record.epoch});
+  if (last.gid == 0 || last.gid == gid) return;
+  ++moved_;
+  const Seen& given = groups_[last.gid].slots[slot];
+  KDB_CHECK(!given.record.held() && last.epoch < now.record.epoch,
+            "slot {} has two owners: groups {} and {}", slot, last.gid, gid);
+  // One write of the engine may hold both `own` and the first commands after it.
+  if (given.record.state != SlotState::kMoved || now.newest_rev > given.newest_rev) return;
+  KDB_CHECK(now.lasting_digest == given.lasting_digest,
+            "group {} owns slot {} with other data than group {} handed over", gid, slot, last.gid);
+}
+
+uint64_t SlotWatch::EpochInCatalog(shard::Slot slot) const {
+  for (const catalog::SlotRange& range : catalog_.slots()) {
+    if (range.first() <= slot && slot <= range.last()) return range.epoch();
+  }
+  return 0;
+}
+
+int SlotWatch::groups_that_move() const {
+  return static_cast<int>(std::count_if(groups_.begin(), groups_.end(), [](const auto& group) {
+    return group.second.level >= redis::kMoveLevel;
+  }));
+}
+
+bool SlotWatch::MatchesCatalog() const {
+  for (const catalog::Group& listed : catalog_.groups()) {
+    const auto group = groups_.find(listed.gid());
+    if (group == groups_.end()) return false;
+    for (const catalog::SlotRange& range : catalog_.slots()) {
+      const auto due = range.gid() == listed.gid() ? SlotState::kOwned : SlotState::kAbsent;
+      for (uint32_t slot = range.first(); slot <= range.last(); ++slot) {
+        if (group->second.slots[slot].record.state != due) return false;
+      }
+    }
+  }
+  return true;
+}
+
+std::unique_ptr<storage::WriteBatch> SlotWatchedEngine::NewBatch() {
+  return std::make_unique<NotingBatch>(engine_->NewBatch());
+}
+
+absl::Status SlotWatchedEngine::Write(storage::WriteBatch& batch) {
+  auto& noted = static_cast<NotingBatch&>(batch);
+  KDB_RETURN_IF_ERROR(engine_->Write(noted.inner()));
+  return watch_.Written(gid_, *engine_, noted.slots());
+}
+
+}  // namespace kdb::sim

@@ -1,0 +1,91 @@
+// The invariants of moves (design 5), judged by what the shard groups write to their engines:
+//   1. At most one group has a slot owned or frozen, and it has all that the last one had.
+//   2. A slot's (epoch, move, attempt) only grows, and its record is never deleted.
+//   3. Nothing changes under the prefix of a frozen slot.
+//   4. A source deletes a slot only after the target owns it.
+//   5. In an owned or frozen slot, the counts match the records, and no rev exceeds the group's.
+// keyspace_checks.h has the sixth: a command for all groups covers each slot once.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "pkg/exec/executor.h"
+#include "pkg/kv/system_records.h"
+#include "pkg/testing/engine/forwarding_engine.h"
+#include "proto/catalog.pb.h"
+
+namespace kdb::sim {
+
+// It follows the newest state of each group, whichever replica writes it first. A violation ends
+// the process (KDB_CHECK). Not thread-safe.
+class SlotWatch {
+ public:
+  // `catalog`, always the newest one, outlives it.
+  explicit SlotWatch(const catalog::Catalog& catalog) : catalog_(catalog) {}
+
+  // A replica of the group has written these slots. Errors are those of reading its state.
+  absl::Status Written(uint64_t gid, const storage::Reader& state, const exec::SlotSet& slots);
+
+  // How many groups can move slots, by their apply level.
+  int groups_that_move() const;
+  // Changes of a slot's owner.
+  uint64_t moved() const { return moved_; }
+  // True if each group of the catalog owns exactly its slots, and has no records of others.
+  bool MatchesCatalog() const;
+
+ private:
+  struct Seen {
+    bool has_record = false;
+    kv::SlotRecord record;
+    uint64_t held_epoch = 0;  // when the group last had the slot owned or frozen
+    uint64_t records = 0;
+    uint64_t heads = 0;
+    uint64_t expiries = 0;
+    uint64_t newest_rev = 0;  // of a write or a deletion
+    uint64_t digest = 0;
+    uint64_t lasting_digest = 0;  // of the heads without an expiry
+  };
+  struct Group {
+    uint64_t applied = 0;
+    uint32_t level = 0;
+    std::vector<Seen> slots = std::vector<Seen>(shard::kSlots);
+  };
+  // The group that got the slot last.
+  struct Holder {
+    uint64_t gid = 0;
+    uint64_t epoch = 0;
+  };
+
+  static absl::StatusOr<Seen> Read(const storage::Reader& state, shard::Slot slot);
+  void CheckChange(uint64_t gid, shard::Slot slot, const Seen& before, const Seen& now) const;
+  void CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint64_t rev);
+  uint64_t EpochInCatalog(shard::Slot slot) const;
+
+  const catalog::Catalog& catalog_;
+  std::map<uint64_t, Group> groups_;
+  std::array<Holder, shard::kSlots> holders_{};
+  uint64_t moved_ = 0;
+};
+
+// Tells the watch which slots each write touches.
+class SlotWatchedEngine final : public storage::ForwardingEngine {
+ public:
+  // `watch` outlives it.
+  SlotWatchedEngine(SlotWatch& watch, uint64_t gid, std::unique_ptr<storage::Engine> engine)
+      : ForwardingEngine(*engine), watch_(watch), gid_(gid), engine_(std::move(engine)) {}
+
+  std::unique_ptr<storage::WriteBatch> NewBatch() override;
+  absl::Status Write(storage::WriteBatch& batch) override;
+
+ private:
+  SlotWatch& watch_;
+  const uint64_t gid_;
+  const std::unique_ptr<storage::Engine> engine_;
+};
+
+}  // namespace kdb::sim

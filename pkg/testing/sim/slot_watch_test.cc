@@ -1,0 +1,66 @@
+// Each invariant fails on states that are made up.
+#include "pkg/testing/sim/slot_watch.h"
+
+#include <gtest/gtest.h>
+
+#include "pkg/exec/encoding.h"
+#include "pkg/storage/system_record.h"
+#include "pkg/testing/engine/memory_engine.h"
+
+namespace kdb::sim {
+namespace {
+
+class SlotWatchDeathTest : public ::testing::Test {
+ protected:
+  using State = kv::SlotState;
+  static constexpr shard::Slot kSlot = 7;
+
+  // Group 1 owns the slot, which has one key, and has frozen it for move 9.
+  SlotWatchDeathTest() { Write(source_, {State::kFrozen, 1, 9, 5, 2, 1}, "v"); }
+
+  // An empty value deletes the key.
+  void Write(storage::Engine& engine, const kv::SlotRecord& record, std::string_view value,
+             uint64_t group_rev = 3) {
+    const std::unique_ptr<storage::WriteBatch> batch = engine.NewBatch();
+    std::string key, head;
+    exec::HeadKey(kSlot, "k", &key);
+    exec::EncodeHead({.rev = 3, .expire_ms = std::nullopt, .payload = value}, &head);
+    value.empty() ? batch->Delete(key) : batch->Put(key, head);
+    batch->Put(kv::SlotKey(kSlot), kv::EncodeSlotRecord(record));
+    storage::SystemRecord system;
+    system.applied_index = ++index_;
+    system.rev = group_rev;
+    batch->Put(storage::SystemRecordKey(), storage::EncodeSystemRecord(system));
+    ASSERT_TRUE(engine.Write(*batch).ok());
+  }
+  void HandOver() { Write(source_, {State::kMoved, 9, 9, 5, 2, 1}, "v"); }
+  void Purge() { Write(source_, {State::kAbsent, 9, 9, 5, 2, 0}, ""); }
+
+  const kv::SlotRecord owned_{State::kOwned, 9, 9, 5, 0, 1};
+  const catalog::Catalog catalog_;
+  SlotWatch watch_{catalog_};
+  SlotWatchedEngine source_{watch_, 1, storage::NewMemoryEngine()};
+  SlotWatchedEngine target_{watch_, 2, storage::NewMemoryEngine()};
+  uint64_t index_ = 0;
+};
+
+TEST_F(SlotWatchDeathTest, AcceptsAMoveInTheRightOrder) {
+  HandOver();
+  Write(target_, owned_, "v");
+  Purge();
+  EXPECT_EQ(watch_.moved(), 1u);
+}
+
+TEST_F(SlotWatchDeathTest, NoticesEachViolation) {
+  EXPECT_DEATH(Write(target_, owned_, "v"), "two owners");
+  EXPECT_DEATH(Write(source_, {State::kOwned, 1, 9, 4, 2, 1}, "v"), "goes back");
+  EXPECT_DEATH(Write(source_, {State::kFrozen, 1, 9, 5, 2, 1}, "w"), "while it was frozen");
+  HandOver();
+  EXPECT_DEATH(Purge(), "before another group owns it");
+  EXPECT_DEATH(Write(target_, owned_, "w"), "with other data");
+  EXPECT_DEATH(Write(target_, owned_, ""), "counts 1 keys");
+  EXPECT_DEATH(Write(target_, owned_, "v", /*group_rev=*/2), "ahead of its group");
+}
+
+}  // namespace
+}  // namespace kdb::sim
