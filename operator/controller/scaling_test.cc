@@ -62,12 +62,12 @@ TEST_F(ScalingTest, TheStatusShowsProgressAndWhatAMoveWaitsFor) {
   meta_.Step();
   meta_.Step();
   servers_.progress.set_wait(metapb::MoveProgress::TARGET);
-  servers_.progress.set_waits_for("group 1 has no leader");
+  servers_.progress.set_waits_for("a leader of group 1");
   Rounds(1);
   EXPECT_EQ(Condition("Ready"), "True Healthy");
   EXPECT_EQ(Condition("Progressing"), "True ScalingIn");
   EXPECT_THAT(Message("Progressing"), HasSubstr("312 slots left"));
-  EXPECT_THAT(Message("Progressing"), HasSubstr("group 1 has no leader"));
+  EXPECT_THAT(Message("Progressing"), HasSubstr("waits for a leader of group 1"));
   EXPECT_EQ(Status()["scaling"]["summary"], "ScalingIn: 312 slots left");
   EXPECT_EQ(Status()["groups"][1]["state"], "Joined");
   EXPECT_EQ(Status()["groups"][2]["state"], "Leaving");

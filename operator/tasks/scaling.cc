@@ -76,8 +76,8 @@ std::string DescribeMoves(const Scope& scope) {
   for (const metapb::MoveView& view : scope.moves->moves()) {
     const metapb::MoveProgress& progress = view.progress();
     if (progress.waits_for().empty() || progress.wait() == metapb::MoveProgress::ITS_TURN) continue;
-    return fmt::format("{}; the move from group {} to group {} waits: {}", text, view.move().from(),
-                       view.move().to(), progress.waits_for());
+    return fmt::format("{}; the move from group {} to group {} waits for {}", text,
+                       view.move().from(), view.move().to(), progress.waits_for());
   }
   return text;
 }
