@@ -239,10 +239,11 @@ void GroupView::SetLeadership(const Leadership& leadership) {
   leadership_ = leadership;
 }
 
-void GroupView::SetDegraded(const std::string& why) {
+void GroupView::SetDegraded(const std::string& why, bool disk_full) {
   why.empty() ? logger_->info("healthy again") : logger_->warn("degraded: {}", why);
   MutexLock lock(mu_);
   degraded_ = why;
+  degraded_by_full_disk_ = disk_full;
 }
 
 void GroupView::SetDisk(const raftnode::DiskStatus& disk) {
@@ -261,7 +262,7 @@ void GroupView::LogCordon(bool cordoned) const {
 
 std::string GroupView::DiskTrouble() const {
   MutexLock lock(mu_);
-  return disk_trouble_;
+  return degraded_by_full_disk_ ? degraded_ : disk_trouble_;
 }
 
 GroupView::Leadership GroupView::leadership() const {

@@ -90,10 +90,10 @@ class GroupView {
 
   // As raftnode::Observer tells; logged.
   void SetLeadership(const Leadership& leadership);
-  void SetDegraded(const std::string& why);
+  void SetDegraded(const std::string& why, bool disk_full);
   void SetDisk(const raftnode::DiskStatus& disk);
   void LogCordon(bool cordoned) const;
-  // What is to be said of the disk; empty: it has room.
+  // Says that the disk fills up or has refused a write; empty: it has room.
   std::string DiskTrouble() const;
 
   Leadership leadership() const;
@@ -151,6 +151,7 @@ class GroupView {
   bool noted_removed_ ABSL_GUARDED_BY(mu_) = false;
   Leadership leadership_ ABSL_GUARDED_BY(mu_);
   std::string degraded_ ABSL_GUARDED_BY(mu_);  // why; empty: it is not
+  bool degraded_by_full_disk_ ABSL_GUARDED_BY(mu_) = false;
   std::string disk_trouble_ ABSL_GUARDED_BY(mu_);
   std::optional<raft::Index> replay_target_ ABSL_GUARDED_BY(mu_);
 };

@@ -229,9 +229,10 @@ TEST_F(GroupViewTest, SaysWhyItIsNotReady) {
   EXPECT_TRUE(view_.Ready(status, 5).ok());
   status.applied = 7;  // the copy's commit index is older
   EXPECT_TRUE(view_.Ready(status, 5).ok());
-  view_.SetDegraded("the disk is full");
+  view_.SetDegraded("the disk is full", true);
   EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("the disk is full"));
-  view_.SetDegraded("");
+  EXPECT_EQ(view_.DiskTrouble(), "the disk is full");
+  view_.SetDegraded("", false);
   view_.SetDisk({.level = raftnode::DiskLevel::kWarn, .quorum_full = false, .text = "86 % used"});
   EXPECT_THAT(view_.DiskTrouble(), HasSubstr("86 % used"));
   EXPECT_TRUE(view_.Ready(status, 5).ok());

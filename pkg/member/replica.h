@@ -100,7 +100,9 @@ class Replica : protected raftnode::Observer {
   void OnTornTail(uint64_t bytes) final;
   void OnMembershipKnown() final { group_.ForgetRemoved(); }
   void OnSnapshotNeeded(std::optional<raft::Index> index) final { env_.on_snapshot_needed(index); }
-  void OnDegraded(const std::string& why) final { group_.SetDegraded(why); }
+  void OnDegraded(const std::string& why, bool disk_full) final {
+    group_.SetDegraded(why, disk_full);
+  }
   void OnCordon(bool cordoned) final { group_.LogCordon(cordoned); }
   void OnPeerHash(raft::NodeId peer, const raft::StateHash& hash) final {
     if (leads()) hash_check_.OnPeerHash(peer, hash);

@@ -408,7 +408,7 @@ void Driver::SetTrouble(Trouble trouble, const std::string& why) {
   if (!changed) return;
   std::string all;
   for (const auto& [_, text] : troubles_) all += (all.empty() ? "" : "; ") + text;
-  observer_.OnDegraded(all);
+  observer_.OnDegraded(all, troubles_.contains(Trouble::kDiskNearlyFull) || LacksRoom() != nullptr);
 }
 
 void Driver::Fail(const absl::Status& status) {

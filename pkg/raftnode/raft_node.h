@@ -89,8 +89,9 @@ class Observer {
   // once.
   virtual void OnFatal(const absl::Status& status) = 0;
   // A disk stalls or is full, or the leader has cut the entries that this member needs: it is not
-  // ready, for this reason. Empty: all is well again.
-  virtual void OnDegraded(const std::string& why) = 0;
+  // ready, for this reason. Empty: all is well again. `disk_full`: a full disk is among the
+  // reasons.
+  virtual void OnDegraded(const std::string& why, bool disk_full) = 0;
   // This member's cordon is in force or has ended; at once when it is lifted or has lapsed.
   virtual void OnCordon(bool /*cordoned*/) {}
   // How full the disks are has changed. The node itself refuses proposals at kReserve alone: what

@@ -147,7 +147,8 @@ void RaftMember::OnFatal(const absl::Status& status) {
   fatal = status;
 }
 
-void RaftMember::OnDegraded(const std::string& why) {
+void RaftMember::OnDegraded(const std::string& why, bool disk_full) {
+  degraded_by_full_disk = disk_full;
   degraded = why;
   ++degraded_changes;
 }

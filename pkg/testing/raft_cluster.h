@@ -68,6 +68,7 @@ class RaftMember : private raftnode::Observer {
   // What the observer heard.
   absl::Status fatal;
   std::string degraded;  // empty: not
+  bool degraded_by_full_disk = false;
   int degraded_changes = 0;
   raftnode::DiskStatus disk_status;
   std::vector<raft::NodeId> peer_clocks;
@@ -81,7 +82,7 @@ class RaftMember : private raftnode::Observer {
   void OnMembershipKnown() override { group.ForgetRemoved(); }
   void OnSnapshotNeeded(std::optional<raft::Index>) override {}
   void OnFatal(const absl::Status& status) override;
-  void OnDegraded(const std::string& why) override;
+  void OnDegraded(const std::string& why, bool disk_full) override;
   void OnDisk(const raftnode::DiskStatus& status) override { disk_status = status; }
   void DropTasks();
   std::vector<SimExecutor*> executors() const;

@@ -45,6 +45,7 @@ TEST(RaftNodeDisk, StalledLogGivesUpLeadershipAndRecovers) {
   old.node().Propose(Payload("slow"), [](absl::StatusOr<Payload>) {});
   RaftMember& next = cluster.AwaitLeaderOtherThan(old.id());
   EXPECT_THAT(old.degraded, HasSubstr("log disk"));
+  EXPECT_FALSE(old.degraded_by_full_disk);
   EXPECT_TRUE(old.fatal.ok());
   ASSERT_TRUE(cluster.Propose(next, "b").ok());
   old.log_executor->Resume();

@@ -40,6 +40,7 @@ TEST(RaftNodeRoom, WarnsThenRefusesGrowthThenTakesItAgain) {
   Use(cluster, only, 93);
   EXPECT_TRUE(only.disk_status.refuses_growth());
   EXPECT_THAT(only.degraded, HasSubstr("93.0 % of the disk used"));
+  EXPECT_TRUE(only.degraded_by_full_disk);
   EXPECT_TRUE(cluster.Propose(only, "a deletion").ok());
   EXPECT_TRUE(cluster.Read(only).ok());
   Use(cluster, only, 91);
@@ -201,6 +202,7 @@ TEST(RaftNodeRoom, FullDiskOfTheStateMachineIsRetried) {
   only.node().Propose(Payload("a"), [&](absl::StatusOr<Payload> r) { first = r.status(); });
   cluster.loop.RunFor(seconds(1));
   EXPECT_THAT(only.degraded, HasSubstr("no space"));
+  EXPECT_TRUE(only.degraded_by_full_disk);
   EXPECT_FALSE(first.has_value());
   EXPECT_TRUE(absl::IsResourceExhausted(cluster.Propose(only, "b").status()));
   only.machine().set_apply_fault(nullptr);

@@ -68,7 +68,7 @@ class Member final : public raftnode::Transport, public raftnode::Observer {
   void OnMembershipKnown() override {}
   void OnSnapshotNeeded(std::optional<raft::Index>) override {}
   void OnFatal(const absl::Status& status) override { ADD_FAILURE() << status; }
-  void OnDegraded(const std::string&) override {}
+  void OnDegraded(const std::string&, bool) override {}
   void OnDisk(const raftnode::DiskStatus&) override {}
 
   MemoryFileSystem fs;
