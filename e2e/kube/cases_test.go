@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/kube/kind"
 	"eraftkdb/e2e/kube/report"
 )
@@ -18,22 +19,27 @@ var cases = []struct {
 	name string
 	run  func(*env)
 }{
-	{"install", install},            // helm install; clients inside and outside; a wrong password is refused
-	{"leader", killLeaders},         // with the operator away, and with DNS away
-	{"restart", deleteAllPods},      // at once
-	{"scale", scaleProxies},         // without an error
-	{"settings", changeSettings},    // without an error
-	{"volumes", loseVolumes},        // of one member at a time
-	{"retain", deleteAndComeBack},   // then delete for good
-	{"shards", shareSlots},          // between two groups
-	{"refusals", refuseSpecs},       // with messages that help
-	{"charts", tryCharts},           // all that they can render
-	{"conditions", reportObstacles}, // that the schema cannot know
-	{"operator", killOperator},      // after each step of an install
-	{"meta", loseMeta},              // with all its volumes
+	{"install", install},                       // helm install; clients inside and outside; a wrong password is refused
+	{"leader", killLeaders},                    // with the operator away, and with DNS away
+	{"restart", deleteAllPods},                 // at once
+	{"scale", scaleProxies},                    // without an error
+	{"settings", changeSettings},               // without an error
+	{"volumes", loseVolumes},                   // of one member at a time
+	{"retain", deleteAndComeBack},              // then delete for good
+	{"shards", shareSlots},                     // between two groups
+	{"grow", growOnce},                         // from one group to two
+	{"groups", scaleOutAndIn},                  // 1, 3, 2, 1, 2
+	{"midway", disturbScaling},                 // the operator and a source's leader die, and the count changes
+	{"unschedulable", repairWhileScalingWaits}, // a new group without a node
+	{"crossgroup", holdScaleOut},               // until it is allowed
+	{"refusals", refuseSpecs},                  // with messages that help
+	{"charts", tryCharts},                      // all that they can render
+	{"conditions", reportObstacles},            // that the schema cannot know
+	{"operator", killOperator},                 // after each step of an install
+	{"meta", loseMeta},                         // with all its volumes
 }
 
-const caseLimit = 12 * time.Minute
+var caseLimit = cluster.Scaled(12 * time.Minute)
 
 // TestCases runs on the kind cluster that KDB_KIND_CLUSTER names. CASE has names of cases, separated by commas or spaces; empty: all.
 func TestCases(t *testing.T) {

@@ -9,24 +9,37 @@ import (
 func changeSettings(e *env) {
 	e.create(nil)
 	t := e.startTraffic()
-	old := map[string]bool{}
-	for _, pod := range e.pods(ofMy) {
-		old[pod.Metadata.UID] = true
-	}
+	old := e.podUIDs(ofMy)
 	debug := spec{"log-level": "debug"}
 	e.apply("my", reachable.with(spec{"config": spec{"meta": debug, "kv": debug, "proxy": debug}}))
+	e.awaitReplaced(old)
+	e.awaitWhole(allPods)
+	t.finish()
+	t.noErrors()
+}
+
+// podUIDs by name.
+func (e *env) podUIDs(selector string) map[string]string {
+	e.Helper()
+	uids := map[string]string{}
+	for _, pod := range e.pods(selector) {
+		uids[pod.Metadata.Name] = pod.Metadata.UID
+	}
+	return uids
+}
+
+// awaitReplaced waits until none of these pods is left.
+func (e *env) awaitReplaced(old map[string]string) {
+	e.Helper()
 	e.until(recovery, "all pods are new ones", func() string {
 		var left []string
-		for _, pod := range e.pods(ofMy) {
-			if old[pod.Metadata.UID] {
-				left = append(left, pod.Metadata.Name)
+		for name, uid := range e.podUIDs(ofMy) {
+			if old[name] == uid {
+				left = append(left, name)
 			}
 		}
 		return strings.Join(left, ", ")
 	})
-	e.awaitWhole(allPods)
-	t.finish()
-	t.noErrors()
 }
 
 // loseVolumes of one member of each group: it gets a copy of its group's data. That of the shard group is the leader.
@@ -34,22 +47,28 @@ func loseVolumes(e *env) {
 	e.create(nil)
 	t := e.startTraffic()
 	for _, pod := range []string{"my-meta-1", e.leader(1).Metadata.Name} {
-		claim := "data-" + pod
-		lost := e.claim(claim)
-		e.kubectl("delete", "persistentvolumeclaim", claim, "--wait=false")
-		e.kubectl("delete", "pod", pod, "--wait=false")
-		e.until(recovery, claim+" is a new one", func() string {
-			if now := e.claim(claim); now == "" || now == lost {
-				return fmt.Sprintf("%q", now)
-			}
-			return ""
-		})
+		e.loseVolume(pod)
 		e.awaitWhole(allPods)
 	}
 	if members := e.kdb("my").Status.Members; members != "6/6" {
 		e.Errorf("of the members are well: %s", members)
 	}
 	t.finish()
+}
+
+// loseVolume returns when the pod has a new claim.
+func (e *env) loseVolume(pod string) {
+	e.Helper()
+	claim := "data-" + pod
+	lost := e.claim(claim)
+	e.kubectl("delete", "persistentvolumeclaim", claim, "--wait=false")
+	e.kubectl("delete", "pod", pod, "--wait=false")
+	e.until(recovery, claim+" is a new one", func() string {
+		if now := e.claim(claim); now == "" || now == lost {
+			return fmt.Sprintf("%q", now)
+		}
+		return ""
+	})
 }
 
 // claim returns the UID of a volume claim; empty: there is none.

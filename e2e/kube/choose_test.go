@@ -15,10 +15,7 @@ func TestChoose(t *testing.T) {
 
 func TestOwnerOf(t *testing.T) {
 	groups := []group{{GID: 1}, {GID: 2}}
-	groups[0].Slots = append(groups[0].Slots, struct {
-		First int `json:"first"`
-		Last  int `json:"last"`
-	}{0, 511})
+	groups[0].Slots = []slotRange{{0, 511}}
 	for slot, want := range map[int]int{0: 1, 511: 1, 512: 0} {
 		if got := ownerOf(groups, slot); got != want {
 			t.Errorf("slot %d: group %d, want %d", slot, got, want)

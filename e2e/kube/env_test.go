@@ -31,6 +31,7 @@ type env struct {
 	dir       string // for what is kept of a failure
 	row       *report.Case
 	traffic   *traffic // nil before there is any
+	service   string   // by which clients outside connect; empty: my-proxy
 }
 
 // makeNamespace is strict: every pod must meet the restricted Pod Security Standard.
@@ -161,8 +162,11 @@ func (e *env) manifest(name string, s spec) string {
 	if s["image"] == nil {
 		delete(s, "image")
 	}
-	text, err := json.Marshal(map[string]interface{}{"apiVersion": "kdb.eraft.io/v1alpha1", "kind": "KDBCluster",
-		"metadata": map[string]string{"name": name}, "spec": s})
+	return e.json(spec{"apiVersion": "kdb.eraft.io/v1alpha1", "kind": "KDBCluster", "metadata": spec{"name": name}, "spec": s})
+}
+
+func (e *env) json(object spec) string {
+	text, err := json.Marshal(object)
 	if err != nil {
 		e.Fatal(err)
 	}

@@ -22,11 +22,13 @@ type traffic struct {
 
 // group of shards, as `kdbctl shard query` has it.
 type group struct {
-	GID   int `json:"gid"`
-	Slots []struct {
-		First int `json:"first"`
-		Last  int `json:"last"`
-	} `json:"slots"`
+	GID   int         `json:"gid"`
+	Slots []slotRange `json:"slots"`
+}
+
+type slotRange struct {
+	First int `json:"first"`
+	Last  int `json:"last"`
 }
 
 func (g *group) owns(slot int) bool {
@@ -73,10 +75,14 @@ func (e *env) address() string {
 		e.Fatal(err)
 	}
 	var service kind.Service
-	e.get(&service, "service", "my-proxy")
+	name := "my-proxy"
+	if e.service != "" {
+		name = e.service
+	}
+	e.get(&service, "service", name)
 	port := service.NodePort("redis")
 	if port == 0 {
-		e.Fatal("the Service my-proxy has no NodePort named redis")
+		e.Fatalf("the Service %s has no NodePort named redis", name)
 	}
 	return fmt.Sprintf("%s:%d", node, port)
 }
@@ -97,8 +103,21 @@ func (e *env) password() string {
 // startTraffic works until finish.
 func (e *env) startTraffic() *traffic {
 	e.Helper()
-	t := &traffic{e: e}
-	e.kdbctl(&t.groups, "shard", "query")
+	return e.startTrafficOn(e.groups())
+}
+
+// groups of shards, as meta has them now.
+func (e *env) groups() []group {
+	e.Helper()
+	var groups []group
+	e.kdbctl(&groups, "shard", "query")
+	return groups
+}
+
+// startTrafficOn keeps keys busy in the slots of each of these groups, whose ids count from 1.
+func (e *env) startTrafficOn(groups []group) *traffic {
+	e.Helper()
+	t := &traffic{e: e, groups: groups}
 	t.Load = workload.New(workload.Options{Proxies: []string{e.address()}, Password: e.password(), Seed: time.Now().UnixNano(),
 		Groups: len(t.groups), GroupOf: func(slot int) int { return ownerOf(t.groups, slot) }})
 	t.Start()

@@ -117,6 +117,10 @@ type KDB struct {
 		Groups             []struct {
 			GID int `json:"gid"`
 		} `json:"groups"`
+		Scaling struct {
+			Reason    string `json:"reason"`
+			SlotsLeft int    `json:"slotsLeft"`
+		} `json:"scaling"`
 		Conditions []Condition `json:"conditions"`
 	} `json:"status"`
 }
@@ -129,6 +133,17 @@ func (k *KDB) Trouble() string {
 		return fmt.Sprintf("the operator has seen generation %d of %d", k.Status.ObservedGeneration, k.Metadata.Generation)
 	case ready.Status != "True":
 		return ready.String()
+	}
+	return ""
+}
+
+// Unfinished says what the operator still has to do; empty: nothing, and the cluster is Ready.
+func (k *KDB) Unfinished() string {
+	if trouble := k.Trouble(); trouble != "" {
+		return trouble
+	}
+	if progressing := ConditionOf(k.Status.Conditions, "Progressing"); progressing.Status != "False" {
+		return progressing.String()
 	}
 	return ""
 }
