@@ -90,7 +90,8 @@ absl::Status Importer::Run(const redis::Command& command, std::string_view argum
       Own(*import);
       break;
   }
-  done ? reply.Integer(log_time_ms_) : reply.Error(kMalformedImport);
+  done ? reply.Simple(fmt::format("OK {} {}", log_time_ms_, *env_.rev))
+       : reply.Error(kMalformedImport);
   return absl::OkStatus();
 }
 

@@ -25,8 +25,8 @@ class Importer {
   Importer(exec::Environment& env, Slots& slots, int64_t& log_time_ms)
       : env_(env), slots_(slots), log_time_ms_(log_time_ms) {}
 
-  // Replies with the group's log time, or with an error if it changed nothing. A status other than
-  // OK is the engine's.
+  // Replies with the group's log time and rev, or with an error if it changed nothing. A status
+  // other than OK is the engine's.
   absl::Status Run(const redis::Command& command, std::string_view argument,
                    resp::ReplyWriter& reply);
 

@@ -58,7 +58,7 @@ class TestGroup {
     wire::Op op;
     op.commands.push_back({(own ? redis::kKdbOwn : redis::kKdbImport).name, argument});
     const std::string reply = Run(op);
-    return reply.starts_with(':') ? "OK" : reply.substr(1, reply.find(' ') - 1);
+    return reply.substr(1, reply.find(' ') - 1);
   }
 
   SlotRecord Record(shard::Slot slot) { return Slots::Load(replica.engine())->record(slot); }

@@ -2,22 +2,26 @@
 
 #include <fmt/format.h>
 
-#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "pkg/redis/internal_commands.h"
-#include "pkg/redis/parse.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
 namespace {
 
-absl::StatusOr<int64_t> ParseImportReply(std::string_view reply) {
+absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply) {
   constexpr size_t kFrame = 3;  // the type's byte and the newline
   const std::string text(reply.size() < kFrame ? reply : reply.substr(1, reply.size() - kFrame));
-  if (const std::optional<int64_t> time = redis::ParseInteger(text); time && reply[0] == ':') {
-    return *time;
+  const std::vector<std::string> words = absl::StrSplit(text, ' ');
+  if (ImportSender::Answer answer; words.size() == 3 && words[0] == "OK" &&
+                                   absl::SimpleAtoi(words[1], &answer.log_time_ms) &&
+                                   absl::SimpleAtoi(words[2], &answer.rev)) {
+    return answer;
   }
   if (text.starts_with("OOM")) return absl::ResourceExhaustedError(text);
   if (text.starts_with(wire::kImportLevel) || IsUpgradeReply(reply)) {
@@ -42,7 +46,7 @@ void ImportSender::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
 
 void ImportSender::Send(uint64_t gid, const wire::Import& import, Done done) {
   auto finish = [&executor = executor_,
-                 done = std::move(done)](absl::StatusOr<int64_t> result) mutable {
+                 done = std::move(done)](absl::StatusOr<Answer> result) mutable {
     executor.Post([done = std::move(done), result = std::move(result)]() mutable { done(result); });
   };
   if (table_ == nullptr || table_->group(gid) == nullptr) {

@@ -16,13 +16,18 @@ namespace kdb::routing {
 // Not thread-safe: all of it runs on the executor.
 class ImportSender {
  public:
-  // The group's log time when it executed the op, in ms. Errors:
+  // The group's state after the op.
+  struct Answer {
+    int64_t log_time_ms = 0;
+    uint64_t rev = 0;  // grows with every write of a client
+  };
+  // Errors:
   //   FAILED_PRECONDITION  the slots are not in that attempt, or the op is malformed
   //   UNIMPLEMENTED        the group's apply level is too low
   //   RESOURCE_EXHAUSTED   the group has no room
   //   UNAVAILABLE          no answer in time, or no such group; the op may have been executed
   // An op can fail although the next one succeeds.
-  using Done = absl::AnyInvocable<void(absl::StatusOr<int64_t>)>;
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Answer>)>;
 
   // All references outlive the sender.
   ImportSender(ShardLinkFactory& links, Executor& executor, const Clock& clock, Random random);

@@ -14,6 +14,9 @@ namespace {
 using Progress = metapb::MoveProgress;
 
 constexpr int kMostThrottleSteps = 3;  // each halves the batches that are taken
+constexpr size_t kSmallOpDivisor = 4;
+// An op that met an election took long, but was no work.
+constexpr std::chrono::milliseconds kLongestPause{200};
 
 }  // namespace
 
@@ -75,8 +78,11 @@ void MoveAttempt::StartRound() {
 }
 
 void MoveAttempt::Pump() {
-  while (!round_->done() && in_flight_ < parts_.options.ops_in_flight) {
-    const absl::StatusOr<std::string> changes = round_->Next(parts_.options.op_bytes);
+  // Clients of the target wait while it executes an op.
+  const size_t window = HoldsBack() ? 1 : parts_.options.ops_in_flight;
+  const size_t op_bytes = parts_.options.op_bytes / (HoldsBack() ? kSmallOpDivisor : 1);
+  while (!round_->done() && in_flight_ < window) {
+    const absl::StatusOr<std::string> changes = round_->Next(op_bytes);
     if (!changes.ok()) return OnReadError(changes.status());
     if (rounds_ == 1) keys_sent_ = round_->keys();
     if (changes->empty()) continue;
@@ -89,6 +95,10 @@ void MoveAttempt::Pump() {
   if (!round_->done()) return;
   if (phase_ == Phase::kLastRound) return Seal();
   if (in_flight_ == 0) EndRound();
+}
+
+bool MoveAttempt::HoldsBack() const {
+  return phase_ == Phase::kRounds && stalled_rounds_ == 0 && pacer_.holds_back();
 }
 
 void MoveAttempt::EndRound() {
@@ -156,25 +166,32 @@ void MoveAttempt::Send(const wire::Import& import) {
   if (in_flight_++ == 0) last_heard_ = parts_.clock.Monotonic();
   parts_.sender.Send(portion_.to, import,
                      lifetime_.Guard([this, sent_ms = parts_.source.LogNowMs()](
-                                         const absl::StatusOr<int64_t>& target_ms) {
-                       OnAnswer(target_ms, sent_ms);
-                     }));
+                                         const auto& answer) { OnAnswer(answer, sent_ms); }));
 }
 
 // A log time that is ahead would spread to the target, or expire the keys there too early.
-void MoveAttempt::OnAnswer(const absl::StatusOr<int64_t>& target_ms, int64_t sent_ms) {
+void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer,
+                           int64_t sent_ms) {
   --in_flight_;
-  last_heard_ = parts_.clock.Monotonic();
-  if (!target_ms.ok()) return Finish(ObstacleAtTarget(portion_.to, target_ms.status()));
-  const int64_t skew_ms = std::max(sent_ms - *target_ms, *target_ms - parts_.source.LogNowMs());
+  const Clock::Duration now = parts_.clock.Monotonic();
+  const Clock::Duration took = now - std::exchange(last_heard_, now);
+  if (!answer.ok()) return Finish(ObstacleAtTarget(portion_.to, answer.status()));
+  pacer_.Observe(now, parts_.source.state().stats().rev + answer->rev);
+  const int64_t target_ms = answer->log_time_ms;
+  const int64_t skew_ms = std::max(sent_ms - target_ms, target_ms - parts_.source.LogNowMs());
   if (skew_ms > parts_.options.max_skew.count()) {
     return Finish(
         Obstacle{Progress::CLOCKS,
                  fmt::format("the clocks: the log time of group {} is {} s {} that of the source",
                              portion_.to, (skew_ms + 500) / 1000,
-                             *target_ms < sent_ms ? "behind" : "ahead of")});
+                             target_ms < sent_ms ? "behind" : "ahead of")});
   }
   if (phase_ == Phase::kAsking) return Export();
+  if (HoldsBack() && in_flight_ == 0 && !round_->done()) {
+    return parts_.executor.PostAfter(
+        std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
+        lifetime_.Guard([this] { Pump(); }));
+  }
   if (phase_ == Phase::kRounds || phase_ == Phase::kLastRound) return Pump();
   if (phase_ == Phase::kSealed && in_flight_ == 0) HandOver();
 }

@@ -17,6 +17,7 @@
 #include "pkg/kv/round_reader.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/routing/import_sender.h"
+#include "pkg/server/move_pacer.h"
 #include "pkg/server/move_source.h"
 #include "pkg/server/step_log.h"
 #include "proto/meta.pb.h"
@@ -82,6 +83,8 @@ class MoveAttempt {
   void StartRound();
   // Sends as much of the round as may be in flight, and goes on when all is acknowledged.
   void Pump();
+  // Whether the round makes room for clients. One that has to catch up with them does not.
+  bool HoldsBack() const;
   void EndRound();
   // Whether to freeze with so much left. Slows clients down if the rounds do not catch up.
   bool CaughtUp(const kv::DirtySize& rest);
@@ -91,7 +94,7 @@ class MoveAttempt {
 
   wire::Import NewImport(wire::ImportKind kind) const;
   void Send(const wire::Import& import);
-  void OnAnswer(const absl::StatusOr<int64_t>& target_ms, int64_t sent_ms);
+  void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer, int64_t sent_ms);
   void Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then);
   void OnReadError(const absl::Status& error);
   void Finish(std::optional<Obstacle> obstacle);
@@ -106,6 +109,7 @@ class MoveAttempt {
   raft::Index attempt_ = 0;  // the index of its export
   std::optional<kv::RoundReader> round_;
   int rounds_ = 0;
+  MovePacer pacer_;
   size_t in_flight_ = 0;
   Clock::Duration last_heard_{};
   size_t least_rest_ = SIZE_MAX;  // in bytes, after any round so far

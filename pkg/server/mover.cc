@@ -135,8 +135,7 @@ void Mover::Announce(HandedOver handed_over) {
                          .slots = handed_over.slots};
   const uint64_t to = handed_over.to;
   Sender().Send(to, own,
-                in_term_.Guard([this, handed_over = std::move(handed_over)](
-                                   const absl::StatusOr<int64_t>& answer) {
+                in_term_.Guard([this, handed_over = std::move(handed_over)](const auto& answer) {
                   OnAnnounced(handed_over, answer.status());
                 }));
 }
