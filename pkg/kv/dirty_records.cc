@@ -43,14 +43,15 @@ class DirtyRecords::Noter final : public storage::WriteBatch {
   DirtyRecords& owner_;
 };
 
-void DirtyRecords::Start(std::span<const shard::Slot> slots) {
-  Stop();
+void DirtyRecords::Start(std::span<const shard::Slot> slots, bool shared_sent) {
   MutexLock lock(mu_);
+  slots_.reset();
+  dirty_.erase(dirty_.begin(), dirty_.lower_bound(shard::kSystemSlot));
   for (shard::Slot slot : slots) {
     slots_.set(slot);
     dirty_[slot].all = true;  // `begin` has emptied it at the target
   }
-  dirty_[shard::kSystemSlot] = Replaced(shard::kSystemSlot);
+  if (!shared_sent) dirty_[shard::kSystemSlot] = Replaced(shard::kSystemSlot);
   size_.all = true;
   following_ = true;
 }

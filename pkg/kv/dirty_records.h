@@ -39,8 +39,9 @@ class DirtyRecords {
   // When the keys take more memory than `max_bytes`, slots become dirty as a whole instead.
   explicit DirtyRecords(size_t max_bytes) : max_bytes_(max_bytes) {}
 
-  // Follows these slots from now on. They are dirty as a whole, and so are the shared records.
-  void Start(std::span<const shard::Slot> slots);
+  // Follows these slots from now on. They are dirty as a whole, and so are the shared records,
+  // unless `shared_sent`: the target has got all of those that Take returned since the last Stop.
+  void Start(std::span<const shard::Slot> slots, bool shared_sent = false);
   void Stop();
   // Notes the changes of `written`. Call it after the engine has them: a reader that calls Take and
   // then takes a snapshot sees each change in that snapshot, or in the next Take.

@@ -37,6 +37,9 @@ Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error) {
   if (absl::IsUnimplemented(error)) {
     return {Progress::UPGRADE, fmt::format("the upgrade of all members of group {}", gid)};
   }
+  if (absl::IsUnavailable(error)) {
+    return {Progress::TARGET, fmt::format("a leader of group {} that answers", gid)};
+  }
   return {Progress::TARGET, fmt::format("group {}: {}", gid, std::string(error.message()))};
 }
 
@@ -50,10 +53,7 @@ MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)
   Send(question);
 }
 
-MoveAttempt::~MoveAttempt() {
-  parts_.source.state().dirty().Stop();
-  parts_.source.Throttle(1);
-}
+MoveAttempt::~MoveAttempt() { parts_.source.Throttle(1); }
 
 Clock::Duration MoveAttempt::Silence() const {
   return in_flight_ == 0 ? Clock::Duration::zero() : parts_.clock.Monotonic() - last_heard_;
@@ -63,7 +63,7 @@ void MoveAttempt::Export() {
   Log(kv::MoveStep::Kind::kExport, [this](raft::Index index) {
     attempt_ = index;
     phase_ = Phase::kRounds;
-    parts_.source.state().dirty().Start(portion_.slots);
+    parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
     Send(NewImport(wire::ImportKind::kBegin));
     StartRound();
   });

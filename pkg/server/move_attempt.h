@@ -59,6 +59,7 @@ class MoveAttempt {
     uint64_t to = 0;
     std::vector<shard::Slot> slots;
     std::chrono::milliseconds freeze_limit{0};
+    bool shared_sent = false;  // the attempt before brought the target the scripts
   };
   // Runs once, in a task of its own. Without an obstacle the slots were handed over.
   using Done = absl::AnyInvocable<void(std::optional<Obstacle>)>;

@@ -79,7 +79,9 @@ std::optional<MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& at
         .kind = MoveStep::Kind::kExport, .move = some.move, .peer = some.to, .slots = some.slots};
   }
   some = FirstGroup(facts, [&](shard::Slot slot, const SlotRecord& record) {
-    return record.state == SlotState::kImporting && HasLeftMove(facts, slot, record.move);
+    // The catalog can show the slot as this group's before reads see that `own` is applied.
+    return record.state == SlotState::kImporting && HasLeftMove(facts, slot, record.move) &&
+           facts.table.owner(slot).epoch != record.move;
   });
   if (!some.slots.empty()) {
     return MoveStep{.kind = MoveStep::Kind::kDrop, .move = some.move, .slots = some.slots};

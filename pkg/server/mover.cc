@@ -173,7 +173,8 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts) {
         MoveAttempt::Parts{options_, parts_.source, Sender(), parts_.executor, parts_.clock,
                            metrics_},
         MoveAttempt::Portion{move.index(), move.to(), std::move(slots),
-                             options_.freeze_limit * (1 << misses)},
+                             options_.freeze_limit * (1 << misses),
+                             shared_sent_ == MoveId(move.index(), move.to())},
         [this](const std::optional<Obstacle>& obstacle) {
           EndAttempt(obstacle);
           Look();
@@ -194,8 +195,10 @@ void Mover::EndAttempt(const std::optional<Obstacle>& obstacle) {
     history.obstacle = {};
     history.failures = 0;
     history.missed_freezes = 0;
+    shared_sent_ = id;
     return;
   }
+  StopNoting();
   if (attempt->exported()) metrics_.given_up.Increment();
   if (obstacle->wait == metapb::MoveProgress::NOTHING) return;  // cancelled
   if (frozen_since_) ++history.missed_freezes;
@@ -263,7 +266,7 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
   if (parts_.source.state().stats().apply_level < redis::kMoveLevel) {
     obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
   } else if (silence > kNoticeableSilence) {
-    obstacle = {metapb::MoveProgress::TARGET, fmt::format("an answer of group {}", id.second)};
+    obstacle = ObstacleAtTarget(id.second, absl::UnavailableError(""));
   } else if (obstacle.text.empty() && !attempted && id != unannounced_ &&
              (attempt_ != nullptr || unannounced_)) {
     obstacle = {metapb::MoveProgress::ITS_TURN, "its turn"};
@@ -284,8 +287,15 @@ routing::ImportSender& Mover::Sender() {
 // A session that does not hear of this expires by itself.
 void Mover::RetireSender() {
   if (sender_ == nullptr) return;
+  StopNoting();
   sender_->CloseSessions();
   sender_.reset();
+}
+
+// Changes of scripts are noted from one portion to the next, so that each is sent once per move.
+void Mover::StopNoting() {
+  parts_.source.state().dirty().Stop();
+  shared_sent_.reset();
 }
 
 }  // namespace kdb::server

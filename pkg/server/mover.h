@@ -36,6 +36,7 @@ class Mover {
     std::function<void(std::vector<metapb::MoveReport>, bool urgent)> on_report;
   };
   Mover(const MoverOptions& options, Parts parts);
+  ~Mover() { StopNoting(); }
   Mover(const Mover&) = delete;
   Mover& operator=(const Mover&) = delete;
 
@@ -72,6 +73,7 @@ class Mover {
   void FillProgress(const MoveId& id, metapb::MoveProgress& progress);
   routing::ImportSender& Sender();
   void RetireSender();
+  void StopNoting();
 
   const MoverOptions options_;
   const Parts parts_;
@@ -90,7 +92,8 @@ class Mover {
   std::optional<Clock::Duration> announcing_since_;
   std::optional<MoveId> unannounced_;  // its slots are handed over, and nobody serves them yet
   std::optional<Clock::Duration> frozen_since_;
-  size_t reported_news_ = 0;  // moved slots and ended moves in the last report
+  std::optional<MoveId> shared_sent_;  // the last attempt was of this move, and succeeded
+  size_t reported_news_ = 0;           // moved slots and ended moves in the last report
   bool reported_moves_ = false;
   std::unique_ptr<routing::ImportSender> sender_;
   std::unique_ptr<MoveAttempt> attempt_;

@@ -44,11 +44,12 @@ class FakeGroup final : public MoveSource {
     loop_.After(kCommitTime, [this] { EXPECT_TRUE(state_->Commit().ok()); });
     return results.at(0);
   }
-  // The reply to a command of one key; empty: the group does not serve its slot.
-  std::string Run(const wire::CommandArgs& args) {
+  // The reply to a command of one key, which is its first argument unless given. Empty: the group
+  // does not serve its slot.
+  std::string Run(const wire::CommandArgs& args, std::string_view key = {}) {
     wire::Op op;
     op.resume = true;
-    op.slots = {shard::SlotOf(args.at(1))};
+    op.slots = {shard::SlotOf(key.empty() ? args.at(1) : key)};
     op.commands.push_back(args);
     wire::BatchBuilder batch;
     batch.AddOp(op);

@@ -40,6 +40,20 @@ TEST_F(MoverTest, MovesInPortionsAndPurgesOnceAtTheEnd) {
   EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 
+TEST_F(MoverTest, EachScriptIsSentOncePerMove) {
+  const std::string large = "return 1 --" + std::string(100'000, 'x');
+  const std::string first = group(1).Run({"SCRIPT", "LOAD", large}).substr(5, 40);
+  std::string second;
+  Before(group(1), Kind::kHandOver, [&] {
+    second = group(1).Run({"SCRIPT", "LOAD", "return 2"}).substr(5, 40);
+  });
+  Plan(2, {"a", "b", "c", "d", "e"});
+  ASSERT_TRUE(RunToTheEnd());
+  EXPECT_LT(Counted("kdb_move_bytes_total"), 101'000);
+  EXPECT_EQ(group(2).Run({"EVALSHA", first, "0"}, "a"), ":1\r\n");
+  EXPECT_EQ(group(2).Run({"EVALSHA", second, "0"}, "a"), ":2\r\n");
+}
+
 TEST_F(MoverTest, TheWriteJustBeforeTheFreezeArrives) {
   Before(group(1), Kind::kFreeze, [this] { EXPECT_EQ(group(1).Run({"INCR", "a"}), ":1\r\n"); });
   Plan(2, {"a"});
