@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/exec/call.h"
+#include "pkg/redis/internal_commands.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -16,6 +17,11 @@ constexpr int kHashBits = 48;
 constexpr int64_t kMaxVisits = 10000;
 // A call ends with the key that takes its keys beyond this, as if COUNT had been smaller.
 constexpr size_t kMaxPageBytes = 4 << 20;
+
+// A script cannot go on at another group, so it sees this group's keys as if they were all.
+bool SkipsOtherGroups(const Environment& env) {
+  return env.metered && env.level >= redis::kMoveLevel;
+}
 
 class Scanner {
  public:
@@ -32,6 +38,7 @@ class Scanner {
     uint64_t hash = *cursor & kHash48Max;
     for (uint64_t slot = *cursor >> kHashBits; slot < shard::kSlots; ++slot, hash = 0) {
       *cursor = slot << kHashBits | hash;
+      if (!call_.env.owned[slot] && SkipsOtherGroups(call_.env)) continue;
       if (!call_.env.owned[slot]) return absl::OkStatus();  // another group goes on there
       if (call_.env.counts.Keys(slot) == 0) continue;
       KDB_ASSIGN_OR_RETURN(bool whole, VisitSlot(slot, &hash));
@@ -94,7 +101,7 @@ absl::Status Scan(Call& call) {
   KDB_ASSIGN_OR_REPLY(redis::ScanOptions options, redis::ParseScan(call.args));
   uint64_t cursor = options.cursor;
   const uint64_t slot = cursor >> kHashBits;
-  if (slot < shard::kSlots && !call.env.owned[slot]) {
+  if (slot < shard::kSlots && !call.env.owned[slot] && !SkipsOtherGroups(call.env)) {
     return ReplyError(call, "TRYAGAIN the slot of this cursor is not served here");
   }
   Scanner scanner(call, options);

@@ -192,6 +192,25 @@ TEST_F(MoveTest, AScriptThatNeedsAnotherSlotLeavesNothingBehind) {
   EXPECT_EQ(a_.Read("GET s"), "$2\r\n10\r\n");
 }
 
+TEST_F(MoveTest, NoLaterOpOfTheSessionPassesARefusedScript) {
+  wire::Op later = CommandOp("SET other new");
+  later.resume = true;
+  move_.Begin();
+  move_.Freeze();
+  EXPECT_THAT(a_.Send({ScriptOp("return redis.call('keys', '*')", "s"), later}),
+              ElementsAre("frozen", "frozen"));
+  EXPECT_THAT(a_.Send({CommandOp("SET third new")}), ElementsAre("frozen"));
+  EXPECT_THAT(a_.Send({later}), ElementsAre("+OK\r\n"));
+}
+
+TEST_F(MoveTest, AScanInAScriptPassesOverSlotsOfOtherGroups) {
+  a_.Run("MSET m 1 s 1");
+  move_.RunAll();
+  const std::string_view scan = "return redis.call('scan', 0, 'count', 100)";
+  EXPECT_EQ(a_.Run(ScriptOp(scan, "s")), "*2\r\n$1\r\n0\r\n*1\r\n$1\r\ns\r\n");
+  EXPECT_EQ(b_.Run(ScriptOp(scan, "m")), "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nm\r\n");
+}
+
 // A replica that restarts looks at every slot, so one that runs on has to do the same.
 TEST_F(MoveTest, KeysOfASlotThatWasFrozenStillExpire) {
   a_.Run("SET m 1 PX 10");

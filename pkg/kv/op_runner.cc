@@ -13,6 +13,7 @@
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/internal_commands.h"
+#include "pkg/redis/runs_script.h"
 #include "pkg/resp/reply_writer.h"
 
 namespace kdb::kv {
@@ -26,6 +27,13 @@ bool RunsOnShards(const redis::Command& command) {
   return command.route != redis::Route::kProxy && command.route != redis::Route::kCatalog;
 }
 
+bool HasScript(const wire::Op& op) {
+  return std::any_of(op.commands.begin(), op.commands.end(), [](const wire::CommandArgs& args) {
+    const redis::Command* command = redis::FindCommand(args[0]);
+    return command != nullptr && redis::RunsScript(*command);
+  });
+}
+
 bool IsRefusal(wire::ResultCode code) {
   return code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
          code == wire::ResultCode::kFrozen;
@@ -36,10 +44,15 @@ bool IsRefusal(wire::ResultCode code) {
 absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results) {
   result_ = {};
   reply_.clear();
-  if (op.resume) SetRefused(op, false);
+  if (op.resume && !holds_batch_) SetRefused(op, false);
   KDB_RETURN_IF_ERROR(Judge(op, room));
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
+  // A script may use any key, so no later op may pass it.
+  if (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op)) {
+    scope_.refused->set();
+    holds_batch_ = true;
+  }
   result_.reply = reply_;
   ++counts_[static_cast<size_t>(result_.code)];
   results.AddResult(result_);

@@ -89,6 +89,7 @@ class OpRunner {
   const exec::Limits limits_;
   ResultCounts& counts_;
   const WriteScope scope_;
+  bool holds_batch_ = false;  // a script was refused: no later op of the batch resumes
   exec::SlotSet claimed_;
   std::vector<int> positions_;
   std::string reply_;

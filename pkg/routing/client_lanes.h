@@ -45,9 +45,10 @@ struct ClientState {
   uint32_t references = 0;
   bool gone = false;
   Clock::Duration deadline = ClientOrder::kNoDeadline;
-  uint32_t parked = 0;                 // ops in kParked
-  uint64_t first_parked = UINT64_MAX;  // no higher than the lowest number among them
-  absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
+  uint32_t parked = 0;                        // ops in kParked
+  uint64_t first_parked = UINT64_MAX;         // no higher than the lowest number among them
+  uint64_t first_parked_script = UINT64_MAX;  // the same among those that have a script
+  absl::InlinedVector<Lane, 1> lanes;         // few: groups with commands in flight
 
   Lane* Find(uint64_t gid);
   Lane& FindOrAdd(uint64_t gid);

@@ -102,13 +102,21 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
     NoteSlots(std::span(lifts).subspan(i, 1), results[i].code);
     unserved[lifts[i]] = refused_[lifts[i]];
   }
+  bool held = false;  // behind a refused script the group refuses everything
   for (size_t i = 0; i < ops.size(); ++i) {
     const ShardOp& op = *ops[i];
     const wire::Result& result = results[lifts.size() + i];
-    const bool blocked = result.code == wire::ResultCode::kFrozen && !op.resumes && Blocked(op) &&
-                         std::none_of(op.slots.begin(), op.slots.end(),
-                                      [&unserved](shard::Slot slot) { return unserved[slot]; });
+    const bool frozen = result.code == wire::ResultCode::kFrozen;
+    const bool blocked =
+        frozen &&
+        (held || (!op.resumes && Blocked(op) &&
+                  std::none_of(op.slots.begin(), op.slots.end(),
+                               [&unserved](shard::Slot slot) { return unserved[slot]; })));
     NoteSlots(op.slots, result.code);
+    if (frozen && op.has_script()) {
+      refused_.set();
+      held = true;
+    }
     if (blocked) {
       router_.OnBlocked(std::move(ops[i]));
     } else if (early && op.rides() && result.code == wire::ResultCode::kReply) {

@@ -74,7 +74,7 @@ std::string ModelGroup::ForAllKeys(const wire::Op& op) {
 wire::Result ModelGroup::Refusal(const wire::Op& op, Session* session) {
   if (session != nullptr && !session->refused.empty()) {
     for (shard::Slot slot : op.slots) {
-      if (op.resume) session->refused.erase(slot);
+      if (op.resume && !session->held) session->refused.erase(slot);
       if (session->refused.contains(slot)) return {.code = wire::ResultCode::kFrozen};
     }
   }
@@ -111,6 +111,11 @@ void ModelGroup::Run(const wire::Op& op, Session* session, wire::BatchReplyBuild
     result = {.code = wire::ResultCode::kByIndex};
   } else if (result.code != wire::ResultCode::kReply) {
     if (session != nullptr) session->refused.insert(op.slots.begin(), op.slots.end());
+    if (session != nullptr && result.code == wire::ResultCode::kFrozen &&
+        op.commands.front()[0] == "script") {
+      for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) session->refused.insert(slot);
+      session->held = true;
+    }
   } else if (op.not_after_ms != 0 && LogTime() > op.not_after_ms) {
     result.code = wire::ResultCode::kLate;
   } else if ((op.bounded_reply || (faults_.full_read_batches && session == nullptr)) &&
@@ -150,6 +155,7 @@ std::string ModelGroup::Apply(const std::string& bytes) {
   }
   wire::BatchReplyBuilder reply;
   reply.Start(batch.header.session, batch.header.seq, LogTime());
+  state.held = false;
   for (const wire::Op& op : batch.ops) Run(op, &state, reply);
   state.last = batch.header.seq;
   return state.replies[state.last] = reply.Finish();

@@ -70,6 +70,7 @@ class ModelGroup {
     uint64_t last = 0;
     std::map<uint64_t, std::string> replies;
     std::set<shard::Slot> refused;  // slots of refused ops, until a resume
+    bool held = false;              // a script was refused: the rest of its batch cannot resume
   };
   struct SlotState {
     wire::ResultCode state = wire::ResultCode::kNotOwner;  // the answer to its ops

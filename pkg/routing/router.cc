@@ -56,12 +56,18 @@ void Router::Route(OpPtr op) {
   if (!routes_.HaveOneOwner(op->slots)) {
     // First: a part that has to wait must not hold up the others, whose slots later ops may use.
     if (op->command->route == redis::Route::kSplitKeys) return Split(std::move(op));
-    if (op->for_all_groups()) return FanOut(std::move(op));
-    if (routes_.SpanGroups(op->slots)) return AnswerHere(std::move(op), kCrossSlotReply);
+    if (op->for_all_groups()) {
+      return AwaitsEarlierScripts(*op) ? routes_.Park(std::move(op)) : FanOut(std::move(op));
+    }
+    if (routes_.SpanGroups(op->slots)) {
+      if (AwaitsProbes(*op)) return routes_.Park(std::move(op));
+      return AnswerHere(std::move(op), kCrossSlotReply);
+    }
   }
   const uint64_t gid = routes_[op->slots.front()].owner.gid;
   if (op->refused_by == gid || routes_.MustWait(*op)) return routes_.Park(std::move(op));
   op->refused_by = 0;
+  op->probed = false;
   op->gid = gid;
   Dispatch(std::move(op));
 }

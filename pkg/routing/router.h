@@ -220,6 +220,10 @@ class Router final {
   void CloseSlots(const ShardOp& op, bool pause);
   // Asks the op's group about each of its slots: `moved` does not say which one it means.
   void Probe(const ShardOp& op);
+  void SendProbe(shard::Slot slot);
+  // Whether the op has to be parked before it is answered -CROSSSLOT, or cut. A retry follows.
+  bool AwaitsProbes(ShardOp& op);
+  bool AwaitsEarlierScripts(const ShardOp& op);
   void OnProbed(OpPtr probe, const wire::Result& result);
   void ArmRefusedTimer(Clock::Duration pause);
   void RetryRefused();

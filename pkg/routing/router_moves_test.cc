@@ -123,8 +123,8 @@ TEST_F(RouterMoves, AScanFollowsTheSlotOfItsCursor) {
 TEST_F(RouterMoves, ScriptsAndTheEventsSettingGoToTheOwnersOfAllSlots) {
   ScriptedLink& one = Ready();
   MoveHalf();
-  Send("script load x");
   Send("script flush");
+  Send("script load x");
   router_->Submit(redis::kKdbSetEvents, {"kdb.setevents", "E"}, resp::Version::kResp2, client_,
                   [](const std::string&) {});
   Send("script exists x", other_);
@@ -139,7 +139,56 @@ TEST_F(RouterMoves, ScriptsAndTheEventsSettingGoToTheOwnersOfAllSlots) {
   EXPECT_THAT(TakeReplies(), ElementsAre("script exists x: *1 :0"));
 }
 
+TEST_F(RouterMoves, ScriptFlushWaitsForItsClientsEarlierCommands) {
+  ScriptedLink& one = Ready();
+  MoveHalf();
+  Send("evalsha x 1 " + a_);
+  Send("script flush");
+  RunFor(7 * kMs);
+  ASSERT_EQ(one.writes.size(), 1u);
+  EXPECT_THAT(Commands(one.writes[0]), ElementsAre("evalsha x"));
+  one.Executed(0);
+  RunFor(7 * kMs);
+  EXPECT_THAT(Commands(one.writes.at(1)), ElementsAre("script flush"));
+}
+
 // --- Refusals.
+
+TEST_F(RouterMoves, ARefusedScriptHoldsUpItsClientOnEverySlotAndNoOtherClient) {
+  ScriptedLink& link = Ready();
+  const std::string c = KeyIn(400, 499);
+  Send("eval x 0");
+  Send("set " + b_ + " 1");
+  Send("set " + c + " 1", other_);
+  Settle();
+  link.Executed(0, {frozen_, frozen_, frozen_});
+  Settle();
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("set " + c));
+  EXPECT_TRUE(Resumes(link.writes[1], 0));
+  link.Executed(1);
+  RunFor(7 * kMs);
+  EXPECT_THAT(Commands(link.writes.at(2)), ElementsAre("eval x", "set " + b_));
+}
+
+TEST_F(RouterMoves, SlotsThatMovedTogetherAreNotTakenToBeApart) {
+  ScriptedLink& one = Ready();
+  router_->SetCatalog(TableOf(2, {{1, 0, 1023}, {2, 1, 0}}));
+  Send("get " + a_, other_);
+  Settle();
+  one.ReadExecuted(0, {moved_});
+  Settle();
+  Send("msetnx " + a_ + " 1 " + b_ + " 1");
+  Settle();
+  one.ReadExecuted(1, {moved_});  // the probe of the other slot
+  EXPECT_THAT(Commands(OpenSecond().writes.at(0)), ElementsAre("msetnx " + a_));
+
+  Send("msetnx " + a_ + " 1 " + KeyIn(400, 499) + " 1");
+  Settle();
+  EXPECT_THAT(TakeReplies(), IsEmpty());
+  one.ReadExecuted(2, {TextResult(":0\r\n")});
+  RunFor(7 * kMs);
+  EXPECT_THAT(TakeReplies(), ElementsAre(HasSubstr("-CROSSSLOT")));
+}
 
 TEST_F(RouterMoves, ARefusedReadRetriesAloneAfter5Ms) {
   ScriptedLink& link = Ready();

@@ -76,10 +76,15 @@ void Router::Unpark() {
 }
 
 void Router::SweepParked(const ShardOp& expired) {
-  // One of several slots may have held up ops that need not wait for the others.
-  bool held_up = expired.slots.size() > 1;
+  // An op of several slots may have held up ops that need not wait for the others. A script waits
+  // for all of its client's older ops, and holds up all younger ones.
+  auto holds_up = [](const ShardOp& op) {
+    return op.slots.size() > 1 ||
+           (op.client != nullptr && op.client->first_parked_script != UINT64_MAX);
+  };
+  bool held_up = holds_up(expired);
   for (OpPtr& op : routes_.TakeUnwanted()) {
-    held_up |= op->slots.size() > 1;
+    held_up |= holds_up(*op);
     Release(std::move(op));
   }
   if (held_up) WantUnpark();

@@ -1,5 +1,6 @@
 // Ops that a group did not execute because a slot is frozen, has moved, or has not arrived yet.
 // README.md has the rules.
+#include <algorithm>
 #include <utility>
 
 #include "pkg/routing/router.h"
@@ -12,6 +13,8 @@ namespace {
 constexpr auto kQuickRetry = std::chrono::milliseconds(5);
 constexpr auto kSlowRetry = std::chrono::milliseconds(20);
 constexpr uint8_t kQuickRetries = 20;
+// Probes for other ops may keep a group busy for ever.
+constexpr auto kProbePatience = std::chrono::seconds(1);
 
 // A script is also refused for keys that it did not declare, and a transaction may hold one.
 bool NamesTheCause(const ShardOp& op) {
@@ -63,16 +66,46 @@ void Router::CloseSlots(const ShardOp& op, bool pause) {
 void Router::Probe(const ShardOp& op) {
   const bool known = !routes_.HaveOneOwner(op.slots) || routes_[op.slots[0]].owner.gid != op.gid;
   if (known || GroupOf(op.gid).probes > 0) return;
-  for (shard::Slot slot : op.slots) {
-    OpPtr probe = NewOp(kSlotProbe, resp::Version::kResp2, ClientRef());
-    probe->probe = true;
-    probe->done = [](const std::string& /*reply*/) {};
-    probe->args.Add(kSlotProbe.name);
-    probe->slots.push_back(slot);
-    probe->gid = op.gid;
-    Register(*probe);
-    Dispatch(std::move(probe));
+  for (shard::Slot slot : op.slots) SendProbe(slot);
+}
+
+void Router::SendProbe(shard::Slot slot) {
+  OpPtr probe = NewOp(kSlotProbe, resp::Version::kResp2, ClientRef());
+  probe->probe = true;
+  probe->done = [](const std::string& /*reply*/) {};
+  probe->args.Add(kSlotProbe.name);
+  probe->slots.push_back(slot);
+  probe->gid = routes_[slot].owner.gid;
+  Register(*probe);
+  Dispatch(std::move(probe));
+}
+
+// `moved` tells of one slot. The op's other slots may have moved together with it.
+bool Router::AwaitsProbes(ShardOp& op) {
+  auto ahead = [this](shard::Slot s) { return routes_[s].owner.epoch > table_->owner(s).epoch; };
+  auto asked = [this](shard::Slot slot) {
+    return routes_[slot].owner.gid != 0 && GroupOf(routes_[slot].owner.gid).probes > 0;
+  };
+  if (std::none_of(op.slots.begin(), op.slots.end(), ahead)) return false;
+  if (!std::exchange(op.probed, true)) {
+    for (shard::Slot slot : op.slots) {
+      if (!ahead(slot) && routes_[slot].owner.gid != 0) SendProbe(slot);
+    }
   }
+  const bool patient = clock_.Monotonic() - op.submitted < kProbePatience;
+  if (!patient || std::none_of(op.slots.begin(), op.slots.end(), asked)) return false;
+  ArmRefusedTimer(kQuickRetry);
+  return true;
+}
+
+// Each part of SCRIPT FLUSH empties its whole group. An earlier EVALSHA that another group refuses
+// could otherwise get there after it.
+bool Router::AwaitsEarlierScripts(const ShardOp& op) {
+  if (op.command->name != "script|flush" || op.client == nullptr || op.call != nullptr)
+    return false;
+  if (op.client->lanes.empty() && op.client->first_parked >= op.number) return false;
+  ArmRefusedTimer(kQuickRetry);
+  return true;
 }
 
 void Router::OnProbed(OpPtr probe, const wire::Result& result) {

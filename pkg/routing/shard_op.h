@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/runs_script.h"
 #include "pkg/routing/client_order.h"
 #include "pkg/shard/slot.h"
 #include "pkg/wire/batch.h"
@@ -101,6 +102,7 @@ struct ShardOp {
   bool rode = false;
   bool resumes = false;  // it was last encoded with the resume bit
   bool probe = false;    // no client's command: it asks whether its slot has moved
+  bool probed = false;   // probes have asked whether its slots are really apart
   bool counted = false;  // in its group's unresolved ops
   uint8_t refusals = 0;  // how often it had to rest; saturates
   // This group refused it, and gets it again only after a pause. 0: it does not rest.
@@ -132,6 +134,13 @@ struct ShardOp {
   bool walks() const {
     if (for_all_groups()) return command->group != "scripting";
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
+  }
+  // It runs a script that may write, and so may use slots that it does not name.
+  bool has_script() const {
+    auto script = [](const QueuedCommand& queued) { return redis::RunsScript(*queued.command); };
+    return redis::RunsScript(*command) ||
+           (transaction != nullptr &&
+            std::any_of(transaction->commands.begin(), transaction->commands.end(), script));
   }
   bool for_all_groups() const { return command->route == redis::Route::kAllGroups; }
   void AddSlot(shard::Slot slot) {

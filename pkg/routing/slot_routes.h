@@ -35,7 +35,8 @@ class SlotRoutes {
   bool SpanGroups(const ShardOp::Slots& slots) const;
 
   // Whether `op`, which is not parked, has to be: a slot is not open, or an older op of the client
-  // may wait for the slot and another one. That must not hold up other clients.
+  // may wait for the slot and another one. A script counts as using every slot. That must not hold
+  // up other clients.
   bool MustWait(const ShardOp& op) const;
   // The second reason alone.
   bool BehindParked(const ShardOp& op) const;
