@@ -20,6 +20,8 @@ SimMachine::SimMachine(testing::SimLoop& loop, testing::EndpointId endpoint, Eng
   for (const char* name : kNames) threads_.push_back(loop.NewExecutor(name));
   SetNormalDiskLatency();
   threads_[kApply]->SetLatency(microseconds(0), apply_delay);
+  // A drifting clock rounds a timer of 1 ns to none, and a router would then wait for it for ever.
+  threads_[kMover]->SetLatency(microseconds(0), microseconds(20));
   threads_[kWork1]->SetLatency(microseconds(0), microseconds(500));
   threads_[kWork2]->SetLatency(microseconds(0), microseconds(500));
 }

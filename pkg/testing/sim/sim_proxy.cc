@@ -34,6 +34,10 @@ void SimProxy::Start() {
 void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
   auto table = shard::SlotTable::Build(catalog);
   KDB_CHECK(table.ok(), "{}", table.status().ToString());
+  // A command for all groups skips slots without an owner, which the checks of moves would blame.
+  uint32_t owned = 0;
+  for (const catalog::SlotRange& range : catalog.slots()) owned += range.last() - range.first() + 1;
+  if (world_.scenario.moves && owned < shard::kSlots) return;
   executor_->Post([this, table = *std::move(table)] { router_->SetCatalog(table); });
 }
 
