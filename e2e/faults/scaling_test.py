@@ -22,6 +22,7 @@ BAD_INPUT = [
     (["shard", "move", "0", "5"], "group 0 is the meta group"),
     (["shard", "move", "9", "5"], "no group 9"),
     (["shard", "leave", "1"], "owns 1024 slots"),
+    (["shard", "leave", "99"], "there is no group 99"),
     (["rebalance", "--groups", "1,9"], "no group 9"),
     (["rebalance", "--groups", "0"], "group 0 is the meta group"),
     (["rebalance", "--groups", ""], "the list of groups is empty"),

@@ -11,6 +11,7 @@
 #include "pkg/base/status.h"
 #include "pkg/ctl/move_format.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/leave_group.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/slot_table.h"
 
@@ -202,7 +203,7 @@ absl::Status Cluster::Join(uint64_t gid, const std::vector<std::string>& address
 }
 
 absl::Status Cluster::Leave(uint64_t gid) {
-  KDB_RETURN_IF_ERROR(meta_.Leave(gid, options_.timeout));
+  KDB_RETURN_IF_ERROR(rpc::LeaveKnownGroup(meta_, gid, options_.timeout));
   return Done();
 }
 

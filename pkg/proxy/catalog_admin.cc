@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/base/mutex.h"
+#include "pkg/rpc/leave_group.h"
 
 namespace kdb::proxy {
 namespace {
@@ -70,7 +71,8 @@ class MetaCatalogAdmin final : public CatalogAdmin {
     });
   }
   void Leave(uint64_t gid, Done done) override {
-    Change(std::move(done), [this, gid] { return meta_.Leave(gid, kChangeTimeout); });
+    Change(std::move(done),
+           [this, gid] { return rpc::LeaveKnownGroup(meta_, gid, kChangeTimeout); });
   }
   void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) override {
     auto logged = [this, gid, slots, done = std::move(done)](absl::Status status) mutable {

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/exec/encoding.h"
 #include "pkg/server/mover_fixture_test.h"
 
 namespace kdb::server {
@@ -110,8 +109,7 @@ TEST_F(MoverTest, WaitsWhileTheLogTimesDiffer) {
 TEST_F(MoverTest, StopsAtASlotWhoseRecordsAreMissing) {
   group(1).Run({"SET", "a", "1"});
   loop_.RunFor(5ms);
-  std::string head;
-  exec::HeadKey(kSlotOfA, "a", &head);
+  const std::string head = kv::RecordsOfSlot(kSlotOfA).lower + '\0' + "a";
   auto batch = group(1).engine->NewBatch();
   batch->Delete(head);
   ASSERT_TRUE(group(1).engine->Write(*batch).ok());
