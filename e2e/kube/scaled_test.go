@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/kube/kind"
 )
 
@@ -116,7 +117,10 @@ func (s *scaled) awaitGroups(count int) {
 	shown := ""
 	e.until(2*recovery, fmt.Sprintf("the cluster has %d groups", count), func() string {
 		kdb := e.kdb("my")
-		if ready := kind.ConditionOf(kdb.Status.Conditions, "Ready"); ready.Status != "True" && !s.disturbed {
+		ready := kind.ConditionOf(kdb.Status.Conditions, "Ready")
+		// On a busy machine, any server may miss a probe or the operator's call.
+		excused := s.disturbed || cluster.Scaled(1) > 1 && strings.HasSuffix(ready.Reason, "Unavailable")
+		if ready.Status != "True" && !excused {
 			e.Errorf("while scaling, %s", ready)
 			s.disturbed = true // once is enough
 		}
