@@ -18,6 +18,8 @@ constexpr milliseconds kRetryAfterDamage{60'000};
 constexpr milliseconds kRateWindow{3000};
 constexpr milliseconds kNoticeableSilence{2000};
 constexpr int kMostFreezeDoublings = 3;
+constexpr int kRestPerFreeze = 3;  // the rest between two portions, in durations of the last freeze
+constexpr milliseconds kLongestThaw{250};
 
 // The engine compresses and does not count what is still in memory, so this is a rough guess.
 uint64_t KeysPerPortion(const kv::ShardState& state, size_t portion_bytes) {
@@ -147,6 +149,15 @@ void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& statu
   if (status.ok()) {
     for (shard::Slot slot : handed_over.slots) acknowledged_[slot] = handed_over.move;
     history.obstacle = {};
+    // A command on all slots needs a moment in which none is frozen, and its proxy knows the
+    // owners.
+    if (frozen_since_) {
+      const Clock::Duration now = parts_.clock.Monotonic();
+      const auto rest =
+          std::min<Clock::Duration>(kRestPerFreeze * (now - *frozen_since_), kLongestThaw);
+      history.not_before = now + rest;
+      parts_.executor.PostAfter(rest, in_term_.Guard([this] { Look(); }));
+    }
     NoteThaw();
     parts_.logger->info("move {}: group {} owns slots {}", handed_over.move, handed_over.to,
                         shard::FormatSlots(handed_over.slots));

@@ -39,6 +39,19 @@ TEST_F(MoverTest, MovesInPortionsAndPurgesOnceAtTheEnd) {
   EXPECT_EQ(Counted("kdb_move_attempts_given_up_total"), 0);
 }
 
+TEST_F(MoverTest, SlotsAreServedBetweenTwoPortionsForLongerThanTheyWereFrozen) {
+  std::vector<testing::SimLoop::Duration> freezes;
+  group(1).before_step = [&](const kv::MoveStep& step) {
+    if (step.kind == Kind::kFreeze) freezes.push_back(loop_.Now());
+  };
+  Plan(2, {"a", "b", "c"});
+  ASSERT_TRUE(RunUntil([this] { return group(2).state().stats().owned_slots == 2; }));
+  const auto thawed = loop_.Now();
+  ASSERT_TRUE(RunToTheEnd());
+  ASSERT_EQ(freezes.size(), 2);
+  EXPECT_GE(freezes[1] - thawed, 3 * (thawed - freezes[0]));
+}
+
 TEST_F(MoverTest, EachScriptIsSentOncePerMove) {
   const std::string large = "return 1 --" + std::string(100'000, 'x');
   const std::string first = group(1).Run({"SCRIPT", "LOAD", large}).substr(5, 40);
