@@ -74,8 +74,8 @@ def check_metrics(page: str, listing: str) -> list[str]:
 
 
 def check_reasons(page: str, sources: str) -> list[str]:
-    """Of the condition Ready."""
-    table = page.partition("| reason |")[2].partition("\n\n")[0]
+    """Compares the page's tables of reasons with those that the operator's conditions can have."""
+    table = "\n".join(rest.partition("\n\n")[0] for rest in page.split("| reason |")[1:])
     told = {reason for cell in re.findall(r"^\| ([A-Z][^|]*) \|", table, re.MULTILINE) for reason in cell.split(", ")}
     used = {name for pair in REASON.findall(sources) for name in pair if name}
     literals = set(re.findall(r'"(\w+)"', sources))
@@ -87,7 +87,7 @@ def main() -> int:
     root = pathlib.Path(sys.argv[1])
     rows = "".join(path.read_text() for path in sorted(root.glob("pkg/redis/*_commands.cc")))
     errors = check_commands((root / "docs/commands.md").read_text(), rows)
-    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.cc")) if not path.name.endswith("_test.cc"))
+    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*")) if "_test." not in path.name)
     errors += check_reasons((root / "docs/kubernetes.md").read_text(), sources)
     listing = (root / "pkg/obs/metrics.txt").read_text()
     for page in sorted((root / "docs").glob("*.md")):

@@ -23,11 +23,11 @@ T Await(testing::SimLoop& loop, Call call) {
   return *std::move(*result);
 }
 
-// A batch of one command, whose key is its first argument.
+// A batch of one command, whose key is its first argument. KEYS covers all slots.
 inline std::string Encoded(const wire::BatchHeader& header, wire::CommandArgs args) {
   wire::BatchBuilder builder;
   wire::Op op;
-  op.slots.push_back(shard::SlotOf(args[1]));
+  if (args[0] != "KEYS") op.slots.push_back(shard::SlotOf(args[1]));
   op.commands.push_back(std::move(args));
   builder.AddOp(op);
   return builder.Finish(header);
