@@ -108,14 +108,18 @@ void Messages::Start() {
   }
 }
 
+// Each publisher counts on its own: one may have chosen another broker for a group that was
+// leaving.
 bool Messages::AllAreConnected() const {
-  std::set<uint64_t> connected;
+  std::map<uint64_t, std::set<size_t>> publishers;  // that reach everybody, by group
   for (size_t id = probes_from_.value(); id < sent_.size(); ++id) {
-    if (sent_[id].receivers.size() == nodes_.size()) connected.insert(sent_[id].gid);
+    const Sent& sent = sent_[id];
+    if (sent.receivers.size() == nodes_.size()) publishers[sent.gid].insert(sent.publisher);
   }
   const auto& groups = world_.catalog.groups();
-  return std::all_of(groups.begin(), groups.end(),
-                     [&](const catalog::Group& group) { return connected.contains(group.gid()); });
+  return std::all_of(groups.begin(), groups.end(), [&](const catalog::Group& group) {
+    return publishers[group.gid()].size() == nodes_.size();
+  });
 }
 
 void Messages::Rely() {
