@@ -22,9 +22,11 @@ constexpr int kRestPerFreeze = 3;  // the rest between two portions, in duration
 constexpr milliseconds kLongestThaw{250};
 
 // The engine compresses and does not count what is still in memory, so this is a rough guess.
-uint64_t KeysPerPortion(const kv::ShardState& state, size_t portion_bytes) {
+uint64_t KeysPerPortion(const kv::ShardState& state, const kv::AllCounts& counts,
+                        size_t portion_bytes) {
   constexpr uint64_t kLeastBytesPerKey = 100;
-  const uint64_t keys = std::max<uint64_t>(state.stats().keys, 1);
+  uint64_t keys = 1;  // moved slots count too: they take room until they are purged
+  for (const kv::SlotCounts& slot : counts) keys += slot.keys;
   return portion_bytes / std::max(state.engine().ApproximateBytes() / keys, kLeastBytesPerKey);
 }
 
@@ -178,7 +180,7 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts) {
     const int misses = std::min(history.missed_freezes, kMostFreezeDoublings);
     std::vector<shard::Slot> slots =
         NextPortion(facts, counts, move, options_.portion_slots >> misses,
-                    KeysPerPortion(parts_.source.state(), options_.portion_bytes));
+                    KeysPerPortion(parts_.source.state(), counts, options_.portion_bytes));
     if (slots.empty()) continue;
     attempt_ = std::make_unique<MoveAttempt>(
         MoveAttempt::Parts{options_, parts_.source, Sender(), parts_.executor, parts_.clock,
