@@ -59,7 +59,7 @@ Outcome JoinChosen(Scope& scope) {
   for (uint64_t gid : scope.roster.chosen) {
     const catalog::Group* group = scope.FindGroup(gid);
     if (group != nullptr && HasJoined(*group)) continue;
-    const Outcome outcome = Join(scope, gid);
+    Outcome outcome = Join(scope, gid);
     // A failed call may have taken seconds, and the next pass has repairs to look for.
     if (outcome.kind == Outcome::Kind::kRetry) return outcome;
     KeepWorse(outcome, &worst);

@@ -29,7 +29,7 @@ Outcome AddMissing(Scope& scope, const catalog::Group& group) {
       return member.address() == server->address;
     });
     if (known) continue;
-    const Outcome wait =
+    Outcome wait =
         Wait("MembersUnavailable", fmt::format("{} becomes a member of its group", server->pod));
     if (!server->status) return wait;
     absl::Status status = scope.database.Add(group.gid(), server->address);

@@ -41,7 +41,7 @@ std::optional<std::string> PendingRestart(const Scope& scope) {
     const kube::Object pod = scope.PodOf(server);
     if (pod != nullptr && RunsOldTemplate(scope, server.gid, *pod)) return server.pod;
   }
-  const std::string name = resources::ProxyName(scope.cluster);
+  std::string name = resources::ProxyName(scope.cluster);
   const kube::Object proxies = Observed(scope, kube::kDeployment, name);
   if (proxies == nullptr || OldProxyDrains(scope) ||
       kube::At<int>(*proxies, "/status/updatedReplicas", 0) <

@@ -163,7 +163,7 @@ Outcome RemoveGroups(Scope& scope) {
   for (uint64_t gid : scope.roster.retired) KeepWorse(DeleteRetired(scope, gid), &worst);
   for (uint64_t gid : scope.roster.waiting) {
     if (scope.roster.chosen.contains(gid)) continue;
-    const Outcome outcome = RetireUnjoined(scope, gid);
+    Outcome outcome = RetireUnjoined(scope, gid);
     if (outcome.kind == Outcome::Kind::kRetry) return outcome;
     KeepWorse(outcome, &worst);
   }

@@ -138,7 +138,7 @@ class Demo {
     Say(fmt::format("healthy after {} ms", std::chrono::duration_cast<milliseconds>(
                                                std::chrono::steady_clock::now() - start)
                                                .count()));
-    const absl::Status played =
+    absl::Status played =
         play ? PlayTranscript(transcript_, static_cast<int>(options_.port)) : absl::OkStatus();
     if (options_.check) {
       if (played.ok()) Say("the transcript matches");

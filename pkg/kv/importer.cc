@@ -187,7 +187,7 @@ void Importer::Own(const wire::Import& import) {
     record.state = SlotState::kOwned;
     record.epoch = import.move;
     slots_.Set(slot, record);
-    if (!KDB_MUTANT(rev_not_lifted)) *env_.rev = std::max(*env_.rev, import.rev);
+    *env_.rev = std::max(*env_.rev, KDB_MUTANT(rev_not_lifted) ? 0 : import.rev);
     log_time_ms_ = std::max(log_time_ms_, import.log_time_ms);
   }
   env_.now_ms = log_time_ms_;

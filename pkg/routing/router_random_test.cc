@@ -149,7 +149,7 @@ class RandomRun {
     // What was told unknown may still happen, until its not_after.
     loop_.RunFor(std::chrono::seconds(30));
     EXPECT_TRUE(router_->idle());
-    for (size_t list = 0; list < lists_.size(); ++list) final_.push_back(Value(lists_[list]));
+    for (const auto& list : lists_) final_.push_back(Value(list));
     for (int i = 0; i < kClients; ++i) Check(i);
   }
   void AddTo(Tally* tally) const {
