@@ -76,6 +76,7 @@ std::string FirstLine(const std::string& text) {
 class SharedFile {
  public:
   explicit SharedFile(const char* name) : fd_(memfd_create(name, MFD_CLOEXEC)) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
     KDB_CHECK(fd_ >= 0, "memfd_create: {}", std::strerror(errno));
   }
   SharedFile(SharedFile&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
@@ -139,6 +140,7 @@ void ProcessRunner::RunChild(const Child& child) const {
   setrlimit(RLIMIT_CPU, &cpu);
   alarm(limits_.seconds);
   child.report.Write(ToJson(simulate_(child.scenario)));
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
   std::exit(0);  // not _exit: the leak checker looks then
 }
 
@@ -152,6 +154,7 @@ std::string ProcessRunner::DescribeEnd(int status) const {
     case SIGALRM:
       return fmt::format("hangs: no end after {} s", limits_.seconds);
     default:
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
       return fmt::format("signal {} ({})", signal, strsignal(signal));
   }
 }
@@ -180,6 +183,7 @@ void ProcessRunner::Run(const Next& next, const Done& done) const {
       Child child{.number = started++, .scenario = *std::move(scenario)};
       std::fflush(nullptr);  // else the child prints it again
       pid_t pid = fork();
+      // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
       KDB_CHECK(pid >= 0, "fork: {}", std::strerror(errno));
       if (pid == 0) RunChild(child);
       running.emplace(pid, std::move(child));
@@ -187,6 +191,7 @@ void ProcessRunner::Run(const Next& next, const Done& done) const {
     if (running.empty()) return;
     int status = 0;
     pid_t pid = wait(&status);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
     KDB_CHECK(pid >= 0, "wait: {}", std::strerror(errno));
     auto node = running.extract(pid);
     done(node.mapped().number, Collect(node.mapped(), status));
