@@ -43,7 +43,7 @@ struct World {
   SimServer* HostAt(const std::string& address) const;
   GroupWatch& Watch(uint64_t gid) { return watches_[gid]; }
   // A version names one catalog, whoever has it.
-  void SeenCatalog(const catalog::Catalog& catalog);
+  void SeenCatalog(const catalog::Catalog& seen);
   bool IsRetired(uint64_t gid) const;
 
   const Scenario scenario;
