@@ -1,4 +1,4 @@
-// What scaling waits for.
+// Tests the checks that hold scaling back.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

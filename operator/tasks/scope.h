@@ -70,7 +70,7 @@ struct Scope {
   Gids VitalGroups() const;
   size_t SlotsLeft() const;  // in all moves
 
-  // Of these groups; 0 stands for meta and the proxies.
+  // Returns the objects of these groups; 0 stands for meta and the proxies.
   std::vector<kube::Object> ObjectsOf(const kube::Kind& kind, const Gids& gids) const;
   kube::Object PodOf(const Server& server) const;  // null: there is none
   const Server* At(const std::string& address) const;

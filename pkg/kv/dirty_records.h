@@ -18,7 +18,7 @@
 
 namespace kdb::kv {
 
-// What has to be sent of one slot: first the deleted ranges, then the records.
+// A round sends a slot's deleted ranges first, and then its records.
 struct DirtySlot {
   std::set<std::pair<std::string, std::string>> ranges;
   bool all = false;                                 // every record; `keys` is empty then

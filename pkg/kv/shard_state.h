@@ -239,7 +239,7 @@ class ShardState final : public raftnode::StateMachine {
 
   mutable Mutex mu_;
   ShardStats stats_ ABSL_GUARDED_BY(mu_);
-  // As of the engine's newest write. A part is null while a write that changes it is under way.
+  // Matches the engine's newest write. A part is null while a write that changes it is under way.
   SlotsView slots_ ABSL_GUARDED_BY(mu_);
 };
 

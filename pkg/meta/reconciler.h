@@ -36,7 +36,7 @@ struct ReconcilerOptions {
   std::chrono::milliseconds retry{200};     // a pass that left work is followed by another
 };
 
-// What groups and proxies have reported to this server while it led.
+// Holds the reports that groups and proxies sent to this server while it led.
 struct Reports {
   explicit Reports(const Clock& clock, Clock::Duration session_grace = GroupReports::kSessionGrace)
       : groups(clock, session_grace), proxies(clock) {}

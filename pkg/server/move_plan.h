@@ -46,7 +46,7 @@ std::vector<shard::Slot> NextPortion(const MoveFacts& facts, const kv::AllCounts
                                      const catalog::Move& move, size_t max_slots,
                                      uint64_t max_keys);
 
-// What meta has to know of `move`, whose source is this group. Its progress has only `keys_left`.
+// Builds the report on `move`, whose source is this group. Its progress has only `keys_left`.
 metapb::MoveReport ReportOf(const MoveFacts& facts, const kv::AllCounts& counts,
                             const catalog::Move& move);
 

@@ -1,4 +1,4 @@
-// What the mover needs of the replica that it works for, and its settings.
+// The mover reaches its replica through this interface. Its settings are here too.
 #pragma once
 
 #include <chrono>

@@ -32,7 +32,7 @@ class Mover {
     obs::Registry& metrics;
     obs::Logger logger;
     uint64_t seed = 0;
-    // What the next reports to meta shall say. `urgent`: meta should not wait for the next one.
+    // Receives the moves for the next reports to meta. `urgent`: send a report now.
     std::function<void(std::vector<metapb::MoveReport>, bool urgent)> on_report;
   };
   Mover(const MoverOptions& options, Parts parts);
@@ -45,7 +45,7 @@ class Mover {
 
  private:
   using MoveId = std::pair<uint64_t, uint64_t>;  // the plan's index, and the target
-  // What this leader has seen of a move.
+  // Records this leader's progress and failures in one move.
   struct History {
     uint64_t keys_sent = 0;  // by attempts that succeeded
     uint64_t bytes_sent = 0;

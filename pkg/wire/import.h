@@ -19,7 +19,7 @@ enum class ImportKind : uint8_t {
   kOwn = 4,
 };
 
-// What a slot holds when it is sealed.
+// The seal gives a slot these counts.
 struct ImportCounts {
   uint64_t keys = 0;
   uint64_t expires = 0;

@@ -1,4 +1,4 @@
-// What must hold of the commands that span many slots or all groups (keyspace_calls.cc).
+// Checks the commands that span many slots or all groups (keyspace_calls.cc).
 #pragma once
 
 #include <vector>
