@@ -86,6 +86,7 @@ void Mover::FollowTerm(raft::Term term) {
   acknowledged_ = {};
   history_.clear();
   logging_ = false;
+  step_failed_ = false;
   announcing_since_.reset();
   unannounced_.reset();
   frozen_since_.reset();
@@ -110,7 +111,8 @@ void Mover::Act(const MoveFacts& facts, const kv::AllCounts& counts) {
   unannounced_.reset();
   if (std::optional<HandedOver> handed_over = NextToAnnounce(facts)) {
     unannounced_ = {handed_over->move, handed_over->to};
-    if (history_[*unannounced_].not_before <= parts_.clock.Monotonic()) Announce(*handed_over);
+    const History& history = history_[*unannounced_];
+    if (history.announce_not_before <= parts_.clock.Monotonic()) Announce(*handed_over);
   } else if (attempt_ == nullptr && !logging_) {
     NoteThaw();
     StartAttempt(facts, counts);
@@ -121,11 +123,13 @@ void Mover::LogStep(const kv::MoveStep& step) {
   logging_ = true;
   log_.Log(step, in_term_.Guard([this, step](const absl::StatusOr<raft::Index>& index) {
     logging_ = false;
+    const bool failed_before = std::exchange(step_failed_, !index.ok());
     if (index.ok()) return Look();
-    // The next regular look decides anew.
-    parts_.logger->debug("move {}: step {} of slots {} was not applied: {}", step.move,
-                         static_cast<int>(step.kind), shard::FormatSlots(step.slots),
-                         std::string(index.status().message()));
+    // The next regular look tries again, so only the first failure in a row is a warning.
+    parts_.logger->log(failed_before ? spdlog::level::debug : spdlog::level::warn,
+                       "move {}: step {} of slots {} was not applied: {}", step.move,
+                       static_cast<int>(step.kind), shard::FormatSlots(step.slots),
+                       std::string(index.status().message()));
   }));
 }
 
@@ -157,7 +161,7 @@ void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& statu
       const Clock::Duration now = parts_.clock.Monotonic();
       const auto rest =
           std::min<Clock::Duration>(kRestPerFreeze * (now - *frozen_since_), kLongestThaw);
-      history.not_before = now + rest;
+      history.attempt_not_before = now + rest;
       parts_.executor.PostAfter(rest, in_term_.Guard([this] { Look(); }));
     }
     NoteThaw();
@@ -165,7 +169,7 @@ void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& statu
                         shard::FormatSlots(handed_over.slots));
   } else {
     NoteObstacle(id, ObstacleAtTarget(handed_over.to, status));
-    history.not_before = parts_.clock.Monotonic() + kFirstRetry;  // clients wait for it
+    history.announce_not_before = parts_.clock.Monotonic() + kFirstRetry;
   }
   Look();
 }
@@ -175,7 +179,7 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts) {
   for (const catalog::Move& move : table_->catalog().moves()) {
     if (move.from() != parts_.gid || move.cancelled()) continue;
     const History& history = history_[{move.index(), move.to()}];
-    if (history.not_before > parts_.clock.Monotonic()) continue;
+    if (history.attempt_not_before > parts_.clock.Monotonic()) continue;
     // After a missed freeze a smaller portion has fewer changes to send.
     const int misses = std::min(history.missed_freezes, kMostFreezeDoublings);
     std::vector<shard::Slot> slots =
@@ -220,7 +224,7 @@ void Mover::EndAttempt(const std::optional<Obstacle>& obstacle) {
       obstacle->wait == metapb::MoveProgress::DAMAGE
           ? kRetryAfterDamage
           : std::min(kFirstRetry * (1 << std::min(history.failures++, 10)), kLongestRetry);
-  history.not_before = parts_.clock.Monotonic() + pause;
+  history.attempt_not_before = parts_.clock.Monotonic() + pause;
 }
 
 void Mover::NoteObstacle(const MoveId& id, const Obstacle& obstacle) {

@@ -53,7 +53,9 @@ class Mover {
     Obstacle obstacle;
     int failures = 0;  // in a row
     int missed_freezes = 0;
-    Clock::Duration not_before{};
+    Clock::Duration attempt_not_before{};
+    // Clients wait for the announcement, so the pause after a failed attempt does not delay it.
+    Clock::Duration announce_not_before{};
   };
 
   void LookRegularly();
@@ -88,7 +90,8 @@ class Mover {
   Lifetime in_term_;
   Acknowledged acknowledged_ = {};
   std::map<MoveId, History> history_;
-  bool logging_ = false;  // a step outside an attempt
+  bool logging_ = false;      // a step outside an attempt
+  bool step_failed_ = false;  // the last of those was not applied
   std::optional<Clock::Duration> announcing_since_;
   std::optional<MoveId> unannounced_;  // its slots are handed over, and nobody serves them yet
   std::optional<Clock::Duration> frozen_since_;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -67,7 +68,9 @@ class FakeGroup final : public MoveSource {
     loop_.After(kCommitTime, [this, step, done = std::move(done)]() mutable {
       before_step(step);
       steps.push_back(step.kind);
-      done(Apply(kv::EntryKind::kMoveStep, kv::EncodeMoveStep(step)));
+      Payload result = Apply(kv::EntryKind::kMoveStep, kv::EncodeMoveStep(step));
+      if (step.kind == loses_result_of) return done(absl::AbortedError("the result is lost"));
+      done(std::move(result));
     });
   }
   int64_t LogNowMs() override { return clock.WallMillis(); }
@@ -83,6 +86,7 @@ class FakeGroup final : public MoveSource {
   bool down = false;                                     // other groups' batches wait
   std::function<bool()> has_room = [] { return true; };  // asked for each of those batches
   std::function<void(const kv::MoveStep&)> before_step = [](const kv::MoveStep&) {};
+  std::optional<kv::MoveStep::Kind> loses_result_of;  // such a step is applied all the same
   uint32_t one_in = 1;
   std::vector<kv::MoveStep::Kind> steps;
   std::vector<metapb::MoveReport> reports;

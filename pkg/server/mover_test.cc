@@ -97,6 +97,18 @@ TEST_F(MoverTest, ATargetThatStallsInTheFreezeLetsTheSourceServeOn) {
   EXPECT_EQ(group(2).Run({"INCR", "a"}), ":2\r\n");
 }
 
+TEST_F(MoverTest, ThePauseAfterAFailedAttemptDoesNotKeepSlotsFromTheirNewOwner) {
+  bool room = false;
+  group(2).has_room = [&room] { return room; };
+  Plan(2, {"a"});
+  loop_.RunFor(10s);  // the pauses grow to seconds
+  room = true;
+  group(1).loses_result_of = Kind::kHandOver;
+  ASSERT_TRUE(RunUntil([this] { return group(1).StateOf(kSlotOfA) == SlotState::kMoved; }));
+  loop_.RunFor(200ms);
+  EXPECT_EQ(group(2).StateOf(kSlotOfA), SlotState::kOwned);
+}
+
 TEST_F(MoverTest, WaitsForRoomAndLetsALaterMovePass) {
   bool room = false;
   group(2).has_room = [&room] { return room; };
