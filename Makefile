@@ -59,7 +59,7 @@ kube-tools:  ## kind, kubectl and helm in build/tools, if you do not have them (
 	@scripts/kube_tools.sh build/tools $(TOOLS)
 	@echo 'export PATH=$(CURDIR)/build/tools:$$PATH'
 
-manifests:  ## what follows from manifests/crd and charts/eraftkdb-operator: the chart's copy, a schema, manifests/operator.yaml
+manifests:  ## after a change of the version, manifests/crd or the operator's chart: update the charts and manifests
 	@scripts/manifests.py
 
 lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=REVISION: of what changed after it

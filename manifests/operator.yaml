@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [storage.k8s.io]
@@ -61,7 +61,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -76,7 +76,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -112,7 +112,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -127,7 +127,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -146,7 +146,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
   replicas: 1
@@ -169,7 +169,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: operator
-          image: "eraftkdb/eraftkdb:0.1.0"
+          image: "eraftkdb/eraftkdb:0.2.0"
           imagePullPolicy: IfNotPresent
           command: [kdb-operator]
           args:

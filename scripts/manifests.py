@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
-"""Writes what follows from the CRD and the operator's chart; `make manifests` calls it.
+"""Writes what follows from the version, the CRD and the operator's chart; `make manifests` calls it.
 
+the version in CMakeLists.txt  -> the files of VERSIONED                            charts, manifests, examples
 manifests/crd/kdbclusters.yaml -> charts/eraftkdb-operator/files/kdbclusters.yaml   the same file
                                -> charts/eraftkdb/values.schema.json                values are the fields of spec
 charts/eraftkdb-operator       -> manifests/operator.yaml                           as `helm template` renders it
 
 --check writes nothing: it fails if a file differs from what would be written, or if charts/eraftkdb/values.yaml lacks a
-field of spec or has another default. Without helm (HELM names another), the last file is left out and a line says so.
+field of spec or has another default. Without helm (HELM names another), the last file gets only the version, and a line says so.
 """
 
 import argparse
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -25,6 +27,10 @@ CRD_COPY = pathlib.Path("charts/eraftkdb-operator/files/kdbclusters.yaml")
 CLUSTER_CHART = pathlib.Path("charts/eraftkdb")
 OPERATOR_CHART = pathlib.Path("charts/eraftkdb-operator")
 OPERATOR = pathlib.Path("manifests/operator.yaml")
+# The files that repeat the version, and the text before it.
+VERSIONED = [CLUSTER_CHART / "Chart.yaml", OPERATOR_CHART / "Chart.yaml", OPERATOR, pathlib.Path("manifests/sample.yaml"),
+             pathlib.Path("docs/kubernetes.md")]
+BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|^VERSION='
 
 Schema = dict[str, Any]
 
@@ -43,6 +49,20 @@ CHART_VALUES: Schema = {
     },
 }
 SAME_IN_JSON_SCHEMA = ("description", "type", "enum", "minimum", "maximum", "maxLength", "maxProperties")
+
+
+def project_version() -> str:
+    found = re.search(r"^project\(eraftkdb VERSION (\S+)", pathlib.Path("CMakeLists.txt").read_text(), re.MULTILINE)
+    if not found:
+        sys.exit("manifests: CMakeLists.txt has no version")
+    return found[1]
+
+
+def with_version(path: pathlib.Path, version: str) -> str:
+    text, count = re.subn(rf"({BEFORE_VERSION})\d+\.\d+\.\d+", rf"\g<1>{version}", path.read_text(), flags=re.MULTILINE)
+    if not count:
+        sys.exit(f"manifests: {path} names no version")
+    return text
 
 
 def json_schema(crd: Schema) -> Schema:
@@ -93,28 +113,36 @@ def operator_manifest(helm: str) -> str:
     return "# Made from charts/eraftkdb-operator by `make manifests`.\n" + "\n".join(lines) + "\n"
 
 
+def update(files: dict[pathlib.Path, str], check: bool) -> list[str]:
+    """Writes the files that differ. With `check` it only names them."""
+    stale = [path for path, text in files.items() if not path.exists() or path.read_text() != text]
+    if check:
+        return [f"{path} is not up to date: run `make manifests`" for path in stale]
+    for path in stale:
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(files[path])
+    return []
+
+
 def main() -> int:
-    parser = argparse.ArgumentParser(description="Writes what follows from the CRD and the operator's chart.")
+    parser = argparse.ArgumentParser(description="Writes what follows from the version, the CRD and the operator's chart.")
     parser.add_argument("--check", action="store_true", help="write nothing; fail if something is not up to date")
     check = parser.parse_args().check
 
     crd = CRD.read_text()
     spec = yaml.safe_load(crd)["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     files = {CRD_COPY: crd, CLUSTER_CHART / "values.schema.json": values_schema(spec)}
+    files.update((path, with_version(path, project_version())) for path in VERSIONED)
+    problems = update(files, check)
+    # Helm reads the charts, so they come first.
     helm = shutil.which(os.environ.get("HELM", "helm"))
     if helm:
-        files[OPERATOR] = operator_manifest(helm)
+        problems += update({OPERATOR: operator_manifest(helm)}, check)
     else:
-        print(f"manifests: no helm on this machine: {OPERATOR} is left as it is", file=sys.stderr)
+        print(f"manifests: no helm on this machine: {OPERATOR} gets only the version", file=sys.stderr)
 
     values = yaml.safe_load((CLUSTER_CHART / "values.yaml").read_text())
-    problems = [f"{CLUSTER_CHART}/values.yaml: {problem}" for problem in wrong_defaults(spec, values)]
-    for path, text in files.items():
-        if not check:
-            path.parent.mkdir(exist_ok=True)
-            path.write_text(text)
-        elif not path.exists() or path.read_text() != text:
-            problems.append(f"{path} is not up to date: run `make manifests`")
+    problems += [f"{CLUSTER_CHART}/values.yaml: {problem}" for problem in wrong_defaults(spec, values)]
     for problem in problems:
         print(f"manifests: {problem}", file=sys.stderr)
     return 1 if problems else 0

@@ -25,6 +25,8 @@ sigset_t Signals() {
 
 }  // namespace
 
+const char* const kVersion = KDB_VERSION;
+
 void AddLogSettings(config::Settings& settings, LogSettings* log) {
   settings.AddChoice("log-level", &log->level, "Log level",
                      {"trace", "debug", "info", "warn", "error"});

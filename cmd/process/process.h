@@ -12,7 +12,8 @@
 
 namespace kdb::process {
 
-inline constexpr char kVersion[] = "0.1.0";
+// The version of the release, from project() in CMakeLists.txt.
+extern const char* const kVersion;
 
 struct LogSettings {
   std::string level = "info";
