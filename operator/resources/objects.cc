@@ -22,7 +22,7 @@ Json Object(const kube::Kind& kind, const Cluster& cluster, const std::string& n
 
 // Kubernetes deletes it with the cluster.
 Desired Owned(const kube::Kind& kind, const Cluster& cluster, const std::string& name, Json labels,
-              Json content) {
+              const Json& content) {
   Json object = Object(kind, cluster, name, std::move(labels));
   object["metadata"]["ownerReferences"] = {{{"apiVersion", kube::kCluster.version},
                                             {"kind", kube::kCluster.name},

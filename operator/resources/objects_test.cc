@@ -27,7 +27,7 @@ Cluster Parse(const char* spec) {
 }
 
 const std::map<std::string, Cluster>& Clusters() {
-  static const std::map<std::string, Cluster> clusters{
+  static const std::map<std::string, Cluster> kClusters{
       {"defaults", Parse(R"({"image": "eraftkdb/eraftkdb:0.1.0"})")}, {"custom", Parse(R"({
          "image": "example/kdb:1", "imagePullPolicy": "Never",
          "meta": {"replicas": 1, "storage": {"size": "2Gi", "className": "fast"}},
@@ -39,7 +39,7 @@ const std::map<std::string, Cluster>& Clusters() {
                          "annotations": {"note": "y"},
                          "spec": {"priorityClassName": "high", "topologySpreadConstraints": [],
                                   "containers": [{"name": "sidecar", "image": "s"}]}}})")}};
-  return clusters;
+  return kClusters;
 }
 
 std::vector<Desired> Objects(const Cluster& cluster) {

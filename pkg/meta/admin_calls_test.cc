@@ -177,7 +177,7 @@ TEST_F(AdminCallsTest, WhoIsToJoinIsAskedOnlyAtAddressesThatMakeSense) {
   for (const auto& [addresses, refusal] : wrong) {
     for (const char* name : {"Register", "Join"}) {
       ExpectRefused({name,
-                     [&](auto& meta) {
+                     [&, &addresses = addresses](auto& meta) {
                        return *name == 'J' ? meta.Join(3, addresses, kPatience)
                                            : meta.Register(3, addresses, kPatience);
                      },

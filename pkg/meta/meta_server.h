@@ -36,7 +36,7 @@ class MetaServer final : public member::MemberServer {
  private:
   // `random` is for the cluster's names.
   MetaServer(const MetaOptions& options, const member::Environment& env,
-             std::unique_ptr<datadir::DataDirectory> directory, Random random);
+             std::unique_ptr<datadir::DataDirectory> opened, Random random);
   absl::Status Open();
 
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(

@@ -159,8 +159,8 @@ TEST(MetaServerTest, AGroupIsMadeOfServersOfItsProgram) {
   EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
   EXPECT_THAT(Message(status), HasSubstr(kv.address() + " is a kdb-kv"));
   cluster.Bootstrap();
-  for (absl::Status s : {cluster.client().Join(1, {kv.address(), meta}, kPatience),
-                         cluster.client().Register(1, {kv.address(), meta}, kPatience)}) {
+  for (const absl::Status& s : {cluster.client().Join(1, {kv.address(), meta}, kPatience),
+                                cluster.client().Register(1, {kv.address(), meta}, kPatience)}) {
     EXPECT_TRUE(absl::IsFailedPrecondition(s)) << s;
     EXPECT_THAT(Message(s), HasSubstr(meta + " is a kdb-meta"));
   }
