@@ -10,15 +10,25 @@ DEMO_GROUPS ?= 1
 FUZZ_SECONDS ?= 60
 MINUTES ?= 3
 SEEDS ?= 2000
-IMAGE ?= eraftkdb/eraftkdb:$(shell awk '/^project/ {print $$3}' CMakeLists.txt)
+SANITIZE_PACKAGES ?= 0
+SANITIZE_SECONDS ?= 0
+VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
+IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
-.PHONY: help deps test-deps build package package-test image kind-up kind-down kube-tools manifests test lint sanitize tsan fuzz sim mutants bench faults chaos demo clean
+.PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
+.PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos demo clean
 
 help:  ## list the targets
-	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 12
+	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
 
-deps:  ## install the Debian packages that are missing (root or sudo; DEPS=skip: don't)
+version:  ## print the version
+	@echo $(VERSION)
+
+build-deps:  ## install the missing Debian packages that the build and the demo need (root or sudo; DEPS=skip: don't)
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/packages.txt; fi
+
+deps: build-deps  ## also those of tests, lint and benchmarks; servers among them are left disabled
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/dev_packages.txt; fi
 
 test-deps: deps  ## also those that only tests of client libraries need: pip, npm, Maven
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
@@ -30,24 +40,28 @@ define build_preset
 	@cmake --build --preset $(1) -j $(JOBS) $(if $(2),--target $(2))
 endef
 
-build: deps  ## release binaries in build/release/bin
+build: build-deps  ## release binaries in build/release/bin
 	$(call build_preset,release)
 
 test: test-deps build  ## everything by ctest: labels unit, sim, process
 	@$(CTEST) --test-dir build/release -j $(JOBS)
 
-package: deps  ## a Debian package of the programs, with systemd units: build/release/eraftkdb_*.deb
+package: build-deps  ## a Debian package of the programs, with systemd units: build/release/eraftkdb_*.deb
 	$(call build_preset,release,binaries)
 	@rm -f build/release/eraftkdb_*.deb
 	@cd build/release && cpack -G DEB >package.log 2>&1 || { cat package.log; exit 1; }
 	@ls build/release/eraftkdb_*.deb
 
-package-test: package  ## install it in a clean Debian and run a cluster from it (root; else skipped, with the reason)
+package-test: deps package  ## install it in a clean Debian and run a cluster from it (root; else skipped, with the reason)
 	@cmake/packaging/package_test.sh build/release/eraftkdb_*.deb || [ $$? -eq 77 ]
 
-image: deps  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; BASE=IMAGE to start from (debian:bookworm-slim)
+image: build-deps  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; BASE=IMAGE to start from (debian:bookworm-slim)
 	$(call build_preset,release,binaries kdb-operator)
 	@scripts/image.sh build/release $(IMAGE)
+
+release: export PATH := $(PATH):$(CURDIR)/build/tools
+release: package image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
+	@scripts/release.sh build/release $(VERSION) $(IMAGE) build/dist
 
 kind-up:  ## Kubernetes in Docker, by kind: 4 nodes that have the image; KIND_IMAGE=IMAGE of the nodes (kind's own)
 	@scripts/kind.sh up $(IMAGE)
@@ -62,44 +76,49 @@ kube-tools:  ## kind, kubectl and helm in build/tools, if you do not have them (
 manifests:  ## after a change of the version, manifests/crd or the operator's chart: update the charts and manifests
 	@scripts/manifests.py
 
-lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=REVISION: of what changed after it
-	$(call build_preset,lint,generated)
+lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=REVISION: a fast form, of what changed after it
+	$(call build_preset,lint,generated tidy_scope)
 	@SINCE=$(SINCE) scripts/lint.sh build/lint $(JOBS)
 
+LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
 sanitize: test-deps  ## all tests under ASan and UBSan
 	$(call build_preset,asan)
-	@LSAN_OPTIONS='print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp' $(CTEST) --test-dir build/asan -j $(JOBS)
+	@LSAN_OPTIONS='$(LSAN)' $(CTEST) --test-dir build/asan -j $(JOBS)
 
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|proxy|rocks|rpc|server|testing_rocks)\.
+LIBRARY_TSAN := ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp
 tsan: deps  ## unit and simulation tests under TSan
 	$(call build_preset,tsan)
 	@$(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
-	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
-	  $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)'
+	@TSAN_OPTIONS='$(LIBRARY_TSAN)' $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)'
+
+sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
+	@scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
+	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)' --library-tsan-options '$(LIBRARY_TSAN)'
 
 fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keeps what covers more for all later runs
 	$(call build_preset,fuzz)
 	@KEEP=$(KEEP) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
-sim: deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB; FIRST=n repeats a run
+sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim)
 	@$(SIM) --seeds $(SEEDS)
 	@$(SIM) --seeds 50 engine=rocks
 
-mutants: deps  ## known bugs, one at a time: the simulation must find each; build/mutants/report.md
+mutants: build-deps  ## known bugs, one at a time: the simulation must find each; build/mutants/report.md
 	$(call build_preset,mutants)
 	@build/mutants/bin/kdb-mutants --report build/mutants/report.md
 
-bench: build  ## beside Redis and etcd: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
+bench: deps build  ## beside Redis and etcd: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
 	@python3 e2e/bench/bench.py --build build/release --dir build/bench $(BENCH)
 
-faults: build  ## the full fault run on real processes (ROUNDS=100)
+faults: deps build  ## the full fault run on real processes (ROUNDS=100)
 	@e2e/faults/run build/release $${ROUNDS:-100}
 
-chaos: build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n
+chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --build build/release --dir build/chaos --judge --minutes $(MINUTES) $(if $(SEED),--seed $(SEED))
 
@@ -108,7 +127,7 @@ e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; C
 	@cd e2e/kube && KDB_KIND_CLUSTER=$${KIND_CLUSTER:-eraftkdb} CASE="$(CASE)" CGO_ENABLED=0 \
 	  go test -mod=readonly -count=1 -timeout 150m -v -run '^TestCases$$' .
 
-demo: deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
+demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
 	$(call build_preset,release,binaries)
 	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
 	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)

@@ -38,4 +38,9 @@ fi
 status=0
 "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${missing[@]}" || status=$?
 if $made_policy; then "${sudo[@]}" rm -f "$policy"; fi
+# They must not start after a reboot either. update-rc.d disables the systemd unit, too. A server that was there before stays as it is.
+while read -r script; do
+  echo "deps: disabling the service ${script##*/}"
+  "${sudo[@]}" /usr/sbin/update-rc.d "${script##*/}" disable || status=$?
+done < <(dpkg-query --listfiles "${missing[@]}" 2>/dev/null | grep '^/etc/init\.d/.')
 exit "$status"

@@ -49,6 +49,7 @@ ALLOWED = {
     "pkg/testing": ["*"],
     "cmd": ["*"],
     "e2e": ["*"],
+    "scripts": [],
 }
 
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.

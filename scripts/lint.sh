@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # lint.sh BUILD [JOBS]: clang-format, shellcheck, pyflakes, the layering table and clang-tidy. Prints what is wrong; changes nothing.
-# BUILD was configured with preset lint and has the generated sources. clang-tidy comes last: it takes the longest.
+# BUILD was configured with preset lint and has the generated sources and tidy_scope. clang-tidy comes last: it takes the longest.
 #
-# SINCE=REVISION checks only files that changed after it, and these by mypy, gofmt and go vet, too. LINT_SECONDS then limits
-# clang-tidy, which begins with what changed last and says how many files it left out. TIDY=skip leaves it out.
+# SINCE=REVISION checks only files that changed after it, and these by mypy, gofmt and go vet, too. clang-tidy then runs in its
+# fast form (tidy.py --fast), and fails if files are left after LINT_SECONDS. TIDY=fast, full or skip chooses otherwise.
 set -euo pipefail
 build=$(realpath "$1")
 jobs=${2:-$(nproc)}
@@ -93,7 +93,15 @@ check clang-format clang-format-14 --dry-run -Werror -- "${sources[@]}"
 check shellcheck shellcheck --external-sources -- "${shells[@]}"
 check pyflakes pyflakes3 -- "${pythons[@]}"
 check layering python3 scripts/layering.py -- .
-tidy=(python3 scripts/tidy.py -j "$jobs")
+tidy=(python3 -B scripts/tidy.py -j "$jobs" --seconds "${LINT_SECONDS:-0}")
+case ${TIDY:-${since:+fast}} in
+  fast) tidy+=(--fast) ;;
+  "" | full | skip) ;;
+  *)
+    echo "lint: TIDY is fast, full or skip, not $TIDY" >&2
+    exit 2
+    ;;
+esac
 if [ -z "$since" ]; then
   [ "${TIDY:-}" = skip ] || check clang-tidy "${tidy[@]}" -- "$build"
 else
@@ -102,7 +110,7 @@ else
   check gofmt go_format -- "${gos[@]}"
   check "go vet" go_vet -- "${gos[@]}"
   if [ "${TIDY:-}" != skip ] && [ ${#sources[@]} -gt 0 ]; then
-    check clang-tidy "${tidy[@]}" --seconds "${LINT_SECONDS:-0}" -- "$build" "${sources[@]}"
+    check clang-tidy "${tidy[@]}" -- "$build" "${sources[@]}"
   fi
 fi
 

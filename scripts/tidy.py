@@ -2,8 +2,10 @@
 """Runs clang-tidy over the sources of a compile database, in parallel, and only over what changed since it was clean.
 
 A source is clean under a key: the hash of the checks, its compile command and all files of ours that it includes,
-directly or not. Keys are kept in BUILD/tidy; a finding writes none, so the file is checked again next time.
-A file of ours that the compile database does not lead to is an error, too: it would never be checked.
+directly or not. Keys are kept in ~/.cache/eraftkdb/tidy, for all clones; a finding writes none, so the file is checked
+again next time. A file that was not checked is an error, too, such as one that the compile database does not lead to.
+
+--fast checks the sources of each library or test program as one, and without the static analyzer.
 """
 
 import argparse
@@ -13,18 +15,21 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 import time
 
-CLANG_TIDY = "clang-tidy-14"
+import tidy_unit
+
 INCLUDE = re.compile(rb'^\s*#\s*include\s+"([^"]+)"', re.MULTILINE)
-FINDING = re.compile(r"^(?:/|warning: |error: )", re.MULTILINE)
-NOTE = re.compile(r"^\S+:\d+:\d+: note: ")
 # The analyzer would follow every path through Asio's and Abseil's templates, for most of the time that all checks take;
 # in test files, through the macros of assertions.
 ANALYZER_LIMITS = ["max-nodes=40000", "c++-template-inlining=false"]
-TEST_CHECKS = "-clang-analyzer-*"
+NO_ANALYZER = "-clang-analyzer-*"
+# A change of one of these files can change any result.
+SETUP = [".clang-tidy", "scripts/tidy_scope.cc", "scripts/tidy_unit.py"]
+KEEP_SECONDS = 30 * 24 * 3600
 PROGRESS = 50
 
 
@@ -59,38 +64,28 @@ class Closure:
 
 
 def unreached(root, wanted, reached):
-    """Our files that are not among those which the compile database leads to: all, or the wanted folders' sources."""
-    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", "*.cc"]
-    listed = subprocess.run(command + ([] if wanted else ["*.h"]), cwd=root, capture_output=True, text=True, check=True)
+    """Our files, all or the wanted ones, that the compile database does not lead to."""
+    command = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "--", "*.cc", "*.h"]
+    listed = subprocess.run(command, cwd=root, capture_output=True, text=True, check=True)
     names = [name for name in listed.stdout.splitlines() if not wanted or name.startswith(tuple(wanted))]
-    return [name for name in names if (root / name).is_file() and root / name not in reached]
+    return [name for name in names if (root / name).is_file() and str(root / name) not in reached]
 
 
-def arguments(root, source):
-    """What clang-tidy is told about a source, besides the compile database."""
-    told = [f"--config-file={root}/.clang-tidy", "--quiet"]
+def arguments(root, build, source, fast):
+    """The options of clang-tidy for a source."""
+    options = [f"--config-file={root}/.clang-tidy", f"--load={build}/scripts/libtidy_scope.so", "--quiet"]
+    if fast or source.name.endswith("_test.cc"):
+        return [*options, f"--checks={NO_ANALYZER}"]
     for limit in ANALYZER_LIMITS:
-        told += [f"--extra-arg={word}" for word in ["-Xclang", "-analyzer-config", "-Xclang", limit]]
-    if source.name.endswith("_test.cc"):
-        told.append(f"--checks={TEST_CHECKS}")
-    return told
+        options += [f"--extra-arg={word}" for word in ["-Xclang", "-analyzer-config", "-Xclang", limit]]
+    return options
 
 
-def tidy(root, build, source):
-    command = [CLANG_TIDY, "-p", str(build), *arguments(root, source), str(source)]
-    run = subprocess.run(command, capture_output=True, text=True, check=False)
-    return run.returncode, run.stdout if run.returncode == 0 or run.stdout.strip() else run.stderr
-
-
-def findings(source, status, output):
-    """Splits what clang-tidy printed into findings, each with the notes that belong to it."""
-    blocks = []
-    for line in output.splitlines(keepends=True):
-        if FINDING.match(line) and not NOTE.match(line):
-            blocks.append(line)
-        elif blocks:
-            blocks[-1] += line
-    return blocks or [f"{source}: clang-tidy ended with {status}, without a finding\n{output}"]
+def target_and_flags(entry):
+    """Splits a command of the form COMPILER FLAGS... -o TARGET.dir/OBJECT -c SOURCE."""
+    words = shlex.split(entry["command"])
+    output = words.index("-o")
+    return words[output + 1].partition(".dir/")[0], words[1:output]
 
 
 def sources_of(root, build):
@@ -110,7 +105,8 @@ def select(root, entries, wanted, closure):
     for prefix in wanted:
         chosen.update((s, entries[s]) for s in entries if s.relative_to(root).as_posix().startswith(prefix))
     covered = {path for source in chosen for path, _ in closure.hashes(source)}
-    for header in (root / name for name in wanted if name.endswith(".h")):
+    headers = [path for prefix in wanted for path in ([root / prefix] if prefix.endswith(".h") else sorted(root.glob(f"{prefix}*.h")))]
+    for header in headers:
         if str(header) in covered:
             continue
         includers = [s for s in entries if str(header) in dict(closure.hashes(s))]
@@ -120,49 +116,77 @@ def select(root, entries, wanted, closure):
     return chosen
 
 
-def changed(root, build, sources, closure):
-    """The sources that are not clean as they are now, each with the file and the text that will say it is."""
-    version = subprocess.run([CLANG_TIDY, "--version"], capture_output=True, text=True, check=True).stdout
-    checks = (root / ".clang-tidy").read_text()
-    stamps = build / "tidy"
-    stamps.mkdir(exist_ok=True)
-    todo = []
+def open_cache():
+    """The folder of the keys, without the old ones."""
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "eraftkdb", "tidy")
+    cache.mkdir(parents=True, exist_ok=True)
+    for stamp in cache.iterdir():
+        if stamp.stat().st_mtime < time.time() - KEEP_SECONDS:
+            stamp.unlink(missing_ok=True)
+    return cache
+
+
+def changed(root, build, sources, closure, fast):
+    """The sources that are not known to be clean as they are now, each with the file that will say it is."""
+    version = subprocess.run([tidy_unit.CLANG_TIDY, "--version"], capture_output=True, text=True, check=True).stdout
+    setup = [version, fast, *((root / name).read_text() for name in SETUP)]
+    cache = open_cache()
+    todo = {}
     for source, entry in sources.items():
-        told = json.dumps([version, checks, arguments(root, source), entry["command"], closure.hashes(source)])
-        key = hashlib.sha256(told.encode()).hexdigest()
-        stamp = stamps / source.relative_to(root).as_posix().replace("/", "+")
-        if not stamp.exists() or stamp.read_text() != key:
-            todo.append((source, stamp, key))
+        inputs = json.dumps([setup, arguments(root, build, source, fast), entry["command"], closure.hashes(source)])
+        stamp = cache / hashlib.sha256(inputs.replace(f"{root}/", "").replace(f"-I{root} ", "").encode()).hexdigest()
+        if not stamp.exists():
+            todo[source] = stamp
     return todo
 
 
-def check(root, build, todo, jobs, seconds):
-    """Prints what clang-tidy finds, each finding once, and returns how many sources have any, and how many it did not
-    come to within so many seconds (0: no limit)."""
-    bad, late, seen = 0, 0, set()
-    end = time.monotonic() + seconds if seconds else float("inf")
+def units(sources, entries, fast):
+    """Lists of the sources that are checked as one. The largest come first, so that all jobs end at about the same time."""
+    if not fast:
+        return [[source] for source in sources]
+    targets = {}
+    for source in sorted(sources):
+        target, flags = target_and_flags(entries[source])
+        targets.setdefault((target, *flags), []).append(source)
+    return sorted(targets.values(), key=lambda unit: -sum(source.stat().st_size for source in unit))
 
-    def run_in_time(source):
-        return tidy(root, build, source) if time.monotonic() < end else (None, "")
 
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        runs = {pool.submit(run_in_time, source): (source, stamp, key) for source, stamp, key in todo}
-        for done, run in enumerate(concurrent.futures.as_completed(runs), 1):
-            source, stamp, key = runs[run]
-            status, output = run.result()
-            if status is None:
-                late += 1
+def with_findings(unit, found, closure):
+    """The sources that have a finding, or include a file that has one. A finding elsewhere counts for all."""
+    files = {source: {pathlib.Path(path) for path, _ in closure.hashes(source)} for source in unit}
+    bad = set()
+    for finding in found:
+        bad.update([source for source in unit if finding.path in files[source]] or unit)
+    return bad
+
+
+def check(root, build, entries, todo, closure, args):
+    """Prints each finding once. Returns the sources with findings, and those for which the time was over."""
+    bad, late, seen, done = set(), [], set(), 0
+    end = time.monotonic() + args.seconds if args.seconds else float("inf")
+
+    def run_in_time(unit):
+        if time.monotonic() >= end:
+            return None
+        return tidy_unit.check(unit, arguments(root, build, unit[0], args.fast), target_and_flags(entries[unit[0]])[1])
+
+    with concurrent.futures.ThreadPoolExecutor(args.j) as pool:
+        runs = {pool.submit(run_in_time, unit): unit for unit in units(todo, entries, args.fast)}
+        for run in concurrent.futures.as_completed(runs):
+            unit, found = runs[run], run.result()
+            if found is None:
+                late += unit
                 continue
-            if done % PROGRESS == 0:
+            bad |= with_findings(unit, found, closure)
+            for source in set(unit) - bad:
+                todo[source].touch()
+            for finding in found:
+                if finding.text not in seen:  # a header's findings come with every source that includes it
+                    seen.add(finding.text)
+                    print(finding.text.replace(f"{root}/", ""), end="", flush=True)
+            done += len(unit)
+            if done % PROGRESS < len(unit):
                 print(f"tidy: {done} of {len(todo)} checked", flush=True)
-            if status == 0:
-                stamp.write_text(key)
-                continue
-            bad += 1
-            for block in findings(source, status, output):
-                if block not in seen:  # a header's findings come with every source that includes it
-                    seen.add(block)
-                    print(block.replace(f"{root}/", ""), end="", flush=True)
     return bad, late
 
 
@@ -171,7 +195,8 @@ def main():
     parser.add_argument("build", type=pathlib.Path, help="build directory with a compile_commands.json")
     parser.add_argument("prefix", nargs="*", help="check only the files whose names start so, e.g. pkg/wal/, or a header")
     parser.add_argument("-j", type=int, default=os.cpu_count(), help="how many at once")
-    parser.add_argument("--seconds", type=int, default=0, help="begin with no other file after so long; 0: check all")
+    parser.add_argument("--seconds", type=int, default=0, help="fail if files are left after this time; 0: no limit")
+    parser.add_argument("--fast", action="store_true", help="check a target's sources as one, without the static analyzer")
     args = parser.parse_intermixed_args()
 
     root = pathlib.Path(__file__).resolve().parent.parent
@@ -180,16 +205,16 @@ def main():
     sources = sources_of(root, build)
     if args.prefix:
         sources = select(root, sources, args.prefix, closure)
-    todo = changed(root, build, sources, closure)
+    todo = changed(root, build, sources, closure, args.fast)
     print(f"tidy: {len(sources)} files, {len(todo)} to check", flush=True)
-    missing = unreached(root, args.prefix, closure.files)
+    missing = unreached(root, args.prefix, {path for source in sources for path, _ in closure.hashes(source)})
     for name in missing:
-        print(f"{name}: error: neither in the compile database nor included by what is")
-    bad, late = check(root, build, todo, args.j, args.seconds)
-    if late:
-        print(f"tidy: {late} files not checked: {args.seconds} s were over")
-    print(f"tidy: {bad} files with findings, {len(missing)} out of reach")
-    return 1 if bad or missing else 0
+        print(f"{name}: error: not checked: it is not in the compile database, and no source includes it")
+    bad, late = check(root, build, sources, todo, closure, args)
+    for source in late:
+        print(f"{source.relative_to(root)}: error: not checked within {args.seconds} s")
+    print(f"tidy: {len(bad)} files with findings, {len(missing) + len(late)} not checked")
+    return 1 if bad or missing or late else 0
 
 
 if __name__ == "__main__":

@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""Runs the unit tests of the packages that changed under ASan and under TSan; `make sanitize-changed` calls it.
+
+The package with the most changed lines comes first. Whatever a limit leaves out is named, and is no failure:
+`make sanitize` and `make tsan` run all tests.
+"""
+
+import argparse
+import collections
+import dataclasses
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import time
+
+PRESETS = ("asan-quick", "tsan-quick")
+PACKAGE = re.compile(r"^kdb_package\((\w+)([^)]*)\)", re.MULTILINE)
+NOT_PASSED = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+).*\*\*\*(Timeout|Skipped|Not Run \(Disabled\)|)", re.MULTILINE)
+
+
+@dataclasses.dataclass(frozen=True)
+class Package:
+    name: str
+    folder: pathlib.Path
+
+
+def git(*arguments: str) -> list[str]:
+    return subprocess.run(["git", *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+
+
+def changed_packages(since: str) -> list[Package]:
+    """The packages with unit tests whose C++ files differ from the revision, by falling number of lines."""
+    lines: collections.Counter[pathlib.Path] = collections.Counter()
+    for row in git("diff", "--numstat", "--no-renames", since, "--", "*.cc", "*.h"):
+        added, removed, name = row.split("\t")
+        lines[pathlib.Path(name).parent] += int(added) + int(removed)
+    for path in map(pathlib.Path, git("ls-files", "--others", "--exclude-standard", "--", "*.cc", "*.h")):
+        lines[path.parent] += path.read_bytes().count(b"\n")
+    packages = []
+    for folder, _ in lines.most_common():
+        listing = folder / "CMakeLists.txt"
+        found = PACKAGE.search(listing.read_text()) if listing.exists() else None
+        if found and "LABEL" not in found[2] and any(folder.glob("*_test.cc")):
+            packages.append(Package(found[1], folder))
+    return packages
+
+
+def run(command: list[str], end: float | None, environment: dict[str, str]) -> tuple[int | None, str]:
+    """Returns the exit code and the output. If the time ends first, the command is stopped and the code is None."""
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
+                          env=os.environ | environment, start_new_session=True) as process:
+        try:
+            output, _ = process.communicate(timeout=end and max(end - time.monotonic(), 0))
+            return process.returncode, output
+        except subprocess.TimeoutExpired:
+            pass
+        finally:
+            if process.returncode is None:
+                os.killpg(process.pid, signal.SIGTERM)
+        return None, process.communicate()[0]
+
+
+def judge(code: int | None, output: str) -> tuple[bool, list[str]]:
+    """Returns whether a run of ctest found something, and the tests that it stopped as too slow."""
+    results = NOT_PASSED.findall(output)
+    slow = [name for name, result in results if result == "Timeout"]
+    return any(not result for _, result in results) or bool(code and not slow), slow
+
+
+def check(package: Package, preset: str, args: argparse.Namespace, end: float | None) -> tuple[bool, str]:
+    """Builds and runs the tests of a package. Returns whether they failed, and a summary."""
+    build = pathlib.Path("build", preset)
+    environment = {"LSAN_OPTIONS": args.lsan_options}
+    if re.match(args.library_tests, f"{package.name}."):
+        environment["TSAN_OPTIONS"] = args.library_tsan_options
+    steps = [] if (build / "build.ninja").exists() else [["cmake", "--preset", preset]]
+    for step in [*steps, ["ninja", "-C", str(build), "-j", args.j, f"{package.name}_test"]]:
+        code, output = run(step, end, {})
+        if code is None:
+            return False, "left out: the time is over"
+        if code:
+            return True, f"the build failed\n{output}"
+    code, output = run(["ctest", "--test-dir", str(build / package.folder), "-j", args.j, "-R", rf"^{package.name}\.",
+                        "--output-on-failure", "--no-tests=error"], end, environment)
+    failed, slow = judge(code, output)
+    if failed:
+        return True, "failed\n" + re.sub(r"(?m)^( +Start +\d+: .*|.* Passed +[\d.]+ sec)\n", "", output)
+    summary = f"{len(re.findall(r' Passed +[0-9.]+ sec', output))} tests passed"
+    if slow:
+        summary += f"; left out as too slow: {' '.join(slow)}"
+    return False, summary + ("; the rest is left out: the time is over" if code is None else "")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("since", help="the revision to compare with")
+    parser.add_argument("-j", default=str(os.cpu_count()), help="how many jobs at once")
+    parser.add_argument("--packages", type=int, default=0, help="test at most this many packages; 0: no limit")
+    parser.add_argument("--seconds", type=int, default=0, help="stop after this time; 0: no limit")
+    parser.add_argument("--lsan-options", required=True, help="LSAN_OPTIONS of all tests")
+    parser.add_argument("--library-tests", required=True, help="a pattern for the tests that use gRPC or RocksDB")
+    parser.add_argument("--library-tsan-options", required=True, help="TSAN_OPTIONS of those tests")
+    args = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+
+    end = time.monotonic() + args.seconds if args.seconds else None
+    packages = changed_packages(args.since)
+    print(f"sanitize: {len(packages)} packages with unit tests changed", flush=True)
+    failures, left = 0, []
+    for index, package in enumerate(packages):
+        if 0 < args.packages <= index or (end and time.monotonic() >= end):
+            left.append(package.name)
+            continue
+        for preset in PRESETS:
+            start = time.monotonic()
+            failed, summary = check(package, preset, args, end)
+            failures += failed
+            print(f"sanitize: {package.name}, {preset}, {time.monotonic() - start:.0f} s: {summary}", flush=True)
+    if left:
+        print(f"sanitize: left out by the limits: {' '.join(left)}")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
