@@ -14,6 +14,8 @@ namespace kdb::script {
 namespace {
 
 constexpr uint64_t kMaxUnpacked = 8000;
+// From this apply level on, load returns its reader's error and takes numbers as pieces.
+constexpr uint32_t kReaderErrorLevel = 4;
 
 int Assert(Vm& vm) {
   AnyArgument(vm, 1);
@@ -220,16 +222,37 @@ int LoadString(Vm& vm) {
   return Load(vm, source, TextArgument(vm, 2, source));
 }
 
-// The text is what a function returns piece by piece.
+// Calls the reader, which is the first argument, and leaves its next piece on top of the stack.
+// False: an error is there instead.
+bool ReadPiece(Vm& vm) {
+  constexpr std::string_view kNoString = "reader function must return a string";
+  if (vm.apply_level < kReaderErrorLevel) {
+    vm.Push(vm.Call(vm.Argument(1), Value(), Value()));
+    if (!vm.Top().is_nil() && !vm.Top().is_string()) vm.Throw(kNoString);
+    return true;
+  }
+  vm.Push(vm.Argument(1));
+  if (!vm.ProtectedCall(0, 1, Value())) return false;
+  if (vm.Top().is_nil() || vm.Top().is_string() || vm.Top().is_number()) return true;
+  vm.Top() = vm.heap().Intern(fmt::format("{}{}", vm.Where(1), kNoString));
+  return false;
+}
+
+// Compiles the text that a function returns piece by piece.
 int LoadPieces(Vm& vm) {
-  const Value reader = FunctionArgument(vm, 1);
+  FunctionArgument(vm, 1);
   const std::string name(TextArgument(vm, 2, "=(load)"));
   std::string source;
   while (source.size() <= kMaxSourceBytes) {
-    const Value piece = vm.Call(reader, Value(), Value());
+    if (!ReadPiece(vm)) {
+      vm.Push(Value());
+      vm.Rotate(2);
+      return 2;
+    }
+    const Value piece = vm.Top();
+    vm.Pop(1);
     if (piece.is_nil() || (piece.is_string() && piece.string->size == 0)) break;
-    if (!piece.is_string()) vm.Throw("reader function must return a string");
-    source += piece.string->view();
+    piece.is_string() ? source += piece.string->view() : source += Vm::ToText(piece);
   }
   return Load(vm, source, name);
 }
@@ -244,7 +267,7 @@ int CollectGarbage(Vm& vm) {
   return vm.Return(option >= kPause ? 200.0 : 0.0);
 }
 
-int GarbageInfo(Vm& vm) { return vm.Return(static_cast<double>(vm.heap().used() / 1024)); }
+int GarbageInfo(Vm& vm) { return vm.Return(static_cast<double>(vm.heap().used() >> 10)); }
 
 constexpr LibraryFunction kFunctions[] = {
     {"assert", Assert},

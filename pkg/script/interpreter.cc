@@ -71,6 +71,7 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
     Session session(host);
     vm.session = &session;
     vm.random_state = invocation.random_seed;
+    vm.apply_level = invocation.apply_level;
     stopped_ = !Execute(vm, invocation, reply);
   } catch (const HostFailed& failed) {
     status = failed.status;

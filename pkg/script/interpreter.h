@@ -30,6 +30,7 @@ struct Invocation {
   std::span<const std::string_view> arguments;
   uint64_t random_seed = 0;
   size_t max_reply_bytes = SIZE_MAX;
+  uint32_t apply_level = UINT32_MAX;  // README.md lists the results that depend on it
 };
 
 // Not thread-safe; one run at a time.

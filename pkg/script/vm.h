@@ -39,6 +39,8 @@ class Vm {
   Table* globals() const { return globals_; }
   // Of math.random.
   uint64_t random_state = 0;
+  // See Invocation.
+  uint32_t apply_level = UINT32_MAX;
   // Of the functions that belong to the run, such as redis.call.
   class Session* session = nullptr;
 
