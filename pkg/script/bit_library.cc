@@ -1,8 +1,9 @@
 // Lua BitOp: operations on 32 bits, with results from -2^31 on.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstdlib>
-#include <cstring>
 #include <string>
 
 #include "pkg/script/arguments.h"
@@ -13,10 +14,7 @@ namespace {
 
 // The lower 32 bits of the nearest integer: adding 1.5 * 2^52 leaves it in the last digits.
 uint32_t Bits(Vm& vm, int n) {
-  const double shifted = NumberArgument(vm, n) + 0x1.8p52;
-  uint64_t word;
-  std::memcpy(&word, &shifted, sizeof(word));
-  return static_cast<uint32_t>(word);
+  return static_cast<uint32_t>(std::bit_cast<uint64_t>(NumberArgument(vm, n) + 0x1.8p52));
 }
 
 int Return(Vm& vm, uint32_t bits) {
@@ -69,11 +67,9 @@ int RotateRight(Vm& vm) {
 int ToHex(Vm& vm) {
   const uint32_t bits = Bits(vm, 1);
   const int64_t wanted = vm.argument_count() < 2 ? 8 : static_cast<int32_t>(Bits(vm, 2));
-  const std::string_view digits = wanted < 0 ? "0123456789ABCDEF" : "0123456789abcdef";
-  const int64_t size = std::min<int64_t>(std::abs(wanted), 8);
-  std::string text;
-  for (int64_t i = size; i-- > 0;) text += digits[(bits >> (4 * i)) & 15];
-  return vm.Return(text);
+  const std::string all = wanted < 0 ? fmt::format("{:08X}", bits) : fmt::format("{:08x}", bits);
+  const auto size = static_cast<size_t>(std::min<int64_t>(std::abs(wanted), 8));
+  return vm.Return(std::string_view(all).substr(all.size() - size));
 }
 
 constexpr LibraryFunction kFunctions[] = {

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
+#include "absl/container/inlined_vector.h"
+#include "pkg/script/index_keys.h"
 #include "pkg/script/json.h"
 #include "pkg/script/number.h"
 
@@ -14,25 +17,74 @@ class Encoder {
   Encoder(Vm& vm, const JsonSettings& settings, TextBuffer& out)
       : vm_(vm), settings_(settings), out_(out) {}
 
-  void Encode(const Value& value, int depth) {
-    switch (value.type) {
-      case Type::kNil:
-      case Type::kUserdata:
-        return out_.Append("null");
-      case Type::kBoolean:
-        return out_.Append(value.boolean ? "true" : "false");
-      case Type::kNumber:
-        return Number(value);
-      case Type::kString:
-        return Text(value.string->view());
-      case Type::kTable:
-        return Container(value, depth + 1);
-      default:
-        Fail(value, "type not supported");
+  void Encode(const Value& root) {
+    Begin(root);
+    while (!open_.empty()) {
+      Container& container = open_.back();
+      const bool first = std::exchange(container.empty, false);
+      if (!Advance(container)) {
+        out_.Append(container.is_array() ? ']' : '}');
+        open_.pop_back();
+        continue;
+      }
+      if (!first) out_.Append(',');
+      if (!container.is_array()) Key(container.key);
+      Begin(container.is_array() ? container.table->Get(vm_.heap(), container.index)
+                                 : container.member);
     }
   }
 
  private:
+  // A table whose closing bracket has not been written yet.
+  struct Container {
+    const Table* table = nullptr;
+    int64_t array_size = 0;  // 0 for an object
+    int64_t index = 0;       // of an array's newest element
+    Value key = {};          // of an object's newest member
+    Value member = {};
+    bool empty = true;
+
+    bool is_array() const { return array_size != 0; }
+  };
+
+  // Moves to the next element or member. Returns false if there is none.
+  bool Advance(Container& container) {
+    if (container.is_array()) return ++container.index <= container.array_size;
+    container.table->Next(vm_.heap(), &container.key, &container.member);
+    return !container.key.is_nil();
+  }
+
+  // Writes a scalar, or the opening bracket of a table.
+  void Begin(Value value) {
+    if (value.is_string()) return Text(value.string->view());
+    if (value.is_number()) return Number(value);
+    if (value.is_table()) return Open(value);
+    if (value.has_object()) Fail(value, "type not supported");
+    out_.Append(value.type != Type::kBoolean ? "null" : value.boolean ? "true" : "false");
+  }
+
+  void Open(const Value& value) {
+    if (std::cmp_greater_equal(open_.size(), std::min(settings_.encode_max_depth, kMaxJsonDepth))) {
+      vm_.Throw(fmt::format("Cannot serialise, excessive nesting ({})", open_.size() + 1));
+    }
+    const IndexKeys keys = CountIndexKeys(vm_.heap(), *value.table).value_or(IndexKeys{});
+    // The rule is in the manual of Lua CJSON, under encode_sparse_array.
+    const double ratio = settings_.encode_sparse_ratio;
+    const bool sparse = ratio > 0 && keys.largest > settings_.encode_sparse_safe &&
+                        keys.largest > ratio * keys.count;
+    if (sparse && settings_.encode_sparse_convert == 0) Fail(value, "excessively sparse array");
+    open_.push_back({.table = value.table, .array_size = sparse ? 0 : ToInteger(keys.largest)});
+    out_.Append(open_.back().is_array() ? '[' : '{');
+  }
+
+  void Key(const Value& key) {
+    if (!key.is_string() && !key.is_number()) Fail(key, "table key must be a number or string");
+    if (key.is_number()) out_.Append('"');
+    key.is_number() ? Number(key) : Text(key.string->view());
+    if (key.is_number()) out_.Append('"');
+    out_.Append(':');
+  }
+
   [[noreturn]] void Fail(const Value& value, std::string_view why) {
     vm_.Throw(fmt::format("Cannot serialise {}: {}", TypeName(value.type), why));
   }
@@ -74,68 +126,16 @@ class Encoder {
     out_.Append('"');
   }
 
-  // Its largest index if all keys are indexes, else 0.
-  int64_t ArraySize(const Value& value) {
-    double largest = 0, items = 0;
-    Value key, element;
-    while (value.table->Next(vm_.heap(), &key, &element) && !key.is_nil()) {
-      vm_.meter().Spend(1);
-      if (!key.is_number() || std::floor(key.number) != key.number || key.number < 1) return 0;
-      largest = std::max(largest, key.number);
-      ++items;
-    }
-    const double ratio = settings_.encode_sparse_ratio;
-    if (ratio > 0 && largest > items * ratio && largest > settings_.encode_sparse_safe) {
-      if (settings_.encode_sparse_convert == 0) Fail(value, "excessively sparse array");
-      return 0;
-    }
-    return ToInteger(largest);
-  }
-
-  void Container(const Value& value, int depth) {
-    if (depth > std::min(settings_.encode_max_depth, kMaxJsonDepth)) {
-      vm_.Throw(fmt::format("Cannot serialise, excessive nesting ({})", depth));
-    }
-    const int64_t size = ArraySize(value);
-    if (size == 0) return Members(value, depth);
-    out_.Append('[');
-    for (int64_t i = 1; i <= size; ++i) {
-      if (i > 1) out_.Append(',');
-      Encode(value.table->Get(vm_.heap(), i), depth);
-    }
-    out_.Append(']');
-  }
-
-  void Members(const Value& value, int depth) {
-    out_.Append('{');
-    Value key, member;
-    for (bool first = true; value.table->Next(vm_.heap(), &key, &member) && !key.is_nil();
-         first = false) {
-      if (!first) out_.Append(',');
-      if (key.is_number()) {
-        out_.Append('"');
-        Number(key);
-        out_.Append('"');
-      } else if (key.is_string()) {
-        Text(key.string->view());
-      } else {
-        Fail(key, "table key must be a number or string");
-      }
-      out_.Append(':');
-      Encode(member, depth);
-    }
-    out_.Append('}');
-  }
-
   Vm& vm_;
   const JsonSettings& settings_;
   TextBuffer& out_;
+  absl::InlinedVector<Container, 8> open_;
 };
 
 }  // namespace
 
 void EncodeJson(Vm& vm, const JsonSettings& settings, const Value& value, TextBuffer& out) {
-  Encoder(vm, settings, out).Encode(value, 0);
+  Encoder(vm, settings, out).Encode(value);
 }
 
 }  // namespace kdb::script

@@ -4,10 +4,12 @@
 #include <climits>
 #include <cmath>
 #include <cstring>
+#include <optional>
 #include <string>
 
 #include "pkg/base/coding.h"
 #include "pkg/script/arguments.h"
+#include "pkg/script/index_keys.h"
 #include "pkg/script/library.h"
 #include "pkg/script/number.h"
 #include "pkg/script/text_buffer.h"
@@ -101,15 +103,8 @@ class Packer {
 
   // Whether its keys are 1 to their number.
   bool IsArray(const Table& table) {
-    double largest = 0, count = 0;
-    Value key, value;
-    while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) {
-      vm_.meter().Spend(1);
-      if (!key.is_number() || key.number <= 0 || std::floor(key.number) != key.number) return false;
-      largest = std::max(largest, key.number);
-      ++count;
-    }
-    return largest == count;
+    const std::optional<IndexKeys> keys = CountIndexKeys(vm_.heap(), table);
+    return keys.has_value() && keys->largest == keys->count;
   }
 
   void Header(size_t count, int few, int many) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <string>
@@ -16,26 +17,28 @@ namespace {
 constexpr size_t kMaxItem = 512;   // of a number with any width and precision
 constexpr size_t kLongText = 100;  // which no width changes
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+// Removes the leading characters that are in `allowed`. Raises `error` if there are over `most`.
+void SkipRun(Vm& vm, std::string_view& text, std::string_view allowed, size_t most,
+             std::string_view error) {
+  const std::string_view head = text.substr(0, most + 1);
+  const size_t size = std::min(head.find_first_not_of(allowed), head.size());
+  if (size > most) vm.Throw(error);
+  text.remove_prefix(size);
+}
 
-// Reads what stands between '%' and the letter, and returns it for printf.
-std::string Specification(Vm& vm, const char*& at) {
-  constexpr std::string_view kFlags = "-+ #0";
-  const char* const begin = at;
-  while (*at != '\0' && kFlags.find(*at) != kFlags.npos) ++at;
-  if (at - begin > static_cast<ptrdiff_t>(kFlags.size())) {
-    vm.Throw("invalid format (repeated flags)");
+// Removes the '%', flags, width and precision from `text`, and returns them for printf.
+std::string TakeSpecification(Vm& vm, std::string_view& text) {
+  constexpr std::string_view kDigits = "0123456789";
+  constexpr std::string_view kTooLong = "invalid format (width or precision too long)";
+  const char* const begin = text.data();
+  text.remove_prefix(1);
+  SkipRun(vm, text, " #+-0", 5, "invalid format (repeated flags)");
+  SkipRun(vm, text, kDigits, 2, kTooLong);
+  if (text.starts_with('.')) {
+    text.remove_prefix(1);
+    SkipRun(vm, text, kDigits, 2, kTooLong);
   }
-  auto two_digits = [&] {
-    for (int i = 0; i < 2 && IsDigit(*at); ++i) ++at;
-  };
-  two_digits();
-  if (*at == '.') {
-    ++at;
-    two_digits();
-  }
-  if (IsDigit(*at)) vm.Throw("invalid format (width or precision too long)");
-  return "%" + std::string(begin, at);
+  return {begin, text.data()};
 }
 
 void AppendQuoted(std::string_view text, TextBuffer& out) {
@@ -105,22 +108,20 @@ void AppendItem(Vm& vm, int n, char letter, const std::string& format, TextBuffe
 }  // namespace
 
 int Format(Vm& vm) {
-  const String* format = TextArgument(vm, 1);
-  const char* at = format->data();
-  const char* const end = at + format->size;
+  std::string_view rest = TextArgument(vm, 1)->view();
   TextBuffer out(vm.heap());
-  for (int n = 1; at < end;) {
-    const char* percent = at;
-    while (percent < end && *percent != '%') ++percent;
-    out.Append({at, static_cast<size_t>(percent - at)});
-    if (percent == end) break;
-    at = percent + 1;
-    if (*at == '%') {
-      out.Append(*at++);
-      continue;
+  for (int argument = 2; !rest.empty();) {
+    const std::string_view plain = rest.substr(0, rest.find('%'));
+    out.Append(plain);
+    rest.remove_prefix(plain.size());
+    if (rest.starts_with("%%")) {
+      out.Append('%');
+      rest.remove_prefix(2);
+    } else if (!rest.empty()) {
+      const std::string specification = TakeSpecification(vm, rest);
+      AppendItem(vm, argument++, rest.empty() ? '\0' : rest.front(), specification, out);
+      rest.remove_prefix(1);  // AppendItem has raised an error if the letter is missing
     }
-    const std::string specification = Specification(vm, at);
-    AppendItem(vm, ++n, *at++, specification, out);
   }
   return vm.Return(out.Finish());
 }

@@ -2,9 +2,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <climits>
-#include <cstring>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <iterator>
 #include <string>
+#include <utility>
 
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
@@ -14,236 +17,233 @@
 namespace kdb::script {
 namespace {
 
-constexpr size_t kMaxInteger = 32;
+constexpr size_t kMaxIntegerBytes = 32;
+constexpr int kMaxResults = 8000;
+// From this apply level on, every NaN is packed as the one that 0/0 gives on x86. Below it, the
+// sign depends on the processor.
+constexpr uint32_t kOneNanLevel = 4;
+constexpr uint64_t kPackedNan = 0xFFF8'0000'0000'0000;
 
-bool IsInteger(char option) {
-  return std::string_view("bBhHlLTiI").find(option) != std::string_view::npos;
-}
-bool IsSigned(char option) { return option >= 'a' && option != 'T'; }
-bool IsLetterOrDigit(char c) {
-  return (c >= '0' && c <= '9') || ((c | 32) >= 'a' && (c | 32) <= 'z');
-}
-
-// Reads a format option by option, and keeps its settings.
-class Layout {
- public:
-  Layout(Vm& vm, const char* format) : vm_(vm), at_(format) {}
-
-  // False at the end.
-  bool Next() {
-    if (*at_ == '\0') return false;
-    option_ = *at_++;
-    size_ = SizeOf();
-    return true;
-  }
-  char option() const { return option_; }
-  size_t size() const { return size_; }
-  bool big_endian() const { return big_endian_; }
-
-  // Bytes to leave out after `offset`.
-  size_t Padding(size_t offset) const {
-    const size_t unit = std::min(size_, alignment_);
-    return unit <= 1 || option_ == 'c' ? 0 : (unit - (offset & (unit - 1))) & (unit - 1);
-  }
-
-  // Of an option that is no item.
-  void Apply() {
-    if (option_ == ' ') return;
-    if (option_ == '>' || option_ == '<') {
-      big_endian_ = option_ == '>';
-    } else if (option_ == '!') {
-      alignment_ = Number(8);
-      if (alignment_ == 0 || (alignment_ & (alignment_ - 1)) != 0) {
-        vm_.Throw(fmt::format("alignment {} is not a power of 2", alignment_));
-      }
-    } else {
-      BadArgument(vm_, 1, fmt::format("invalid format option '{}'", option_));
-    }
-  }
-
- private:
-  size_t Number(size_t otherwise) {
-    if (*at_ < '0' || *at_ > '9') return otherwise;
-    size_t number = 0;
-    while (*at_ >= '0' && *at_ <= '9') {
-      number = number * 10 + static_cast<size_t>(*at_++ - '0');
-      if (number > INT_MAX) vm_.Throw("integral size overflow");
-    }
-    return number;
-  }
-
-  size_t SizeOf() {
-    switch (option_) {
-      case 'b':
-      case 'B':
-      case 'x':
-        return 1;
-      case 'h':
-      case 'H':
-        return 2;
-      case 'f':
-        return 4;
-      case 'l':
-      case 'L':
-      case 'T':
-      case 'd':
-        return 8;
-      case 'c':
-        return Number(1);
-      case 'i':
-      case 'I': {
-        const size_t size = Number(4);
-        if (size > kMaxInteger) {
-          vm_.Throw(fmt::format("integral size {} is larger than limit of {}", size, kMaxInteger));
-        }
-        return size;
-      }
-      default:
-        return 0;
-    }
-  }
-
-  Vm& vm_;
-  const char* at_;
-  char option_ = '\0';
-  size_t size_ = 0;
-  bool big_endian_ = false;
-  size_t alignment_ = 1;
+enum class Content : uint8_t {
+  kSigned,
+  kUnsigned,
+  kFloat,
+  kChars,       // of a fixed number; c0 takes the number from the data
+  kTerminated,  // a string and a NUL
+  kZero,
+  kSetting,
+  kUnknown,
 };
 
-// The lowest byte first, in `size` bytes.
-std::string Bytes(uint64_t value, size_t size, const Layout& layout) {
-  std::string bytes(size, '\0');
-  for (size_t i = 0; i < size; ++i, value >>= 8) bytes[i] = static_cast<char>(value);
-  if (layout.big_endian()) std::reverse(bytes.begin(), bytes.end());
+struct Option {
+  char letter = '\0';
+  Content content = Content::kUnknown;
+  size_t size = 0;
+  bool counted = false;  // digits after the letter replace `size`
+};
+constexpr Option kOptions[] = {
+    {'b', Content::kSigned, 1},       {'B', Content::kUnsigned, 1},
+    {'h', Content::kSigned, 2},       {'H', Content::kUnsigned, 2},
+    {'i', Content::kSigned, 4, true}, {'I', Content::kUnsigned, 4, true},
+    {'l', Content::kSigned, 8},       {'L', Content::kUnsigned, 8},
+    {'T', Content::kUnsigned, 8},     {'f', Content::kFloat, 4},
+    {'d', Content::kFloat, 8},        {'c', Content::kChars, 1, true},
+    {'s', Content::kTerminated},      {'x', Content::kZero, 1},
+    {' ', Content::kSetting},         {'<', Content::kSetting},
+    {'>', Content::kSetting},         {'!', Content::kSetting},
+};
+
+// An option of a format, under the settings before it.
+struct Field : Option {
+  size_t alignment = 1;
+  bool big_endian = false;
+
+  // Redis uses a mask even where the alignment is no power of two, as for "!4i3".
+  size_t PaddingAt(size_t offset) const {
+    const size_t mask = alignment - 1;
+    return (alignment - (offset & mask)) & mask;
+  }
+};
+
+[[noreturn]] void FailUnknown(Vm& vm, const Field& field) {
+  BadArgument(vm, 1, fmt::format("invalid format option '{}'", field.letter));
+}
+
+// Removes a number from the start of `format`, if it has one.
+size_t TakeCount(Vm& vm, std::string_view& format, size_t otherwise) {
+  if (format.empty() || format[0] < '0' || format[0] > '9') return otherwise;
+  int count = 0;
+  const auto [end, error] = std::from_chars(format.begin(), format.end(), count);
+  if (error != std::errc()) vm.Throw("integral size overflow");
+  format = {end, format.end()};
+  return static_cast<size_t>(count);
+}
+
+// Calls `visit` for each option of `format`, also for settings and unknown letters. A setting is
+// checked after its visit, and an error ends the walk: errors come in the order of the format.
+template <typename F>
+void ForEachField(Vm& vm, std::string_view format, F visit) {
+  size_t max_alignment = 1;
+  bool big_endian = false;
+  while (!format.empty() && format.front() != '\0') {
+    const char letter = format.front();
+    format.remove_prefix(1);
+    const Option* known = std::find_if(std::begin(kOptions), std::end(kOptions),
+                                       [&](const Option& row) { return row.letter == letter; });
+    Field field{known == std::end(kOptions) ? Option{letter} : *known, 1, big_endian};
+    if (field.counted) field.size = TakeCount(vm, format, field.size);
+    if (field.content != Content::kChars) {
+      if (field.size > kMaxIntegerBytes) {
+        vm.Throw(fmt::format("integral size {} is larger than limit of {}", field.size,
+                             kMaxIntegerBytes));
+      }
+      field.alignment = std::clamp<size_t>(field.size, 1, max_alignment);
+    }
+    visit(field);
+    if (letter == '<' || letter == '>') big_endian = letter == '>';
+    if (letter == '!') max_alignment = TakeCount(vm, format, 8);
+    if (!std::has_single_bit(max_alignment)) {
+      vm.Throw(fmt::format("alignment {} is not a power of 2", max_alignment));
+    }
+  }
+}
+
+// The place of a field's i-th lowest byte.
+size_t PlaceOf(const Field& field, size_t i) { return field.big_endian ? field.size - 1 - i : i; }
+
+// Numbers pass through 64 bits. Wider fields are filled with zeros.
+std::string EncodeNumber(const Vm& vm, const Field& field, double number) {
+  uint64_t bits = 0;
+  if (field.content == Content::kFloat) {
+    if (std::isnan(number) && vm.apply_level >= kOneNanLevel) {
+      number = std::bit_cast<double>(kPackedNan);
+    }
+    bits = field.size == sizeof(float) ? std::bit_cast<uint32_t>(static_cast<float>(number))
+                                       : std::bit_cast<uint64_t>(number);
+  } else if (number >= 0x1p63) {
+    bits = static_cast<uint64_t>(ToInteger(number - 0x1p63)) + (uint64_t{1} << 63);
+  } else {
+    bits = static_cast<uint64_t>(ToInteger(number));
+  }
+  std::string bytes(field.size, '\0');
+  for (size_t i = 0; i < std::min(field.size, sizeof(bits)); ++i) {
+    bytes[PlaceOf(field, i)] = static_cast<char>(bits >> (8 * i));
+  }
   return bytes;
 }
 
-uint64_t IntegerOf(std::string_view bytes, const Layout& layout) {
-  std::string little(bytes);
-  if (layout.big_endian()) std::reverse(little.begin(), little.end());
-  little.resize(8);
-  uint64_t value;
-  std::memcpy(&value, little.data(), sizeof(value));
-  return value;
+double DecodeNumber(const Field& field, std::string_view bytes) {
+  const size_t used = std::min(field.size, sizeof(uint64_t));
+  uint64_t bits = 0;
+  for (size_t i = 0; i < used; ++i) {
+    bits |= uint64_t{static_cast<uint8_t>(bytes[PlaceOf(field, i)])} << (8 * i);
+  }
+  if (field.content == Content::kFloat) {
+    return used == sizeof(float) ? std::bit_cast<float>(static_cast<uint32_t>(bits))
+                                 : std::bit_cast<double>(bits);
+  }
+  if (field.content == Content::kUnsigned || used == 0) return static_cast<double>(bits);
+  const size_t unused = 64 - 8 * used;
+  return static_cast<double>(static_cast<int64_t>(bits << unused) >> unused);
 }
 
-template <typename Float, typename Word>
-std::string FloatBytes(double number, const Layout& layout) {
-  const auto value = static_cast<Float>(number);
-  Word word;
-  std::memcpy(&word, &value, sizeof(word));
-  return Bytes(word, sizeof(word), layout);
-}
-
-template <typename Float, typename Word>
-double FloatOf(std::string_view bytes, const Layout& layout) {
-  const Word word = static_cast<Word>(IntegerOf(bytes, layout));
-  Float value;
-  std::memcpy(&value, &word, sizeof(value));
-  return value;
-}
-
-uint64_t ToWord(double number) {
-  if (number >= 0x1p63)
-    return static_cast<uint64_t>(ToInteger(number - 0x1p63)) + (uint64_t{1} << 63);
-  return static_cast<uint64_t>(ToInteger(number));
-}
-
-void PackText(Vm& vm, int* n, const Layout& layout, TextBuffer& out) {
-  const std::string_view text = TextArgument(vm, (*n)++)->view();
-  const size_t size = layout.size() == 0 ? text.size() : layout.size();
-  CheckArgument(vm, text.size() >= size, *n, "string too short");
-  out.Append(text.substr(0, size));
-  if (layout.option() == 's') out.Append('\0');
-}
+bool IsNumber(const Field& field) { return field.content <= Content::kFloat; }
 
 int Pack(Vm& vm) {
-  Layout layout(vm, TextArgument(vm, 1)->data());
   TextBuffer out(vm.heap());
-  for (int n = 2; layout.Next();) {
-    out.Append(std::string(layout.Padding(out.view().size()), '\0'));
-    if (IsInteger(layout.option())) {
-      out.Append(Bytes(ToWord(NumberArgument(vm, n++)), layout.size(), layout));
-    } else if (layout.option() == 'x') {
-      out.Append('\0');
-    } else if (layout.option() == 'f') {
-      out.Append(FloatBytes<float, uint32_t>(NumberArgument(vm, n++), layout));
-    } else if (layout.option() == 'd') {
-      out.Append(FloatBytes<double, uint64_t>(NumberArgument(vm, n++), layout));
-    } else if (layout.option() == 'c' || layout.option() == 's') {
-      PackText(vm, &n, layout, out);
-    } else {
-      layout.Apply();
+  int argument = 2;
+  ForEachField(vm, TextArgument(vm, 1)->view(), [&](const Field& field) {
+    const Content content = field.content;
+    out.Append(std::string(field.PaddingAt(out.view().size()), '\0'));
+    if (content == Content::kUnknown) FailUnknown(vm, field);
+    if (IsNumber(field)) out.Append(EncodeNumber(vm, field, NumberArgument(vm, argument++)));
+    if (content == Content::kChars || content == Content::kTerminated) {
+      const std::string_view text = TextArgument(vm, argument++)->view();
+      // Redis blames the next argument.
+      CheckArgument(vm, text.size() >= field.size, argument, "string too short");
+      out.Append(field.size == 0 ? text : text.substr(0, field.size));
     }
-  }
+    if (content == Content::kZero || content == Content::kTerminated) out.Append('\0');
+  });
   return vm.Return(out.Finish());
 }
 
-Value UnpackInteger(std::string_view bytes, const Layout& layout) {
-  const uint64_t value = IntegerOf(bytes, layout);
-  if (!IsSigned(layout.option())) return static_cast<double>(value);
-  const size_t unused = bytes.size() >= 8 ? 0 : 64 - 8 * bytes.size();
-  return static_cast<double>(static_cast<int64_t>(value << unused) >> unused);
-}
+// Pushes the values of fields.
+class FieldReader {
+ public:
+  FieldReader(Vm& vm, std::string_view data, size_t offset) : vm_(vm), data_(data), at_(offset) {}
+
+  void Read(const Field& field) {
+    at_ += field.PaddingAt(at_);
+    const std::string_view bytes = Take(field.size);
+    if (field.content == Content::kUnknown) FailUnknown(vm_, field);
+    if (IsNumber(field)) Push(DecodeNumber(field, bytes));
+    if (field.content == Content::kChars) PushText(field.size > 0 ? bytes : TakeCounted());
+    if (field.content == Content::kTerminated) PushText(TakeTerminated());
+  }
+
+  // Adds the position after the last field, and returns the number of results.
+  int Finish() { return results_ + vm_.Return(static_cast<double>(at_ + 1)); }
+
+ private:
+  std::string_view Take(size_t size) {
+    CheckArgument(vm_, at_ <= data_.size() && size <= data_.size() - at_, 2,
+                  "data string too short");
+    return data_.substr(std::exchange(at_, at_ + size), size);
+  }
+
+  // The previous result is the size, and is no longer a result.
+  std::string_view TakeCounted() {
+    if (results_ == 0 || !vm_.Top().is_number()) vm_.Throw("format 'c0' needs a previous size");
+    const auto size = static_cast<size_t>(ToInteger(vm_.Top().number));
+    const std::string_view text = Take(size);
+    vm_.Pop(1);
+    --results_;
+    return text;
+  }
+
+  std::string_view TakeTerminated() {
+    const size_t size = data_.substr(at_).find('\0');
+    if (size == data_.npos) vm_.Throw("unfinished string in data");
+    return Take(size + 1).substr(0, size);
+  }
+
+  void PushText(std::string_view text) { Push(vm_.heap().Intern(text)); }
+  void Push(const Value& value) {
+    if (++results_ > kMaxResults) vm_.Throw("stack overflow (too many results)");
+    vm_.Push(value);
+  }
+
+  Vm& vm_;
+  const std::string_view data_;
+  size_t at_;
+  int results_ = 0;
+};
 
 int Unpack(Vm& vm) {
-  Layout layout(vm, TextArgument(vm, 1)->data());
+  const std::string_view format = TextArgument(vm, 1)->view();
   const std::string_view data = TextArgument(vm, 2)->view();
-  const int64_t offset = IntegerArgument(vm, 3, 1);
-  CheckArgument(vm, offset > 0, 3, "offset must be 1 or greater");
-  size_t at = static_cast<size_t>(offset - 1);
-  int results = 0;
-  auto take = [&](size_t size) {
-    CheckArgument(vm, size <= data.size() && at <= data.size() - size, 2, "data string too short");
-    return data.substr(std::exchange(at, at + size), size);
-  };
-  auto push = [&](const Value& value) {
-    constexpr int kMaxResults = 8000;
-    if (++results > kMaxResults) vm.Throw("stack overflow (too many results)");
-    vm.Push(value);
-  };
-  while (layout.Next()) {
-    at += layout.Padding(at);
-    const char option = layout.option();
-    std::string_view bytes = take(layout.size());
-    if (IsInteger(option)) {
-      push(layout.size() == 0 ? Value(0.0) : UnpackInteger(bytes, layout));
-    } else if (option == 'f') {
-      push(FloatOf<float, uint32_t>(bytes, layout));
-    } else if (option == 'd') {
-      push(FloatOf<double, uint64_t>(bytes, layout));
-    } else if (option == 'c') {
-      if (layout.size() == 0) {
-        if (results == 0 || !vm.Top().is_number()) vm.Throw("format 'c0' needs a previous size");
-        bytes = take(static_cast<size_t>(ToInteger(vm.Top().number)));
-        vm.Pop(1);
-        --results;
-      }
-      push(vm.heap().Intern(bytes));
-    } else if (option == 's') {
-      const size_t end = data.find('\0', at);
-      if (end == data.npos) vm.Throw("unfinished string in data");
-      push(vm.heap().Intern(take(end - at)));
-      ++at;
-    } else if (option != 'x') {
-      layout.Apply();
-    }
-  }
-  return results + vm.Return(static_cast<double>(at + 1));
+  const int64_t position = IntegerArgument(vm, 3, 1);
+  CheckArgument(vm, position > 0, 3, "offset must be 1 or greater");
+  FieldReader reader(vm, data, static_cast<size_t>(position - 1));
+  ForEachField(vm, format, [&](const Field& field) { reader.Read(field); });
+  return reader.Finish();
+}
+
+bool IsAlphanumeric(char c) {
+  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 }
 
 int Size(Vm& vm) {
-  Layout layout(vm, TextArgument(vm, 1)->data());
   size_t size = 0;
-  while (layout.Next()) {
-    size += layout.Padding(size);
-    const char option = layout.option();
-    if (option == 's') BadArgument(vm, 1, "option 's' has no fixed size");
-    if (option == 'c' && layout.size() == 0) BadArgument(vm, 1, "option 'c0' has no fixed size");
-    if (!IsLetterOrDigit(option)) layout.Apply();
-    size += layout.size();
-  }
+  ForEachField(vm, TextArgument(vm, 1)->view(), [&](const Field& field) {
+    CheckArgument(vm, field.content != Content::kTerminated, 1, "option 's' has no fixed size");
+    CheckArgument(vm, field.content != Content::kChars || field.size > 0, 1,
+                  "option 'c0' has no fixed size");
+    // Redis ignores unknown letters and digits here.
+    if (field.content == Content::kUnknown && !IsAlphanumeric(field.letter)) FailUnknown(vm, field);
+    size += field.PaddingAt(size) + field.size;
+  });
   return vm.Return(static_cast<double>(size));
 }
 
