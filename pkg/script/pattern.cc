@@ -1,249 +1,188 @@
 #include "pkg/script/pattern.h"
 
-#include <cstring>
+#include <bit>
 
 namespace kdb::script {
 namespace {
 
-constexpr int kMaxDepth = 2000;  // nested parts of a pattern: they take the processor's stack
-
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-bool IsLower(char c) { return c >= 'a' && c <= 'z'; }
-bool IsUpper(char c) { return c >= 'A' && c <= 'Z'; }
-bool IsLetter(char c) { return IsLower(c) || IsUpper(c); }
-bool IsControl(char c) { return (c >= 0 && c < ' ') || c == 127; }
-bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-bool IsGraphic(char c) { return c > ' ' && c < 127; }
-bool IsHex(char c) { return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
-
-// Whether `c` is in the class of that letter, which is in lower case.
-bool InClass(char c, char letter, bool* is_class) {
-  *is_class = true;
-  switch (letter) {
-    case 'a':
-      return IsLetter(c);
-    case 'c':
-      return IsControl(c);
-    case 'd':
-      return IsDigit(c);
-    case 'l':
-      return IsLower(c);
-    case 'p':
-      return IsGraphic(c) && !IsLetter(c) && !IsDigit(c);
-    case 's':
-      return IsSpace(c);
-    case 'u':
-      return IsUpper(c);
-    case 'w':
-      return IsLetter(c) || IsDigit(c);
-    case 'x':
-      return IsHex(c);
-    case 'z':
-      return c == '\0';
-    default:
-      *is_class = false;
-      return false;
-  }
-}
-
-// What follows a '%': a class, its opposite in upper case, or the character itself.
-bool MatchesEscape(char c, char escaped) {
-  const bool upper = IsUpper(escaped);
-  bool is_class = false;
-  const bool in = InClass(c, upper ? static_cast<char>(escaped + 32) : escaped, &is_class);
-  return is_class ? in != upper : c == escaped;
-}
-
-bool InRange(char c, char from, char to) {
-  return static_cast<uint8_t>(from) <= static_cast<uint8_t>(c) &&
-         static_cast<uint8_t>(c) <= static_cast<uint8_t>(to);
-}
+// Bounds the list of choices, too.
+constexpr int kMaxComplexity = 2000;
 
 }  // namespace
 
-class Matcher::Level {
- public:
-  explicit Level(Matcher& matcher) : matcher_(matcher) {
-    if (++matcher.depth_ > kMaxDepth) matcher.vm_.Throw("pattern too complex");
-  }
-  ~Level() { --matcher_.depth_; }
-  Level(const Level&) = delete;
-  Level& operator=(const Level&) = delete;
+// NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): spans and items are set before their use
+Matcher::Matcher(Vm& vm, std::string_view subject, std::string_view pattern)
+    : vm_(vm), meter_(vm.meter()), subject_(subject), pattern_(pattern.data()) {}
 
- private:
-  Matcher& matcher_;
-};
-
-const char* Matcher::BehindClass(const char* p) const {
-  if (*p == '%') {
-    if (p[1] == '\0') vm_.Throw("malformed pattern (ends with '%')");
-    return p + 2;
+const PatternItem& Matcher::ItemAt(const char* text) {
+  const size_t slot = static_cast<size_t>(text - pattern_) % kCachedItems;
+  if (cached_texts_[slot] != text) {
+    cached_texts_[slot] = text;
+    ParsePatternItem(text, cached_items_[slot]);
   }
-  if (*p++ != '[') return p;
-  if (*p == '^') ++p;
-  do {  // a ']' that comes first is part of the set
-    if (*p == '\0') vm_.Throw("malformed pattern (missing ']')");
-    if (*p++ == '%' && *p != '\0') ++p;
-  } while (*p != ']');
-  return p + 1;
+  return cached_items_[slot];
 }
 
-// `last` is the ']'.
-bool Matcher::InSet(char c, const char* set, const char* last) const {
-  vm_.meter().Spend(static_cast<uint64_t>(last - set) / 4);
-  const bool wanted = set[1] != '^';
-  const char* p = set + (wanted ? 1 : 2);
-  for (; p < last; ++p) {
-    if (*p == '%') {
-      if (MatchesEscape(c, *++p)) return wanted;
-    } else if (p[1] == '-' && p + 2 < last) {
-      if (InRange(c, p[0], p[2])) return wanted;
-      p += 2;
-    } else if (*p == c) {
-      return wanted;
-    }
-  }
-  return !wanted;
+bool Matcher::InSet(const PatternItem& item, char c) const {
+  if (item.set_steps > 0) meter_.Spend(item.set_steps);
+  return item.bytes.Has(c);
 }
 
-bool Matcher::MatchesOne(const char* s, const char* p, const char* behind) const {
-  vm_.meter().Spend(1);
-  if (s >= end_) return false;
-  switch (*p) {
-    case '.':
+bool Matcher::Accepts(const PatternItem& item, size_t at) const {
+  meter_.Spend(1);
+  return at < subject_.size() && InSet(item, subject_[at]);
+}
+
+void Matcher::AddComplexity(State& state) const {
+  if (++state.complexity >= kMaxComplexity) vm_.Throw("pattern too complex");
+}
+
+void Matcher::AddChoice(const State& after, size_t earliest, const char* shortest) {
+  Choice& choice = choices_.emplace_back();
+  choice.after = after;
+  choice.earliest = earliest;
+  choice.shortest = shortest;
+}
+
+bool Matcher::Advance(State& state, const PatternItem& item) {
+  using Kind = PatternItem::Kind;
+  const char* const text = state.item;
+  state.item = item.next;
+  switch (item.kind) {
+    case Kind::kOne:
+      return Accepts(item, state.at++);
+    case Kind::kOptional:
+      if (!Accepts(item, state.at)) return true;
+      AddChoice(state, state.at, nullptr);
+      ++state.at;
+      AddComplexity(state);
       return true;
-    case '%':
-      return MatchesEscape(*s, p[1]);
-    case '[':
-      return InSet(*s, p, behind - 1);
-    default:
-      return *p == *s;
+    case Kind::kLongest:
+      return TakeLongest(state, item);
+    case Kind::kShortest:
+      AddComplexity(state);
+      AddChoice(state, 0, text);
+      return true;
+    case Kind::kOpen:
+    case Kind::kPosition:
+      OpenCapture(state, item.kind == Kind::kPosition);
+      return true;
+    case Kind::kClose:
+      CloseCapture(state);
+      return true;
+    case Kind::kCopy:
+      return TakeCopy(state, item.capture);
+    case Kind::kBalanced:
+      return TakeBalanced(state, item);
+    case Kind::kFrontier:  // the subject has a NUL on either side
+      return !InSet(item, state.at == 0 ? '\0' : subject_[state.at - 1]) &&
+             InSet(item, state.at == subject_.size() ? '\0' : subject_[state.at]);
+    case Kind::kAtEnd:
+      return state.at == subject_.size();
+    case Kind::kMalformed:
+      break;
   }
+  vm_.Throw(item.error);
 }
 
-const char* Matcher::Try(const char* s, const char* p) {
-  const Level level(*this);
-  while (s != nullptr && *p != '\0') {
-    vm_.meter().Spend(1);
-    if (*p == '(') {
-      return p[1] == ')' ? StartCapture(s, p + 2, kPosition) : StartCapture(s, p + 1, kUnfinished);
+// Gives the newest repetition its next length.
+bool Matcher::Backtrack(State& state) {
+  for (; !choices_.empty(); choices_.pop_back()) {
+    Choice& choice = choices_.back();
+    if (choice.shortest == nullptr) {
+      state = choice.after;
+      if (choice.after.at-- == choice.earliest) choices_.pop_back();
+      return true;
     }
-    if (*p == ')') return EndCapture(s, p + 1);
-    if (*p == '$' && p[1] == '\0') return s == end_ ? s : nullptr;
-    if (*p == '%' && p[1] == 'b') {
-      s = Balanced(s, p + 2);
-      p += 4;
-    } else if (*p == '%' && p[1] == 'f') {
-      p += 2;
-      if (*p != '[') vm_.Throw("missing '[' after '%f' in pattern");
-      const char* behind = BehindClass(p);
-      if (!AtFrontier(s, p, behind)) return nullptr;
-      p = behind;
-    } else if (*p == '%' && IsDigit(p[1])) {
-      s = CapturedBefore(s, p[1]);
-      p += 2;
-    } else {
-      const char* behind = BehindClass(p);
-      if (*behind == '*') return Longest(s, p, behind);
-      if (*behind == '-') return Shortest(s, p, behind);
-      const bool matches = MatchesOne(s, p, behind);
-      if (*behind == '+') return matches ? Longest(s + 1, p, behind) : nullptr;
-      if (*behind == '?') {
-        const char* end = matches ? Try(s + 1, behind + 1) : nullptr;
-        if (end != nullptr) return end;
-        p = behind + 1;
-      } else {
-        s = matches ? s + 1 : nullptr;
-        p = behind;
-      }
+    if (Accepts(ItemAt(choice.shortest), choice.after.at)) {
+      state = choice.after;
+      choice.after.at = ++state.at;
+      return true;
     }
   }
-  return s;
+  return false;
 }
 
-const char* Matcher::Longest(const char* s, const char* p, const char* behind) {
-  ptrdiff_t count = 0;
-  while (MatchesOne(s + count, p, behind)) ++count;
-  for (; count >= 0; --count) {
-    if (const char* end = Try(s + count, behind + 1)) return end;
+bool Matcher::TakeLongest(State& state, const PatternItem& item) {
+  const size_t earliest = state.at + item.least;
+  size_t end = state.at;
+  while (Accepts(item, end)) ++end;
+  if (end < earliest) return false;
+  AddComplexity(state);
+  if (end > earliest) {
+    state.at = end - 1;
+    AddChoice(state, earliest, nullptr);
   }
-  return nullptr;
+  state.at = end;
+  return true;
 }
 
-const char* Matcher::Shortest(const char* s, const char* p, const char* behind) {
-  while (true) {
-    if (const char* end = Try(s, behind + 1)) return end;
-    if (!MatchesOne(s, p, behind)) return nullptr;
-    ++s;
-  }
-}
-
-const char* Matcher::StartCapture(const char* s, const char* p, ptrdiff_t size) {
-  if (count_ >= kMaxCaptures) vm_.Throw("too many captures");
-  captures_[count_++] = {s, size};
-  const char* end = Try(s, p);
-  if (end == nullptr) --count_;
-  return end;
-}
-
-const char* Matcher::EndCapture(const char* s, const char* p) {
-  int open = count_ - 1;
-  while (open >= 0 && captures_[open].size != kUnfinished) --open;
-  if (open < 0) vm_.Throw("invalid pattern capture");
-  captures_[open].size = s - captures_[open].begin;
-  const char* end = Try(s, p);
-  if (end == nullptr) captures_[open].size = kUnfinished;
-  return end;
-}
-
-const char* Matcher::Balanced(const char* s, const char* p) const {
-  if (p[0] == '\0' || p[1] == '\0') vm_.Throw("unbalanced pattern");
-  if (s >= end_ || *s != p[0]) return nullptr;
-  int open = 1;
-  const char* at = s;
-  while (++at < end_) {
-    if (*at == p[1]) {
-      if (--open == 0) break;
-    } else if (*at == p[0]) {
-      ++open;
-    }
-  }
-  vm_.meter().Spend(static_cast<uint64_t>(at - s) / 2);
-  return at < end_ ? at + 1 : nullptr;
-}
-
-const char* Matcher::CapturedBefore(const char* s, char digit) const {
-  const int i = digit - '1';
-  if (i < 0 || i >= count_ || captures_[i].size == kUnfinished) {
+bool Matcher::TakeCopy(State& state, int capture) const {
+  if (capture < 0 || capture >= state.captures || state.IsUnclosed(capture)) {
     vm_.Throw("invalid capture index");
   }
-  const auto size = static_cast<size_t>(captures_[i].size);
-  if (static_cast<size_t>(end_ - s) < size) return nullptr;
-  vm_.meter().SpendBytes(size);
-  return std::memcmp(captures_[i].begin, s, size) == 0 ? s + size : nullptr;
+  const Span& span = spans_[capture];
+  const std::string_view wanted = subject_.substr(span.begin, span.end - span.begin);
+  const std::string_view rest = subject_.substr(state.at);
+  if (span.is_position || rest.size() < wanted.size()) return false;
+  meter_.SpendBytes(wanted.size());
+  state.at += wanted.size();
+  return rest.starts_with(wanted);
 }
 
-bool Matcher::AtFrontier(const char* s, const char* set, const char* behind) const {
-  const char previous = s == begin_ ? '\0' : s[-1];
-  return !InSet(previous, set, behind - 1) && InSet(*s, set, behind - 1);
-}
-
-Value Matcher::Capture(int i, const char* from, const char* to) const {
-  Heap& heap = vm_.heap();
-  if (i >= count_) {
-    if (i != 0) vm_.Throw("invalid capture index");
-    return heap.Intern({from, static_cast<size_t>(to - from)});
+bool Matcher::TakeBalanced(State& state, const PatternItem& item) const {
+  const std::string_view rest = subject_.substr(state.at);
+  if (!rest.starts_with(item.opener)) return false;
+  size_t taken = 1, surplus = 1;  // of openers
+  for (; surplus > 0 && taken < rest.size(); ++taken) {
+    // A closer wins if both are the same character.
+    surplus = rest[taken] == item.closer ? surplus - 1 : surplus + (rest[taken] == item.opener);
   }
-  const Captured& captured = captures_[i];
-  if (captured.size == kUnfinished) vm_.Throw("unfinished capture");
-  if (captured.size == kPosition) return static_cast<double>(captured.begin - begin_ + 1);
-  return heap.Intern({captured.begin, static_cast<size_t>(captured.size)});
+  meter_.Spend((surplus == 0 ? taken - 1 : taken) / 2);
+  state.at += taken;
+  return surplus == 0;
 }
 
-int Matcher::PushCaptures(const char* from, const char* to) {
-  const int pushed = count_ == 0 ? 1 : count_;
-  for (int i = 0; i < pushed; ++i) vm_.Push(Capture(i, from, to));
-  return pushed;
+void Matcher::OpenCapture(State& state, bool is_position) {
+  if (state.captures == kMaxCaptures) vm_.Throw("too many captures");
+  if (!is_position) state.unclosed |= uint32_t{1} << state.captures;
+  spans_[state.captures++] = {.begin = state.at, .end = state.at, .is_position = is_position};
+  AddComplexity(state);
+}
+
+void Matcher::CloseCapture(State& state) {
+  if (state.unclosed == 0) vm_.Throw("invalid pattern capture");
+  const uint32_t innermost = std::bit_floor(state.unclosed);
+  state.unclosed ^= innermost;
+  spans_[std::countr_zero(innermost)].end = state.at;
+  AddComplexity(state);
+}
+
+// Inlining all helpers lets `state` live in registers.
+[[gnu::flatten]] bool Matcher::MatchAt(size_t from) {
+  State state{.item = pattern_, .at = from};
+  while (*state.item != '\0') {
+    meter_.Spend(1);
+    if (!Advance(state, ItemAt(state.item)) && !Backtrack(state)) return false;
+  }
+  choices_.clear();
+  begin_ = from;
+  match_ = state;
+  return true;
+}
+
+bool Matcher::Search(size_t from) {
+  while (from <= subject_.size() && !MatchAt(from)) ++from;
+  return from <= subject_.size();
+}
+
+Value Matcher::Capture(int i) const {
+  if (i == 0 && match_.captures == 0) return vm_.heap().Intern(matched());
+  if (i >= match_.captures) vm_.Throw("invalid capture index");
+  if (match_.IsUnclosed(i)) vm_.Throw("unfinished capture");
+  const Span& span = spans_[i];
+  if (span.is_position) return static_cast<double>(span.begin + 1);
+  return vm_.heap().Intern(subject_.substr(span.begin, span.end - span.begin));
 }
 
 }  // namespace kdb::script

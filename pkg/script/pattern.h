@@ -1,65 +1,101 @@
-// Patterns of Lua 5.1. A pattern can make a matcher try exponentially many ways, so every step of
-// this one counts.
+// Matches a pattern against a subject. A pattern can ask for exponentially many attempts, so each
+// one costs steps. The costs belong to the apply level:
+//
+//   reaching an item                     1
+//   testing a byte, or the subject's end 1
+//   looking a byte up in a [set]         1 more for every 4 characters of the set
+//   %b                                   1 for every 2 bytes that it passes
+//   %1                                   1 for every 64 bytes that it compares
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
+#include "absl/container/inlined_vector.h"
+#include "pkg/script/pattern_item.h"
 #include "pkg/script/vm.h"
 
 namespace kdb::script {
 
+// An item is parsed when a match first reaches it, so a malformed item raises its error only then.
+// Not thread-safe.
 class Matcher {
  public:
-  // Both texts end with a NUL, and outlive it. A pattern ends at its first NUL.
-  Matcher(Vm& vm, std::string_view source, std::string_view pattern)
-      : vm_(vm),
-        begin_(source.data()),
-        end_(source.data() + source.size()),
-        pattern_(pattern.data()) {}
+  // Both texts end with a NUL and outlive the matcher. The pattern ends at its first NUL. A leading
+  // '^' is an ordinary character here: the caller anchors.
+  Matcher(Vm& vm, std::string_view subject, std::string_view pattern);
 
-  // Where the match that begins at `from` ends; null: there is none.
-  const char* Match(const char* from) {
-    count_ = 0;
-    return Try(from, pattern_);
-  }
-  // Of the newest match, which began and ended there: the captures, or all of it without any.
-  int PushCaptures(const char* from, const char* to);
-  // None, if there are no captures.
-  int PushCaptures() { return count_ == 0 ? 0 : PushCaptures(nullptr, nullptr); }
-  // Capture 0 is the first one.
-  Value Capture(int i, const char* from, const char* to) const;
+  // Whether a match begins at the offset `from`, which is at most the subject's size.
+  bool MatchAt(size_t from);
+  // Finds the first match that begins at `from` or later.
+  bool Search(size_t from);
+
+  // The rest describes the newest match. Offsets count from 0; the end is exclusive.
+  size_t begin() const { return begin_; }
+  size_t end() const { return match_.at; }
+  std::string_view matched() const { return subject_.substr(begin(), end() - begin()); }
+  int capture_count() const { return match_.captures; }
+  // Counts from 0. Without captures, the whole match is capture 0. Raises an error for a capture
+  // that does not exist or was not closed.
+  Value Capture(int i) const;
 
  private:
   static constexpr int kMaxCaptures = 32;
-  static constexpr ptrdiff_t kUnfinished = -1;
-  static constexpr ptrdiff_t kPosition = -2;
-  struct Captured {
-    const char* begin;
-    ptrdiff_t size;  // or one of the above
+  static constexpr size_t kCachedItems = 32;
+
+  // The progress of an attempt. Patterns have no alternatives, so later items never touch a capture
+  // that is closed here, and going back to an earlier State needs no other undoing.
+  struct State {
+    const char* item = nullptr;  // the text of the next item
+    size_t at = 0;               // in the subject
+    uint32_t unclosed = 0;       // a bit for each capture
+    uint16_t captures = 0;       // opened so far
+    uint16_t complexity = 0;     // parentheses and repetitions passed
+
+    bool IsUnclosed(int capture) const { return ((unclosed >> capture) & 1) != 0; }
   };
-  class Level;
+  // A repetition that can still take another length.
+  struct Choice {
+    State after;                     // the state after it
+    size_t earliest = 0;             // a greedy one shrinks until `after.at` is here
+    const char* shortest = nullptr;  // the item, if it is one with '-', which grows instead
+  };
+  struct Span {
+    size_t begin;
+    size_t end;
+    bool is_position;
+  };
 
-  const char* Try(const char* s, const char* p);
-  const char* Longest(const char* s, const char* p, const char* behind);
-  const char* Shortest(const char* s, const char* p, const char* behind);
-  const char* StartCapture(const char* s, const char* p, ptrdiff_t size);
-  const char* EndCapture(const char* s, const char* p);
-  const char* Balanced(const char* s, const char* p) const;
-  const char* CapturedBefore(const char* s, char digit) const;
-  bool AtFrontier(const char* s, const char* set, const char* behind) const;
+  const PatternItem& ItemAt(const char* text);
+  // These return false when the attempt fails.
+  bool Advance(State& state, const PatternItem& item);
+  bool Backtrack(State& state);
+  bool TakeLongest(State& state, const PatternItem& item);
+  bool TakeCopy(State& state, int capture) const;
+  bool TakeBalanced(State& state, const PatternItem& item) const;
 
-  const char* BehindClass(const char* p) const;
-  bool MatchesOne(const char* s, const char* p, const char* behind) const;
-  bool InSet(char c, const char* set, const char* last) const;
+  void OpenCapture(State& state, bool is_position);
+  void CloseCapture(State& state);
+  void AddComplexity(State& state) const;
+  void AddChoice(const State& after, size_t earliest, const char* shortest);
+  bool Accepts(const PatternItem& item, size_t at) const;
+  bool InSet(const PatternItem& item, char c) const;
 
   Vm& vm_;
-  const char* const begin_;
-  const char* const end_;
+  Meter& meter_;
+  const std::string_view subject_;
   const char* const pattern_;
-  Captured captures_[kMaxCaptures];
-  int count_ = 0;
-  int depth_ = 0;
+
+  size_t begin_ = 0;
+  State match_;
+  absl::InlinedVector<Choice, 8> choices_;
+  Span spans_[kMaxCaptures];  // set up to the State's `captures`
+
+  // Items by their offset in the pattern. A list of all items would take memory that the script's
+  // limit does not count.
+  const char* cached_texts_[kCachedItems] = {};
+  PatternItem cached_items_[kCachedItems];
 };
 
 }  // namespace kdb::script

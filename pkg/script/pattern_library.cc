@@ -12,8 +12,6 @@
 namespace kdb::script {
 namespace {
 
-std::string_view UpToNul(std::string_view text) { return text.substr(0, text.find('\0')); }
-
 // Where to begin, from an argument that counts from 1, or from the end if it is negative.
 size_t Start(Vm& vm, size_t size) {
   int64_t start = IntegerArgument(vm, 3, 1);
@@ -33,45 +31,64 @@ int FindPlain(Vm& vm, std::string_view source, std::string_view wanted, size_t f
   return 2;
 }
 
-int FindPattern(Vm& vm, bool positions) {
-  const std::string_view source = TextArgument(vm, 1)->view();
-  std::string_view pattern = TextArgument(vm, 2)->view();
-  const size_t from = Start(vm, source.size());
-  const bool special = UpToNul(pattern).find_first_of("^$*+?.([%-") != pattern.npos;
-  if (positions && (!special || TruthArgument(vm, 4))) {
-    return FindPlain(vm, source, pattern, from);
-  }
+// Removes a leading '^' and returns whether there was one.
+bool TakeAnchor(std::string_view& pattern) {
   const bool anchored = pattern.starts_with('^');
-  if (anchored) pattern.remove_prefix(1);
-  Matcher matcher(vm, source, pattern);
-  const char* const end = source.data() + source.size();
-  for (const char* at = source.data() + from; at <= end; ++at) {
-    if (const char* behind = matcher.Match(at)) {
-      if (!positions) return matcher.PushCaptures(at, behind);
-      vm.Push(static_cast<double>(at - source.data() + 1));
-      vm.Push(static_cast<double>(behind - source.data()));
-      return 2 + matcher.PushCaptures();
-    }
-    if (anchored) break;
-  }
-  return vm.Return(Value());
+  pattern.remove_prefix(anchored ? 1 : 0);
+  return anchored;
 }
 
-int Find(Vm& vm) { return FindPattern(vm, true); }
-int Match(Vm& vm) { return FindPattern(vm, false); }
+int PushCaptures(Vm& vm, const Matcher& match, int count) {
+  for (int i = 0; i < count; ++i) vm.Push(match.Capture(i));
+  return count;
+}
+
+// Pushes the captures, or the whole match if the pattern has none.
+int PushMatch(Vm& vm, const Matcher& match) {
+  return PushCaptures(vm, match, std::max(match.capture_count(), 1));
+}
+
+// The arguments that find and match share.
+struct Query {
+  explicit Query(Vm& vm)
+      : subject(TextArgument(vm, 1)->view()),
+        pattern(TextArgument(vm, 2)->view()),
+        from(Start(vm, subject.size())) {}
+
+  std::string_view subject;
+  std::string_view pattern;
+  size_t from;
+};
+
+// Returns what `push` pushes for the first match, or nil.
+template <typename F>
+int FirstMatch(Vm& vm, Query query, F push) {
+  const bool anchored = TakeAnchor(query.pattern);
+  Matcher matcher(vm, query.subject, query.pattern);
+  const bool found = anchored ? matcher.MatchAt(query.from) : matcher.Search(query.from);
+  return found ? push(vm, matcher) : vm.Return(Value());
+}
+
+int Find(Vm& vm) {
+  const Query query(vm);
+  if (TruthArgument(vm, 4) || std::strpbrk(query.pattern.data(), "$%(*+-.?[^") == nullptr) {
+    return FindPlain(vm, query.subject, query.pattern, query.from);
+  }
+  return FirstMatch(vm, query, [](Vm& vm, const Matcher& match) {
+    vm.Push(static_cast<double>(match.begin() + 1));
+    vm.Push(static_cast<double>(match.end()));
+    return 2 + PushCaptures(vm, match, match.capture_count());
+  });
+}
+
+int Match(Vm& vm) { return FirstMatch(vm, Query(vm), PushMatch); }
 
 int NextMatch(Vm& vm) {
-  Value* const state = vm.RunningNative()->state;  // source, pattern, position
-  const std::string_view source = state[0].string->view();
-  Matcher matcher(vm, source, state[1].string->view());
-  const char* const end = source.data() + source.size();
-  for (const char* at = source.data() + static_cast<size_t>(state[2].number); at <= end; ++at) {
-    if (const char* behind = matcher.Match(at)) {
-      state[2] = static_cast<double>(behind - source.data() + (behind == at ? 1 : 0));
-      return matcher.PushCaptures(at, behind);
-    }
-  }
-  return 0;
+  auto& [subject, pattern, from] = vm.RunningNative()->state;
+  Matcher matcher(vm, subject.string->view(), pattern.string->view());
+  if (!matcher.Search(static_cast<size_t>(from.number))) return 0;
+  from = static_cast<double>(std::max(matcher.end(), matcher.begin() + 1));
+  return PushMatch(vm, matcher);
 }
 
 int GlobalMatch(Vm& vm) {
@@ -85,15 +102,7 @@ int GlobalMatch(Vm& vm) {
   return vm.Return(Value::Function(function));
 }
 
-// One match to replace.
-struct Replacement {
-  Vm& vm;
-  const Matcher& matcher;
-  const char* begin;
-  const char* end;
-};
-
-void AppendTemplate(const Replacement& r, std::string_view text, TextBuffer& out) {
+void AppendTemplate(const Matcher& match, std::string_view text, TextBuffer& out) {
   while (!text.empty()) {
     const size_t percent = std::min(text.find('%'), text.size());
     if (percent > 0) out.Append(text.substr(0, percent));
@@ -101,9 +110,9 @@ void AppendTemplate(const Replacement& r, std::string_view text, TextBuffer& out
     if (text.empty()) return;
     const char c = text.size() > 1 ? text[1] : '\0';
     if (c == '0') {
-      out.Append({r.begin, static_cast<size_t>(r.end - r.begin)});
+      out.Append(match.matched());
     } else if (c >= '1' && c <= '9') {
-      out.Append(Vm::ToText(r.matcher.Capture(c - '1', r.begin, r.end)));
+      out.Append(Vm::ToText(match.Capture(c - '1')));
     } else {
       out.Append(c);
     }
@@ -111,19 +120,19 @@ void AppendTemplate(const Replacement& r, std::string_view text, TextBuffer& out
   }
 }
 
-void AppendReplaced(const Replacement& r, Matcher& matcher, const Value& by, TextBuffer& out) {
-  Vm& vm = r.vm;
+void AppendReplaced(Vm& vm, const Matcher& match, const Value& by, TextBuffer& out) {
+  if (by.is_string()) return AppendTemplate(match, by.string->view(), out);
   Value value;
   if (by.is_table()) {
-    value = vm.Index(by, matcher.Capture(0, r.begin, r.end));
+    value = vm.Index(by, match.Capture(0));
   } else {
     vm.Push(by);
-    vm.Call(matcher.PushCaptures(r.begin, r.end), 1);
+    vm.Call(PushMatch(vm, match), 1);
     value = vm.Top();
     vm.Pop(1);
   }
   if (!value.truthy()) {
-    out.Append({r.begin, static_cast<size_t>(r.end - r.begin)});
+    out.Append(match.matched());
   } else if (value.is_string()) {
     out.Append(value.string->view());
   } else if (value.is_number()) {
@@ -144,34 +153,24 @@ int GlobalReplace(Vm& vm) {
     BadArgument(vm, 3, "string/function/table expected");
   }
   const int64_t limit = IntegerArgument(vm, 4, static_cast<int64_t>(source.size()) + 1);
-  // Numbers became new texts: they must live while functions are called.
+  // Numbers became new strings, which must stay alive while functions are called.
   vm.Push(text);
   vm.Push(pattern_text);
-  const bool anchored = pattern.starts_with('^');
-  if (anchored) pattern.remove_prefix(1);
+  const size_t last_start = TakeAnchor(pattern) ? 0 : source.size();
   Matcher matcher(vm, source, pattern);
   TextBuffer out(vm.heap());
-  const char* at = source.data();
-  const char* const end = at + source.size();
+  size_t done = 0;  // bytes of the source that were copied or replaced
   int64_t replaced = 0;
-  while (replaced < limit) {
-    const char* behind = matcher.Match(at);
-    if (behind != nullptr) {
+  for (size_t start = 0; start <= last_start && replaced < limit;
+       start = std::max(done, start + 1)) {
+    if (matcher.MatchAt(start)) {
+      AppendReplaced(vm, matcher, by, out);
+      done = matcher.end();
       ++replaced;
-      const Replacement one{vm, matcher, at, behind};
-      by.is_string() ? AppendTemplate(one, by.string->view(), out)
-                     : AppendReplaced(one, matcher, by, out);
     }
-    if (behind != nullptr && behind > at) {
-      at = behind;
-    } else if (at < end) {
-      out.Append(*at++);
-    } else {
-      break;
-    }
-    if (anchored) break;
+    if (done == start && done < source.size()) out.Append(source[done++]);
   }
-  out.Append({at, static_cast<size_t>(end - at)});
+  out.Append(source.substr(done));
   vm.Push(out.Finish());
   vm.Push(static_cast<double>(replaced));
   return 2;
