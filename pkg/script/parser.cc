@@ -9,6 +9,7 @@ namespace kdb::script {
 namespace {
 
 constexpr size_t kMaxChunkName = 80;
+constexpr int kMaxNesting = 200;
 
 // "@file" is shown as file; a text as its first line.
 std::string ChunkName(std::string_view name) {
@@ -45,12 +46,17 @@ void Parser::ParseMain() {
   Prototype& main = program_.main;
   main.program = &program_;
   main.varargs = true;
-  FunctionBuilder builder(nullptr, lexer_, main, 0);
-  function_ = &builder;
+  Function function(nullptr, lexer_, main, 0);
+  function_ = &function;
   lexer_.Next();
-  Chunk();
+  Statements();
   if (token() != kEndOfText) FailExpected(kEndOfText);
-  builder.Emit(Op::kReturn);
+  code().Emit(Op::kReturn);
+  function_ = nullptr;
+}
+
+void Parser::Nest() {
+  if (++nesting_ > kMaxNesting) lexer_.FailWithoutToken("chunk has too many syntax levels");
 }
 
 bool Parser::Accept(int expected) {

@@ -1,12 +1,19 @@
-// Parses Lua 5.1 in one pass, straight into code.
+// Compiles Lua 5.1 in one pass (Reference Manual, section 8). Open blocks and waiting operators are
+// kept on explicit stacks; only brackets and function bodies recurse.
+//
+// The order of calls to the lexer and the code generator matters: it decides the line of each
+// instruction, and the token that an error names.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
-#include "pkg/script/function_builder.h"
+#include "pkg/script/assembler.h"
 #include "pkg/script/lexer.h"
+#include "pkg/script/operand_stack.h"
 #include "pkg/script/program.h"
+#include "pkg/script/variables.h"
 
 namespace kdb::script {
 
@@ -18,77 +25,105 @@ class Parser {
   void ParseMain();
 
  private:
-  class Level;
+  // A statement whose `end` or `until` has not been read yet.
+  struct Block {
+    int keyword = 0;  // that began it
+    int line = 0;
+    int outer_locals = 0;  // visible before the statement
+    int body_locals = 0;   // visible where the body begins
+    bool in_else = false;
+    Label start = {};  // of a loop's next round
+    Label next = {};   // the next branch of an `if`, or the step of a `for`
+    Label exit = {};
+    Op step = Op::kFor;  // of a `for`
+    int step_line = 0;
+  };
+  struct Function {
+    Function(Function* outer, Lexer& lexer, Prototype& prototype, int line)
+        : prototype(prototype),
+          code(lexer, prototype),
+          variables(outer == nullptr ? nullptr : &outer->variables, lexer, prototype, line),
+          values(lexer, code, prototype) {}
 
-  // --- Statements, in parser_statements.cc.
-  void Block();  // with variables of its own
-  void Chunk();
-  // True: it must be the last one of its block.
-  bool Statement();
-  void IfStatement(int line);
-  int ConditionalBlock();
-  void WhileStatement(int line);
-  void RepeatStatement(int line);
-  void ForStatement(int line);
-  void NumericFor(std::string_view variable, int line);
-  void GenericFor(std::string_view variable, int line);
-  void ForBody(int base, int line, int variables, bool numeric);
-  void FunctionStatement(int line);
+    Prototype& prototype;
+    Assembler code;
+    Variables variables;
+    OperandStack values;
+    std::vector<Block> blocks;
+  };
+  struct WaitingOperator {
+    int token = 0;
+    int precedence = 0;
+    Label skip = {};
+  };
+  // The parser's place after a piece of a statement.
+  enum class Place : uint8_t { kBlockStart, kAfterStatement, kAfterLastStatement };
+
+  // --- parser_blocks.cc
+  // Reads the statements of a function, up to the token that ends them.
+  void Statements();
+  Place BeginStatement();
+  void BeginBlock();
+  void Condition(Label& if_false, int keyword);
+  void ForHeader(Block& loop);
+  void EnterBody(Block& block);
+  Place EndBody();
+  void NextBranch(Block& block);
+  void EndFor(Block& loop);
+  void EndRepeat(Block& loop);
+  void EndScope(int first_local);
+  void Break();
+
+  // --- parser_statements.cc
+  void FunctionStatement();
   void LocalStatement();
-  void LocalFunction();
   void ReturnStatement();
-  void ExpressionStatement();
-  void Assign(std::vector<Expression>& targets);
-  void ProtectFrom(std::vector<Expression>& targets, const Expression& local);
-  void AdjustValues(int variables, int values, Expression& last);
+  void CallOrAssignment();
+  // Appends the last of `given` values, then nils or more results until there are `wanted`.
+  void FillUp(int given, int wanted);
+  // Pushes the closure. `line` is where it begins.
+  void FunctionBody(bool method, int line);
+  void Parameters(bool method);
 
-  // --- Expressions, in parser_expressions.cc.
-  void ParseExpression(Expression& e) { Operators(e, 0); }
-  // Returns the operator behind it, which binds no tighter than `limit`.
-  int Operators(Expression& e, int limit);
-  void Simple(Expression& e);
-  void Suffixed(Expression& e);
-  void Primary(Expression& e);
-  void Field(Expression& e);
-  void BracketKey(Expression& key);
-  void Arguments(Expression& function);
-  // Returns how many there are; all but the last are in registers.
-  int ExpressionList(Expression& last);
-  void TableConstructor(Expression& e);
-  void RecordField(int table);
-  void FunctionBody(Expression& e, bool method, int line);
-  void Parameters();
+  // --- parser_expressions.cc. Each leaves one entry on the operand stack.
+  void Expression();
+  // Appends all values but the last, and returns how many there are.
+  int ExpressionList();
+  void Operand();
+  // A variable or an expression in parentheses, with any fields and calls after it.
+  void Chain();
+  void NamedField();
+  void BracketedKey();
+  void Arguments();
+  // Appends all values of the entry, and returns whether their number is open.
+  bool AppendAll();
+  void TableConstructor();
+  void KeyedField(int table);
 
-  // --- Tokens.
+  // --- parser.cc
   int token() const { return lexer_.token(); }
-  bool Accept(int token);
-  void Expect(int token);
-  void ExpectClosing(int token, int opening, int line);
+  static bool EndsBlock(int token) {
+    return token == kEnd || token == kElse || token == kElseIf || token == kUntil ||
+           token == kEndOfText;
+  }
+  bool Accept(int expected);
+  void Expect(int expected);
+  void ExpectClosing(int expected, int opening, int line);
   std::string_view ExpectName();
-  [[noreturn]] void FailExpected(int token);
-  FunctionBuilder& function() { return *function_; }
+  [[noreturn]] void FailExpected(int expected);
+  // Counts blocks, expressions and waiting operators. The limit protects the processor's stack.
+  void Nest();
+  void Unnest() { --nesting_; }
+
+  Assembler& code() { return function_->code; }
+  Variables& variables() { return function_->variables; }
+  OperandStack& values() { return function_->values; }
 
   Program& program_;
   Lexer lexer_;
-  FunctionBuilder* function_ = nullptr;
-  int levels_ = 0;
-};
-
-// Counts what is nested: texts must not exhaust the parser's own stack.
-class Parser::Level {
- public:
-  explicit Level(Parser& parser) : parser_(parser) {
-    constexpr int kMaxLevels = 200;
-    if (++parser.levels_ > kMaxLevels) {
-      parser.lexer_.FailWithoutToken("chunk has too many syntax levels");
-    }
-  }
-  ~Level() { --parser_.levels_; }
-  Level(const Level&) = delete;
-  Level& operator=(const Level&) = delete;
-
- private:
-  Parser& parser_;
+  Function* function_ = nullptr;  // the innermost
+  std::vector<WaitingOperator> operators_;
+  int nesting_ = 0;
 };
 
 }  // namespace kdb::script

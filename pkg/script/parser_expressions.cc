@@ -1,6 +1,5 @@
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "pkg/script/parser.h"
@@ -9,327 +8,212 @@ namespace kdb::script {
 namespace {
 
 constexpr int kItemsAtOnce = 50;
-constexpr int kUnaryPriority = 8;
 
-// How tightly a binary operator binds what is left and right of it; 0: it is none.
-struct Priority {
-  int left = 0;
-  int right = 0;
+// Section 2.5.6 of the manual, from low to high.
+enum Precedence : int {
+  kNoOperator,
+  kDisjunction,
+  kConjunction,
+  kComparison,
+  kConcatenation,
+  kSum,
+  kProduct,
+  kUnary,
+  kExponent,
 };
-Priority PriorityOf(int token) {
-  switch (token) {
-    case kOr:
-      return {1, 1};
-    case kAnd:
-      return {2, 2};
-    case '<':
-    case '>':
-    case kLessEqualSign:
-    case kGreaterEqual:
-    case kEqualSign:
-    case kNotEqualSign:
-      return {3, 3};
-    case kConcatDots:
-      return {5, 4};
-    case '+':
-    case '-':
-      return {6, 6};
-    case '*':
-    case '/':
-    case '%':
-      return {7, 7};
-    case '^':
-      return {10, 9};
-    default:
-      return {};
-  }
+
+Precedence BinaryPrecedence(int token) {
+  if (token == kOr) return kDisjunction;
+  if (token == kAnd) return kConjunction;
+  if (token == kConcatDots) return kConcatenation;
+  if (token == '+' || token == '-') return kSum;
+  if (token == '*' || token == '/' || token == '%') return kProduct;
+  if (token == '^') return kExponent;
+  const bool compares = token == '<' || token == '>' || token == kLessEqualSign ||
+                        token == kGreaterEqual || token == kEqualSign || token == kNotEqualSign;
+  return compares ? kComparison : kNoOperator;
 }
 
-bool IsUnary(int token) { return token == kNotWord || token == '-' || token == '#'; }
+// Whether a waiting operator takes its operand before the next operator can.
+bool GoesFirst(int waiting, int next) {
+  const bool right_associative = next == kConcatenation || next == kExponent;
+  return waiting > next || (waiting == next && !right_associative);
+}
 
-// Constructors give tables a size that they write in a byte: beyond 15 it is rounded up.
+// Lua 5.1 rounds a constructor's sizes up to four significant bits. Sizes decide the order of keys.
 int RoundedSize(int n) {
-  int shift = 0;
-  for (; n >= 16; ++shift) n = (n + 1) / 2;
-  return n << shift;
+  const int unit = std::max(static_cast<int>(std::bit_floor(static_cast<unsigned>(n))) / 8, 1);
+  return (n + unit - 1) / unit * unit;
 }
-
-Constant Plain(Constant::Kind kind) { return {.kind = kind}; }
 
 }  // namespace
 
-int Parser::Operators(Expression& e, int limit) {
-  const Level level(*this);
-  if (const int unary = token(); IsUnary(unary)) {
-    lexer_.Next();
-    Operators(e, kUnaryPriority);
-    function().Unary(unary, e);
-  } else {
-    Simple(e);
-  }
-  int binary = token();
-  while (PriorityOf(binary).left > limit) {
-    lexer_.Next();
-    function().Before(binary, e);
-    Expression right;
-    const int next = Operators(right, PriorityOf(binary).right);
-    function().Binary(binary, e, right);
-    binary = next;
-  }
-  return binary;
-}
-
-void Parser::Simple(Expression& e) {
-  e = Expression();
-  switch (token()) {
-    case kNumberToken:
-      e.value = {.kind = Constant::Kind::kNumber, .number = lexer_.current().number};
-      break;
-    case kStringToken:
-      e = function().Text(lexer_.current().text);
-      e.name.name = lexer_.current().name;
-      break;
-    case kNilWord:
-      break;
-    case kTrue:
-      e.value = Plain(Constant::Kind::kTrue);
-      break;
-    case kFalse:
-      e.value = Plain(Constant::Kind::kFalse);
-      break;
-    case kDots:
-      if (!function().prototype().varargs) {
-        lexer_.Fail("cannot use '...' outside a vararg function");
-      }
-      function().prototype().needs_arg = false;
-      e.kind = Expression::Kind::kVarargs;
-      e.index = function().Emit(Op::kVarargs);
-      break;
-    case '{':
-      return TableConstructor(e);
-    case kFunctionWord: {
-      const int line = lexer_.line();
-      lexer_.Next();
-      return FunctionBody(e, false, line);
-    }
-    default:
-      return Suffixed(e);
-  }
-  lexer_.Next();
-}
-
-void Parser::Primary(Expression& e) {
-  if (token() == kName) {
-    e = function().Variable(lexer_.current().name);
-    lexer_.Next();
-    return;
-  }
-  if (token() != '(') lexer_.Fail("unexpected symbol");
-  const int line = lexer_.line();
-  lexer_.Next();
-  ParseExpression(e);
-  ExpectClosing(')', '(', line);
-  function().Evaluate(e);
-}
-
-void Parser::Suffixed(Expression& e) {
-  Primary(e);
+// Dijkstra's shunting yard. The operators below `outer` belong to enclosing expressions.
+void Parser::Expression() {
+  const size_t outer = operators_.size();
+  Nest();
   while (true) {
-    switch (token()) {
-      case '.':
-        Field(e);
-        break;
-      case '[': {
-        function().ToAny(e);
-        Expression key;
-        BracketKey(key);
-        function().Index(e, key);
-        break;
-      }
-      case ':': {
-        lexer_.Next();
-        Expression method = function().Text(ExpectName());
-        function().Self(e, method);
-        Arguments(e);
-        break;
-      }
-      case '(':
-      case kStringToken:
-      case '{':
-        function().ToNext(e);
-        Arguments(e);
-        break;
-      default:
-        return;
+    while (token() == kNotWord || token() == '-' || token() == '#') {
+      operators_.push_back({.token = token(), .precedence = kUnary});
+      lexer_.Next();
+      Nest();
+    }
+    Operand();
+    WaitingOperator next{.token = token(), .precedence = BinaryPrecedence(token())};
+    while (operators_.size() > outer && GoesFirst(operators_.back().precedence, next.precedence)) {
+      WaitingOperator& ready = operators_.back();
+      ready.precedence == kUnary ? values().Unary(ready.token)
+                                 : values().EndBinary(ready.token, ready.skip);
+      operators_.pop_back();
+      Unnest();
+    }
+    if (next.precedence == kNoOperator) return Unnest();
+    lexer_.Next();
+    values().BeginBinary(next.token, next.skip);
+    operators_.push_back(std::move(next));
+    Nest();
+  }
+}
+
+int Parser::ExpressionList() {
+  for (int count = 1;; ++count) {
+    Expression();
+    if (!Accept(',')) return count;
+    values().Append();
+  }
+}
+
+void Parser::Operand() {
+  using Kind = Constant::Kind;
+  const Lexer::Lexeme& lexeme = lexer_.current();
+  const int line = lexer_.line();
+  if (token() == '{') return TableConstructor();
+  if (Accept(kFunctionWord)) return FunctionBody(false, line);
+  if (token() == kNumberToken) {
+    values().PushConstant({.kind = Kind::kNumber, .number = lexeme.number});
+  } else if (token() == kStringToken) {
+    values().PushConstant({.kind = Kind::kString, .text = lexeme.text}, lexeme.name);
+  } else if (token() == kTrue || token() == kFalse) {
+    values().PushConstant({.kind = token() == kTrue ? Kind::kTrue : Kind::kFalse});
+  } else if (token() == kNilWord) {
+    values().PushConstant({});
+  } else if (token() == kDots) {
+    if (!function_->prototype.varargs) lexer_.Fail("cannot use '...' outside a vararg function");
+    function_->prototype.needs_arg = false;
+    values().PushVarargs();
+  } else {
+    return Chain();
+  }
+  lexer_.Next();
+}
+
+void Parser::Chain() {
+  if (const int line = lexer_.line(); Accept('(')) {
+    Expression();
+    ExpectClosing(')', '(', line);
+    values().Read();
+  } else {
+    if (token() != kName) lexer_.Fail("unexpected symbol");
+    const std::string_view name = lexer_.current().name;
+    values().PushVariable(name, variables().Resolve(name));
+    lexer_.Next();
+  }
+  while (true) {
+    if (token() == '.') {
+      NamedField();
+    } else if (token() == '[') {
+      values().AsRegister();
+      BracketedKey();
+      values().Index();
+    } else if (token() == ':' || token() == '(' || token() == '{' || token() == kStringToken) {
+      Arguments();
+    } else {
+      return;
     }
   }
 }
 
-void Parser::Field(Expression& e) {
-  function().ToAny(e);
+// At the '.' or ':' before the name.
+void Parser::NamedField() {
+  values().AsRegister();
   lexer_.Next();
-  Expression key = function().Text(ExpectName());
-  function().Index(e, key);
+  values().PushString(ExpectName());
+  values().Index();
 }
 
-void Parser::BracketKey(Expression& key) {
-  lexer_.Next();
-  ParseExpression(key);
-  function().Evaluate(key);
+void Parser::BracketedKey() {
+  Expect('[');
+  Expression();
+  values().Read();
   Expect(']');
 }
 
-void Parser::Arguments(Expression& called) {
+// Reads a method's name too, if there is one.
+void Parser::Arguments() {
+  if (Accept(':')) {
+    values().Method(ExpectName());
+  } else {
+    values().AsTemporary();
+  }
   const int line = lexer_.line();
-  const int base = called.index;
-  Expression last;
-  int count = 1;
-  if (token() == '(') {
-    if (line != lexer_.last_line()) {
-      lexer_.Fail("ambiguous syntax (function call x new statement)");
-    }
+  bool any = true;
+  if (token() == '{' || token() == kStringToken) {
+    Operand();
+  } else {
+    if (token() != '(') lexer_.Fail("function arguments expected");
+    if (line != lexer_.last_line()) lexer_.Fail("ambiguous syntax (function call x new statement)");
     lexer_.Next();
-    count = token() == ')' ? 0 : ExpressionList(last);
+    any = token() != ')';
+    if (any) ExpressionList();
     ExpectClosing(')', '(', line);
-  } else if (token() == '{') {
-    TableConstructor(last);
-  } else if (token() == kStringToken) {
-    last = function().Text(lexer_.current().text);
-    lexer_.Next();
-  } else {
-    lexer_.Fail("function arguments expected");
   }
-  int passed = kOpen;
-  if (count > 0 && FunctionBuilder::HasOpenResults(last)) {
-    function().SetResults(last, kOpen);
-  } else {
-    if (count > 0) function().ToNext(last);
-    passed = function().free_register() - base - 1;
-  }
-  const int call = function().Emit(Op::kCall, base, passed, 1);
-  function().SetLine(line);
-  function().NameOperand(call, base, called.name);
-  // The function and its arguments make room for one result.
-  function().Release(base + 1);
-  called = Expression();
-  called.kind = Expression::Kind::kCall;
-  called.index = call;
+  values().Call(any && AppendAll(), line);
 }
 
-int Parser::ExpressionList(Expression& last) {
-  int count = 1;
-  ParseExpression(last);
-  for (; Accept(','); ++count) {
-    function().ToNext(last);
-    last = Expression();
-    ParseExpression(last);
-  }
-  return count;
+bool Parser::AppendAll() {
+  const bool open = values().HasManyValues();
+  open ? values().AppendMany(kOpen) : values().Append();
+  return open;
 }
 
-void Parser::TableConstructor(Expression& e) {
-  FunctionBuilder& f = function();
+// Items without a key collect in the registers above the table, and are stored in batches.
+void Parser::TableConstructor() {
   const int line = lexer_.line();
-  const int created = f.Emit(Op::kNewTable);
-  e = f.Pending(created);
-  const int table = f.ToNext(e);
-  int items = 0, stored = 0, others = 0;
-  Expression item;
-  bool has_item = false;
-  auto store = [&] {
-    f.Emit(Op::kSetList, table, items - stored, stored);
-    f.Release(table + 1);
-    stored = items;
+  const int creation = values().PushResult(Op::kNewTable);
+  const int table = values().AsTemporary();
+  int stored = 0, keyed = 0;
+  const auto collected = [&] { return values().free_register() - table - 1; };
+  const auto store = [&](bool open) {
+    code().Emit(Op::kSetList, table, open ? kOpen : collected(), stored);
+    stored += collected() - (open ? 1 : 0);
+    values().UseRegisters(table + 1);
   };
-  Expect('{');
-  while (token() != '}') {
-    if (std::exchange(has_item, false)) {
-      f.ToNext(item);
-      if (items - stored == kItemsAtOnce) store();
-    }
-    if (token() == '[' || (token() == kName && lexer_.Peek() == '=')) {
-      ++others;
-      RecordField(table);
-    } else {
-      item = Expression();
-      ParseExpression(item);
-      ++items;
-      has_item = true;
-    }
-    if (!Accept(',') && !Accept(';')) break;
+  bool ends_with_item = false;  // which gives all its values, so it stays on the operand stack
+  lexer_.Next();
+  for (bool more = token() != '}'; more;) {
+    const bool is_item = token() != '[' && (token() != kName || lexer_.Peek() != '=');
+    is_item ? Expression() : KeyedField(table);
+    keyed += is_item ? 0 : 1;
+    more = (Accept(',') || Accept(';')) && token() != '}';
+    ends_with_item = is_item && !more;
+    if (is_item && more) values().Append();
+    if (more && collected() == kItemsAtOnce) store(false);
   }
   ExpectClosing('}', '{', line);
-  if (has_item && FunctionBuilder::HasOpenResults(item)) {
-    f.SetResults(item, kOpen);
-    f.Emit(Op::kSetList, table, kOpen, stored);
-    f.Release(table + 1);
-    --items;
-  } else {
-    if (has_item) f.ToNext(item);
-    if (items > stored) store();
-  }
-  f.code(created).b = static_cast<uint16_t>(std::min(RoundedSize(items), kOpen));
-  f.code(created).c = RoundedSize(others);
+  const bool open = ends_with_item && AppendAll();
+  if (collected() > 0) store(open);
+  code().at(creation).b = static_cast<uint16_t>(std::min(RoundedSize(stored), kOpen));
+  code().at(creation).c = RoundedSize(keyed);
 }
 
-void Parser::RecordField(int table) {
-  FunctionBuilder& f = function();
-  const int free = f.free_register();
-  Expression key;
-  if (token() == kName) {
-    key = f.Text(lexer_.current().name);
-    lexer_.Next();
-  } else {
-    BracketKey(key);
-  }
+void Parser::KeyedField(int table) {
+  token() == kName ? values().PushString(ExpectName()) : BracketedKey();
   Expect('=');
-  const int key_operand = f.ToOperand(key);
-  Expression value;
-  ParseExpression(value);
-  f.Emit(Op::kSetIndex, table, key_operand, f.ToOperand(value));
-  f.Release(free);
-}
-
-void Parser::Parameters() {
-  Prototype& prototype = function().prototype();
-  int parameters = 0;
-  while (token() != ')') {
-    if (token() == kDots) {
-      lexer_.Next();
-      prototype.varargs = prototype.needs_arg = true;
-      function().DeclareLocal("arg");
-      break;
-    }
-    if (token() != kName) lexer_.Fail("<name> or '...' expected");
-    function().DeclareLocal(ExpectName());
-    ++parameters;
-    if (!Accept(',')) break;
-    if (token() == ')') lexer_.Fail("<name> or '...' expected");
-  }
-  const int locals = parameters + (prototype.varargs ? 1 : 0);
-  function().ActivateParameters(parameters, locals);
-}
-
-void Parser::FunctionBody(Expression& e, bool method, int line) {
-  FunctionBuilder& around = function();
-  auto made = std::make_unique<Prototype>();
-  made->program = &program_;
-  FunctionBuilder builder(&around, lexer_, *made, line);
-  function_ = &builder;
-  Expect('(');
-  if (method) {
-    builder.DeclareLocal("self");
-    builder.ActivateParameters(1, 1);
-  }
-  Parameters();
-  Expect(')');
-  Chunk();
-  ExpectClosing(kEnd, kFunctionWord, line);
-  builder.Emit(Op::kReturn);
-  function_ = &around;
-  std::vector<std::unique_ptr<Prototype>>& functions = around.prototype().functions;
-  functions.push_back(std::move(made));
-  e = around.Pending(around.Emit(Op::kClosure, 0, 0, static_cast<int>(functions.size()) - 1));
+  const int key = values().AsOperand();
+  Expression();
+  code().Emit(Op::kSetIndex, table, key, values().AsOperand());
+  values().Pop();
+  values().Pop();
 }
 
 }  // namespace kdb::script

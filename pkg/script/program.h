@@ -83,6 +83,8 @@ struct OperandName {
 struct UpvalueSource {
   bool in_stack;  // of the function around: its register, else its upvalue
   uint8_t index;
+
+  bool operator==(const UpvalueSource&) const = default;
 };
 
 struct Prototype {
