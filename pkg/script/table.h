@@ -1,6 +1,6 @@
-// Tables of Lua 5.1: an array part and a hash part. Their sizes and the order of keys follow the
-// rules of Lua's own tables, because scripts see them: in pairs(), in # of a table with holes, and
-// in the JSON that they store.
+// Tables: an array part and a hash part. They use the algorithms of Lua 5.1 (README.md has its
+// notice), because scripts see the sizes and the order of keys: in pairs(), in # of a table with
+// holes, and in the JSON that they store.
 #pragma once
 
 #include <cstddef>

@@ -8,8 +8,8 @@
 
 namespace kdb::script {
 
-// Quicksort with the median of three, in the steps of Lua 5.1: where elements that compare as equal
-// end up depends on them.
+// The quicksort of Lua 5.1 (README.md has its notice). Its exact order of comparisons decides where
+// equal elements end up.
 class TableSorter {
  public:
   // `less`: a function, or nil for <. The caller's stack holds it and the table.
