@@ -88,15 +88,15 @@ sanitize: test-deps  ## all tests under ASan and UBSan
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
 LIBRARY_TESTS := ^(ctl|member|meta|proxy|rocks|rpc|server|testing_rocks)\.
-LIBRARY_TSAN := ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp
 tsan: deps  ## unit and simulation tests under TSan
 	$(call build_preset,tsan)
 	@$(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
-	@TSAN_OPTIONS='$(LIBRARY_TSAN)' $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)'
+	@TSAN_OPTIONS='ignore_noninstrumented_modules=1 suppressions=$(CURDIR)/cmake/tsan.supp' \
+	  $(CTEST) --test-dir build/tsan -j $(JOBS) -R '$(LIBRARY_TESTS)'
 
 sanitize-changed: deps  ## unit tests of the packages that changed after SINCE (HEAD), under ASan and TSan; limits: SANITIZE_PACKAGES, SANITIZE_SECONDS
 	@scripts/sanitize_changed.py $(or $(SINCE),HEAD) -j $(JOBS) --packages $(SANITIZE_PACKAGES) --seconds $(SANITIZE_SECONDS) \
-	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)' --library-tsan-options '$(LIBRARY_TSAN)'
+	  --lsan-options '$(LSAN)' --library-tests '$(LIBRARY_TESTS)'
 
 fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keeps what covers more for all later runs
 	$(call build_preset,fuzz)

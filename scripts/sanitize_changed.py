@@ -16,6 +16,7 @@ import subprocess
 import sys
 import time
 
+# They turn warnings off: without optimisation, GCC reports missing returns after calls that never return.
 PRESETS = ("asan-quick", "tsan-quick")
 PACKAGE = re.compile(r"^kdb_package\((\w+)([^)]*)\)", re.MULTILINE)
 NOT_PASSED = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+).*\*\*\*(Timeout|Skipped|Not Run \(Disabled\)|)", re.MULTILINE)
@@ -73,9 +74,9 @@ def judge(code: int | None, output: str) -> tuple[bool, list[str]]:
 def check(package: Package, preset: str, args: argparse.Namespace, end: float | None) -> tuple[bool, str]:
     """Builds and runs the tests of a package. Returns whether they failed, and a summary."""
     build = pathlib.Path("build", preset)
-    environment = {"LSAN_OPTIONS": args.lsan_options}
-    if re.match(args.library_tests, f"{package.name}."):
-        environment["TSAN_OPTIONS"] = args.library_tsan_options
+    if preset == "tsan-quick" and re.match(args.library_tests, f"{package.name}."):
+        # TSan does not see the locks of gRPC and RocksDB, so some runs report races that are none.
+        return False, "left to make tsan: its tests use threads of gRPC or RocksDB"
     steps = [] if (build / "build.ninja").exists() else [["cmake", "--preset", preset]]
     for step in [*steps, ["ninja", "-C", str(build), "-j", args.j, f"{package.name}_test"]]:
         code, output = run(step, end, {})
@@ -84,7 +85,7 @@ def check(package: Package, preset: str, args: argparse.Namespace, end: float | 
         if code:
             return True, f"the build failed\n{output}"
     code, output = run(["ctest", "--test-dir", str(build / package.folder), "-j", args.j, "-R", rf"^{package.name}\.",
-                        "--output-on-failure", "--no-tests=error"], end, environment)
+                        "--output-on-failure", "--no-tests=error"], end, {"LSAN_OPTIONS": args.lsan_options})
     failed, slow = judge(code, output)
     if failed:
         return True, "failed\n" + re.sub(r"(?m)^( +Start +\d+: .*|.* Passed +[\d.]+ sec)\n", "", output)
@@ -102,7 +103,6 @@ def main() -> int:
     parser.add_argument("--seconds", type=int, default=0, help="stop after this time; 0: no limit")
     parser.add_argument("--lsan-options", required=True, help="LSAN_OPTIONS of all tests")
     parser.add_argument("--library-tests", required=True, help="a pattern for the tests that use gRPC or RocksDB")
-    parser.add_argument("--library-tsan-options", required=True, help="TSAN_OPTIONS of those tests")
     args = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
 
