@@ -300,8 +300,10 @@ absl::Status GroupView::Ready(const raft::RaftStatus& status, uint64_t max_lag) 
     return absl::UnavailableError("not a voter of the group (yet)");
   }
   if (status.leader == raft::kNoNode) return absl::UnavailableError("no leader is known");
-  const uint64_t lag = status.commit - std::min(status.applied, status.commit);
-  if (lag <= max_lag) return absl::OkStatus();
+  const raft::Index commit = std::max(status.commit, status.leader_commit);
+  const uint64_t lag = commit - std::min(status.applied, commit);
+  if (lag <= max_lag && status.caught_up) return absl::OkStatus();
+  if (lag == 0) return absl::UnavailableError("the group's leader does not serve yet");
   return absl::UnavailableError(fmt::format("{} committed entries are not applied yet", lag));
 }
 

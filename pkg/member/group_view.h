@@ -104,8 +104,8 @@ class GroupView {
   void SetReplayTarget(raft::Index index);
   // UNAVAILABLE, with how far it has come, until the target is applied.
   absl::Status Started(const raft::RaftStatus& status) const;
-  // OK: a voter that knows its leader, has applied all but `max_lag` entries of what is committed,
-  // and whose disk is well. UNAVAILABLE says what is not so.
+  // OK for a voter with a healthy disk that knows its leader, has caught up once since its start,
+  // and is at most `max_lag` entries behind the leader's commit. UNAVAILABLE says what is missing.
   absl::Status Ready(const raft::RaftStatus& status, uint64_t max_lag) const;
 
  private:

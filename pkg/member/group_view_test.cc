@@ -223,6 +223,14 @@ TEST_F(GroupViewTest, SaysWhyItIsNotReady) {
   status.conf.voters = {1, 2};
   EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("no leader"));
   status.leader = 2;
+  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("does not serve yet"));
+  status.leader_commit = 3;
+  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("3 committed entries"));
+  status.caught_up = true;
+  EXPECT_TRUE(view_.Ready(status, 5).ok());
+  status.leader_commit = 100;  // its own log ends far below
+  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("100 committed entries"));
+  status.leader_commit = 0;  // a leader of an earlier release
   status.commit = 6;
   EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("6 committed entries"));
   status.applied = 1;

@@ -191,6 +191,8 @@ RaftStatus Core::Status() const {
   s.applied = log_.applied();
   s.last_index = log_.last();
   s.persisted = log_.persisted();
+  s.leader_commit = leader_commit_;
+  s.caught_up = s.applied >= caught_up_at_;
   s.cordoned = cordoned_;
   s.conf = tracker_.conf();
   if (role_ == Role::kLeader) {

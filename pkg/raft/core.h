@@ -143,6 +143,8 @@ class Core {
   NodeId vote_;
   Role role_ = Role::kFollower;
   NodeId leader_ = kNoNode;
+  Index leader_commit_ = 0;
+  Index caught_up_at_ = UINT64_MAX;  // see RaftStatus::caught_up
   bool stalled_ = false;
   bool cordoned_ = false;
   bool disk_full_ = false;

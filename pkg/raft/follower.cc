@@ -31,6 +31,7 @@ bool Core::FollowSender(const Message& m) {
 
 void Core::HandleAppend(Message m) {
   if (!WellFormed(m)) return;
+  leader_commit_ = std::max(leader_commit_, m.commit);
   // What is committed matches; a delayed message must not be taken for a conflict.
   if (m.index < log_.commit()) return ReplyAppended(m.from, log_.commit());
   if (!log_.Matches(m.index, m.log_term)) return ReplyMismatch(m);
@@ -57,6 +58,8 @@ void Core::ReplyMismatch(const Message& m) {
 }
 
 void Core::HandleHeartbeat(const Message& m) {
+  leader_commit_ = std::max(leader_commit_, m.index);
+  if (!m.reject) caught_up_at_ = std::min(caught_up_at_, m.index);
   // The log ends below what was acknowledged: what is here is not to be trusted, and the reply
   // tells the leader. Not compared with persisted(): an acknowledgement may leave before Persisted
   // is called.

@@ -21,6 +21,7 @@ void Core::BecomeLeader() {
   uncommitted_.Clear();
   reads_ = {};
   term_start_ = log_.last() + 1;
+  caught_up_at_ = std::min(caught_up_at_, term_start_);
   AppendOwn(EntryType::kNormal, {});
 }
 
@@ -144,6 +145,8 @@ void Core::SendHeartbeat(const Progress& to) {
   // Not beyond what it is known to have: its log may differ behind that.
   m.commit = std::min(to.match(), log_.commit());
   m.hint_index = to.match();
+  m.index = log_.commit();
+  m.reject = log_.applied() < term_start_;
   m.context = reads_.round();
   m.conf_known = ConfIsKnown();
   outbox_.Send(std::move(m));

@@ -129,6 +129,9 @@ struct RaftStatus {
   Index applied = 0;
   Index last_index = 0;
   Index persisted = 0;
+  Index leader_commit = 0;  // the highest that a leader has told; its log may be longer than ours
+  // Since its start, it has found a leader that serves and applied what was committed by then.
+  bool caught_up = false;
   bool cordoned = false;
   ConfState conf;
   // Leaders only.

@@ -134,5 +134,38 @@ TEST(PassiveNodeTest, WithoutConfigurationNeitherVotesNorCampaigns) {
   EXPECT_EQ(r.messages_after_persist[0].index, 1u);
 }
 
+TEST_F(SingleNodeTest, ALeaderHasCaughtUpWhenItHasAppliedItsFirstEntry) {
+  raft_->Campaign();
+  raft_->Persisted(Take().seq);
+  raft_->Persisted(Take().seq);
+  ASSERT_EQ(Take().committed.size(), 1u);
+  EXPECT_FALSE(raft_->Status().caught_up);
+  raft_->Applied(1);
+  EXPECT_TRUE(raft_->Status().caught_up);
+}
+
+TEST(FollowerStatusTest, KnowsHowFarBehindItIsAndWhetherItsLeaderServes) {
+  for (const Index leader_commit : {0, 500}) {
+    MemoryLog log;
+    Initial initial;
+    initial.conf.voters = {1, 2, 3};
+    Config config;
+    config.id = 1;
+    Raft raft(config, initial, log, Random(1));
+    Message heartbeat;
+    heartbeat.from = 2;
+    heartbeat.to = 1;
+    heartbeat.term = 1;
+    heartbeat.index = leader_commit;
+    heartbeat.reject = true;  // the leader still replays its log
+    raft.Step(heartbeat);
+    EXPECT_FALSE(raft.Status().caught_up);
+    heartbeat.reject = false;
+    raft.Step(heartbeat);
+    EXPECT_EQ(raft.Status().leader_commit, leader_commit);
+    EXPECT_EQ(raft.Status().caught_up, leader_commit == 0);
+  }
+}
+
 }  // namespace
 }  // namespace kdb::raft

@@ -90,7 +90,8 @@ enum class MessageType : uint8_t {
   // index = last durable match, or the rejected index with reject, hint_index, hint_term.
   kAppendReply,
   // commit = min(match, leader's commit); context = newest read batch; hint_index = match;
-  // conf_known: as Raft::conf_known says of `commit`.
+  // conf_known: as Raft::conf_known says of `commit`; index = the leader's commit, or 0 from an
+  // earlier release; reject: the leader has not applied the first entry of its term yet.
   kHeartbeat,
   // context, hint_index echoed; index = end of its log: below hint_index, acknowledged data was
   // lost; reject: it could not campaign now.
