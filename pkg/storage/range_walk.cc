@@ -8,32 +8,41 @@
 namespace kdb::storage {
 namespace {
 
-// Each costs as much as so many short records.
-constexpr size_t kRangeCosts = 20;
+// A seek and a KiB of bytes each cost as much as this many short records.
+constexpr size_t kSeekCosts = 20;
 constexpr size_t kKibibyteCosts = 2;
 
 }  // namespace
 
+// One iterator serves all ranges, and seeks only forwards. RocksDB steps over range-deleted records
+// one by one, even past an iterator's end, so a seek for each range would pass them again and
+// again.
 absl::StatusOr<RangeWalk::State> RangeWalk::Step(const Engine& engine, size_t most, Visit visit) {
-  const std::unique_ptr<Snapshot> now = engine.NewSnapshot();  // whose scans leave caches alone
-  for (size_t cost = 0; cost < most; cost += kRangeCosts) {
-    if (progress_.ranges == ranges_.size()) return State::kComplete;
-    const auto& [begin, end] = ranges_[progress_.ranges];
-    const auto it = now->NewScan(std::max(begin, progress_.next), end);
-    for (it->SeekToFirst(); it->Valid() && cost < most; it->Next()) {
-      if (!visit(it->key(), it->value())) return State::kGivenUp;
-      const size_t bytes = it->key().size() + it->value().size();
-      progress_.bytes += bytes;
-      cost += 1 + (kKibibyteCosts * bytes >> 10);
+  if (progress_.ranges == ranges_.size()) return State::kComplete;
+  const std::unique_ptr<Snapshot> now = engine.NewSnapshot();  // its scans leave caches alone
+  const auto it = now->NewScan(std::max(ranges_[progress_.ranges].first, progress_.next),
+                               ranges_.back().second);
+  size_t cost = 0;
+  for (it->SeekToFirst(); it->Valid() && cost < most;) {
+    while (ranges_[progress_.ranges].second <= it->key()) ++progress_.ranges;
+    if (const std::string& begin = ranges_[progress_.ranges].first; it->key() < begin) {
+      it->Seek(begin);
+      cost += kSeekCosts;
+      continue;
     }
-    KDB_RETURN_IF_ERROR(it->status());
+    if (!visit(it->key(), it->value())) return State::kGivenUp;
+    const size_t bytes = it->key().size() + it->value().size();
+    progress_.bytes += bytes;
     if (progress_.bytes > most_bytes_) return State::kGivenUp;
-    if (it->Valid()) {
-      progress_.next = it->key();
-    } else {
-      ++progress_.ranges;
-    }
+    cost += 1 + (kKibibyteCosts * bytes >> 10);
+    it->Next();
   }
+  KDB_RETURN_IF_ERROR(it->status());
+  if (!it->Valid()) {
+    progress_.ranges = ranges_.size();
+    return State::kComplete;
+  }
+  progress_.next = it->key();
   return State::kUnderWay;
 }
 
