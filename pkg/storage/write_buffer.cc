@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "pkg/base/free_memory.h"
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/mutex.h"
@@ -25,6 +26,9 @@ constexpr size_t kMaxQuickValue = 32 << 10;
 // This many deleted ranges end a generation: every batch that deletes one copies them all.
 constexpr size_t kMostRanges = 1024;
 constexpr size_t kKeptBatchBytes = 1 << 20;
+// One large write can take a generation this far beyond its size. It is then written at once, and
+// not kept once it is written.
+constexpr size_t kOversizeBytes = 4 << 20;
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
@@ -89,7 +93,7 @@ class Batch final : public WriteBatch {
 // What a moment is looked up in.
 struct View {
   Generation younger = {std::make_shared<Memtable>()};
-  Generation older;     // has no table at first
+  Generation older;     // may have no table once it is written
   bool written = true;  // `engine` has what `older` holds
   std::shared_ptr<const Reader> engine;
   std::shared_ptr<const Reader> memory;  // the same without its disk
@@ -212,18 +216,8 @@ class BufferedEngine final : public Engine {
     const auto& changes = static_cast<const Batch&>(batch);
     Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
-    MutexLock lock(write_mu_);
-    std::shared_ptr<const View> view = Present();
-    std::shared_ptr<DeletedRanges> ranges;
-    if (changes.has_ranges()) {
-      const DeletedRanges* before = view->younger.ranges.get();
-      ranges = std::make_shared<DeletedRanges>(before == nullptr ? DeletedRanges() : *before);
-      auto next = std::make_shared<View>(*view);
-      next->younger.ranges = ranges;
-      view = std::move(next);
-    }
-    const uint64_t moment = AddTo(*view->younger.table, ranges.get(), LastMoment() + 1, changes);
-    Publish(std::move(view), moment);
+    std::shared_ptr<const View> view = Append(changes);
+    if (view->written && IsOversize(view->younger)) EndGeneration(std::move(view));
     return absl::OkStatus();
   }
 
@@ -280,6 +274,22 @@ class BufferedEngine final : public Engine {
     return view;
   }
 
+  // Adds the changes to the younger generation, and returns the view that has them.
+  std::shared_ptr<const View> Append(const Batch& changes) {
+    MutexLock lock(write_mu_);
+    std::shared_ptr<const View> view = Present();
+    std::shared_ptr<DeletedRanges> ranges;
+    if (changes.has_ranges()) {
+      const DeletedRanges* before = view->younger.ranges.get();
+      ranges = std::make_shared<DeletedRanges>(before == nullptr ? DeletedRanges() : *before);
+      auto next = std::make_shared<View>(*view);
+      next->younger.ranges = ranges;
+      view = std::move(next);
+    }
+    const uint64_t moment = AddTo(*view->younger.table, ranges.get(), LastMoment() + 1, changes);
+    Publish(view, moment);
+    return view;
+  }
   // From nothing when the younger generation is half full to the longest pause when it is full.
   void Throttle(const Batch& changes) const {
     if (pause_ == nullptr) return;
@@ -303,16 +313,22 @@ class BufferedEngine final : public Engine {
       MutexLock lock(caches_.engine_mu());
       KDB_RETURN_IF_ERROR(WriteOlder());
     }
+    EndGeneration(std::move(view));
+    return absl::OkStatus();
+  }
+  // Has the younger generation of `view` written in the background. The older one is written.
+  void EndGeneration(std::shared_ptr<const View> view) {
     BeginGeneration();
     // With the oldest generation, for giving its memory back takes long. Not with the view: the
     // task may outlive the engine, and snapshots must not.
-    role_.Post([this, oldest = std::exchange(view, nullptr)->older]() mutable {
+    const bool oversize = IsOversize(view->younger);
+    role_.Post([this, oversize, oldest = std::exchange(view, nullptr)->older]() mutable {
       oldest = {};
       MutexLock lock(caches_.engine_mu());
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
+      if (oversize) ReturnFreePages();
     });
-    return absl::OkStatus();
   }
   // Unless the older one is still to be written.
   void BeginGeneration() {
@@ -327,6 +343,9 @@ class BufferedEngine final : public Engine {
     Publish(std::move(next), LastMoment());
   }
 
+  bool IsOversize(const Generation& generation) const {
+    return generation.table->bytes() > generation_bytes_ + kOversizeBytes;
+  }
   absl::Status WriteOlder() ABSL_EXCLUSIVE_LOCKS_REQUIRED(caches_.engine_mu()) {
     const std::shared_ptr<const View> before = Present();
     if (before->written) return absl::OkStatus();
@@ -337,7 +356,7 @@ class BufferedEngine final : public Engine {
     failed_ = false;
     batch.reset();
     std::shared_ptr<View> after = OverEngine();
-    after->older = before->older;
+    if (!IsOversize(before->older)) after->older = before->older;
     // A flush may have ended one generation early.
     const size_t keys = before->older.table->keys();
     auto spare = std::make_shared<Memtable>(std::max(keys, std::exchange(written_keys_, keys)));

@@ -302,5 +302,17 @@ TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {
   EXPECT_GT(time_to_learn(1), 10 * time_to_learn(100));
 }
 
+TEST_F(WriteBufferTest, AGenerationThatOneWriteMakesOversizeIsWrittenAtOnceAndNotKept) {
+  Open(1 << 20);
+  const std::string large(8 << 20, 'v');
+  ASSERT_TRUE(Put("large", large).ok());
+  executor_.Run();
+  EXPECT_EQ(below_->writes, 1);
+  EXPECT_TRUE(Read(*engine_, "large") == large);
+  // A reader who cannot wait gets no long value from a generation, but does from this engine.
+  std::string value;
+  EXPECT_TRUE(engine_->NewMemorySnapshot()->Get("large", &value).ok());
+}
+
 }  // namespace
 }  // namespace kdb::storage

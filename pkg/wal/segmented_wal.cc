@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "pkg/base/check.h"
+#include "pkg/base/free_memory.h"
 #include "pkg/base/shortage.h"
 #include "pkg/base/status.h"
 
@@ -183,7 +184,7 @@ absl::Status SegmentedWal::Append(std::span<const raft::Entry> entries,
   KDB_RETURN_IF_ERROR(WriteBuffer());
   Publish(entries, offset);
   if (hard_state) hard_state_ = *hard_state;
-  if (buffer_.capacity() > kKeptBufferBytes) buffer_ = std::string();
+  if (buffer_.capacity() > kKeptBufferBytes) FreeCapacity(buffer_);
   return absl::OkStatus();
 }
 
