@@ -1,15 +1,23 @@
 #include "cmd/process/kv_sizes.h"
 
+#include <algorithm>
+
 namespace kdb::process {
 
 KvSizes KvSizesFor(const Memory& memory) {
-  return {.block_cache = ShareOf(memory, 20, 8, 1 << 20),
-          .memtable = ShareOf(memory, 8, 4, 64),
-          .record_cache = ShareOf(memory, 12, 4, 256),
-          .key_cache = ShareOf(memory, 5, 1, 256),
+  // The largest command needs this much beside the caches while it runs.
+  constexpr uint64_t kReserve = 256 << 20;
+  Memory caches = memory;
+  if (memory.limited) caches.bytes -= std::min(kReserve, memory.bytes / 2);
+  return {.block_cache = ShareOf(caches, 20, 8, 1 << 20),
+          .memtable = ShareOf(caches, 8, 4, 64),
+          .record_cache = ShareOf(caches, 12, 4, 256),
+          .key_cache = ShareOf(caches, 5, 1, 256),
           // Within a limit, commands under way and the system's cache of files need room, too.
-          .value_cache = ShareOf(memory, memory.limited ? 10 : 40, 1, 1 << 20),
-          .log_cache = ShareOf(memory, 4, 4, 32)};
+          .value_cache = ShareOf(caches, memory.limited ? 10 : 40, 1, 1 << 20),
+          .log_cache = ShareOf(caches, 4, 4, 32),
+          // The largest request has to fit.
+          .op_memory = ShareOf(caches, 10, 48, 1024)};
 }
 
 }  // namespace kdb::process

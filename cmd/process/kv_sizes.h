@@ -15,6 +15,7 @@ struct KvSizes {
   uint64_t key_cache = 0;
   uint64_t value_cache = 0;
   uint64_t log_cache = 0;
+  uint64_t op_memory = 0;  // is used only while a large transaction or script runs
 };
 
 // The operator shares out a pod's memory in the same way (operator/resources/settings.cc), but with

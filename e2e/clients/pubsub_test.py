@@ -85,7 +85,7 @@ def events(ports):
 
 
 def fail_over(test, cluster, ports):
-    """Subscriptions outlive the leader, and nobody subscribes again."""
+    """The subscriber learns of the gap from the end of its connection, and redis-py subscribes again."""
     subscriber, publisher = (redis.Redis(port=port) for port in ports)
     pubsub = subscriber.pubsub(ignore_subscribe_messages=True)
     pubsub.subscribe("c")
@@ -93,6 +93,11 @@ def fail_over(test, cluster, ports):
     expect("before", message_of(pubsub), b"before")
     began = time.monotonic()
     cluster.kill([cluster.leader()["name"]])
+
+    try:
+        raise Failure(f"the connection outlived the leader: {message_of(pubsub)!r}")
+    except redis.ConnectionError:
+        pubsub.ping()  # connects again
 
     def published():
         try:
@@ -103,7 +108,7 @@ def fail_over(test, cluster, ports):
             return False
 
     wait_for("a message after the fail-over", published, 30)
-    expect("after", message_of(pubsub), b"after")
+    expect("after", wait_for("the message", lambda: message_of(pubsub) == b"after", 20), True)
     test.say(f"messages go on {time.monotonic() - began:.1f} s after the leader was killed")
     pubsub.close()
 

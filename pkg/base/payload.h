@@ -19,6 +19,8 @@ class Payload {
       : bytes_(std::move(owner)), view_(view) {}
 
   std::string_view view() const { return view_; }
+  // Shares the bytes.
+  Payload Slice(size_t begin, size_t count) const { return {bytes_, view_.substr(begin, count)}; }
   size_t size() const { return view_.size(); }
   bool empty() const { return view_.empty(); }
 

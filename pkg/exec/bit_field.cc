@@ -131,8 +131,9 @@ absl::Status WriteFields(Call& call, Steps steps) {
 }
 
 absl::Status BitField(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const Steps steps,
-                      redis::ParseBitField(call.args, call.env.limits.max_value_bytes));
+  KDB_ASSIGN_OR_REPLY(
+      const Steps steps,
+      redis::ParseBitField(call.args, call.env.limits.max_value_bytes, ReadableBytes(call.env)));
   if (std::none_of(steps.begin(), steps.end(), Writes)) return ReadFields(call, steps);
   if (!redis::Writes(call.command)) {
     return ReplyError(call, "ERR BITFIELD_RO only supports the GET subcommand");

@@ -32,7 +32,7 @@ absl::Status SetBit(Call& call) {
 
 absl::Status GetBit(Call& call) {
   KDB_ASSIGN_OR_REPLY(const uint64_t offset,
-                      redis::BitOffset(call.args[2], call.env.limits.max_value_bytes));
+                      redis::BitOffset(call.args[2], ReadableBytes(call.env)));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
   if (entry.found() && !entry.is_string()) return ReplyWrongType(call);

@@ -48,7 +48,8 @@ TEST_F(BitmapTest, ValuesStayWithinTheLimit) {
   shard_.limits().max_value_bytes = 4;
   Play({{"SETBIT k 32 1", kBadOffset},
         {"SETBIT k 31 1", ":0\r\n"},
-        {"GETBIT k 32", kBadOffset},
+        {"GETBIT k 32", ":0\r\n"},
+        {"GETBIT k 4294967296", kBadOffset},
         {"BITFIELD k SET u8 25 1", kBadOffset},
         {"BITFIELD k INCRBY u8 24 1", "*1\r\n:2\r\n"},
         {"BITFIELD k GET u8 25", "*1\r\n:4\r\n"},

@@ -6,7 +6,14 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/exec/budget.h"
+
 namespace kdb::exec {
+
+// How far into a string a bit may be read. Reading creates nothing, so it may go beyond any value.
+inline size_t ReadableBytes(const Environment& env) {
+  return HasBudgets(env) ? env.limits.max_readable_bytes : env.limits.max_value_bytes;
+}
 
 // Behind the string's end they are 0.
 inline bool BitAt(std::string_view bytes, uint64_t at) {

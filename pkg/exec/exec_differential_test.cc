@@ -163,8 +163,10 @@ bool Agree(const Args& args, const std::string& ours, const std::string& theirs)
 class DifferentialTest : public testing::Test {
  protected:
   DifferentialTest() {
-    shard_.limits() = {
-        .max_value_bytes = kMaxValueBytes, .max_head_value_bytes = 32, .chunk_bytes = 64};
+    shard_.limits() = {.max_value_bytes = kMaxValueBytes,
+                       .max_readable_bytes = kMaxValueBytes,
+                       .max_head_value_bytes = 32,
+                       .chunk_bytes = 64};
   }
 
   // Redis keeps a key that SET gave a time in the past until somebody looks at it; ours is gone at

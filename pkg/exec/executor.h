@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
@@ -44,7 +45,8 @@ class KeyCounts {
 // They decide results, so they are the same on every replica and change with the apply level alone
 // (pkg/kv/FORMAT.md): no setting.
 struct Limits {
-  size_t max_value_bytes = 16 << 20;  // that APPEND and SETRANGE may make
+  size_t max_value_bytes = 16 << 20;      // that APPEND and SETRANGE may make
+  size_t max_readable_bytes = 512 << 20;  // bits can be read this far, as in Redis
   // Of one command that only reads, while it is executed too; beyond, its reply is an error. One
   // that writes answers with at most one value.
   size_t max_reply_bytes = 128 << 20;
@@ -52,6 +54,17 @@ struct Limits {
   // change these is to change the format.
   size_t max_head_value_bytes = 64 << 10;
   size_t chunk_bytes = 16 << 10;
+  // Memory for one transaction or script (budget.h). It is the one limit that a setting changes:
+  // the leader writes its own value into each log entry.
+  size_t max_op_bytes = SIZE_MAX;
+};
+
+// What the ops of one batch have used so far (budget.h).
+struct Usage {
+  int64_t steps = 0;           // by the op that runs
+  size_t published_bytes = 0;  // by all ops
+  size_t bytes_before_op = 0;  // BatchBytes when the op began
+  uint64_t random_draws = 0;
 };
 
 // For callers outside the log, which see all that this release knows.
@@ -69,8 +82,8 @@ struct Environment {
   KeyCounts& counts;
   Limits limits;
   int64_t now_ms = 0;  // log time: what expires by it is hidden from readers and deleted by writers
-  // For reads that tell when a key expires. In apply log time is all there is: the leader has
-  // turned what clients gave into it.
+  // For scripts, and for reads that tell when a key expires. The leader has converted the times in
+  // a batch's own commands before the log.
   LogCalendar calendar = {};
   uint64_t* rev = nullptr;  // the group's counter: incremented per mutating command
   // The apply level in force (pkg/kv/FORMAT.md). What a later one introduces does not exist yet.
@@ -84,6 +97,12 @@ struct Environment {
   ExpiryBounds* expiries = nullptr;  // for writes
   Outbox* outbox = nullptr;          // for messages to subscribers; nullptr: nobody listens
   ScriptRunner* scripts = nullptr;   // nullptr: scripts do not run here
+  // Returns redis::SubscriberCounts for scripts. Unset: the log entry does not have them.
+  std::optional<absl::FunctionRef<std::string()>> subscribers = {};
+  Usage usage = {};
+  // The op may be sent again in a later entry, and its proxy then adds the texts of its scripts.
+  bool may_defer = false;
+  bool has_script_texts = false;
   // A script pays for what its commands read, and so they read all that they ever did.
   bool metered = false;
   // Others wait for this read: what takes long is OUT_OF_RANGE.
@@ -95,6 +114,8 @@ struct Environment {
   bool undo = false;
   // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
   bool met_frozen = false;
+  // Set together with `undo` by a script that lacks its text or the subscribers; the same holds.
+  bool defers = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
   std::optional<absl::FunctionRef<bool()>> is_late = {};
   // Set by a command that ended for that; its reply means nothing.

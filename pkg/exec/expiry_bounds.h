@@ -26,8 +26,12 @@ class ExpiryBounds {
     return earliest_;
   }
 
+  // How often Lower was called, which is about once for each expiry that was set.
+  uint64_t lowered() const { return lowered_; }
+
   // A key may expire then.
   void Lower(shard::Slot slot, int64_t ms) {
+    ++lowered_;
     slots_[slot] = std::min(slots_[slot], ms);
     earliest_ = std::min(earliest_, ms);
   }
@@ -41,6 +45,7 @@ class ExpiryBounds {
   std::array<int64_t, shard::kSlots> slots_{};
   int64_t earliest_ = kNoExpiry;
   bool known_ = true;
+  uint64_t lowered_ = 0;
 };
 
 }  // namespace kdb::exec

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "pkg/base/random.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/parse.h"
@@ -29,7 +30,8 @@ bool ForgetKeys(Environment& env, uint32_t slot) {
   if (keys == 0) return false;
   env.counts.AddKeys(owned, -static_cast<int64_t>(keys));
   env.counts.AddExpires(owned, -static_cast<int64_t>(env.counts.Expires(owned)));
-  NoteDeletion(env, owned, *env.rev);
+  // A client that watches an absent key must notice only keys that were written after its WATCH.
+  NoteDeletion(env, owned, HasBudgets(env) ? *env.rev - 1 : *env.rev);
   return true;
 }
 
@@ -70,12 +72,8 @@ bool SlotOfPrefix(std::string_view prefix, shard::Slot* slot) {
   return true;
 }
 
-// The elements of an array whose number is not known yet.
+// Counts while KEYS writes its elements.
 struct Elements {
-  explicit Elements(const Call& call) : writer(call.reply.version(), body) {}
-
-  std::string body;
-  resp::ReplyWriter writer;
   size_t count = 0;
   size_t looked_at = 0;  // keys
 };
@@ -97,8 +95,8 @@ absl::StatusOr<bool> MatchingKeys(Call& call, shard::Slot slot, std::string_view
     if (!redis::GlobMatch(call.args[1], key)) continue;
     KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(it.value()));
     if (!live) continue;
-    if (!ReplyFits(call, key.size(), keys.body.size())) return false;
-    keys.writer.Bulk(key);
+    if (!ReplyFits(call, key.size())) return false;
+    call.reply.Bulk(key);
     ++keys.count;
   }
   KDB_RETURN_IF_ERROR(it.status());
@@ -113,17 +111,20 @@ absl::Status Keys(Call& call) {
   std::string end;
   SlotPrefix(shard::kSlots, &end);
   const auto it = call.env.reader.NewScan({}, end);
-  Elements keys(call);
+  Elements keys;
   for (shard::Slot slot = one_slot ? only : 0; slot < shard::kSlots; ++slot) {
     if (call.env.owned[slot] && call.env.counts.Keys(slot) > 0) {
       KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, slot, prefix, *it, keys));
-      if (call.env.gave_up) return ReplyError(call, "ERR the command took too long");
+      if (call.env.gave_up) {
+        call.reply.Rewind(call.reply_begin);
+        return ReplyError(call, "ERR the command took too long");
+      }
       if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
     }
     if (one_slot) break;
   }
-  call.reply.Array(keys.count);
-  call.reply.Raw(keys.body);
+  Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));
+  call.reply.InsertArray(call.reply_begin, keys.count);
   return absl::OkStatus();
 }
 
@@ -152,7 +153,7 @@ absl::Status RandomKey(Call& call) {
     call.reply.Null();
     return absl::OkStatus();
   }
-  Random random(*env.rev * 0x9e3779b97f4a7c15 ^ static_cast<uint64_t>(env.now_ms));
+  Random random(NextRandomSeed(call.env));
   uint64_t nth = random.Uniform(keys);
   shard::Slot slot = 0;
   for (; !env.owned[slot] || nth >= env.counts.Keys(slot); ++slot) {

@@ -121,8 +121,7 @@ void Keyspace::Tell(redis::EventClass event_class, std::string_view event, const
 void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) {
   if (!entry.found_ || events_->always_new) Tell(redis::kNewKeyEvents, "new", entry);
   Tell(events_->stored_class, events_->stored, entry);
-  const bool kept = entry.found_ && entry.head_.expire_ms == expire_ms;
-  if (events_->sets_expiry && expire_ms && !kept) Tell(redis::kGenericEvents, "expire", entry);
+  if (events_->sets_expiry && expire_ms) Tell(redis::kGenericEvents, "expire", entry);
 }
 
 void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {
@@ -133,6 +132,11 @@ void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<i
     return;
   }
   Put(entry, value, expire_ms);
+}
+
+void Keyspace::StoreKeepingExpiry(Entry& entry, std::string_view value) {
+  if (events_ != nullptr) TellStored(entry, std::nullopt);
+  Put(entry, value, entry.found_ ? entry.head_.expire_ms : std::nullopt);
 }
 
 void Keyspace::Put(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {

@@ -78,6 +78,8 @@ class Keyspace {
   // has passed the key is gone instead. `value` must not point into `entry`. The entry must be
   // looked up again before further use.
   void StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
+  // The same, but the key keeps its expiry, and subscribers hear of no new one.
+  void StoreKeepingExpiry(Entry& entry, std::string_view value);
   // Writes `patch` over the bytes of a string from `offset` on, or creates it. It grows if it has
   // to, with zeros before an offset behind its end, and keeps its expiry. Else as StoreString.
   absl::Status Patch(Entry& entry, size_t offset, std::string_view patch);

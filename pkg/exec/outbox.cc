@@ -3,19 +3,10 @@
 #include <fmt/format.h>
 
 namespace kdb::exec {
-namespace {
-
-constexpr size_t kMessageBytes = 96;  // beside channel and payload
-
-size_t Cost(const Outbox::Message& message) {
-  return message.channel.size() + message.payload.size() + kMessageBytes;
-}
-
-}  // namespace
 
 void Outbox::Publish(Message message) {
   if (!open_) return;
-  const size_t cost = Cost(message);
+  const size_t cost = Cost(message.channel, message.payload);
   if (bytes_ + cost > kMaxBytes) {
     ++dropped_;
     return;
@@ -37,7 +28,7 @@ void Outbox::Notify(redis::EventClass event_class, std::string_view event, std::
 
 void Outbox::Rewind(size_t size) {
   while (messages_.size() > size) {
-    bytes_ -= Cost(messages_.back());
+    bytes_ -= Cost(messages_.back().channel, messages_.back().payload);
     messages_.pop_back();
   }
 }

@@ -27,6 +27,12 @@ class Outbox {
     std::string payload;
   };
 
+  // The memory that a message takes.
+  static size_t Cost(std::string_view channel, std::string_view payload) {
+    constexpr size_t kBookkeeping = 96;
+    return channel.size() + payload.size() + kBookkeeping;
+  }
+
   // Whether anybody takes messages, from now on.
   void SetOpen(bool open) { open_ = open; }
   // Which events of keys are published: redis::EventClass.

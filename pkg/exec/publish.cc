@@ -14,6 +14,7 @@ absl::Status Publish(Call& call) {
   if (call.args[1].size() > Outbox::kMaxChannelBytes) {
     return ReplyError(call, "ERR the name of the channel is too long");
   }
+  call.env.usage.published_bytes += Outbox::Cost(call.args[1], call.args[2]);
   if (call.env.outbox != nullptr) {
     call.env.outbox->Publish({.shard_channel = call.command.name == "spublish",
                               .channel = std::string(call.args[1]),

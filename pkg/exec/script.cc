@@ -1,14 +1,17 @@
 // EVAL EVALSHA and their _RO forms, SCRIPT and its subcommands.
+#include <algorithm>
 #include <string>
+#include <utility>
 
 #include "pkg/base/random.h"
+#include "pkg/base/sha1.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/script_host.h"
 #include "pkg/exec/script_runner.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/redis/command_docs.h"
 #include "pkg/redis/parse.h"
-#include "pkg/script/sha1.h"
 
 namespace kdb::exec {
 namespace {
@@ -27,7 +30,7 @@ std::string ToHex(std::string_view digest) {
 }
 
 std::string DigestOf(std::string_view text) {
-  const std::array<uint8_t, 20> digest = script::Sha1(text);
+  const std::array<uint8_t, 20> digest = Sha1(text);
   return {digest.begin(), digest.end()};
 }
 
@@ -42,24 +45,31 @@ absl::StatusOr<size_t> KeyCount(std::span<const std::string_view> args) {
   return static_cast<size_t>(*count);
 }
 
-// Differs from run to run, and is the same on every replica.
-uint64_t RandomSeed(const Environment& env) {
-  return Random(*env.rev * 0x9e3779b97f4a7c15 ^ static_cast<uint64_t>(env.now_ms)).Next();
-}
-
 absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::string& digest,
                  size_t key_count) {
+  Environment& env = call.env;
+  const bool read_only = !redis::Writes(call.command);
+  if (HasBudgets(env) && read_only && script.has_shebang && !script.read_only) {
+    return ReplyError(call, "ERR Can not execute a script with write flag using *_ro command.");
+  }
+  // The limit holds for the script's reply, and for those of its commands.
+  const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.limits.max_op_bytes);
+  const size_t outer_limit = std::exchange(env.limits.max_reply_bytes, max_reply_bytes);
   const std::span<const std::string_view> operands = call.args.subspan(3);
   const script::Invocation invocation{.program = *script.program,
                                       .digest = digest,
                                       .keys = operands.first(key_count),
                                       .arguments = operands.subspan(key_count),
-                                      .random_seed = RandomSeed(call.env),
-                                      .max_reply_bytes = call.env.limits.max_reply_bytes};
-  ScriptHost host(call.env, script.read_only || !redis::Writes(call.command));
-  const ScriptRunner::Lease interpreter(*call.env.scripts);
+                                      .random_seed = Random(NextRandomSeed(env)).Next(),
+                                      .max_reply_bytes = max_reply_bytes,
+                                      .apply_level = env.level,
+                                      .steps_used = env.usage.steps};
+  ScriptHost host(env, script.read_only || read_only);
+  const ScriptRunner::Lease interpreter(*env.scripts, env.limits.max_op_bytes);
   KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
-  call.env.undo = interpreter->stopped();
+  env.limits.max_reply_bytes = outer_limit;
+  if (HasBudgets(env)) env.usage.steps = interpreter->steps();
+  env.undo = interpreter->stopped();
   host.Finish(call.reply_begin, call.reply);
   return absl::OkStatus();
 }
@@ -69,7 +79,8 @@ absl::Status Eval(Call& call) {
   KDB_ASSIGN_OR_REPLY(const size_t key_count, KeyCount(call.args));
   const std::string_view text = call.args[1];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script, call.env.scripts->Compile(hex, text));
+  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
+                      call.env.scripts->Compile(hex, text, call.env.level));
   if (call.env.writer != nullptr) {
     KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
   }
@@ -82,10 +93,14 @@ absl::Status EvalSha(Call& call) {
   if (call.args[1].size() != kHexDigits) return ReplyError(call, kNoScript);
   KDB_ASSIGN_OR_REPLY(const size_t key_count, KeyCount(call.args));
   std::string text;
-  KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore::Find(call.env.reader, digest, &text));
-  if (!found) return ReplyError(call, kNoScript);
+  KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
+  if (!found) {
+    call.env.undo = call.env.defers = call.env.has_script_texts;
+    return ReplyError(call, kNoScript);
+  }
   const std::string hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script, call.env.scripts->Compile(hex, text));
+  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
+                      call.env.scripts->Compile(hex, text, call.env.level));
   return Run(call, script, hex, key_count);
 }
 
@@ -93,11 +108,13 @@ absl::Status Load(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string_view text = call.args[2];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script, call.env.scripts->Compile(hex, text));
+  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
+                      call.env.scripts->Compile(hex, text, call.env.level));
   KDB_ASSIGN_OR_RETURN(const bool stored, ScriptStore(call.env).AddLoaded(digest, text));
-  if (!stored) {
+  if (!stored && !HasBudgets(call.env)) {
     return ReplyError(call, "ERR too many scripts are loaded: SCRIPT FLUSH makes room");
   }
+  if (!stored) KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
   call.reply.Bulk(hex);
   return absl::OkStatus();
 }

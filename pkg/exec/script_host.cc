@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
-#include "pkg/base/clock.h"
-#include "pkg/base/mutant.h"
+#include "pkg/exec/absolute_times.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/proxy_commands.h"
 #include "pkg/exec/script_runner.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/redis/parse.h"
@@ -25,30 +26,14 @@ constexpr std::string_view kNotHere =
 
 // Of what a script writes: all is in memory until the log entry is applied.
 constexpr size_t kMaxWrittenBytes = 128 << 20;
-constexpr uint64_t kStepsOfKeys = 64 * 60;        // that KEYS looks at between two questions
-constexpr uint64_t kStepsOfVisit = 100;           // of one key, by SCAN
-constexpr uint64_t kStepsOfWalk = 20'000;         // of a command that looks at all slots
-constexpr uint64_t kStepsOfScan = 500'000;        // of one that looks into all slots
-constexpr uint64_t kStepsOfProduct = 20'000'000;  // LCS compares each byte with each
+constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 64 keys
+constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
+constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
+constexpr uint64_t kStepsOfScan = 500'000;                   // of one that looks into all slots
+constexpr uint64_t kStepsOfProduct = 20'000'000;             // LCS compares each byte with each
 
-// These are answered by proxies, where a script is not.
-bool AnsweredHere(std::string_view name) {
-  return name == "echo" || name == "ping" || name == "time";
-}
-
-void AnswerHere(std::string_view name, std::span<const std::string_view> args, int64_t now_ms,
-                resp::ReplyWriter& reply) {
-  if (name == "time") {
-    int64_t now_us = now_ms * 1000;
-    if (KDB_MUTANT(script_reads_machine_clock)) now_us = SystemClock().Monotonic().count() / 1000;
-    reply.Array(2);
-    reply.Bulk(std::to_string(now_us / 1'000'000));
-    reply.Bulk(std::to_string(now_us % 1'000'000));
-  } else if (args.size() > 1) {
-    reply.Bulk(args[1]);
-  } else {
-    reply.Simple("PONG");
-  }
+bool RunsInProxies(const redis::Command& command) {
+  return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
 }
 
 // What a command costs beyond its replies and values.
@@ -76,7 +61,12 @@ ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
   if (command.route == redis::Route::kAllGroups || command.route == redis::Route::kScan) {
     undeclared_ |= env_.declared != nullptr && !env_.declared->all();
-    return env_.frozen.any() ? Reach::kFrozen : Reach::kHere;
+    if (env_.frozen.any()) return Reach::kFrozen;
+    return HasBudgets(env_) && !env_.owned.all() ? Reach::kSpread : Reach::kHere;
+  }
+  if (RunsInProxies(command) && (command.flags & redis::kPubSub) != 0) {
+    env_.scripts->NoteSubscribersAsked(env_.now_ms);
+    return env_.subscribers.has_value() ? Reach::kHere : Reach::kNextEntry;
   }
   redis::KeyPositions(command, args, &positions_);
   Reach reach = Reach::kHere;
@@ -94,7 +84,14 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   if (stopped_by_ == Reach::kHere) return;
   env_.undo = true;
   env_.met_frozen = stopped_by_ == Reach::kFrozen;
+  env_.defers = stopped_by_ == Reach::kNextEntry;
   reply.Rewind(reply_begin);
+  if (stopped_by_ == Reach::kSpread) {
+    return reply.Error(
+        fmt::format("CROSSSLOT '{}' in a script needs all slots in one shard group; nothing was "
+                    "written. Call it outside the script",
+                    stopped_at_));
+  }
   reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written", kNotHere));
 }
 
@@ -105,12 +102,14 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
   if (!resolved.ok()) return kWrongCount;
   const redis::Command& row = **command;
   if ((row.flags & redis::kNoScript) != 0) return kNotAllowed;
-  const bool elsewhere = row.route == redis::Route::kProxy || row.route == redis::Route::kCatalog;
-  if (elsewhere && !AnsweredHere(row.name)) return kNotAllowed;
+  if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
   const Reach reach = Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
-  if (env_.level >= redis::kMoveLevel && stopped_by_ == Reach::kHere) stopped_by_ = reach;
+  if (env_.level >= redis::kMoveLevel && stopped_by_ == Reach::kHere) {
+    stopped_by_ = reach;
+    stopped_at_ = row.name;
+  }
   return reach == Reach::kHere ? std::string_view() : kNotHere;
 }
 
@@ -128,11 +127,21 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
     if (stopped_by_ != Reach::kHere) meter.Exhaust(kNotHere);  // pcall must not catch it
     return absl::OkStatus();
   }
-  if (AnsweredHere(command->name)) {
-    AnswerHere(command->name, args, env_.now_ms, writer);
+  if (RunsInProxies(*command)) {
+    meter.TrySpend(AnswerProxyCommand(env_, *command, args, writer));
     return absl::OkStatus();
   }
-  return Execute(*command, args, meter, writer);
+  return ExecuteInLogTime(*command, args, meter, writer);
+}
+
+absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
+                                          std::span<const std::string_view> args,
+                                          script::Meter& meter, resp::ReplyWriter& reply) {
+  if (env_.calendar.right()) return Execute(command, args, meter, reply);
+  std::vector<std::string_view> converted(args.begin(), args.end());
+  std::string time;
+  const bool changed = ConvertToLogTime(command.name, env_.calendar, converted, &time);
+  return Execute(changed ? *redis::FindCommand(converted[0]) : command, converted, meter, reply);
 }
 
 absl::Status ScriptHost::Execute(const redis::Command& command,
@@ -155,9 +164,14 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   env_.gave_up = nobody_waits;
   if (nobody_waits) meter.Exhaust("ERR the command took too long");
   if (env_.writer != nullptr) {
-    meter.TrySpend((env_.writer->bytes_read() - read_before) / 16);
+    meter.TrySpend((env_.writer->bytes_read() - read_before) / kBytesReadPerStep);
     if (env_.writer->bytes_since_mark() > written_before_ + kMaxWrittenBytes) {
       meter.Exhaust("ERR the script was stopped: it writes more than 128 MiB");
+    }
+    if (OpBytes(env_) > env_.limits.max_op_bytes) {
+      meter.Exhaust(fmt::format(
+          "ERR the script was stopped: its writes and messages take more than {} MiB (op-memory)",
+          env_.limits.max_op_bytes >> 20));
     }
   }
   SpendWork(command, args, meter);

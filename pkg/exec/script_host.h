@@ -23,17 +23,22 @@ class ScriptHost final : public script::Host {
   bool Knows(std::span<const std::string_view> args) const override;
   void Log(int, std::string_view) override {}
 
-  // Call it when the script has ended. If it needed a slot that is not served here, this replaces
+  // Call it when the script has ended. If it needed something that is not here, this replaces
   // its reply, which starts at `reply_begin`, and asks the caller to take its changes back.
   void Finish(size_t reply_begin, resp::ReplyWriter& reply);
 
  private:
-  enum class Reach : uint8_t { kHere, kFrozen, kElsewhere };
+  // Where the things are that a command needs. kSpread: it looks at all keys, and other groups have
+  // some. kNextEntry: it needs the subscribers.
+  enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry };
 
   // The error of a command that a script may not call; empty: it may.
   std::string_view Judge(std::span<const std::string_view> args, const redis::Command** command);
-  // Where the command's keys are.
   Reach Locate(const redis::Command& command, std::span<const std::string_view> args);
+  // Executes it with its absolute expiry time, if it has one, in log time.
+  absl::Status ExecuteInLogTime(const redis::Command& command,
+                                std::span<const std::string_view> args, script::Meter& meter,
+                                resp::ReplyWriter& reply);
   absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
                        script::Meter& meter, resp::ReplyWriter& reply);
 
@@ -42,7 +47,8 @@ class ScriptHost final : public script::Host {
   const size_t written_before_;
   std::vector<int> positions_;
   Reach stopped_by_ = Reach::kHere;
-  bool undeclared_ = false;  // it used a slot that its op does not name
+  std::string_view stopped_at_;  // the command's name
+  bool undeclared_ = false;      // it used a slot that its op does not name
 };
 
 }  // namespace kdb::exec

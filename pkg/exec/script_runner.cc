@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/redis/internal_commands.h"
 #include "pkg/redis/words.h"
 
 namespace kdb::exec {
@@ -35,11 +36,16 @@ absl::Status ReadFlags(std::string_view flags, bool* read_only) {
 }
 
 // "#!lua flags=no-writes": takes the line, but for its end, from `text`.
-absl::Status ReadShebang(std::string_view* text, bool* read_only) {
+absl::Status ReadShebang(std::string_view* text, uint32_t level, bool* read_only) {
   if (!text->starts_with("#!")) return absl::OkStatus();
   const size_t end = text->find('\n');
   if (end == text->npos) return Refused("Invalid script shebang");
-  const std::vector<std::string_view> words = redis::Words(text->substr(0, end));
+  std::string line(text->substr(0, end));
+  if (level >= redis::kBudgetLevel) {
+    std::replace_if(
+        line.begin(), line.end(), [](char c) { return c == '\t' || c == '\r'; }, ' ');
+  }
+  const std::vector<std::string_view> words = redis::Words(line);
   if (words[0] != "#!lua") return Refused("Unexpected engine in script shebang: ", words[0]);
   for (size_t i = 1; i < words.size(); ++i) {
     constexpr std::string_view kOption = "flags=";
@@ -52,12 +58,13 @@ absl::Status ReadShebang(std::string_view* text, bool* read_only) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<ScriptRunner::Script> CompileText(std::string_view text) {
+absl::StatusOr<ScriptRunner::Script> CompileText(std::string_view text, uint32_t level) {
   if (text.size() > script::kMaxSourceBytes) {
     return Refused(fmt::format("the script is longer than {} KiB", script::kMaxSourceBytes >> 10));
   }
   ScriptRunner::Script made;
-  absl::Status status = ReadShebang(&text, &made.read_only);
+  made.has_shebang = text.starts_with("#!");
+  absl::Status status = ReadShebang(&text, level, &made.read_only);
   if (!status.ok()) return status;
   auto program = script::Compile(text, "@user_script");
   if (!program.ok()) {
@@ -74,12 +81,14 @@ ScriptRunner::ScriptRunner(const script::Limits& limits) : limits_(limits) {}
 ScriptRunner::~ScriptRunner() = default;
 
 absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& digest,
-                                                           std::string_view text) {
+                                                           std::string_view text, uint32_t level) {
+  // The cache may have what a reader compiled by the newest rules.
+  if (level < redis::kBudgetLevel && text.starts_with("#!")) return CompileText(text, level);
   {
     MutexLock lock(mu_);
     if (auto known = scripts_.find(digest); known != scripts_.end()) return known->second;
   }
-  absl::StatusOr<Script> compiled = CompileText(text);
+  absl::StatusOr<Script> compiled = CompileText(text, level);
   if (!compiled.ok()) return compiled;
   MutexLock lock(mu_);
   if (bytes_ + text.size() > kMaxCompiledBytes) {
@@ -90,19 +99,25 @@ absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& di
   return compiled;
 }
 
-ScriptRunner::Lease::Lease(ScriptRunner& runner) : runner_(runner) {
+ScriptRunner::Lease::Lease(ScriptRunner& runner, size_t memory_bytes)
+    : runner_(runner), memory_bytes_(std::min(memory_bytes, runner.limits_.memory_bytes)) {
   {
     MutexLock lock(runner.mu_);
-    if (!runner.idle_.empty()) {
+    if (!runner.idle_.empty() && runner.idle_memory_bytes_ == memory_bytes_) {
       interpreter_ = std::move(runner.idle_.back());
       runner.idle_.pop_back();
+      return;
     }
   }
-  if (interpreter_ == nullptr) interpreter_ = std::make_unique<script::Interpreter>(runner.limits_);
+  interpreter_ = std::make_unique<script::Interpreter>(
+      script::Limits{.steps = runner.limits_.steps, .memory_bytes = memory_bytes_});
 }
 
 ScriptRunner::Lease::~Lease() {
   MutexLock lock(runner_.mu_);
+  if (std::exchange(runner_.idle_memory_bytes_, memory_bytes_) != memory_bytes_) {
+    runner_.idle_.clear();
+  }
   if (runner_.idle_.size() < kMaxIdle) runner_.idle_.push_back(std::move(interpreter_));
 }
 

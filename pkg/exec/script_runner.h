@@ -23,13 +23,21 @@ class ScriptRunner {
   struct Script {
     std::shared_ptr<const script::Program> program;
     bool read_only = false;  // it says so itself
+    bool has_shebang = false;
   };
 
   explicit ScriptRunner(const script::Limits& limits = {});
   ~ScriptRunner();
 
-  // INVALID_ARGUMENT with the command's error.
-  absl::StatusOr<Script> Compile(const std::string& digest, std::string_view text);
+  // INVALID_ARGUMENT with the command's error. `level` is the apply level.
+  absl::StatusOr<Script> Compile(const std::string& digest, std::string_view text, uint32_t level);
+
+  int64_t max_steps() const { return limits_.steps; }
+
+  // The log time at which a script last called PUBSUB. The leader logs the subscribers for a while
+  // after that.
+  void NoteSubscribersAsked(int64_t now_ms) { subscribers_asked_ms_ = now_ms; }
+  int64_t subscribers_asked_ms() const { return subscribers_asked_ms_; }
 
   // Counts scripts that used a slot which their op did not name. A move may break those.
   void CountUndeclared() { undeclared_.fetch_add(1, std::memory_order_relaxed); }
@@ -38,7 +46,8 @@ class ScriptRunner {
   // An interpreter for one script, which comes back by itself.
   class Lease {
    public:
-    explicit Lease(ScriptRunner& runner);
+    // The script may use `memory_bytes`, if that is below the runner's limit.
+    Lease(ScriptRunner& runner, size_t memory_bytes);
     ~Lease();
     Lease(const Lease&) = delete;
     Lease& operator=(const Lease&) = delete;
@@ -46,16 +55,19 @@ class ScriptRunner {
 
    private:
     ScriptRunner& runner_;
+    const size_t memory_bytes_;
     std::unique_ptr<script::Interpreter> interpreter_;
   };
 
  private:
   const script::Limits limits_;
   std::atomic<uint64_t> undeclared_ = 0;
+  std::atomic<int64_t> subscribers_asked_ms_ = 0;
   Mutex mu_;
   std::map<std::string, Script, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;                                    // of their texts
   std::vector<std::unique_ptr<script::Interpreter>> idle_ ABSL_GUARDED_BY(mu_);
+  size_t idle_memory_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // their limit
 };
 
 }  // namespace kdb::exec

@@ -5,6 +5,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
 #include "pkg/redis/ascii.h"
 
 namespace kdb::exec {
@@ -12,6 +13,7 @@ namespace {
 
 constexpr uint8_t kVersion = 1;
 constexpr size_t kHexDigits = 40;
+constexpr uint64_t kMostOrderNumbers = 100 * kMaxEvaluatedScripts;  // from the oldest to the newest
 
 // After the system slot. pkg/kv's records have lower ones.
 enum Kind : uint8_t { kScript = 0x20, kOrder = 0x21, kTotals = 0x22, kEnd = 0x23 };
@@ -91,6 +93,34 @@ absl::StatusOr<bool> ScriptStore::Find(const storage::Reader& state, std::string
   return found;
 }
 
+absl::StatusOr<bool> ScriptStore::Use(std::string_view digest, std::string* text) {
+  Record record;
+  KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &record));
+  if (!found) return false;
+  KDB_RETURN_IF_ERROR(Refresh(digest, record));
+  *text = std::move(record.text);
+  return true;
+}
+
+// A new number rewrites the text. So a script gets one only when it is in the older half of a store
+// that is filling up.
+absl::Status ScriptStore::Refresh(std::string_view digest, const Record& record) {
+  if (record.order == 0 || env_.writer == nullptr || !HasBudgets(env_)) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(Totals totals, ReadTotals());
+  const bool filling = totals.evaluated >= kMaxEvaluatedScripts / 2 ||
+                       totals.evaluated_bytes >= kMaxEvaluatedBytes / 2;
+  if (!filling || totals.next - record.order <= totals.evaluated / 2) return absl::OkStatus();
+  env_.writer->Delete(OrderKey(record.order));
+  env_.writer->Put(OrderKey(totals.next), digest);
+  Write(digest, totals.next++, record.text);
+  // A gap costs ForgetOldest a look-up. Old scripts that nobody uses must not let many build up.
+  while (totals.next - totals.oldest > kMostOrderNumbers) {
+    KDB_RETURN_IF_ERROR(ForgetOldest(&totals));
+  }
+  WriteTotals(totals);
+  return absl::OkStatus();
+}
+
 void ScriptStore::Write(std::string_view digest, uint64_t order, std::string_view text) {
   std::string bytes;
   AppendLittle(bytes, kVersion);
@@ -124,7 +154,7 @@ void ScriptStore::WriteTotals(const Totals& totals) {
   env_.writer->Put(Prefix(kTotals), bytes);
 }
 
-// Numbers of scripts that SCRIPT LOAD took over are left out.
+// Skips the numbers of scripts that got a new one, or that SCRIPT LOAD took over.
 absl::Status ScriptStore::ForgetOldest(Totals* totals) {
   std::string digest;
   bool found = false;
@@ -146,7 +176,7 @@ absl::Status ScriptStore::ForgetOldest(Totals* totals) {
 absl::Status ScriptStore::AddEvaluated(std::string_view digest, std::string_view text) {
   Record known;
   KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &known));
-  if (found) return absl::OkStatus();
+  if (found) return Refresh(digest, known);
   KDB_ASSIGN_OR_RETURN(Totals totals, ReadTotals());
   const uint64_t order = totals.next++;
   Write(digest, order, text);

@@ -13,7 +13,8 @@
 
 namespace kdb::exec {
 
-// What EVAL brought makes room for newer ones. What SCRIPT LOAD brought stays until SCRIPT FLUSH.
+// Scripts from SCRIPT LOAD stay until SCRIPT FLUSH. Those from EVAL, and those loaded beyond the
+// limit, make room for newer ones: the least recently used go first.
 inline constexpr uint64_t kMaxEvaluatedScripts = 1000;
 inline constexpr uint64_t kMaxEvaluatedBytes = 16 << 20;
 inline constexpr uint64_t kMaxLoadedScripts = 10'000;
@@ -29,6 +30,9 @@ class ScriptStore {
 
   static absl::StatusOr<bool> Find(const storage::Reader& state, std::string_view digest,
                                    std::string* text);
+
+  // As Find. In the log it also keeps the script from being forgotten soon.
+  absl::StatusOr<bool> Use(std::string_view digest, std::string* text);
 
   // [first, second) of the records that hold the scripts' texts. A move copies them.
   static std::pair<std::string, std::string> TextKeys();
@@ -64,6 +68,7 @@ class ScriptStore {
   void Write(std::string_view digest, uint64_t order, std::string_view text);
   absl::StatusOr<Totals> ReadTotals() const;
   void WriteTotals(const Totals& totals);
+  absl::Status Refresh(std::string_view digest, const Record& record);
   absl::Status ForgetOldest(Totals* totals);
 
   Environment& env_;

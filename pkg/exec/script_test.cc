@@ -4,10 +4,10 @@
 
 #include <map>
 
+#include "pkg/base/sha1.h"
 #include "pkg/exec/script_generator_test.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/exec/test_shard_test.h"
-#include "pkg/script/sha1.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
@@ -145,14 +145,14 @@ TEST_F(ScriptTest, ReadersRunScriptsThatOnlyRead) {
   Run({"SET", "a", "1"});
   EXPECT_EQ(shard_.Read({"EVAL_RO", "return redis.call('get', KEYS[1])", "1", "a"}), "$1\r\n1\r\n");
   EXPECT_EQ(shard_.Read({"EVAL", "return 1", "0"}), "-ERR a write command was sent as a read\r\n");
-  const std::string digest = script::Sha1Hex("return 7");
+  const std::string digest = Sha1Hex("return 7");
   EXPECT_THAT(shard_.Read({"EVALSHA_RO", digest, "0"}), testing::StartsWith("-NOSCRIPT"));
   Run({"SCRIPT", "LOAD", "return 7"});
   EXPECT_EQ(shard_.Read({"EVALSHA_RO", digest, "0"}), ":7\r\n");
 }
 
 TEST_F(ScriptTest, ScriptsOutliveFlushallAndRestarts) {
-  const std::string digest = script::Sha1Hex("return 7");
+  const std::string digest = Sha1Hex("return 7");
   Run({"SCRIPT", "LOAD", "return 7"});
   Run({"FLUSHALL"});
   shard_.RestartScripts();
@@ -162,12 +162,11 @@ TEST_F(ScriptTest, ScriptsOutliveFlushallAndRestarts) {
 TEST_F(ScriptTest, NewScriptsPushOutOldOnesButNotThoseThatWereLoaded) {
   auto text = [](uint64_t i) { return "return " + std::to_string(i); };
   auto known = [&](uint64_t i) {
-    return Run({"EVALSHA", script::Sha1Hex(text(i)), "0"}) == ":" + std::to_string(i) + "\r\n";
+    return Run({"EVALSHA", Sha1Hex(text(i)), "0"}) == ":" + std::to_string(i) + "\r\n";
   };
   for (uint64_t i = 0; i < kMaxEvaluatedScripts; ++i) Run(Eval(text(i)));
   Run({"SCRIPT", "LOAD", text(0)});
   Run({"SCRIPT", "LOAD", text(5)});
-  EXPECT_TRUE(known(1));
   for (uint64_t i = 0; i < 6; ++i) Run(Eval(text(kMaxEvaluatedScripts + i)));
   EXPECT_TRUE(known(0));
   EXPECT_TRUE(known(5));

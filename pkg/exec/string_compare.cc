@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/redis/parse.h"
 
@@ -169,6 +170,7 @@ absl::Status LongestCommonSubsequence(Call& call) {
   }
   KDB_ASSIGN_OR_RETURN(const std::string_view a, call.keys.Value(first));
   KDB_ASSIGN_OR_RETURN(const std::string_view b, call.keys.Value(second));
+  Spend(call.env, static_cast<int64_t>(a.size() * b.size()));
   const Lcs lcs(a, b);
   if (options.indexes) {
     ReplyMatches(call, lcs, options);

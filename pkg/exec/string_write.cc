@@ -58,10 +58,11 @@ absl::Status Set(Call& call) {
     if (!options.get) call.reply.Null();
     return absl::OkStatus();
   }
-  if (options.expiry.kind == Expiry::Kind::kKeep && entry.found()) {
-    expire_ms = entry.head().expire_ms;
+  if (options.expiry.kind == Expiry::Kind::kKeep) {
+    call.keys.StoreKeepingExpiry(entry, call.args[2]);
+  } else {
+    call.keys.StoreString(entry, call.args[2], expire_ms);
   }
-  call.keys.StoreString(entry, call.args[2], expire_ms);
   if (!options.get) call.reply.Ok();
   return absl::OkStatus();
 }

@@ -5,8 +5,10 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/coding.h"
+#include "pkg/base/free_memory.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
 #include "pkg/kv/entry.h"
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/move_step.h"
@@ -26,7 +28,14 @@ constexpr std::string_view kWritesTooMuch =
     "-ERR not executed: the commands before it write too much together; send fewer at once\r\n";
 
 // What is staged is in memory twice when it is written. Beyond this Commit comes first.
-constexpr size_t kMaxStagedBytes = 16 << 20;
+constexpr size_t kMaxStagedBytes = 4 << 20;
+constexpr int64_t kStepsOfMuchMemory = 500'000;  // 32 MB copied, or 8 MB read
+
+// Earlier releases cannot decode such a batch.
+bool NeedsBudgets(const wire::Batch& batch) {
+  return std::any_of(batch.ops.begin(), batch.ops.end(),
+                     [](const wire::Op& op) { return op.may_defer || op.has_script_texts; });
+}
 
 }  // namespace
 
@@ -38,9 +47,13 @@ absl::Status ShardState::Apply(std::span<const raftnode::CommittedEntry> entries
   const size_t results_before = results->size();
   absl::Status status = Stage(entries, results);
   metrics_.OnExecuted(stopwatch_.Monotonic() - began);
-  if (status.ok()) return status;
-  results->resize(results_before);
-  return Undo(status);
+  if (!status.ok()) {
+    results->resize(results_before);
+    return Undo(status);
+  }
+  // The entries are committed, and a subscriber who reads next waits for their effects.
+  HandOverMessages();
+  return status;
 }
 
 // A hash check needs a snapshot of exactly its entry. The mover waits until its step is visible.
@@ -56,13 +69,14 @@ absl::Status ShardState::Commit() {
   const Clock::Duration began = stopwatch_.Monotonic();
   if (absl::Status status = Write(); !status.ok()) return Undo(status);
   dirty_.Note(overlay_);
+  const bool large = batch_->bytes() > kMaxStagedBytes;
   overlay_.Clear();
   batch_->Clear();
+  if (large) ReturnFreePages();
   Publish();
   if (lookups_ != nullptr) lookups_->Write();
   metrics_.OnWritten(apply_counts_, stats(), stopwatch_.Monotonic() - began);
   apply_counts_ = {};
-  HandOverMessages();
   raft::Index point = std::exchange(staged_hash_point_, 0);
   if (point != 0 && hash_listener_ != nullptr) {
     hash_listener_->OnHashPoint(point, engine_.NewSnapshot());
@@ -71,8 +85,11 @@ absl::Status ShardState::Commit() {
 }
 
 void ShardState::HandOverMessages() {
+  if (message_listener_ == nullptr) return;
+  messages_through_ = std::max(messages_through_, state_->system.applied_index);
   const uint64_t dropped = outbox_.TakeDropped();
   if (outbox_.size() + dropped > 0) message_listener_->OnMessages(outbox_.Take(), dropped);
+  message_listener_->OnTerm(state_->system.applied_term);
 }
 
 // As if what is staged had never been seen.
@@ -100,8 +117,10 @@ absl::Status ShardState::LoadAgain() {
 absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries,
                                std::vector<Payload>* results) {
   if (state_->system.applied_index == 0) batch_->Put(GroupKey(), EncodeGroupRecord(group_));
+  staged_steps_ = 0;
   for (const raftnode::CommittedEntry& committed : entries) {
     if (overlay_.bytes() > kMaxStagedBytes) break;
+    if (staged_steps_ >= options_.batch_budget_steps) break;  // the results so far go out first
     KDB_ASSIGN_OR_RETURN(Payload result, ApplyEntry(committed));
     // Expiry forgets its bound for a slot that is not served, and a restart would bring it back.
     for (shard::Slot slot : state_->slots.TakeNewlyOwned()) state_->LookForExpiries(slot);
@@ -141,7 +160,8 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
   system.applied_index = entry.index;
   system.applied_term = entry.term;
   if (lookups_ != nullptr) lookups_->BeginEntry(entry.index, entry.term, state_->slots.keys());
-  outbox_.SetOpen(message_listener_ != nullptr && message_listener_->Wants(entry.term));
+  outbox_.SetOpen(message_listener_ != nullptr && entry.index > messages_through_ &&
+                  message_listener_->Wants(entry.term));
   if (committed.membership != nullptr || system.membership.empty()) ApplyMembership(committed);
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return Payload();
   auto decoded = DecodeEntry(entry.data.view());
@@ -155,7 +175,9 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
 absl::StatusOr<Payload> ShardState::ApplyKind(const DecodedEntry& entry) {
   switch (entry.kind) {
     case EntryKind::kBatch:
-      return ApplyBatch(entry.body);
+      return ApplyBatch(entry.body, {});
+    case EntryKind::kStampedBatch:
+      return ApplyStampedBatch(entry.body);
     case EntryKind::kOpenSession:
       return ApplyOpenSession();
     case EntryKind::kCloseSession:
@@ -180,7 +202,15 @@ absl::StatusOr<Payload> ShardState::ApplyKind(const DecodedEntry& entry) {
   return Payload(Refuse(wire::BatchCode::kMalformed));
 }
 
-absl::StatusOr<Payload> ShardState::ApplyBatch(std::string_view bytes) {
+absl::StatusOr<Payload> ShardState::ApplyStampedBatch(std::string_view body) {
+  const absl::StatusOr<BatchStamp> stamp = TakeBatchStamp(&body);
+  if (!stamp.ok() || state_->system.apply_level < redis::kBudgetLevel) {
+    return Payload(Refuse(wire::BatchCode::kMalformed));
+  }
+  return ApplyBatch(body, *stamp);
+}
+
+absl::StatusOr<Payload> ShardState::ApplyBatch(std::string_view bytes, const BatchStamp& stamp) {
   auto header = wire::DecodeBatchHeader(bytes);
   if (!header.ok()) return Payload(Refuse(wire::BatchCode::kMalformed));
   // Without a session a write could apply twice: only reads do without one, and they are not
@@ -201,14 +231,14 @@ absl::StatusOr<Payload> ShardState::ApplyBatch(std::string_view bytes) {
       ++apply_counts_.repeats;
       KDB_ASSIGN_OR_RETURN(std::string reply,
                            KDB_MUTANT(repeat_executes_again)
-                               ? ExecuteNext(*header, bytes)
+                               ? ExecuteNext(*header, bytes, stamp)
                                : Sessions::StoredReply(header->session, header->seq, overlay_));
       return Payload(std::move(reply));
     }
     case Admission::kNext:
       break;
   }
-  KDB_ASSIGN_OR_RETURN(std::string reply, ExecuteNext(*header, bytes));
+  KDB_ASSIGN_OR_RETURN(std::string reply, ExecuteNext(*header, bytes, stamp));
   state_->sessions.Record(*header, reply, state_->system.log_time_ms, overlay_);
   return Payload(std::move(reply));
 }
@@ -216,34 +246,59 @@ absl::StatusOr<Payload> ShardState::ApplyBatch(std::string_view bytes) {
 // A batch with a good head and a bad body takes its number: a session must be able to go on behind
 // it.
 absl::StatusOr<std::string> ShardState::ExecuteNext(const wire::BatchHeader& header,
-                                                    std::string_view bytes) {
+                                                    std::string_view bytes,
+                                                    const BatchStamp& stamp) {
   auto batch = wire::DecodeBatch(bytes);
-  if (!batch.ok()) return Refuse(wire::BatchCode::kMalformed, header);
   exec::Environment env = WriteEnvironment();
+  if (!batch.ok() || (!exec::HasBudgets(env) && NeedsBudgets(*batch))) {
+    return Refuse(wire::BatchCode::kMalformed, header);
+  }
+  env.limits.max_op_bytes = stamp.max_op_bytes;
+  env.calendar = exec::LogCalendar::RightFrom(stamp.right_from_ms);
+  auto subscribers = [&stamp] { return std::string(stamp.subscribers); };
+  if (!stamp.subscribers.empty()) env.subscribers.emplace(subscribers);
+  wire::BatchReplyBuilder results;
+  results.Start(header.session, header.seq, state_->system.log_time_ms);
+  KDB_RETURN_IF_ERROR(RunOps(*batch, env, results));
+  ++apply_counts_.batches[static_cast<size_t>(wire::BatchCode::kExecuted)];
+  return results.Finish();
+}
+
+absl::Status ShardState::RunOps(const wire::Batch& batch, exec::Environment& env,
+                                wire::BatchReplyBuilder& results) {
   const bool moves = env.level >= redis::kMoveLevel;
   OpRunner runner(state_->slots.ownership(), env, apply_counts_.results,
                   {.slots = &state_->slots,
                    .max_written_bytes = options_.max_batch_written_bytes,
                    .log_time_ms = &state_->system.log_time_ms,
-                   .refused = moves ? &state_->sessions.Refused(header.session) : nullptr});
-  wire::BatchReplyBuilder results;
-  results.Start(header.session, header.seq, state_->system.log_time_ms);
+                   .refused = moves ? &state_->sessions.Refused(batch.header.session) : nullptr});
   const size_t limit = options_.max_batch_reply_bytes;
+  int64_t steps = 0;
+  bool began = false;  // the first op that could be deferred always runs
   overlay_.Mark();
-  LookAhead look_ahead(overlay_, batch->ops);
-  for (size_t i = 0; i < batch->ops.size(); ++i) {
+  LookAhead look_ahead(overlay_, batch.ops);
+  for (size_t i = 0; i < batch.ops.size(); ++i) {
     look_ahead.Reach(i);
-    const wire::Op& op = batch->ops[i];
-    if (results.bytes() >= limit) {
+    const wire::Op& op = batch.ops[i];
+    const bool spent =
+        began && (steps >= options_.batch_budget_steps ||
+                  results.bytes() + exec::BatchBytes(env) >= options_.batch_budget_bytes);
+    if (spent && op.may_defer) {
+      runner.Defer(results);
+    } else if (results.bytes() >= limit) {
       results.AddResult({.code = wire::ResultCode::kFailed, .reply = kReplyTooLarge});
     } else if (overlay_.bytes_since_mark() >= options_.max_batch_written_bytes) {
       results.AddResult({.code = wire::ResultCode::kFailed, .reply = kWritesTooMuch});
     } else {
       KDB_RETURN_IF_ERROR(runner.Run(op, limit - results.bytes(), results));
+      steps += env.usage.steps;
+      began |= op.may_defer;
     }
   }
-  ++apply_counts_.batches[static_cast<size_t>(wire::BatchCode::kExecuted)];
-  return results.Finish();
+  staged_steps_ += steps;
+  // A script's memory, or what was rolled back, is free now. The write needs room of its own.
+  if (steps >= kStepsOfMuchMemory) ReturnFreePages();
+  return absl::OkStatus();
 }
 
 // The number is the entry's index: unique in the group, and the same on every replica.

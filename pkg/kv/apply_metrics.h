@@ -20,6 +20,7 @@ struct ShardStats {
   uint64_t owned_slots = 0;
   uint64_t rev = 0;
   int64_t log_time_ms = 0;
+  uint64_t expiries_set = 0;  // since the state was loaded
 };
 
 // Of what one write holds: counted only once it has succeeded.

@@ -21,13 +21,14 @@ absl::Status Newer(std::string_view what, uint8_t value) {
 
 }  // namespace
 
-std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body) {
+std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body,
+                        std::string_view rest) {
   std::string out;
-  out.reserve(kHeadBytes + body.size());
+  out.reserve(kHeadBytes + body.size() + rest.size());
   AppendLittle(out, kEntryVersion);
   AppendLittle(out, static_cast<uint8_t>(kind));
   AppendLittle(out, leader_time_ms);
-  out.append(body);
+  out.append(body).append(rest);
   return out;
 }
 
@@ -39,13 +40,31 @@ absl::StatusOr<DecodedEntry> DecodeEntry(std::string_view bytes) {
   auto kind = in.Little<uint8_t>();
   auto time = in.Little<int64_t>();
   if (!in.ok() || version == 0 || kind == 0) return Malformed("the head");
-  if (kind > static_cast<uint8_t>(EntryKind::kMoveStep)) return Newer("kind", kind);
+  if (kind > static_cast<uint8_t>(EntryKind::kStampedBatch)) return Newer("kind", kind);
   return DecodedEntry{static_cast<EntryKind>(kind), time, in.rest()};
 }
 
 bool HasKind(std::string_view bytes, EntryKind kind) {
   return bytes.size() >= kHeadBytes && bytes[0] == kEntryVersion &&
          bytes[1] == static_cast<char>(kind);
+}
+
+std::string EncodeBatchStamp(const BatchStamp& stamp) {
+  std::string out;
+  AppendVarint(out, static_cast<uint64_t>(stamp.right_from_ms));
+  AppendVarint(out, stamp.max_op_bytes);
+  AppendLengthPrefixed(out, stamp.subscribers);
+  return out;
+}
+
+absl::StatusOr<BatchStamp> TakeBatchStamp(std::string_view* body) {
+  ByteReader in(*body);
+  const BatchStamp stamp{.right_from_ms = static_cast<int64_t>(in.Varint()),
+                         .max_op_bytes = in.Varint(),
+                         .subscribers = in.LengthPrefixed()};
+  if (!in.ok() || stamp.right_from_ms < 0) return Malformed("the stamp of a batch");
+  *body = in.rest();
+  return stamp;
 }
 
 std::string EncodeStateHash(const raft::StateHash& hash) {

@@ -25,10 +25,12 @@ enum class EntryKind : uint8_t {
   kHashCheck = 9,       // every replica hashes its state as of here
   kHashVerdict = 10,    // body: StateHash, what a quorum had at an earlier kHashCheck
   kMoveStep = 11,       // body: MoveStep (move_step.h); result: StepResult
+  kStampedBatch = 12,   // body: BatchStamp, then as kBatch
 };
 
-// The entry's bytes: one allocation, the batch copied once.
-std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body);
+// The entry's bytes: one allocation, the batch copied once. Its body is `body` and then `rest`.
+std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body,
+                        std::string_view rest = {});
 
 struct DecodedEntry {
   EntryKind kind;
@@ -41,6 +43,16 @@ absl::StatusOr<DecodedEntry> DecodeEntry(std::string_view bytes);
 
 // Whether an entry's bytes are of this kind; cheap.
 bool HasKind(std::string_view bytes, EntryKind kind);
+
+// Facts that only the leader knows, and that the results of a batch depend on.
+struct BatchStamp {
+  int64_t right_from_ms = 0;          // of its exec::LogCalendar
+  uint64_t max_op_bytes = SIZE_MAX;   // of exec::Limits
+  std::string_view subscribers = {};  // redis::SubscriberCounts; empty: no script has asked lately
+};
+std::string EncodeBatchStamp(const BatchStamp& stamp);
+// Takes the stamp from the front of `*body`, and points into it.
+absl::StatusOr<BatchStamp> TakeBatchStamp(std::string_view* body);
 
 struct OwnSlots {
   std::vector<shard::Slot> slots;

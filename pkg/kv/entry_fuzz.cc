@@ -145,7 +145,7 @@ class Script {
       case 0:
         return AddRaw(std::string(Text()), static_cast<raft::EntryType>(step >> 3 & 1));
       case 1:
-        return Add(static_cast<EntryKind>(Byte() % 12), Text());
+        return Add(static_cast<EntryKind>(Byte() % 13), Text());
       case 2:
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");
@@ -155,7 +155,11 @@ class Script {
       case 4:  // a good head, and any body
         return Add(EntryKind::kBatch, Batch(NextHeader()).substr(0, 29).append(Text()));
       default:
-        return Add(EntryKind::kBatch, Batch(NextHeader()));
+        if (step < 192) return Add(EntryKind::kBatch, Batch(NextHeader()));
+        const BatchStamp stamp{.right_from_ms = (step & 8) != 0 ? now_ms_ + 1'000'000 : 0,
+                               .max_op_bytes = (step & 16) != 0 ? 1000 : SIZE_MAX};
+        return Add(EntryKind::kStampedBatch,
+                   EncodeBatchStamp(stamp) + Batch(NextHeader(), /*may_defer=*/true));
     }
   }
 
@@ -196,9 +200,13 @@ class Script {
     return {.session = kSession, .seq = ++seq_, .ack_below = odd % 2 * seq_};
   }
 
-  std::string Batch(const wire::BatchHeader& header) {
+  std::string Batch(const wire::BatchHeader& header, bool may_defer = false) {
     wire::BatchBuilder builder;
-    for (int n = Byte() % 4; n >= 0; --n) builder.AddOp(Op());
+    for (int n = Byte() % 4; n >= 0; --n) {
+      wire::Op op = Op();
+      op.may_defer = op.has_script_texts = may_defer;
+      builder.AddOp(op);
+    }
     return builder.Finish(header);
   }
 

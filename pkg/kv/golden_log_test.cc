@@ -13,6 +13,7 @@
 #include "pkg/kv/replica_fixture_test.h"
 #include "pkg/kv/round_reader.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/subscriber_counts.h"
 #include "pkg/testing/golden.h"
 #include "pkg/wire/import.h"
 
@@ -186,7 +187,7 @@ class LogPlayer {
     log_.Batch({session, seq_, seq_}, {op});
   }
 
-  // The session's next, unless the line says which.
+  // The session's next, unless the line says which. With op_memory the leader has stamped it.
   void AppendBatch(const Line& line, uint64_t session) {
     std::vector<wire::Op> ops;
     if (line.kind() == "transaction") {
@@ -200,7 +201,14 @@ class LogPlayer {
     const uint64_t ack_below = line.Number("ack_below", seq);
     std::string batch = EncodedBatch({session, seq, ack_below}, ops);
     batch.resize(batch.size() - line.Number("cut", size_t{0}));
-    log_.Add(EntryKind::kBatch, batch);
+    if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
+    redis::SubscriberCounts counts;
+    counts.Add(redis::SubscriberCounts::Kind::kChannel, "c", line.Number("subscribers", 0U));
+    const BatchStamp stamp{
+        .right_from_ms = line.Number("right_from", int64_t{0}),
+        .max_op_bytes = line.Number("op_memory", uint64_t{0}),
+        .subscribers = line.Has("subscribers") ? counts.encoded() : std::string_view()};
+    log_.Add(EntryKind::kStampedBatch, EncodeBatchStamp(stamp) + batch);
   }
 
   wire::Op OpOf(const Line& line, std::string_view text) {
@@ -212,6 +220,8 @@ class LogPlayer {
     op.bounded_reply = line.Number("bounded_reply", false);
     op.resume = line.Number("resume", false);
     op.no_room = line.Number("no_room", false);
+    op.may_defer = line.Number("may_defer", false);
+    op.has_script_texts = line.Number("has_texts", false);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
     return op;

@@ -15,9 +15,11 @@ class MessageListener {
   virtual ~MessageListener() = default;
   // Whether messages of entries of `term` are wanted.
   virtual bool Wants(raft::Term term) const = 0;
-  // In the order in which they were made, once the entries count. `dropped`: how many there were
-  // too many.
+  // Gets them in order, before the entries' results go out. `dropped` counts those that were lost
+  // because there were too many.
   virtual void OnMessages(std::vector<exec::Outbox::Message> messages, uint64_t dropped) = 0;
+  // The log has reached `term`: all messages of earlier terms were handed over.
+  virtual void OnTerm(raft::Term term) = 0;
 };
 
 }  // namespace kdb::kv

@@ -16,9 +16,11 @@ class Subscribers final : public MessageListener {
   void OnMessages(std::vector<exec::Outbox::Message> messages, uint64_t) override {
     for (const exec::Outbox::Message& message : messages) heard.push_back(message.payload);
   }
+  void OnTerm(raft::Term reached) override { term = reached; }
   std::vector<std::string> Take() { return std::exchange(heard, {}); }
 
   bool wants = true;
+  raft::Term term = 0;
   std::vector<std::string> heard;
 };
 
@@ -67,6 +69,21 @@ TEST_F(MessagesTest, EventsAreSetForGood) {
   replica_.state().SetMessageListener(&subscribers_);
   Exec({"APPEND a 1"});
   EXPECT_THAT(subscribers_.Take(), ElementsAre("append"));
+}
+
+TEST_F(MessagesTest, GoOutBeforeTheResultAndNotAgainAfterAFullDisk) {
+  log_.term = 7;
+  log_.Batch({.session = session_, .seq = ++seq_}, {TransactionOp({"PUBLISH c 1", "SET a x"})});
+  std::vector<Payload> results;
+  ASSERT_TRUE(replica_.state().Apply({&log_.log().back(), 1}, &results).ok());
+  EXPECT_THAT(subscribers_.Take(), ElementsAre("1"));
+  EXPECT_EQ(subscribers_.term, 7);
+  replica_.engine().full = true;
+  ASSERT_FALSE(replica_.state().Commit().ok());
+  replica_.engine().full = false;
+  Apply();
+  EXPECT_THAT(subscribers_.Take(), IsEmpty());
+  EXPECT_EQ(Run("GET a"), "$1\r\nx\r\n");
 }
 
 }  // namespace

@@ -203,12 +203,12 @@ TEST_F(MoveTest, NoLaterOpOfTheSessionPassesARefusedScript) {
   EXPECT_THAT(a_.Send({later}), ElementsAre("+OK\r\n"));
 }
 
-TEST_F(MoveTest, AScanInAScriptPassesOverSlotsOfOtherGroups) {
+TEST_F(MoveTest, AScanInAScriptIsRefusedOnceOtherGroupsHaveSlots) {
   a_.Run("MSET m 1 s 1");
   move_.RunAll();
   const std::string_view scan = "return redis.call('scan', 0, 'count', 100)";
-  EXPECT_EQ(a_.Run(ScriptOp(scan, "s")), "*2\r\n$1\r\n0\r\n*1\r\n$1\r\ns\r\n");
-  EXPECT_EQ(b_.Run(ScriptOp(scan, "m")), "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nm\r\n");
+  EXPECT_TRUE(a_.Run(ScriptOp(scan, "s")).starts_with("-CROSSSLOT 'scan' in a script"));
+  EXPECT_TRUE(b_.Run(ScriptOp(scan, "m")).starts_with("-CROSSSLOT 'scan' in a script"));
 }
 
 // A replica that restarts looks at every slot, so one that runs on has to do the same.

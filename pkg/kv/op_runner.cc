@@ -7,6 +7,7 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
 #include "pkg/kv/importer.h"
@@ -44,19 +45,39 @@ bool IsRefusal(wire::ResultCode code) {
 absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results) {
   result_ = {};
   reply_.clear();
+  exec::BeginOp(env_);
+  env_.may_defer = op.may_defer && scope_.refused != nullptr;
+  env_.has_script_texts = env_.may_defer && op.has_script_texts;
+  const size_t published_before = env_.usage.published_bytes;
   if (op.resume && !holds_batch_) SetRefused(op, false);
   KDB_RETURN_IF_ERROR(Judge(op, room));
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
   // A script may use any key, so no later op may pass it.
-  if (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op)) {
-    scope_.refused->set();
-    holds_batch_ = true;
+  if (result_.code == wire::ResultCode::kDeferred ||
+      (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op))) {
+    HoldSession();
   }
-  result_.reply = reply_;
+  if (result_.code == wire::ResultCode::kReply && env_.may_defer &&
+      env_.usage.published_bytes > published_before) {
+    result_.code = wire::ResultCode::kPublished;
+  }
   ++counts_[static_cast<size_t>(result_.code)];
-  results.AddResult(result_);
+  results.AddResult(result_, &reply_);
   return absl::OkStatus();
+}
+
+void OpRunner::Defer(wire::BatchReplyBuilder& results) {
+  const wire::ResultCode code =
+      holds_batch_ ? wire::ResultCode::kFrozen : wire::ResultCode::kDeferred;
+  HoldSession();
+  ++counts_[static_cast<size_t>(code)];
+  results.AddResult({.code = code});
+}
+
+void OpRunner::HoldSession() {
+  scope_.refused->set();
+  holds_batch_ = true;
 }
 
 absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
@@ -124,6 +145,30 @@ void OpRunner::AnswerFrozen() {
   reply_.clear();
 }
 
+void OpRunner::AnswerStopped() {
+  result_.code = env_.defers ? wire::ResultCode::kDeferred : wire::ResultCode::kFrozen;
+  reply_.clear();
+}
+
+// It follows CheckKeys. A new key has two records, and its name is in both.
+bool OpRunner::HasTooManyKeys(const redis::Command& command) const {
+  constexpr size_t kLeastBytesPerKey = 2 * storage::Overlay::kRecordBytes;
+  return (command.flags & redis::kWrite) != 0 &&
+         positions_.size() > limits_.max_op_bytes / kLeastBytesPerKey;
+}
+
+bool OpRunner::TakesTooMuchMemory() const {
+  return env_.writer != nullptr && exec::OpBytes(env_) + reply_.size() > limits_.max_op_bytes;
+}
+
+void OpRunner::FailForMemory(uint8_t resp_version) {
+  reply_.clear();
+  Fail(resp_version,
+       fmt::format("ERR nothing was executed: the writes and replies of one step would take more "
+                   "than {} MiB (op-memory); do less at once, or give the servers more memory",
+                   limits_.max_op_bytes >> 20));
+}
+
 bool OpRunner::CheckKeys(const redis::Command& command, const wire::CommandArgs& args) {
   redis::KeyPositions(command, args, &positions_);
   for (int position : positions_) {
@@ -144,6 +189,10 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
   }
   if (!CheckKeys(*command, args)) {
     Fail(op.resp_version, kKeyElsewhere);
+    return nullptr;
+  }
+  if (HasTooManyKeys(*command)) {
+    FailForMemory(op.resp_version);
     return nullptr;
   }
   return command;
@@ -169,8 +218,10 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
       Execute(*command, args, std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX), reply);
   if (narrowed) env_.owned = ownership_.owned;
   KDB_RETURN_IF_ERROR(executed);
-  if (env_.undo && before.has_value()) before->RollBack();
-  if (env_.met_frozen) AnswerFrozen();
+  const bool too_much = !env_.undo && redis::RunsScript(*command) && TakesTooMuchMemory();
+  if ((env_.undo || too_much) && before.has_value()) before->RollBack();
+  if (too_much) FailForMemory(op.resp_version);
+  if (env_.met_frozen || env_.defers) AnswerStopped();
   if (env_.gave_up) {
     result_.code = wire::ResultCode::kLate;
     reply_.clear();
@@ -187,8 +238,16 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.reply_too_large = false;
   env_.undo = false;
   env_.met_frozen = false;
+  env_.defers = false;
   env_.gave_up = false;
-  return exec::Execute(command, args, env_, reply);
+  if (env_.writer == nullptr || redis::IsEval(command)) {
+    return exec::Execute(command, args, env_, reply);
+  }
+  const uint64_t read_before = env_.writer->bytes_read();
+  KDB_RETURN_IF_ERROR(exec::Execute(command, args, env_, reply));
+  const auto read = static_cast<int64_t>(env_.writer->bytes_read() - read_before);
+  exec::Spend(env_, read / exec::kBytesReadPerStep);
+  return absl::OkStatus();
 }
 
 void OpRunner::Fail(uint8_t resp_version, std::string_view error) {

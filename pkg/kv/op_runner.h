@@ -17,7 +17,7 @@
 
 namespace kdb::kv {
 
-inline constexpr size_t kResultCodes = static_cast<size_t>(wire::ResultCode::kFailed) + 1;
+inline constexpr size_t kResultCodes = static_cast<size_t>(wire::ResultCode::kPublished) + 1;
 using ResultCounts = std::array<uint64_t, kResultCodes>;
 
 // Beyond it a read that rides the log is answered by_index.
@@ -49,6 +49,8 @@ class OpRunner {
   // more than `room` bytes and one value. A non-OK status is the engine's, and nothing may be kept
   // then.
   absl::Status Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results);
+  // Appends the result of an op that is left for a later entry, together with all after it.
+  void Defer(wire::BatchReplyBuilder& results);
 
  private:
   // Into result_ and reply_.
@@ -59,6 +61,15 @@ class OpRunner {
   // Marks the op's slots as refused for its session, or lifts that.
   void SetRefused(const wire::Op& op, bool refused);
   void AnswerFrozen();
+  // Sets the result of an op that a script has asked to be sent again.
+  void AnswerStopped();
+  // Refuses all later ops of the session until they resume, in a later batch.
+  void HoldSession();
+  // Whether the command would write more keys than one op has memory for.
+  bool HasTooManyKeys(const redis::Command& command) const;
+  // Whether the op's writes and its reply take more than that.
+  bool TakesTooMuchMemory() const;
+  void FailForMemory(uint8_t resp_version);
   // False when the op does not name the slot of one of its keys: the proxy's ownership checks did
   // not cover it.
   bool CheckKeys(const redis::Command& command, const wire::CommandArgs& args);
@@ -75,7 +86,15 @@ class OpRunner {
   absl::Status RunTransaction(const wire::Op& op, size_t room);
   // False: the result says why nothing is executed.
   absl::StatusOr<bool> WatchesHold(const wire::Op& op);
-  enum class QueueEnd : uint8_t { kDone, kRepliesTooLarge, kWritesTooMuch, kLate, kUndone };
+  enum class QueueEnd : uint8_t {
+    kDone,
+    kRepliesTooLarge,
+    kWritesTooMuch,
+    kNoMemory,
+    kNoSteps,
+    kLate,
+    kUndone
+  };
   // Their replies as an array; kUndone: the error of the command that asked for it.
   absl::StatusOr<QueueEnd> RunQueued(const wire::Op& op,
                                      const std::vector<const redis::Command*>& commands,
@@ -89,7 +108,7 @@ class OpRunner {
   const exec::Limits limits_;
   ResultCounts& counts_;
   const WriteScope scope_;
-  bool holds_batch_ = false;  // a script was refused: no later op of the batch resumes
+  bool holds_batch_ = false;  // no later op of the batch resumes
   exec::SlotSet claimed_;
   std::vector<int> positions_;
   std::string reply_;

@@ -40,8 +40,11 @@ bool ShardState::IsQuick(const raft::Entry& entry) const {
   auto quick = [&writes](std::string_view name) {
     return ++writes <= kMaxQuickWrites && WritesStrings(name);
   };
-  return decoded.ok() && decoded->kind == EntryKind::kBatch &&
-         wire::AllCommands(decoded->body, quick);
+  if (!decoded.ok()) return false;
+  const bool is_batch =
+      decoded->kind == EntryKind::kBatch ||
+      (decoded->kind == EntryKind::kStampedBatch && TakeBatchStamp(&decoded->body).ok());
+  return is_batch && wire::AllCommands(decoded->body, quick);
 }
 
 }  // namespace kdb::kv

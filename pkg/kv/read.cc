@@ -100,6 +100,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
                         .rev = &rev,
                         .newest_hidden_ms = &newest_hidden_ms,
                         .scripts = &scripts_,
+                        .subscribers = options.subscribers,
                         .quick = options.memory_only};
   if (options.expired == ExpiredKeys::kShow) env.hide_until_ms = view.committed_log_time_ms;
   ResultCounts counts = {};

@@ -165,7 +165,7 @@ std::vector<Payload> Replica::CatchUp(const Log& log, size_t chunk) {
     absl::Status status = ApplyAndCommit(*state_, std::span(log).subspan(at, n), &results);
     EXPECT_TRUE(status.ok()) << status;
     if (!status.ok()) break;
-    at += n;
+    at = state_->applied().index;  // a slow script ends a call early
   }
   return results;
 }

@@ -35,12 +35,14 @@ class Savepoint {
     env_.writer->RollBack();
     slots_->RollBack();
     *env_.rev = rev_;
+    env_.usage.published_bytes = published_bytes_;
   }
 
  private:
   exec::Environment& env_;
   Slots* const slots_;
   const uint64_t rev_;
+  const size_t published_bytes_ = env_.usage.published_bytes;
   size_t messages_ = 0;  // for subscribers
 };
 

@@ -148,7 +148,8 @@ void ShardState::Publish() {
             .sessions = state_->sessions.size(),
             .owned_slots = state_->slots.ownership().owned.count(),
             .rev = system.rev,
-            .log_time_ms = system.log_time_ms};
+            .log_time_ms = system.log_time_ms,
+            .expiries_set = state_->expiries.lowered()};
 }
 
 void ShardState::PublishSlots(SlotsView slots) {

@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -46,11 +47,15 @@
 namespace kdb::kv {
 
 // The newest semantics of apply that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = 3;
+inline constexpr uint32_t kApplyLevel = 4;
 
 // They decide results, so they must be the same on every member of a group.
 struct ShardOptions {
+  // Apply takes max_op_bytes from each entry. This one is for reads, and for the entries to come.
   exec::Limits limits = {};
+  // Once a batch has used this much, its other ops are deferred to a later entry.
+  size_t batch_budget_bytes = 4 << 20;  // written, published and replied
+  int64_t batch_budget_steps = 10'000'000;
   // Stored replies per session; but for the newest (kRepliesAlwaysKept).
   size_t session_window_batches = 64;
   size_t session_window_bytes = 4 << 20;
@@ -74,6 +79,7 @@ struct ReadOptions {
   ExpiredKeys expired = ExpiredKeys::kHide;
   bool memory_only = false;  // for a caller who cannot wait for a disk
   exec::LogCalendar calendar = {};
+  std::optional<absl::FunctionRef<std::string()>> subscribers = {};  // as in exec::Environment
 };
 
 struct ReadResult {
@@ -138,6 +144,7 @@ class ShardState final : public raftnode::StateMachine {
   int64_t applied_log_time_ms() const { return applied_log_time_ms_; }
   ShardStats stats() const;
   exec::SlotSet owned() const;
+  int64_t subscribers_asked_ms() const { return scripts_.subscribers_asked_ms(); }
   uint64_t undeclared_scripts() const { return scripts_.undeclared(); }
 
   // Shared by the readers that use them and the apply thread that replaces them.
@@ -184,8 +191,12 @@ class ShardState final : public raftnode::StateMachine {
                      std::vector<Payload>* results);
   absl::StatusOr<Payload> ApplyEntry(const raftnode::CommittedEntry& committed);
   absl::StatusOr<Payload> ApplyKind(const DecodedEntry& entry);
-  absl::StatusOr<Payload> ApplyBatch(std::string_view bytes);
-  absl::StatusOr<std::string> ExecuteNext(const wire::BatchHeader& header, std::string_view bytes);
+  absl::StatusOr<Payload> ApplyStampedBatch(std::string_view body);
+  absl::StatusOr<Payload> ApplyBatch(std::string_view bytes, const BatchStamp& stamp);
+  absl::StatusOr<std::string> ExecuteNext(const wire::BatchHeader& header, std::string_view bytes,
+                                          const BatchStamp& stamp);
+  absl::Status RunOps(const wire::Batch& batch, exec::Environment& env,
+                      wire::BatchReplyBuilder& results);
   Payload ApplyOpenSession();
   Payload ApplyEndSessions(std::string_view body);
   absl::StatusOr<Payload> ApplyExpireKeys(std::string_view body);
@@ -225,7 +236,9 @@ class ShardState final : public raftnode::StateMachine {
   std::unique_ptr<State> state_;
   std::unique_ptr<storage::WriteBatch> batch_;
   storage::Overlay overlay_;
-  exec::Outbox outbox_;                // of what is staged
+  exec::Outbox outbox_;                // of the entries that Apply is executing
+  raft::Index messages_through_ = 0;   // an entry that is applied again publishes nothing
+  int64_t staged_steps_ = 0;           // spent in this call of Apply
   ApplyCounts apply_counts_;           // of what is staged
   raft::Index staged_hash_point_ = 0;  // 0: none is
   bool must_load_ = false;             // state_ has what was undone

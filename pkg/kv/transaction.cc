@@ -5,9 +5,11 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/script_runner.h"
 #include "pkg/exec/watch.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/savepoint.h"
+#include "pkg/redis/runs_script.h"
 
 namespace kdb::kv {
 namespace {
@@ -18,21 +20,27 @@ constexpr std::string_view kRepliesTooLarge =
 constexpr std::string_view kTransactionWritesTooMuch =
     "ERR the transaction was not executed: its commands write too much together; send fewer at "
     "once";
+constexpr std::string_view kTransactionWorksTooLong =
+    "ERR the transaction was not executed: its commands need more than 200 million steps together; "
+    "send fewer at once";
 
 }  // namespace
 
 absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
   std::vector<const redis::Command*> commands;
-  bool writes = false;
+  bool writes = false, scripts = false;
   for (const wire::CommandArgs& args : op.commands) {
     const redis::Command* command = Admit(op, args);
     if (command == nullptr) return absl::OkStatus();
     commands.push_back(command);
     writes |= redis::Writes(*command);
+    scripts |= redis::IsEval(*command);
   }
   KDB_ASSIGN_OR_RETURN(bool unchanged, WatchesHold(op));
   if (!unchanged) return absl::OkStatus();
   const bool bounded = op.bounded_reply && !writes;
+  // The replies are stored with the writes, or built beside a script's memory.
+  if (writes || scripts) room = std::min(room, limits_.max_op_bytes);
   const size_t reply_limit =
       std::min({limits_.max_reply_bytes, room, bounded ? kBoundedReplyBytes : SIZE_MAX});
   Savepoint before(env_, scope_.slots);
@@ -54,11 +62,15 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
       return;
     case QueueEnd::kWritesTooMuch:
       return Fail(op.resp_version, kTransactionWritesTooMuch);
+    case QueueEnd::kNoMemory:
+      return FailForMemory(op.resp_version);
+    case QueueEnd::kNoSteps:
+      return Fail(op.resp_version, kTransactionWorksTooLong);
     case QueueEnd::kLate:
       result_.code = wire::ResultCode::kLate;
       return;
     case QueueEnd::kUndone:
-      if (env_.met_frozen) return AnswerFrozen();
+      if (env_.met_frozen || env_.defers) return AnswerStopped();
       result_.code = wire::ResultCode::kFailed;
       return;
   }
@@ -86,6 +98,7 @@ absl::StatusOr<OpRunner::QueueEnd> OpRunner::RunQueued(
   for (size_t i = 0; i < commands.size(); ++i) {
     if (reply_.size() > reply_limit) return QueueEnd::kRepliesTooLarge;
     if (i > 0 && WroteTooMuch()) return QueueEnd::kWritesTooMuch;
+    if (env_.usage.steps > env_.scripts->max_steps()) return QueueEnd::kNoSteps;
     if (KDB_MUTANT(half_a_transaction) && env_.writer != nullptr && i >= commands.size() / 2 &&
         *env_.rev % 8 == 0) {
       reply.Ok();
@@ -99,6 +112,7 @@ absl::StatusOr<OpRunner::QueueEnd> OpRunner::RunQueued(
       reply_.erase(0, begin);
       return QueueEnd::kUndone;
     }
+    if (TakesTooMuchMemory()) return QueueEnd::kNoMemory;
   }
   return reply_.size() > reply_limit ? QueueEnd::kRepliesTooLarge : QueueEnd::kDone;
 }

@@ -60,7 +60,7 @@ std::shared_ptr<Connection> Connection::Dial(Dialer& dialer, const std::string& 
   auto preface = Preface::Encode(service);
   {
     MutexLock lock(connection->mu_);
-    connection->queue_.emplace_back(preface.data(), preface.size());
+    connection->queue_.push_back({std::string(preface.data(), preface.size())});
     connection->queued_bytes_ = preface.size();
   }
   asio::post(connection->loop_, [connection, &dialer] { connection->Connect(dialer); });
@@ -87,11 +87,12 @@ void Connection::Start(std::unique_ptr<Handler> handler, std::chrono::millisecon
 
 // --- Sending, on any thread.
 
-void Connection::Send(std::string frame) {
+void Connection::Send(std::string front, Payload rest) {
   MutexLock lock(mu_);
   if (state_ == State::kClosed || state_ == State::kFailing) return;
-  queued_bytes_ += frame.size();
-  queue_.push_back(std::move(frame));
+  queued_bytes_ += front.size() + rest.size();
+  queue_.push_back({std::move(front)});
+  if (!rest.empty()) queue_.push_back({{}, std::move(rest)});
   if (state_ == State::kOpen && !waits_writable_) FlushLocked();
 }
 
@@ -109,8 +110,8 @@ void Connection::Fail(const absl::Status& why) {
   MutexLock lock(mu_);
   if (state_ == State::kClosed || state_ == State::kFailing) return;
   if (state_ == State::kDialing) return PostClose(why);
-  queue_.push_back(ToErrorFrame(why));
-  queued_bytes_ += queue_.back().size();
+  queue_.push_back({ToErrorFrame(why)});
+  queued_bytes_ += queue_.back().own.size();
   state_ = State::kFailing;
   if (!waits_writable_) FlushLocked();
   asio::post(loop_, [self = shared_from_this(), why] {
@@ -148,8 +149,8 @@ ssize_t Connection::WriteSomeLocked() {
   std::array<iovec, kMaxGather> pieces;
   size_t count = std::min(queue_.size(), pieces.size());
   for (size_t i = 0; i < count; ++i) {
-    size_t skip = i == 0 ? front_sent_ : 0;
-    pieces[i] = {queue_[i].data() + skip, queue_[i].size() - skip};
+    const std::string_view bytes = queue_[i].bytes().substr(i == 0 ? front_sent_ : 0);
+    pieces[i] = {const_cast<char*>(bytes.data()), bytes.size()};  // sendmsg only reads it
   }
   msghdr message{};
   message.msg_iov = pieces.data();
@@ -161,7 +162,7 @@ void Connection::ConsumeLocked(size_t sent) {
   queued_bytes_ -= sent;
   sent_bytes_ += sent;
   while (sent > 0) {
-    size_t left = queue_.front().size() - front_sent_;
+    size_t left = queue_.front().bytes().size() - front_sent_;
     if (sent < left) {
       front_sent_ += sent;
       return;

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/mutex.h"
+#include "pkg/base/payload.h"
 #include "pkg/net/dialer.h"
 #include "pkg/net/frame.h"
 #include "pkg/net/frame_reader.h"
@@ -49,7 +50,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   // Frames arrive in the order of Send, or the connection breaks. Writes on the calling thread what
   // the socket takes at once. Dropped once closed.
-  void Send(std::string frame);
+  void Send(std::string frame) { Send(std::move(frame), {}); }
+  // The same for a frame of ToFrameFront. `rest` is not copied.
+  void Send(std::string front, Payload rest);
   // What Send has not got rid of, and what it has.
   size_t queued_bytes() const;
   uint64_t sent_bytes() const;
@@ -66,6 +69,14 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
  private:
   enum class State { kDialing, kOpen, kFailing, kClosed };
+  // A frame, or a part of one. Only one of the two has bytes.
+  struct Piece {
+    std::string own;
+    Payload shared = {};
+
+    std::string_view bytes() const { return shared.empty() ? own : shared.view(); }
+  };
+
   explicit Connection(asio::ip::tcp::socket socket);
 
   // Any thread.
@@ -101,8 +112,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   mutable Mutex mu_;
   asio::ip::tcp::socket socket_;  // asynchronous operations: on the loop; closed: under mu_
   std::atomic<State> state_ = State::kDialing;  // changes under mu_
-  std::deque<std::string> queue_ ABSL_GUARDED_BY(mu_);
-  size_t front_sent_ ABSL_GUARDED_BY(mu_) = 0;  // of queue_'s first frame
+  std::deque<Piece> queue_ ABSL_GUARDED_BY(mu_);
+  size_t front_sent_ ABSL_GUARDED_BY(mu_) = 0;  // of the first piece in queue_
   size_t queued_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t sent_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   bool waits_writable_ ABSL_GUARDED_BY(mu_) = false;

@@ -16,11 +16,12 @@ constexpr std::string_view kMagic = "KDB";
 constexpr char kVersion = '1';
 constexpr size_t kMaxErrorText = kMaxHelloBytes - 1;
 
-void Seal(std::string& frame, uint32_t flags) {
-  size_t body_bytes = frame.size() - FrameHeader::kBytes;
+// `rest` is the end of the body, if that is sent from elsewhere.
+void Seal(std::string& frame, uint32_t flags, std::string_view rest = {}) {
+  size_t body_bytes = frame.size() - FrameHeader::kBytes + rest.size();
   KDB_CHECK(body_bytes <= kMaxFrameBytes, "a frame is over its limit");
   StoreLittle(frame.data(), static_cast<uint32_t>(body_bytes) | flags);
-  StoreLittle(frame.data() + 4, FrameChecksum(frame));
+  StoreLittle(frame.data() + 4, ExtendCrc32c(FrameChecksum(frame), rest));
 }
 
 }  // namespace
@@ -34,10 +35,12 @@ std::string ToFrame(const google::protobuf::MessageLite& body) {
   return frame;
 }
 
-std::string ToFrame(std::string_view body) {
+std::string ToFrame(std::string_view body) { return ToFrameFront(body, {}); }
+
+std::string ToFrameFront(std::string_view front, std::string_view rest) {
   std::string frame(FrameHeader::kBytes, '\0');
-  frame.append(body);
-  Seal(frame, 0);
+  frame.append(front);
+  Seal(frame, 0, rest);
   return frame;
 }
 

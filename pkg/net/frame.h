@@ -22,6 +22,8 @@ inline constexpr size_t kMaxHelloBytes = 4 << 10;
 // Whole frames, header included. `body` is at most kMaxFrameBytes.
 std::string ToFrame(const google::protobuf::MessageLite& body);
 std::string ToFrame(std::string_view body);
+// The header and `front` of a frame whose body is `front` and then `rest`.
+std::string ToFrameFront(std::string_view front, std::string_view rest);
 // The frame that tells the peer why the connection ends.
 std::string ToErrorFrame(const absl::Status& why);
 

@@ -6,6 +6,7 @@
 #include <asio/write.hpp>
 #include <utility>
 
+#include "pkg/base/free_memory.h"
 #include "pkg/net/address.h"
 #include "pkg/proxy/io_thread.h"
 
@@ -107,10 +108,10 @@ void Connection::TakeInput(std::string_view data) {
   if (closed_) return;
   std::string_view rest = data.substr(used);
   if (rest.empty()) {
-    input_ = {};
+    FreeCapacity(input_);
     parser_.Parse({});  // gives memory back
   } else if (used > 0 || input_.empty()) {
-    input_ = std::string(rest);
+    std::string(rest).swap(input_);  // an assignment would keep the capacity
   }
   kept_ = input_.size();
   thread_.stats().NoteInput(static_cast<int64_t>(kept_) - before);
@@ -168,6 +169,7 @@ void Connection::Complete(uint64_t number, std::string reply) {
 void Connection::Turn() {
   if (closed_ || lingering_) return;
   const ConnectionLimits& limits = thread_.limits();
+  if (!waiting_.empty()) RunWaiting();
   if (retiring_ && !ended_ && AtRest()) Drain();
   if (!writing_) Write();
   if (closed_) return;

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "pkg/proxy/connection_metrics.h"
 #include "pkg/proxy/local_command.h"
@@ -75,6 +76,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // connection is closed.
   asio::ip::tcp::socket HandOver(asio::io_context& loop);
   void Run(const resp::Args& args);
+  // Whether the command has to wait for replies to earlier ones before it starts.
+  bool MustWait(const redis::Command& command) const;
+  // Starts the command that waited, if it may.
+  void RunWaiting();
   void RunLocal(const redis::Command& command, const resp::Args& args);
   void RunRouted(const redis::Command& command, const resp::Args& args);
   // The client's mistake: nothing of an open transaction will run.
@@ -127,6 +132,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Transaction transaction_;
   std::shared_ptr<Execution> execution_;    // while the proxy runs its part; shared with RunLocals
   std::unique_ptr<Subscriber> subscriber_;  // from its first command for pub/sub on
+  std::vector<std::string> waiting_;        // the arguments of a command that MustWait
   resp::RequestParser parser_;
   std::string input_;  // of a request that is not whole, or may not run yet
   size_t kept_ = 0;    // input_.size() as the metrics know it

@@ -44,6 +44,9 @@ class Connection::Call final : public LocalCall {
   void AskMeta(CatalogAdmin::QueryDone done) override {
     proxy::AskMeta(proxy.catalog, connection_.thread_.executor(), std::move(done));
   }
+  void CollectCounts(absl::AnyInvocable<void()> done) override {
+    connection_.thread_.CollectCounts(std::move(done));
+  }
   void CloseAfterReply() override { connection_.ended_ = true; }
   resp::ReplyWriter Writer() override { return {connection_.info_.version, out_}; }
 

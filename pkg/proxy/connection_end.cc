@@ -30,7 +30,7 @@ void Connection::Close(CloseReason reason) {
 // The client is about to have every reply that it waits for.
 bool Connection::AtRest() {
   asio::error_code ignored;
-  return served_ && replies_.empty() && !output_.empty() && input_.empty() &&
+  return served_ && !held_ && replies_.empty() && !output_.empty() && input_.empty() &&
          socket_.available(ignored) == 0;
 }
 

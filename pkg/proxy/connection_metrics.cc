@@ -6,8 +6,8 @@
 namespace kdb::proxy {
 namespace {
 
-constexpr std::string_view kReasonNames[kCloseReasons] = {"client", "protocol_error", "slow_reader",
-                                                          "drain", "timeout"};
+constexpr std::string_view kReasonNames[kCloseReasons] = {
+    "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages"};
 
 }  // namespace
 

@@ -17,9 +17,10 @@ enum class CloseReason : uint8_t {
   kProtocolError,
   kSlowReader,  // over the output limit
   kDrain,
-  kTimeout,  // of the KV API: a handshake, a request or an answer made no progress
+  kTimeout,         // of the KV API: a handshake, a request or an answer made no progress
+  kMissedMessages,  // a subscriber has to learn of a gap
 };
-inline constexpr size_t kCloseReasons = 5;
+inline constexpr size_t kCloseReasons = 6;
 
 // Command families, as the command table groups them.
 class Families {

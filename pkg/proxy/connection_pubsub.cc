@@ -51,6 +51,12 @@ class Connection::PubsubSide final : public SubscriberClient {
     });
   }
 
+  void EndAfterGap() override {
+    if (std::exchange(connection_.ended_, true)) return;
+    connection_.end_reason_ = CloseReason::kMissedMessages;
+    connection_.thread_.MarkDirty(connection_);
+  }
+
  private:
   Connection& connection_;
   bool cut_off_ = false;

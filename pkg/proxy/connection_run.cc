@@ -6,6 +6,7 @@
 #include "pkg/proxy/connection_call.h"
 #include "pkg/proxy/io_thread.h"
 #include "pkg/redis/ascii.h"
+#include "pkg/redis/runs_script.h"
 
 namespace kdb::proxy {
 namespace {
@@ -15,6 +16,11 @@ constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
 // A web page can make a browser post to us; what it puts into the body must not run as commands.
 bool IsHttp(std::string_view name) {
   return redis::EqualsIgnoreCase(name, "post") || redis::EqualsIgnoreCase(name, "host:");
+}
+
+// These commands run alone, so that they see the counts of exactly the commands before them.
+bool UsesCounts(const redis::Command& command) {
+  return command.name == "info" || command.name == "config|resetstat";
 }
 
 std::string ErrorReply(std::string_view text) {
@@ -39,9 +45,27 @@ void Connection::Run(const resp::Args& args) {
   }
   if (transaction_.open() && Transaction::Queues(*command)) return Queue(*command, args);
   if (RunPubsub(*command, args)) return;
+  if (MustWait(*command)) {
+    held_ = true;
+    return waiting_.assign(args.begin(), args.end());
+  }
   if (Transaction::Handles(*command)) return RunTransaction(*command, args);
   bool local = command->route == redis::Route::kProxy || command->route == redis::Route::kCatalog;
   local ? RunLocal(*command, args) : RunRouted(*command, args);
+}
+
+bool Connection::MustWait(const redis::Command& command) const {
+  if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
+  // A message from a script or a transaction must not overtake an earlier one.
+  return subscriber_ != nullptr && subscriber_->publishing() &&
+         (redis::RunsScript(command) || command.name == "exec");
+}
+
+void Connection::RunWaiting() {
+  if (!replies_.empty()) return;
+  held_ = false;
+  const std::vector<std::string> args = std::exchange(waiting_, {});
+  Run(resp::Args(args.begin(), args.end()));
 }
 
 void Connection::Reject(const redis::Command* command, std::string_view error) {
@@ -79,9 +103,13 @@ void Connection::RunLocal(const redis::Command& command, const resp::Args& args)
   if (command.name == "reset") transaction_ = {};
   uint64_t number = OpenReply(&command);
   info();  // for commands that describe this connection
-  Call call(*this, command, args,
-            [this, number](std::string reply) { Complete(number, std::move(reply)); });
+  const bool alone = UsesCounts(command);
+  Call call(*this, command, args, [this, number, alone](std::string reply) {
+    if (alone) held_ = false;
+    Complete(number, std::move(reply));
+  });
   handler(call);
+  held_ = alone && call.later();
   // CLIENT REPLY counts for its own reply.
   replies_.SetSilent(number, info_.reply_mode != ReplyMode::kOn);
   NextReplyMode();

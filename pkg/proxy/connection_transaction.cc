@@ -1,7 +1,5 @@
 // MULTI, WATCH, EXEC and their like on a connection. Commands of shards go to their group as one
 // step; those that the proxy answers itself run when that step is done.
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "pkg/proxy/connection_call.h"
@@ -62,8 +60,13 @@ struct Connection::Execution {
     }
   }
 
-  std::string Join() const {
-    return fmt::format("*{}\r\n{}", replies.size(), fmt::join(replies, ""));
+  // Frees each reply as it goes: they may be large.
+  std::string Join() {
+    std::string joined;
+    resp::ReplyWriter writer(resp::Version::kResp2, joined);
+    writer.Array(replies.size());
+    for (std::string& reply : replies) writer.Raw(std::exchange(reply, {}));
+    return joined;
   }
 };
 
@@ -127,7 +130,7 @@ void Connection::RunQueuedHere(const std::shared_ptr<Execution>& execution, std:
     held_ = false;
     return Complete(execution->number, std::move(reply));
   }
-  execution->Distribute(reply);
+  execution->Distribute(std::exchange(reply, {}));
   execution_ = execution;
   RunLocals();
 }

@@ -56,6 +56,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
     AddHandlers(std::span(command, 1), &handlers_);
   }
   router_->SetResume([this] { ResumeBlocked(); });
+  router_->SetFence([this](uint64_t gid, Task then) { subscribers_.Fence(gid, std::move(then)); });
   if (options.index == 0) events_keeper_.emplace(*router_);
 }
 
@@ -294,6 +295,31 @@ void IoThread::ListClients(absl::AnyInvocable<void(std::vector<ClientInfo>)> don
   });
 }
 
+void IoThread::CollectCounts(absl::AnyInvocable<void()> done) {
+  struct Collection {
+    size_t missing;
+    absl::AnyInvocable<void()> done;
+  };
+  // Shared by the tasks, but used on this thread only.
+  auto collection =
+      std::make_shared<Collection>(Collection{shared_.threads.size(), std::move(done)});
+  for (IoThread* thread : shared_.threads) {
+    thread->executor().Post([this, thread, collection]() mutable {
+      thread->PublishCounts();
+      executor_.Post([collection = std::move(collection)] {
+        if (--collection->missing == 0) collection->done();
+      });
+    });
+  }
+}
+
+void IoThread::PublishCounts() {
+  const CommandStats::Totals totals = stats_.Publish();
+  shared_.info.commands_processed.fetch_add(totals.commands);
+  shared_.info.input_bytes.fetch_add(totals.received);
+  shared_.info.output_bytes.fetch_add(totals.sent);
+}
+
 void IoThread::Tick() {
   last_tick_.store(clock().Monotonic(), std::memory_order_relaxed);
   if (router_ != nullptr) {  // else this stops
@@ -302,10 +328,7 @@ void IoThread::Tick() {
     if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
   }
   CutOffLargest();  // a client that reads nothing has no Turn
-  CommandStats::Totals totals = stats_.Publish();
-  shared_.info.commands_processed.fetch_add(totals.commands);
-  shared_.info.input_bytes.fetch_add(totals.received);
-  shared_.info.output_bytes.fetch_add(totals.sent);
+  PublishCounts();
   shared_.output_bytes.fetch_add(stats_.output() - published_output_);
   published_output_ = stats_.output();
   NoteLoad();

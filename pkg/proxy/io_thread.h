@@ -113,6 +113,8 @@ class IoThread {
   // While that is so, closes those here that have most.
   void CutOffLargest();
   LocalHandler LocalHandlerOf(const redis::Command& command) const;
+  // Has every thread publish its counts, and then calls `done` on this one.
+  void CollectCounts(absl::AnyInvocable<void()> done);
   // Its Turn comes at the end of this turn of the loop.
   void MarkDirty(Connection& connection);
   // Its Turn comes when the router has room.
@@ -131,6 +133,7 @@ class IoThread {
   void TurnDirty();
   void ResumeBlocked();
   void Tick();
+  void PublishCounts();
   void HoldLinks();
   void CheckDrained();
 

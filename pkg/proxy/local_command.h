@@ -82,6 +82,9 @@ class LocalCall {
                           Done done) = 0;
   // Queries meta; `done` is called as that of AskShards.
   virtual void AskMeta(CatalogAdmin::QueryDone done) = 0;
+  // Has every I/O thread add its newest counts to the totals; `done` is called as that of
+  // AskShards.
+  virtual void CollectCounts(absl::AnyInvocable<void()> done) = 0;
   // The connection is closed after this reply.
   virtual void CloseAfterReply() = 0;
   // Appends to the same reply as `reply`, in the client's version as it is now: for commands that

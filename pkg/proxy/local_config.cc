@@ -190,13 +190,14 @@ void Set(LocalCall& call) {
 }
 
 void ResetStat(LocalCall& call) {
-  const ProxyInfo& info = call.proxy.info;
-  for (auto* counter : {&info.connections_received, &info.connections_rejected,
-                        &info.commands_processed, &info.input_bytes, &info.output_bytes}) {
-    counter->store(0);
-  }
-  call.usage.Reset();
-  call.reply.Ok();
+  call.CollectCounts([&info = call.proxy.info, &usage = call.usage, done = call.Later()]() mutable {
+    for (auto* counter : {&info.connections_received, &info.connections_rejected,
+                          &info.commands_processed, &info.input_bytes, &info.output_bytes}) {
+      counter->store(0);
+    }
+    usage.Reset();
+    done("+OK\r\n");
+  });
 }
 
 }  // namespace

@@ -110,6 +110,7 @@ class LocalCommandTest::Call final : public LocalCall {
     done(test_.told_reply_);
   }
   void AskMeta(CatalogAdmin::QueryDone done) override { proxy.catalog.Query(std::move(done)); }
+  void CollectCounts(absl::AnyInvocable<void()> done) override { done(); }
   void CloseAfterReply() override { test_.closed_ = true; }
   resp::ReplyWriter Writer() override { return {test_.client_.version, out_}; }
 

@@ -78,7 +78,7 @@ size_t SystemBytes() {
   return static_cast<size_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-std::string MemorySection(const Facts&) {
+std::string MemorySection(const Facts& facts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   size_t resident = ResidentBytes();
@@ -87,21 +87,22 @@ std::string MemorySection(const Facts&) {
   return fmt::format(
       "# Memory\r\nused_memory:{0}\r\nused_memory_human:{1}\r\nused_memory_rss:{0}\r\n"
       "used_memory_rss_human:{1}\r\nused_memory_peak:{2}\r\nused_memory_peak_human:{3}\r\n"
-      "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\nused_memory_lua:0\r\n"
-      "used_memory_scripts:0\r\nnumber_of_cached_scripts:0\r\nmaxmemory:0\r\n"
-      "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nmem_fragmentation_ratio:1.00\r\n"
-      "mem_fragmentation_bytes:0\r\nlazyfree_pending_objects:0\r\n",
-      resident, Human(resident), peak, Human(peak), system, Human(system));
+      "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\n"
+      "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\nmaxmemory:0\r\n"
+      "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n",
+      resident, Human(resident), peak, Human(peak), system, Human(system),
+      facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count());
 }
 
-// What was acknowledged is on disk: there is nothing to load, save or rewrite; -1: never happened.
+// Every acknowledged write is in a synced log, which Redis calls an append-only file. Nothing is
+// loaded, saved or rewritten, and -1 means that it never was.
 std::string PersistenceSection(const Facts&) {
-  return "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\n"
+  return "# Persistence\r\nloading:0\r\nasync_loading:0\r\n"
          "rdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok\r\nrdb_last_bgsave_time_sec:-1\r\n"
          "rdb_current_bgsave_time_sec:-1\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
          "aof_rewrite_scheduled:0\r\naof_last_rewrite_time_sec:-1\r\n"
          "aof_current_rewrite_time_sec:-1\r\naof_last_bgrewrite_status:ok\r\n"
-         "aof_last_write_status:ok\r\nmodule_fork_in_progress:0\r\n";
+         "module_fork_in_progress:0\r\n";
 }
 
 // Nothing is evicted or forked. Expired keys are the groups' to count.
@@ -126,8 +127,7 @@ std::string StatsSection(const Facts& facts) {
 // Clients see one server that takes writes; its replicas are the groups' own.
 std::string ReplicationSection(const Facts&) {
   return "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n"
-         "master_failover_state:no-failover\r\nmaster_repl_offset:0\r\nsecond_repl_offset:-1\r\n"
-         "repl_backlog_active:0\r\n";
+         "master_failover_state:no-failover\r\nrepl_backlog_active:0\r\n";
 }
 
 std::string CpuSection(const Facts&) {

@@ -40,12 +40,14 @@ void Arrive(PendingInfo& info) {
 void Info(LocalCall& call) {
   std::vector<std::string> sections;
   for (std::string_view arg : call.args.subspan(1)) sections.push_back(redis::ToLower(arg));
-  std::string text = InfoSections(call.proxy, call.usage, sections);
-  bool wants_meta = InfoWants(sections, "meta");
-  bool wants_keyspace = InfoWants(sections, "keyspace");
-  if (!wants_meta && !wants_keyspace) return call.reply.Verbatim("txt", text);
+  const bool wants_meta = InfoWants(sections, "meta");
+  const bool wants_keyspace = InfoWants(sections, "keyspace");
   auto info = std::make_shared<PendingInfo>(PendingInfo{
-      std::move(text), call.client.version, call.Later(), wants_meta && wants_keyspace ? 2 : 1});
+      {}, call.client.version, call.Later(), 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0)});
+  call.CollectCounts([info, &proxy = call.proxy, &usage = call.usage, sections] {
+    info->text = InfoSections(proxy, usage, sections);
+    Arrive(*info);
+  });
   if (wants_keyspace) {
     call.AskShards(redis::kKdbKeyspace, [info](const std::vector<std::string>& replies) {
       info->keyspace = KeyspaceSection(replies);

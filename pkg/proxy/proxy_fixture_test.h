@@ -30,10 +30,8 @@ class TinyShard final : public shardpb::Admin::Service {
         {{net::Service::kCommands, open}, {net::Service::kPubsub, [this](auto connection) {
                                              return broker_.Open(std::move(connection));
                                            }}});
-    broker_.Attach({.cluster_id = "c",
-                    .gid = 1,
-                    .leads = [] { return true; },
-                    .leader_address = [] { return std::string(); }});
+    broker_.Attach({.cluster_id = "c", .gid = 1, .leader_address = [] { return std::string(); }});
+    broker_.SetLeading(1);
   }
   std::string address() const { return "127.0.0.1:" + std::to_string(server_->port()); }
   // Empty: none.

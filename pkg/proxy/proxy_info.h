@@ -9,12 +9,13 @@
 
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
+#include "pkg/routing/script_texts.h"
 
 namespace kdb::proxy {
 
 struct ClientInfo;
 
-// Constant but for what is atomic. Thread-safe.
+// Constant but for the atomics and the scripts. Thread-safe.
 struct ProxyInfo {
   std::string version;  // of ERaftKDB
   std::string run_id;   // 40 hex digits
@@ -27,6 +28,7 @@ struct ProxyInfo {
   std::atomic<uint64_t> connected{0};
   // What clients subscribe to: channels, patterns, shard channels.
   std::array<std::atomic<size_t>, 3> subscribed{};
+  routing::ScriptTexts scripts;
   // CONFIG RESETSTAT sets these to 0.
   mutable std::atomic<uint64_t> connections_received{0};
   mutable std::atomic<uint64_t> connections_rejected{0};

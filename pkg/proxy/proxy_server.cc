@@ -94,6 +94,7 @@ void ProxyServer::CreateThreads() {
   options.last_command = options_.last_command;
   options.router.deadline = options_.deadline;
   options.router.max_queued_bytes = options_.max_queued_bytes;
+  options.router.script_texts = &info_.scripts;
   options.router.max_key_bytes = options_.max_key_bytes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;

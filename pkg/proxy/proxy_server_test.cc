@@ -463,5 +463,17 @@ TEST_F(ProxyServerTest, AnAddressInUseIsNamed) {
   EXPECT_NE(std::string(status.message()).find(second.listen[0]), std::string::npos);
 }
 
+TEST_F(ProxyServerTest, InfoCountsExactlyTheCommandsSinceTheLastReset) {
+  Start();
+  Client client(server_->port()), other(server_->port());
+  Expect(other, "SET a 1", "+OK\r\n");
+  client.Send("SET a 1\r\nCONFIG RESETSTAT\r\nSET a 2\r\nINFO commandstats\r\nSET a 3\r\n");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(client.ReadLine(), "+OK");
+  EXPECT_NE(client.ReadBulk().find("cmdstat_set:calls=1,"), std::string::npos);
+  EXPECT_EQ(client.ReadLine(), "+OK");
+  other.Send("INFO commandstats\r\n");
+  EXPECT_NE(other.ReadBulk().find("cmdstat_set:calls=2,"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace kdb::proxy

@@ -77,6 +77,10 @@ bool Subscriber::MayStart(uint64_t way) const {
   return under_way_ == 0 || (way == way_ && way != kAsking);
 }
 
+bool Subscriber::publishing() const {
+  return under_way_ > 0 && newest_->run == &Subscriber::Publish;
+}
+
 void Subscriber::Run(const redis::Command& command, Args args, uint64_t number) {
   const Row& row = RowOf(command);
   const uint64_t way = WayOf(row, args);

@@ -37,6 +37,8 @@ class SubscriberClient {
   virtual void Push(std::string_view bytes) = 0;
   // Closes the connection, later.
   virtual void CutOff() = 0;
+  // Closes it once the commands that were read have their replies.
+  virtual void EndAfterGap() = 0;
 };
 
 // Not thread-safe.
@@ -51,6 +53,8 @@ class Subscriber {
   // Until then nothing else of the client may be read (waits()).
   void Run(const redis::Command& command, std::span<const std::string_view> args, uint64_t number);
   bool waits() const { return deferred_.has_value(); }
+  // A PUBLISH has no reply yet.
+  bool publishing() const;
   // A reply was completed.
   void OnReply();
 
@@ -68,6 +72,9 @@ class Subscriber {
   // --- For the index.
 
   void Push(std::string_view message);
+  void OnGap() {
+    if (subscribed()) client_->EndAfterGap();
+  }
   void OnOutcome(const pubsub::Outcome& outcome);
 
  private:

@@ -5,10 +5,11 @@
 
 #include "pkg/proxy/subscriber.h"
 #include "pkg/pubsub/limits.h"
-#include "pkg/redis/glob.h"
 
 namespace kdb::proxy {
 namespace {
+
+constexpr uint64_t kFenceClient = UINT64_MAX;
 
 size_t Cost(std::string_view name) { return name.size() + pubsub::kSubscriptionBytes; }
 
@@ -54,6 +55,7 @@ const Topic* SubscriberIndex::Add(pubsubpb::Kind kind, std::string_view name,
     auto topic = std::make_unique<Topic>(Topic{.kind = kind, .name = std::string(name)});
     const std::string_view key = topic->name;
     found = topics.emplace(key, std::move(topic)).first;
+    if (kind == pubsubpb::PATTERN) patterns_.Add(name);
   }
   if (!found->second->subscribers.insert(&subscriber).second) return nullptr;
   metrics_.subscriptions.Increment();
@@ -67,7 +69,9 @@ void SubscriberIndex::Remove(const Topic& topic, Subscriber& subscriber) {
   metrics_.subscriptions.Decrement();
   metrics_.bytes -= Cost(topic.name);
   found->second->subscribers.erase(&subscriber);
-  if (found->second->subscribers.empty()) topics.erase(found);
+  if (!found->second->subscribers.empty()) return;
+  if (topic.kind == pubsubpb::PATTERN) patterns_.Remove(topic.name);
+  topics.erase(found);
 }
 
 const Topic* SubscriberIndex::Find(pubsubpb::Kind kind, std::string_view name) const {
@@ -85,6 +89,11 @@ void SubscriberIndex::Ask(uint64_t client, uint64_t number, uint64_t gid,
   uplink_.Submit({number_, client, number}, gid, std::move(request));
 }
 
+void SubscriberIndex::Fence(uint64_t gid, Task then) {
+  fences_.emplace(++last_fence_, std::move(then));
+  uplink_.Submit({number_, kFenceClient, last_fence_}, gid, pubsub::BareFence());
+}
+
 uint64_t SubscriberIndex::OwnerOf(std::string_view channel) const {
   return table_ == nullptr ? 0 : table_->owner(shard::SlotOf(channel)).gid;
 }
@@ -94,14 +103,24 @@ void SubscriberIndex::Deliver(std::vector<pubsub::Happening> happenings) {
     for (const pubsub::Happening& happening : happenings) {
       if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
         Take(**message);
+      } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
+        Take(*outcome);
       } else {
-        Take(std::get<pubsub::Outcome>(happening));
+        Take(pubsub::Gap());
       }
     }
   });
 }
 
+// Client libraries repair what depends on messages only when their connection ends.
+void SubscriberIndex::Take(pubsub::Gap) {
+  for (const auto& [id, subscriber] : clients_) subscriber->OnGap();
+}
+
 void SubscriberIndex::Take(const pubsub::Outcome& outcome) {
+  if (outcome.ticket.client == kFenceClient) {
+    return fences_.extract(outcome.ticket.number).mapped()();
+  }
   auto client = clients_.find(outcome.ticket.client);
   if (client != clients_.end()) client->second->OnOutcome(outcome);
 }
@@ -111,9 +130,9 @@ void SubscriberIndex::Take(const pubsubpb::Message& message) {
   const Topic* exact = Find(message.kind(), message.channel());
   if (exact != nullptr) delivered += Hand(message, *exact);
   if (message.kind() == pubsubpb::CHANNEL) {
-    for (const auto& [pattern, topic] : topics_[pubsubpb::PATTERN]) {
-      if (redis::GlobMatch(pattern, message.channel())) delivered += Hand(message, *topic);
-    }
+    patterns_.Match(message.channel(), [&](const std::string& pattern) {
+      delivered += Hand(message, *Find(pubsubpb::PATTERN, pattern));
+    });
   }
   if (delivered > 0) metrics_.delivered.Increment(static_cast<double>(delivered));
 }

@@ -15,6 +15,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "pkg/base/executor.h"
 #include "pkg/obs/metrics.h"
+#include "pkg/pubsub/pattern_index.h"
 #include "pkg/pubsub/receiver.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/shard/slot_table.h"
@@ -70,6 +71,8 @@ class SubscriberIndex final : public pubsub::Receiver {
   void Announce(uint64_t client, uint64_t number, pubsub::Changes changes);
   // Takes it to shard group `gid`, or to any if that is 0.
   void Ask(uint64_t client, uint64_t number, uint64_t gid, pubsubpb::Request request);
+  // Runs `then` once all proxies have what group `gid` has published so far, or that is given up.
+  void Fence(uint64_t gid, Task then);
   // The group that owns the channel's slot; 0: not known.
   uint64_t OwnerOf(std::string_view channel) const;
 
@@ -80,6 +83,7 @@ class SubscriberIndex final : public pubsub::Receiver {
 
   void Take(const pubsub::Outcome& outcome);
   void Take(const pubsubpb::Message& message);
+  void Take(pubsub::Gap gap);
   // Gives `message` to the subscribers of `topic`; how many these are.
   size_t Hand(const pubsubpb::Message& message, const Topic& topic);
 
@@ -89,7 +93,10 @@ class SubscriberIndex final : public pubsub::Receiver {
   SubscriberMetrics& metrics_;
   std::shared_ptr<const shard::SlotTable> table_;  // shared by all threads; null: none yet
   std::array<Topics, 3> topics_;                   // by pubsubpb::Kind
+  pubsub::PatternIndex patterns_;
   std::unordered_map<uint64_t, Subscriber*> clients_;
+  std::unordered_map<uint64_t, Task> fences_;  // by the number in their tickets
+  uint64_t last_fence_ = 0;
 };
 
 }  // namespace kdb::proxy

@@ -61,11 +61,13 @@ class Client final : public SubscriberClient {
   }
   void Push(std::string_view bytes) override { out += bytes; }
   void CutOff() override { cut_off = true; }
+  void EndAfterGap() override { ended = true; }
 
   uint64_t Open() { return replies_.Open({}, 0, false); }
 
   std::string out;
   bool cut_off = false;
+  bool ended = false;
   Subscriber* subscriber = nullptr;
 
  private:
@@ -155,7 +157,7 @@ TEST_F(SubscriberTest, MessagesComeInTheClientsVersion) {
   }
   Message("a", "x");
   Message("a", "y", pubsubpb::SHARD_CHANNEL);
-  const auto expected = [](std::string type) {
+  const auto expected = [](const std::string& type) {
     return type + "3\r\n" + Bulk("message") + Bulk("a") + Bulk("x") + type + "4\r\n" +
            Bulk("pmessage") + Bulk("?") + Bulk("a") + Bulk("x") + type + "3\r\n" +
            Bulk("smessage") + Bulk("a") + Bulk("y");
@@ -199,7 +201,7 @@ TEST_F(SubscriberTest, PublishesAfterOlderCommandsOnly) {
 
 TEST_F(SubscriberTest, QuestionsAreAnsweredAsRedis) {
   Connected c = Connect();
-  const auto ask = [&](const std::vector<std::string_view>& args, pubsubpb::Answer answer) {
+  const auto ask = [&](const std::vector<std::string_view>& args, const pubsubpb::Answer& answer) {
     Run(c, args);
     ASSERT_EQ(cluster_.asked.size(), 1);
     Deliver({pubsub::Outcome{.ticket = cluster_.asked[0].ticket,
@@ -293,6 +295,26 @@ TEST_F(SubscriberTest, AConnectionKeepsItsBrokerUntilThatFails) {
   Deliver({pubsub::Outcome{.ticket = cluster_.asked[0].ticket, .error = "TIMEOUT no leader"}});
   Run(old, {"publish", "c", "4"});
   EXPECT_EQ(cluster_.asked.at(2).gid, 2u);
+}
+
+TEST_F(SubscriberTest, AGapEndsTheConnectionsOfSubscribersOnly) {
+  Connected listener = Connect(), publisher = Connect();
+  Run(listener, {"psubscribe", "a*"});
+  Run(publisher, {"publish", "a", "x"});
+  EXPECT_TRUE(publisher.subscriber->publishing());
+  AnswerAll();
+  EXPECT_FALSE(publisher.subscriber->publishing());
+  Deliver({pubsub::Gap()});
+  EXPECT_TRUE(listener.client->ended);
+  EXPECT_FALSE(publisher.client->ended);
+}
+
+TEST_F(SubscriberTest, AFenceEndsWithItsOutcome) {
+  bool passed = false;
+  index_.Fence(2, [&passed] { passed = true; });
+  EXPECT_FALSE(passed);
+  AnswerAll();
+  EXPECT_TRUE(passed);
 }
 
 }  // namespace

@@ -1,18 +1,25 @@
 #include "pkg/pubsub/broker.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 #include "pkg/pubsub/limits.h"
 #include "pkg/redis/glob.h"
+#include "pkg/redis/subscriber_counts.h"
 
 namespace kdb::pubsub {
 namespace {
 
 using pubsubpb::Kind;
 
-constexpr size_t kEventBytes = 16;       // beside names and payload
-constexpr size_t kKeptBytes = 16 << 10;  // of a frame's memory, for the next one
+constexpr size_t kEventBytes = 16;         // beside names and payload
+constexpr size_t kKeptMessageBytes = 112;  // the same in the backlog
+constexpr size_t kKeptBytes = 16 << 10;    // of a frame's memory, for the next one
+
+size_t BytesOf(const pubsubpb::Message& message) {
+  return message.channel().size() + message.payload().size();
+}
 
 uint64_t Subscribers(const auto& takers) {
   uint64_t subscribers = 0;
@@ -24,7 +31,7 @@ uint64_t Subscribers(const auto& takers) {
 
 class Broker::Feed {
  public:
-  explicit Feed(Send send) : send(std::move(send)) {}
+  Feed(Send send, bool confirms) : send(std::move(send)), confirms(confirms) {}
 
   void Flush() {
     if (bytes == 0) return;
@@ -38,44 +45,138 @@ class Broker::Feed {
   pubsubpb::BrokerFrame frame;
   size_t bytes = 0;     // of `frame`, about
   uint64_t newest = 0;  // message that it was given
+  bool paused = false;
+  bool ended = false;
+
+  const bool confirms;
+  bool unconfirmed = false;    // it was given messages since it was last asked to confirm
+  std::deque<uint64_t> asked;  // rounds that it has yet to confirm
+  uint64_t asked_at_tick = 0;  // the oldest of them at the last tick
+  bool lagging = false;        // it took a whole tick, so no answer waits for it
+  // Answers to its requests, in order, each with the round that it waits for.
+  std::deque<std::pair<uint64_t, pubsubpb::Event>> answers;
 };
 
-Broker::Broker() = default;
+Broker::Broker() { CountSubscribers(); }
 Broker::~Broker() = default;
 
-Broker::Feed* Broker::Open(Send send) {
-  feeds_.push_back(std::make_unique<Feed>(std::move(send)));
-  feeds_.back()->send({});
-  return feeds_.back().get();
+void Broker::StartTerm() {
+  takes_requests_ = true;
+  backlog_.emplace();
+  backlog_bytes_ = 0;
+  backlog_ticks_ = 0;
+}
+
+void Broker::EndTerm(const pubsubpb::BrokerFrame& last) {
+  ReleaseAnswers(UINT64_MAX);
+  Flush();
+  backlog_.reset();
+  for (const auto& feed : feeds_) {
+    if (std::exchange(feed->ended, true)) continue;
+    feed->send(last);
+    feed->asked.clear();
+    DropInterests(*feed);
+  }
+}
+
+void Broker::Tick() {
+  if (backlog_ && ++backlog_ticks_ > kBacklogTime / kReassureEvery) backlog_.reset();
+  for (const auto& feed : feeds_) {
+    const uint64_t oldest = feed->asked.empty() ? 0 : feed->asked.front();
+    feed->lagging = std::exchange(feed->asked_at_tick, oldest) == oldest && oldest != 0;
+  }
+  ReleaseAnswers(OpenRound());
+  Flush();
+}
+
+Broker::Feed* Broker::Open(Send send, bool confirms) {
+  return feeds_.emplace_back(std::make_unique<Feed>(std::move(send), confirms)).get();
 }
 
 void Broker::Close(Feed* feed) {
+  DropInterests(*feed);
+  std::erase_if(feeds_, [feed](const auto& f) { return f.get() == feed; });
+  ReleaseAnswers(OpenRound());
+  Flush();
+}
+
+void Broker::DropInterests(const Feed& feed) {
   for (Topics& topics : topics_) {
-    absl::erase_if(topics, [feed](auto& topic) {
+    absl::erase_if(topics, [&](auto& topic) {
       Takers& takers = topic.second;
       auto taker = std::find_if(takers.begin(), takers.end(),
-                                [feed](const Taker& t) { return t.feed == feed; });
+                                [&feed](const Taker& t) { return t.feed == &feed; });
       if (taker != takers.end()) takers.erase(taker);
+      if (takers.empty() && &topics == &topics_[pubsubpb::PATTERN]) patterns_.Remove(topic.first);
       return takers.empty();
     });
   }
-  std::erase_if(feeds_, [feed](const auto& f) { return f.get() == feed; });
+  CountSubscribers();
 }
 
 void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
+  if (feed.ended) return;
+  feed.paused = frame.paused();
   for (const pubsubpb::Interest& interest : frame.interests()) SetInterest(feed, interest);
+  if (frame.interests_size() > 0) CountSubscribers();
+  if (frame.resume()) Replay(feed);
   if (frame.change() != 0) AddEvent(feed, 0).set_change(frame.change());
+  while (!feed.asked.empty() && feed.asked.front() <= frame.confirmed()) feed.asked.pop_front();
+  feed.lagging &= !feed.asked.empty();
+  bool fence = false;
   for (const pubsubpb::Request& request : frame.requests()) {
-    if (request.has_query()) {
-      pubsubpb::Answer answer = Answer(request.query());
-      *AddEvent(feed, answer.ByteSizeLong()).mutable_answer() = std::move(answer);
-    } else {
-      // The publisher's own subscriptions come before its reply, as in Redis.
-      const uint64_t receivers = Deliver(request.publish());
-      AddEvent(feed, 0).set_receivers(receivers);
+    if (!takes_requests_ && feed.confirms) break;  // an earlier release would not send it again
+    HandleRequest(feed, request);
+    fence |= request.fence();
+  }
+  if (fence) AskToConfirm(feed);
+  if (fence || frame.confirmed() != 0) ReleaseAnswers(OpenRound());
+  Flush();
+}
+
+// The publisher's own subscriptions come before its reply, as in Redis.
+void Broker::HandleRequest(Feed& feed, const pubsubpb::Request& request) {
+  pubsubpb::Event answer;
+  if (request.has_query()) {
+    *answer.mutable_answer() = Answer(request.query());
+  } else {
+    answer.set_receivers(Deliver(request.publish()));
+  }
+  if (request.fence() || !feed.answers.empty()) {
+    feed.answers.emplace_back(request.fence() ? round_ + 1 : 0, std::move(answer));
+  } else {
+    const size_t bytes = request.has_query() ? answer.ByteSizeLong() : 0;
+    AddEvent(feed, bytes) = std::move(answer);
+  }
+}
+
+// The asker needs no confirmation: its answer follows its messages on one connection.
+void Broker::AskToConfirm(const Feed& asker) {
+  ++round_;
+  for (const auto& feed : feeds_) {
+    if (feed.get() == &asker || feed->ended || !feed->confirms || feed->lagging) continue;
+    if (!std::exchange(feed->unconfirmed, false)) continue;
+    feed->asked.push_back(round_);
+    AddEvent(*feed, 0).set_confirm(round_);
+  }
+}
+
+uint64_t Broker::OpenRound() const {
+  uint64_t open = UINT64_MAX;
+  for (const auto& feed : feeds_) {
+    if (!feed->lagging && !feed->asked.empty()) open = std::min(open, feed->asked.front());
+  }
+  return open;
+}
+
+void Broker::ReleaseAnswers(uint64_t open_round) {
+  for (const auto& feed : feeds_) {
+    auto& answers = feed->answers;
+    for (; !answers.empty() && answers.front().first < open_round; answers.pop_front()) {
+      const size_t bytes = answers.front().second.ByteSizeLong();
+      AddEvent(*feed, bytes) = std::move(answers.front().second);
     }
   }
-  Flush();
 }
 
 void Broker::Publish(const std::vector<pubsubpb::Message>& messages) {
@@ -83,8 +184,29 @@ void Broker::Publish(const std::vector<pubsubpb::Message>& messages) {
   Flush();
 }
 
-void Broker::Reassure() {
-  for (const auto& feed : feeds_) feed->send({});
+void Broker::NoteGap() {
+  backlog_.reset();
+  for (const auto& feed : feeds_) {
+    if (!feed->ended) AddEvent(*feed, 0).set_gap(true);
+  }
+  Flush();
+}
+
+void Broker::CountSubscribers() {
+  redis::SubscriberCounts counts;
+  for (size_t kind = 0; kind < kKinds; ++kind) {
+    for (const auto& [name, takers] : topics_[kind]) {
+      if (!counts.Add(static_cast<redis::SubscriberCounts::Kind>(kind), name, Subscribers(takers)))
+        break;
+    }
+  }
+  MutexLock lock(subscribers_mu_);
+  subscribers_ = counts.encoded();
+}
+
+std::string Broker::subscribers() const {
+  MutexLock lock(subscribers_mu_);
+  return subscribers_;
 }
 
 void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
@@ -92,6 +214,7 @@ void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
   Topics& topics = topics_[interest.kind()];
   if (interest.subscribers() > 0) {
     Takers& takers = topics[interest.name()];
+    if (takers.empty() && interest.kind() == pubsubpb::PATTERN) patterns_.Add(interest.name());
     auto taker = std::find_if(takers.begin(), takers.end(),
                               [&feed](const Taker& t) { return t.feed == &feed; });
     if (taker == takers.end()) taker = takers.insert(taker, {&feed, 0});
@@ -104,31 +227,58 @@ void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
   takers.erase(std::remove_if(takers.begin(), takers.end(),
                               [&feed](const Taker& t) { return t.feed == &feed; }),
                takers.end());
-  if (takers.empty()) topics.erase(topic);
+  if (!takers.empty()) return;
+  if (interest.kind() == pubsubpb::PATTERN) patterns_.Remove(interest.name());
+  topics.erase(topic);
+}
+
+// Calls `visit` with the takers of each name that the message goes to.
+template <typename Visit>
+void Broker::ForEachTopic(const pubsubpb::Message& message, Visit visit) const {
+  if (message.kind() != pubsubpb::CHANNEL && message.kind() != pubsubpb::SHARD_CHANNEL) return;
+  const Topics& topics = topics_[message.kind()];
+  if (auto topic = topics.find(message.channel()); topic != topics.end()) visit(topic->second);
+  if (message.kind() != pubsubpb::CHANNEL) return;
+  patterns_.Match(message.channel(), [&](const std::string& pattern) {
+    visit(topics_[pubsubpb::PATTERN].at(pattern));
+  });
 }
 
 uint64_t Broker::Deliver(const pubsubpb::Message& message) {
   ++published_;
-  if (message.kind() != pubsubpb::CHANNEL && message.kind() != pubsubpb::SHARD_CHANNEL) return 0;
+  if (backlog_) Keep(message);
   uint64_t receivers = 0;
-  const Topics& topics = topics_[message.kind()];
-  if (auto topic = topics.find(message.channel()); topic != topics.end()) {
-    receivers += Hand(message, topic->second);
-  }
-  if (message.kind() != pubsubpb::CHANNEL) return receivers;
-  for (const auto& [pattern, takers] : topics_[pubsubpb::PATTERN]) {
-    if (redis::GlobMatch(pattern, message.channel())) receivers += Hand(message, takers);
-  }
+  ForEachTopic(message, [&](const Takers& takers) {
+    receivers += Subscribers(takers);
+    for (const Taker& taker : takers) {
+      const bool has_it = std::exchange(taker.feed->newest, published_) == published_;
+      if (!has_it && !taker.feed->paused) Hand(message, *taker.feed);
+    }
+  });
   return receivers;
 }
 
-uint64_t Broker::Hand(const pubsubpb::Message& message, const Takers& takers) {
-  for (const Taker& taker : takers) {
-    if (std::exchange(taker.feed->newest, published_) == published_) continue;  // it has it
-    const size_t bytes = message.channel().size() + message.payload().size();
-    *AddEvent(*taker.feed, bytes).mutable_message() = message;
+void Broker::Hand(const pubsubpb::Message& message, Feed& feed) {
+  *AddEvent(feed, BytesOf(message)).mutable_message() = message;
+  feed.unconfirmed = true;
+}
+
+void Broker::Keep(const pubsubpb::Message& message) {
+  backlog_bytes_ += BytesOf(message) + kKeptMessageBytes;
+  if (backlog_bytes_ > kMaxBacklogBytes) return backlog_.reset();
+  backlog_->push_back(message);
+}
+
+void Broker::Replay(Feed& feed) {
+  if (!backlog_) return AddEvent(feed, 0).set_gap(true);
+  for (const pubsubpb::Message& message : *backlog_) {
+    bool wanted = false;
+    ForEachTopic(message, [&](const Takers& takers) {
+      wanted |= std::any_of(takers.begin(), takers.end(),
+                            [&feed](const Taker& taker) { return taker.feed == &feed; });
+    });
+    if (wanted) Hand(message, feed);
   }
-  return Subscribers(takers);
 }
 
 pubsubpb::Answer Broker::Answer(const pubsubpb::Query& query) const {

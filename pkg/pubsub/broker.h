@@ -1,16 +1,19 @@
-// Who takes which messages: the part of pub/sub that the leader of a shard group has.
+// Knows which proxy takes which messages. It is the shard group leader's part of pub/sub.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
+#include "pkg/base/mutex.h"
+#include "pkg/pubsub/pattern_index.h"
 #include "proto/pubsub.pb.h"
 
 namespace kdb::pubsub {
@@ -18,7 +21,7 @@ namespace kdb::pubsub {
 // By pubsubpb::Kind.
 inline constexpr size_t kKinds = 3;
 
-// Not thread-safe.
+// Not thread-safe, but for subscribers().
 class Broker {
  public:
   // Must not call the broker.
@@ -31,16 +34,27 @@ class Broker {
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
-  // Valid until Close.
-  Feed* Open(Send send);
+  // The member leads from now on. The broker keeps its first messages for feeds that resume.
+  void StartTerm();
+  // The member leads no more. Requests are left for the next leader, whose entries may have
+  // published earlier messages of the same clients.
+  void StopRequests() { takes_requests_ = false; }
+  // Sends `last` to every feed, and ignores these feeds from then on.
+  void EndTerm(const pubsubpb::BrokerFrame& last);
+  // Call it every kReassureEvery.
+  void Tick();
+
+  // Valid until Close. `confirms`: as in the feed's hello.
+  Feed* Open(Send send, bool confirms = false);
   void Close(Feed* feed);
   void Handle(Feed& feed, const pubsubpb::FeedFrame& frame);
   // Messages whose receivers nobody asks for.
   void Publish(const std::vector<pubsubpb::Message>& messages);
-  // Lets every feed know that this leader is there.
-  void Reassure();
+  // Tells every feed that messages were lost.
+  void NoteGap();
 
-  bool has_feeds() const { return !feeds_.empty(); }
+  // Encoded redis::SubscriberCounts.
+  std::string subscribers() const;
   uint64_t published() const { return published_; }
 
  private:
@@ -52,9 +66,22 @@ class Broker {
   using Topics = absl::flat_hash_map<std::string, Takers>;
 
   void SetInterest(Feed& feed, const pubsubpb::Interest& interest);
+  void DropInterests(const Feed& feed);
+  void CountSubscribers();
+  template <typename Visit>
+  void ForEachTopic(const pubsubpb::Message& message, Visit visit) const;
+  void Keep(const pubsubpb::Message& message);
+  void Replay(Feed& feed);
   // The number of clients that subscribe to it.
   uint64_t Deliver(const pubsubpb::Message& message);
-  uint64_t Hand(const pubsubpb::Message& message, const Takers& takers);
+  void Hand(const pubsubpb::Message& message, Feed& feed);
+  void HandleRequest(Feed& feed, const pubsubpb::Request& request);
+  // Asks all feeds but `asker` to confirm the messages that they were given.
+  void AskToConfirm(const Feed& asker);
+  // Sends the answers whose rounds are below `open_round`.
+  void ReleaseAnswers(uint64_t open_round);
+  // The lowest round that a feed has yet to confirm.
+  uint64_t OpenRound() const;
   pubsubpb::Answer Answer(const pubsubpb::Query& query) const;
   void FindMatching(const pubsubpb::Query& query, pubsubpb::Answer* answer) const;
   // Of `bytes`, in what the feed is sent next.
@@ -65,6 +92,17 @@ class Broker {
   std::vector<std::unique_ptr<Feed>> feeds_;
   std::vector<Feed*> waiting_;  // may have something to be sent
   uint64_t published_ = 0;
+  bool takes_requests_ = true;
+  PatternIndex patterns_;
+  uint64_t round_ = 0;  // of confirmations
+
+  // All messages of this term; none once there are too many, or it is too late for feeds to resume.
+  std::optional<std::vector<pubsubpb::Message>> backlog_;
+  size_t backlog_bytes_ = 0;
+  int backlog_ticks_ = 0;
+
+  mutable Mutex subscribers_mu_;
+  std::string subscribers_ ABSL_GUARDED_BY(subscribers_mu_);
 };
 
 }  // namespace kdb::pubsub

@@ -66,6 +66,7 @@ class BrokerServer::Stream final : public net::Handler {
   void OnClosed(const absl::Status&) override;
 
   void Tell(const pubsubpb::BrokerFrame& frame) { feed_->connection->Send(net::ToFrame(frame)); }
+  bool welcome() const { return welcome_; }
   void End(const absl::Status& why) { feed_->connection->Fail(why); }
 
  private:
@@ -73,15 +74,15 @@ class BrokerServer::Stream final : public net::Handler {
     if (!frame.has_hello())
       return absl::InvalidArgumentError("the stream did not open with a hello");
     KDB_RETURN_IF_ERROR(server_.Check(frame.hello()));
-    {
-      MutexLock lock(server_.mu_);
-      if (auto redirection = server_.Redirection()) return Tell(*redirection), absl::OkStatus();
-    }
+    MutexLock lock(server_.mu_);  // keeps its place among the ends of terms
+    if (!server_.leads_) return Tell(server_.RedirectionLocked()), absl::OkStatus();
     welcome_ = true;
-    server_.thread_->Post([&server = server_, feed = feed_] {
+    pubsubpb::BrokerFrame first;
+    first.set_term(server_.term());
+    Tell(first);
+    server_.thread_->Post([&server = server_, feed = feed_, confirms = frame.hello().confirms()] {
       feed->entry = server.broker_.Open(
-          [&server, feed](const pubsubpb::BrokerFrame& out) { server.Send(*feed, out); });
-      server.has_feeds_ = true;
+          [&server, feed](const pubsubpb::BrokerFrame& out) { server.Send(*feed, out); }, confirms);
     });
     return absl::OkStatus();
   }
@@ -105,11 +106,12 @@ BrokerServer::BrokerServer(net::Loop& loop, obs::Registry& metrics)
           "kdb_pubsub_messages_dropped_total",
           "Messages of scripts, transactions and key events dropped because too many waited")),
       thread_(NewThreadExecutor("pubsub")),
-      reassure_(
-          std::make_unique<Periodic>(*thread_, kReassureEvery, [this] { broker_.Reassure(); })) {}
+      tick_(std::make_unique<Periodic>(*thread_, kReassureEvery, [this] { broker_.Tick(); })),
+      reassure_(std::make_unique<Periodic>(loop, kReassureEvery, [this] { Reassure(); })) {}
 
 BrokerServer::~BrokerServer() {
   reassure_.reset();
+  tick_.reset();
   thread_.reset();
 }
 
@@ -119,28 +121,69 @@ void BrokerServer::Attach(Member member) {
 }
 
 void BrokerServer::Detach() {
+  {
+    const auto until = std::chrono::steady_clock::now() + kHandOverPatience;
+    MutexLock lock(mu_);
+    while (((!leads_ && term_ != 0) || ends_under_way_ > 0) && term_ended_.WaitUntil(mu_, until)) {
+    }
+  }
   // On the loop, and so not while a frame is handled.
   loop_.RunAndWait([this] {
     MutexLock lock(mu_);
     member_.reset();
+    if (term_ != 0) EndTermLocked(0);
     for (Stream* stream : streams_) stream->End(absl::UnavailableError("shutting down"));
   });
 }
 
-std::optional<pubsubpb::BrokerFrame> BrokerServer::Redirection() const {
-  if (member_.has_value() && member_->leads()) return std::nullopt;
+pubsubpb::BrokerFrame BrokerServer::RedirectionLocked() const {
   pubsubpb::BrokerFrame frame;
   pubsubpb::NotLeading& not_leading = *frame.mutable_not_leading();
   if (member_.has_value()) not_leading.set_leader_address(member_->leader_address());
   return frame;
 }
 
-void BrokerServer::AnnounceLeader() {
+void BrokerServer::SetLeading(uint64_t term) {
   MutexLock lock(mu_);
-  if (streams_.empty()) return;
-  const std::optional<pubsubpb::BrokerFrame> redirection = Redirection();
-  if (!redirection.has_value()) return;
-  for (Stream* stream : streams_) stream->Tell(*redirection);
+  if (term != 0 && term != term_) {
+    if (term_ != 0) EndTermLocked(0);
+    term_ = term;
+    thread_->Post([this] { broker_.StartTerm(); });
+  }
+  if (std::exchange(leads_, term != 0) && term == 0) {
+    handing_over_for_ = 0;
+    thread_->Post([this] { broker_.StopRequests(); });
+  }
+}
+
+void BrokerServer::NoteApplied(uint64_t term) {
+  if (const uint64_t own = term_; own == 0 || term <= own) return;
+  MutexLock lock(mu_);
+  if (term_ != 0 && term > term_) EndTermLocked(term);
+}
+
+void BrokerServer::EndTermLocked(uint64_t next_term) {
+  term_ = 0;
+  leads_ = false;
+  pubsubpb::BrokerFrame last = RedirectionLocked();
+  last.mutable_not_leading()->set_next_term(next_term);
+  ++ends_under_way_;
+  thread_->Post([this, last = std::move(last)] {
+    broker_.EndTerm(last);
+    MutexLock lock(mu_);
+    --ends_under_way_;
+    term_ended_.NotifyAll();
+  });
+}
+
+void BrokerServer::Reassure() {
+  MutexLock lock(mu_);
+  if (!leads_ && term_ != 0 && ++handing_over_for_ > kHandOverPatience / kReassureEvery) {
+    EndTermLocked(0);
+  }
+  for (Stream* stream : streams_) {
+    if (stream->welcome()) stream->Tell({});
+  }
 }
 
 std::unique_ptr<net::Handler> BrokerServer::Open(std::shared_ptr<net::Connection> connection) {
@@ -154,10 +197,7 @@ std::unique_ptr<net::Handler> BrokerServer::Open(std::shared_ptr<net::Connection
 
 void BrokerServer::Stream::OnClosed(const absl::Status&) {
   if (welcome_) {
-    server_.thread_->Post([&server = server_, feed = feed_] {
-      server.broker_.Close(feed->entry);
-      server.has_feeds_ = server.broker_.has_feeds();
-    });
+    server_.thread_->Post([&server = server_, feed = feed_] { server.broker_.Close(feed->entry); });
   }
   MutexLock lock(server_.mu_);
   auto& streams = server_.streams_;
@@ -194,14 +234,16 @@ void BrokerServer::NotePublished() {
 }
 
 void BrokerServer::Publish(std::vector<pubsubpb::Message> messages, uint64_t dropped) {
-  dropped_.Increment(static_cast<double>(dropped));
-  const size_t bytes = BytesOf(messages);
+  size_t bytes = BytesOf(messages);
   if (logged_bytes_.load() + bytes > kMaxLoggedBytes) {
-    return dropped_.Increment(static_cast<double>(messages.size()));
+    dropped += std::exchange(messages, {}).size();
+    bytes = 0;
   }
+  dropped_.Increment(static_cast<double>(dropped));
   logged_bytes_ += bytes;
-  thread_->Post([this, bytes, messages = std::move(messages)] {
+  thread_->Post([this, bytes, dropped, messages = std::move(messages)] {
     broker_.Publish(messages);
+    if (dropped > 0) broker_.NoteGap();
     NotePublished();
     logged_bytes_ -= bytes;
   });

@@ -28,7 +28,6 @@ class BrokerServer {
   struct Member {
     std::string cluster_id;
     uint64_t gid = 0;
-    std::function<bool()> leads;
     std::function<std::string()> leader_address;  // empty: unknown, or this one leads
   };
 
@@ -40,18 +39,24 @@ class BrokerServer {
 
   // Until then streams are refused with UNAVAILABLE.
   void Attach(Member member);
-  // Ends all streams; `member` is not used any more. Not from the loop.
+  // Ends all streams, after a hand-over that is under way; `member` is not used any more. Not from
+  // the loop.
   void Detach();
-  // Leadership changed: if it was lost, streams are told where it went.
-  void AnnounceLeader();
+
+  // The member leads in `term` from now on; 0: in none. A member that stops leading still publishes
+  // the entries of its term, until NoteApplied tells of a later one. Then it hands its feeds over.
+  void SetLeading(uint64_t term);
+  // The member has passed to Publish all messages of entries before `term`.
+  void NoteApplied(uint64_t term);
+  // The term whose messages it publishes; 0: none.
+  uint64_t term() const { return term_.load(std::memory_order_relaxed); }
+  std::string subscribers() const { return broker_.subscribers(); }
 
   // A proxy's new connection, on the loop; for net::Listener.
   std::unique_ptr<net::Handler> Open(std::shared_ptr<net::Connection> connection);
 
-  // Whether a message has any chance of a taker; cheap.
-  bool has_feeds() const { return has_feeds_.load(std::memory_order_relaxed); }
   // Messages of executed log entries, in their order. Never blocks; drops what is over
-  // kMaxLoggedBytes. `dropped`: how many were dropped before.
+  // kMaxLoggedBytes, and tells the feeds. `dropped`: how many were dropped before.
   void Publish(std::vector<pubsubpb::Message> messages, uint64_t dropped = 0);
 
  private:
@@ -59,8 +64,11 @@ class BrokerServer {
   struct Feed;
 
   absl::Status Check(const pubsubpb::Hello& hello) const;
-  // None: this member leads.
-  std::optional<pubsubpb::BrokerFrame> Redirection() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  pubsubpb::BrokerFrame RedirectionLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // `next_term` is 0 if messages of this term may be missing.
+  void EndTermLocked(uint64_t next_term) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // On the loop, so that signs of life never wait behind the broker's work.
+  void Reassure();
 
   // --- On the broker's thread.
   void Send(Feed& feed, const pubsubpb::BrokerFrame& frame);
@@ -74,12 +82,17 @@ class BrokerServer {
   mutable Mutex mu_;
   std::optional<Member> member_ ABSL_GUARDED_BY(mu_);
   std::vector<Stream*> streams_ ABSL_GUARDED_BY(mu_);
-  std::atomic<bool> has_feeds_ = false;
+  std::atomic<uint64_t> term_ = 0;  // changes under mu_
+  bool leads_ ABSL_GUARDED_BY(mu_) = false;
+  int handing_over_for_ ABSL_GUARDED_BY(mu_) = 0;  // calls of Reassure
+  int ends_under_way_ ABSL_GUARDED_BY(mu_) = 0;    // that the broker's thread has yet to send
+  CondVar term_ended_;
   std::atomic<size_t> logged_bytes_ = 0;  // waiting for the broker
   Broker broker_;                         // its thread's
   uint64_t counted_ = 0;                  // its thread's: messages in `published_`
   // Last: tasks use all of the above.
   std::unique_ptr<Executor> thread_;
+  std::unique_ptr<Periodic> tick_;
   std::unique_ptr<Periodic> reassure_;
 };
 

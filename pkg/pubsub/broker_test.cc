@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 
 #include "pkg/pubsub/limits.h"
 
@@ -19,10 +20,12 @@ using ::testing::UnorderedElementsAre;
 class LocalProxy {
  public:
   explicit LocalProxy(Broker& broker) : broker_(broker) {
-    feed_ = broker.Open([this](const pubsubpb::BrokerFrame& frame) {
-      ++frames;
-      for (const pubsubpb::Event& event : frame.events()) Note(event);
-    });
+    feed_ = broker.Open(
+        [this](const pubsubpb::BrokerFrame& frame) {
+          ++frames;
+          for (const pubsubpb::Event& event : frame.events()) Note(event);
+        },
+        /*confirms=*/true);
   }
 
   void Subscribe(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers = 1) {
@@ -53,6 +56,20 @@ class LocalProxy {
     broker_.Handle(*feed_, frame);
     return answer_;
   }
+  void Send(const std::function<void(FeedFrame&)>& fill) {
+    FeedFrame frame;
+    fill(frame);
+    broker_.Handle(*feed_, frame);
+  }
+  void PublishBehindFence(const std::string& channel) {
+    Send([&channel](FeedFrame& frame) {
+      frame.add_requests()->set_fence(true);
+      frame.mutable_requests(0)->mutable_publish()->set_channel(channel);
+    });
+  }
+  void Confirm() {
+    Send([this](FeedFrame& frame) { frame.set_confirmed(asked_); });
+  }
   void Leave() { broker_.Close(feed_); }
 
   // What came since the last time.
@@ -64,6 +81,10 @@ class LocalProxy {
   void Note(const pubsubpb::Event& event) {
     if (event.has_message()) {
       notes_.push_back(event.message().channel() + "=" + event.message().payload().substr(0, 20));
+    } else if (event.gap()) {
+      notes_.emplace_back("gap");
+    } else if (event.confirm() != 0) {
+      asked_ = event.confirm();
     } else if (event.has_answer()) {
       answer_ = event.answer();
     } else if (event.kind_case() == pubsubpb::Event::kReceivers) {
@@ -76,6 +97,7 @@ class LocalProxy {
   Broker& broker_;
   Broker::Feed* feed_;
   uint64_t change_ = 0;
+  uint64_t asked_ = 0;
   std::vector<std::string> notes_;
   pubsubpb::Answer answer_;
 };
@@ -167,6 +189,53 @@ TEST_F(BrokerTest, LargeMessagesGoInFramesOfTheirOwn) {
   broker_.Publish(messages);
   EXPECT_EQ(a_.frames - before, 3);
   EXPECT_EQ(a_.Take().size(), 3);
+}
+
+TEST_F(BrokerTest, AFenceWaitsUntilOtherProxiesHaveTheMessages) {
+  b_.Subscribe(pubsubpb::CHANNEL, "c");
+  a_.PublishBehindFence("c");
+  a_.Publish("other", "x");
+  EXPECT_THAT(a_.Take(), IsEmpty());
+  b_.Confirm();
+  EXPECT_THAT(a_.Take(), ElementsAre("1 receivers", "0 receivers"));
+  a_.PublishBehindFence("other");
+  EXPECT_THAT(a_.Take(), ElementsAre("0 receivers"));
+}
+
+TEST_F(BrokerTest, AProxyThatDoesNotConfirmHoldsUpOthersOnlyOnce) {
+  b_.Subscribe(pubsubpb::CHANNEL, "c");
+  a_.PublishBehindFence("c");
+  broker_.Tick();
+  EXPECT_THAT(a_.Take(), IsEmpty());
+  broker_.Tick();
+  a_.PublishBehindFence("c");
+  EXPECT_THAT(a_.Take(), ElementsAre("1 receivers", "1 receivers"));
+}
+
+TEST_F(BrokerTest, AProxyThatResumesGetsTheTermsMessagesOnce) {
+  broker_.StartTerm();
+  a_.Publish("c", "1");
+  a_.Publish("unwanted", "x");
+  b_.Send([](FeedFrame& frame) {
+    frame.set_paused(true);
+    frame.add_interests()->set_name("c");
+    frame.mutable_interests(0)->set_subscribers(1);
+  });
+  a_.Publish("c", "2");
+  b_.Send([](FeedFrame& frame) { frame.set_resume(true); });
+  a_.Publish("c", "3");
+  EXPECT_THAT(b_.Take(), ElementsAre("c=1", "c=2", "c=3"));
+  for (int i = 0; i <= kBacklogTime / kReassureEvery; ++i) broker_.Tick();
+  b_.Send([](FeedFrame& frame) { frame.set_resume(true); });
+  EXPECT_THAT(b_.Take(), ElementsAre("gap"));
+}
+
+TEST_F(BrokerTest, AMemberThatLeadsNoMoreLeavesRequestsToTheNext) {
+  b_.Subscribe(pubsubpb::CHANNEL, "c");
+  broker_.StopRequests();
+  a_.Publish("c", "1");
+  EXPECT_THAT(a_.Take(), IsEmpty());
+  EXPECT_THAT(b_.Take(), IsEmpty());
 }
 
 }  // namespace

@@ -42,6 +42,7 @@ void Feed::SetCatalog(const shard::SlotTable& table) {
     group.leaving = true;
     group.left_at = clock_.Monotonic();
   }
+  NoteAwaited();
   DropLeft();
   PlaceHeld();
   AnswerWaiters();
@@ -124,12 +125,22 @@ void Feed::AnswerWaiters() {
     if (upgrading == 0 && waiter.change > known && waiter.deadline > now) return;
     OnHappening(Outcome{.ticket = waiter.ticket, .upgrading = upgrading});
     waiters_.pop_front();
+    if (upgrading == 0 && !std::exchange(confirmed_any_, true)) NoteAwaited();
+  }
+}
+
+void Feed::NoteAwaited() {
+  for (const auto& [gid, group] : groups_) {
+    if (confirmed_any_ && group.serves) group.feed->NoteAwaited();
   }
 }
 
 // --- Messages and queries.
 
 void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request) {
+  if (IsBareFence(request)) return SubmitFence(ticket, gid);
+  // The publisher's next message may come from a script at another group.
+  request.set_fence(request.has_publish() && groups_.size() > 1);
   size_t bytes = held_bytes_;
   for (const auto& [_, group] : groups_) bytes += group.feed->bytes();
   if (bytes > 0 && bytes + request.ByteSizeLong() > kMaxPublishingBytes) {
@@ -138,6 +149,16 @@ void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request)
         .error = "TIMEOUT too many messages of this proxy wait to be published; this one was not"});
   }
   Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
+}
+
+// An acknowledged write waits for it, so it never waits for a leader.
+void Feed::SubmitFence(const Ticket& ticket, uint64_t gid) {
+  const auto group = groups_.find(gid);
+  if (group == groups_.end() || !group->second.feed->has_leader()) {
+    return OnHappening(Outcome{.ticket = ticket});
+  }
+  group->second.feed->Submit(ticket, BareFence());
+  FlushSoon();
 }
 
 GroupFeed* Feed::AnyGroup() {

@@ -50,7 +50,7 @@ class Feed final : private GroupFeed::Owner {
   // kSubscribePatience. An error: they must be taken back.
   void Subscribe(const Ticket& ticket, const Changes& changes);
   // Messages with the same `gid` are published in order: at that group, or always at the same other
-  // one if it leaves or is not known. A query goes to any group.
+  // one if it leaves or is not known. A query goes to any group, and a BareFence to `gid`.
   void Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request);
 
  private:
@@ -85,11 +85,14 @@ class Feed final : private GroupFeed::Owner {
   GroupFeed* AnyGroup();
   // The group that takes the messages for `gid`; null: they have to wait.
   GroupFeed* BrokerOf(uint64_t gid);
+  void SubmitFence(const Ticket& ticket, uint64_t gid);
   void Place(Held held);
   void PlaceHeld();
   void ExpireHeld();
   void Count(size_t receiver, const Change& change);
   void AnswerWaiters();
+  // Some subscription is confirmed, so the groups with slots should have been heard.
+  void NoteAwaited();
   void FlushSoon();
   void Flush();
   void Tick();
@@ -112,6 +115,7 @@ class Feed final : private GroupFeed::Owner {
   std::deque<Held> held_;
   std::set<uint64_t> held_gids_;  // later messages for these wait, too
   size_t held_bytes_ = 0;
+  bool confirmed_any_ = false;  // subscription
   bool retry_posted_ = false;
   std::vector<std::vector<Happening>> happenings_;  // by receiver, to be delivered
   bool flush_posted_ = false;

@@ -35,6 +35,8 @@ class Stream final : public BrokerLink {
       interests.push_back(interest.name() + ":" + std::to_string(interest.subscribers()));
     }
     if (frame.change() != 0) change = frame.change();
+    resumed |= frame.resume();
+    confirmed = std::max(confirmed, frame.confirmed());
     for (const pubsubpb::Request& request : frame.requests()) {
       requests.push_back(request.has_query() ? "query" : request.publish().payload());
     }
@@ -47,8 +49,11 @@ class Stream final : public BrokerLink {
     fill(*frame);
     handler.OnFrame(std::move(frame));
   }
-  void Lead() {
-    Say([](auto&) {});
+  void Lead(uint64_t term = 0) {
+    Say([term](auto& frame) { frame.set_term(term); });
+  }
+  void HandOver(uint64_t next_term) {
+    Say([next_term](auto& frame) { frame.mutable_not_leading()->set_next_term(next_term); });
   }
   void Redirect(const std::string& leader) {
     Say([&](auto& frame) { frame.mutable_not_leading()->set_leader_address(leader); });
@@ -66,6 +71,8 @@ class Stream final : public BrokerLink {
   std::vector<std::string> interests;
   std::vector<std::string> requests;
   uint64_t change = 0;
+  uint64_t confirmed = 0;
+  bool resumed = false;
 
  private:
   std::vector<Stream*>& open_;
@@ -78,6 +85,10 @@ class Thread final : public Receiver {
     for (const Happening& happening : happenings) {
       if (const auto* message = std::get_if<MessageRef>(&happening)) {
         notes.push_back((*message)->channel() + "=" + (*message)->payload());
+        continue;
+      }
+      if (std::holds_alternative<Gap>(happening)) {
+        notes.emplace_back("gap");
         continue;
       }
       const Outcome& outcome = std::get<Outcome>(happening);
@@ -384,6 +395,66 @@ TEST_F(FeedTest, AnswersAndMessagesOfAGroupThatJustLeftStillArrive) {
   EXPECT_THAT(thread_.Take(), ElementsAre("2: 0", "c=", "1: 1"));
   Run(kLinger + milliseconds(100));
   EXPECT_EQ(open_.size(), 1u);
+}
+
+class FeedGapTest : public FeedTest {
+ protected:
+  FeedGapTest() {
+    To().Lead(1);
+    Subscribe(1, "c");
+    To().KnowAll();
+    Run();
+    thread_.Take();
+  }
+  std::vector<std::string> Heard() {
+    Run();
+    return thread_.Take();
+  }
+};
+
+TEST_F(FeedGapTest, AHandOverLosesNoMessageAndNoRequest) {
+  Publish(2, "unanswered");
+  To().HandOver(2);
+  To().Lead(2);
+  EXPECT_TRUE(To().resumed);
+  EXPECT_THAT(To().requests, ElementsAre("unanswered"));
+  EXPECT_THAT(Heard(), IsEmpty());
+}
+
+TEST_F(FeedGapTest, AnyOtherChangeIsAGapOnceTheNextLeaderIsFound) {
+  To().handler.OnClosed(absl::UnavailableError("killed"));
+  EXPECT_THAT(Heard(), IsEmpty());
+  To().Lead(2);
+  EXPECT_THAT(Heard(), ElementsAre("gap"));
+  To().HandOver(3);
+  To().Lead(4);
+  EXPECT_THAT(Heard(), ElementsAre("gap")) << "it has missed a term";
+  To().Say([](auto& frame) { frame.add_events()->set_gap(true); });
+  EXPECT_THAT(Heard(), ElementsAre("gap"));
+}
+
+TEST_F(FeedGapTest, ALongTimeWithoutALeaderIsAGap) {
+  Run(kLeaderSilence + 3 * kGapPatience);
+  EXPECT_THAT(Heard(), ElementsAre("gap"));
+}
+
+TEST_F(FeedGapTest, ANewGroupIsAGapOnlyIfItHadSlotsBeforeItWasHeard) {
+  SetGroups(1, catalog::Group::JOINED);
+  To(2).Lead(1);
+  SetGroups(3);
+  EXPECT_THAT(Heard(), IsEmpty());
+  To(3).Lead(1);
+  EXPECT_THAT(Heard(), ElementsAre("gap"));
+}
+
+TEST_F(FeedGapTest, ConfirmsAtOnceAndAFenceNeverWaitsForALeader) {
+  To().Say([](auto& frame) { frame.add_events()->set_confirm(5); });
+  EXPECT_EQ(To().confirmed, 5);
+  feed_.Submit({0, 1, 2}, 1, BareFence());
+  EXPECT_THAT(Heard(), IsEmpty());
+  To().HandOver(2);
+  feed_.Submit({0, 1, 3}, 1, BareFence());
+  EXPECT_THAT(Heard(), ElementsAre("2: 0", "3: 0"));
 }
 
 }  // namespace

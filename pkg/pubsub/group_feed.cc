@@ -33,9 +33,9 @@ void GroupFeed::SetMembers(std::vector<std::string> members, const std::string& 
 
 // --- Finding the leader.
 
-void GroupFeed::Leave(std::string_view hint) {
+void GroupFeed::Leave(std::string_view hint, uint64_t next_term) {
   const std::string next(hint);  // it may point into what DropLink destroys
-  DropLink();
+  DropLink(next_term);
   const Clock::Duration pause = search_.Failed(next);
   const bool asked_all = pause > Clock::Duration::zero();
   if (asked_all) SetUpgrading(std::exchange(met_old_release_, false));
@@ -57,9 +57,14 @@ void GroupFeed::Connect() {
   link_ = parts_.links.Connect(gid_, address, *this);
 }
 
-void GroupFeed::DropLink() {
+void GroupFeed::DropLink(uint64_t next_term) {
   link_.reset();
-  if (std::exchange(has_leader_, false)) led_at_ = parts_.clock.Monotonic();
+  if (std::exchange(has_leader_, false)) {
+    led_at_ = parts_.clock.Monotonic();
+    resume_term_ = next_term;
+    missed_ = true;
+    told_of_gap_ = false;
+  }
   known_ = told_ = 0;
   frame_.Clear();
   frame_bytes_ = 0;
@@ -67,7 +72,9 @@ void GroupFeed::DropLink() {
   // Asking twice does no harm; publishing twice would.
   while (!sent.empty()) {
     Pending& last = sent.back();
-    if (!last.done && last.request.has_query()) {
+    if (IsBareFence(last.request)) {
+      End(last, {.ticket = last.ticket});
+    } else if (!last.done && (last.request.has_query() || next_term != 0)) {
       waiting_.push_front(std::move(last));
     } else {
       Fail(last, fmt::format("UNKNOWN the connection to the leader of shard group {} broke; the "
@@ -78,13 +85,19 @@ void GroupFeed::DropLink() {
   }
 }
 
-void GroupFeed::Confirm() {
+void GroupFeed::Confirm(uint64_t term) {
   if (has_leader_) return;
-  has_leader_ = true;
+  has_leader_ = had_leader_ = true;
+  resuming_ = term != 0 && term == resume_term_;
+  if (std::exchange(missed_, false) && !resuming_) parts_.owner.OnHappening(Gap());
   met_old_release_ = false;
   search_.Found();
   SetUpgrading(false);
   parts_.owner.OnLeader(*this);
+  if (std::exchange(resuming_, false)) {
+    frame_bytes_ += kItemBytes;
+    frame_.set_resume(true);
+  }
   std::deque<Pending> waiting = std::exchange(waiting_, {});
   for (Pending& pending : waiting) Send(std::move(pending));
   SendFrame();
@@ -107,9 +120,12 @@ void GroupFeed::OnClosed(const absl::Status& why) {
 
 void GroupFeed::OnFrame(std::shared_ptr<const pubsubpb::BrokerFrame> frame) {
   heard_at_ = parts_.clock.Monotonic();
-  if (frame->has_not_leading()) return Leave(frame->not_leading().leader_address());
-  Confirm();
+  if (frame->has_not_leading()) {
+    return Leave(frame->not_leading().leader_address(), frame->not_leading().next_term());
+  }
+  Confirm(frame->term());
   for (const pubsubpb::Event& event : frame->events()) OnEvent(frame, event);
+  if (frame_.confirmed() != 0) SendFrame();
 }
 
 void GroupFeed::OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& frame,
@@ -120,6 +136,11 @@ void GroupFeed::OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& fram
   if (event.kind_case() == pubsubpb::Event::kChange) {
     known_ = event.change();
     return parts_.owner.OnProgress();
+  }
+  if (event.gap()) return parts_.owner.OnHappening(Gap());
+  if (event.confirm() != 0) {
+    AddBytes(0);
+    return frame_.set_confirmed(event.confirm());
   }
   const bool answers = event.has_answer() || event.kind_case() == pubsubpb::Event::kReceivers;
   if (!answers || sent_.empty()) return;  // of a later release
@@ -141,9 +162,10 @@ void GroupFeed::AddInterest(pubsubpb::Kind kind, const std::string& name, uint32
 }
 
 void GroupFeed::Submit(const Ticket& ticket, pubsubpb::Request request) {
+  const size_t bytes = request.ByteSizeLong() + kItemBytes;
   Pending pending{.ticket = ticket,
                   .deadline = parts_.clock.Monotonic() + deadline_,
-                  .bytes = request.ByteSizeLong() + kItemBytes,
+                  .bytes = bytes,
                   .request = std::move(request)};
   bytes_ += pending.bytes;
   if (has_leader_) return Send(std::move(pending));
@@ -153,12 +175,7 @@ void GroupFeed::Submit(const Ticket& ticket, pubsubpb::Request request) {
 
 void GroupFeed::Send(Pending pending) {
   AddBytes(pending.bytes);
-  pubsubpb::Request& request = *frame_.add_requests();
-  if (pending.request.has_query()) {
-    request = pending.request;
-  } else {
-    request.Swap(&pending.request);
-  }
+  *frame_.add_requests() = pending.request;  // it may go to the next leader, too
   sent_.push_back(std::move(pending));
 }
 
@@ -169,6 +186,7 @@ void GroupFeed::AddBytes(size_t bytes) {
 
 void GroupFeed::SendFrame() {
   if (frame_bytes_ == 0) return;
+  frame_.set_paused(resuming_);
   link_->Send(frame_);
   frame_ = pubsubpb::FeedFrame();
   frame_bytes_ = 0;
@@ -185,7 +203,7 @@ void GroupFeed::Flush(uint64_t change) {
 }
 
 void GroupFeed::Close() {
-  DropLink();
+  DropLink(0);
   for (Pending& pending : std::exchange(waiting_, {})) {
     Fail(pending, fmt::format("TIMEOUT shard group {} has left; nothing was published", gid_));
   }
@@ -199,6 +217,9 @@ void GroupFeed::Tick() {
       sent_,
       "UNKNOWN no answer from shard group {} within {:g} s; the message may or may not have been "
       "published");
+  if (had_leader_ && LeaderlessFor(kGapPatience) && !std::exchange(told_of_gap_, true)) {
+    parts_.owner.OnHappening(Gap());
+  }
   if (link_ == nullptr) return;
   const Clock::Duration patience = has_leader_ ? kLeaderSilence : kProbeTimeout;
   if (parts_.clock.Monotonic() - heard_at_ > patience) Leave({});

@@ -66,6 +66,9 @@ class GroupFeed final : private BrokerLinkHandler {
     return !has_leader_ && parts_.clock.Monotonic() >= led_at_ + span;
   }
 
+  // Subscribers count on this group's messages. Until its first leader is found, they miss them.
+  void NoteAwaited() { missed_ |= !had_leader_; }
+
   // For a leader that is there; Flush sends it.
   void AddInterest(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers);
   // Waits for a leader if there is none. Its outcome is a happening, later or now.
@@ -82,21 +85,22 @@ class GroupFeed final : private BrokerLinkHandler {
     Ticket ticket;
     Clock::Duration deadline;
     size_t bytes;
-    pubsubpb::Request request;  // of what was sent only queries, which may be asked again
-    bool done = false;          // it has its outcome; its answer is still to come
+    pubsubpb::Request request;
+    bool done = false;  // it has its outcome; its answer is still to come
   };
 
   void OnFrame(std::shared_ptr<const pubsubpb::BrokerFrame> frame) override;
   void OnClosed(const absl::Status& why) override;
   void OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& frame,
                const pubsubpb::Event& event);
-  void Confirm();
-  // The member does not lead, or is gone: on to the next one.
-  void Leave(std::string_view hint);
+  // The member leads in `term`, which is 0 for an earlier release.
+  void Confirm(uint64_t term);
+  // The member does not lead, or is gone: on to the next one. `next_term` is that of NotLeading.
+  void Leave(std::string_view hint, uint64_t next_term = 0);
   // To the next member, after a pause.
   void Seek(Clock::Duration pause);
   void Connect();
-  void DropLink();
+  void DropLink(uint64_t next_term);
   void SetUpgrading(bool upgrading);
   void Send(Pending pending);
   void SendFrame();
@@ -115,6 +119,11 @@ class GroupFeed final : private BrokerLinkHandler {
   std::unique_ptr<BrokerLink> link_;
   bool seeking_ = false;  // Connect is due
   bool has_leader_ = false;
+  bool had_leader_ = false;
+  bool missed_ = false;       // the next leader is found after a gap
+  bool told_of_gap_ = false;  // while it looks for that leader
+  uint64_t resume_term_ = 0;  // the last leader has sent all messages before this term
+  bool resuming_ = false;     // interests are being sent, and messages have to wait for all of them
   bool upgrading_ = false;
   bool met_old_release_ = false;  // in this round of members
   uint64_t known_ = 0;

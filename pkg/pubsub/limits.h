@@ -19,6 +19,9 @@ inline constexpr size_t kMaxPublishingBytes = 256 << 20;
 inline constexpr size_t kMaxFeedBytes = 512 << 20;
 // Messages of executed log entries that the broker has not handled yet.
 inline constexpr size_t kMaxLoggedBytes = 256 << 20;
+// A new leader keeps its first messages for proxies that are still on their way to it.
+inline constexpr size_t kMaxBacklogBytes = 16 << 20;
+inline constexpr std::chrono::milliseconds kBacklogTime{10'000};
 // Frames are closed when they are larger; one with a large message is.
 inline constexpr size_t kFrameBytes = 1 << 20;
 // Of the names in one answer.
@@ -27,6 +30,10 @@ inline constexpr size_t kMaxAnswerBytes = 32 << 20;
 // A leader says that it is there; a proxy looks for another one when it hears nothing.
 inline constexpr std::chrono::milliseconds kReassureEvery{500};
 inline constexpr std::chrono::milliseconds kLeaderSilence{2500};
+// A member that stops leading waits this long for the first entry of the next term.
+inline constexpr std::chrono::milliseconds kHandOverPatience{1000};
+// Subscribers are told of a gap when the next leader is found, and after this long without one.
+inline constexpr std::chrono::milliseconds kGapPatience{10'000};
 // A subscription counts when every shard group knows it. One that has no leader is not waited for
 // any longer: it learns it later.
 inline constexpr std::chrono::milliseconds kSubscribePatience{2000};

@@ -30,7 +30,9 @@ struct Outcome {
 
 // Shared with the frame that brought it, and with other threads.
 using MessageRef = std::shared_ptr<const pubsubpb::Message>;
-using Happening = std::variant<MessageRef, Outcome>;
+// Subscribers may have missed messages.
+struct Gap {};
+using Happening = std::variant<MessageRef, Outcome, Gap>;
 
 // One more, or one less, client of a receiver subscribes to a name.
 struct Change {
@@ -40,6 +42,17 @@ struct Change {
 };
 // Shared by the client's thread, which may take them back, and the feed.
 using Changes = std::shared_ptr<const std::vector<Change>>;
+
+// A request that asks nothing. It is answered when all proxies have what its group has published.
+inline pubsubpb::Request BareFence() {
+  pubsubpb::Request request;
+  request.mutable_query()->set_about(pubsubpb::Query::COUNT);  // earlier releases know that
+  request.set_fence(true);
+  return request;
+}
+inline bool IsBareFence(const pubsubpb::Request& request) {
+  return request.fence() && request.has_query();
+}
 
 // Where receivers take what they want of the cluster. Thread-safe.
 class Uplink {

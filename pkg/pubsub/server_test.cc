@@ -10,7 +10,6 @@
 namespace kdb::pubsub {
 namespace {
 
-using ::testing::Each;
 using ::testing::ElementsAre;
 
 // One member of group 1.
@@ -21,15 +20,11 @@ class Server {
     listener_ = *net::Listener::Start(
         loop_,
         {.address = "127.0.0.1:0", .services = {{net::Service::kPubsub, accept}}, .others = {}});
-    broker.Attach({.cluster_id = "c1",
-                   .gid = 1,
-                   .leads = [this] { return leads.load(); },
-                   .leader_address = [this] { return leader; }});
+    broker.Attach({.cluster_id = "c1", .gid = 1, .leader_address = [this] { return leader; }});
   }
   ~Server() { broker.Detach(); }
   std::string address() const { return "127.0.0.1:" + std::to_string(listener_->port()); }
 
-  std::atomic<bool> leads = false;
   std::string leader;  // before its first proxy comes
 
  private:
@@ -68,6 +63,8 @@ class Proxy final : public Receiver {
     for (const Happening& happening : happenings) {
       if (const auto* message = std::get_if<MessageRef>(&happening)) {
         notes_.push_back((*message)->payload());
+      } else if (std::holds_alternative<Gap>(happening)) {
+        notes_.emplace_back("gap");
       } else {
         const Outcome& outcome = std::get<Outcome>(happening);
         notes_.push_back(outcome.error.empty() ? std::to_string(outcome.receivers) : outcome.error);
@@ -100,9 +97,16 @@ class Proxy final : public Receiver {
   std::vector<std::string> notes_ ABSL_GUARDED_BY(mu_);
 };
 
-TEST(PubsubServerTest, MessagesGoFromProxyToProxyAlsoAfterAFailOver) {
+std::vector<pubsubpb::Message> Logged(const std::string& payload) {
+  std::vector<pubsubpb::Message> messages(1);
+  messages[0].set_channel("c");
+  messages[0].set_payload(payload);
+  return messages;
+}
+
+TEST(PubsubServerTest, MessagesGoFromProxyToProxyAndAHandOverLosesNone) {
   Server one, two;
-  two.leads = true;
+  two.broker.SetLeading(1);
   one.leader = two.address();
   Proxy subscriber({one.address(), two.address()}), publisher({one.address(), two.address()});
   subscriber.Subscribe("c");
@@ -111,32 +115,29 @@ TEST(PubsubServerTest, MessagesGoFromProxyToProxyAlsoAfterAFailOver) {
   EXPECT_THAT(publisher.Take(1), ElementsAre("1"));
   EXPECT_THAT(subscriber.Take(1), ElementsAre("first"));
 
-  one.leads = true;
-  two.leads = false;
-  two.broker.AnnounceLeader();
-  // The subscriber's proxy may come later than the publisher's.
-  std::string receivers = "0";
-  while (receivers != "1") {
-    publisher.Publish("second");
-    receivers = publisher.Take(1)[0];
-  }
-  // The old leader may have delivered one whose outcome was unknown.
-  EXPECT_THAT(subscriber.Take(1), Each("second"));
+  two.broker.SetLeading(0);
+  one.broker.SetLeading(2);
+  one.broker.Publish(Logged("of the new term"));
+  two.broker.Publish(Logged("of the old term"));
+  publisher.Publish("last");
+  two.broker.NoteApplied(2);
+  EXPECT_THAT(subscriber.Take(3), ElementsAre("of the old term", "of the new term", "last"));
 }
 
 TEST(PubsubServerTest, MessagesOfTheLogGoToSubscribers) {
   Server server;
-  server.leads = true;
+  server.broker.SetLeading(1);
   Proxy subscriber({server.address()});
   subscriber.Subscribe("c");
   subscriber.Take(1);
-  EXPECT_TRUE(server.broker.has_feeds());
   std::vector<pubsubpb::Message> messages(2);
   messages[0].set_channel("d");
   messages[1].set_channel("c");
   messages[1].set_payload("x");
   server.broker.Publish(std::move(messages));
   EXPECT_THAT(subscriber.Take(1), ElementsAre("x"));
+  server.broker.Publish({}, /*dropped=*/1);
+  EXPECT_THAT(subscriber.Take(1), ElementsAre("gap"));
 }
 
 }  // namespace

@@ -98,7 +98,7 @@ void CheckExpiry(const Expiry& expiry, std::string_view command) {
 constexpr size_t kMaxValueBytes = 1 << 16;
 
 void CheckBitField(const Args& args) {
-  const auto steps = ParseBitField(args, kMaxValueBytes);
+  const auto steps = ParseBitField(args, kMaxValueBytes, kMaxValueBytes);
   if (!Accepts(steps)) return;
   for (const BitFieldStep& step : *steps) {
     KDB_CHECK(step.width >= 1 && step.width <= 64 && step.offset / 8 < kMaxValueBytes);

@@ -73,6 +73,9 @@ inline constexpr Command kKdbSetEvents{.name = "kdb.setevents",
 // The apply level that brings moves (design 5).
 inline constexpr uint32_t kMoveLevel = 3;
 
+// The apply level that brings budgets for log entries and transactions (pkg/kv/FORMAT.md).
+inline constexpr uint32_t kBudgetLevel = 4;
+
 // Both bring slots into a group, and their argument is a wire::Import. A group without room refuses
 // kdb.import. It takes kdb.own all the same, because nobody serves those slots meanwhile.
 inline constexpr Command kKdbImport{.name = "kdb.import",

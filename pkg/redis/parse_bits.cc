@@ -59,13 +59,14 @@ std::optional<Step::Kind> KindOf(std::string_view name) {
 }
 
 // Takes the step that begins at args[*i], and leaves *i behind it.
-absl::StatusOr<Step> TakeStep(ArgSpan args, size_t max_bytes, size_t* i) {
+absl::StatusOr<Step> TakeStep(ArgSpan args, size_t max_bytes, size_t max_read_bytes, size_t* i) {
   const std::optional<Step::Kind> kind = KindOf(args[*i]);
   const size_t size = kind == Step::Kind::kGet ? 3 : 4;
   if (!kind || args.size() - *i < size) return SyntaxError();
   Step step;
   step.kind = *kind;
   KDB_RETURN_IF_ERROR(ParseType(args[*i + 1], &step));
+  if (*kind == Step::Kind::kGet) max_bytes = max_read_bytes;
   KDB_RETURN_IF_ERROR(ParseOffset(args[*i + 2], max_bytes, &step));
   if (*kind != Step::Kind::kGet) {
     KDB_ASSIGN_OR_RETURN(step.operand, IntegerArgument(args[*i + 3]));
@@ -111,7 +112,8 @@ absl::StatusOr<BitRange> ParseBitPosRange(ArgSpan args) {
   return range;
 }
 
-absl::StatusOr<std::vector<BitFieldStep>> ParseBitField(ArgSpan args, size_t max_bytes) {
+absl::StatusOr<std::vector<BitFieldStep>> ParseBitField(ArgSpan args, size_t max_bytes,
+                                                        size_t max_read_bytes) {
   std::vector<Step> steps;
   Step::Overflow overflow = Step::Overflow::kWrap;
   for (size_t i = 2; i < args.size();) {
@@ -120,7 +122,7 @@ absl::StatusOr<std::vector<BitFieldStep>> ParseBitField(ArgSpan args, size_t max
       i += 2;
       continue;
     }
-    KDB_ASSIGN_OR_RETURN(Step step, TakeStep(args, max_bytes, &i));
+    KDB_ASSIGN_OR_RETURN(Step step, TakeStep(args, max_bytes, max_read_bytes, &i));
     step.overflow = overflow;
     steps.push_back(step);
   }

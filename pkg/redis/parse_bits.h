@@ -42,7 +42,9 @@ struct BitFieldStep {
   int64_t operand = 0;  // of kSet and kIncrBy
 };
 
-// `args` is the whole command, BITFIELD key ...
-absl::StatusOr<std::vector<BitFieldStep>> ParseBitField(ArgSpan args, size_t max_bytes);
+// `args` is the whole command, BITFIELD key ... Fields that are only read may lie within
+// `max_read_bytes`.
+absl::StatusOr<std::vector<BitFieldStep>> ParseBitField(ArgSpan args, size_t max_bytes,
+                                                        size_t max_read_bytes);
 
 }  // namespace kdb::redis

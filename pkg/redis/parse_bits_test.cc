@@ -30,7 +30,7 @@ TEST(ParseBitField, ReadsEveryStep) {
   const auto steps =
       ParseBitField(Args{"bitfield", "k", "get", "i8", "#2", "OVERFLOW", "sat", "SET", "u4", "7",
                          "-1", "overflow", "FAIL", "IncrBy", "i64", "0", "5"},
-                    100);
+                    100, 100);
   ASSERT_TRUE(steps.ok());
   ASSERT_EQ(steps->size(), 3u);
   EXPECT_EQ((*steps)[0].kind, Step::Kind::kGet);
@@ -45,11 +45,13 @@ TEST(ParseBitField, ReadsEveryStep) {
 
 // Redis lets the last field end behind the limit.
 TEST(ParseBitField, NothingIsWrittenBehindTheLimit) {
-  EXPECT_TRUE(ParseBitField(Args{"bitfield", "k", "GET", "u8", "79"}, 10).ok());
-  EXPECT_TRUE(ParseBitField(Args{"bitfield", "k", "SET", "u8", "72", "1"}, 10).ok());
-  EXPECT_EQ(TextOf(ParseBitField(Args{"bitfield", "k", "SET", "u8", "73", "1"}, 10)), kBadOffset);
-  EXPECT_EQ(TextOf(ParseBitField(Args{"bitfield", "k", "GET", "i64", "#288230376151711744"}, 10)),
+  EXPECT_TRUE(ParseBitField(Args{"bitfield", "k", "GET", "u8", "79"}, 10, 10).ok());
+  EXPECT_TRUE(ParseBitField(Args{"bitfield", "k", "SET", "u8", "72", "1"}, 10, 10).ok());
+  EXPECT_EQ(TextOf(ParseBitField(Args{"bitfield", "k", "SET", "u8", "73", "1"}, 10, 10)),
             kBadOffset);
+  EXPECT_EQ(
+      TextOf(ParseBitField(Args{"bitfield", "k", "GET", "i64", "#288230376151711744"}, 10, 10)),
+      kBadOffset);
 }
 
 }  // namespace

@@ -6,9 +6,10 @@
 
 namespace kdb::redis {
 
-// True for EVAL and EVALSHA, which may write keys that their arguments do not name.
-inline bool RunsScript(const Command& command) {
-  return command.may_write && (command.flags & kMovableKeys) != 0;
-}
+// True for EVAL, EVALSHA and their _RO forms, which may use keys that their arguments do not name.
+inline bool IsEval(const Command& command) { return (command.flags & kMovableKeys) != 0; }
+
+// True for those of them that may write.
+inline bool RunsScript(const Command& command) { return command.may_write && IsEval(command); }
 
 }  // namespace kdb::redis

@@ -41,8 +41,15 @@ void ReplyWriter::Error(std::string_view text) {
 void ReplyWriter::Integer(int64_t v) { Header(':', v); }
 
 void ReplyWriter::Bulk(std::string_view bytes) {
+  MakeRoom(bytes.size());
   Header('$', static_cast<int64_t>(bytes.size()));
   out_.append(bytes).append(kNewline);
+}
+
+void ReplyWriter::InsertArray(size_t begin, size_t n) {
+  std::string header;
+  ReplyWriter(version_, header).Array(n);
+  out_.insert(begin, header);
 }
 
 void ReplyWriter::Null() { out_.append(version_ == Version::kResp2 ? "$-1\r\n" : "_\r\n"); }

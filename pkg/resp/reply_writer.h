@@ -33,7 +33,12 @@ class ReplyWriter {
   void Map(size_t pairs);                                         // followed by 2n replies
   void Set(size_t n);
   void Push(size_t n);
-  void Raw(std::string_view encoded) { out_.append(encoded); }
+  void Raw(std::string_view encoded) {
+    MakeRoom(encoded.size());
+    out_.append(encoded);
+  }
+  // Makes an array of the `n` replies that were written since size() was `begin`.
+  void InsertArray(size_t begin, size_t n);
 
   // The length of the string so far; back to a length that it had, when what was begun cannot be
   // finished.
@@ -41,6 +46,16 @@ class ReplyWriter {
   void Rewind(size_t size) { out_.resize(size); }
 
  private:
+  // A string that grows is in memory twice for a moment. So a huge reply grows only once, to more
+  // than the largest one needs: the part that stays untouched costs no memory.
+  static constexpr size_t kHugeBytes = 24 << 20;
+  static constexpr size_t kRoomForHugeBytes = 192 << 20;
+
+  void MakeRoom(size_t bytes) {
+    if (out_.size() + bytes > kHugeBytes && out_.capacity() < kRoomForHugeBytes) {
+      out_.reserve(kRoomForHugeBytes);
+    }
+  }
   void Header(char type, int64_t n);
 
   Version version_;

@@ -9,7 +9,7 @@ namespace {
 
 bool Touches(const Lane& lane, const ShardOp& op) {
   if (lane.riding.empty()) return false;
-  if (op.slots.empty()) return true;
+  if (op.slots.empty() || op.has_script()) return true;
   return std::any_of(op.slots.begin(), op.slots.end(), [&lane](shard::Slot slot) {
     return std::find(lane.riding.begin(), lane.riding.end(), slot) != lane.riding.end();
   });

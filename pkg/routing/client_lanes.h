@@ -1,7 +1,8 @@
 // The rules that keep one client's commands in order at one shard group (design 4, "Order"):
 // - While it has ops in the log, its single-key reads ride the log behind them; other reads, and
 //   scripts that only read, wait.
-// - A write waits for its earlier reads that run outside the log.
+// - A write waits for its earlier reads that run outside the log, and for those of its slots that
+//   ride the log. A script may write any key, so it waits for all of them.
 // - A step of a write of many keys waits for all that is in the log.
 // - Reads outside the log overlap only within one read batch, which the shard answers from one
 //   state. If the shard refuses one of them, later ones on its slots are done again after it.
@@ -45,10 +46,11 @@ struct ClientState {
   uint32_t references = 0;
   bool gone = false;
   Clock::Duration deadline = ClientOrder::kNoDeadline;
-  uint32_t parked = 0;                        // ops in kParked
-  uint64_t first_parked = UINT64_MAX;         // no higher than the lowest number among them
-  uint64_t first_parked_script = UINT64_MAX;  // the same among those that have a script
-  absl::InlinedVector<Lane, 1> lanes;         // few: groups with commands in flight
+  uint32_t parked = 0;                         // ops in kParked
+  uint64_t first_parked = UINT64_MAX;          // no higher than the lowest number among them
+  uint64_t first_parked_barrier = UINT64_MAX;  // the same among those that are barriers
+  uint64_t last_turn = 0;  // the last of the router's deferrals in which its op used up an entry
+  absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
 
   Lane* Find(uint64_t gid);
   Lane& FindOrAdd(uint64_t gid);

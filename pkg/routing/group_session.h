@@ -102,6 +102,8 @@ class GroupSession final : private ShardLinkHandler {
   bool FormBatch();
   // `first`: for a batch before which none is unanswered.
   std::vector<OpPtr> NextOps(bool first);
+  // Puts the ops of clients that have used up an entry behind those of the others.
+  void TakeTurns();
   void Fill(WriteBatch& batch, std::vector<OpPtr> ops);
   void Encode(WriteBatch& batch, bool resume);
   void PlanResumes(WriteBatch& batch);
@@ -157,6 +159,7 @@ class GroupSession final : private ShardLinkHandler {
   uint64_t open_request_ = 0;
   bool opening_ = false;
   Clock::Duration open_asked_at_{};
+  bool deferring_ = false;             // the group has deferred an op, and all that follow it
   bool holding_ = false;               // HoldForResume
   std::array<bool, 2> backing_off_{};  // by Direction; busy: a timer will flush
   std::array<int, 2> refusals_{};      // in a row, by Direction

@@ -102,7 +102,11 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
     NoteSlots(std::span(lifts).subspan(i, 1), results[i].code);
     unserved[lifts[i]] = refused_[lifts[i]];
   }
-  bool held = false;  // behind a refused script the group refuses everything
+  for (size_t i = 1; i < ops.size(); ++i) {
+    if (results[lifts.size() + i].code == wire::ResultCode::kDeferred)
+      router_.NoteTurn(*ops[i - 1]);
+  }
+  bool held = false;  // behind a refused script or a deferred op the group refuses everything
   for (size_t i = 0; i < ops.size(); ++i) {
     const ShardOp& op = *ops[i];
     const wire::Result& result = results[lifts.size() + i];
@@ -113,11 +117,15 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
                   std::none_of(op.slots.begin(), op.slots.end(),
                                [&unserved](shard::Slot slot) { return unserved[slot]; })));
     NoteSlots(op.slots, result.code);
-    if (frozen && op.has_script()) {
+    const bool deferred = result.code == wire::ResultCode::kDeferred;
+    deferring_ |= deferred;
+    if (deferred || (frozen && op.has_script())) {
       refused_.set();
       held = true;
     }
-    if (blocked) {
+    if (blocked && deferring_) {
+      router_.OnDeferred(std::move(ops[i]), /*first=*/false);
+    } else if (blocked) {
       router_.OnBlocked(std::move(ops[i]));
     } else if (early && op.rides() && result.code == wire::ResultCode::kReply) {
       // An older read in that batch may have to be done again, and would see a later moment.
@@ -131,7 +139,7 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
 void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code) {
   const bool refused = code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
                        code == wire::ResultCode::kFrozen;
-  if (!refused && code != wire::ResultCode::kReply) return;
+  if (!refused && code != wire::ResultCode::kReply && code != wire::ResultCode::kPublished) return;
   for (shard::Slot slot : slots) refused_[slot] = refused;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/redis/internal_commands.h"
 #include "pkg/routing/group_session.h"
 #include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
@@ -66,6 +67,7 @@ bool GroupSession::FormBatch() {
 
 // Takes as many ops from the queue as fit into one batch.
 std::vector<OpPtr> GroupSession::NextOps(bool first) {
+  if (first && std::exchange(deferring_, false)) TakeTurns();
   const bool cannot_resume = !first && refused_.any();
   std::vector<OpPtr> ops;
   size_t bytes = 0, args = 0;
@@ -89,6 +91,14 @@ std::vector<OpPtr> GroupSession::NextOps(bool first) {
   return ops;
 }
 
+void GroupSession::TakeTurns() {
+  std::vector<OpPtr> ops = writes_.TakeInOrder();
+  auto turn = [](const OpPtr& op) { return op->client == nullptr ? 0 : op->client->last_turn; };
+  std::stable_sort(ops.begin(), ops.end(),
+                   [&turn](const OpPtr& a, const OpPtr& b) { return turn(a) < turn(b); });
+  for (OpPtr& op : ops) writes_.PushBack(std::move(op));
+}
+
 void GroupSession::Fill(WriteBatch& batch, std::vector<OpPtr> ops) {
   metrics_.write_batches.Increment();
   metrics_.ops_per_write_batch.Observe(static_cast<double>(ops.size()));
@@ -108,7 +118,7 @@ void GroupSession::Encode(WriteBatch& batch, bool resume) {
   for (shard::Slot slot : batch.lifts) encoder_.AddLift(slot);
   for (const OpPtr& op : batch.ops) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
-    encoder_.Add(*op, log_now, now, op->resumes);
+    encoder_.Add(*op, log_now, now, op->resumes, apply_level_ >= redis::kBudgetLevel);
   }
   wire::BatchHeader header;
   header.session = window_.session();

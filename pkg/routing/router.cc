@@ -68,6 +68,7 @@ void Router::Route(OpPtr op) {
   if (op->refused_by == gid || routes_.MustWait(*op)) return routes_.Park(std::move(op));
   op->refused_by = 0;
   op->probed = false;
+  op->deferred = false;
   op->gid = gid;
   Dispatch(std::move(op));
 }
@@ -142,6 +143,9 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
   if (op->probe) return OnProbed(std::move(op), result);
   const bool failed = result.code == wire::ResultCode::kFailed;
   switch (result.code) {
+    case wire::ResultCode::kPublished:
+      AnswerBehindFence(*op);
+      [[fallthrough]];
     case wire::ResultCode::kReply:
     case wire::ResultCode::kFailed:
       if (op->rides() && (failed || op->client->Find(op->gid)->IsOvertaken(*op))) {
@@ -166,7 +170,19 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kNotOwner:
     case wire::ResultCode::kFrozen:
       return OnRefused(std::move(op), result);
+    case wire::ResultCode::kDeferred:
+      return OnDeferred(std::move(op), /*first=*/true);
   }
+}
+
+void Router::AnswerBehindFence(ShardOp& op) {
+  if (!fence_ || !op.done || table_->catalog().groups_size() < 2) return;
+  op.done = [this, gid = op.gid, client = op.hold,
+             done = std::move(op.done)](std::string reply) mutable {
+    fence_(gid, [client, done = std::move(done), reply = std::move(reply)]() mutable {
+      if (client.get() == nullptr || !client->gone) done(std::move(reply));
+    });
+  };
 }
 
 void Router::OnOutcomeUnknown(OpPtr op) {

@@ -45,10 +45,11 @@ namespace kdb::routing {
 struct RouterOptions {
   std::chrono::milliseconds deadline{10000};  // of a command; beyond, it is answered
   size_t max_batch_ops = 512;
-  size_t max_batch_bytes = 256 << 10;  // or one op
-  int max_batches_in_flight = 2;       // per session; at most kv::kRepliesAlwaysKept
-  size_t max_queued_bytes = 64 << 20;  // over it the connections stop reading (see backlogged())
-  size_t max_key_bytes = 1 << 20;      // of a key that a command may create
+  size_t max_batch_bytes = 256 << 10;   // or one op
+  int max_batches_in_flight = 2;        // per session; at most kv::kRepliesAlwaysKept
+  size_t max_queued_bytes = 64 << 20;   // over it the connections stop reading (see backlogged())
+  size_t max_key_bytes = 1 << 20;       // of a key that a command may create
+  ScriptTexts* script_texts = nullptr;  // of the process; outlives the router. Null: none are kept
 };
 
 // Exactly one RESP reply in the version asked for.
@@ -59,7 +60,7 @@ using RepliesDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
 
 // Not thread-safe. Moves ops from state to state (shard_op.h). Parts: submitting (router_submit.cc,
 // router_transaction.cc), routing and results (router.cc), deadlines (router_deadlines.cc), parked
-// ops and catalogs (router_park.cc), refusals (router_refusals.cc).
+// ops and catalogs (router_park.cc), refusals (router_refusals.cc), scripts (router_scripts.cc).
 class Router final {
  public:
   // All references outlive the router.
@@ -106,6 +107,11 @@ class Router final {
   bool idle() const { return queued_ops_ == 0; }
   // The newest catalog asks to be refreshed (a shard answered with a newer epoch): for the watcher.
   void SetCatalogWanted(absl::AnyInvocable<void()> wanted) { catalog_wanted_ = std::move(wanted); }
+  // `fence` runs `then` on this thread once all proxies have what group `gid` has published so far.
+  // With several groups, the reply of an op that published waits for it: the client's next message
+  // may take another way.
+  using Fence = absl::AnyInvocable<void(uint64_t gid, Task then)>;
+  void SetFence(Fence fence) { fence_ = std::move(fence); }
   // When idle, before the end: gives the groups back what they keep for this router.
   void CloseSessions();
 
@@ -139,6 +145,10 @@ class Router final {
   void CountCrossSlot(std::string_view name, bool atomic, std::string_view first_key,
                       std::string_view last_key);
 
+  // --- Scripts.
+  void NoteScripts(ShardOp& op);
+  static void AddScriptTexts(ShardOp& op);
+
   // --- Routing.
   // To its group, or to where it waits for one.
   void Route(OpPtr op);
@@ -164,6 +174,10 @@ class Router final {
   void OnResult(OpPtr op, const wire::Result& result);
   // The group may have refused a logged op only because it had refused an earlier one.
   void OnBlocked(OpPtr op);
+  // The group has left the op for a later entry. `first`: the others only follow this one.
+  void OnDeferred(OpPtr op, bool first);
+  // `op` was the last that fitted into an entry: other clients go before its client.
+  void NoteTurn(const ShardOp& op);
   // It cannot be known whether the op was executed.
   void OnOutcomeUnknown(OpPtr op);
   // Ends an op that is unwanted.
@@ -180,6 +194,7 @@ class Router final {
 
   void Flush();
   void ReadAgain(OpPtr op);
+  void AnswerBehindFence(ShardOp& op);
   // It is at no group any more.
   void Leave(ShardOp& op);
   // The same, and its client's next ops there go on.
@@ -243,6 +258,7 @@ class Router final {
   std::shared_ptr<Router*> self_;
   absl::AnyInvocable<void()> resume_;
   absl::AnyInvocable<void()> catalog_wanted_;
+  Fence fence_;
 
   std::shared_ptr<const shard::SlotTable> table_;  // null: none yet. Shared by all routers
   SlotRoutes routes_;
@@ -258,6 +274,7 @@ class Router final {
   std::map<uint64_t, Group> groups_;
 
   uint64_t last_number_ = 0;
+  uint64_t turns_ = 0;
   size_t queued_ops_ = 0;
   size_t queued_bytes_ = 0;
   bool backlogged_ = false;

@@ -76,11 +76,11 @@ void Router::Unpark() {
 }
 
 void Router::SweepParked(const ShardOp& expired) {
-  // An op of several slots may have held up ops that need not wait for the others. A script waits
+  // An op of several slots may have held up ops that need not wait for the others. A barrier waits
   // for all of its client's older ops, and holds up all younger ones.
   auto holds_up = [](const ShardOp& op) {
     return op.slots.size() > 1 ||
-           (op.client != nullptr && op.client->first_parked_script != UINT64_MAX);
+           (op.client != nullptr && op.client->first_parked_barrier != UINT64_MAX);
   };
   bool held_up = holds_up(expired);
   for (OpPtr& op : routes_.TakeUnwanted()) {

@@ -1,5 +1,5 @@
-// Ops that a group did not execute because a slot is frozen, has moved, or has not arrived yet.
-// README.md has the rules.
+// Ops that a group did not execute because a slot is frozen, has moved, or has not arrived yet,
+// or because their log entry was full. README.md has the rules.
 #include <algorithm>
 #include <utility>
 
@@ -48,6 +48,18 @@ void Router::OnBlocked(OpPtr op) {
   if (op->answered) return Drop(std::move(op));
   CloseSlots(*op, /*pause=*/false);
   TakeBack(std::move(op));
+}
+
+void Router::OnDeferred(OpPtr op, bool first) {
+  if (op->answered) return Drop(std::move(op));
+  if (first) AddScriptTexts(*op);  // a missing one may be the cause
+  op->deferred = true;
+  CloseSlots(*op, /*pause=*/false);
+  TakeBack(std::move(op));
+}
+
+void Router::NoteTurn(const ShardOp& op) {
+  if (op.client != nullptr) op.client->last_turn = ++turns_;
 }
 
 void Router::CloseSlots(const ShardOp& op, bool pause) {

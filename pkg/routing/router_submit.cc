@@ -7,6 +7,7 @@
 #include <numeric>
 #include <utility>
 
+#include "pkg/base/free_memory.h"
 #include "pkg/redis/parse.h"
 #include "pkg/routing/router.h"
 
@@ -86,6 +87,7 @@ void Router::Register(ShardOp& op) {
 }
 
 void Router::Start(OpPtr op, std::string reply) {
+  if (reply.empty()) NoteScripts(*op);
   if (reply.empty() && op->slots.empty() && AnyOwner()) reply = PlaceKeyless(*op);
   Register(*op);
   if (!reply.empty()) return AnswerHere(std::move(op), std::move(reply));
@@ -147,7 +149,7 @@ std::string Router::Place(const redis::Command& command, ArgSpan args, ShardOp& 
 }
 
 std::string Router::FindKeys(const redis::Command& command, ArgSpan args) {
-  if (positions_.capacity() > kKeptPositions) positions_ = {};
+  if (positions_.capacity() > kKeptPositions) FreeCapacity(positions_);
   redis::KeyPositions(command, args, &positions_);
   // Only what may create a key is refused: whatever is there can be read and deleted.
   const bool renames = command.last_key == 2 && command.key_flags.find("|OW") != std::string::npos;

@@ -16,6 +16,7 @@
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/routing/client_order.h"
+#include "pkg/routing/script_texts.h"
 #include "pkg/shard/slot.h"
 #include "pkg/wire/batch.h"
 
@@ -87,6 +88,8 @@ struct ShardOp {
   const redis::Command* command = nullptr;
   OwnedArgs args;
   std::unique_ptr<Transaction> transaction;  // instead of `args`
+  // For its EVALSHAs, by their places in the transaction. They are sent if the group lacks one.
+  std::vector<std::pair<size_t, ScriptTexts::Text>> script_texts;
   // Sorted. Empty for an op of SubmitToGroup, and for a keyless one while no slot has an owner.
   Slots slots;
   OpState state = OpState::kParked;
@@ -100,6 +103,8 @@ struct ShardOp {
   bool step = false;
   // A read that rode the log in vain: too large, or there was no room. It does not ride again.
   bool rode = false;
+  // The group left it for a later entry. No later op of its client may pass it, on any slot.
+  bool deferred = false;
   bool resumes = false;  // it was last encoded with the resume bit
   bool probe = false;    // no client's command: it asks whether its slot has moved
   bool probed = false;   // probes have asked whether its slots are really apart
@@ -135,13 +140,15 @@ struct ShardOp {
     if (for_all_groups()) return command->group != "scripting";
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
-  // It runs a script that may write, and so may use slots that it does not name.
-  bool has_script() const {
-    auto script = [](const QueuedCommand& queued) { return redis::RunsScript(*queued.command); };
-    return redis::RunsScript(*command) ||
-           (transaction != nullptr &&
-            std::any_of(transaction->commands.begin(), transaction->commands.end(), script));
+  bool has_command(bool (*is)(const redis::Command&)) const {
+    if (transaction == nullptr) return is(*command);
+    return std::any_of(transaction->commands.begin(), transaction->commands.end(),
+                       [is](const QueuedCommand& queued) { return is(*queued.command); });
   }
+  // It runs a script that may write, and so may change slots that it does not name.
+  bool has_script() const { return has_command(redis::RunsScript); }
+  // It keeps its place among all ops of its client, not only among those of its slots.
+  bool is_barrier() const { return deferred || has_command(redis::IsEval); }
   bool for_all_groups() const { return command->route == redis::Route::kAllGroups; }
   void AddSlot(shard::Slot slot) {
     if (slots.empty() || slots.back() < slot) return slots.push_back(slot);

@@ -10,7 +10,7 @@ namespace {
 
 void NoteUnparked(ClientState* client) {
   if (client == nullptr || --client->parked > 0) return;
-  client->first_parked = client->first_parked_script = UINT64_MAX;
+  client->first_parked = client->first_parked_barrier = UINT64_MAX;
 }
 
 }  // namespace
@@ -48,7 +48,7 @@ bool SlotRoutes::MustWait(const ShardOp& op) const {
 bool SlotRoutes::BehindParked(const ShardOp& op) const {
   if (op.client == nullptr || op.client->first_parked >= op.number || op.slots.empty())
     return false;
-  if (op.client->first_parked_script < op.number || op.has_script()) return true;
+  if (op.client->first_parked_barrier < op.number || op.is_barrier()) return true;
   if (op.command->route == redis::Route::kScan) {  // it walks on from the slot that it names
     return std::any_of(slots_.begin() + op.slots.front(), slots_.end(),
                        [&](const SlotRoute& route) {
@@ -70,8 +70,8 @@ void SlotRoutes::Park(OpPtr op) {
   if (op->client != nullptr) {
     ++op->client->parked;
     op->client->first_parked = std::min(op->client->first_parked, op->number);
-    if (op->has_script()) {
-      op->client->first_parked_script = std::min(op->client->first_parked_script, op->number);
+    if (op->is_barrier()) {
+      op->client->first_parked_barrier = std::min(op->client->first_parked_barrier, op->number);
     }
   }
   for (shard::Slot slot : op->slots) {

@@ -7,12 +7,20 @@
 #include "pkg/routing/client_lanes.h"
 
 namespace kdb::routing {
+namespace {
 
-void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume) {
+constexpr size_t kKeptArguments = 4096;  // room for more is freed after the op
+
+}  // namespace
+
+void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume,
+                    bool may_defer) {
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;
   scratch_.resp_version = op.resp_version;
   scratch_.resume = resume;
+  scratch_.may_defer = may_defer && !op.slots.empty();
+  scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
   if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
@@ -24,7 +32,7 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   int64_t left_ms = duration_cast<milliseconds>(deadline - now).count();
   scratch_.not_after_ms = log_now_ms == 0 ? 0 : std::max<int64_t>(1, log_now_ms + left_ms);
   builder_.AddOp(scratch_);
-  if (op.transaction != nullptr) scratch_ = {};  // may be large
+  if (op.transaction != nullptr || op.args.size() > kKeptArguments) scratch_ = {};
 }
 
 void OpEncoder::AddLift(shard::Slot slot) {

@@ -42,7 +42,9 @@ struct WriteBatch {
 class OpEncoder {
  public:
   // With not_after in log time, which is `log_now_ms` at `now`; 0: unknown, no not_after.
-  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume);
+  // `may_defer`: the batch is logged, and its group knows how.
+  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume,
+           bool may_defer = false);
   // A probe that resumes `slot`.
   void AddLift(shard::Slot slot);
   // The batch of what was added since the last.

@@ -55,9 +55,9 @@ struct Case {
   int64_t steps;
 };
 
-inline void ExpectCases(std::initializer_list<Case> cases) {
+inline void ExpectCases(std::initializer_list<Case> cases, uint32_t apply_level = UINT32_MAX) {
   for (const Case& expected : cases) {
-    const Evaluation actual = Evaluate(expected.expressions);
+    const Evaluation actual = Evaluate(expected.expressions, apply_level);
     EXPECT_EQ(actual.result, expected.result) << expected.expressions;
     EXPECT_EQ(actual.steps, expected.steps) << expected.expressions;
   }

@@ -65,6 +65,7 @@ Interpreter::Interpreter(const Limits& limits)
 
 absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::ReplyWriter& reply) {
   meter_ = Meter(limits_.steps);
+  meter_.TrySpend(static_cast<uint64_t>(invocation.steps_used));  // else the first step stops it
   absl::Status status;
   try {
     Vm vm(heap_, SharedLibraries());

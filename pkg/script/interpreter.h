@@ -31,6 +31,7 @@ struct Invocation {
   uint64_t random_seed = 0;
   size_t max_reply_bytes = SIZE_MAX;
   uint32_t apply_level = UINT32_MAX;  // README.md lists the results that depend on it
+  int64_t steps_used = 0;  // earlier in its transaction; they count towards the limit and steps()
 };
 
 // Not thread-safe; one run at a time.

@@ -47,7 +47,9 @@ int Encode(Vm& vm) {
 
 int Decode(Vm& vm) {
   CheckArgument(vm, vm.argument_count() == 1, 1, "expected 1 argument");
-  return vm.Return(DecodeJson(vm, Settings(vm), TextArgument(vm, 1)->view()));
+  const std::string_view text = TextArgument(vm, 1)->view();
+  vm.SpendOnText(text);
+  return vm.Return(DecodeJson(vm, Settings(vm), text));
 }
 
 int EncodeSparseArray(Vm& vm) {

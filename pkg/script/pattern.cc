@@ -12,7 +12,9 @@ constexpr int kMaxComplexity = 2000;
 
 // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): spans and items are set before their use
 Matcher::Matcher(Vm& vm, std::string_view subject, std::string_view pattern)
-    : vm_(vm), meter_(vm.meter()), subject_(subject), pattern_(pattern.data()) {}
+    : vm_(vm), meter_(vm.meter()), subject_(subject), pattern_(pattern.data()) {
+  vm.SpendOnText(pattern);
+}
 
 const PatternItem& Matcher::ItemAt(const char* text) {
   const size_t slot = static_cast<size_t>(text - pattern_) % kCachedItems;

@@ -6,6 +6,7 @@
 //   looking a byte up in a [set]         1 more for every 4 characters of the set
 //   %b                                   1 for every 2 bytes that it passes
 //   %1                                   1 for every 64 bytes that it compares
+//   the pattern's text                   32 for every 64 bytes, from apply level 4 on
 #pragma once
 
 #include <cstddef>

@@ -71,6 +71,7 @@ int FirstMatch(Vm& vm, Query query, F push) {
 
 int Find(Vm& vm) {
   const Query query(vm);
+  vm.SpendOnText(query.pattern);
   if (TruthArgument(vm, 4) || std::strpbrk(query.pattern.data(), "$%(*+-.?[^") == nullptr) {
     return FindPlain(vm, query.subject, query.pattern, query.from);
   }

@@ -5,8 +5,16 @@
 namespace kdb::script {
 namespace {
 
+// Level 4 adds a price for the pattern's length, which would hide that of the match.
+void ExpectMatches(std::initializer_list<Case> cases) { ExpectCases(cases, /*apply_level=*/3); }
+
+TEST(PatternTest, ALongPatternCostsStepsForItsText) {
+  const std::string_view call = "(''):match(('a'):rep(640))";
+  EXPECT_EQ(Evaluate(call, 4).steps, Evaluate(call, 3).steps + 320);
+}
+
 TEST(PatternTest, ItemsMatch) {
-  ExpectCases({
+  ExpectMatches({
       {"('hello'):find('l+')", "3|4", 504},
       {"('hello'):find('l', -2)", "4|4", 521},
       {"('a.b'):find('.', 1, true)", "2|2", 546},
@@ -29,7 +37,7 @@ TEST(PatternTest, ItemsMatch) {
 }
 
 TEST(PatternTest, RepetitionsBacktrack) {
-  ExpectCases({
+  ExpectMatches({
       {"('aaab'):match('a*ab')", "aaab", 520},
       {"('aaab'):match('a+aab')", "aaab", 534},
       {"('b'):match('a+b')", "", 477},
@@ -45,7 +53,7 @@ TEST(PatternTest, RepetitionsBacktrack) {
 }
 
 TEST(PatternTest, CapturesAndReplacements) {
-  ExpectCases({
+  ExpectMatches({
       {"('key=val'):find('((%w+)=)(%w+)()')", "1|7|key=|key|val|8", 659},
       {"('xabcabcx'):match('(.+)%1')", "abc", 606},
       {"(('a'):rep(256):find('(' .. ('.'):rep(128) .. ')%1'))", "1", 1149},
@@ -61,7 +69,7 @@ TEST(PatternTest, CapturesAndReplacements) {
 }
 
 TEST(PatternTest, MalformedItemsFailOnlyWhenReached) {
-  ExpectCases({
+  ExpectMatches({
       {"('b'):find('a%')", "", 461},
       {"('a'):find('a%')", "malformed pattern (ends with '%')", 461},
       {"('b'):find('a[b')", "", 469},

@@ -4,12 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "pkg/base/sha1.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
 #include "pkg/script/number.h"
 #include "pkg/script/reply_values.h"
 #include "pkg/script/session.h"
-#include "pkg/script/sha1.h"
 
 namespace kdb::script {
 namespace {

@@ -83,6 +83,7 @@ size_t TakeCount(Vm& vm, std::string_view& format, size_t otherwise) {
 // checked after its visit, and an error ends the walk: errors come in the order of the format.
 template <typename F>
 void ForEachField(Vm& vm, std::string_view format, F visit) {
+  vm.SpendOnText(format);
   size_t max_alignment = 1;
   bool big_endian = false;
   while (!format.empty() && format.front() != '\0') {

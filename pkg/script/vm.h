@@ -41,6 +41,11 @@ class Vm {
   uint64_t random_state = 0;
   // See Invocation.
   uint32_t apply_level = UINT32_MAX;
+  // Charges for reading a pattern, a format or JSON text, which may be long and yield nothing.
+  void SpendOnText(std::string_view text) {
+    constexpr uint32_t kTextLevel = 4;
+    if (apply_level >= kTextLevel) meter().Spend(text.size() / 64 * 32);  // short ones are free
+  }
   // Of the functions that belong to the run, such as redis.call.
   class Session* session = nullptr;
 

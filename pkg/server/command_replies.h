@@ -2,9 +2,9 @@
 #pragma once
 
 #include <memory>
-#include <string_view>
 
 #include "pkg/base/mutex.h"
+#include "pkg/base/payload.h"
 #include "pkg/net/connection.h"
 #include "proto/shard.pb.h"
 
@@ -23,12 +23,13 @@ class CommandReplies {
 
   void Send(const shardpb::CommandsReply& reply);
   // A wire::BatchReply of any size: one that no frame could carry goes in parts.
-  void SendWriteReply(std::string_view bytes);
-  void SendReadReply(std::string_view bytes);
+  void SendWriteReply(const Payload& bytes);
+  void SendReadReply(const Payload& bytes);
 
  private:
   using Field = std::string* (shardpb::CommandsReply::*)();
-  void SendInParts(Field field, std::string_view bytes);
+  void SendInParts(Field field, const Payload& bytes);
+  void SendPart(Payload part);
 
   const size_t max_unread_bytes_;
   Mutex mu_;                                           // keeps the parts of one reply together

@@ -51,9 +51,9 @@ TEST_F(CommandRepliesTest, LargeRepliesGoInParts) {
   std::string large(9 << 20, 'x');
   large += "end";
   CommandReplies replies(connection_);
-  replies.SendWriteReply("small");
-  replies.SendWriteReply(large);
-  replies.SendReadReply(std::string(4 << 20, 'r'));
+  replies.SendWriteReply(Payload("small"));
+  replies.SendWriteReply(Payload(large));
+  replies.SendReadReply(Payload(std::string(4 << 20, 'r')));
   std::vector<CommandsReply> got = Received(5);
   EXPECT_EQ(got[0].write_reply(), "small");
   EXPECT_EQ(got[1].part().size(), 4u << 20);
@@ -68,7 +68,7 @@ TEST_F(CommandRepliesTest, PartsOfTwoRepliesDoNotMix) {
     std::string reply(5 << 20, c);
     for (int i = 0; i < 6; ++i) {
       both.arrive_and_wait();
-      replies.SendReadReply(reply);
+      replies.SendReadReply(Payload(reply));
     }
   };
   std::thread a(send, 'a');
@@ -86,7 +86,7 @@ TEST_F(CommandRepliesTest, PartsOfTwoRepliesDoNotMix) {
 TEST_F(CommandRepliesTest, WhoDoesNotReadIsCutOff) {
   CommandReplies replies(connection_, 1 << 20);
   std::string reply(5 << 20, 'x');
-  for (int i = 0; i < 6; ++i) replies.SendReadReply(reply);
+  for (int i = 0; i < 6; ++i) replies.SendReadReply(Payload(reply));
   EXPECT_EQ(record_->Closed().code(), absl::StatusCode::kCancelled);
 }
 

@@ -98,7 +98,7 @@ class CommandService::Stream final : public net::Handler {
                     [replies = replies_, replica = replica_](absl::StatusOr<Payload> result) {
                       if (!result.ok())
                         return replies->Send(LeaderChanged(replica->LeaderAddress()));
-                      replies->SendWriteReply(result->view());
+                      replies->SendWriteReply(*result);
                     });
     return absl::OkStatus();
   }
@@ -109,7 +109,7 @@ class CommandService::Stream final : public net::Handler {
                    [replies = replies_](absl::StatusOr<Payload> result) {
                      if (!result.ok())
                        return;  // the replica is shutting down, and the stream with it
-                     replies->SendReadReply(result->view());
+                     replies->SendReadReply(*result);
                    });
   }
 

@@ -25,22 +25,33 @@ void Expiry::Stop() {
 }
 
 void Expiry::ExpireKeys() {
-  if (!parts_.leads() || expiring_.load()) return;
-  if (!parts_.state.MayHaveExpired(parts_.proposer.NowMs())) return;
+  if (expiring_.load()) return;
+  pace_.NoteNoneDue(parts_.state.stats().expiries_set);
+  if (!parts_.leads() || !parts_.state.MayHaveExpired(parts_.proposer.NowMs())) return;
   expiring_.store(true);
-  LogExpiry({});
+  LogRound(0, ExpiryPace::kBaseKeys);
 }
 
-// Steps follow one another until all is gone that was due. They take a quarter of the time, the
-// rest is for clients.
-void Expiry::LogExpiry(const std::string& step) {
+// Rounds follow one another until all is gone that was due. The last step of each tells.
+void Expiry::LogRound(shard::Slot from, uint64_t keys) {
   const Clock::Duration began = parts_.clock.Monotonic();
+  uint64_t left = keys;
+  for (; left > kv::kMaxExpireKeys; left -= kv::kMaxExpireKeys) {
+    parts_.proposer.Propose(kv::EntryKind::kExpireKeys,
+                            kv::EncodeExpireKeys({.from = from, .limit = kv::kMaxExpireKeys}),
+                            [](const absl::StatusOr<Payload>&) {});
+  }
   parts_.proposer.Propose(
-      kv::EntryKind::kExpireKeys, step, [this, began](const absl::StatusOr<Payload>& next) {
+      kv::EntryKind::kExpireKeys,
+      kv::EncodeExpireKeys({.from = from, .limit = static_cast<uint32_t>(left)}),
+      [this, began, keys](const absl::StatusOr<Payload>& result) {
         // After an error, as when leadership is lost, whoever leads looks again.
-        if (!next.ok() || next->empty()) return expiring_.store(false);
-        next_step_.PostAfter(3 * (parts_.clock.Monotonic() - began),
-                             [this, step = std::string(next->view())] { LogExpiry(step); });
+        if (!result.ok() || result->empty()) return expiring_.store(false);
+        const shard::Slot next =
+            kv::DecodeExpireKeys(result->view()).value_or(kv::ExpireKeys()).from;
+        next_step_.PostAfter(
+            ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began),
+            [this, next] { LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set)); });
       });
 }
 

@@ -17,6 +17,7 @@
 #include "pkg/base/periodic.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/obs/log.h"
+#include "pkg/server/expiry_pace.h"
 #include "pkg/server/proposer.h"
 
 namespace kdb::server {
@@ -59,12 +60,14 @@ class Expiry {
   };
 
   void ExpireKeys();
-  void LogExpiry(const std::string& step);
+  // Logs steps that delete up to `keys` keys, from slot `from` on.
+  void LogRound(shard::Slot from, uint64_t keys);
   void ExpireSessions();
 
   const ExpiryOptions options_;
   const Parts parts_;
-  std::atomic<bool> expiring_ = false;  // expiry steps are in the log, one at a time
+  std::atomic<bool> expiring_ = false;  // a round is in the log, or the next one is due
+  ExpiryPace pace_;                     // used on the executor
   GatedExecutor next_step_;
 
   Mutex mu_;

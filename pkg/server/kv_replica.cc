@@ -13,10 +13,23 @@
 #include "pkg/base/status.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/wall_times.h"
+#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/runs_script.h"
+#include "pkg/redis/subscriber_counts.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::server {
 namespace {
+
+// After a script has called PUBSUB, batches with scripts carry the subscribers for this long.
+constexpr int64_t kSubscribersForMs = 5000;
+
+bool HasScripts(std::string_view batch) {
+  return !wire::AllCommands(batch, [](std::string_view name) {
+    const redis::Command* command = redis::FindCommand(name);
+    return command == nullptr || !redis::IsEval(*command);
+  });
+}
 
 // For a mutant: as if this leader had kept in its memory who watches what.
 std::string WithoutWatches(std::string_view batch) {
@@ -161,7 +174,9 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
     batch = without_watches = WithoutWatches(batch);
   }
   std::string head(batch.substr(0, std::min<size_t>(batch.size(), 64)));
-  proposer_.Propose(kv::EntryKind::kBatch, batch,
+  const std::string stamp = StampFor(batch, *calendar);
+  proposer_.Propose(stamp.empty() ? kv::EntryKind::kBatch : kv::EntryKind::kStampedBatch, stamp,
+                    batch,
                     [this, head = std::move(head), seq = header->seq,
                      done = std::move(done)](absl::StatusOr<Payload> r) mutable {
                       // The next leader has the reply that the log asks for.
@@ -169,6 +184,21 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
                       if (r.ok() || absl::IsAborted(r.status())) return done(std::move(r));
                       done(Payload(Refusal(head, seq, r.status())));
                     });
+}
+
+std::string KvReplica::StampFor(std::string_view batch, const exec::LogCalendar& calendar) {
+  if (apply_level() < redis::kBudgetLevel) return {};
+  const int64_t asked_ms = state_->subscribers_asked_ms();
+  const bool asked = asked_ms != 0 && state_->applied_log_time_ms() - asked_ms < kSubscribersForMs;
+  const std::string subscribers = asked && HasScripts(batch) ? Subscribers() : std::string();
+  return kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms(),
+                               .max_op_bytes = options_.shard.limits.max_op_bytes,
+                               .subscribers = subscribers});
+}
+
+std::string KvReplica::Subscribers() const {
+  if (options_.broker == nullptr) return redis::SubscriberCounts().encoded();
+  return options_.broker->subscribers();
 }
 
 std::string KvReplica::Refusal(std::string_view batch, uint64_t id,
@@ -273,6 +303,7 @@ void KvReplica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId lead
     levels_->StartLeading();
   }
   leads_in_.store(leads_in, std::memory_order_relaxed);
+  if (options_.broker != nullptr) options_.broker->SetLeading(leads_in);
   Replica::OnLeadership(role, term, leader);
 }
 

@@ -112,6 +112,10 @@ class KvReplica final : public member::Replica, public MoveSource {
   void OnFatal(const absl::Status& status) override;
   void OnDisk(const raftnode::DiskStatus& disk) override;
 
+  // Encodes what the batch's entry needs beside the batch. Empty below the level of budgets.
+  std::string StampFor(std::string_view batch, const exec::LogCalendar& calendar);
+  // Encoded redis::SubscriberCounts.
+  std::string Subscribers() const;
   std::string Refusal(std::string_view batch, uint64_t id, const absl::Status& status) const;
   // False: the node may be gone.
   bool BeginRead(const std::shared_ptr<UnderWay>& read);
@@ -143,7 +147,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::unique_ptr<Periodic> look_at_levels_;
 
   std::atomic<raft::Term> leads_in_ = 0;  // a term; 0: in none
-  LoggedMessages messages_{options_.broker, leads_in_};
+  LoggedMessages messages_{options_.broker};
   std::atomic<bool> failed_ = false;   // on_fatal was called: nothing that it says counts
   std::atomic<bool> no_room_ = false;  // for more data
   std::atomic<int> early_pause_ = 0;   // reads that are not executed early

@@ -142,11 +142,13 @@ void KvReplica::FinishRead(const std::shared_ptr<UnderWay>& read) {
 }
 
 absl::StatusOr<kv::ReadResult> KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys expired) {
+  auto subscribers = [this] { return Subscribers(); };
   absl::StatusOr<kv::ReadResult> result =
       state_->Read(read.batch, read.id, [this] { return proposer_.NowMs(); },
                    {.expired = expired,
                     .memory_only = read.kind == ReadKind::kQuick,
-                    .calendar = proposer_.Calendar().value_or(exec::LogCalendar())});
+                    .calendar = proposer_.Calendar().value_or(exec::LogCalendar()),
+                    .subscribers = absl::FunctionRef<std::string()>(subscribers)});
   // The next read may find a descriptor again.
   if (result.ok() || IsShortage(result.status())) return result;
   OnFatal(WithContext("reading the state", result.status()));

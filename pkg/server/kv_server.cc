@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "pkg/base/damage.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/obs/stop_log.h"
@@ -86,8 +87,9 @@ KvServer::~KvServer() {
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std::string& dir) {
   KDB_ASSIGN_OR_RETURN(auto engine, env().open_engine(dir));
-  auto warn = [logger = env().logger](const absl::Status& why) {
-    logger->warn("stopped filling a cache; commands may be slower: {}", why.ToString());
+  auto on_fill_error = [this](const absl::Status& why) {
+    if (IsDamage(why)) return host().Fail(WithContext("filling a cache", why));
+    env().logger->warn("stopped filling a cache; commands may be slower: {}", why.ToString());
   };
   return storage::NewBufferedEngine(std::move(engine),
                                     {.bytes = options_.record_cache_bytes,
@@ -96,7 +98,7 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std:
                                      .seed = SystemSeed(),
                                      .key_ranges = kv::ShardState::KeyRanges(),
                                      .pause = [](auto time) { std::this_thread::sleep_for(time); },
-                                     .on_fill_error = warn},
+                                     .on_fill_error = on_fill_error},
                                     *buffer_writer_);
 }
 
@@ -106,10 +108,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
   std::vector<Executor*> readers;
   for (const auto& reader : readers_) readers.push_back(reader.get());
   member::ReplicaEnvironment with_commands = env;
-  with_commands.on_leadership = [this] {
-    commands_.AnnounceLeader();
-    pubsub_.AnnounceLeader();
-  };
+  with_commands.on_leadership = [this] { commands_.AnnounceLeader(); };
   const raft::NodeId id = identity.self()->id();
   raftnode::Options own = raft;
   own.flush_log_bytes -= own.flush_log_bytes / 8 * (id % 3);  // not all members at the same time
@@ -129,7 +128,6 @@ void KvServer::OnMemberStarted() {
   commands_.Attach(&replica, birth.cluster_id(), birth.gid());
   pubsub_.Attach({.cluster_id = birth.cluster_id(),
                   .gid = birth.gid(),
-                  .leads = [&replica] { return replica.leads(); },
                   .leader_address = [&replica] { return replica.LeaderAddress(); }});
   catalog_.Adopt(birth.cluster_id());
   mover_.Attach(replica, birth.gid());

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <thread>
 
+#include "pkg/base/damage.h"
 #include "pkg/base/random.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/server/catalog_cache.h"
@@ -24,19 +25,57 @@ using ::testing::HasSubstr;
 constexpr std::chrono::milliseconds kClientPatience{60'000};
 constexpr char kNobody[] = "127.0.0.1:1";
 
+// Its scans end at once, with damage.
+class DamagedScans final : public storage::Snapshot {
+ public:
+  explicit DamagedScans(std::unique_ptr<storage::Snapshot> of) : of_(std::move(of)) {}
+
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    return of_->Get(key, value);
+  }
+  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
+                                                 std::string_view upper) const override {
+    return of_->NewIterator(lower, upper);
+  }
+  std::unique_ptr<storage::Iterator> NewScan(std::string_view, std::string_view) const override {
+    return std::make_unique<Failed>();
+  }
+
+ private:
+  struct Failed final : storage::Iterator {
+    bool Valid() const override { return false; }
+    void SeekToFirst() override {}
+    void SeekToLast() override {}
+    void Seek(std::string_view) override {}
+    void SeekForPrev(std::string_view) override {}
+    void Next() override {}
+    void Prev() override {}
+    std::string_view key() const override { return {}; }
+    std::string_view value() const override { return {}; }
+    absl::Status status() const override { return DamageError("a wrong checksum"); }
+  };
+
+  const std::unique_ptr<storage::Snapshot> of_;
+};
+
 // Its disk is full as long as *full.
 class FullEngine final : public storage::ForwardingEngine {
  public:
-  FullEngine(std::unique_ptr<storage::Engine> engine, const std::atomic<bool>& full)
-      : ForwardingEngine(*engine), engine_(std::move(engine)), full_(full) {}
+  FullEngine(std::unique_ptr<storage::Engine> engine, const std::atomic<bool>& full, bool damaged)
+      : ForwardingEngine(*engine), engine_(std::move(engine)), full_(full), damaged_(damaged) {}
 
   absl::Status Write(storage::WriteBatch& batch) override {
     return full_ ? absl::ResourceExhaustedError("no space") : engine_->Write(batch);
+  }
+  std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
+    if (!damaged_) return engine_->NewSnapshot();
+    return std::make_unique<DamagedScans>(engine_->NewSnapshot());
   }
 
  private:
   const std::unique_ptr<storage::Engine> engine_;
   const std::atomic<bool>& full_;
+  const bool damaged_;
 };
 
 // Knows one catalog.
@@ -124,6 +163,7 @@ class KvServerTest : public ::testing::Test {
   SystemClock clock_;
   obs::Registry metrics_;
   std::atomic<bool> full_ = false;
+  std::atomic<bool> damaged_ = false;
   const member::Environment env_{.fs = *fs_,
                                  .clock = clock_,
                                  .metrics = metrics_,
@@ -131,7 +171,7 @@ class KvServerTest : public ::testing::Test {
                                  .open_engine =
                                      [this](const std::string&) {
                                        return std::make_unique<FullEngine>(
-                                           storage::NewMemoryEngine(), full_);
+                                           storage::NewMemoryEngine(), full_, damaged_);
                                      },
                                  .on_fatal = [](const absl::Status& why) { ADD_FAILURE() << why; },
                                  .seed = SystemSeed()};
@@ -168,6 +208,16 @@ TEST_F(KvServerTest, ABirthMakesItReady) {
   Bear();
   while (!server_->Ready().ok()) std::this_thread::yield();
   EXPECT_TRUE(server_->Started().ok());
+}
+
+TEST_F(KvServerTest, DamageMetWhileACacheFillsMeansQuarantine) {
+  damaged_ = true;
+  Bear();
+  while (server_->Ready().ToString().find("filling a cache: a wrong checksum") ==
+         std::string::npos) {
+    std::this_thread::yield();
+  }
+  EXPECT_THAT(server_->Ready().ToString(), HasSubstr("quarantine"));
 }
 
 TEST_F(KvServerTest, DoesNotStartWithoutMetaServers) {

@@ -1,7 +1,7 @@
-// From executed log entries to subscribers, at the leader.
+// Passes the messages of executed log entries to the broker. Each is published by the member that
+// led in its entry's term, also when that member has just stopped leading.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <vector>
 
@@ -10,23 +10,21 @@
 
 namespace kdb::server {
 
-// Of entries of an earlier term a client may have had its messages from the leader before.
 class LoggedMessages final : public kv::MessageListener {
  public:
-  // Both outlive it. `broker`: null where there are no subscribers. `leads_in`: the term in which
-  // this replica leads; 0: in none.
-  LoggedMessages(pubsub::BrokerServer* broker, const std::atomic<raft::Term>& leads_in)
-      : broker_(broker), leads_in_(leads_in) {}
+  // `broker` outlives it. It is null where there are no subscribers.
+  explicit LoggedMessages(pubsub::BrokerServer* broker) : broker_(broker) {}
 
   bool Wants(raft::Term term) const override {
-    return broker_ != nullptr && broker_->has_feeds() &&
-           leads_in_.load(std::memory_order_relaxed) == term;
+    return broker_ != nullptr && broker_->term() == term;
   }
   void OnMessages(std::vector<exec::Outbox::Message> messages, uint64_t dropped) override;
+  void OnTerm(raft::Term term) override {
+    if (broker_ != nullptr) broker_->NoteApplied(term);
+  }
 
  private:
   pubsub::BrokerServer* const broker_;
-  const std::atomic<raft::Term>& leads_in_;
 };
 
 }  // namespace kdb::server

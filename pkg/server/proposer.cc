@@ -10,7 +10,8 @@ void Proposer::SetNode(raftnode::RaftNode* node, const kv::ShardState* state) {
   state_ = state;
 }
 
-void Proposer::Propose(kv::EntryKind kind, std::string_view body, raftnode::ProposeDone done) {
+void Proposer::Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
+                       raftnode::ProposeDone done) {
   // The lock spans stamp and hand-over (a queue insert, no I/O): stamps must not decrease along the
   // log.
   {
@@ -21,7 +22,7 @@ void Proposer::Propose(kv::EntryKind kind, std::string_view body, raftnode::Prop
       // Raft may lead already: an entry without a stamp would have the time of the one before, and
       // proxies would reckon deadlines from that. The node refuses it, and knows why.
       const int64_t stamp = leads ? log_clock_.Now() : 0;
-      return node_->ProposeInTerm(leads_in_, Payload(kv::EncodeEntry(kind, stamp, body)),
+      return node_->ProposeInTerm(leads_in_, Payload(kv::EncodeEntry(kind, stamp, body, rest)),
                                   std::move(done));
     }
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/clock.h"
@@ -24,7 +25,12 @@ class Proposer {
   void SetNode(raftnode::RaftNode* node, const kv::ShardState* state);
   // As RaftNode::ProposeInTerm, with the term of StartLeading; UNAVAILABLE also while a new leader
   // does not know a majority's clocks.
-  void Propose(kv::EntryKind kind, std::string_view body, raftnode::ProposeDone done);
+  void Propose(kv::EntryKind kind, std::string_view body, raftnode::ProposeDone done) {
+    Propose(kind, body, {}, std::move(done));
+  }
+  // The same for a body in two parts.
+  void Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
+               raftnode::ProposeDone done);
 
   // Whose clocks make log time, from now on.
   void SetVoters(const std::vector<raft::NodeId>& voters);

@@ -13,14 +13,15 @@ constexpr std::chrono::microseconds kLongestVisibilityPause{20'000};
 }  // namespace
 
 void StepLog::Log(const kv::MoveStep& step, Done done) {
-  const bool hasty =
-      KDB_MUTANT(last_round_before_freeze_visible) && step.kind == kv::MoveStep::Kind::kFreeze;
+  const bool freezes = step.kind == kv::MoveStep::Kind::kFreeze;
   auto on_result = lifetime_.Guard(
-      [this, hasty, done = std::move(done)](const absl::StatusOr<Payload>& bytes) mutable {
+      [this, freezes, done = std::move(done)](const absl::StatusOr<Payload>& bytes) mutable {
         if (!bytes.ok()) return done(absl::UnavailableError(bytes.status().message()));
         const absl::StatusOr<kv::StepResult> result = kv::DecodeStepResult(bytes->view());
         if (!result.ok()) return done(result.status());
-        if (hasty && result->accepted) return done(result->index);
+        if (freezes && result->accepted && KDB_MUTANT(last_round_before_freeze_visible)) {
+          return done(result->index);
+        }
         AwaitVisible(*result, kFirstVisibilityPause, std::move(done));
       });
   source_.ProposeStep(step, [&executor = executor_, on_result = std::move(on_result)](

@@ -20,7 +20,9 @@ struct Entry {
   bool deleted = false;
   bool in_base = true;  // perhaps
   uint64_t mark = 0;    // the newest when it was changed last
-  uint64_t saved = 0;   // the newest savepoint that knows what it was
+  // The same, but range deletions do not set it: they meet only entries that are not written yet.
+  uint64_t counted = 0;
+  uint64_t saved = 0;  // the newest savepoint that knows what it was
 };
 
 // Entries by key, for iterators.
@@ -33,12 +35,14 @@ struct Savepoint {
     std::string value;
     bool deleted;
     uint64_t mark;
+    uint64_t counted;
   };
   std::vector<Before> changed;
   std::optional<DeletedRanges> ranges;  // nullopt: they are as they were
   size_t entries = 0;
   size_t bytes = 0;
   size_t bytes_since_mark = 0;
+  size_t overhead_since_mark = 0;
 };
 
 // The overlay's own changes within [lower, upper).
@@ -88,10 +92,15 @@ class Overlay::Impl {
   void Put(std::string_view key, std::string_view value, bool in_base) {
     Entry& entry = EntryOf(key, in_base);
     Count(entry, value.size());
+    CountRecord(entry);
     entry.value = value;
     entry.deleted = false;
   }
-  void Delete(std::string_view key) { Delete(EntryOf(key, true)); }
+  void Delete(std::string_view key) {
+    Entry& entry = EntryOf(key, true);
+    Delete(entry);
+    CountRecord(entry);
+  }
   void Delete(Entry& entry) {
     Count(entry, 0);
     entry.value.clear();
@@ -120,6 +129,7 @@ class Overlay::Impl {
   void Mark() {
     ++mark_;
     bytes_since_mark_ = 0;
+    overhead_since_mark_ = 0;
   }
   void SetSavepoint() {
     ++savepoints_;
@@ -127,22 +137,26 @@ class Overlay::Impl {
     savepoint_->entries = entries_.size();
     savepoint_->bytes = bytes_;
     savepoint_->bytes_since_mark = bytes_since_mark_;
+    savepoint_->overhead_since_mark = overhead_since_mark_;
   }
   void RollBack() {
     for (Savepoint::Before& before : savepoint_->changed) {
       before.entry->value = std::move(before.value);
       before.entry->deleted = before.deleted;
       before.entry->mark = before.mark;
+      before.entry->counted = before.counted;
     }
     while (entries_.size() > savepoint_->entries) DropNewest();
     if (savepoint_->ranges) ranges_ = *std::move(savepoint_->ranges);
     bytes_ = savepoint_->bytes;
     bytes_since_mark_ = savepoint_->bytes_since_mark;
+    overhead_since_mark_ = savepoint_->overhead_since_mark;
     SetSavepoint();
   }
   void ReleaseSavepoint() { savepoint_.reset(); }
   size_t bytes() const { return bytes_; }
   size_t bytes_since_mark() const { return bytes_since_mark_; }
+  size_t memory_since_mark() const { return bytes_since_mark_ + overhead_since_mark_; }
   void Clear() {
     savepoint_.reset();
     bytes_ = 0;
@@ -205,10 +219,15 @@ class Overlay::Impl {
     bytes_ += bytes - entry.value.size();
     bytes_since_mark_ += bytes - (entry.mark == mark_ ? entry.value.size() : 0);
     if (savepoint_ && entry.saved != savepoints_) {
-      savepoint_->changed.push_back({&entry, std::move(entry.value), entry.deleted, entry.mark});
+      savepoint_->changed.push_back(
+          {&entry, std::move(entry.value), entry.deleted, entry.mark, entry.counted});
       entry.saved = savepoints_;
     }
     entry.mark = mark_;
+  }
+  void CountRecord(Entry& entry) {
+    if (std::exchange(entry.counted, mark_) == mark_) return;
+    overhead_since_mark_ += entry.key.size() + kRecordBytes;
   }
   void DropNewest() {
     const Entry& newest = entries_.back();
@@ -235,6 +254,7 @@ class Overlay::Impl {
   size_t bytes_ = 0;
   uint64_t mark_ = 0;
   size_t bytes_since_mark_ = 0;
+  size_t overhead_since_mark_ = 0;
   uint64_t bytes_read_ = 0;
   DeletedRanges ranges_;
   std::optional<Savepoint> savepoint_;
@@ -258,6 +278,7 @@ void Overlay::AddTo(WriteBatch& batch) const { impl_->AddTo(batch); }
 void Overlay::Mark() { impl_->Mark(); }
 size_t Overlay::bytes() const { return impl_->bytes(); }
 size_t Overlay::bytes_since_mark() const { return impl_->bytes_since_mark(); }
+size_t Overlay::memory_since_mark() const { return impl_->memory_since_mark(); }
 void Overlay::SetSavepoint() { impl_->SetSavepoint(); }
 void Overlay::RollBack() { impl_->RollBack(); }
 void Overlay::ReleaseSavepoint() { impl_->ReleaseSavepoint(); }

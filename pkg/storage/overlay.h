@@ -31,6 +31,9 @@ class Overlay final : public Reader {
   size_t bytes() const;
   // Of those put since the last Mark, however many changes came before it, written or not.
   size_t bytes_since_mark() const;
+  // As bytes_since_mark, with the key and the bookkeeping of each record that was put or deleted.
+  size_t memory_since_mark() const;
+  static constexpr size_t kRecordBytes = 192;  // of bookkeeping, here and in the engine
   void Mark();
   // Remembers this moment, instead of an earlier one; changes cost a little more until Release.
   void SetSavepoint();

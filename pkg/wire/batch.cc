@@ -25,7 +25,8 @@ constexpr uint8_t kResp3 = 0x04;
 constexpr uint8_t kResume = 0x08;
 constexpr uint8_t kBoundedReply = 0x10;
 constexpr uint8_t kNoRoom = 0x20;
-constexpr uint8_t kKnownBits = 0x3f;
+constexpr uint8_t kMayDefer = 0x40;
+constexpr uint8_t kHasScriptTexts = 0x80;
 
 // The fewest bytes of each repeated part: bounds what a count may claim before anything is
 // allocated.
@@ -44,17 +45,20 @@ uint8_t OpBits(const Op& op) {
   if (op.resume) bits |= kResume;
   if (op.bounded_reply) bits |= kBoundedReply;
   if (op.no_room) bits |= kNoRoom;
+  if (op.may_defer) bits |= kMayDefer;
+  if (op.has_script_texts) bits |= kHasScriptTexts;
   return bits;
 }
 
 bool SetOpBits(uint8_t bits, Op* op) {
-  if ((bits & ~kKnownBits) != 0) return false;
   if ((bits & kKindMask) > static_cast<uint8_t>(OpKind::kScript)) return false;
   op->kind = static_cast<OpKind>(bits & kKindMask);
   op->resp_version = (bits & kResp3) != 0 ? 3 : 2;
   op->resume = (bits & kResume) != 0;
   op->bounded_reply = (bits & kBoundedReply) != 0;
   op->no_room = (bits & kNoRoom) != 0;
+  op->may_defer = (bits & kMayDefer) != 0;
+  op->has_script_texts = (bits & kHasScriptTexts) != 0;
   return true;
 }
 

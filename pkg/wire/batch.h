@@ -32,7 +32,11 @@ struct Op {
   bool resume = false;
   // A read that rides the log: answer by_index when the reply exceeds 4 KiB.
   bool bounded_reply = false;
-  bool no_room = false;      // for it: the leader took its commands out, and apply answers -OOM
+  bool no_room = false;  // for it: the leader took its commands out, and apply answers -OOM
+  // The proxy knows the results kDeferred and kPublished. It says so from redis::kBudgetLevel on.
+  bool may_defer = false;
+  // The proxy has texts for scripts that the op names by digest: an unknown one defers the op.
+  bool has_script_texts = false;
   int64_t not_after_ms = 0;  // in log time: apply answers `late` beyond it; 0: no deadline
   absl::InlinedVector<uint16_t, 4> slots;
   std::vector<Watch> watches;
@@ -85,6 +89,9 @@ enum class ResultCode : uint8_t {
   // A read that was not done: too large to be logged, or its read batch is full. Read again.
   kByIndex = 5,
   kFailed = 6,  // not executed; reply: a RESP error (the disk is full, the op is malformed)
+  // Not executed in this entry. All later ops of the session get kFrozen until they resume.
+  kDeferred = 7,
+  kPublished = 8,  // as kReply, and the op has published a message at this group
 };
 
 struct Result {
@@ -127,6 +134,8 @@ class BatchReplyBuilder {
   // kExecuted with results to be added.
   void Start(uint64_t session, uint64_t seq, int64_t log_time_ms);
   void AddResult(const Result& result);
+  // The same with `*reply` in place of `result.reply`. A large one is taken, not copied.
+  void AddResult(Result result, std::string* reply);
   size_t bytes() const { return body_.size(); }
   std::string Finish();
   // A reply without results.

@@ -21,6 +21,7 @@ constexpr size_t kResultsAt = 26;
 constexpr size_t kHeadBytes = 30;
 
 constexpr size_t kMinResultBytes = 1;
+constexpr size_t kLargeReplyBytes = 1 << 20;
 
 absl::Status Malformed(std::string_view what) {
   return absl::InvalidArgumentError(fmt::format("batch reply: {}", what));
@@ -37,11 +38,12 @@ void StoreHead(const BatchReply& head, uint32_t results, char* out) {
 
 bool ReadResult(StrictReader& in, Result* result) {
   auto code = in.Little<uint8_t>();
-  if (!in.ok() || code > static_cast<uint8_t>(ResultCode::kFailed)) return false;
+  if (!in.ok() || code > static_cast<uint8_t>(ResultCode::kPublished)) return false;
   result->code = static_cast<ResultCode>(code);
   switch (result->code) {
     case ResultCode::kReply:
     case ResultCode::kFailed:
+    case ResultCode::kPublished:
       result->reply = in.LengthPrefixed();
       break;
     case ResultCode::kMoved:
@@ -55,6 +57,7 @@ bool ReadResult(StrictReader& in, Result* result) {
     case ResultCode::kFrozen:
     case ResultCode::kLate:
     case ResultCode::kByIndex:
+    case ResultCode::kDeferred:
       break;
   }
   return in.ok();
@@ -76,6 +79,7 @@ void BatchReplyBuilder::AddResult(const Result& result) {
   switch (result.code) {
     case ResultCode::kReply:
     case ResultCode::kFailed:
+    case ResultCode::kPublished:
       AppendLengthPrefixed(body_, result.reply);
       break;
     case ResultCode::kMoved:
@@ -89,8 +93,22 @@ void BatchReplyBuilder::AddResult(const Result& result) {
     case ResultCode::kFrozen:
     case ResultCode::kLate:
     case ResultCode::kByIndex:
+    case ResultCode::kDeferred:
       break;
   }
+  ++results_;
+}
+
+void BatchReplyBuilder::AddResult(Result result, std::string* reply) {
+  const bool large = reply->size() >= kLargeReplyBytes && reply->size() > body_.size();
+  if (!large || (result.code != ResultCode::kReply && result.code != ResultCode::kPublished)) {
+    result.reply = *reply;
+    return AddResult(result);
+  }
+  AppendLittle(body_, static_cast<uint8_t>(result.code));
+  AppendVarint(body_, reply->size());
+  reply->insert(0, body_);
+  body_ = std::exchange(*reply, {});
   ++results_;
 }
 

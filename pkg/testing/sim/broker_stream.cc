@@ -72,17 +72,18 @@ class SimBrokerLink final : public pubsub::BrokerLink {
 SimBroker::SimBroker(Executor& executor)
     : tick_(executor, pubsub::kReassureEvery, [this] { Tick(); }) {}
 
-pubsub::Broker::Feed* SimBroker::Open(std::shared_ptr<Connection> connection,
-                                      pubsub::Broker::Send send) {
-  return feeds_.emplace_back(std::move(connection), broker_.Open(std::move(send))).second;
+pubsub::Broker::Feed* SimBroker::Open(std::shared_ptr<Connection> connection, const Send& send) {
+  send({});
+  feeds_.push_back({std::move(connection), broker_.Open(send, /*confirms=*/true), send});
+  return feeds_.back().feed;
 }
 
 void SimBroker::Tick() {
-  for (const auto& [connection, feed] : feeds_) {
-    if (connection->over()) broker_.Close(feed);
+  for (const OpenFeed& open : feeds_) {
+    open.connection->over() ? broker_.Close(open.feed) : open.send({});
   }
-  std::erase_if(feeds_, [](const auto& open) { return open.first->over(); });
-  broker_.Reassure();
+  std::erase_if(feeds_, [](const OpenFeed& open) { return open.connection->over(); });
+  broker_.Tick();
 }
 
 std::unique_ptr<pubsub::BrokerLink> SimBrokerLinks::Connect(uint64_t, const std::string& address,

@@ -2,9 +2,9 @@
 // frame_broker_link and broker_server do in servers.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "pkg/base/periodic.h"
@@ -20,17 +20,24 @@ class SimBroker {
   // `executor` outlives it.
   explicit SimBroker(Executor& executor);
 
+  using Send = std::function<void(const pubsubpb::BrokerFrame&)>;
   // The feed is closed soon after its connection has ended.
-  pubsub::Broker::Feed* Open(std::shared_ptr<Connection> connection, pubsub::Broker::Send send);
+  pubsub::Broker::Feed* Open(std::shared_ptr<Connection> connection, const Send& send);
   void Handle(pubsub::Broker::Feed* feed, const pubsubpb::FeedFrame& frame) {
     broker_.Handle(*feed, frame);
   }
 
  private:
+  struct OpenFeed {
+    std::shared_ptr<Connection> connection;
+    pubsub::Broker::Feed* feed;
+    Send send;
+  };
+
   void Tick();
 
   pubsub::Broker broker_;
-  std::vector<std::pair<std::shared_ptr<Connection>, pubsub::Broker::Feed*>> feeds_;
+  std::vector<OpenFeed> feeds_;
   Periodic tick_;
 };
 

@@ -66,6 +66,7 @@ class Messages::Node final : private pubsub::Receiver {
         Receive(std::stoull((*message)->payload()));
         continue;
       }
+      if (std::holds_alternative<pubsub::Gap>(happening)) continue;  // only faults excuse a loss
       const auto& outcome = std::get<pubsub::Outcome>(happening);
       if (outcome.error.empty() || outcome.ticket.number < all_.reliable_from_) continue;
       world_.Problem(fmt::format("PUBLISH failed without a fault: {}", outcome.error));

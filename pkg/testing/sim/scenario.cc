@@ -107,6 +107,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.router = DrawRouter(random);
   s.upgrades = random.OneIn(4);
   DrawMoves(random, s);
+  s.replica.shard.batch_budget_bytes = OneOf<size_t>(random, {500, 4 << 20, 4 << 20});
   return s;
 }
 

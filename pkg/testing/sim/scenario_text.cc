@@ -62,6 +62,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("freeze-records", s.mover.freeze_records);
   visit("freeze-limit", s.mover.freeze_limit);
   visit("dirty-bytes", s.replica.shard.max_dirty_bytes);
+  visit("batch-budget", s.replica.shard.batch_budget_bytes);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }

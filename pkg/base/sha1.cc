@@ -1,17 +1,17 @@
-#include "pkg/script/sha1.h"
+#include "pkg/base/sha1.h"
 
 #include <bit>
 #include <cstring>
 
 #include "pkg/base/coding.h"
 
-namespace kdb::script {
+namespace kdb {
 namespace {
 
 constexpr size_t kBlock = 64;
-using State = std::array<uint32_t, 5>;
+using Sha1State = std::array<uint32_t, 5>;
 
-void AddBlock(const char* block, State& state) {
+void AddBlock(const char* block, Sha1State& state) {
   std::array<uint32_t, 80> words;
   for (size_t i = 0; i < 16; ++i) words[i] = LoadBig<uint32_t>(block + 4 * i);
   for (size_t i = 16; i < words.size(); ++i) {
@@ -42,7 +42,7 @@ void AddBlock(const char* block, State& state) {
 }  // namespace
 
 std::array<uint8_t, 20> Sha1(std::string_view text) {
-  State state = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
+  Sha1State state = {0x67452301, 0xEFCDAB89, 0x98BADCFE, 0x10325476, 0xC3D2E1F0};
   const uint64_t bits = uint64_t{text.size()} * 8;
   for (; text.size() >= kBlock; text.remove_prefix(kBlock)) AddBlock(text.data(), state);
   std::string rest(text);
@@ -66,4 +66,4 @@ std::string Sha1Hex(std::string_view text) {
   return hex;
 }
 
-}  // namespace kdb::script
+}  // namespace kdb

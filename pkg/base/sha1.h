@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-namespace kdb::script {
+namespace kdb {
 
 std::array<uint8_t, 20> Sha1(std::string_view text);
 // 40 digits, in lower case.
 std::string Sha1Hex(std::string_view text);
 
-}  // namespace kdb::script
+}  // namespace kdb

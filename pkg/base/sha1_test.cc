@@ -1,8 +1,8 @@
-#include "pkg/script/sha1.h"
+#include "pkg/base/sha1.h"
 
 #include <gtest/gtest.h>
 
-namespace kdb::script {
+namespace kdb {
 namespace {
 
 // From FIPS 180-4's examples, and around the size of a block.
@@ -15,4 +15,4 @@ TEST(Sha1, DigestsAreThoseOfTheStandard) {
 }
 
 }  // namespace
-}  // namespace kdb::script
+}  // namespace kdb

@@ -1,0 +1,17 @@
+// Converts the absolute expiry time in a command from wall time to log time (log_calendar.h).
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/exec/log_calendar.h"
+
+namespace kdb::exec {
+
+// `name` is the command's name in the table. Returns whether `args` have changed: they point into
+// `*time` then, and EXPIREAT has become PEXPIREAT.
+bool ConvertToLogTime(std::string_view name, const LogCalendar& calendar,
+                      std::vector<std::string_view>& args, std::string* time);
+
+}  // namespace kdb::exec

@@ -1,0 +1,45 @@
+// Counts the work and the memory of ops. Both decide results from redis::kBudgetLevel on, so they
+// are counted in steps and bytes, and never measured.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "pkg/exec/executor.h"
+#include "pkg/redis/internal_commands.h"
+
+namespace kdb::exec {
+
+inline constexpr int64_t kBytesReadPerStep = 16;
+inline constexpr int64_t kStepsPerKeyMatched = 60;
+
+inline bool HasBudgets(const Environment& env) { return env.level >= redis::kBudgetLevel; }
+
+// Charges the op for a command's work. A script charges its commands itself.
+inline void Spend(Environment& env, int64_t steps) {
+  if (HasBudgets(env) && !env.metered) env.usage.steps += steps;
+}
+
+// The memory of what the batch has written and published.
+inline size_t BatchBytes(const Environment& env) {
+  return env.usage.published_bytes + (env.writer == nullptr ? 0 : env.writer->memory_since_mark());
+}
+
+// The op's part of that. It is 0 if the op has deleted more than it wrote.
+inline size_t OpBytes(const Environment& env) {
+  return std::max(BatchBytes(env), env.usage.bytes_before_op) - env.usage.bytes_before_op;
+}
+
+inline void BeginOp(Environment& env) {
+  env.usage.steps = 0;
+  env.usage.bytes_before_op = BatchBytes(env);
+}
+
+// A seed that is the same on every replica, and another one at each call.
+inline uint64_t NextRandomSeed(Environment& env) {
+  const uint64_t draw = HasBudgets(env) ? env.usage.random_draws++ : 0;
+  return (*env.rev * 0x9e3779b97f4a7c15 ^ static_cast<uint64_t>(env.now_ms)) + (draw << 44);
+}
+
+}  // namespace kdb::exec

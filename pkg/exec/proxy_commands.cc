@@ -1,0 +1,86 @@
+#include "pkg/exec/proxy_commands.h"
+
+#include <algorithm>
+#include <string>
+
+#include "pkg/base/clock.h"
+#include "pkg/base/mutant.h"
+#include "pkg/exec/budget.h"
+#include "pkg/redis/parse.h"
+#include "pkg/redis/subscriber_counts.h"
+
+namespace kdb::exec {
+namespace {
+
+// The fields of INFO that are the same on every server. They belong to the apply level.
+struct InfoSection {
+  std::string_view name;
+  std::string_view text;
+};
+constexpr InfoSection kInfoSections[] = {
+    {"server", "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\n"},
+    {"replication", "# Replication\r\nrole:master\r\n"},
+    {"cluster", "# Cluster\r\ncluster_enabled:0\r\n"},
+};
+
+void AnswerInfo(std::span<const std::string_view> wanted, resp::ReplyWriter& reply) {
+  auto wants = [wanted](std::string_view name) {
+    return std::any_of(wanted.begin(), wanted.end(), [name](std::string_view word) {
+      return redis::EqualsIgnoreCase(word, name);
+    });
+  };
+  const bool all = wanted.empty() || wants("all") || wants("default") || wants("everything");
+  std::string text;
+  for (const InfoSection& section : kInfoSections) {
+    if (all || wants(section.name)) text.append(text.empty() ? "" : "\r\n").append(section.text);
+  }
+  reply.Verbatim("txt", text);
+}
+
+void AnswerSelect(std::string_view database, resp::ReplyWriter& reply) {
+  const std::optional<int64_t> index = redis::ParseInteger(database);
+  if (!index) return reply.Error("ERR value is not an integer or out of range");
+  *index == 0 ? reply.Ok() : reply.Error("ERR DB index is out of range");
+}
+
+void AnswerTime(const Environment& env, resp::ReplyWriter& reply) {
+  int64_t now_us = env.calendar.WallOf(env.now_ms) * 1000;
+  if (KDB_MUTANT(script_reads_machine_clock)) now_us = SystemClock().Monotonic().count() / 1000;
+  reply.Array(2);
+  reply.Bulk(std::to_string(now_us / 1'000'000));
+  reply.Bulk(std::to_string(now_us % 1'000'000));
+}
+
+}  // namespace
+
+bool AnswersProxyCommand(const Environment& env, const redis::Command& command) {
+  const std::string_view name = command.name;
+  if (name == "echo" || name == "ping" || name == "time") return true;
+  if (!HasBudgets(env)) return false;
+  const bool counts_subscribers = (command.flags & redis::kPubSub) != 0;
+  return name == "info" || name == "select" ||
+         (counts_subscribers && (env.subscribers.has_value() || env.may_defer));
+}
+
+uint64_t AnswerProxyCommand(const Environment& env, const redis::Command& command,
+                            std::span<const std::string_view> args, resp::ReplyWriter& reply) {
+  if ((command.flags & redis::kPubSub) != 0) {
+    const std::string counts = (*env.subscribers)();
+    redis::SubscriberCounts::Answer(counts, command, args, reply);
+    return counts.size() * (1 + (args.size() == 3 ? args[2].size() / 16 : 0));  // a pattern's work
+  }
+  if (command.name == "time") {
+    AnswerTime(env, reply);
+  } else if (command.name == "info") {
+    AnswerInfo(args.subspan(1), reply);
+  } else if (command.name == "select") {
+    AnswerSelect(args[1], reply);
+  } else if (args.size() > 1) {
+    reply.Bulk(args[1]);
+  } else {
+    reply.Simple("PONG");
+  }
+  return 0;
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,62 @@
+// Remembers the texts of scripts, and turns EVALSHA into EVAL for a group that lacks one.
+#include <utility>
+
+#include "pkg/routing/router.h"
+#include "pkg/wire/limits.h"
+
+namespace kdb::routing {
+namespace {
+
+// Returns the text if the command names a known script by its digest.
+ScriptTexts::Text NoteScript(ScriptTexts& texts, const redis::Command& command,
+                             const OwnedArgs& args) {
+  if ((command.flags & redis::kNoScript) == 0) return nullptr;
+  if (command.name.starts_with("evalsha")) return texts.Find(args[1]);
+  if (redis::IsEval(command)) texts.Add(args[1]);
+  if (command.name == "script|load") texts.Add(args[2]);
+  if (command.name == "script|flush") texts.Clear();
+  return nullptr;
+}
+
+void ReplaceDigest(const std::string& text, const redis::Command*& command, OwnedArgs& args) {
+  command = redis::FindCommand(redis::Writes(*command) ? "eval" : "eval_ro");
+  OwnedArgs with_text;
+  with_text.Reserve(args.size(), args.bytes() + text.size());
+  with_text.Add(command->name);
+  with_text.Add(text);
+  for (size_t i = 2; i < args.size(); ++i) with_text.Add(args[i]);
+  args = std::move(with_text);
+}
+
+}  // namespace
+
+void Router::NoteScripts(ShardOp& op) {
+  if (options_.script_texts == nullptr) return;
+  auto note = [&](size_t place, const redis::Command& command, const OwnedArgs& args) {
+    ScriptTexts::Text text = NoteScript(*options_.script_texts, command, args);
+    if (text != nullptr) op.script_texts.emplace_back(place, std::move(text));
+  };
+  if (op.transaction == nullptr) {
+    note(0, *op.command, op.args);
+  } else {
+    const std::vector<QueuedCommand>& commands = op.transaction->commands;
+    for (size_t i = 0; i < commands.size(); ++i) note(i, *commands[i].command, commands[i].args);
+  }
+  // A group stores no script outside the log, so a read always brings its own.
+  if (!op.script_texts.empty() && !op.writes()) AddScriptTexts(op);
+}
+
+void Router::AddScriptTexts(ShardOp& op) {
+  for (const auto& [place, text] : std::exchange(op.script_texts, {})) {
+    if (op.bytes() + text->size() > wire::kMaxRequestBytes) continue;
+    if (op.transaction == nullptr) {
+      ReplaceDigest(*text, op.command, op.args);
+    } else {
+      QueuedCommand& queued = op.transaction->commands[place];
+      ReplaceDigest(*text, queued.command, queued.args);
+      op.transaction->bytes += text->size();
+    }
+  }
+}
+
+}  // namespace kdb::routing
