@@ -251,12 +251,12 @@ spec:
                         - rule: >-
                             self.all(name, name in ['block-cache', 'disk-full', 'disk-warn', 'flush-log', 'fsync-stall',
                             'hash-check', 'hash-check-rate', 'key-cache', 'log-cache', 'log-format', 'log-hold', 'log-keep',
-                            'log-level', 'max-connections', 'memtable', 'preface-timeout', 'reader-threads', 'record-cache',
-                            'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
+                            'log-level', 'max-connections', 'memtable', 'op-memory', 'preface-timeout', 'reader-threads',
+                            'record-cache', 'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
                           message: >-
                             only these settings of kdb-kv can be set: block-cache, disk-full, disk-warn, flush-log, fsync-stall,
                             hash-check, hash-check-rate, key-cache, log-cache, log-format, log-hold, log-keep,
-                            log-level, max-connections, memtable, preface-timeout, reader-threads, record-cache,
+                            log-level, max-connections, memtable, op-memory, preface-timeout, reader-threads, record-cache,
                             segment-size, snapshot-rate, tick, value-cache
                     meta:
                       description: Settings of kdb-meta.

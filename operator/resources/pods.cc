@@ -7,7 +7,6 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/settings.h"
-#include "pkg/base/crc32c.h"
 
 namespace kdb::resources {
 namespace {
@@ -86,11 +85,10 @@ Json OneArchitecture(const Json& selector) {
 
 // Its settings are part of the template: when they change, so does the pod.
 Json Template(const api::Cluster& cluster, const std::string& component, uint64_t gid, Json spec) {
-  const std::string settings = Settings(cluster, component).dump();
   Json labels = cluster.pod_labels;
   labels.update(Labels(cluster, component, gid));
   Json annotations = cluster.pod_annotations;
-  annotations["kdb.eraft.io/settings"] = fmt::format("{:08x}", Crc32c(settings));
+  annotations["kdb.eraft.io/settings"] = SettingsChecksum(cluster, component);
   spec["automountServiceAccountToken"] = false;
   spec["enableServiceLinks"] = false;
   spec["securityContext"] = {{"runAsNonRoot", true},

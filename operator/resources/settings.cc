@@ -1,8 +1,11 @@
 #include "operator/resources/settings.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "operator/resources/quantity.h"
+#include "pkg/base/crc32c.h"
 
 namespace kdb::resources {
 namespace {
@@ -10,6 +13,7 @@ namespace {
 using kube::Json;
 
 constexpr uint64_t kMiB = 1 << 20;
+constexpr uint64_t kKvReserve = 256 * kMiB;
 
 uint64_t MemoryLimit(const Json& resources) {
   const std::string limit = kube::At<std::string>(resources, "/limits/memory", kDefaultMemory);
@@ -23,12 +27,13 @@ std::string Share(uint64_t limit, uint64_t percent, uint64_t min_mib, uint64_t m
 }
 
 // The rest is for what grows with load: commands under way, connections, the log's buffers and
-// RocksDB's second memtable.
-Json KvSettings(uint64_t limit) {
-  return {{"block-cache", Share(limit, 20, 8, 1 << 20)},
-          {"memtable", Share(limit, 8, 4, 256)},
-          {"record-cache", Share(limit, 12, 4, 4096)},
-          {"log-cache", Share(limit, 4, 4, 1024)}};
+// RocksDB's second memtable. The reserve is for the largest command, as in kdb-kv's own defaults.
+Json KvSettings(uint64_t limit, uint64_t reserve) {
+  const uint64_t caches = limit - std::min(reserve, limit / 2);
+  return {{"block-cache", Share(caches, 20, 8, 1 << 20)},
+          {"memtable", Share(caches, 8, 4, 256)},
+          {"record-cache", Share(caches, 12, 4, 4096)},
+          {"log-cache", Share(caches, 4, 4, 1024)}};
 }
 
 // A client that does not read costs a proxy at most so much.
@@ -38,13 +43,11 @@ Json ProxySettings(uint64_t limit) {
           {"max-queued", Share(limit, 10, 16, 256)}};
 }
 
-}  // namespace
-
-Json Settings(const api::Cluster& cluster, const std::string& component) {
+Json SettingsWith(const api::Cluster& cluster, const std::string& component, uint64_t reserve) {
   Json settings = Json::object();
   const Json* users = &cluster.meta_config;
   if (component == "shard") {
-    settings = KvSettings(MemoryLimit(cluster.shard.resources));
+    settings = KvSettings(MemoryLimit(cluster.shard.resources), reserve);
     users = &cluster.kv_config;
   } else if (component == "proxy") {
     settings = ProxySettings(MemoryLimit(cluster.proxy.resources));
@@ -52,6 +55,16 @@ Json Settings(const api::Cluster& cluster, const std::string& component) {
   }
   settings.update(*users);
   return settings;
+}
+
+}  // namespace
+
+Json Settings(const api::Cluster& cluster, const std::string& component) {
+  return SettingsWith(cluster, component, kKvReserve);
+}
+
+std::string SettingsChecksum(const api::Cluster& cluster, const std::string& component) {
+  return fmt::format("{:08x}", Crc32c(SettingsWith(cluster, component, /*reserve=*/0).dump()));
 }
 
 }  // namespace kdb::resources

@@ -16,4 +16,8 @@ inline constexpr char kDefaultMemory[] = "512Mi";
 // limit, then the user's own settings.
 kube::Json Settings(const api::Cluster& cluster, const std::string& component);
 
+// Changes when the spec changes the settings. It leaves out the memory that the operator reserves
+// for large commands, because a new operator must restart no pod.
+std::string SettingsChecksum(const api::Cluster& cluster, const std::string& component);
+
 }  // namespace kdb::resources
