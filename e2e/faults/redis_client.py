@@ -46,3 +46,17 @@ class Client:
     def run(self, *args):
         self.send(command(*args))
         return self.reply()
+
+
+class ArrayClient(Client):
+    """Also reads arrays, and returns them as lists."""
+
+    def reply(self):
+        if not self.reader.peek(1).startswith(b"*"):
+            return super().reply()
+        count = int(super().reply()[1:])
+        return None if count < 0 else [self.reply() for _ in range(count)]
+
+    def pipeline(self, commands):
+        self.send(b"".join(command(*args) for args in commands))
+        return [self.reply() for _ in commands]

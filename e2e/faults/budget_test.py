@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Servers with the sizes of the default pod and full caches run the largest commands, transactions and scripts, and none needs more
+than that pod's memory. Slow scripts take turns with other clients, and expired keys do not pile up."""
+
+import os
+import pathlib
+import subprocess
+import threading
+import time
+
+import instrumented
+from cluster import Cluster, Failure, die_with_parent
+from harness import play_all, run
+from redis_client import ArrayClient, ErrorReply, command
+
+MIB = 1 << 20
+POD_MIB = 512
+# As the operator and kdb-kv share out a limit of 512 MiB.
+POD_SIZES = ["--block-cache=51MiB", "--memtable=20MiB", "--record-cache=30MiB", "--key-cache=12MiB", "--value-cache=25MiB",
+             "--log-cache=10MiB", "--op-memory=48MiB"]
+LARGEST = 16 * MIB
+ENDLESS = ("EVAL", "while true do end", 0)
+
+
+class PeakMemory:
+    """Samples the anonymous memory of the kv servers and the proxy, which is what a pod is killed for."""
+
+    def __init__(self, cluster):
+        self.pids = {p["name"]: p["pid"] for p in cluster.processes() if p["kind"] != "meta"}
+        self.mib = dict.fromkeys(self.pids, 0)
+        self.done = threading.Event()
+        self.thread = threading.Thread(target=self._sample)
+
+    def __enter__(self):
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.done.set()
+        self.thread.join()
+
+    def _sample(self):
+        while not self.done.wait(0.003):
+            for name, pid in self.pids.items():
+                status = pathlib.Path(f"/proc/{pid}/status").read_text()
+                self.mib[name] = max(self.mib[name], int(status.split("RssAnon:")[1].split()[0]) >> 10)
+
+
+def fill_caches(client):
+    for size, keys in ((200, 200_000), (10_000, 8_000)):
+        step = 2 * MIB // size // 12
+        parts = [range(first, first + step) for first in range(0, keys, step)]
+        for part in parts:
+            client.run("MSET", *(word for n in part for word in (f"{size}:{n}", os.urandom(size))))
+        for part in parts:
+            client.run("MGET", *(f"{size}:{n}" for n in part))
+
+
+def transaction(commands):
+    return [("MULTI",), *commands, ("EXEC",)]
+
+
+def largest_requests():
+    """Each is a title, a pipeline, and the words of the error that its last reply must be, if any."""
+    value = os.urandom(LARGEST - 100)
+    grow = "for i = 1, ARGV[1] do redis.call('setrange', 'grown:' .. i, 16000000, 'x') end"
+    many = "for i = 1, ARGV[1] do redis.call('set', 'many:' .. i, '') end"
+    hoard = "local t = {} for i = 1, 40 do t[i] = ('x'):rep(1e6) .. i end "
+    return [
+        ("12 SETBITs", [("SETBIT", f"day:{n}", 130_000_000, 1) for n in range(12)], None),
+        ("MSET of 32 MiB", [("MSET", "a", value, "b", value)], None),
+        ("SET with GET", [("SET", "a", value, "GET")], None),
+        ("MGET of 128 MiB", [("MGET", *"abababab")], None),
+        ("BITOP over 128 MiB", [("BITOP", "XOR", "c", *"abababab")], None),
+        ("EXISTS of 5 million keys", [("EXISTS", *[b""] * 5_000_000)], None),
+        ("12 GETDELs", [("GETDEL", f"day:{n}") for n in range(12)], None),
+        ("MSETNX of 130,000 keys", [("MSETNX", *(word for n in range(130_000) for word in (f"nx:{n}", "")))], None),
+        ("MSETNX of 1.7 million keys", [("MSETNX", *(word for n in range(1_700_000) for word in (n, "")))], b"op-memory"),
+        ("a transaction of 32 MiB", transaction([("SET", "a", value), ("SET", "b", value)]), None),
+        ("a transaction that writes 48 MB", transaction([("SETRANGE", f"copy:{n}", 16_000_000, "x") for n in range(3)]), None),
+        ("one that writes 128 MiB", transaction([("COPY", "a", f"more:{n}") for n in range(8)]), b"op-memory"),
+        ("one that reads 112 MiB", transaction([("PING",)] + [("GET", "a")] * 7), None),
+        ("a script with 40 MB that writes 48", [("EVAL", hoard + grow, 0, 3)], None),
+        ("a script that writes 128 MB", [("EVAL", grow, 0, 11)], b"op-memory"),
+        ("a script that writes 110,000 keys", [("EVAL", many, 0, 110_000)], None),
+        ("a script that asks for 128 MiB", [("EVAL", hoard + "return redis.call('mget', unpack(ARGV))", 0, *"abababab")], b"too large"),
+    ]
+
+
+def memory(test, cluster):
+    over = []
+    with ArrayClient(cluster.redis_ports()[0], instrumented.seconds(60)) as client:
+        fill_caches(client)
+        for title, pipeline, error in largest_requests():
+            with PeakMemory(cluster) as peak:
+                replies = client.pipeline(pipeline)
+                client.run("DBSIZE")
+                time.sleep(0.5)  # followers apply it a little later
+            errors = [reply for reply in replies if isinstance(reply, ErrorReply)]
+            if bool(errors) != bool(error) or (error and error not in errors[0]):
+                raise Failure(f"{title}: the errors are {errors}")
+            test.say(f"{title}: {peak.mib} MiB")
+            if max(peak.mib.values()) > instrumented.memory(POD_MIB):
+                over.append(title)
+    if over:
+        raise Failure(f"more than {POD_MIB} MiB: {over}")
+
+
+def slow_scripts(test, cluster):
+    """Another client of the same proxy is served long before the scripts end."""
+    port = cluster.redis_ports()[0]
+    with ArrayClient(port) as busy, ArrayClient(port) as other:
+        began = time.monotonic()
+        busy.run(*ENDLESS)
+        one = time.monotonic() - began
+        reply = busy.pipeline(transaction([ENDLESS] * 20))[-1]
+        if b"steps" not in reply or time.monotonic() - began > 6 * one:
+            raise Failure(f"20 endless scripts in a transaction: {reply} after {time.monotonic() - began:.1f} s; one takes {one:.1f} s")
+        busy.send(command(*ENDLESS) * 8)
+        time.sleep(one / 2)
+        began = time.monotonic()
+        reply = other.run("SET", "k", 1)
+        waited = time.monotonic() - began
+        test.say(f"one endless script takes {one:.1f} s; behind 8 of them a SET takes {waited:.1f} s")
+        if reply != b"+OK" or waited > 5 * one:
+            raise Failure(f"a SET behind 8 endless scripts: {reply} after {waited:.1f} s; one takes {one:.1f} s")
+        for _ in range(8):
+            busy.reply()
+
+
+def short_lives(test, cluster):
+    port = cluster.redis_ports()[0]
+    with ArrayClient(port) as client:
+        client.pipeline([("FLUSHALL",), ("CONFIG", "RESETSTAT")])
+        argv = ["redis-benchmark", "-p", str(port), "-c", "20", "-P", "32", "-n", "100000000", "-r", "2000000000",
+                "SET", "k:__rand_int__", "v", "PX", "100"]
+        with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent) as load:
+            try:
+                time.sleep(instrumented.seconds(6))
+                size, stats = client.pipeline([("DBSIZE",), ("INFO", "commandstats")])
+            finally:
+                load.terminate()
+    written = int(stats.split(b"cmdstat_set:calls=")[1].split(b",")[0])
+    test.say(f"{written} keys were written that live 100 ms; {int(size[1:])} are there")
+    if int(size[1:]) > written / 2:
+        raise Failure("expired keys pile up")
+
+
+def budgets(test):
+    with Cluster(test.build, test.work / "cluster", kv_flags=POD_SIZES) as cluster:
+        play_all(test, [lambda scene=scene: scene(test, cluster) for scene in (memory, slow_scripts, short_lives)])
+
+
+run(budgets)
