@@ -12,6 +12,7 @@ RUN : "${LIBRARIES:?run make image}" \
 
 WORKDIR /image
 COPY build/image/bin/ usr/local/bin/
+COPY cmake/packaging/copyright usr/share/doc/eraftkdb/
 RUN set -e \
  && ldd usr/local/bin/* | awk '/not found/ {print > "/dev/stderr"; exit 1} $2 == "=>" {print $3} /^\t\/.*ld-linux/ {print $1}' >/files \
  && sort -u /files | xargs cp --dereference --parents --target-directory=. \
@@ -35,6 +36,6 @@ ARG VERSION
 ARG REVISION
 LABEL org.opencontainers.image.title="ERaftKDB" \
       org.opencontainers.image.description="Strongly consistent database that speaks the Redis protocol: servers, Kubernetes operator, kdbctl" \
-      org.opencontainers.image.licenses="Apache-2.0" \
+      org.opencontainers.image.licenses="Apache-2.0 AND MIT" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
