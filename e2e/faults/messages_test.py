@@ -4,6 +4,7 @@ the leader lose none, and after any other gap the subscriber's connection ends."
 
 import hashlib
 import signal
+import subprocess
 import time
 
 import instrumented
@@ -25,17 +26,30 @@ def subscriber(cluster, *args):
     return client
 
 
+def settle(transfers):
+    """Proxies follow one change of the leader at a time without a gap."""
+    for transfer in transfers:
+        transfer.wait(30)
+    time.sleep(instrumented.seconds(0.5))
+
+
 def order(cluster, client):
     """The keys a and b are in different groups."""
     ways = [lambda n: [("PUBLISH", "c", n)],
             lambda n: [("MULTI",), ("SET", "a", n), ("PUBLISH", "c", n), ("EXEC",)],
             lambda n: [("EVAL", PUBLISH, 1, "b", "c", n)],
             lambda n: [("EVAL", PUBLISH, 1, "a", "c", n)]]
+    transfers = []
     with subscriber(cluster, "SUBSCRIBE", "c") as listener:
         for n in range(0, 800, 2):
+            if n % 200 == 100:  # it runs beside the next messages
+                settle(transfers)
+                target = str(cluster.leader()["id"] % 3 + 1)
+                transfers.append(subprocess.Popen(cluster.ctl_argv("transfer-leader", "1", target), stdout=subprocess.DEVNULL))
             first, second = ways[n // 2 % 4](n), ways[n // 8 % 4](n + 1)
             for pipeline in [first + second] if n // 2 % 4 == 0 else [first, second]:
                 client.pipeline(pipeline)
+        settle(transfers)
         expect("the order", [int(listener.reply()[2]) for _ in range(800)], list(range(800)))
         count = "return redis.call('pubsub', 'numsub', 'c')[2]"
         expect("subscribers in scripts", client.pipeline([(verb, count, 1, "b") for verb in ("EVAL", "EVAL_RO")]), [b":1"] * 2)

@@ -47,6 +47,7 @@ class Broker::Feed {
   uint64_t newest = 0;  // message that it was given
   bool paused = false;
   bool ended = false;
+  Requests waiting;  // for other feeds
 
   const bool confirms;
   bool unconfirmed = false;    // it was given messages since it was last asked to confirm
@@ -65,9 +66,13 @@ void Broker::StartTerm() {
   backlog_.emplace();
   backlog_bytes_ = 0;
   backlog_ticks_ = 0;
+  feeds_handed_over_ = feeds_resumed_ = 0;
 }
 
-void Broker::EndTerm(const pubsubpb::BrokerFrame& last) {
+void Broker::EndTerm(pubsubpb::BrokerFrame last) {
+  auto resumes = [](const auto& feed) { return feed->confirms && !feed->ended; };
+  last.mutable_not_leading()->set_feeds(
+      static_cast<uint32_t>(std::count_if(feeds_.begin(), feeds_.end(), resumes)));
   ReleaseAnswers(UINT64_MAX);
   Flush();
   backlog_.reset();
@@ -75,12 +80,14 @@ void Broker::EndTerm(const pubsubpb::BrokerFrame& last) {
     if (std::exchange(feed->ended, true)) continue;
     feed->send(last);
     feed->asked.clear();
+    feed->waiting.Clear();
     DropInterests(*feed);
   }
 }
 
 void Broker::Tick() {
   if (backlog_ && ++backlog_ticks_ > kBacklogTime / kReassureEvery) backlog_.reset();
+  HandleWaiting();
   for (const auto& feed : feeds_) {
     const uint64_t oldest = feed->asked.empty() ? 0 : feed->asked.front();
     feed->lagging = std::exchange(feed->asked_at_tick, oldest) == oldest && oldest != 0;
@@ -119,19 +126,44 @@ void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
   feed.paused = frame.paused();
   for (const pubsubpb::Interest& interest : frame.interests()) SetInterest(feed, interest);
   if (frame.interests_size() > 0) CountSubscribers();
-  if (frame.resume()) Replay(feed);
+  if (frame.resume()) {
+    Replay(feed);
+    ++feeds_resumed_;
+    feeds_handed_over_ = std::max(feeds_handed_over_, frame.feeds());
+    HandleWaiting();
+  }
   if (frame.change() != 0) AddEvent(feed, 0).set_change(frame.change());
   while (!feed.asked.empty() && feed.asked.front() <= frame.confirmed()) feed.asked.pop_front();
   feed.lagging &= !feed.asked.empty();
+  if (frame.confirmed() != 0) ReleaseAnswers(OpenRound());
+  if (AwaitsFeeds() || !feed.waiting.empty()) {
+    feed.waiting.MergeFrom(frame.requests());
+  } else {
+    HandleRequests(feed, frame.requests());
+  }
+  Flush();
+}
+
+bool Broker::AwaitsFeeds() const {
+  return backlog_ && feeds_resumed_ < feeds_handed_over_ &&
+         backlog_ticks_ < kHandOverPatience / kReassureEvery;
+}
+
+void Broker::HandleWaiting() {
+  if (AwaitsFeeds()) return;
+  for (const auto& feed : feeds_) HandleRequests(*feed, std::exchange(feed->waiting, {}));
+}
+
+void Broker::HandleRequests(Feed& feed, const Requests& requests) {
+  if (!takes_requests_ && feed.confirms) return;  // an earlier release would not send them again
   bool fence = false;
-  for (const pubsubpb::Request& request : frame.requests()) {
-    if (!takes_requests_ && feed.confirms) break;  // an earlier release would not send it again
+  for (const pubsubpb::Request& request : requests) {
     HandleRequest(feed, request);
     fence |= request.fence();
   }
-  if (fence) AskToConfirm(feed);
-  if (fence || frame.confirmed() != 0) ReleaseAnswers(OpenRound());
-  Flush();
+  if (!fence) return;
+  AskToConfirm(feed);
+  ReleaseAnswers(OpenRound());
 }
 
 // The publisher's own subscriptions come before its reply, as in Redis.

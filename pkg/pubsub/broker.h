@@ -40,7 +40,7 @@ class Broker {
   // published earlier messages of the same clients.
   void StopRequests() { takes_requests_ = false; }
   // Sends `last` to every feed, and ignores these feeds from then on.
-  void EndTerm(const pubsubpb::BrokerFrame& last);
+  void EndTerm(pubsubpb::BrokerFrame last);
   // Call it every kReassureEvery.
   void Tick();
 
@@ -75,6 +75,12 @@ class Broker {
   // The number of clients that subscribe to it.
   uint64_t Deliver(const pubsubpb::Message& message);
   void Hand(const pubsubpb::Message& message, Feed& feed);
+  // Whether feeds of the last leader are still on their way. Requests wait for them: they would get
+  // a message after the publisher's next one from another group, and not be counted.
+  bool AwaitsFeeds() const;
+  void HandleWaiting();
+  using Requests = google::protobuf::RepeatedPtrField<pubsubpb::Request>;
+  void HandleRequests(Feed& feed, const Requests& requests);
   void HandleRequest(Feed& feed, const pubsubpb::Request& request);
   // Asks all feeds but `asker` to confirm the messages that they were given.
   void AskToConfirm(const Feed& asker);
@@ -100,6 +106,8 @@ class Broker {
   std::optional<std::vector<pubsubpb::Message>> backlog_;
   size_t backlog_bytes_ = 0;
   int backlog_ticks_ = 0;
+  uint32_t feeds_handed_over_ = 0;
+  uint32_t feeds_resumed_ = 0;
 
   mutable Mutex subscribers_mu_;
   std::string subscribers_ ABSL_GUARDED_BY(subscribers_mu_);

@@ -238,5 +238,25 @@ TEST_F(BrokerTest, AMemberThatLeadsNoMoreLeavesRequestsToTheNext) {
   EXPECT_THAT(b_.Take(), IsEmpty());
 }
 
+TEST_F(BrokerTest, RequestsWaitForTheOtherProxiesOfTheLastLeader) {
+  auto resume = [](FeedFrame& frame) {
+    frame.set_resume(true);
+    frame.set_feeds(2);
+  };
+  broker_.StartTerm();
+  a_.Send(resume);
+  a_.Publish("c", "1");
+  b_.Subscribe(pubsubpb::CHANNEL, "c");
+  EXPECT_THAT(a_.Take(), IsEmpty());
+  b_.Send(resume);
+  EXPECT_THAT(a_.Take(), ElementsAre("1 receivers"));
+
+  broker_.StartTerm();
+  a_.Send(resume);
+  a_.Publish("c", "2");
+  for (int i = 0; i < kHandOverPatience / kReassureEvery; ++i) broker_.Tick();
+  EXPECT_THAT(a_.Take(), ElementsAre("1 receivers")) << "the other one may never come";
+}
+
 }  // namespace
 }  // namespace kdb::pubsub

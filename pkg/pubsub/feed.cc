@@ -151,10 +151,10 @@ void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request)
   Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
 }
 
-// An acknowledged write waits for it, so it never waits for a leader.
+// An acknowledged write waits for it, so it does not wait for an election.
 void Feed::SubmitFence(const Ticket& ticket, uint64_t gid) {
   const auto group = groups_.find(gid);
-  if (group == groups_.end() || !group->second.feed->has_leader()) {
+  if (group == groups_.end() || !group->second.feed->takes_fences()) {
     return OnHappening(Outcome{.ticket = ticket});
   }
   group->second.feed->Submit(ticket, BareFence());

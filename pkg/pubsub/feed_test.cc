@@ -447,14 +447,21 @@ TEST_F(FeedGapTest, ANewGroupIsAGapOnlyIfItHadSlotsBeforeItWasHeard) {
   EXPECT_THAT(Heard(), ElementsAre("gap"));
 }
 
-TEST_F(FeedGapTest, ConfirmsAtOnceAndAFenceNeverWaitsForALeader) {
+TEST_F(FeedGapTest, ConfirmsAtOnceAndAFenceWaitsOnlyForAHandOver) {
   To().Say([](auto& frame) { frame.add_events()->set_confirm(5); });
   EXPECT_EQ(To().confirmed, 5);
   feed_.Submit({0, 1, 2}, 1, BareFence());
   EXPECT_THAT(Heard(), IsEmpty());
   To().HandOver(2);
   feed_.Submit({0, 1, 3}, 1, BareFence());
-  EXPECT_THAT(Heard(), ElementsAre("2: 0", "3: 0"));
+  EXPECT_THAT(Heard(), IsEmpty());
+  To().Lead(2);
+  To().Answer(0);
+  EXPECT_THAT(Heard(), ElementsAre("2: 0"));
+  To().HandOver(3);
+  Run(kHandOverPatience + milliseconds(200));
+  feed_.Submit({0, 1, 4}, 1, BareFence());
+  EXPECT_THAT(Heard(), ElementsAre("3: 0", "4: 0"));
 }
 
 }  // namespace

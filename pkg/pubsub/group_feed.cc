@@ -4,8 +4,6 @@
 
 #include <utility>
 
-#include "pkg/pubsub/limits.h"
-
 namespace kdb::pubsub {
 namespace {
 
@@ -33,10 +31,9 @@ void GroupFeed::SetMembers(std::vector<std::string> members, const std::string& 
 
 // --- Finding the leader.
 
-void GroupFeed::Leave(std::string_view hint, uint64_t next_term) {
-  const std::string next(hint);  // it may point into what DropLink destroys
-  DropLink(next_term);
-  const Clock::Duration pause = search_.Failed(next);
+void GroupFeed::Leave(const pubsubpb::NotLeading& word) {
+  DropLink(word);
+  const Clock::Duration pause = search_.Failed(word.leader_address());
   const bool asked_all = pause > Clock::Duration::zero();
   if (asked_all) SetUpgrading(std::exchange(met_old_release_, false));
   Seek(pause);
@@ -57,11 +54,13 @@ void GroupFeed::Connect() {
   link_ = parts_.links.Connect(gid_, address, *this);
 }
 
-void GroupFeed::DropLink(uint64_t next_term) {
+void GroupFeed::DropLink(const pubsubpb::NotLeading& word) {
+  const uint64_t next_term = word.next_term();
   link_.reset();
   if (std::exchange(has_leader_, false)) {
     led_at_ = parts_.clock.Monotonic();
     resume_term_ = next_term;
+    resume_feeds_ = word.feeds();
     missed_ = true;
     told_of_gap_ = false;
   }
@@ -72,7 +71,7 @@ void GroupFeed::DropLink(uint64_t next_term) {
   // Asking twice does no harm; publishing twice would.
   while (!sent.empty()) {
     Pending& last = sent.back();
-    if (IsBareFence(last.request)) {
+    if (IsBareFence(last.request) && next_term == 0) {
       End(last, {.ticket = last.ticket});
     } else if (!last.done && (last.request.has_query() || next_term != 0)) {
       waiting_.push_front(std::move(last));
@@ -97,9 +96,12 @@ void GroupFeed::Confirm(uint64_t term) {
   if (std::exchange(resuming_, false)) {
     frame_bytes_ += kItemBytes;
     frame_.set_resume(true);
+    frame_.set_feeds(resume_feeds_);
   }
   std::deque<Pending> waiting = std::exchange(waiting_, {});
-  for (Pending& pending : waiting) Send(std::move(pending));
+  for (Pending& pending : waiting) {
+    if (!pending.done) Send(std::move(pending));
+  }
   SendFrame();
 }
 
@@ -120,9 +122,7 @@ void GroupFeed::OnClosed(const absl::Status& why) {
 
 void GroupFeed::OnFrame(std::shared_ptr<const pubsubpb::BrokerFrame> frame) {
   heard_at_ = parts_.clock.Monotonic();
-  if (frame->has_not_leading()) {
-    return Leave(frame->not_leading().leader_address(), frame->not_leading().next_term());
-  }
+  if (frame->has_not_leading()) return Leave(frame->not_leading());
   Confirm(frame->term());
   for (const pubsubpb::Event& event : frame->events()) OnEvent(frame, event);
   if (frame_.confirmed() != 0) SendFrame();
@@ -203,7 +203,7 @@ void GroupFeed::Flush(uint64_t change) {
 }
 
 void GroupFeed::Close() {
-  DropLink(0);
+  DropLink({});
   for (Pending& pending : std::exchange(waiting_, {})) {
     Fail(pending, fmt::format("TIMEOUT shard group {} has left; nothing was published", gid_));
   }
@@ -217,6 +217,11 @@ void GroupFeed::Tick() {
       sent_,
       "UNKNOWN no answer from shard group {} within {:g} s; the message may or may not have been "
       "published");
+  if (!takes_fences()) {
+    for (Pending& pending : waiting_) {
+      if (IsBareFence(pending.request)) End(pending, {.ticket = pending.ticket});
+    }
+  }
   if (had_leader_ && LeaderlessFor(kGapPatience) && !std::exchange(told_of_gap_, true)) {
     parts_.owner.OnHappening(Gap());
   }

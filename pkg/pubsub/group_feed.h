@@ -16,6 +16,7 @@
 #include "pkg/base/random.h"
 #include "pkg/net/leader_search.h"
 #include "pkg/pubsub/broker_link.h"
+#include "pkg/pubsub/limits.h"
 #include "pkg/pubsub/receiver.h"
 
 namespace kdb::pubsub {
@@ -66,6 +67,11 @@ class GroupFeed final : private BrokerLinkHandler {
     return !has_leader_ && parts_.clock.Monotonic() >= led_at_ + span;
   }
 
+  // It has a leader, or expects the next one in a moment.
+  bool takes_fences() const {
+    return has_leader_ || (resume_term_ != 0 && !LeaderlessFor(kHandOverPatience));
+  }
+
   // Subscribers count on this group's messages. Until its first leader is found, they miss them.
   void NoteAwaited() { missed_ |= !had_leader_; }
 
@@ -95,12 +101,12 @@ class GroupFeed final : private BrokerLinkHandler {
                const pubsubpb::Event& event);
   // The member leads in `term`, which is 0 for an earlier release.
   void Confirm(uint64_t term);
-  // The member does not lead, or is gone: on to the next one. `next_term` is that of NotLeading.
-  void Leave(std::string_view hint, uint64_t next_term = 0);
+  // The member does not lead, or is gone: on to the next one.
+  void Leave(const pubsubpb::NotLeading& word);
   // To the next member, after a pause.
   void Seek(Clock::Duration pause);
   void Connect();
-  void DropLink(uint64_t next_term);
+  void DropLink(const pubsubpb::NotLeading& word);
   void SetUpgrading(bool upgrading);
   void Send(Pending pending);
   void SendFrame();
@@ -123,7 +129,8 @@ class GroupFeed final : private BrokerLinkHandler {
   bool missed_ = false;       // the next leader is found after a gap
   bool told_of_gap_ = false;  // while it looks for that leader
   uint64_t resume_term_ = 0;  // the last leader has sent all messages before this term
-  bool resuming_ = false;     // interests are being sent, and messages have to wait for all of them
+  uint32_t resume_feeds_ = 0;
+  bool resuming_ = false;  // interests are being sent, and messages have to wait for all of them
   bool upgrading_ = false;
   bool met_old_release_ = false;  // in this round of members
   uint64_t known_ = 0;
