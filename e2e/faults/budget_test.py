@@ -95,7 +95,7 @@ def memory(test, cluster):
             with PeakMemory(cluster) as peak:
                 replies = client.pipeline(pipeline)
                 client.run("DBSIZE")
-                time.sleep(0.5)  # followers apply it a little later
+                time.sleep(1)  # followers apply it, and RocksDB gets it, a little later
             errors = [reply for reply in replies if isinstance(reply, ErrorReply)]
             if bool(errors) != bool(error) or (error and error not in errors[0]):
                 raise Failure(f"{title}: the errors are {errors}")

@@ -29,6 +29,8 @@ constexpr size_t kKeptBatchBytes = 1 << 20;
 // One large write can take a generation this far beyond its size. It is then written at once, and
 // not kept once it is written.
 constexpr size_t kOversizeBytes = 4 << 20;
+// Writing it takes two more copies. The writer gets this long to free its own two.
+constexpr std::chrono::milliseconds kOversizePause{50};
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
@@ -322,13 +324,14 @@ class BufferedEngine final : public Engine {
     // With the oldest generation, for giving its memory back takes long. Not with the view: the
     // task may outlive the engine, and snapshots must not.
     const bool oversize = IsOversize(view->younger);
-    role_.Post([this, oversize, oldest = std::exchange(view, nullptr)->older]() mutable {
+    auto write = [this, oversize, oldest = std::exchange(view, nullptr)->older]() mutable {
       oldest = {};
       MutexLock lock(caches_.engine_mu());
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
       if (oversize) ReturnFreePages();
-    });
+    };
+    oversize ? role_.PostAfter(kOversizePause, std::move(write)) : role_.Post(std::move(write));
   }
   // Unless the older one is still to be written.
   void BeginGeneration() {
