@@ -85,22 +85,41 @@ class RocksIterator final : public storage::Iterator {
   }
 
   bool Valid() const override { return it_->Valid(); }
-  void SeekToFirst() override { it_->SeekToFirst(); }
-  void SeekToLast() override { it_->SeekToLast(); }
-  void Seek(std::string_view key) override { it_->Seek(ToSlice(key)); }
-  void SeekForPrev(std::string_view key) override { it_->SeekForPrev(ToSlice(key)); }
-  void Next() override { it_->Next(); }
-  void Prev() override { it_->Prev(); }
+  void SeekToFirst() override { Move().SeekToFirst(); }
+  void SeekToLast() override { Move().SeekToLast(); }
+  // RocksDB steps over range-deleted records one by one. A caller that seeks once for each slot
+  // would pass the same ones every time, so a seek that cannot move the iterator is left out.
+  void Seek(std::string_view key) override {
+    if (EndsHere(key)) return;
+    it_->Seek(ToSlice(key));
+    sought_ = key;
+    at_sought_ = true;
+  }
+  void SeekForPrev(std::string_view key) override { Move().SeekForPrev(ToSlice(key)); }
+  void Next() override { Move().Next(); }
+  void Prev() override { Move().Prev(); }
   std::string_view key() const override { return ToView(it_->key()); }
   std::string_view value() const override { return ToView(it_->value()); }
   absl::Status status() const override { return FromRocks(it_->status()); }
 
  private:
+  rocksdb::Iterator& Move() {
+    at_sought_ = false;
+    return *it_;
+  }
+  // Tells whether a seek of `target` would end where the last one did.
+  bool EndsHere(std::string_view target) const {
+    if (!at_sought_ || target < sought_) return false;
+    return Valid() ? target <= key() : it_->status().ok();
+  }
+
   const std::string lower_;
   const std::string upper_;
   const rocksdb::Slice lower_slice_;
   const rocksdb::Slice upper_slice_;
   std::unique_ptr<rocksdb::Iterator> it_;
+  std::string sought_;
+  bool at_sought_ = false;  // the last move was a seek of sought_
 };
 
 absl::StatusOr<bool> GetFrom(rocksdb::DB& db, const rocksdb::ReadOptions& options,
