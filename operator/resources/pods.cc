@@ -30,7 +30,7 @@ Json Port(const char* name, int port) { return {{"name", name}, {"containerPort"
 
 // What the container may use where the user says nothing: a limit of memory, since the caches
 // follow from it, and no limit of processors.
-Json Resources(Json users) {
+Json Resources(const Json& users) {
   Json resources{{"requests", {{"cpu", "100m"}, {"memory", "256Mi"}}},
                  {"limits", {{"memory", kDefaultMemory}}}};
   resources.merge_patch(users);

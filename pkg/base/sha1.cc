@@ -12,7 +12,7 @@ constexpr size_t kBlock = 64;
 using Sha1State = std::array<uint32_t, 5>;
 
 void AddBlock(const char* block, Sha1State& state) {
-  std::array<uint32_t, 80> words;
+  std::array<uint32_t, 80> words{};
   for (size_t i = 0; i < 16; ++i) words[i] = LoadBig<uint32_t>(block + 4 * i);
   for (size_t i = 16; i < words.size(); ++i) {
     words[i] = std::rotl(words[i - 3] ^ words[i - 8] ^ words[i - 14] ^ words[i - 16], 1);
@@ -50,7 +50,7 @@ std::array<uint8_t, 20> Sha1(std::string_view text) {
   while (rest.size() % kBlock != kBlock - sizeof(bits)) rest += '\0';
   AppendBig(rest, bits);
   for (size_t at = 0; at < rest.size(); at += kBlock) AddBlock(rest.data() + at, state);
-  std::array<uint8_t, 20> digest;
+  std::array<uint8_t, 20> digest{};
   for (size_t i = 0; i < digest.size(); ++i) {
     digest[i] = static_cast<uint8_t>(state[i / 4] >> (24 - 8 * (i % 4)));
   }

@@ -148,6 +148,7 @@ void ReplyMatches(Call& call, const Lcs& lcs, const LcsOptions& options) {
 std::string Subsequence(std::string_view a, const Lcs& lcs) {
   std::string text;
   text.reserve(lcs.length());
+  // NOLINTNEXTLINE(modernize-loop-convert): clang 14 cannot compile libstdc++'s reverse_view
   for (auto match = lcs.matches().rbegin(); match != lcs.matches().rend(); ++match) {
     text.append(a.substr(match->a, match->length));
   }
