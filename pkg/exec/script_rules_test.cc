@@ -36,6 +36,7 @@ TEST_F(ScriptRulesTest, AShebangLineMayHaveTabsAndACarriageReturn) {
   EXPECT_EQ(Script(saved_on_windows), ":1\r\n");
   EXPECT_EQ(Script(saved_on_windows, "EVAL_RO"), ":1\r\n");
   EXPECT_THAT(Script("#!lua\nreturn 1", "EVAL_RO"), ::testing::HasSubstr("write flag using *_ro"));
+  EXPECT_THAT(Script("#!lua flags=no-writes,\nreturn 1"), ::testing::HasSubstr("Unexpected flag"));
   shard_.set_level(3);
   EXPECT_THAT(Script(saved_on_windows), ::testing::HasSubstr("Unexpected engine"));
 }

@@ -53,6 +53,9 @@ absl::Status ReadShebang(std::string_view* text, uint32_t level, bool* read_only
     if (!words[i].starts_with(kOption)) return Refused("Unknown lua shebang option: ", words[i]);
     absl::Status status = ReadFlags(words[i].substr(kOption.size()), read_only);
     if (!status.ok()) return status;
+    if (level >= redis::kBudgetLevel && words[i].ends_with(',')) {
+      return Refused("Unexpected flag in script shebang: ");
+    }
   }
   text->remove_prefix(end);
   return absl::OkStatus();

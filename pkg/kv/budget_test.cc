@@ -165,5 +165,14 @@ TEST_F(BudgetTest, FlushingAKeyThatHadExpiredAtWatchIsNoChange) {
   EXPECT_EQ(ReplyTo(TransactionOp({"SET b 1"}, {{"a", version}})), "*-1\r\n");
 }
 
+TEST_F(BudgetTest, AReadBatchEndsAfterOneSlowScript) {
+  const std::string batch =
+      EncodedBatch({}, {CommandOp("EVAL_RO for\ti=1,1e7\tdo\tend 1 s"), CommandOp("GET a")});
+  bytes_ = replica_.state().Read(batch, 1, [] { return kNoon; }, {}).value().reply;
+  reply_ = wire::DecodeBatchReply(bytes_).value();
+  EXPECT_EQ(reply_.results.at(0).code, Code::kReply);
+  EXPECT_EQ(reply_.results.at(1).code, Code::kByIndex);
+}
+
 }  // namespace
 }  // namespace kdb::kv

@@ -14,18 +14,21 @@ namespace {
 // and one reply.
 constexpr size_t kMaxReadReplyBytes = 32 << 20;
 
-absl::Status RunAll(const wire::Batch& batch, ShardState::LogNow log_now, exec::Environment& env,
-                    OpRunner& runner, wire::BatchReplyBuilder& results) {
+// Ops after the first `max_steps` are left for another batch, too.
+absl::Status RunAll(const wire::Batch& batch, int64_t max_steps, ShardState::LogNow log_now,
+                    exec::Environment& env, OpRunner& runner, wire::BatchReplyBuilder& results) {
+  int64_t steps = 0;
   LookAhead look_ahead(env.reader, batch.ops);
   for (size_t i = 0; i < batch.ops.size(); ++i) {
     look_ahead.Reach(i);
     const wire::Op& op = batch.ops[i];
     auto late = [&op, log_now] { return op.not_after_ms != 0 && op.not_after_ms < log_now(); };
     env.is_late.emplace(late);
-    if (results.bytes() >= kMaxReadReplyBytes) {
+    if (results.bytes() >= kMaxReadReplyBytes || steps >= max_steps) {
       results.AddResult({.code = wire::ResultCode::kByIndex});
     } else {
       KDB_RETURN_IF_ERROR(runner.Run(op, SIZE_MAX, results));
+      steps += env.usage.steps;
     }
   }
   env.is_late.reset();
@@ -107,7 +110,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   OpRunner runner(*view.ownership, env, counts);
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
-  KDB_RETURN_IF_ERROR(RunAll(*batch, log_now, env, runner, results));
+  KDB_RETURN_IF_ERROR(RunAll(*batch, options_.batch_budget_steps, log_now, env, runner, results));
   KDB_RETURN_IF_ERROR(keys.status());
 
   const bool needs_tick =

@@ -142,11 +142,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   bool reading_ = false;  // waits for the socket
   bool writing_ = false;
-  bool dirty_ = false;    // Turn is due
-  bool blocked_ = false;  // the router will wake it
-  bool held_ = false;     // the next command depends on one that is under way
-  bool served_ = false;   // it has sent a command for the shards: its handshake is over
-  bool wide_ = false;     // its last request, which may be unfinished, has very many arguments
+  bool dirty_ = false;          // Turn is due
+  bool blocked_ = false;        // the router will wake it
+  bool held_ = false;           // the next command depends on one that is under way
+  bool queued_counts_ = false;  // its transaction has a command that uses the counts
+  bool served_ = false;         // it has sent a command for the shards: its handshake is over
+  bool wide_ = false;  // its last request, which may be unfinished, has very many arguments
   bool retiring_ = false;
   bool ended_ = false;  // runs no more: end of file, QUIT, a protocol error, drain
   bool eof_ = false;

@@ -43,19 +43,27 @@ void Connection::Run(const resp::Args& args) {
   if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0) {
     return Reject(command, kNoAuth);
   }
-  if (transaction_.open() && Transaction::Queues(*command)) return Queue(*command, args);
+  if (transaction_.open() && Transaction::Queues(*command)) {
+    queued_counts_ |= UsesCounts(*command);
+    return Queue(*command, args);
+  }
   if (RunPubsub(*command, args)) return;
   if (MustWait(*command)) {
     held_ = true;
     return waiting_.assign(args.begin(), args.end());
   }
-  if (Transaction::Handles(*command)) return RunTransaction(*command, args);
+  if (Transaction::Handles(*command)) {
+    RunTransaction(*command, args);
+    queued_counts_ &= transaction_.open();
+    return;
+  }
   bool local = command->route == redis::Route::kProxy || command->route == redis::Route::kCatalog;
   local ? RunLocal(*command, args) : RunRouted(*command, args);
 }
 
 bool Connection::MustWait(const redis::Command& command) const {
   if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
+  if (queued_counts_ && command.name == "exec") return !replies_.empty();
   // A message from a script or a transaction must not overtake an earlier one.
   return subscriber_ != nullptr && subscriber_->publishing() &&
          (redis::RunsScript(command) || command.name == "exec");

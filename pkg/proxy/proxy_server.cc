@@ -13,6 +13,7 @@ namespace kdb::proxy {
 namespace {
 
 constexpr auto kPasswordCheck = std::chrono::seconds(1);
+constexpr size_t kLargestSocketBuffer = 16 << 20;
 constexpr char kTooManyClients[] = "-ERR max number of clients reached\r\n";
 constexpr auto kStuck = std::chrono::seconds(5);  // a loop that does not come round for so long
 
@@ -95,6 +96,8 @@ void ProxyServer::CreateThreads() {
   options.router.deadline = options_.deadline;
   options.router.max_queued_bytes = options_.max_queued_bytes;
   options.router.script_texts = &info_.scripts;
+  // A client is cut off for more than that, unless its socket takes the difference at once.
+  options.router.max_merged_bytes = options_.max_output_bytes + kLargestSocketBuffer;
   options.router.max_key_bytes = options_.max_key_bytes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;

@@ -473,6 +473,9 @@ TEST_F(ProxyServerTest, InfoCountsExactlyTheCommandsSinceTheLastReset) {
   EXPECT_EQ(client.ReadLine(), "+OK");
   other.Send("INFO commandstats\r\n");
   EXPECT_NE(other.ReadBulk().find("cmdstat_set:calls=2,"), std::string::npos);
+  client.Send("SET a 4\r\nMULTI\r\nINFO commandstats\r\nEXEC\r\n");
+  for (const char* line : {"+OK", "+OK", "+QUEUED", "*1"}) EXPECT_EQ(client.ReadLine(), line);
+  EXPECT_NE(client.ReadBulk().find("cmdstat_set:calls=3,"), std::string::npos);
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/routing/split_call.h"
+
 namespace kdb::routing {
 namespace {
 
@@ -44,6 +46,18 @@ TEST(MergeTest, RepliesThatDoNotFitAreAnError) {
     EXPECT_TRUE(Merged(redis::Merge::kInKeyOrder, 1, {{{0}, odd}}).starts_with("-ERR")) << odd;
     EXPECT_TRUE(Merged(redis::Merge::kSum, 1, {{{0}, odd}}).starts_with("-ERR")) << odd;
   }
+}
+
+TEST(SplitCallTest, RepliesThatAreTooLargeTogetherBecomeAnError) {
+  std::string reply;
+  SplitCall call(*redis::FindCommand("mget"), resp::Version::kResp2, 2, /*max_bytes=*/15,
+                 [&reply](std::string merged) { reply = std::move(merged); });
+  const uint32_t first = call.AddPart({0}), second = call.AddPart({1});
+  EXPECT_FALSE(call.End(first, PartEnd::kReply, "*1\r\n$1\r\na\r\n"));
+  EXPECT_TRUE(call.End(second, PartEnd::kReply, "*1\r\n$1\r\nb\r\n"));
+  Random random(1);
+  call.Finish(random);
+  EXPECT_TRUE(reply.starts_with("-ERR the reply would be too large")) << reply;
 }
 
 }  // namespace

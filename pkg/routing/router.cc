@@ -155,6 +155,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
       if (op->state == OpState::kReading && routes_.BehindParked(*op)) {
         return TakeBack(std::move(op));
       }
+      if (result.reply.starts_with('-')) NoteScriptError(*op, result.reply);
       LeaveGroup(*op);
       Answer(*op, PartEnd::kReply, std::string(result.reply));
       return Release(std::move(op));

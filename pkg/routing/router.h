@@ -49,6 +49,7 @@ struct RouterOptions {
   int max_batches_in_flight = 2;        // per session; at most kv::kRepliesAlwaysKept
   size_t max_queued_bytes = 64 << 20;   // over it the connections stop reading (see backlogged())
   size_t max_key_bytes = 1 << 20;       // of a key that a command may create
+  size_t max_merged_bytes = SIZE_MAX;   // of a reply that several groups give
   ScriptTexts* script_texts = nullptr;  // of the process; outlives the router. Null: none are kept
 };
 
@@ -147,6 +148,8 @@ class Router final {
 
   // --- Scripts.
   void NoteScripts(ShardOp& op);
+  // Forgets the op's script if this error says that it does not compile.
+  void NoteScriptError(const ShardOp& op, std::string_view error);
   static void AddScriptTexts(ShardOp& op);
 
   // --- Routing.

@@ -60,6 +60,34 @@ TEST_F(RouterDefer, OtherClientsGoBeforeTheOneThatFilledTheEntry) {
   EXPECT_THAT(Newest(), ElementsAre("set d", "eval slow", "eval slow"));
 }
 
+TEST_F(RouterDefer, ReadsDoNotWaitAgainBehindScriptsThatDidNotFit) {
+  Send("eval_ro slow 1 a");
+  Send("eval_ro slow 1 b");
+  Send("get c", other_);
+  Settle();
+  const wire::Result again = CodeResult(wire::ResultCode::kByIndex);
+  link_->ReadExecuted(0, {ok_, again, again});
+  Settle();
+  EXPECT_THAT(Commands(link_->reads.at(1).second), ElementsAre("get c"));
+  EXPECT_THAT(Commands(link_->reads.at(2).second), ElementsAre("eval_ro slow"));
+}
+
+TEST_F(RouterDefer, NeitherABadScriptNorARefusedTransactionChangesTheTexts) {
+  Send("eval good 1 a");
+  Send("eval bad 1 a");
+  Settle();
+  Answer({ok_, TextResult("-ERR Error compiling script (new function): user_script:1\r\n")});
+  EXPECT_EQ(texts_.Find(Sha1Hex("bad")), nullptr);
+  router_->SetCatalog(TableOf(2, {{1, 0, 511}, {2, 512, 1023, 9}}));
+  std::vector<QueuedCommand> flush(1);
+  flush[0].command = redis::FindByFullName("script|flush");
+  for (const char* word : {"script", "flush"}) flush[0].args.Add(word);
+  router_->SubmitTransaction(
+      std::move(flush), {}, resp::Version::kResp2, client_,
+      [](const std::string& reply) { EXPECT_TRUE(reply.starts_with("-CROSSSLOT")); });
+  EXPECT_NE(texts_.Find(Sha1Hex("good")), nullptr);
+}
+
 TEST_F(RouterDefer, AScriptWaitsForEarlierReadsOfAnyKey) {
   for (const char* text : {"set page x", "get page", "eval del 1 lock"}) Send(text);
   EXPECT_THAT(Newest(), ElementsAre("set page", "get page"));

@@ -1,18 +1,25 @@
 // Remembers the texts of scripts, and turns EVALSHA into EVAL for a group that lacks one.
 #include <utility>
 
+#include "pkg/redis/parse.h"
 #include "pkg/routing/router.h"
 #include "pkg/wire/limits.h"
 
 namespace kdb::routing {
 namespace {
 
+// Redis looks at the script of an EVAL only if the number of keys is right.
+bool HasValidKeyCount(const OwnedArgs& args) {
+  const int64_t count = redis::ParseInteger(args[2]).value_or(-1);
+  return count >= 0 && static_cast<size_t>(count) <= args.size() - 3;
+}
+
 // Returns the text if the command names a known script by its digest.
 ScriptTexts::Text NoteScript(ScriptTexts& texts, const redis::Command& command,
                              const OwnedArgs& args) {
   if ((command.flags & redis::kNoScript) == 0) return nullptr;
   if (command.name.starts_with("evalsha")) return texts.Find(args[1]);
-  if (redis::IsEval(command)) texts.Add(args[1]);
+  if (redis::IsEval(command) && HasValidKeyCount(args)) texts.Add(args[1]);
   if (command.name == "script|load") texts.Add(args[2]);
   if (command.name == "script|flush") texts.Clear();
   return nullptr;
@@ -38,12 +45,18 @@ void Router::NoteScripts(ShardOp& op) {
   };
   if (op.transaction == nullptr) {
     note(0, *op.command, op.args);
-  } else {
+  } else if (!routes_.SpanGroups(op.slots)) {  // else nothing of it runs
     const std::vector<QueuedCommand>& commands = op.transaction->commands;
     for (size_t i = 0; i < commands.size(); ++i) note(i, *commands[i].command, commands[i].args);
   }
   // A group stores no script outside the log, so a read always brings its own.
   if (!op.script_texts.empty() && !op.writes()) AddScriptTexts(op);
+}
+
+void Router::NoteScriptError(const ShardOp& op, std::string_view error) {
+  if (options_.script_texts == nullptr || op.transaction != nullptr) return;
+  if (!error.starts_with("-ERR Error compiling script") || op.args.size() < 3) return;
+  options_.script_texts->Forget(op.args[redis::IsEval(*op.command) ? 1 : 2]);
 }
 
 void Router::AddScriptTexts(ShardOp& op) {

@@ -33,12 +33,19 @@ void ScriptTexts::Add(std::string_view text) {
   by_digest_.emplace(added->digest, added);
   by_text_.emplace(*added->text, added);
   bytes_ += text.size() + kScriptBookkeeping;
-  for (; bytes_ > max_bytes_; scripts_.pop_front()) {
-    const Script& oldest = scripts_.front();
-    by_digest_.erase(oldest.digest);
-    by_text_.erase(*oldest.text);
-    bytes_ -= oldest.text->size() + kScriptBookkeeping;
-  }
+  while (bytes_ > max_bytes_) EraseLocked(scripts_.begin());
+}
+
+void ScriptTexts::EraseLocked(Scripts::iterator script) {
+  by_digest_.erase(script->digest);
+  by_text_.erase(*script->text);
+  bytes_ -= script->text->size() + kScriptBookkeeping;
+  scripts_.erase(script);
+}
+
+void ScriptTexts::Forget(std::string_view text) {
+  MutexLock lock(mu_);
+  if (const auto found = by_text_.find(text); found != by_text_.end()) EraseLocked(found->second);
 }
 
 ScriptTexts::Text ScriptTexts::Find(std::string_view digest) {

@@ -28,6 +28,7 @@ class ScriptTexts {
   void Add(std::string_view text);
   // `digest` is in hexadecimal, in any case. Null: it is not known.
   Text Find(std::string_view digest);
+  void Forget(std::string_view text);
   void Clear();
 
   size_t count() const;
@@ -43,6 +44,7 @@ class ScriptTexts {
 
   // Null if `index` lacks `key`. Else the script becomes the most recently used.
   Text UseLocked(const Index& index, std::string_view key) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void EraseLocked(Scripts::iterator script) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const size_t max_bytes_;
   mutable Mutex mu_;

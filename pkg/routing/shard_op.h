@@ -135,8 +135,10 @@ struct ShardOp {
 
   bool writes() const { return redis::Writes(*command); }
   bool rides() const { return state == OpState::kLogged && !writes(); }
-  // It may walk over all keys: nobody else should wait behind it.
+  // It may walk over all keys, or is a script that did not fit its batch: nobody else should wait
+  // behind it.
   bool walks() const {
+    if (rode && has_command(redis::IsEval)) return true;
     if (for_all_groups()) return command->group != "scripting";
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/free_memory.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -33,11 +34,19 @@ bool SplitCall::End(uint32_t part, PartEnd how, std::string text) {
         if (error_.empty()) error_ = text.substr(1, text.find("\r\n") - 1);
       } else {
         executed_ = true;
-        parts_[part].reply.reply = std::move(text);
+        Keep(part, std::move(text));
       }
       break;
   }
   return --running_ == 0;
+}
+
+void SplitCall::Keep(uint32_t part, std::string reply) {
+  parts_[part].reply.reply = std::move(reply);
+  bytes_ += parts_[part].reply.reply.size();
+  if (bytes_ <= max_bytes_) return;
+  for (Part& each : parts_) FreeCapacity(each.reply.reply);
+  error_ = "ERR the reply would be too large (setting max-output): ask for less at once";
 }
 
 void SplitCall::Finish(Random& random) {

@@ -30,8 +30,14 @@ class SplitCall {
   using DoneRaw = absl::AnyInvocable<void(std::vector<std::string>)>;
 
   // `keys`: how many the whole command has. Parts are added before the first can end.
-  SplitCall(const redis::Command& command, resp::Version version, uint32_t keys, Done done)
-      : command_(command), version_(version), keys_(keys), done_(std::move(done)) {}
+  // The reply is an error if those of the parts have more than `max_bytes` together.
+  SplitCall(const redis::Command& command, resp::Version version, uint32_t keys, size_t max_bytes,
+            Done done)
+      : command_(command),
+        version_(version),
+        keys_(keys),
+        max_bytes_(max_bytes),
+        done_(std::move(done)) {}
   // The replies of the parts, unmerged, by part; any error comes alone.
   SplitCall(const redis::Command& command, resp::Version version, DoneRaw done)
       : command_(command), version_(version), done_raw_(std::move(done)) {}
@@ -51,16 +57,19 @@ class SplitCall {
     bool replaced = false;
   };
 
+  void Keep(uint32_t part, std::string reply);
   std::string Outcome(Random& random);
   std::string Failure(std::string_view text) const;
 
   const redis::Command& command_;
   const resp::Version version_;
   const uint32_t keys_ = 0;
+  const size_t max_bytes_ = SIZE_MAX;
   Done done_;
   DoneRaw done_raw_;
   std::vector<Part> parts_;
   size_t running_ = 0;
+  size_t bytes_ = 0;       // of the replies so far
   bool executed_ = false;  // some part was
   std::string error_;      // text of the first part that had one
   std::string timeout_;    // text of a part that was not executed
