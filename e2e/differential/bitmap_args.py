@@ -1,17 +1,22 @@
 """Arguments of bitmap commands; `g` is the generator."""
 
 MAX_BITS = (16 << 20) * 8
+MAX_READ_BITS = 1 << 32  # our reads reach as far as those of Redis with its default limit
 
 
 def bit(g):
     return [g.pick(b"0", b"1", b"0", b"1", b"0", b"1", b"2", b"-1", b"x")]
 
 
-def offset(g):
+def offset(g, limit=MAX_BITS):
     """Beyond the last bit, or far from it: Redis stores a field that ends behind the limit."""
     if g.one_in(40):
-        return [g.pick(b"%d" % MAX_BITS, b"-1", b"9223372036854775807", b"1000000")]
+        return [g.pick(b"%d" % limit, b"-1", b"9223372036854775807", b"1000000")]
     return [b"%d" % g.random.randrange(g.pick(60, 60, 60, 2000))]
+
+
+def read_offset(g):
+    return offset(g, MAX_READ_BITS)
 
 
 def unit(g):
@@ -35,18 +40,18 @@ def operation(g):
     return [g.any_case(name)] + [g.tagged_key()[0] for _ in range(1 + sources)]
 
 
-def field(g):
+def field(g, limit=MAX_BITS):
     if g.one_in(40):
         kind = g.pick(b"u64", b"i65", b"u0", b"x8", b"u", b"", b"I8")
     else:
         kind = g.pick(b"u%d", b"i%d") % g.random.randrange(1, 64)
-    return [kind] + g.pick(offset(g), offset(g), [b"#%d" % g.random.randrange(20)])
+    return [kind] + g.pick(offset(g, limit), offset(g, limit), [b"#%d" % g.random.randrange(20)])
 
 
 def reads(g):
     steps = []
     for _ in range(g.random.randrange(4)):
-        steps += [g.any_case(b"get")] + field(g)
+        steps += [g.any_case(b"get")] + field(g, MAX_READ_BITS)
     return steps
 
 

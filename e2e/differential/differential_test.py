@@ -112,6 +112,10 @@ class Run:
                 self.judge(row, args, ours, theirs)
         if commands[-1][0] == "quit":
             pair.reconnect()
+        if any(row == "script|flush" for row, _ in commands):
+            # SCRIPT FLUSH does not reach the texts that other proxies keep.
+            for other in self.pairs[:PROXIES]:
+                other.run(resp.encode([b"SCRIPT", b"FLUSH"]), 1)
         self.check_keyspace(pair)
 
     def check_keyspace(self, pair):

@@ -330,7 +330,7 @@ def script(generator, scripts=SCRIPTS):
 
 
 def unkept_script(generator):
-    """Ours does not keep what EVAL_RO brings: never the one that `digest` names."""
+    """Only one proxy keeps the script of an EVAL_RO, so this never picks the one that `digest` names."""
     return script(generator, SCRIPTS[1:])
 
 
@@ -399,7 +399,7 @@ ROWS = {
     "flushall": Form(1, G.flush_mode),
     "flushdb": Form(1, G.flush_mode),
     "get": Form(6, G.key),
-    "getbit": Form(3, G.key, bitmap_args.offset),
+    "getbit": Form(3, G.key, bitmap_args.read_offset),
     "getdel": Form(3, G.key),
     "getex": Form(5, G.key, G.getex_options),
     "getrange": Form(4, G.key, G.position, G.position),
