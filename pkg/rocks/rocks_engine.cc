@@ -87,8 +87,9 @@ class RocksIterator final : public storage::Iterator {
   bool Valid() const override { return it_->Valid(); }
   void SeekToFirst() override { Move().SeekToFirst(); }
   void SeekToLast() override { Move().SeekToLast(); }
-  // RocksDB steps over range-deleted records one by one. A caller that seeks once for each slot
-  // would pass the same ones every time, so a seek that cannot move the iterator is left out.
+  // RocksDB steps one by one over records that are range-deleted or newer than the snapshot. A
+  // caller that seeks once for each slot would pass the same ones every time, so a seek that cannot
+  // move the iterator is left out.
   void Seek(std::string_view key) override {
     if (EndsHere(key)) return;
     it_->Seek(ToSlice(key));
