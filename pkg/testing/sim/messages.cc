@@ -35,6 +35,7 @@ class Messages::Node final : private pubsub::Receiver {
         follower_(world_, endpoint, [this](const catalog::Catalog& catalog) {
           table_ = shard::SlotTable::Build(catalog).value();
           feed_.SetCatalog(*table_);
+          NoteLeaving(catalog);
         }) {
     std::vector<pubsub::Change> changes;
     for (uint64_t i = 0; i < kChannels; ++i) changes.push_back({pubsubpb::CHANNEL, ChannelName(i)});
@@ -43,6 +44,12 @@ class Messages::Node final : private pubsub::Receiver {
   }
 
  private:
+  void NoteLeaving(const catalog::Catalog& catalog) {
+    for (const catalog::Group& group : catalog.groups()) {
+      if (group.state() == catalog::Group::LEAVING) seen_leaving_.insert(group.gid());
+    }
+  }
+
   void PublishRegularly() {
     if (all_.stopped_) return;
     executor_->PostAfter(kPublishEvery, [this] { PublishRegularly(); });
@@ -54,6 +61,7 @@ class Messages::Node final : private pubsub::Receiver {
                                                        : table_->owner(shard::SlotOf(channel)).gid;
     if (gid == 0) return;
     all_.sent_.push_back({.publisher = number_, .gid = gid});
+    all_.sent_.back().rerouted = seen_leaving_.contains(gid);
     pubsubpb::Request request;
     request.mutable_publish()->set_channel(channel);
     request.mutable_publish()->set_payload(std::to_string(id));
@@ -80,7 +88,11 @@ class Messages::Node final : private pubsub::Receiver {
     }
     size_t& newest = newest_[{sent.publisher, sent.gid}];
     // A feed sends to any group once the named one has left.
-    if (id < newest && !world_.IsRetired(sent.gid)) {
+    // It changes brokers already when the group begins to leave, and does not wait for a proxy that
+    // a fault has stalled.
+    const bool excused =
+        world_.IsRetired(sent.gid) || (id < all_.reliable_from_ && all_.sent_[newest].rerouted);
+    if (id < newest && !excused) {
       world_.Problem(fmt::format("message {} arrived after message {}", id, newest));
     }
     newest = std::max(newest, id);
@@ -96,6 +108,7 @@ class Messages::Node final : private pubsub::Receiver {
   std::shared_ptr<const shard::SlotTable> table_;
   CatalogFollower follower_;
   int probes_ = 0;
+  std::set<uint64_t> seen_leaving_;
   std::map<std::pair<size_t, uint64_t>, size_t> newest_;  // received, by publisher and group
 };
 

@@ -38,6 +38,7 @@ class Messages {
     size_t publisher = 0;
     uint64_t gid = 0;
     std::set<size_t> receivers = {};
+    bool rerouted = false;  // its publisher had seen the group leaving
   };
 
   World& world_;
