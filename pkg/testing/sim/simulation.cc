@@ -220,7 +220,9 @@ bool Simulation::EndChanges() {
 // Under faults a change may be refused, and is then dropped.
 bool Simulation::TakeChanges() {
   if (!world_.scenario.Has(Fault::kMembers)) return true;
-  for (const auto& members : members_) members->Insist();
+  for (size_t gid = 0; gid < members_.size(); ++gid) {
+    if (!world_.IsRetired(gid)) members_[gid]->Insist();
+  }
   return EndChanges();
 }
 
