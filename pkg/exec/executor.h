@@ -59,7 +59,7 @@ struct Limits {
   size_t max_op_bytes = SIZE_MAX;
 };
 
-// What the ops of one batch have used so far (budget.h).
+// Counts what the ops of one batch have used so far (budget.h).
 struct Usage {
   int64_t steps = 0;           // by the op that runs
   size_t published_bytes = 0;  // by all ops

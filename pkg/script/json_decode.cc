@@ -14,7 +14,7 @@ namespace {
 
 using Kind = JsonScanner::Kind;
 
-// What the next token must be. Right after an opening bracket, it may also be the closing one.
+// The kind of token that must come next. Right after an opening bracket, the closing one fits too.
 enum class Wanted : uint8_t { kValue, kKey, kColon, kMoreMembers, kMoreElements, kEnd };
 
 // Errors use the words of cjson.
