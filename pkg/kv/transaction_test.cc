@@ -177,8 +177,9 @@ TEST_F(TransactionTest, WatchesOutliveTheirLeader) {
 TEST_F(TransactionTest, WatchInTheLogKnowsTheEntriesBefore) {
   Send({.session = session_, .seq = ++seq_}, {CommandOp("SET a 1"), CommandOp("kdb.watch k a")});
   const uint64_t rev = 1;
-  EXPECT_EQ(reply_.results[1].reply, fmt::format("*2\r\n:{}\r\n:{}\r\n", 2 * rev + 1, 2 * rev));
-  EXPECT_EQ(Read("kdb.watch k a"), reply_.results[1].reply);
+  const std::string logged(reply_.results[1].reply);  // the next call replaces reply_
+  EXPECT_EQ(logged, fmt::format("*2\r\n:{}\r\n:{}\r\n", 2 * rev + 1, 2 * rev));
+  EXPECT_EQ(Read("kdb.watch k a"), logged);
 }
 
 class TransactionLimitTest : public TransactionTest {
