@@ -6,6 +6,7 @@
 
 #include "cmd/process/kv_sizes.h"
 #include "cmd/process/memory.h"
+#include "cmd/process/process.h"
 #include "cmd/storage/storage_server.h"
 #include "pkg/config/addresses.h"
 #include "pkg/server/kv_server.h"
@@ -76,8 +77,9 @@ int main(int argc, char** argv) {
   options.listen.address = "127.0.0.1:8088";
   options.admin_listen = "127.0.0.1:9088";
   kdb::rocks::Options rocks;
-  const kdb::process::Memory memory = kdb::process::UsableMemory();
-  kdb::FitToMemory(memory, &options, &rocks);
+  const absl::StatusOr<kdb::process::Memory> memory = kdb::process::ProcessMemory();
+  if (!memory.ok()) return kdb::process::Fail("kdb-kv", memory.status());
+  kdb::FitToMemory(*memory, &options, &rocks);
   uint64_t apply_level = kdb::kv::kApplyLevel;
   return kdb::process::RunStorageServer(
       {.name = "kdb-kv",
@@ -89,8 +91,8 @@ int main(int argc, char** argv) {
        .start =
            [&](const auto& env) {
              options.shard.known_apply_level = static_cast<uint32_t>(apply_level);
-             env.logger->info("{} MiB of memory{}: {}", memory.bytes >> 20,
-                              memory.limited ? ", the limit of the control group" : "",
+             env.logger->info("{} MiB of memory{}: {}", memory->bytes >> 20,
+                              memory->limited ? ", the limit of this process" : "",
                               kdb::Sizes(options, rocks));
              return kdb::server::KvServer::Start(options, env);
            }},

@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
 #include "operator/controller/elector.h"
 #include "operator/kube/http_api.h"
@@ -63,6 +64,8 @@ absl::Status Serve(const Flags& flags) {
   obs::Logger logger = process::NewLogger(kProgram, flags.log);
   SystemClock clock;
   obs::Registry metrics = process::NewRegistry();
+  KDB_ASSIGN_OR_RETURN(const process::Memory memory, process::ProcessMemory());
+  const process::MemoryWatch memory_watch(memory, metrics);
   obs::Gauge& leading =
       metrics.AddGauge("kdb_operator_leading", "1 while this operator holds the lease and works");
   KDB_ASSIGN_OR_RETURN(

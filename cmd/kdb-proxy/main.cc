@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
+#include "cmd/process/proxy_sizes.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
@@ -65,8 +67,17 @@ void AddSettings(config::Settings& s, Flags* f) {
   process::AddLogSettings(s, &f->log);
 }
 
+void FitToMemory(const process::Memory& memory, proxy::ProxyOptions* options) {
+  const process::ProxySizes sizes = process::ProxySizesFor(memory);
+  options->max_queued_bytes = sizes.max_queued;
+  options->max_output_bytes = sizes.max_output;
+  options->max_output_total_bytes = sizes.max_output_total;
+}
+
 absl::Status Run(int argc, char** argv) {
   Flags flags;
+  KDB_ASSIGN_OR_RETURN(const process::Memory memory, process::ProcessMemory());
+  FitToMemory(memory, &flags.proxy);
   config::Settings settings(kProgram, "The ERaftKDB proxy: serves Redis clients and the KV API.",
                             process::kVersion);
   AddSettings(settings, &flags);
@@ -86,6 +97,7 @@ absl::Status Run(int argc, char** argv) {
                             &options.max_clients);
   SystemClock clock;
   obs::Registry metrics = process::NewRegistry();
+  const process::MemoryWatch memory_watch(memory, metrics);
   proxy::ProxyServer server(options, clock, Random(SystemSeed()), metrics, logger);
   KDB_RETURN_IF_ERROR(server.Start());
   auto ready = [&] { return server.readiness(); };

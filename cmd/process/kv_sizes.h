@@ -18,8 +18,6 @@ struct KvSizes {
   uint64_t op_memory = 0;  // is used only while a large transaction or script runs
 };
 
-// The operator shares out a pod's memory in the same way (operator/resources/settings.cc), but with
-// other bounds, and without key-cache and value-cache: it also runs releases without these.
 KvSizes KvSizesFor(const Memory& memory);
 
 }  // namespace kdb::process

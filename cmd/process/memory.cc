@@ -1,10 +1,14 @@
 #include "cmd/process/memory.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <string_view>
+
+#include "pkg/config/values.h"
 
 namespace kdb::process {
 namespace {
@@ -48,6 +52,29 @@ Memory UsableMemory(const std::string& root) {
     }
   }
   return {.bytes = std::min(limit, machine), .limited = limit < machine};
+}
+
+absl::StatusOr<Memory> ProcessMemory() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no server changes its environment
+  return WithLimit(UsableMemory(), std::getenv("KDB_MEMORY_LIMIT"));
+}
+
+absl::StatusOr<Memory> WithLimit(const Memory& memory, const char* limit) {
+  if (limit == nullptr || *limit == '\0') return memory;
+  const absl::StatusOr<uint64_t> bytes = config::ParseBytes(limit);
+  if (!bytes.ok() || *bytes == 0) {
+    return absl::InvalidArgumentError(
+        fmt::format("KDB_MEMORY_LIMIT is \"{}\"; it must be a size such as 512MiB", limit));
+  }
+  return Memory{.bytes = std::min(*bytes, memory.bytes), .limited = true};
+}
+
+// In pages: all, the resident ones, and those of them that files or shared memory back.
+std::optional<uint64_t> ResidentBytes(const std::string& root) {
+  uint64_t size = 0, resident = 0, shared = 0;
+  if (!(std::ifstream(root + "/proc/self/statm") >> size >> resident >> shared))
+    return std::nullopt;
+  return (resident - std::min(shared, resident)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 uint64_t ShareOf(const Memory& memory, uint64_t percent, uint64_t min_mib, uint64_t max_mib) {

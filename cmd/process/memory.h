@@ -2,7 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+
+#include "absl/status/statusor.h"
 
 namespace kdb::process {
 
@@ -14,6 +17,15 @@ struct Memory {
 
 // `root`: where /proc and /sys are; another one in tests.
 Memory UsableMemory(const std::string& root = "");
+
+// UsableMemory, or the size in the environment variable KDB_MEMORY_LIMIT if that is less.
+// INVALID_ARGUMENT: the variable holds no size.
+absl::StatusOr<Memory> ProcessMemory();
+// The same with the variable's text, which may be null.
+absl::StatusOr<Memory> WithLimit(const Memory& memory, const char* limit);
+
+// The process's anonymous resident memory, which the kernel cannot reclaim. None: /proc lacks it.
+std::optional<uint64_t> ResidentBytes(const std::string& root = "");
 
 // `percent` of it for one purpose, in whole MiB within the bounds. Of a machine's memory, which
 // others use as well, an eighth counts.

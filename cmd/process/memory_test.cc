@@ -1,6 +1,7 @@
 #include "cmd/process/memory.h"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <filesystem>
 #include <fstream>
@@ -52,6 +53,21 @@ TEST(ShareOfTest, IsInWholeMebibytesWithinBounds) {
   EXPECT_EQ(ShareOf(pod, 1, 8, 1024), 8u << 20);
   EXPECT_EQ(ShareOf(pod, 50, 8, 64), 64u << 20);
   EXPECT_EQ(ShareOf({.bytes = 8ull << 30, .limited = false}, 25, 8, 1024), 256u << 20);
+}
+
+TEST_F(UsableMemoryTest, ResidentMemoryLeavesOutFiles) {
+  EXPECT_EQ(ResidentBytes(root_.path()), std::nullopt);
+  Write("proc/self/statm", "9000 700 200 10 0 800 0\n");
+  EXPECT_EQ(ResidentBytes(root_.path()), 500 * static_cast<uint64_t>(sysconf(_SC_PAGESIZE)));
+}
+
+TEST(WithLimitTest, TheVariableCanOnlyLowerTheLimit) {
+  const Memory machine{.bytes = 1 << 30, .limited = false};
+  EXPECT_FALSE(WithLimit(machine, nullptr)->limited);
+  EXPECT_TRUE(WithLimit(machine, "512MiB")->limited);
+  EXPECT_EQ(WithLimit(machine, "512MiB")->bytes, 512U << 20);
+  EXPECT_EQ(WithLimit(machine, "2GiB")->bytes, 1U << 30);
+  EXPECT_TRUE(absl::IsInvalidArgument(WithLimit(machine, "much").status()));
 }
 
 }  // namespace

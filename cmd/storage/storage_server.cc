@@ -1,6 +1,7 @@
 #include "cmd/storage/storage_server.h"
 
 #include "cmd/disk/disk.h"
+#include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -40,6 +41,8 @@ absl::Status Serve(const StorageProgram& program, const LogSettings& log) {
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<FileSystem> fs, OpenDisk(server.member.data_dir));
   SystemClock clock;
   obs::Registry metrics = NewRegistry();
+  KDB_ASSIGN_OR_RETURN(const Memory memory, ProcessMemory());
+  const MemoryWatch memory_watch(memory, metrics);
   const member::Environment env{
       .fs = *fs,
       .clock = clock,

@@ -15,9 +15,7 @@ from redis_client import ArrayClient, ErrorReply, command
 
 MIB = 1 << 20
 POD_MIB = 512
-# As the operator and kdb-kv share out a limit of 512 MiB.
-POD_SIZES = ["--block-cache=51MiB", "--memtable=20MiB", "--record-cache=30MiB", "--key-cache=12MiB", "--value-cache=25MiB",
-             "--log-cache=10MiB", "--op-memory=48MiB"]
+POD = {"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"}
 LARGEST = 16 * MIB
 ENDLESS = ("EVAL", "while true do end", 0)
 
@@ -147,7 +145,7 @@ def short_lives(test, cluster):
 
 
 def budgets(test):
-    with Cluster(test.build, test.work / "cluster", kv_flags=POD_SIZES) as cluster:
+    with Cluster(test.build, test.work / "cluster", env=POD) as cluster:
         play_all(test, [lambda scene=scene: scene(test, cluster) for scene in (memory, slow_scripts, short_lives)])
 
 
