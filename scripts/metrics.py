@@ -10,7 +10,7 @@ import re
 import sys
 
 STRING = r'"((?:[^"\\]|\\.)*)"'
-NAME = r'"((?:kdb|process)_[a-z_]+)"'
+NAME = r'"((?:kdb|process)_[a-z0-9_]+)"'
 METRIC = re.compile(NAME + r'\s*[,;]\s*(?:constexpr char \w+\[\] =\s*)?((?:' + STRING + r'\s*)+)')
 LIST = pathlib.Path("pkg/obs/metrics.txt")
 

@@ -5,6 +5,7 @@
 #include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
 #include "cmd/process/proxy_sizes.h"
+#include "cmd/process/settings_metric.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
@@ -98,6 +99,7 @@ absl::Status Run(int argc, char** argv) {
   SystemClock clock;
   obs::Registry metrics = process::NewRegistry();
   const process::MemoryWatch memory_watch(memory, metrics);
+  process::ExportSettings(settings, metrics);
   proxy::ProxyServer server(options, clock, Random(SystemSeed()), metrics, logger);
   KDB_RETURN_IF_ERROR(server.Start());
   auto ready = [&] { return server.readiness(); };

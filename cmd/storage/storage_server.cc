@@ -3,6 +3,7 @@
 #include "cmd/disk/disk.h"
 #include "cmd/process/memory_watch.h"
 #include "cmd/process/process.h"
+#include "cmd/process/settings_metric.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
@@ -32,7 +33,8 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
   AddLogSettings(s, log);
 }
 
-absl::Status Serve(const StorageProgram& program, const LogSettings& log) {
+absl::Status Serve(const StorageProgram& program, const config::Settings& settings,
+                   const LogSettings& log) {
   member::ServerOptions& server = program.server;
   if (server.member.data_dir.empty()) return absl::InvalidArgumentError("--data-dir is required");
   BlockSignals();
@@ -43,13 +45,16 @@ absl::Status Serve(const StorageProgram& program, const LogSettings& log) {
   obs::Registry metrics = NewRegistry();
   KDB_ASSIGN_OR_RETURN(const Memory memory, ProcessMemory());
   const MemoryWatch memory_watch(memory, metrics);
+  ExportSettings(settings, metrics);
+  rocks::Options engine = program.rocks;
+  engine.metrics = &metrics;
   const member::Environment env{
       .fs = *fs,
       .clock = clock,
       .metrics = metrics,
       .logger = logger,
       .open_engine =
-          [&](const std::string& dir) { return rocks::OpenRocksEngine(*fs, dir, program.rocks); },
+          [&](const std::string& dir) { return rocks::OpenRocksEngine(*fs, dir, engine); },
       .on_fatal = [&](const absl::Status& s) { Die(*logger, s); },
       .seed = SystemSeed()};
   KDB_ASSIGN_OR_RETURN(auto running, program.start(env));
@@ -65,7 +70,7 @@ absl::Status Run(const StorageProgram& program, int argc, char** argv) {
   KDB_ASSIGN_OR_RETURN(auto outcome, settings.Parse(argc, argv));
   if (outcome == config::Settings::Outcome::kExit) return absl::OkStatus();
   program.server.version = kVersion;
-  return Serve(program, log);
+  return Serve(program, settings, log);
 }
 
 }  // namespace

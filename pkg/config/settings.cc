@@ -21,6 +21,7 @@ namespace kdb::config {
 struct Settings::Setting {
   std::string name;
   std::string help;
+  std::function<std::string()> show;  // the current value
   std::function<absl::Status(const std::vector<std::string>&)> set;
   bool is_list;
   bool is_flag;
@@ -83,19 +84,21 @@ Settings::Settings(std::string program, std::string description, std::string ver
 Settings::~Settings() = default;
 
 void Settings::AddSetting(const std::string& name, const std::string& help,
-                          std::string shown_default,
+                          std::function<std::string()> show,
                           std::function<absl::Status(const std::vector<std::string>&)> set,
                           bool is_list, bool is_flag) {
+  const std::string initial = show();
+  const std::string shown_default = is_flag && initial == "false" ? "" : initial;
   std::string text =
       help.empty() || shown_default.empty() ? help : fmt::format("{} [{}]", help, shown_default);
-  settings_.push_back(std::make_unique<Setting>(
-      Setting{name, std::move(text), std::move(set), is_list, is_flag, {}, nullptr}));
+  settings_.push_back(std::make_unique<Setting>(Setting{
+      name, std::move(text), std::move(show), std::move(set), is_list, is_flag, {}, nullptr}));
 }
 
 void Settings::Add(const std::string& name, std::string* value, const std::string& help,
                    Check check) {
   AddSetting(
-      name, help, *value,
+      name, help, [value] { return *value; },
       [value, check](const auto& v) {
         if (check == nullptr) {
           *value = v.back();
@@ -111,7 +114,7 @@ void Settings::Add(const std::string& name, std::string* value, const std::strin
 
 void Settings::Add(const std::string& name, bool* value, const std::string& help) {
   AddSetting(
-      name, help, *value ? "true" : "",
+      name, help, [value] { return std::string(*value ? "true" : "false"); },
       [value](const auto& v) {
         KDB_ASSIGN_OR_RETURN(*value, ParseBool(v.back()));
         return absl::OkStatus();
@@ -122,7 +125,7 @@ void Settings::Add(const std::string& name, bool* value, const std::string& help
 void Settings::Add(const std::string& name, uint64_t* value, const std::string& help, uint64_t min,
                    uint64_t max) {
   AddSetting(
-      name, help, std::to_string(*value),
+      name, help, [value] { return std::to_string(*value); },
       [=](const auto& v) {
         KDB_ASSIGN_OR_RETURN(uint64_t parsed, ParseNumber(v.back()));
         if (parsed < min || parsed > max)
@@ -136,7 +139,7 @@ void Settings::Add(const std::string& name, uint64_t* value, const std::string& 
 void Settings::Add(const std::string& name, std::vector<std::string>* value,
                    const std::string& help, Check check) {
   AddSetting(
-      name, help, fmt::format("{}", fmt::join(*value, ",")),
+      name, help, [value] { return fmt::format("{}", fmt::join(*value, ",")); },
       [value, check](const auto& v) {
         value->clear();
         for (const std::string& item : v) {
@@ -154,7 +157,7 @@ void Settings::AddChoice(const std::string& name, std::string* value, const std:
                          std::vector<std::string> choices) {
   std::string shown = fmt::format("{}: {}", help, fmt::join(choices, ", "));
   AddSetting(
-      name, shown, *value,
+      name, shown, [value] { return *value; },
       [value, choices = std::move(choices)](const auto& v) {
         KDB_ASSIGN_OR_RETURN(*value, ParseChoice(v.back(), choices));
         return absl::OkStatus();
@@ -164,7 +167,7 @@ void Settings::AddChoice(const std::string& name, std::string* value, const std:
 
 void Settings::AddPercent(const std::string& name, uint64_t* value, const std::string& help) {
   AddSetting(
-      name, help, std::to_string(*value),
+      name, help, [value] { return std::to_string(*value); },
       [value](const auto& v) {
         KDB_ASSIGN_OR_RETURN(uint64_t parsed, ParsePercent(v.back()));
         if (parsed < 1 || parsed > 100) return OutOfRange(v.back(), "1", "100");
@@ -177,7 +180,7 @@ void Settings::AddPercent(const std::string& name, uint64_t* value, const std::s
 void Settings::AddBytes(const std::string& name, uint64_t* value, const std::string& help,
                         uint64_t min, uint64_t max) {
   AddSetting(
-      name, help, FormatBytes(*value),
+      name, help, [value] { return FormatBytes(*value); },
       [=](const auto& v) {
         KDB_ASSIGN_OR_RETURN(uint64_t parsed, ParseBytes(v.back()));
         if (parsed < min || parsed > max)
@@ -192,7 +195,7 @@ void Settings::AddDuration(const std::string& name, std::chrono::milliseconds* v
                            const std::string& help, std::chrono::milliseconds min,
                            std::chrono::milliseconds max) {
   AddSetting(
-      name, help, FormatDuration(*value),
+      name, help, [value] { return FormatDuration(*value); },
       [=](const auto& v) {
         KDB_ASSIGN_OR_RETURN(std::chrono::milliseconds parsed, ParseDuration(v.back()));
         if (parsed < min || parsed > max) {
@@ -243,6 +246,14 @@ absl::StatusOr<Settings::Outcome> Settings::Parse(int argc, const char* const* a
     KDB_RETURN_IF_ERROR(Set(*setting, values, "--" + setting->name));
   }
   return Outcome::kRun;
+}
+
+std::map<std::string, std::string> Settings::Values() const {
+  std::map<std::string, std::string> values;
+  for (const auto& setting : settings_) {
+    if (!setting->help.empty()) values[setting->name] = setting->show();
+  }
+  return values;
 }
 
 absl::Status Settings::ParseFile(const std::string& path) {

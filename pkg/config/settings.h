@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -50,10 +51,14 @@ class Settings {
   // setting.
   absl::StatusOr<Outcome> Parse(int argc, const char* const* argv);
 
+  // The current value of each setting that --help lists, by name, as a flag would spell it.
+  std::map<std::string, std::string> Values() const;
+
  private:
   struct Setting;
 
-  void AddSetting(const std::string& name, const std::string& help, std::string shown_default,
+  void AddSetting(const std::string& name, const std::string& help,
+                  std::function<std::string()> show,
                   std::function<absl::Status(const std::vector<std::string>&)> set, bool is_list,
                   bool is_flag);
   absl::Status ParseFile(const std::string& path);

@@ -27,7 +27,7 @@ TEST(EnvAdapterTest, SyncsWithinLargeWrites) {
   });
   EXPECT_TRUE(file->Append(std::string(kMiB, 'a'), {}, nullptr).ok());
   EXPECT_TRUE(file->Append(std::string(9 * kMiB, 'b'), {}, nullptr).ok());
-  EXPECT_THAT(synced_mib, testing::ElementsAre(4, 8));
+  EXPECT_THAT(synced_mib, ::testing::ElementsAre(4, 8));
   EXPECT_EQ(file->GetFileSize({}, nullptr), 10 * kMiB);
 }
 

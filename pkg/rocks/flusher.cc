@@ -30,14 +30,16 @@ uint64_t Flusher::Property(const std::string& name) const {
   return value;
 }
 
-absl::Status Flusher::AwaitMemory() const {
+absl::Status Flusher::AwaitMemory(EngineMetrics& metrics) const {
   while (patient_) {
     const FlushTracker::State state = flushes_->state();
     if (Property(Properties::kNumImmutableMemTable) < kMostSealed) break;
     // After an error none runs: the write tells.
     if (Property(Properties::kNumRunningFlushes) == 0) break;
     if (!state.shortage.ok()) return state.shortage;
+    const auto start = std::chrono::steady_clock::now();
     flushes_->WaitForChange(state, Soon());
+    metrics.NoteStallSince(start);
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/flush_tracker.h"
 
 namespace kdb::rocks {
@@ -25,8 +26,8 @@ class Flusher {
       : db_(db), flushes_(std::move(flushes)), patient_(patient) {}
 
   // Before a write: waits until flushes keep up, as RocksDB does where it is not `patient`.
-  // UNAVAILABLE: they cannot for now.
-  absl::Status AwaitMemory() const;
+  // UNAVAILABLE: they cannot for now. The wait counts as a stall in `metrics`.
+  absl::Status AwaitMemory(EngineMetrics& metrics) const;
   // Returns when all that was written is durable.
   rocksdb::Status Flush();
   // After an error: waits for a flush. Or the database is stuck from now on.

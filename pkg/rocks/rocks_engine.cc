@@ -17,6 +17,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/rocks/blob_garbage.h"
+#include "pkg/rocks/engine_metrics.h"
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/flush_tracker.h"
 #include "pkg/rocks/flusher.h"
@@ -267,12 +268,13 @@ class RocksCopy final : public storage::Copy {
 class RocksEngine final : public storage::Engine {
  public:
   RocksEngine(FileSystem& fs, std::string dir, std::shared_ptr<rocksdb::Env> env,
-              rocksdb::Options options, std::shared_ptr<Patience> patience)
+              rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics)
       : fs_(fs),
         dir_(std::move(dir)),
         env_(std::move(env)),
         patience_(std::move(patience)),
-        options_(std::move(options)) {
+        options_(std::move(options)),
+        metrics_(std::make_shared<EngineMetrics>(metrics)) {
     options_.env = env_.get();
     write_options_.disableWAL = true;
     if (patience_ == nullptr) return;
@@ -286,6 +288,7 @@ class RocksEngine final : public storage::Engine {
     rocksdb::Options options = options_;
     options.listeners.push_back(flushes_);
     options.listeners.push_back(range_deletes_);
+    options.listeners.push_back(metrics_);
     const int usual_files =
         std::exchange(options.level0_file_num_compaction_trigger, Level0Policy::kMostFiles);
     rocksdb::DB* db = nullptr;
@@ -294,6 +297,7 @@ class RocksEngine final : public storage::Engine {
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
     if (status.ok()) status = range_deletes_->Load(*db_);
     if (status.ok()) level0_.emplace(*db, usual_files, [this] { return IsShortOfRoom(fs_, dir_); });
+    if (status.ok()) metrics_->Refresh(*db);
     return FromRocks(status);
   }
 
@@ -321,10 +325,10 @@ class RocksEngine final : public storage::Engine {
     auto& changes = static_cast<Batch&>(batch);
     if (!changes.status().ok()) return FromRocks(changes.status());
     KDB_RETURN_IF_ERROR(CheckAlive());
-    KDB_RETURN_IF_ERROR(flusher_->AwaitMemory());
+    KDB_RETURN_IF_ERROR(flusher_->AwaitMemory(*metrics_));
     level0_->BeforeWrite();
     if (changes.range_deletes() > 0) range_deletes_->BeginWrite();
-    rocksdb::Status status = db_->Write(write_options_, &changes.batch());
+    rocksdb::Status status = metrics_->Write(*db_, write_options_, changes.batch());
     if (status.IsNoSpace() && ResumeWhenThereIsRoom()) {
       status = db_->Write(write_options_, &changes.batch());
     }
@@ -439,6 +443,7 @@ class RocksEngine final : public storage::Engine {
   const std::shared_ptr<Patience> patience_;  // shared with the environment; null: nothing waits
   rocksdb::Options options_;
   // Shared with RocksDB, whose interface asks for it.
+  const std::shared_ptr<EngineMetrics> metrics_;
   const std::shared_ptr<FlushTracker> flushes_ = std::make_shared<FlushTracker>();
   const std::shared_ptr<RangeDeletes> range_deletes_ = std::make_shared<RangeDeletes>();
   rocksdb::WriteOptions write_options_;
@@ -458,16 +463,17 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(FileSystem& fs,
                                                                  const Options& options) {
   auto patience = std::make_shared<Patience>();
   auto env = NewPatientEnv(std::make_shared<EnvAdapter>(fs, patience), patience);
-  return OpenRocksEngine(fs, dir, std::move(env), RocksOptions(options), std::move(patience));
+  return OpenRocksEngine(fs, dir, std::move(env), RocksOptions(options), std::move(patience),
+                         options.metrics);
 }
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(
     FileSystem& fs, const std::string& dir, std::shared_ptr<rocksdb::Env> env,
-    rocksdb::Options options, std::shared_ptr<Patience> patience) {
+    rocksdb::Options options, std::shared_ptr<Patience> patience, obs::Registry* metrics) {
   KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
   options.table_properties_collector_factories.push_back(std::make_shared<ReclaimFactory>(fs, dir));
   auto engine = std::make_unique<RocksEngine>(fs, dir, std::move(env), std::move(options),
-                                              std::move(patience));
+                                              std::move(patience), metrics);
   absl::Status status = CutTornManifest(fs, dir);
   if (status.ok()) status = engine->Open();
   const std::string context = fmt::format("cannot open the database in {}", dir);

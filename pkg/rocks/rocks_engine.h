@@ -7,12 +7,17 @@
 #include "pkg/env/file_system.h"
 #include "pkg/storage/engine.h"
 
+namespace kdb::obs {
+class Registry;
+}
+
 namespace kdb::rocks {
 
 struct Options {
   uint64_t block_cache_bytes = 128 << 20;
   uint64_t memtable_bytes = 64 << 20;
   int background_jobs = 2;
+  obs::Registry* metrics = nullptr;  // gets kdb_rocksdb_*, and outlives the engine; may be null
 };
 
 // What the engine adds to the contract of storage::Engine:

@@ -23,6 +23,7 @@ rocksdb::Options RocksOptions(const Options& options);
 // `patience` is that of its jobs; null: they have none.
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(
     FileSystem& fs, const std::string& dir, std::shared_ptr<rocksdb::Env> env,
-    rocksdb::Options options, std::shared_ptr<Patience> patience = nullptr);
+    rocksdb::Options options, std::shared_ptr<Patience> patience = nullptr,
+    obs::Registry* metrics = nullptr);
 
 }  // namespace kdb::rocks
