@@ -101,6 +101,7 @@ Cli::Cli(CLI::App& app) {
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
+  AddReport(app);
   AddKv(app);
 }
 
@@ -311,6 +312,28 @@ void Cli::AddMaintenance(CLI::App& app) {
   level->add_option("level", level_, "Log level")
       ->required()
       ->transform(CLI::IsMember({"trace", "debug", "info", "warn", "error"}, CLI::ignore_case));
+}
+
+void Cli::AddReport(CLI::App& app) {
+  report_.version = process::kVersion;
+  CLI::App* report = Command(
+      app, "report",
+      "Write status, settings and metrics into one archive for a bug report, without secrets",
+      [this] {
+        report_.admin = config::SplitList(admin_);
+        return ctl::RunReport(ClusterOptions(), report_, terminal_);
+      });
+  AddClusterOption(*report);
+  report->add_option("file", report_.path, "The tar.gz file to write; -: standard output")
+      ->required();
+  report
+      ->add_option("--admin", admin_,
+                   "Admin ports of proxies, and of servers that do not use the default ports, "
+                   "comma-separated. A name stands for all its addresses")
+      ->transform(kAddresses)
+      ->envname("KDB_ADMIN");
+  report->add_option("--demo", report_.demo_dir,
+                     "Directory of a running kdbctl demo: report on its servers");
 }
 
 void Cli::AddKv(CLI::App& app) {

@@ -13,6 +13,7 @@
 #include "pkg/ctl/kv_commands.h"
 #include "pkg/ctl/member_commands.h"
 #include "pkg/ctl/move_commands.h"
+#include "pkg/ctl/report.h"
 #include "pkg/ctl/terminal.h"
 
 namespace kdb {
@@ -33,6 +34,7 @@ class Cli {
   void AddScaling(CLI::App& app);
   void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
+  void AddReport(CLI::App& app);
   void AddLeadership(CLI::App& app);
   void AddMembers(CLI::App& app);
   // All but list name their group.
@@ -74,6 +76,8 @@ class Cli {
   std::string key_, value_;
   uint64_t ttl_ms_ = 0;
   ctl::ScanArgs scan_;
+  ctl::ReportArgs report_;
+  std::string admin_;
 };
 
 }  // namespace kdb

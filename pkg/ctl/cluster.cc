@@ -92,31 +92,33 @@ nlohmann::json ToJson(const MemberRow& row) {
   return json;
 }
 
-void PrintTable(const std::vector<MemberRow>& rows) {
+std::string MemberTable(const std::vector<MemberRow>& rows) {
   constexpr const char* kRow = "{:<7}{:<4}{:<{}}{:<11}{:>6}{:>9}{:>10}{:>13}  {}\n";
   size_t width = 22;  // of an address and a blank
   for (const MemberRow& row : rows) width = std::max(width, row.address.size() + 1);
-  fmt::print(kRow, "GROUP", "ID", "ADDRESS", width, "ROLE", "TERM", "LAG", "KEYS", "BYTES",
-             "SLOTS");
+  std::string text = fmt::format(kRow, "GROUP", "ID", "ADDRESS", width, "ROLE", "TERM", "LAG",
+                                 "KEYS", "BYTES", "SLOTS");
   for (const MemberRow& row : rows) {
     std::string group = row.gid == 0 ? "meta" : std::to_string(row.gid);
     if (!row.status.has_value()) {
-      fmt::print(kRow, group, row.id, row.address, width, "unknown", "-", "-", "-", "-", "-");
+      text +=
+          fmt::format(kRow, group, row.id, row.address, width, "unknown", "-", "-", "-", "-", "-");
       continue;
     }
     const shardpb::StatusReply& s = *row.status;
-    fmt::print(kRow, group, row.id, row.address, width, s.role(), s.term(),
-               s.last_index() - std::min(s.last_index(), s.applied()), s.keys(), s.bytes(),
-               row.gid == 0 ? "-" : Slots(s));
+    text += fmt::format(kRow, group, row.id, row.address, width, s.role(), s.term(),
+                        s.last_index() - std::min(s.last_index(), s.applied()), s.keys(), s.bytes(),
+                        row.gid == 0 ? "-" : Slots(s));
   }
   for (const MemberRow& row : rows) {
     if (row.cordoned) {
-      fmt::print("member {} at {}: cordoned: it leads only while no other member can\n", row.id,
-                 row.address);
+      text += fmt::format("member {} at {}: cordoned: it leads only while no other member can\n",
+                          row.id, row.address);
     }
     if (row.trouble.empty()) continue;
-    fmt::print("member {} at {}: {}\n", row.id, row.address, row.trouble);
+    text += fmt::format("member {} at {}: {}\n", row.id, row.address, row.trouble);
   }
+  return text;
 }
 
 nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& group) {
@@ -137,6 +139,18 @@ nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& gro
 
 }  // namespace
 
+StatusPages StatusOf(const catalog::Catalog& catalog) {
+  const std::vector<MemberRow> rows = AskAll(catalog);
+  nlohmann::json json{{"cluster", catalog.cluster_id()},
+                      {"catalog_version", catalog.version()},
+                      {"members", nlohmann::json::array()}};
+  json.update(ScalingJson(catalog));
+  for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
+  return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
+                              catalog.version(), MemberTable(rows), ScalingText(catalog)),
+          .json = json.dump(2) + "\n"};
+}
+
 Cluster::Cluster(const ClusterOptions& options)
     : options_(options),
       meta_({.seeds = options.meta, .cluster_id = options.cluster_id, .connect = options.connect},
@@ -144,20 +158,8 @@ Cluster::Cluster(const ClusterOptions& options)
 
 absl::Status Cluster::Status() {
   KDB_ASSIGN_OR_RETURN(metapb::QueryReply reply, meta_.Query(options_.timeout));
-  std::vector<MemberRow> rows = AskAll(reply.catalog());
-  if (options_.output == Output::kText) {
-    fmt::print("cluster {}, catalog version {}\n", reply.catalog().cluster_id(),
-               reply.catalog().version());
-    PrintTable(rows);
-    fmt::print("{}", ScalingText(reply.catalog()));
-    return absl::OkStatus();
-  }
-  nlohmann::json json{{"cluster", reply.catalog().cluster_id()},
-                      {"catalog_version", reply.catalog().version()},
-                      {"members", nlohmann::json::array()}};
-  json.update(ScalingJson(reply.catalog()));
-  for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
-  fmt::print("{}\n", json.dump(2));
+  const StatusPages status = StatusOf(reply.catalog());
+  fmt::print("{}", options_.output == Output::kText ? status.text : status.json);
   return absl::OkStatus();
 }
 

@@ -22,6 +22,14 @@ struct ClusterOptions {
   Output output = Output::kText;
 };
 
+struct StatusPages {
+  std::string text;
+  std::string json;
+};
+
+// Asks all members of the catalog, and formats their answers as `kdbctl status` prints them.
+StatusPages StatusOf(const catalog::Catalog& catalog);
+
 // Each prints to stdout on OK. Errors are the servers'.
 class Cluster {
  public:
