@@ -13,15 +13,15 @@ KNOWN = {"kdb_a", "kdb_b_seconds", "up"}
 
 class DashboardsTest(unittest.TestCase):
     def test_finds_metrics_among_labels_functions_and_operators(self) -> None:
-        query = 'sum by (kdb_label) (rate(kdb_a{x="kdb_b", kdb_label=~"$y"}[5m])) unless on (pod) up == 1.5e3 and kdb_c offset 1m'
-        self.assertEqual(dashboards.metrics_of(query), {"kdb_a", "up", "kdb_c"})
+        query = 'sum by (kdb_label) (rate(kdb_a{x="kdb_b", kdb_label=~"$y"}[5m])) unless on (pod) up == 1.5e3 and kdb:c offset 1m'
+        self.assertEqual(dashboards.metrics_of(query), {"kdb_a", "up", "kdb:c"})
 
     def test_knows_the_parts_of_a_histogram(self) -> None:
         query = "histogram_quantile(0.9, kdb_b_seconds_bucket) / kdb_b_second_sum"
         self.assertEqual(list(dashboards.unknown_metrics(query, KNOWN)), ["no such metric: kdb_b_second_sum"])
 
     def test_names_what_is_wrong_with_a_panel(self) -> None:
-        panel: dict[str, Any] = {"id": 1, "title": "A", "type": "stat", "fieldConfig": {"unit": "s"},
+        panel: dict[str, Any] = {"id": 1, "title": "A", "type": "timeseries", "fieldConfig": {"unit": "s"},
                                  "targets": [{"expr": 'kdb_a{pod="$pod"}[$__rate_interval]'}]}
         board = {"templating": {"list": [{"name": "pod"}]}, "panels": [panel]}
         self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)), [])
@@ -29,17 +29,28 @@ class DashboardsTest(unittest.TestCase):
         self.assertEqual(list(dashboards.dashboard_faults(board, KNOWN)),
                          ["two panels have the same id", "B: no unit", "B: no such variable: host", "B: no such metric: kdb_x"])
 
+    def test_refuses_a_stat_that_looks_healthy_without_data(self) -> None:
+        panel = {"fieldConfig": {"defaults": {"thresholds": {"steps": [{"color": "text"}, {"color": "green", "value": 0}]}}},
+                 "targets": [{"expr": "sum(kdb_a)", "instant": True}]}
+        self.assertEqual(list(dashboards.stat_faults(panel)), [])
+        self.assertEqual(list(dashboards.stat_faults({"fieldConfig": {}, "targets": [{"expr": "sum(kdb_a) or vector(0)"}]})),
+                         ["vector() shows a number where there is no data", "needs an instant query, or it shows an old value",
+                          "its base colour makes No data green"])
+
     def test_names_what_is_wrong_with_an_alert(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
             (root / "docs").mkdir()
-            (root / "docs/a.md").write_text("# Disks\n")
-            rule: dict[str, Any] = {"expr": "kdb_a > 0", "for": "1m", "labels": {"severity": "warning"},
-                                    "annotations": {"description": "See docs/a.md#disks."}}
-            self.assertEqual(list(dashboards.alert_faults(rule, KNOWN, root)), [])
-            rule.update({"for": "", "annotations": {"description": "See docs/a.md#gone."}})
-            self.assertEqual(list(dashboards.alert_faults(rule, KNOWN, root)),
-                             ["needs `for` and a severity", "docs/a.md#gone: no such heading"])
+            (root / "docs/alerts.md").write_text("# KdbA\n")
+            rule: dict[str, Any] = {"alert": "KdbA", "expr": "kdb_a > 0", "for": "1m", "labels": {"severity": "warning"},
+                                    "annotations": {"runbook_url": "docs/alerts.md#kdba"}}
+            self.assertEqual(list(dashboards.alert_faults(rule, KNOWN, root, 'alertname="KdbA"')), [])
+            rule.update({"for": "", "annotations": {"runbook_url": "docs/alerts.md#gone"}})
+            self.assertEqual(list(dashboards.alert_faults(rule, KNOWN, root, "alertname: KdbAb")),
+                             ["needs `for` and a severity", "has no test", "docs/alerts.md#gone: no such heading"])
+            rule.update({"for": "1m", "annotations": {}})
+            self.assertEqual(list(dashboards.alert_faults(rule, KNOWN, root, "alertname: KdbA")),
+                             ["needs a runbook_url to a section of docs/alerts.md"])
 
 
 if __name__ == "__main__":

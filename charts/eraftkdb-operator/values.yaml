@@ -46,6 +46,8 @@ dashboards:
 alerts:
   enabled: true
   labels: {}
+  # Where people can read docs/alerts.md. Each alert links to its section there. Empty: the link is that relative path.
+  runbookUrl: ""
 
 podLabels: {}
 podAnnotations: {}

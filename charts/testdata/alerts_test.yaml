@@ -1,99 +1,444 @@
 # promtool test rules charts/testdata/alerts_test.yaml
+# Most tests compare all alerts that fire, so they also show that no other one does. Samples are a minute apart. `stale` ends a
+# series, as when its pod is deleted.
 rule_files: [../eraftkdb-operator/files/alerts.yaml]
-evaluation_interval: 1m
+evaluation_interval: 30s
 tests:
   - name: a healthy cluster alerts nobody
     interval: 1m
     input_series:
-      - {series: 'up{namespace="a", pod="my-shard-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
-      - {series: 'kdb_raft_is_leader{namespace="a", pod="my-shard-1-0"}', values: 1x30}
-      - {series: 'kdb_raft_is_leader{namespace="a", pod="my-shard-1-1"}', values: 0x30}
-      - {series: 'kdb_raft_term{namespace="a", pod="my-shard-1-0"}', values: 3x30}
-      - {series: 'kdb_disk_level{namespace="a", pod="my-shard-1-0"}', values: 0x30}
-      - {series: 'kdb_quarantined{namespace="a", pod="my-shard-1-0"}', values: 0x30}
-      - {series: 'kdb_proxy_errors_total{namespace="a", pod="my-proxy-0", code="timeout"}', values: 5x30}
-      - {series: 'kdb_raft_fsync_stalls_total{namespace="a", pod="my-shard-1-0"}', values: 2x30}
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x30}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="True", reason="Serving"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Stalled", status="False", reason="Healthy"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 3x30}
+      - {series: 'kdb_disk_level{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0x30}
+      - {series: 'kdb_quarantined{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0x30}
+      - {series: 'kdb_raft_fsync_stalls_total{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 2x30}
+      - {series: 'kdb_raft_commit_index{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0+100x30}
+      - {series: 'kdb_raft_applied_index{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0+99x30}
+      - {series: 'kdb_proxy_errors_total{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy", pod="proxy-0"}', values: 5x30}
+    promql_expr_test:
+      - {eval_time: 25m, expr: &firing 'sum without (alertstate) (ALERTS{alertstate="firing"})'}
+
+  - name: a group's pods are deleted, and the alerts end when it is back
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 0x3 3x20}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale _x3 1x20}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale _x3 1x20}
+    promql_expr_test:
+      - {eval_time: 5m30s, expr: *firing}
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+      - {eval_time: 9m, expr: *firing}
     alert_rule_test:
-      - {eval_time: 25m, alertname: KdbGroupWithoutLeader}
-      - {eval_time: 25m, alertname: KdbServerDown}
-      - {eval_time: 25m, alertname: KdbMemberMissing}
-      - {eval_time: 25m, alertname: KdbReplicaQuarantined}
-      - {eval_time: 25m, alertname: KdbDiskFillingUp}
-      - {eval_time: 25m, alertname: KdbDiskFull}
-      - {eval_time: 25m, alertname: KdbDiskSlow}
-      - {eval_time: 25m, alertname: KdbCommandsFail}
+      - eval_time: 6m
+        alertname: KdbGroupWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: a, app_kubernetes_io_instance: my, app_kubernetes_io_component: shard, kdb_eraft_io_group: "1"}
+            exp_annotations:
+              summary: "my: the group shard 1 has no leader. Start the members that are down; `kdbctl status` names them."
+              description: A majority of members must be up.
+              runbook_url: docs/alerts.md#kdbgroupwithoutleader
+
+  - name: a group and the operator vanish together
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x4 stale}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x4 stale}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="meta", pod="meta-0", app_kubernetes_io_name="eraftkdb"}', values: 1x90}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="meta", pod="meta-0"}', values: 1x90}
+    promql_expr_test:
+      - {eval_time: 5m30s, expr: *firing}
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+      - eval_time: 90m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+          - {value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning", namespace="op"}'}
+
+  - name: all pods and the operator vanish together
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x4 stale}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x4 stale}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 stale}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+          - {value: 1, labels: '{alertname="KdbNoProxy", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy"}'}
+      - {eval_time: 70m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning", namespace="op"}'}]}
+
+  - name: a group and the proxies vanish, and no operator was ever scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 512x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 1x4 stale}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 512x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy", pod="proxy-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2"}'}
+          - {value: 1, labels: '{alertname="KdbNoProxy", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy"}'}
 
   - name: a group loses its leader for longer than an election takes
     interval: 1m
     input_series:
-      - {series: 'kdb_raft_is_leader{app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="x"}', values: 1 0x9}
-      - {series: 'kdb_raft_is_leader{app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="y"}', values: 0x10}
-      - {series: 'kdb_raft_is_leader{app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="z"}', values: 1x10}
-    alert_rule_test:
-      - {eval_time: 1m, alertname: KdbGroupWithoutLeader}
-      - eval_time: 3m
-        alertname: KdbGroupWithoutLeader
-        exp_alerts:
-          - exp_labels: {severity: critical, app_kubernetes_io_instance: my, app_kubernetes_io_component: shard, kdb_eraft_io_group: "1"}
-            exp_annotations:
-              summary: "my: the group shard 1 has no leader. Start the members that are down; `kdbctl status` names them."
-              description: A majority of members must be up. See docs/operations.md#members.
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="meta"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="meta"}', values: 3x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="meta", pod="meta-0"}', values: 1 0 1 1 0x9}
+    promql_expr_test:
+      - {eval_time: 2m30s, expr: *firing}
+      - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbGroupWithoutLeader", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="meta"}'}]}
 
-  - name: a pod that cannot start has no target, and a whole cluster that was deleted alerts nobody
+  - name: only the operator is scraped
     interval: 1m
     input_series:
-      - {series: 'up{namespace="a", pod="my-shard-1-0"}', values: 1x30}
-      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", pod="my-shard-1-0"}', values: 3x30}
-      - {series: 'up{namespace="a", pod="my-shard-1-1"}', values: 1x5 stale}
-      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", pod="my-shard-1-1"}', values: 3x5 stale}
-      - {series: 'up{namespace="a", pod="old-shard-1-0"}', values: 1x5 stale}
-      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="old", pod="old-shard-1-0"}', values: 3x5 stale}
-    alert_rule_test:
-      - {eval_time: 5m, alertname: KdbMemberMissing}
-      - eval_time: 15m
-        alertname: KdbMemberMissing
-        exp_alerts:
-          - exp_labels: {severity: warning, namespace: a, app_kubernetes_io_instance: my, pod: my-shard-1-1}
-            exp_annotations:
-              summary: my-shard-1-1 is gone. Find out why it does not start, for example with `kubectl describe pod`.
-              description: If its machine or its data is lost, replace the member. See docs/operations.md#members.
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="False", reason="NoLeader"}', values: _x10 1x20}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing}
+      - {eval_time: 11m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}]}
 
-  - name: errors of a proxy, and a disk that fills up and stalls
+  - name: a group leaves by a scale-in
     interval: 1m
     input_series:
-      - {series: 'kdb_proxy_errors_total{namespace="a", pod="my-proxy-0", code="timeout"}', values: 0+6x20}
-      - {series: 'kdb_disk_level{pod="my-shard-1-0"}', values: 1x10 2x10}
-      - {series: 'kdb_raft_fsync_stalls_total{pod="my-shard-1-0"}', values: 0x5 1x30}
-    alert_rule_test:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="2"}', values: 3x3 stale}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="2"}', values: 3x3 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 1x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 7m, expr: *firing}
+      - {eval_time: 20m, expr: *firing}
+
+  - name: a group leaves by a scale-in, and no operator is scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1000x4 1024x25}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 1x4 stale}
+      - {series: 'kdb_apply_owned_slots{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 24x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 7m, expr: *firing}
+      - {eval_time: 20m, expr: *firing}
+
+  - name: a cluster hibernates, and later the operator vanishes
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x14 stale}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x14 stale}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 0x9 stale}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 0x9 stale}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="False", reason="Hibernated"}', values: _x5 1x9 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 14m, expr: *firing}
+      - {eval_time: 19m, expr: *firing}
+
+  - name: a cluster is deleted, and its last pod takes a while to end
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x4 stale}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x4 stale}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 stale}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1", app_kubernetes_io_name="eraftkdb"}', values: 1x7 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}', values: 1x7 stale}
+      - {series: 'kdb_hash_checks_undecided_total{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0x2 1 1 stale}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing}
+      - {eval_time: 20m, expr: *firing}
+
+  - name: a cluster is deleted, and no operator is scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy", pod="proxy-0", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 7m, expr: *firing}
+      - {eval_time: 20m, expr: *firing}
+
+  - name: a new cluster has no proxy yet, and later loses its proxies
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_proxies_wanted{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 2x30}
+      - {series: 'kdb_cluster_proxies_ready{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x4 2x4 0x20}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Available", status="False", reason="Creating"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - {eval_time: 10m30s, expr: *firing}
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbClusterUnavailable", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbNoProxy", severity="critical", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="proxy"}'}
+
+  - name: a normal roll alerts nobody, and a stuck one does
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 2x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Ready", status="False", reason="Restarting"}', values: 1x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Stalled", status="True", reason="RollStuck"}', values: _x20 1x10}
+    promql_expr_test:
+      - {eval_time: 19m, expr: *firing}
+      - {eval_time: 21m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbRollStuck", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}]}
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbRollStuck", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}
+          - {value: 1, labels: '{alertname="KdbQuorumAtRisk", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+
+  - name: quorum is at risk with 2 of 3 and 3 of 5, but not with 4 of 5, 1 of 1, or while a group grows
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 2x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="2"}', values: 5x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="2"}', values: 3x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="3"}', values: 5x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="3"}', values: 4x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="4"}', values: 1x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="4"}', values: 1x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="5"}', values: 3 5x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="5"}', values: 3x30}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
       - eval_time: 10m
-        alertname: KdbCommandsFail
-        exp_alerts:
-          - exp_labels: {severity: critical, namespace: a, pod: my-proxy-0}
-            exp_annotations:
-              summary: Clients of my-proxy-0 get -TIMEOUT or -UNKNOWN. `kdbctl status` shows whether a group has no leader.
-              description: See docs/operations.md#members.
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbQuorumAtRisk", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+          - {value: 1, labels: '{alertname="KdbQuorumAtRisk", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="2"}'}
+
+  - name: a server is down outside Kubernetes
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2", app_kubernetes_io_name="eraftkdb"}', values: 1 0x30}
+    promql_expr_test:
+      - {eval_time: 5m, expr: *firing}
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbQuorumAtRisk", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+          - {value: 1, labels: '{alertname="KdbServerDown", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2", app_kubernetes_io_name="eraftkdb"}'}
+
+  - name: members that lower replicas removed are not missing, but one that is lost later is
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_members_wanted{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 5x2 3x30}
+      - {series: 'kdb_cluster_members_healthy{namespace="op", cluster_namespace="a", cluster_name="my", group="1"}', values: 5x4 3x9 2x20}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2", app_kubernetes_io_name="eraftkdb"}', values: 1x14 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2"}', values: 1x14 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-3", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-3"}', values: 1x4 stale}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-4", app_kubernetes_io_name="eraftkdb"}', values: 1x3 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-4"}', values: 1x3 stale}
+    promql_expr_test:
+      - {eval_time: 14m, expr: *firing}
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbMemberMissing", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2"}'}
+          - {value: 1, labels: '{alertname="KdbQuorumAtRisk", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1"}'}
+
+  - name: a member is missing, and no operator is scraped
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1", app_kubernetes_io_name="eraftkdb"}', values: 1x4 stale}
+      - {series: 'kdb_raft_term{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing}
+      - {eval_time: 10m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbMemberMissing", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}'}]}
+
+  - name: meta is lost
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Ready", status="False", reason="MetaLost"}', values: 1x4 stale}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Stalled", status="True", reason="MetaLost"}', values: 1x4 stale}
+    promql_expr_test:
+      - {eval_time: 1m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbMetaLost", severity="critical", namespace="a", app_kubernetes_io_instance="my"}'}]}
+      - {eval_time: 5m, expr: *firing}
+
+  - name: a cluster is stalled
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op"}', values: 1x30}
+      - {series: 'kdb_cluster_paused{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x30}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="Stalled", status="True", reason="ImagePullFailed"}', values: 1x9 stale}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbClusterStalled", severity="warning", namespace="a", app_kubernetes_io_instance="my", reason="ImagePullFailed"}'}]}
+      - {eval_time: 10m, expr: *firing}
+
+  - name: a member lags, but not one that fetches a snapshot
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0", app_kubernetes_io_name="eraftkdb"}', values: 1x30}
+      - {series: 'kdb_raft_is_leader{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 1x30}
+      - {series: 'kdb_raft_commit_index{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0+100x30}
+      - {series: 'kdb_raft_applied_index{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}', values: 0+10x19 stale}
+      - {series: 'kdb_raft_applied_index{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2"}', values: 0x30}
+      - {series: 'kdb_snapshot_fetched_bytes_total{namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-2"}', values: 0+900x30}
+    promql_expr_test:
+      - {eval_time: 10m, expr: *firing}
+      - {eval_time: 15m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbMemberLags", severity="warning", namespace="a", app_kubernetes_io_instance="my", app_kubernetes_io_component="shard", kdb_eraft_io_group="1", pod="kv-1-1"}'}]}
+      - {eval_time: 20m, expr: *firing}
+
+  - name: memory is near its limit
+    interval: 1m
+    input_series:
+      - {series: 'kdb_memory_resident_bytes{namespace="a", app_kubernetes_io_instance="my", pod="full"}', values: 95x9 stale}
+      - {series: 'kdb_memory_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="full"}', values: 100x9 stale}
+      - {series: 'kdb_memory_resident_bytes{namespace="a", app_kubernetes_io_instance="my", pod="fine"}', values: 85x30}
+      - {series: 'kdb_memory_limit_bytes{namespace="a", app_kubernetes_io_instance="my", pod="fine"}', values: 100x30}
+    promql_expr_test:
+      - {eval_time: 4m, expr: *firing}
+      - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbMemoryNearLimit", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="full"}'}]}
+      - {eval_time: 10m, expr: *firing}
+
+  - name: no operator holds the lease, and watches fail
+    interval: 1m
+    input_series:
+      - {series: 'kdb_operator_leading{namespace="op", pod="x"}', values: 1x4 stale}
+      - {series: 'kdb_operator_leading{namespace="op", pod="y"}', values: 0x30}
+      - {series: 'kdb_operator_failing_watches{namespace="op", pod="y"}', values: 0x9 2x20}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing}
+      - {eval_time: 10m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning", namespace="op"}'}]}
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning", namespace="op"}'}
+          - {value: 1, labels: '{alertname="KdbOperatorWatchesFail", severity="warning", namespace="op"}'}
+
+  - name: pods are scraped, but their operator never was
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", pod="x", app_kubernetes_io_name="eraftkdb", container="kv"}', values: 1x30}
+    promql_expr_test:
+      - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning"}'}]}
+
+  - name: the faults of one server, which end with its cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1x19 stale}
+      - {series: 'kdb_quarantined{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1x19 stale}
+      - {series: 'kdb_raft_suspect_peers{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1x19 stale}
+      - {series: 'kdb_hash_checks_undecided_total{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 0 1x18 stale}
+      - {series: 'kdb_disk_level{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 1x9 2x9 stale}
+      - {series: 'kdb_raft_fsync_stalls_total{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 0x4 1x14 stale}
+      - {series: 'kdb_clock_skew_seconds{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 2x19 stale}
+      - {series: 'kdb_log_time_ahead_seconds{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 2x19 stale}
+      - {series: 'kdb_proxy_errors_total{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 0+6x19 stale}
+      - {series: 'kdb_proxy_connections_rejected_total{namespace="a", app_kubernetes_io_instance="my", pod="x"}', values: 0+1x19 stale}
+    promql_expr_test:
       - eval_time: 9m
-        alertname: KdbDiskFillingUp
-        exp_alerts:
-          - exp_labels: {severity: warning, pod: my-shard-1-0}
-            exp_annotations:
-              summary: The disk of my-shard-1-0 fills up. Free some space, or grow its volume.
-              description: At 92 % (disk-full), writes that grow data are refused. See docs/operations.md#full-disks.
-      - {eval_time: 15m, alertname: KdbDiskFillingUp}
-      - eval_time: 15m
-        alertname: KdbDiskFull
-        exp_alerts:
-          - exp_labels: {severity: critical, pod: my-shard-1-0}
-            exp_annotations:
-              summary: The disk of my-shard-1-0 is full. Free some space, or grow its volume.
-              description: Writes are refused if most members of the group have no space. See docs/operations.md#full-disks.
-      - eval_time: 10m
-        alertname: KdbDiskSlow
-        exp_alerts:
-          - exp_labels: {severity: warning, pod: my-shard-1-0}
-            exp_annotations:
-              summary: Syncs of my-shard-1-0 take longer than a second. Check its disk.
-              description: A leader with such a disk hands over leadership. See docs/operations.md#slow-disks.
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbReplicaQuarantined", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbMemberLostLogEntries", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbReplicasDiffer", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbCommandsFail", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbDiskFillingUp", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbDiskSlow", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClocksDiffer", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClockAhead", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClientsRefused", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+      - eval_time: 18m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbReplicaQuarantined", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbMemberLostLogEntries", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbReplicasDiffer", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbCommandsFail", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbDiskFull", severity="critical", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClocksDiffer", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClockAhead", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+          - {value: 1, labels: '{alertname="KdbClientsRefused", severity="warning", namespace="a", app_kubernetes_io_instance="my", pod="x"}'}
+      - {eval_time: 20m, expr: *firing}
 
   - name: moves that stand still or fail again and again alert, and those that advance do not
     interval: 1m
@@ -118,9 +463,11 @@ tests:
           - exp_labels: {severity: warning, app_kubernetes_io_instance: still}
             exp_annotations:
               summary: "still: a move of slots does not advance. `kdbctl moves` says what it waits for."
-              description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+              description: Remove the cause, or cancel the move.
+              runbook_url: docs/alerts.md#kdbmovestuck
           - exp_labels: {severity: warning, app_kubernetes_io_instance: failing}
             exp_annotations:
               summary: "failing: a move of slots does not advance. `kdbctl moves` says what it waits for."
-              description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+              description: Remove the cause, or cancel the move.
+              runbook_url: docs/alerts.md#kdbmovestuck
       - {eval_time: 25m, alertname: KdbMoveStuck}

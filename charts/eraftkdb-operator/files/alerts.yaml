@@ -1,17 +1,213 @@
 # Alert rules for Prometheus. The chart makes a PrometheusRule of them; elsewhere, name this file in rule_files.
-# docs/monitoring.md says which labels the servers need. `promtool test rules files/alerts_test.yaml` tests the rules.
+# docs/monitoring.md says which labels the targets need. `promtool test rules charts/testdata/alerts_test.yaml` tests the rules.
+#
+# All rules are in one group, because later ones read what earlier ones record. A rule that reads its own series gets the result of
+# the previous evaluation. That is how it remembers pods that have vanished.
 groups:
   - name: eraftkdb
+    interval: 30s
     rules:
+      # The operator's series, with the labels that the servers have.
+      - record: kdb:condition
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, type, status, reason) (
+            label_replace(label_replace(kdb_cluster_condition,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+      - record: kdb:members_wanted
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (
+            label_replace(label_replace(label_replace(label_replace(label_replace(kdb_cluster_members_wanted,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)"),
+              "app_kubernetes_io_component", "meta", "group", "meta"),
+              "app_kubernetes_io_component", "shard", "group", "[0-9]+"),
+              "kdb_eraft_io_group", "$1", "group", "([0-9]+)")
+          )
+      - record: kdb:members_healthy
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (
+            label_replace(label_replace(label_replace(label_replace(label_replace(kdb_cluster_members_healthy,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)"),
+              "app_kubernetes_io_component", "meta", "group", "meta"),
+              "app_kubernetes_io_component", "shard", "group", "[0-9]+"),
+              "kdb_eraft_io_group", "$1", "group", "([0-9]+)")
+          )
+      - record: kdb:proxies_wanted
+        expr: |
+          max by (namespace, app_kubernetes_io_instance) (
+            label_replace(label_replace(kdb_cluster_proxies_wanted,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+      - record: kdb:proxies_ready
+        expr: |
+          max by (namespace, app_kubernetes_io_instance) (
+            label_replace(label_replace(kdb_cluster_proxies_ready,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+
+      # A working operator reports this cluster, or it did until the cluster was deleted.
+      - record: kdb:managed
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (
+            label_replace(label_replace(
+              last_over_time(kdb_cluster_paused[1h]) and on (namespace, job) kdb_operator_leading == 1,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+
+      # The groups that must have a leader, and the proxies as one more component. The operator decides. Without it, a component
+      # is needed from the time it is seen, for as long as its cluster has a target, or for an hour after the operator vanished.
+      # A shard group that is gone has left by a scale-in if the others own all 1024 slots.
+      - record: kdb:needed
+        expr: |
+          group by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (
+            (kdb:members_wanted or label_replace(kdb:proxies_wanted > 0, "app_kubernetes_io_component", "proxy", "", ""))
+            unless on (namespace, app_kubernetes_io_instance) kdb:condition{type=~"Ready|Available", reason=~"Deleting|Hibernated"}
+            or (
+              kdb_raft_is_leader
+              or up{app_kubernetes_io_name="eraftkdb"} == 0
+              or up{app_kubernetes_io_name="eraftkdb", app_kubernetes_io_component="proxy"}
+              or (
+                kdb:needed unless (
+                  kdb:needed{app_kubernetes_io_component="shard"}
+                  and on (namespace, app_kubernetes_io_instance) sum by (namespace, app_kubernetes_io_instance) (
+                    max by (namespace, app_kubernetes_io_instance, kdb_eraft_io_group) (kdb_apply_owned_slots)
+                  ) >= 1024
+                )
+              ) and on (namespace, app_kubernetes_io_instance) (up{app_kubernetes_io_name="eraftkdb"} or last_over_time(kdb:managed[1h]))
+            ) unless on (namespace, app_kubernetes_io_instance) kdb:managed
+          )
+
+      # If Prometheus has no series of a group, it believes an operator that sees a healthy majority.
+      - record: kdb:without_leader
+        expr: |
+          kdb:needed{app_kubernetes_io_component!="proxy"}
+          unless on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) kdb_raft_is_leader == 1
+          unless (
+            2 * kdb:members_healthy > kdb:members_wanted
+            unless on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) kdb_raft_is_leader
+          )
+      - record: kdb:without_proxy
+        expr: |
+          kdb:needed{app_kubernetes_io_component="proxy"}
+          unless on (namespace, app_kubernetes_io_instance) (
+            kdb:proxies_ready > 0
+            or kdb:condition{type="Available", reason="Creating"}
+            or (up{app_kubernetes_io_component="proxy"} == 1 unless on (namespace, app_kubernetes_io_instance) kdb:managed)
+          )
+
+      # The members that were seen. One that is gone is forgotten when its group is no longer needed, or has all the pods that the
+      # operator wants.
+      - record: kdb:member_expected
+        expr: |
+          group by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group, pod) (
+            kdb_raft_term
+            or (
+              kdb:member_expected
+              unless on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (
+                count by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (up{app_kubernetes_io_name="eraftkdb"})
+                >= kdb:members_wanted
+              )
+            )
+          )
+          and on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) kdb:needed
+
+      - alert: KdbClusterUnavailable
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (
+            kdb:without_leader{app_kubernetes_io_component="shard"}
+            or kdb:without_proxy
+            or kdb:condition{type="Available", status="False", reason!~"Creating|Deleting|Hibernated|NoProxies"}
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: clients cannot reach some or all keys."
+          description: A shard group has no leader, or no proxy is ready.
+          runbook_url: docs/alerts.md#kdbclusterunavailable
+
       - alert: KdbGroupWithoutLeader
-        expr: max by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (kdb_raft_is_leader) == 0
+        expr: kdb:without_leader
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: >-
             {{ $labels.app_kubernetes_io_instance }}: the group {{ $labels.app_kubernetes_io_component }}
             {{ $labels.kdb_eraft_io_group }} has no leader. Start the members that are down; `kdbctl status` names them.
-          description: A majority of members must be up. See docs/operations.md#members.
+          description: A majority of members must be up.
+          runbook_url: docs/alerts.md#kdbgroupwithoutleader
+
+      - alert: KdbNoProxy
+        expr: kdb:without_proxy
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: no proxy is ready, so clients cannot connect."
+          description: A proxy is ready when it has the catalog and some shard group answers.
+          runbook_url: docs/alerts.md#kdbnoproxy
+
+      - alert: KdbMetaLost
+        expr: group by (namespace, app_kubernetes_io_instance) (kdb:condition{reason="MetaLost"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: all volumes of the meta group are lost. Do not restart the proxies."
+          description: Running proxies still serve the data. Restore the volumes from a backup.
+          runbook_url: docs/alerts.md#kdbmetalost
+
+      # A roll takes one member after another, and added members need time to catch up. Neither is a fault.
+      - alert: KdbQuorumAtRisk
+        expr: |
+          (
+            2 * (kdb:members_healthy - 1) <= kdb:members_wanted
+            and kdb:members_healthy < min_over_time(kdb:members_wanted[1h])
+            or (
+              2 * (sum by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (up{app_kubernetes_io_name="eraftkdb"}) - 1)
+              <= count by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (up{app_kubernetes_io_name="eraftkdb"})
+              and on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) up == 0
+              unless on (namespace, app_kubernetes_io_instance) kdb:managed
+            )
+          )
+          and kdb:needed{app_kubernetes_io_component!="proxy"}
+          unless kdb:without_leader
+          unless on (namespace, app_kubernetes_io_instance) (
+            kdb:condition{type="Ready", reason=~"Restarting|Creating"}
+            unless on (namespace, app_kubernetes_io_instance) kdb:condition{type="Stalled", status="True"}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.app_kubernetes_io_instance }}: the group {{ $labels.app_kubernetes_io_component }}
+            {{ $labels.kdb_eraft_io_group }} stops if one more member fails. Restart none of its members.
+          description: Bring back the members that are down, or replace them.
+          runbook_url: docs/alerts.md#kdbquorumatrisk
+
+      - alert: KdbRollStuck
+        expr: group by (namespace, app_kubernetes_io_instance) (kdb:condition{type="Stalled", status="True", reason="RollStuck"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: a rolling restart has made no step for 10 minutes."
+          description: The condition Stalled says what it waits for. Remove the cause, or take the change back.
+          runbook_url: docs/alerts.md#kdbrollstuck
+
+      - alert: KdbClusterStalled
+        expr: |
+          group by (namespace, app_kubernetes_io_instance, reason) (
+            kdb:condition{type="Stalled", status="True", reason!~"RollStuck|MetaLost"}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the operator cannot go on without help ({{ $labels.reason }})."
+          description: The message of the condition Stalled says what to do.
+          runbook_url: docs/alerts.md#kdbclusterstalled
 
       - alert: KdbServerDown
         expr: up{app_kubernetes_io_name="eraftkdb"} == 0
@@ -19,29 +215,54 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} does not answer. Look at its log."
-          description: If its machine or its data is lost, replace the member. See docs/operations.md#members.
+          description: If its machine or its data is lost, the member must be replaced.
+          runbook_url: docs/alerts.md#kdbserverdown
 
-      # It answered within the last day, and the rest of its cluster still does.
+      # Without the operator, a removed member looks like a lost one. So the alert ends after a day.
       - alert: KdbMemberMissing
         expr: |
-          group by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group, pod) (
-            last_over_time(kdb_raft_term[1d])
-          )
+          kdb:member_expected
           unless on (namespace, pod) up
-          and on (namespace, app_kubernetes_io_instance) kdb_raft_term
+          and on (namespace, pod) last_over_time(kdb_raft_term[1d])
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} is gone. Find out why it does not start, for example with `kubectl describe pod`."
-          description: If its machine or its data is lost, replace the member. See docs/operations.md#members.
+          description: If its machine or its data is lost, the member must be replaced.
+          runbook_url: docs/alerts.md#kdbmembermissing
+
+      # Members are scraped at different times, so a member is compared with an earlier commit index of its group.
+      - alert: KdbMemberLags
+        expr: |
+          max by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group, pod) (kdb_raft_applied_index)
+          < on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) group_left ()
+          max by (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) (kdb_raft_commit_index offset 2m)
+          and on (namespace, app_kubernetes_io_instance, app_kubernetes_io_component, kdb_eraft_io_group) kdb:needed
+          unless on (namespace, pod) (kdb_quarantined > 0 or rate(kdb_snapshot_fetched_bytes_total[5m]) > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} is more than two minutes behind its group. Check its disk, CPU and network."
+          description: It cannot take over quickly if the leader fails.
+          runbook_url: docs/alerts.md#kdbmemberlags
+
+      - alert: KdbMemoryNearLimit
+        expr: kdb_memory_resident_bytes / kdb_memory_limit_bytes > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} uses {{ $value | humanizePercentage }} of its memory limit. Raise the limit."
+          description: At the limit, the kernel kills the server.
+          runbook_url: docs/alerts.md#kdbmemorynearlimit
 
       - alert: KdbReplicaQuarantined
         expr: kdb_quarantined > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The data of {{ $labels.pod }} is damaged. Check its disk, and replace the member."
-          description: The member is stopped, and the rest of its group goes on. See docs/operations.md#damaged-data.
+          summary: "The data of {{ $labels.pod }} is damaged. Check its disk."
+          description: The member is stopped, and the rest of its group goes on. The operator replaces it; elsewhere, you must.
+          runbook_url: docs/alerts.md#kdbreplicaquarantined
 
       - alert: KdbMemberLostLogEntries
         expr: kdb_raft_suspect_peers > 0
@@ -51,17 +272,21 @@ groups:
           summary: >-
             A member of the group that {{ $labels.pod }} leads lost log entries that it had acknowledged.
             Check its disk, and replace the member; `kdbctl status` names it.
-          description: It no longer counts towards a majority. See docs/operations.md#members.
+          description: It no longer counts towards a majority.
+          runbook_url: docs/alerts.md#kdbmemberlostlogentries
 
       - alert: KdbReplicasDiffer
-        expr: increase(kdb_hash_checks_undecided_total[1d]) > 0
+        expr: |
+          increase(kdb_hash_checks_undecided_total[1d]) > 0
+          and on (namespace, app_kubernetes_io_instance) up
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: >-
             Replicas of the group that {{ $labels.pod }} leads differ, and no majority agrees.
             Check the disks, and keep all data directories.
-          description: See docs/operations.md#damaged-data.
+          description: It is not known which replica is correct.
+          runbook_url: docs/alerts.md#kdbreplicasdiffer
 
       - alert: KdbDiskFillingUp
         expr: kdb_disk_level == 1
@@ -69,7 +294,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.pod }} fills up. Free some space, or grow its volume."
-          description: At 92 % (disk-full), writes that grow data are refused. See docs/operations.md#full-disks.
+          description: At 92 % (disk-full), writes that grow data are refused.
+          runbook_url: docs/alerts.md#kdbdiskfillingup
 
       - alert: KdbDiskFull
         expr: kdb_disk_level > 1
@@ -77,15 +303,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.pod }} is full. Free some space, or grow its volume."
-          description: Writes are refused if most members of the group have no space. See docs/operations.md#full-disks.
+          description: Writes are refused if most members of the group have no space.
+          runbook_url: docs/alerts.md#kdbdiskfull
 
       - alert: KdbDiskSlow
-        expr: increase(kdb_raft_fsync_stalls_total[10m]) > 0
+        expr: |
+          increase(kdb_raft_fsync_stalls_total[10m]) > 0
+          and on (namespace, app_kubernetes_io_instance) up
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Syncs of {{ $labels.pod }} take longer than a second. Check its disk."
-          description: A leader with such a disk hands over leadership. See docs/operations.md#slow-disks.
+          description: A leader with such a disk hands over leadership.
+          runbook_url: docs/alerts.md#kdbdiskslow
 
       - alert: KdbClocksDiffer
         expr: kdb_clock_skew_seconds > 1
@@ -93,7 +323,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A clock in the group that {{ $labels.pod }} leads is off. Check time synchronization on its machines."
-          description: Keys may expire late or early if most clocks are wrong. See docs/guarantees.md#expiry.
+          description: Keys may expire late or early if most clocks are wrong.
+          runbook_url: docs/alerts.md#kdbclocksdiffer
 
       - alert: KdbClockAhead
         expr: kdb_log_time_ahead_seconds > 1
@@ -103,7 +334,8 @@ groups:
           summary: >-
             Most clocks of the group that {{ $labels.pod }} leads were ahead.
             Check time synchronization on its machines.
-          description: See docs/guarantees.md#expiry.
+          description: Keys may have expired early.
+          runbook_url: docs/alerts.md#kdbclockahead
 
       # Slots change owner in portions, so one large slot may take long. Data that is sent counts as progress, unless attempts fail.
       - alert: KdbMoveStuck
@@ -119,21 +351,49 @@ groups:
         annotations:
           summary: >-
             {{ $labels.app_kubernetes_io_instance }}: a move of slots does not advance. `kdbctl moves` says what it waits for.
-          description: Remove the cause, or cancel the move. See docs/scaling.md#when-a-move-waits.
+          description: Remove the cause, or cancel the move.
+          runbook_url: docs/alerts.md#kdbmovestuck
 
       - alert: KdbCommandsFail
-        expr: sum by (namespace, app_kubernetes_io_instance, pod) (rate(kdb_proxy_errors_total[5m])) > 0
+        expr: |
+          sum by (namespace, app_kubernetes_io_instance, pod) (rate(kdb_proxy_errors_total[5m])) > 0
+          and on (namespace, app_kubernetes_io_instance) up
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: >-
             Clients of {{ $labels.pod }} get -TIMEOUT or -UNKNOWN. `kdbctl status` shows whether a group has no leader.
-          description: See docs/operations.md#members.
+          description: After -UNKNOWN, a write may have been executed.
+          runbook_url: docs/alerts.md#kdbcommandsfail
 
       - alert: KdbClientsRefused
-        expr: increase(kdb_proxy_connections_rejected_total[5m]) > 0
+        expr: |
+          increase(kdb_proxy_connections_rejected_total[5m]) > 0
+          and on (namespace, app_kubernetes_io_instance) up
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.pod }} refuses clients, because max-clients is reached. Raise it, or start more proxies."
-          description: See docs/configuration.md.
+          description: Clients that are connected are served.
+          runbook_url: docs/alerts.md#kdbclientsrefused
+
+      # The second part finds pods (their targets have the label `container`) whose operator was not seen for a day, or never.
+      - alert: KdbOperatorAbsent
+        expr: |
+          group by (namespace) (last_over_time(kdb_operator_leading[1d])) unless on (namespace) kdb_operator_leading == 1
+          or (group(up{app_kubernetes_io_name="eraftkdb", container!=""}) unless on () last_over_time(kdb_operator_leading[1d]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No operator works, or Prometheus does not scrape it.
+          description: The databases keep serving, but nothing is repaired or changed.
+          runbook_url: docs/alerts.md#kdboperatorabsent
+
+      - alert: KdbOperatorWatchesFail
+        expr: max by (namespace) (kdb_operator_failing_watches) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The operator in {{ $labels.namespace }} cannot watch some objects. Look at its log.
+          description: It does not see changes of the clusters that these objects belong to.
+          runbook_url: docs/alerts.md#kdboperatorwatchesfail

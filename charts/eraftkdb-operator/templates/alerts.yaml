@@ -10,5 +10,6 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+  {{- $runbook := printf "runbook_url: %s#" (.Values.alerts.runbookUrl | default "docs/alerts.md") }}
+  {{- .Files.Get "files/alerts.yaml" | replace "runbook_url: docs/alerts.md#" $runbook | nindent 2 }}
 {{- end }}
