@@ -25,6 +25,13 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [get]
+  # To find lost nodes, the volumes that are local to them, and zones.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
   - apiGroups: [kdb.eraft.io]
     resources: [kdbclusters]
     verbs: [get, list, watch, patch]
@@ -35,20 +42,29 @@ rules:
     resources: [kdbclusters/finalizers]
     verbs: [update]
   - apiGroups: [apps]
-    resources: [statefulsets, deployments]
+    resources: [statefulsets]
     verbs: &objects [get, list, watch, create, patch, delete]
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get, list, watch, create, patch]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
+    verbs: *objects
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
     verbs: *objects
   - apiGroups: [""]
     resources: [services, configmaps, secrets]
     verbs: *objects
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list, watch, delete]
+    verbs: [list, watch, delete]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [get, list, watch, patch, delete]
+    verbs: [list, watch, patch, delete]
   - apiGroups: [""]
     resources: [events]
     verbs: [list, create]
@@ -164,9 +180,8 @@ spec:
       automountServiceAccountToken: true
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: operator
           image: "eraftkdb/eraftkdb:0.2.0"
@@ -197,3 +212,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+      # The operator repairs the loss of a node, so it must leave a lost node sooner than the default five minutes.
+      tolerations:
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 15}

@@ -7,7 +7,7 @@ manifests/crd/kdbclusters.yaml -> charts/eraftkdb-operator/files/kdbclusters.yam
 charts/eraftkdb-operator       -> manifests/operator.yaml                           as `helm template` renders it
 
 --check writes nothing: it fails if a file differs from what would be written, or if charts/eraftkdb/values.yaml lacks a
-field of spec or has another default. Without helm (HELM names another), the last file gets only the version, and a line says so.
+default of spec or has another. Without helm (HELM names another), the last file gets only the version, and a line says so.
 """
 
 import argparse
@@ -37,6 +37,7 @@ Schema = dict[str, Any]
 # Values of the chart that are not fields of spec.
 CHART_VALUES: Schema = {
     "global": {"type": "object"},
+    "enabled": {"type": "boolean", "description": "For the condition of a parent chart; this chart does not read it."},
     "name": {"type": "string", "maxLength": 40, "description": "Name of the KDBCluster; empty: the release's name."},
     "podMonitor": {
         "type": "object",
@@ -48,7 +49,9 @@ CHART_VALUES: Schema = {
         },
     },
 }
-SAME_IN_JSON_SCHEMA = ("description", "type", "enum", "minimum", "maximum", "maxLength", "maxProperties")
+SAME_IN_JSON_SCHEMA = ("description", "type", "enum", "minimum", "maximum", "maxLength", "maxProperties", "maxItems")
+# Others set this field, too. A value in values.yaml would make Helm undo that, or fail with a conflict.
+SET_BY_OTHERS = "proxy.replicas"
 
 
 def project_version() -> str:
@@ -75,6 +78,8 @@ def json_schema(crd: Schema) -> Schema:
         schema["additionalProperties"] = bool(crd.get("x-kubernetes-preserve-unknown-fields"))
     if "additionalProperties" in crd:
         schema["additionalProperties"] = json_schema(crd["additionalProperties"])
+    if "items" in crd:
+        schema["items"] = json_schema(crd["items"])
     return schema
 
 
@@ -95,7 +100,8 @@ def wrong_defaults(spec: Schema, values: Any, path: str = "") -> list[str]:
     for name, field in spec["properties"].items():
         where = f"{path}{name}"
         if name not in values:
-            problems.append(f"{where} is missing")
+            if "default" in field and where != SET_BY_OTHERS:
+                problems.append(f"{where} is missing")
         elif "properties" in field and not field.get("x-kubernetes-preserve-unknown-fields"):
             problems += wrong_defaults(field, values[name], where + ".")
         elif "default" in field and field["default"] != values[name]:

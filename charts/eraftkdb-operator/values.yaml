@@ -8,8 +8,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Namespaces whose KDBClusters the operator serves; they must exist. Empty: all namespaces. With a list, the operator gets
-# no rights in other namespaces.
+# Namespaces whose KDBClusters the operator serves; they must exist when you install or upgrade. Empty: all namespaces.
+# With a list, the operator gets no rights in other namespaces.
 namespaces: []
 
 crd:
@@ -49,6 +49,8 @@ alerts:
   # Where people can read docs/alerts.md. Each alert links to its section there. Empty: the link is that relative path.
   runbookUrl: ""
 
+# More fields of the pod's security context. Without runAsUser it runs as the image's user, or as the one that OpenShift picks.
+podSecurityContext: {}
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}

@@ -1,4 +1,4 @@
-# All values but `name` and `podMonitor` are the fields of a KDBCluster's spec: `kubectl explain kdb.spec` describes them.
+# All values but `name`, `enabled` and `podMonitor` are the fields of a KDBCluster's spec: `kubectl explain kdb.spec` describes them.
 
 # Name of the KDBCluster, of at most 40 characters. Empty: the release's name.
 name: ""
@@ -14,7 +14,10 @@ meta:
     size: 1Gi
     # Empty: the default class of Kubernetes.
     className: ""
+  # A missing request is the limit. A missing memory limit is the request, and at least 512Mi.
   resources: {}
+  # Goes on top of the podTemplate below. So do those of shards and proxy.
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
 
 # The data: `count` groups of 1, 3 or 5 replicas.
 shards:
@@ -29,20 +32,26 @@ shards:
     size: 10Gi
     className: ""
   resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
 
 # Redis clients connect to these.
 proxy:
-  replicas: 2
+  # 2 by default. Leave it out if `kubectl scale` or an autoscaler sets it: upgrades then keep that number.
+  # replicas: 2
   resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
   service:
     # ClusterIP, NodePort or LoadBalancer
     type: ClusterIP
     annotations: {}
+    # nodePort: 30379
+    loadBalancerSourceRanges: []
 
 # Clients need a password. By default the operator generates one.
 auth:
-  # A Secret of yours with the key `password`.
+  # A Secret of yours, and the key of the password in it.
   secretName: ""
+  secretKey: password
   # true: no password.
   disabled: false
 
@@ -57,6 +66,25 @@ podTemplate:
   labels: {}
   annotations: {}
   spec: {}
+
+# For all objects of the cluster.
+commonLabels: {}
+commonAnnotations: {}
+
+# Admits only the cluster's own pods and the operator to the servers behind the proxies.
+networkPolicy:
+  # By default a new cluster has the policy, and one that was founded without it has none.
+  # enabled: true
+  # More peers, as in the `from` of a NetworkPolicy.
+  allowFrom: []
+  # The peers that may read metrics. Empty: everybody.
+  metricsFrom: []
+
+# How long a node may be away before its members get new volumes on other nodes, or Never.
+replacementDelay: 10m
+
+# true: the cluster has no pods, and keeps its data.
+hibernate: false
 
 # true: the operator leaves the cluster as it is.
 paused: false

@@ -16,7 +16,8 @@ shards:
 proxy:
   replicas: 5
   resources: {limits: {cpu: 1.5}}
-  service: {type: LoadBalancer, annotations: {example.com/internal: "true"}}
+  service: {type: LoadBalancer, annotations: {example.com/internal: "true"}, nodePort: 30379, loadBalancerSourceRanges: [10.0.0.0/8]}
+  podTemplate: {labels: {tier: front}}
 auth: {disabled: true}
 config:
   kv: {block-cache: 1GiB, disk-warn: 80}
@@ -28,6 +29,13 @@ podTemplate:
   spec:
     tolerations: [{key: dedicated, operator: Exists}]
     priorityClassName: high
+    volumes: [{name: scratch, emptyDir: {}}]
+commonLabels: {cost: shop}
+commonAnnotations: {example.com/owner: storage}
+networkPolicy: {enabled: false, allowFrom: [{podSelector: {}}], metricsFrom: [{namespaceSelector: {}}]}
+replacementDelay: Never
+hibernate: true
+enabled: true
 paused: true
 deletionPolicy: Delete
 podMonitor: {enabled: true, labels: {release: prometheus}, interval: 1m}

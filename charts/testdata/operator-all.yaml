@@ -16,3 +16,5 @@ nodeSelector: {kubernetes.io/os: linux}
 tolerations: [{key: dedicated, operator: Exists}]
 affinity: {nodeAffinity: {}}
 priorityClassName: system-cluster-critical
+podSecurityContext: {runAsUser: 1000680000}
+enabled: true

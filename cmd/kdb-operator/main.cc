@@ -17,6 +17,7 @@ namespace kdb {
 namespace {
 
 constexpr char kProgram[] = "kdb-operator";
+constexpr char kOpenShiftApi[] = "security.openshift.io/v1";
 
 struct Flags {
   std::string admin_listen = ":9080";
@@ -30,7 +31,8 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("namespaces", &f->options.namespaces,
         "Namespaces whose KDBClusters are managed, comma-separated; empty: all");
   s.Add("lease-namespace", &f->lease_namespace,
-        "Namespace of the Lease by which one operator works at a time; empty: this pod's");
+        "The operator's namespace: it has the Lease, and NetworkPolicies admit the operator from "
+        "it; empty: this pod's");
   s.Add("admin-listen", &f->admin_listen, "host:port of metrics and probes (HTTP)",
         config::IsListenAddress);
   s.Add("api-server", &f->server.url,
@@ -78,15 +80,18 @@ absl::Status Serve(const Flags& flags) {
   auto open_database = [&](const std::string& seed, const std::string& cluster_id) {
     return std::make_unique<tasks::RpcDatabase>(admin, seed, cluster_id);
   };
+  controller::OperatorOptions options = flags.options;
+  options.platform.operator_namespace = flags.lease_namespace;
+  KDB_ASSIGN_OR_RETURN(options.platform.assigns_ids, api.Serves(kOpenShiftApi));
   auto start = [&] {
     logger->info("holds the lease, and works");
     leading.Set(1);
-    return std::make_unique<controller::Operator>(flags.options, api, open_database, clock, metrics,
+    return std::make_unique<controller::Operator>(options, api, open_database, clock, metrics,
                                                   logger);
   };
   auto lost = [&] { process::Die(*logger, absl::AbortedError("lost the lease: starting over")); };
-  controller::Elector elector({lease_api, clock, flags.lease_namespace, kProgram, Holder()}, start,
-                              lost);
+  controller::Lease lease(lease_api, clock, flags.lease_namespace, kProgram, Holder());
+  controller::Elector elector(lease, start, lost);
   logger->info("uses the API server at {}, metrics on port {}", flags.server.url, http->port());
   process::WaitForSignal(*logger);
   return absl::OkStatus();

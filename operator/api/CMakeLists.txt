@@ -1,1 +1,1 @@
-kdb_package(operator_api DEPS kdb_operator_kube)
+kdb_package(operator_api DEPS kdb_operator_kube absl::time)

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "absl/time/time.h"
+#include "pkg/base/status.h"
+
 namespace kdb::api {
 namespace {
 
@@ -16,24 +19,53 @@ Json ObjectAt(const Json& object, const char* pointer) {
   return part.is_object() ? part : Json::object();
 }
 
+PodTemplate ParsePods(const Json& spec) {
+  return {.labels = ObjectAt(spec, "/podTemplate/labels"),
+          .annotations = ObjectAt(spec, "/podTemplate/annotations"),
+          .spec = ObjectAt(spec, "/podTemplate/spec")};
+}
+
 Servers ParseServers(const Json& spec, const std::string& default_size) {
   return {.replicas = At<int>(spec, "/replicas", 3),
           .storage_size = At<std::string>(spec, "/storage/size", default_size),
           .storage_class = TextAt(spec, "/storage/className"),
-          .resources = ObjectAt(spec, "/resources")};
+          .resources = ObjectAt(spec, "/resources"),
+          .pods = ParsePods(spec)};
 }
 
 Proxies ParseProxies(const Json& spec) {
   return {.replicas = At<int>(spec, "/replicas", 2),
           .resources = ObjectAt(spec, "/resources"),
+          .pods = ParsePods(spec),
           .service_type = At<std::string>(spec, "/service/type", "ClusterIP"),
-          .service_annotations = ObjectAt(spec, "/service/annotations")};
+          .service_annotations = ObjectAt(spec, "/service/annotations"),
+          .node_port = At<int>(spec, "/service/nodePort", 0),
+          .source_ranges = PartAt(spec, "/service/loadBalancerSourceRanges")};
+}
+
+NetworkPolicy ParseNetworkPolicy(const Json& spec) {
+  const Json& enabled = PartAt(spec, "/enabled");
+  return {.enabled = enabled.is_boolean() ? std::optional(enabled.get<bool>()) : std::nullopt,
+          .allow_from = PartAt(spec, "/allowFrom"),
+          .metrics_from = PartAt(spec, "/metricsFrom")};
+}
+
+absl::Status ParseDelay(const Json& spec, Cluster* cluster) {
+  const auto text = At<std::string>(spec, "/replacementDelay", "10m");
+  if (text == "Never") return absl::OkStatus();
+  absl::Duration delay;
+  if (!absl::ParseDuration(text, &delay)) {
+    return absl::InvalidArgumentError("spec.replacementDelay is not a duration");
+  }
+  cluster->replacement_delay = absl::ToChronoMilliseconds(delay);
+  return absl::OkStatus();
 }
 
 void ParseMetadata(const Json& object, Cluster* cluster) {
   cluster->name = kube::NameOf(object);
   cluster->ns = kube::NamespaceOf(object);
   cluster->uid = TextAt(object, "/metadata/uid");
+  cluster->resource_version = TextAt(object, "/metadata/resourceVersion");
   cluster->generation = At<int64_t>(object, "/metadata/generation", 0);
   cluster->deleting = !TextAt(object, "/metadata/deletionTimestamp").empty();
   for (const Json& finalizer : PartAt(object, "/metadata/finalizers")) {
@@ -63,12 +95,18 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.proxy = ParseProxies(PartAt(spec, "/proxy"));
   cluster.auth = !At<bool>(spec, "/auth/disabled", false);
   cluster.auth_secret = TextAt(spec, "/auth/secretName");
+  cluster.auth_key = cluster.auth_secret.empty()
+                         ? kPasswordKey
+                         : At<std::string>(spec, "/auth/secretKey", kPasswordKey);
   cluster.meta_config = ObjectAt(spec, "/config/meta");
   cluster.kv_config = ObjectAt(spec, "/config/kv");
   cluster.proxy_config = ObjectAt(spec, "/config/proxy");
-  cluster.pod_labels = ObjectAt(spec, "/podTemplate/labels");
-  cluster.pod_annotations = ObjectAt(spec, "/podTemplate/annotations");
-  cluster.pod_spec = ObjectAt(spec, "/podTemplate/spec");
+  cluster.pods = ParsePods(spec);
+  cluster.common_labels = ObjectAt(spec, "/commonLabels");
+  cluster.common_annotations = ObjectAt(spec, "/commonAnnotations");
+  cluster.network_policy = ParseNetworkPolicy(PartAt(spec, "/networkPolicy"));
+  KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
+  cluster.hibernate = At<bool>(spec, "/hibernate", false);
   cluster.paused = At<bool>(spec, "/paused", false);
   cluster.delete_data = TextAt(spec, "/deletionPolicy") == "Delete";
   cluster.cluster_id = TextAt(object, "/status/clusterID");

@@ -1,7 +1,9 @@
 // A KDBCluster as its spec asks for it (manifests/crd says what each field means).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +15,15 @@ namespace kdb::api {
 using kube::Json;
 
 inline constexpr char kFinalizer[] = "kdb.eraft.io/cluster";
+inline constexpr char kPasswordKey[] = "password";
 inline constexpr char kGroupLabel[] = "kdb.eraft.io/group";
+
+// The user's additions to pods.
+struct PodTemplate {
+  Json labels = Json::object();
+  Json annotations = Json::object();
+  Json spec = Json::object();
+};
 
 // A group of servers that keep data: meta, or one of the shard groups.
 struct Servers {
@@ -21,19 +31,36 @@ struct Servers {
   std::string storage_size;
   std::string storage_class;  // empty: the default one
   Json resources = Json::object();
+  PodTemplate pods;
 };
 
 struct Proxies {
   int replicas = 2;
   Json resources = Json::object();
+  PodTemplate pods;
   std::string service_type = "ClusterIP";
   Json service_annotations = Json::object();
+  int node_port = 0;  // 0: Kubernetes picks one
+  Json source_ranges;
+};
+
+struct NetworkPolicy {
+  std::optional<bool> enabled;  // nothing: as recorded when the cluster was founded
+  Json allow_from;              // more peers that may reach the servers
+  Json metrics_from;            // peers that may reach the admin port; none: everybody
+};
+
+// Facts about the Kubernetes cluster that objects depend on.
+struct Platform {
+  std::string operator_namespace;
+  bool assigns_ids = false;  // it picks the user and group of each pod, as OpenShift does
 };
 
 struct Cluster {
   std::string name;
   std::string ns;
   std::string uid;
+  std::string resource_version;
   int64_t generation = 0;
   bool deleting = false;
   std::vector<std::string> finalizers;
@@ -48,8 +75,13 @@ struct Cluster {
   Proxies proxy;
   bool auth = true;
   std::string auth_secret;  // the user's; empty: NAME-auth, which the operator makes
+  std::string auth_key;     // of the password in that Secret
   Json meta_config, kv_config, proxy_config;
-  Json pod_labels, pod_annotations, pod_spec;
+  PodTemplate pods;  // for all pods; each component's own go on top
+  Json common_labels, common_annotations;
+  NetworkPolicy network_policy;
+  std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
+  bool hibernate = false;
   bool paused = false;
   bool delete_data = false;  // with the cluster
 
@@ -57,11 +89,15 @@ struct Cluster {
   std::string scaling;     // the reason of status.scaling; empty: the status has none
   Json status;
 
+  Platform platform;  // the caller of ParseCluster sets it
+
+  const Servers& ServersOf(uint64_t gid) const { return gid == 0 ? meta : shard; }
+  int ProxiesWanted() const { return hibernate ? 0 : proxy.replicas; }
   std::string PasswordSecret() const { return auth_secret.empty() ? name + "-auth" : auth_secret; }
 };
 
 // Fields that are missing have the defaults of the CRD. INVALID_ARGUMENT: the object has no name or
-// image, or a number of shard groups that the CRD refuses.
+// image, or a number of shard groups or a delay that the CRD refuses.
 absl::StatusOr<Cluster> ParseCluster(const Json& object);
 
 }  // namespace kdb::api

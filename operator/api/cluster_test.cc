@@ -18,6 +18,18 @@ TEST(ClusterTest, HasTheDefaultsOfTheApi) {
   EXPECT_FALSE(cluster->allow_cross_group);
   EXPECT_TRUE(cluster->balance_leaders);
   EXPECT_FALSE(cluster->delete_data);
+  EXPECT_EQ(cluster->replacement_delay, std::chrono::minutes(10));
+  EXPECT_EQ(cluster->network_policy.enabled, std::nullopt);
+}
+
+TEST(ClusterTest, ReadsTheReplacementDelay) {
+  const auto parse = [](const char* delay) {
+    return ParseCluster(
+        {{"metadata", {{"name", "my"}}}, {"spec", {{"image", "i"}, {"replacementDelay", delay}}}});
+  };
+  EXPECT_EQ(parse("1h30m").value().replacement_delay, std::chrono::minutes(90));
+  EXPECT_EQ(parse("Never").value().replacement_delay, std::nullopt);
+  EXPECT_FALSE(parse("soon").ok());
 }
 
 TEST(ClusterTest, HasOneGroupAtLeastAndOneForEachSlotAtMost) {

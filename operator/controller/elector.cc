@@ -5,38 +5,37 @@
 
 namespace kdb::controller {
 
-Elector::Elector(Lease lease, Start start, OnLost on_lost)
-    : lease_(std::move(lease)),
+Elector::Elector(Lease& lease, Start start, OnLost on_lost)
+    : lease_(lease),
       start_(std::move(start)),
       on_lost_(std::move(on_lost)),
       thread_([this] { Run(); }) {}
 
 Elector::~Elector() {
-  {
-    MutexLock lock(mu_);
-    stopping_ = true;
-    stop_cv_.NotifyAll();
-  }
+  stopping_.Stop();
   thread_.join();
 }
 
 void Elector::Run() {
-  std::unique_ptr<Operator> work;
-  do {
-    const bool holds = lease_.Hold();
-    if (holds && work == nullptr) work = start_();
-    if (!holds && work != nullptr) on_lost_();
-  } while (Pause());
-  if (work == nullptr) return;
+  while (!lease_.Hold()) {
+    if (!stopping_.Pause(Lease::kRenewEvery)) return;
+  }
+  std::thread guard([this] { GuardDeadline(); });
+  std::unique_ptr<Operator> work = start_();
+  while (stopping_.Pause(Lease::kRenewEvery)) lease_.Hold();
   work = nullptr;
+  work_ended_.Stop();
+  guard.join();
   lease_.Release();
 }
 
-bool Elector::Pause() {
-  const SteadyTime until = std::chrono::steady_clock::now() + Lease::kRenewEvery;
-  MutexLock lock(mu_);
-  while (!stopping_ && std::chrono::steady_clock::now() < until) stop_cv_.WaitUntil(mu_, until);
-  return !stopping_;
+// Runs in its own thread, because a renewal may hang for longer than the deadline.
+void Elector::GuardDeadline() {
+  constexpr std::chrono::milliseconds kEvery{250};
+  while (lease_.held()) {
+    if (!work_ended_.Pause(kEvery)) return;
+  }
+  on_lost_();
 }
 
 }  // namespace kdb::controller

@@ -7,18 +7,19 @@
 
 #include "operator/controller/lease.h"
 #include "operator/controller/operator.h"
-#include "pkg/base/mutex.h"
+#include "operator/controller/stop_signal.h"
 
 namespace kdb::controller {
 
-// Has a thread of its own.
+// Has threads of its own.
 class Elector {
  public:
   using Start = std::function<std::unique_ptr<Operator>()>;
   // Another process may work from then on: this one must end at once.
   using OnLost = std::function<void()>;
 
-  Elector(Lease lease, Start start, OnLost on_lost);
+  // `lease` outlives the elector.
+  Elector(Lease& lease, Start start, OnLost on_lost);
   // Ends the work, then gives the lease back.
   ~Elector();
   Elector(const Elector&) = delete;
@@ -26,14 +27,13 @@ class Elector {
 
  private:
   void Run();
-  bool Pause();  // false: stopping
+  void GuardDeadline();
 
-  Lease lease_;
+  Lease& lease_;
   const Start start_;
   const OnLost on_lost_;
-  Mutex mu_;
-  CondVar stop_cv_;
-  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  StopSignal stopping_;
+  StopSignal work_ended_;
   std::thread thread_;  // last: it uses all of the above
 };
 

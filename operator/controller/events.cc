@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "operator/controller/status.h"
+#include "operator/controller/conditions.h"
 
 namespace kdb::controller {
 namespace {

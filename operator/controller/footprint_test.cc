@@ -33,6 +33,7 @@ class FootprintTest : public ReconcilerFixture {
 };
 
 TEST_F(FootprintTest, FiftyUnchangedClustersCostNoWriteAndLittleMemory) {
+  api_.tracks_fields = false;
   for (int i = 0; i < kClusters; ++i) CreateCluster("{}", fmt::format("c{}", i));
   for (int i = 0; i < 6; ++i) {
     PassAll();
@@ -47,7 +48,7 @@ TEST_F(FootprintTest, FiftyUnchangedClustersCostNoWriteAndLittleMemory) {
   RecordProperty("resident_bytes", std::to_string(resident));
   fmt::print("{} clusters: {} MiB, {} us for an unchanged one\n", kClusters, resident >> 20,
              pass.count());
-#ifndef __SANITIZE_ADDRESS__
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   EXPECT_LT(resident, kMostMemory);
 #endif
 }

@@ -19,8 +19,8 @@ Lease::Lease(kube::Api& api, const Clock& clock, std::string ns, std::string nam
 
 bool Lease::Hold() {
   const Clock::Duration asked = clock_.Monotonic();
-  if (Try().ok()) held_until_ = asked + kDuration;
-  return clock_.Monotonic() < held_until_;
+  if (Try().ok()) held_until_ = asked + kRenewDeadline;
+  return held();
 }
 
 // UNAVAILABLE: somebody else has it.
@@ -36,6 +36,7 @@ absl::Status Lease::Try() {
   KDB_RETURN_IF_ERROR(lease.status());
   const std::string holder = kube::TextAt(*lease, "/spec/holderIdentity");
   if (holder != holder_ && !holder.empty()) {
+    held_until_ = Clock::Duration(0);
     const std::string version = kube::TextAt(*lease, "/metadata/resourceVersion");
     if (version != std::exchange(seen_, version)) seen_at_ = clock_.Monotonic();
     const std::chrono::seconds duration(

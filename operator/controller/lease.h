@@ -1,6 +1,7 @@
 // One operator works at a time: the one that holds a Lease.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <string>
 
@@ -9,18 +10,22 @@
 
 namespace kdb::controller {
 
-// Not thread-safe.
+// One thread calls Hold and Release; any thread may call held.
 class Lease {
  public:
   static constexpr std::chrono::seconds kDuration{15};
-  static constexpr std::chrono::seconds kRenewEvery{3};
+  // The holder stops working this long after its last renewal, well before another may start.
+  static constexpr std::chrono::seconds kRenewDeadline{10};
+  static constexpr std::chrono::seconds kRenewEvery{2};
 
   // `holder`: this process, and no other that ever was.
   Lease(kube::Api& api, const Clock& clock, std::string ns, std::string name, std::string holder);
 
-  // Takes the lease if it is free, or renews it. Returns whether this process may work: it held the
-  // lease less than kDuration ago. Clocks of others do not matter.
+  // Takes the lease if it is free, or renews it, and returns held(). Clocks of others do not
+  // matter.
   bool Hold();
+  // This process may work: it renewed the lease less than kRenewDeadline ago.
+  bool held() const { return clock_.Monotonic() < held_until_.load(); }
   // Others need not wait until it ends.
   void Release();
 
@@ -35,7 +40,7 @@ class Lease {
   const std::string holder_;
   std::string seen_;            // the version of somebody else's lease
   Clock::Duration seen_at_{0};  // since when it is unchanged
-  Clock::Duration held_until_{0};
+  std::atomic<Clock::Duration> held_until_{Clock::Duration(0)};
 };
 
 }  // namespace kdb::controller

@@ -37,6 +37,18 @@ TEST_F(LeaseTest, AnotherTakesItOverWhenItEnds) {
   EXPECT_FALSE(a.Hold());
 }
 
+TEST_F(LeaseTest, AHolderThatCannotRenewStopsBeforeAnotherStarts) {
+  EXPECT_TRUE(a.Hold());
+  EXPECT_FALSE(b.Hold());
+  api.may_write = [] { return false; };
+  clock.now += Lease::kRenewDeadline - std::chrono::seconds(1);
+  EXPECT_TRUE(a.Hold());
+  clock.now += std::chrono::seconds(1);
+  EXPECT_FALSE(a.held());  // also while a call hangs
+  api.may_write = [] { return true; };
+  EXPECT_FALSE(b.Hold());
+}
+
 TEST_F(LeaseTest, AnotherTakesItOverAtOnceWhenItIsReleased) {
   EXPECT_TRUE(a.Hold());
   a.Release();

@@ -4,65 +4,85 @@
 #include <chrono>
 #include <utility>
 
+#include "operator/resources/names.h"
+
 namespace kdb::controller {
 namespace {
 
 constexpr char kOurs[] = "app.kubernetes.io/managed-by=kdb-operator";
-constexpr char kInstance[] = "app.kubernetes.io/instance";
-constexpr std::chrono::milliseconds kSyncPause{50};
+constexpr std::chrono::milliseconds kSyncPause{200};
 // Changes come in bursts: one pass sees them all.
 constexpr std::chrono::milliseconds kGather{50};
 
 }  // namespace
 
+// A pass that saw only a part would take the rest for missing. It can do without the nodes.
+bool IsSynced(const Watchers& watchers, const std::string& ns) {
+  return std::all_of(watchers.begin(), watchers.end(), [&](const auto& watcher) {
+    const bool needed =
+        watcher->kind().namespaced && (watcher->ns().empty() || watcher->ns() == ns);
+    return !needed || watcher->synced();
+  });
+}
+
 Operator::Operator(const OperatorOptions& options, kube::Api& api,
                    tasks::OpenDatabase open_database, const Clock& clock, obs::Registry& metrics,
                    obs::Logger logger)
-    : api_(api), reconciler_({api, store_, std::move(open_database), clock, metrics, logger}) {
+    : api_(api),
+      reconciler_(
+          {api, store_, std::move(open_database), clock, metrics, logger, options.platform}) {
   std::vector<std::string> namespaces = options.namespaces;
   if (namespaces.empty()) namespaces.emplace_back();
-  auto on_change = [this](const kube::Kind& kind, const kube::Json& object) {
-    OnChange(kind, object);
+  const kube::Watcher::Environment env{
+      api,
+      store_,
+      clock,
+      metrics.AddGauge("kdb_operator_failing_watches",
+                       "Watches whose last call failed, for example in a deleted namespace"),
+      std::move(logger),
+      [this](const kube::Kind& kind, const kube::Json& object) { OnChange(kind, object); }};
+  const auto watch = [&](const kube::Kind& kind, const kube::Selection& selection) {
+    watchers_.push_back(
+        std::make_unique<kube::Watcher>(env, kind, selection, Random(SystemSeed())));
   };
+  watch(kube::kNode, {});
   for (const std::string& ns : namespaces) {
-    for (const kube::Kind& kind :
-         {kube::kCluster, kube::kConfigMap, kube::kDeployment, kube::kDisruptionBudget, kube::kPod,
-          kube::kSecret, kube::kService, kube::kStatefulSet, kube::kVolumeClaim}) {
-      const kube::Selection selection{.ns = ns, .labels = kind == kube::kCluster ? "" : kOurs};
-      watchers_.push_back(
-          std::make_unique<kube::Watcher>(api, store_, kind, selection, on_change, logger));
+    for (const kube::Kind& kind : kube::kWatchedKinds) {
+      watch(kind, {.ns = ns, .labels = kind == kube::kCluster ? "" : kOurs});
     }
   }
-  for (int i = 0; i < options.workers; ++i) workers_.emplace_back([this] { Work(); });
+  for (const auto& watcher : watchers_)
+    threads_.emplace_back([this, &watcher] { Follow(*watcher); });
+  for (int i = 0; i < options.workers; ++i) threads_.emplace_back([this] { Work(); });
 }
 
 Operator::~Operator() {
   queue_.Stop();
   api_.Stop();
-  for (std::thread& worker : workers_) worker.join();
+  stopping_.Stop();
+  for (std::thread& thread : threads_) thread.join();
 }
 
+// A node that fails changes its pods, so it needs no pass of its own.
 void Operator::OnChange(const kube::Kind& kind, const kube::Json& object) {
-  std::string name = kube::NameOf(object);
-  if (!(kind == kube::kCluster)) {
-    const kube::Json& labels = kube::PartAt(object, "/metadata/labels");
-    name = labels.is_object() ? labels.value(kInstance, "") : "";
-  }
-  if (!name.empty()) {
+  const std::string name = kind == kube::kCluster
+                               ? kube::NameOf(object)
+                               : kube::LabelOf(object, resources::kInstanceLabel);
+  if (kind.namespaced && !name.empty()) {
     queue_.Add({kube::NamespaceOf(object), name}, std::chrono::steady_clock::now() + kGather);
   }
 }
 
-// A pass that saw a part only would take the rest for missing.
-bool Operator::Synced() const {
-  return std::all_of(watchers_.begin(), watchers_.end(),
-                     [](const auto& watcher) { return watcher->synced(); });
+void Operator::Follow(kube::Watcher& watcher) {
+  while (const std::optional<std::chrono::milliseconds> pause = watcher.Step()) {
+    if (!stopping_.Pause(*pause)) return;
+  }
 }
 
 void Operator::Work() {
   while (std::optional<Key> key = queue_.Take()) {
     std::optional<std::chrono::milliseconds> again = kSyncPause;
-    if (Synced()) again = reconciler_.Run(*key);
+    if (IsSynced(watchers_, key->first)) again = reconciler_.Run(*key);
     queue_.Finish(*key);
     if (again) queue_.Add(*key, std::chrono::steady_clock::now() + *again);
   }

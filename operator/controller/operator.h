@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/controller/reconciler.h"
+#include "operator/controller/stop_signal.h"
 #include "operator/controller/work_queue.h"
 #include "operator/kube/watcher.h"
 
@@ -15,7 +16,14 @@ namespace kdb::controller {
 struct OperatorOptions {
   std::vector<std::string> namespaces;  // whose KDBClusters are managed; empty: all
   int workers = 4;                      // clusters that are worked on at the same time
+  api::Platform platform;
 };
+
+using Watchers = std::vector<std::unique_ptr<kube::Watcher>>;
+
+// The store has had all objects of this namespace. A namespace whose watches fail holds up no
+// other.
+bool IsSynced(const Watchers& watchers, const std::string& ns);
 
 // Works from its construction to its destruction.
 class Operator {
@@ -30,14 +38,15 @@ class Operator {
  private:
   void OnChange(const kube::Kind& kind, const kube::Json& object);
   void Work();
-  bool Synced() const;
+  void Follow(kube::Watcher& watcher);
 
   kube::Api& api_;
   kube::Store store_;
   WorkQueue queue_;
   Reconciler reconciler_;
-  std::vector<std::unique_ptr<kube::Watcher>> watchers_;
-  std::vector<std::thread> workers_;
+  Watchers watchers_;
+  StopSignal stopping_;
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace kdb::controller

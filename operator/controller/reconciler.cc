@@ -49,6 +49,15 @@ bool OnlyProgressDiffers(const Json& before, const Json& status) {
          });
 }
 
+// Returns the generation that the status is about, unless some of its objects were not applied.
+int64_t AppliedGeneration(const Json& status) {
+  const std::string reason = kube::TextAt(ConditionIn(status, "Ready"), "/reason");
+  for (const char* refusal : {"ObjectRefused", "QuotaExceeded", "SecretMissing", "Creating"}) {
+    if (reason == refusal) return 0;
+  }
+  return kube::At<int64_t>(status, "/observedGeneration", 0);
+}
+
 // The fields of `status` that differ, and null for those that are gone.
 Json Difference(const Json& before, const Json& status) {
   Json patch = Json::object();
@@ -69,8 +78,8 @@ Reconciler::Reconciler(Environment env)
                                             "Time of one pass over one cluster")),
       writes_(env_.metrics.AddCounter("kdb_operator_status_writes_total",
                                       "Changes of a cluster's status")),
-      clusters_gauge_(env_.metrics.AddGauge("kdb_operator_clusters", "Clusters that are managed")) {
-}
+      clusters_gauge_(env_.metrics.AddGauge("kdb_operator_clusters", "Clusters that are managed")),
+      cluster_metrics_(env_.metrics) {}
 
 std::optional<milliseconds> Reconciler::Run(const Key& key) {
   const auto start = env_.clock.Monotonic();
@@ -81,13 +90,23 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
     Forget(key);
     return std::nullopt;
   }
+  wanted->platform = env_.platform;
   const std::shared_ptr<Cluster> cluster = ClusterOf(key, *wanted);
-  Scope scope{*wanted, env_.api, env_.store, *cluster->database, cluster->memory, start};
+  Scope scope{*wanted,
+              env_.api,
+              env_.store,
+              *cluster->database,
+              cluster->memory,
+              start,
+              env_.clock.WallMillis()};
   const tasks::Pass pass = tasks::RunTasks(tasks::kTasks, scope);
   Log(key, *cluster, pass);
   bool ready = false;
-  if (!wanted->deleting) {
-    const Json status = StatusOf(scope, pass, Timestamp(env_.clock.WallMillis()));
+  if (wanted->deleting) {
+    cluster_metrics_.Remove(key);
+  } else {
+    const Json status = StatusOf(scope, pass, Timestamp(env_.clock.WallMillis()), cluster->stall);
+    cluster_metrics_.Update(scope, status);
     ready = kube::TextAt(ConditionIn(status, "Ready"), "/status") == "True";
     Publish(scope, pass, status, *cluster);
   }
@@ -105,6 +124,7 @@ std::shared_ptr<Reconciler::Cluster> Reconciler::ClusterOf(const Key& key,
     cluster = std::make_shared<Cluster>();
     cluster->uid = wanted.uid;
     cluster->memory.last_transfer = env_.clock.Monotonic();
+    cluster->memory.inherited_generation = AppliedGeneration(wanted.status);
   }
   if (cluster->database == nullptr || cluster->cluster_id != wanted.cluster_id) {
     cluster->cluster_id = wanted.cluster_id;
@@ -114,6 +134,7 @@ std::shared_ptr<Reconciler::Cluster> Reconciler::ClusterOf(const Key& key,
 }
 
 void Reconciler::Forget(const Key& key) {
+  cluster_metrics_.Remove(key);
   MutexLock lock(mu_);
   clusters_.erase(key);
   clusters_gauge_.Set(static_cast<double>(clusters_.size()));

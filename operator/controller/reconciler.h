@@ -9,6 +9,8 @@
 #include <optional>
 #include <string>
 
+#include "operator/controller/cluster_metrics.h"
+#include "operator/controller/conditions.h"
 #include "operator/controller/events.h"
 #include "operator/controller/key.h"
 #include "operator/kube/store.h"
@@ -30,6 +32,7 @@ struct Environment {
   const Clock& clock;
   obs::Registry& metrics;
   obs::Logger logger;
+  api::Platform platform;
 };
 
 // Thread-safe for different clusters; one cluster has one pass at a time.
@@ -48,6 +51,7 @@ class Reconciler {
     std::string cluster_id;
     std::unique_ptr<tasks::Database> database;
     tasks::Memory memory;
+    StallWatch stall;
     std::map<std::string_view, std::string> logged;  // the last line of each unfinished task
     bool logged_done = false;
     std::chrono::nanoseconds next_progress{0};  // no status write for progress alone before this
@@ -64,6 +68,7 @@ class Reconciler {
   obs::Histogram& pass_seconds_;
   obs::Counter& writes_;
   obs::Gauge& clusters_gauge_;
+  ClusterMetrics cluster_metrics_;
   std::atomic<uint64_t> events_ = 0;  // keeps their names apart
 
   Mutex mu_;

@@ -66,7 +66,7 @@ TEST_F(InstallTest, MendsWhatOthersChange) {
   CreateCluster();
   Settle();
   Patch(kube::kStatefulSet, "my-shard-1", {{"spec", {{"replicas", 1}}}});
-  ASSERT_TRUE(api_.Delete(kube::kService, "shop", "my-proxy", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kService, "shop", "my-proxy", {}).ok());
   Pass();
   EXPECT_EQ((*api_.Get(kube::kStatefulSet, "shop", "my-shard-1"))["spec"]["replicas"], 3);
   EXPECT_THAT(api_.NamesOf(kube::kService), Contains("my-proxy"));
@@ -120,10 +120,10 @@ TEST_F(IdentityTest, GoesOnWithAFoundingThatReachedOneServer) {
 TEST_F(IdentityTest, NorAfterTheClusterWasDeletedAndMadeAnew) {
   CreateCluster();
   Settle();
-  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", {}).ok());
   Pass();
   ASSERT_THAT(api_.NamesOf(kube::kCluster), IsEmpty());
-  ASSERT_TRUE(api_.Delete(kube::kConfigMap, "shop", "my-identity", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kConfigMap, "shop", "my-identity", {}).ok());
   EmptyMetaVolumes();
   CreateCluster();
   Settle();
@@ -133,7 +133,9 @@ TEST_F(IdentityTest, NorAfterTheClusterWasDeletedAndMadeAnew) {
 }
 
 TEST_F(IdentityTest, NorBesideTheVolumesOfAGroupWithAHigherId) {
-  const Json labels{{"app.kubernetes.io/instance", "my"}, {api::kGroupLabel, "4"}};
+  const Json labels{{"app.kubernetes.io/instance", "my"},
+                    {"app.kubernetes.io/managed-by", "kdb-operator"},
+                    {api::kGroupLabel, "4"}};
   ASSERT_TRUE(
       api_.Create(kube::kVolumeClaim,
                   {{"metadata",
@@ -151,9 +153,9 @@ TEST_F(IdentityTest, ANewClusterOfTheSameNameHasTheDataThatWasKept) {
   CreateCluster();
   Settle();
   const std::string id = Status()["clusterID"];
-  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", {}).ok());
   Pass();
-  EXPECT_THAT(api_.NamesOf(kube::kSecret), ElementsAre("my-auth"));
+  EXPECT_THAT(api_.NamesOf(kube::kSecret), Contains("my-auth"));
   CreateCluster();
   Settle();
   EXPECT_EQ(Status()["clusterID"], id);
@@ -163,10 +165,10 @@ TEST_F(IdentityTest, ANewClusterOfTheSameNameHasTheDataThatWasKept) {
 TEST_F(IdentityTest, DeletesAllDataWhenThatIsAskedFor) {
   CreateCluster(R"({"deletionPolicy": "Delete"})");
   Settle();
-  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", {}).ok());
   Pass();  // the StatefulSets go first
   EXPECT_THAT(api_.NamesOf(kube::kStatefulSet), IsEmpty());
-  EXPECT_THAT(api_.NamesOf(kube::kSecret), ElementsAre("my-auth"));
+  EXPECT_THAT(api_.NamesOf(kube::kSecret), Contains("my-auth"));
   Pass();
   EXPECT_THAT(api_.NamesOf(kube::kSecret), IsEmpty());
   EXPECT_THAT(api_.NamesOf(kube::kVolumeClaim), IsEmpty());
@@ -205,15 +207,18 @@ TEST_F(MembersTest, MoreReplicasBecomeMembers) {
   EXPECT_THAT(servers_.calls, ElementsAre("add 1 my-shard-1-1.my-shard-1.shop.svc:8088"));
 }
 
-TEST_F(MembersTest, FewerReplicasThanMembersAreNotHealthy) {
+TEST_F(MembersTest, AClusterThatIsMadeAnewWithFewerReplicasShrinks) {
   CreateCluster(R"({"shards": {"replicas": 5}})");
   Settle();
-  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", "").ok());
+  Delete(kube::kCluster, "my");
+  Delete(kube::kStatefulSet, "my-shard-1");
   Pass();
+  RunPods();
+  servers_.calls.clear();
   CreateCluster();
   Settle();
-  EXPECT_EQ(Condition("Ready"), "False MembersUnavailable");
-  EXPECT_THAT(Message("Ready"), HasSubstr("set spec.shards.replicas to 5"));
+  EXPECT_THAT(servers_.calls, ElementsAre("remove 1 5", "remove 1 4"));
+  EXPECT_EQ(Condition("Ready"), "True Healthy") << Message("Ready");
 }
 
 TEST_F(MembersTest, ServersRestartOneByOneAndHandOverFirst) {
@@ -268,7 +273,7 @@ TEST_F(BadInputTest, ACorrectedTemplateReplacesPodsThatCannotRun) {
   RunPods();
   unschedulable_.clear();
   Pass();
-  EXPECT_THAT(api_.NamesOf(kube::kPod), IsEmpty());
+  EXPECT_THAT(api_.NamesOf(kube::kPod), ElementsAre("my-proxy-0", "my-proxy-1"));
   Settle();
   EXPECT_EQ(Condition("Ready"), "True Healthy") << Message("Ready");
 }

@@ -27,11 +27,11 @@ class RepairTest : public ScalingFixture {
 
 TEST_F(RepairTest, AVolumeGrowsWhileARestartWaitsForItsServer) {
   Found(1);
-  Patch(kube::kPod, "my-shard-1-1", {{"status", {{"conditions", nullptr}}}});
+  on_start_ = [](Json& pod) { pod["status"].erase("conditions"); };
   PatchSpec(R"({"config": {"kv": {"log-level": "debug"}}})");
   Rounds(2);
   PatchSpec(R"({"shards": {"storage": {"size": "20Gi"}}})");
-  Rounds(1);
+  Rounds(4);
   EXPECT_EQ(Condition("Progressing"), "True Restarting");
   EXPECT_EQ(SizeOf("data-my-shard-1-1"), "20Gi");
   EXPECT_EQ(SizeOf("data-my-meta-1"), "1Gi");
@@ -49,7 +49,7 @@ TEST_F(RepairTest, ANewGroupWithoutANodeBlocksNoRestartGrowthOrReplacement) {
   const auto pods = PodUids();
   PatchSpec(
       R"({"config": {"kv": {"log-level": "debug"}}, "shards": {"storage": {"size": "20Gi"}}})");
-  Rounds(7);
+  Rounds(10);
   for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2", "my-shard-2-0"}) {
     EXPECT_NE(PodUids().at(pod), pods.at(pod)) << pod;
   }
@@ -96,10 +96,10 @@ TEST_F(RepairTest, NorDoesAMemberThatAnotherGroupWaitsFor) {
   ExpectALostVolumeToBeReplaced();
 }
 
-TEST_F(RepairTest, NoServerRestartsWhileItsSettingsAreRefused) {
+TEST_F(RepairTest, NoServerRestartsWhileItsTemplateIsRefused) {
   Found(1);
   const auto pods = PodUids();
-  api_.refusals["my-shard"] = absl::InvalidArgumentError("denied by a policy");
+  api_.refusals["my-shard-1"] = absl::InvalidArgumentError("denied by a policy");
   PatchSpec(R"({"config": {"kv": {"log-level": "debug"}}})");
   Rounds(3);
   EXPECT_EQ(Condition("Ready"), "False ObjectRefused");

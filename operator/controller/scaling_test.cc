@@ -189,11 +189,11 @@ TEST_F(ScalingTest, KeptVolumesComeBackUnderTheirIds) {
     SetCount(count);
     Converge();
   }
-  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", "").ok());
+  ASSERT_TRUE(api_.Delete(kube::kCluster, "shop", "my", {}).ok());
   Pass();
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kService, kube::kDisruptionBudget}) {
     for (const std::string& name : api_.NamesOf(kind)) {
-      ASSERT_TRUE(api_.Delete(kind, "shop", name, "").ok());
+      ASSERT_TRUE(api_.Delete(kind, "shop", name, {}).ok());
     }
   }
   RunPods();
@@ -311,7 +311,8 @@ TEST_P(DyingOperatorTest, ACountThatIsSetBackMidwayLeavesNothingBehind) {
     for (int i = 0; i < lives; ++i) OneLife();
     Reach(1);
     EXPECT_EQ(SlotsByGroup(), (Shares{{1, 1024}})) << lives;
-    EXPECT_THAT(api_.NamesOf(kube::kService), ElementsAre("my-meta", "my-proxy", "my-shard-1"));
+    EXPECT_THAT(api_.NamesOf(kube::kService),
+                ElementsAre("my-meta", "my-proxies", "my-proxy", "my-shard-1", "my-shards"));
     EXPECT_THAT(api_.NamesOf(kube::kVolumeClaim), SizeIs(6));
   }
 }

@@ -1,17 +1,16 @@
-// What a KDBCluster's status says after a pass.
+// The status of a KDBCluster after a pass.
 #pragma once
 
 #include <string>
 
+#include "operator/controller/conditions.h"
 #include "operator/tasks/pass.h"
 #include "operator/tasks/scope.h"
 
 namespace kdb::controller {
 
-// `now`: RFC 3339. A condition that could not be found out is Unknown.
-kube::Json StatusOf(const tasks::Scope& scope, const tasks::Pass& pass, const std::string& now);
-
-// Null if the status has no condition of this type.
-const kube::Json& ConditionIn(const kube::Json& status, const std::string& type);
+// `now`: RFC 3339.
+kube::Json StatusOf(const tasks::Scope& scope, const tasks::Pass& pass, const std::string& now,
+                    StallWatch& stall);
 
 }  // namespace kdb::controller

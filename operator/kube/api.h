@@ -1,6 +1,7 @@
 // The part of the Kubernetes API that the operator uses.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -29,19 +30,34 @@ inline constexpr Kind kConfigMap{"ConfigMap", "v1", "configmaps"};
 inline constexpr Kind kDeployment{"Deployment", "apps/v1", "deployments"};
 inline constexpr Kind kEvent{"Event", "v1", "events"};
 inline constexpr Kind kLease{"Lease", "coordination.k8s.io/v1", "leases"};
+inline constexpr Kind kNetworkPolicy{"NetworkPolicy", "networking.k8s.io/v1", "networkpolicies"};
+inline constexpr Kind kNode{"Node", "v1", "nodes", false};
 inline constexpr Kind kPod{"Pod", "v1", "pods"};
 inline constexpr Kind kDisruptionBudget{"PodDisruptionBudget", "policy/v1", "poddisruptionbudgets"};
 inline constexpr Kind kSecret{"Secret", "v1", "secrets"};
 inline constexpr Kind kService{"Service", "v1", "services"};
 inline constexpr Kind kStatefulSet{"StatefulSet", "apps/v1", "statefulsets"};
 inline constexpr Kind kStorageClass{"StorageClass", "storage.k8s.io/v1", "storageclasses", false};
+inline constexpr Kind kVolume{"PersistentVolume", "v1", "persistentvolumes", false};
 inline constexpr Kind kVolumeClaim{"PersistentVolumeClaim", "v1", "persistentvolumeclaims"};
+
+// The operator watches these kinds in the namespaces of its clusters.
+inline constexpr Kind kWatchedKinds[] = {
+    kCluster, kConfigMap, kDeployment, kDisruptionBudget, kNetworkPolicy,
+    kPod,     kSecret,    kService,    kStatefulSet,      kVolumeClaim};
 
 // Which objects of a kind. Empty parts select all.
 struct Selection {
   std::string ns = {};
   std::string labels = {};  // "a=b,c=d"
   std::string fields = {};  // "involvedObject.name=x"
+  std::string page = {};    // List: metadata.continue of the page before
+};
+
+struct Deletion {
+  std::string uid = {};  // if not empty: ABORTED when another object has the name by now
+  bool orphan = false;   // the objects that it owns stay
+  bool force = false;    // a pod goes at once, without word from its node
 };
 
 // Thread-safe; calls block for seconds at most, but for Watch. Errors name the object and have the
@@ -50,7 +66,8 @@ struct Selection {
 //   ABORTED            somebody else changed it meanwhile: read it again
 //   INVALID_ARGUMENT   the API server refuses the content
 //   PERMISSION_DENIED  a missing right, or a quota that is used up
-//   OUT_OF_RANGE       of Watch: the version is too old, list again
+//   OUT_OF_RANGE       the version of a watch or a page is too old: list again
+//   RESOURCE_EXHAUSTED too many calls, or a disruption budget refuses an eviction
 //   UNAVAILABLE        no answer, or an error of the API server: try again
 //   CANCELLED          Stop was called
 class Api {
@@ -62,7 +79,7 @@ class Api {
 
   virtual absl::StatusOr<Json> Get(const Kind& kind, const std::string& ns,
                                    const std::string& name) = 0;
-  // {"metadata": {"resourceVersion": ...}, "items": [...]}
+  // Returns one page: {"metadata": {"resourceVersion": ..., "continue": ...}, "items": [...]}.
   virtual absl::StatusOr<Json> List(const Kind& kind, const Selection& selection) = 0;
   // Returns OK when the API server ends the stream, as it does every few minutes.
   virtual absl::Status Watch(const Kind& kind, const Selection& selection,
@@ -79,13 +96,19 @@ class Api {
                                      const std::string& name, const Json& patch) = 0;
   virtual absl::StatusOr<Json> PatchStatus(const Kind& kind, const std::string& ns,
                                            const std::string& name, const Json& patch) = 0;
-  // `uid`, if not empty: ABORTED when another object has the name by now.
   virtual absl::Status Delete(const Kind& kind, const std::string& ns, const std::string& name,
-                              const std::string& uid) = 0;
+                              const Deletion& how) = 0;
+  // Deletes the pod with this uid, if its disruption budget allows that.
+  virtual absl::Status Evict(const std::string& ns, const std::string& name,
+                             const std::string& uid) = 0;
 
   // Ends the calls under way and all later ones.
   virtual void Stop() = 0;
 };
+
+// An error carries the pause that the API server asked for. Zero: it asked for none.
+absl::Status WithRetryAfter(absl::Status error, std::chrono::seconds pause);
+std::chrono::seconds RetryAfter(const absl::Status& error);
 
 // The part of an object that a JSON pointer names ("/spec/replicas"), or `otherwise` where there is
 // none, or one of another type.
@@ -110,5 +133,15 @@ inline const Json& PartAt(const Json& object, const char* pointer) {
 const Json& PartAt(Json&& object, const char* pointer) = delete;  // would be gone
 inline std::string NameOf(const Json& object) { return TextAt(object, "/metadata/name"); }
 inline std::string NamespaceOf(const Json& object) { return TextAt(object, "/metadata/namespace"); }
+inline std::string UidOf(const Json& object) { return TextAt(object, "/metadata/uid"); }
+inline bool IsDeleting(const Json& object) {
+  return !TextAt(object, "/metadata/deletionTimestamp").empty();
+}
+// These return an empty string if the object has no such key.
+std::string LabelOf(const Json& object, const std::string& key);
+std::string AnnotationOf(const Json& object, const std::string& key);
+// Returns the condition of this type in the object's status, or null.
+const Json& ConditionOf(const Json& object, std::string_view type);
+const Json& ConditionOf(Json&& object, std::string_view type) = delete;
 
 }  // namespace kdb::kube

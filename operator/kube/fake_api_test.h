@@ -24,27 +24,39 @@ class FakeApi final : public Api {
     if (it == objects_.end()) return NotFound(kind, name);
     return it->second;
   }
-  absl::StatusOr<Json> List(const Kind& kind, const Selection&) override {
+  absl::StatusOr<Json> List(const Kind& kind, const Selection& selection) override {
     ++reads;
-    Json items = Json::array();
+    Json list{{"metadata", {{"resourceVersion", std::to_string(version_)}}},
+              {"items", Json::array()}};
+    const size_t first = selection.page.empty() ? 0 : std::stoul(selection.page);
+    size_t index = 0;
     for (const auto& [key, object] : objects_) {
-      if (std::get<0>(key) == kind) items.push_back(object);
+      if (std::get<0>(key) != kind || index++ < first) continue;
+      if (list["items"].size() == page_size) {
+        list["metadata"]["continue"] = std::to_string(first + page_size);
+        break;
+      }
+      list["items"].push_back(object);
     }
-    return Json{{"metadata", {{"resourceVersion", std::to_string(version_)}}}, {"items", items}};
+    return list;
   }
   absl::Status Watch(const Kind&, const Selection&, const std::string&, const OnEvent&) override {
-    return absl::CancelledError("not in tests");
+    return watch();
   }
 
   absl::StatusOr<Json> Apply(const Kind& kind, const Json& object) override {
     if (absl::Status refusal = Refusal(kind, object); !refusal.ok()) return refusal;
     const Key key = KeyOf(kind, object);
-    Json next = object;
-    if (auto it = objects_.find(key); it != objects_.end()) {
-      next = it->second;
-      next.merge_patch(object);
+    Json next = objects_.contains(key) ? objects_.at(key) : Json::object();
+    if (!UidOf(object).empty() && UidOf(object) != UidOf(next)) {
+      return absl::AbortedError("uid mismatch");
     }
-    return Store(key, std::move(next));
+    const auto before = applied_.find(key);
+    if (before != applied_.end()) Withdraw(before->second, object, &next);
+    next.merge_patch(object);
+    absl::StatusOr<Json> stored = Store(key, std::move(next));
+    if (stored.ok() && tracks_fields) applied_[key] = object;
+    return stored;
   }
   absl::StatusOr<Json> Create(const Kind& kind, const Json& object) override {
     if (absl::Status refusal = Refusal(kind, object); !refusal.ok()) return refusal;
@@ -66,6 +78,12 @@ class FakeApi final : public Api {
                              const Json& patch) override {
     auto it = objects_.find({kind, ns, name});
     if (it == objects_.end()) return NotFound(kind, name);
+    const absl::Status refusal = Refusal(kind, it->second);
+    if (!refusal.ok() && patch.contains("spec")) return refusal;
+    const std::string version = TextAt(patch, "/metadata/resourceVersion");
+    if (!version.empty() && version != TextAt(it->second, "/metadata/resourceVersion")) {
+      return absl::AbortedError("the object has been modified");
+    }
     Json next = it->second;
     next.merge_patch(patch);
     return Store(it->first, std::move(next));
@@ -75,14 +93,16 @@ class FakeApi final : public Api {
     return Patch(kind, ns, name, patch);
   }
   absl::Status Delete(const Kind& kind, const std::string& ns, const std::string& name,
-                      const std::string& uid) override {
+                      const Deletion& how) override {
     auto it = objects_.find({kind, ns, name});
     if (it == objects_.end()) return NotFound(kind, name);
-    if (!uid.empty() && TextAt(it->second, "/metadata/uid") != uid) {
+    if (!how.uid.empty() && UidOf(it->second) != how.uid) {
       return absl::AbortedError("the UID in the precondition does not match");
     }
     if (!may_write()) return absl::UnavailableError("no answer");
     ++writes;
+    deletions.push_back(fmt::format("{}/{}{}{}", kind.plural, name, how.orphan ? " orphan" : "",
+                                    how.force ? " force" : ""));
     if (PartAt(it->second, "/metadata/finalizers").empty()) {
       objects_.erase(it);
     } else {
@@ -91,14 +111,26 @@ class FakeApi final : public Api {
     }
     return absl::OkStatus();
   }
+  absl::Status Evict(const std::string& ns, const std::string& name,
+                     const std::string& uid) override {
+    if (!budgets_allow) return absl::ResourceExhaustedError("would violate the disruption budget");
+    absl::Status status = Delete(kPod, ns, name, {.uid = uid});
+    if (status.ok()) deletions.back() += " evict";
+    return status;
+  }
   void Stop() override {}
 
-  // What watches would have brought.
+  // Gives the store the objects that the operator watches.
   void Sync(kube::Store& store) {
-    for (const Kind& kind : {kCluster, kConfigMap, kDeployment, kDisruptionBudget, kPod, kSecret,
-                             kService, kStatefulSet, kVolumeClaim}) {
-      store.Replace(kind, "", List(kind, {})->at("items"));
+    for (const Kind& kind : kWatchedKinds) {
+      Json ours = Json::array();
+      for (const auto& [key, object] : objects_) {
+        const bool managed = LabelOf(object, "app.kubernetes.io/managed-by") == "kdb-operator";
+        if (std::get<0>(key) == kind && (managed || kind == kCluster)) ours.push_back(object);
+      }
+      store.Replace(kind, "", ours);
     }
+    store.Replace(kNode, "", List(kNode, {})->at("items"));
   }
   std::vector<std::string> NamesOf(const Kind& kind) const {
     std::vector<std::string> names;
@@ -109,7 +141,12 @@ class FakeApi final : public Api {
   }
 
   int reads = 0;
-  int writes = 0;  // that changed something
+  int writes = 0;                      // that changed something
+  std::vector<std::string> deletions;  // such as "pods/my-meta-0 evict"
+  size_t page_size = 500;
+  bool budgets_allow = true;
+  bool tracks_fields = true;  // false: Apply removes no field, and keeps no copy of its argument
+  std::function<absl::Status()> watch = [] { return absl::CancelledError("stopping"); };
   // By the object's name: why it is refused.
   std::map<std::string, absl::Status> refusals;
   // Asked before every change. If it says no, the call fails and changes nothing.
@@ -127,6 +164,16 @@ class FakeApi final : public Api {
   absl::Status Refusal(const Kind&, const Json& object) const {
     auto it = refusals.find(NameOf(object));
     return it == refusals.end() ? absl::OkStatus() : it->second;
+  }
+
+  // Removes the fields that were applied before and are not applied now.
+  static void Withdraw(const Json& before, const Json& now, Json* object) {
+    for (const auto& [key, value] : before.items()) {
+      if (!object->contains(key)) continue;
+      const Json rest = now.value(key, Json::object());
+      if (value.is_object() && rest.is_object()) Withdraw(value, rest, &(*object)[key]);
+      if (!now.contains(key) && (!value.is_object() || (*object)[key].empty())) object->erase(key);
+    }
   }
 
   absl::StatusOr<Json> Store(const Key& key, Json next) {
@@ -151,6 +198,7 @@ class FakeApi final : public Api {
   }
 
   std::map<Key, Json> objects_;
+  std::map<Key, Json> applied_;
   int64_t version_ = 0;
 };
 

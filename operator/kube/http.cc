@@ -43,6 +43,14 @@ bool InitializeCurl() {
 
 }  // namespace
 
+std::string UrlEncoded(std::string_view text) {
+  if (text.empty()) return {};
+  const std::unique_ptr<char, decltype(&curl_free)> encoded(
+      curl_easy_escape(nullptr, text.data(), static_cast<int>(text.size())), curl_free);
+  KDB_CHECK(encoded != nullptr, "out of memory");
+  return encoded.get();
+}
+
 HttpConnection::HttpConnection(const std::atomic<bool>& stopping)
     : stopping_(stopping), curl_(InitializeCurl() ? curl_easy_init() : nullptr) {
   KDB_CHECK(curl_ != nullptr, "libcurl cannot be used");
@@ -90,6 +98,9 @@ absl::StatusOr<HttpAnswer> HttpConnection::Send(const HttpRequest& request) {
         fmt::format("{}: {}", request.url, error[0] != 0 ? error : curl_easy_strerror(code)));
   }
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &transfer.answer.code);
+  curl_off_t retry_after = 0;
+  curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after);
+  transfer.answer.retry_after = std::chrono::seconds(retry_after);
   return std::move(transfer.answer);
 }
 

@@ -30,7 +30,11 @@ struct HttpRequest {
 struct HttpAnswer {
   long code = 0;
   std::string body;
+  std::chrono::seconds retry_after{0};  // from the header Retry-After
 };
+
+// Percent-encodes text for any part of a URL.
+std::string UrlEncoded(std::string_view text);
 
 // One connection, which is kept between requests. Not thread-safe.
 class HttpConnection {

@@ -18,6 +18,7 @@ constexpr char kAccount[] = "/var/run/secrets/kubernetes.io/serviceaccount/";
 constexpr std::chrono::minutes kTokenAge{1};
 constexpr int kWatchSeconds = 290;  // API servers end older ones at will
 constexpr std::chrono::seconds kWatchTimeout{kWatchSeconds + 30};
+constexpr int kPageSize = 500;
 constexpr char kManager[] = "fieldManager=kdb-operator";
 constexpr char kJson[] = "application/json";
 constexpr char kMergePatch[] = "application/merge-patch+json";
@@ -29,27 +30,17 @@ std::string ReadText(const std::string& path) {
   return std::string(Trim(text.str().substr(0, text.str().find_last_not_of("\r\n") + 1)));
 }
 
-std::string Encode(const std::string& text) {
-  std::string encoded;
-  for (const char c : text) {
-    const bool plain = std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '.' ||
-                       c == '_' || c == '~';
-    encoded += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  }
-  return encoded;
-}
-
 std::string PathOf(const Kind& kind, const std::string& ns, const std::string& name = {}) {
   std::string path = fmt::format("/{}/{}", kind.version == "v1" ? "api" : "apis", kind.version);
-  if (kind.namespaced && !ns.empty()) path += "/namespaces/" + Encode(ns);
+  if (kind.namespaced && !ns.empty()) path += "/namespaces/" + UrlEncoded(ns);
   path += fmt::format("/{}", kind.plural);
-  if (!name.empty()) path += "/" + Encode(name);
+  if (!name.empty()) path += "/" + UrlEncoded(name);
   return path;
 }
 
 std::string QueryOf(const Selection& selection) {
-  return fmt::format("labelSelector={}&fieldSelector={}", Encode(selection.labels),
-                     Encode(selection.fields));
+  return fmt::format("labelSelector={}&fieldSelector={}", UrlEncoded(selection.labels),
+                     UrlEncoded(selection.fields));
 }
 
 absl::StatusCode CodeOf(long http, const Json& answer) {
@@ -67,6 +58,13 @@ absl::StatusCode CodeOf(long http, const Json& answer) {
       return absl::StatusCode::kPermissionDenied;
     case 410:
       return absl::StatusCode::kOutOfRange;
+    case 429:
+      return absl::StatusCode::kResourceExhausted;
+    case 500:
+      // Server-side apply reports an unknown field or a wrong type as an error of its own.
+      return TextAt(answer, "/message").starts_with("failed to create typed patch object")
+                 ? absl::StatusCode::kInvalidArgument
+                 : absl::StatusCode::kUnavailable;
     default:
       return absl::StatusCode::kUnavailable;
   }
@@ -76,6 +74,11 @@ absl::Status ErrorOf(const std::string& path, long http, const Json& answer) {
   std::string message = TextAt(answer, "/message");
   if (message.empty()) message = fmt::format("the API server answers {} to {}", http, path);
   return absl::Status(CodeOf(http, answer), message);
+}
+
+absl::Status ErrorOf(const std::string& path, const HttpAnswer& answer) {
+  const Json body = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
+  return WithRetryAfter(ErrorOf(path, answer.code, body), answer.retry_after);
 }
 
 // Calls `take` for every whole line.
@@ -121,7 +124,9 @@ absl::StatusOr<Json> HttpApi::Get(const Kind& kind, const std::string& ns,
 }
 
 absl::StatusOr<Json> HttpApi::List(const Kind& kind, const Selection& selection) {
-  return Call("GET", PathOf(kind, selection.ns) + "?" + QueryOf(selection), {}, kJson);
+  const std::string path = fmt::format("{}?{}&limit={}&continue={}", PathOf(kind, selection.ns),
+                                       QueryOf(selection), kPageSize, UrlEncoded(selection.page));
+  return Call("GET", path, {}, kJson);
 }
 
 absl::Status HttpApi::Watch(const Kind& kind, const Selection& selection,
@@ -143,10 +148,7 @@ absl::Status HttpApi::Watch(const Kind& kind, const Selection& selection,
   request.timeout = kWatchTimeout;
   request.on_data = [&](std::string_view bytes) { lines.Add(bytes); };
   KDB_ASSIGN_OR_RETURN(HttpAnswer answer, Send(std::move(request), path));
-  if (answer.code != 200) {
-    return ErrorOf(path, answer.code, Json::parse(answer.body, nullptr, false));
-  }
-  return status;
+  return answer.code == 200 ? status : ErrorOf(path, answer);
 }
 
 absl::StatusOr<Json> HttpApi::Apply(const Kind& kind, const Json& object) {
@@ -176,11 +178,28 @@ absl::StatusOr<Json> HttpApi::PatchStatus(const Kind& kind, const std::string& n
 }
 
 absl::Status HttpApi::Delete(const Kind& kind, const std::string& ns, const std::string& name,
-                             const std::string& uid) {
-  Json options{
-      {"apiVersion", "v1"}, {"kind", "DeleteOptions"}, {"propagationPolicy", "Background"}};
-  if (!uid.empty()) options["preconditions"] = {{"uid", uid}};
+                             const Deletion& how) {
+  Json options{{"apiVersion", "v1"},
+               {"kind", "DeleteOptions"},
+               {"propagationPolicy", how.orphan ? "Orphan" : "Background"}};
+  if (!how.uid.empty()) options["preconditions"] = {{"uid", how.uid}};
+  if (how.force) options["gracePeriodSeconds"] = 0;
   return Call("DELETE", PathOf(kind, ns, name), options, kJson).status();
+}
+
+absl::Status HttpApi::Evict(const std::string& ns, const std::string& name,
+                            const std::string& uid) {
+  const Json eviction{{"apiVersion", "policy/v1"},
+                      {"kind", "Eviction"},
+                      {"metadata", {{"name", name}, {"namespace", ns}}},
+                      {"deleteOptions", {{"preconditions", {{"uid", uid}}}}}};
+  return Call("POST", PathOf(kPod, ns, name) + "/eviction", eviction, kJson).status();
+}
+
+absl::StatusOr<bool> HttpApi::Serves(const std::string& group_version) {
+  const absl::Status status = Call("GET", "/apis/" + group_version, {}, kJson).status();
+  if (status.ok() || absl::IsNotFound(status)) return status.ok();
+  return status;
 }
 
 absl::StatusOr<Json> HttpApi::Call(const std::string& method, const std::string& path,
@@ -189,8 +208,8 @@ absl::StatusOr<Json> HttpApi::Call(const std::string& method, const std::string&
   // Text that is no UTF-8 cannot come from the API server, nor go there.
   if (!body.is_null()) request.body = body.dump(-1, ' ', false, Json::error_handler_t::replace);
   KDB_ASSIGN_OR_RETURN(HttpAnswer answer, Send(std::move(request), path));
+  if (answer.code < 200 || answer.code > 299) return ErrorOf(path, answer);
   Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
-  if (answer.code < 200 || answer.code > 299) return ErrorOf(path, answer.code, json);
   if (json.is_discarded()) return absl::UnavailableError("no JSON in the answer to " + path);
   return json;
 }

@@ -44,8 +44,13 @@ class HttpApi final : public Api {
   absl::StatusOr<Json> PatchStatus(const Kind& kind, const std::string& ns, const std::string& name,
                                    const Json& patch) override;
   absl::Status Delete(const Kind& kind, const std::string& ns, const std::string& name,
-                      const std::string& uid) override;
+                      const Deletion& how) override;
+  absl::Status Evict(const std::string& ns, const std::string& name,
+                     const std::string& uid) override;
   void Stop() override { stopping_ = true; }
+
+  // Tells whether the API server has an API group, such as "apps/v1".
+  absl::StatusOr<bool> Serves(const std::string& group_version);
 
  private:
   absl::StatusOr<Json> Call(const std::string& method, const std::string& path, const Json& body,

@@ -118,6 +118,39 @@ TEST(HttpApiTest, ErrorsHaveTheServersMessage) {
   EXPECT_TRUE(absl::IsUnavailable(get()));
 }
 
+TEST(HttpApiTest, AnUnknownFieldIsARefusal) {
+  Server server({Answer(500, R"({"message": "failed to create typed patch object: .spec.x"})")});
+  HttpApi api({.url = server.url()});
+  const Json object{{"metadata", {{"name", "x"}, {"namespace", "ns"}}}};
+  EXPECT_TRUE(absl::IsInvalidArgument(api.Apply(kStatefulSet, object).status()));
+}
+
+TEST(HttpApiTest, ARefusedEvictionHasThePauseThatTheServerAsksFor) {
+  Server server({"HTTP/1.1 429 x\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n"});
+  HttpApi api({.url = server.url()});
+  const absl::Status status = api.Evict("ns", "x", "uid-1");
+  EXPECT_TRUE(absl::IsResourceExhausted(status));
+  EXPECT_EQ(RetryAfter(status), std::chrono::seconds(7));
+  EXPECT_THAT(server.requests(),
+              ElementsAre(AllOf(StartsWith("POST /api/v1/namespaces/ns/pods/x/eviction "),
+                                HasSubstr(R"("preconditions":{"uid":"uid-1"})"))));
+}
+
+TEST(HttpApiTest, AsksForOnePage) {
+  Server server({Answer(200, "{}")});
+  HttpApi api({.url = server.url()});
+  EXPECT_TRUE(api.List(kNode, {.page = "a/b"}).ok());
+  EXPECT_THAT(server.requests(), ElementsAre(HasSubstr("&limit=500&continue=a%2Fb ")));
+}
+
+TEST(HttpApiTest, TellsWhichGroupsTheServerHas) {
+  Server server({Answer(200, "{}"), Answer(404, ""), Answer(503, "")});
+  HttpApi api({.url = server.url()});
+  EXPECT_TRUE(api.Serves("apps/v1").value());
+  EXPECT_FALSE(api.Serves("none/v1").value());
+  EXPECT_FALSE(api.Serves("apps/v1").ok());
+}
+
 TEST(HttpApiTest, WatchesUntilTheServerEndsTheStream) {
   const std::string head = "HTTP/1.1 200 OK\r\n\r\n";
   Server server({head + R"({"type": "ADDED", "object": {"n": 1}}

@@ -5,36 +5,47 @@ namespace {
 
 constexpr char kInstance[] = "app.kubernetes.io/instance";
 
-Object Trimmed(const Kind& kind, Json object) {
-  if (object.contains("metadata")) object["metadata"].erase("managedFields");
-  if (kind == kSecret) {
-    object.erase("data");
-    object.erase("stringData");
-  }
-  return std::make_shared<const Json>(std::move(object));
-}
-
 std::string VersionOf(const Json& object) { return TextAt(object, "/metadata/resourceVersion"); }
 
 }  // namespace
 
+Json Trimmed(const Kind& kind, Json object) {
+  if (object.contains("metadata")) object["metadata"].erase("managedFields");
+  if (kind == kSecret) {
+    object.erase("data");
+    object.erase("stringData");
+  } else if (kind == kNode) {
+    Json ready = ConditionOf(object, "Ready");
+    object["status"] = {{"conditions", Json::array({std::move(ready)})}};
+    object["metadata"].erase("annotations");
+    object.erase("spec");
+  } else if (kind == kPod) {
+    const Json container{{"image", TextAt(object, "/spec/containers/0/image")}};
+    Json spec{{"nodeName", TextAt(object, "/spec/nodeName")},
+              {"volumes", PartAt(object, "/spec/volumes")},
+              {"containers", Json::array({container})}};
+    object["spec"] = std::move(spec);
+  }
+  return object;
+}
+
 std::vector<Object> Store::Replace(const Kind& kind, const std::string& ns, const Json& items) {
   std::map<Name, Object> found;
   for (const Json& item : items) {
-    found.emplace(Name(NamespaceOf(item), NameOf(item)), Trimmed(kind, item));
+    found.emplace(Name(NamespaceOf(item), NameOf(item)),
+                  std::make_shared<const Json>(Trimmed(kind, item)));
   }
   std::vector<Object> changed;
   MutexLock lock(mu_);
-  auto& objects = objects_[kind];
-  for (auto it = objects.begin(); it != objects.end();) {
-    const bool gone = (ns.empty() || it->first.first == ns) && !found.contains(it->first);
-    if (gone) changed.push_back(it->second);
-    it = gone ? objects.erase(it) : std::next(it);
+  const Objects& objects = objects_[kind];
+  for (const auto& [name, object] : objects) {
+    if ((ns.empty() || name.first == ns) && !found.contains(name)) changed.push_back(object);
   }
-  for (auto& [name, object] : found) {
-    Object& present = objects[name];
-    if (present != nullptr && VersionOf(*present) == VersionOf(*object)) continue;
-    present = object;
+  for (const Object& gone : changed) SetLocked(kind, {NamespaceOf(*gone), NameOf(*gone)}, nullptr);
+  for (const auto& [name, object] : found) {
+    const auto present = objects.find(name);
+    if (present != objects.end() && VersionOf(*present->second) == VersionOf(*object)) continue;
+    SetLocked(kind, name, object);
     changed.push_back(object);
   }
   return changed;
@@ -42,14 +53,30 @@ std::vector<Object> Store::Replace(const Kind& kind, const std::string& ns, cons
 
 void Store::Put(const Kind& kind, Json object) {
   const Name name(NamespaceOf(object), NameOf(object));
-  Object trimmed = Trimmed(kind, std::move(object));
+  const Object trimmed = std::make_shared<const Json>(Trimmed(kind, std::move(object)));
   MutexLock lock(mu_);
-  objects_[kind][name] = std::move(trimmed);
+  SetLocked(kind, name, trimmed);
 }
 
 void Store::Remove(const Kind& kind, const Json& object) {
   MutexLock lock(mu_);
-  objects_[kind].erase({NamespaceOf(object), NameOf(object)});
+  SetLocked(kind, {NamespaceOf(object), NameOf(object)}, nullptr);
+}
+
+void Store::SetLocked(const Kind& kind, const Name& name, const Object& object) {
+  const auto cluster_of = [&](const Json& json) {
+    return std::pair(kind, Name(name.first, LabelOf(json, kInstance)));
+  };
+  Objects& objects = objects_[kind];
+  if (const auto old = objects.find(name); old != objects.end()) {
+    const auto cluster = by_cluster_.find(cluster_of(*old->second));
+    cluster->second.erase(name);
+    if (cluster->second.empty()) by_cluster_.erase(cluster);
+    objects.erase(old);
+  }
+  if (object == nullptr) return;
+  objects[name] = object;
+  by_cluster_[cluster_of(*object)][name] = object;
 }
 
 Object Store::Get(const Kind& kind, const std::string& ns, const std::string& name) const {
@@ -58,6 +85,12 @@ Object Store::Get(const Kind& kind, const std::string& ns, const std::string& na
   if (objects == objects_.end()) return nullptr;
   auto it = objects->second.find({ns, name});
   return it == objects->second.end() ? nullptr : it->second;
+}
+
+bool Store::HasAny(const Kind& kind) const {
+  MutexLock lock(mu_);
+  auto objects = objects_.find(kind);
+  return objects != objects_.end() && !objects->second.empty();
 }
 
 std::vector<Object> Store::All(const Kind& kind) const {
@@ -72,13 +105,10 @@ std::vector<Object> Store::All(const Kind& kind) const {
 std::vector<Object> Store::Of(const Kind& kind, const std::string& ns,
                               const std::string& instance) const {
   std::vector<Object> found;
-  for (Object& object : All(kind)) {
-    if (NamespaceOf(*object) != ns) continue;
-    const Json& labels = PartAt(*object, "/metadata/labels");
-    if (labels.is_object() && labels.value(kInstance, "") == instance) {
-      found.push_back(std::move(object));
-    }
-  }
+  MutexLock lock(mu_);
+  const auto cluster = by_cluster_.find({kind, {ns, instance}});
+  if (cluster == by_cluster_.end()) return found;
+  for (const auto& [name, object] : cluster->second) found.push_back(object);
   return found;
 }
 

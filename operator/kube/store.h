@@ -15,7 +15,11 @@ namespace kdb::kube {
 // Shared: readers keep what they read while it is replaced.
 using Object = std::shared_ptr<const Json>;
 
-// Thread-safe. Keeps no managedFields, and of Secrets only the metadata.
+// Drops large parts that the operator does not read: managedFields, the data of a Secret, and most
+// of a node and of a pod's spec.
+Json Trimmed(const Kind& kind, Json object);
+
+// Thread-safe. Keeps objects trimmed.
 class Store {
  public:
   // All of a kind in a namespace (empty: in all), in place of what was there. Returns those that
@@ -26,6 +30,7 @@ class Store {
 
   // Null: there is none.
   Object Get(const Kind& kind, const std::string& ns, const std::string& name) const;
+  bool HasAny(const Kind& kind) const;
   // By name.
   std::vector<Object> All(const Kind& kind) const;
   // Those of one cluster, by their label.
@@ -34,9 +39,16 @@ class Store {
 
  private:
   using Name = std::pair<std::string, std::string>;
+  using Objects = std::map<Name, Object>;
+
+  // A null object removes the name.
+  void SetLocked(const Kind& kind, const Name& name, const Object& object)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   mutable Mutex mu_;
-  std::map<Kind, std::map<Name, Object>> objects_ ABSL_GUARDED_BY(mu_);
+  std::map<Kind, Objects> objects_ ABSL_GUARDED_BY(mu_);
+  // The same objects by kind, namespace and the label of their cluster.
+  std::map<std::pair<Kind, Name>, Objects> by_cluster_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kdb::kube

@@ -25,6 +25,18 @@ TEST(StoreTest, SaysWhatANewListChanges) {
   EXPECT_EQ(store.Of(kPod, "a", "my").size(), 0u);
 }
 
+TEST(StoreTest, FollowsAnObjectToAnotherCluster) {
+  Store store;
+  Json pod = Pod("a", "x", "1");
+  store.Put(kPod, pod);
+  pod["metadata"]["labels"]["app.kubernetes.io/instance"] = "other";
+  store.Put(kPod, pod);
+  EXPECT_EQ(store.Of(kPod, "a", "my").size(), 0u);
+  EXPECT_EQ(store.Of(kPod, "a", "other").size(), 1u);
+  store.Remove(kPod, pod);
+  EXPECT_EQ(store.Of(kPod, "a", "other").size(), 0u);
+}
+
 TEST(StoreTest, KeepsNoSecretsAndNoManagedFields) {
   Store store;
   Json secret = Pod("a", "x", "1");

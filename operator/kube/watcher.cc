@@ -1,6 +1,6 @@
 #include "operator/kube/watcher.h"
 
-#include <chrono>
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -8,63 +8,82 @@
 namespace kdb::kube {
 namespace {
 
-constexpr std::chrono::milliseconds kPause{1000};  // after an error
+using std::chrono::milliseconds;
+
+// Jitter makes each pause up to twice as long.
+constexpr milliseconds kFirstPause{800};
+constexpr milliseconds kLongestPause{30'000};
+constexpr milliseconds kLongestRetryAfter{300'000};
+// A step that lasts this long has worked, however it ends.
+constexpr std::chrono::seconds kSteady{30};
 
 }  // namespace
 
-Watcher::Watcher(Api& api, Store& store, const Kind& kind, Selection selection, OnChange on_change,
-                 obs::Logger logger)
-    : api_(api),
-      store_(store),
-      kind_(kind),
-      selection_(std::move(selection)),
-      on_change_(std::move(on_change)),
-      logger_(std::move(logger)),
-      thread_([this] { Run(); }) {}
+Watcher::Watcher(Environment env, const Kind& kind, Selection selection, Random random)
+    : env_(std::move(env)), kind_(kind), selection_(std::move(selection)), random_(random) {}
 
-Watcher::~Watcher() { thread_.join(); }
-
-void Watcher::Run() {
-  std::string last_error;
-  while (true) {
-    absl::Status status;
-    absl::StatusOr<std::string> version = List();
-    status = version.status();
-    if (status.ok()) {
-      synced_ = true;
-      last_error.clear();
-    }
-    while (status.ok()) status = Watch(&*version);
-    if (absl::IsCancelled(status)) return;
-    // Too old a version: what was missed is in a new list.
-    if (absl::IsOutOfRange(status)) continue;
-    if (std::string error(status.message()); error != last_error) {
-      logger_->warn("cannot watch {}: {}", kind_.plural, error);
-      last_error = error;
-    }
-    std::this_thread::sleep_for(kPause);
+std::optional<milliseconds> Watcher::Step() {
+  absl::Status status = version_.empty() ? List() : absl::OkStatus();
+  const Clock::Duration start = env_.clock.Monotonic();
+  if (status.ok()) status = Watch();
+  if (absl::IsCancelled(status)) return std::nullopt;
+  // Only a version that is too old needs a new list, which is costly for the API server.
+  if (absl::IsOutOfRange(status)) version_.clear();
+  Report(absl::IsOutOfRange(status) ? absl::OkStatus() : status);
+  if (env_.clock.Monotonic() - start >= kSteady) {
+    backoff_ = milliseconds(0);
+    if (status.ok()) return backoff_;
   }
+  backoff_ = std::clamp(2 * backoff_, kFirstPause, kLongestPause);
+  const milliseconds jitter(random_.Uniform(backoff_.count()));
+  return std::max(backoff_ + jitter,
+                  std::min<milliseconds>(RetryAfter(status), kLongestRetryAfter));
 }
 
-absl::StatusOr<std::string> Watcher::List() {
-  KDB_ASSIGN_OR_RETURN(Json list, api_.List(kind_, selection_));
-  for (const Object& object : store_.Replace(kind_, selection_.ns, PartAt(list, "/items"))) {
-    on_change_(kind_, *object);
+absl::Status Watcher::List() {
+  Json items = Json::array();
+  Selection selection = selection_;
+  std::string version;
+  do {
+    KDB_ASSIGN_OR_RETURN(Json page, env_.api.List(kind_, selection));
+    for (Json& item : page["items"]) items.push_back(Trimmed(kind_, std::move(item)));
+    selection.page = TextAt(page, "/metadata/continue");
+    version = TextAt(page, "/metadata/resourceVersion");
+  } while (!selection.page.empty());
+  for (const Object& object : env_.store.Replace(kind_, selection_.ns, items)) {
+    env_.on_change(kind_, *object);
   }
-  return TextAt(list, "/metadata/resourceVersion");
+  version_ = version;
+  synced_ = true;
+  Report(absl::OkStatus());
+  return absl::OkStatus();
 }
 
-absl::Status Watcher::Watch(std::string* version) {
-  return api_.Watch(kind_, selection_, *version, [&](const std::string& type, Json object) {
-    *version = TextAt(object, "/metadata/resourceVersion");
+absl::Status Watcher::Watch() {
+  const std::string from = version_;
+  return env_.api.Watch(kind_, selection_, from, [&](const std::string& type, const Json& object) {
+    Report(absl::OkStatus());
+    version_ = TextAt(object, "/metadata/resourceVersion");
     if (type == "BOOKMARK") return;
     if (type == "DELETED") {
-      store_.Remove(kind_, object);
+      env_.store.Remove(kind_, object);
     } else {
-      store_.Put(kind_, object);
+      env_.store.Put(kind_, object);
     }
-    on_change_(kind_, object);
+    env_.on_change(kind_, object);
   });
+}
+
+void Watcher::Report(const absl::Status& status) {
+  std::string error(status.message());
+  if (error == error_) return;
+  if (error_.empty()) env_.failing.Increment();
+  if (error.empty()) {
+    env_.failing.Decrement();
+  } else {
+    env_.logger->warn("cannot watch {}: {}", kind_.plural, error);
+  }
+  error_ = std::move(error);
 }
 
 }  // namespace kdb::kube

@@ -2,12 +2,20 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/api/cluster.h"
 
 namespace kdb::resources {
+
+inline constexpr char kInstanceLabel[] = "app.kubernetes.io/instance";
+inline constexpr char kComponentLabel[] = "app.kubernetes.io/component";
+inline constexpr char kManagerLabel[] = "app.kubernetes.io/managed-by";
+inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";
+inline constexpr char kOperator[] = "kdb-operator";
 
 inline constexpr int kMetaPort = 8080;
 inline constexpr int kKvPort = 8088;
@@ -15,16 +23,33 @@ inline constexpr int kRedisPort = 6379;
 inline constexpr int kKvApiPort = 6380;
 inline constexpr int kAdminPort = 9080;
 
+// "meta" for gid 0, else "shard".
+std::string ComponentOf(uint64_t gid);
 // gid 0: meta. The name of the StatefulSet and of its headless Service.
 std::string ServersName(const api::Cluster& cluster, uint64_t gid);
+std::string PodName(const api::Cluster& cluster, uint64_t gid, int ordinal);
+inline std::string ClaimName(const std::string& pod) { return "data-" + pod; }
+// The container that runs the server in such a pod.
+inline const char* ContainerName(uint64_t gid) { return gid == 0 ? "meta" : "kv"; }
+// The headless Service of all kv servers.
+std::string ShardsName(const api::Cluster& cluster);
 std::string ProxyName(const api::Cluster& cluster);
+// The headless Service of the proxies, by which `kdbctl report` finds them.
+std::string ProxiesName(const api::Cluster& cluster);
+std::string PolicyName(const api::Cluster& cluster);
 // Keeps the cluster's id for as long as its volumes are there.
 std::string IdentityName(const api::Cluster& cluster);
 
-// host:port of each server of a group, by ordinal.
+// host:port of a server.
+std::string Address(const api::Cluster& cluster, uint64_t gid, int ordinal);
+// Returns the addresses of as many servers as the spec asks for.
 std::vector<std::string> Addresses(const api::Cluster& cluster, uint64_t gid);
+// Reads the ordinal from a pod's name or a server's address. Nothing: it is not one of the group's.
+std::optional<int> OrdinalOf(const api::Cluster& cluster, uint64_t gid, std::string_view name);
 // host:port behind which all meta servers are.
 std::string MetaSeed(const api::Cluster& cluster);
+// The same for all kv servers.
+std::string KvSeed(const api::Cluster& cluster);
 
 // component: meta, shard or proxy; empty: of the whole cluster.
 kube::Json Labels(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);

@@ -4,9 +4,10 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
+#include "operator/kube/http.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
-#include "operator/resources/settings.h"
 
 namespace kdb::resources {
 namespace {
@@ -15,9 +16,20 @@ using api::Cluster;
 using kube::Json;
 
 Json Object(const kube::Kind& kind, const Cluster& cluster, const std::string& name, Json labels) {
-  return {{"apiVersion", kind.version},
-          {"kind", kind.name},
-          {"metadata", {{"name", name}, {"namespace", cluster.ns}, {"labels", std::move(labels)}}}};
+  Json metadata{{"name", name}, {"namespace", cluster.ns}};
+  if (!labels.empty()) metadata["labels"] = std::move(labels);
+  if (!cluster.common_annotations.empty()) metadata["annotations"] = cluster.common_annotations;
+  return {{"apiVersion", kind.version}, {"kind", kind.name}, {"metadata", std::move(metadata)}};
+}
+
+// An object without an owner has the label by which Argo CD tracks an application of the same name.
+// Argo CD would prune it, since it is not in the repository.
+Json Kept(const kube::Kind& kind, const Cluster& cluster, const std::string& name, Json labels) {
+  Json object = Object(kind, cluster, name, std::move(labels));
+  Json& annotations = object["metadata"]["annotations"];
+  annotations["argocd.argoproj.io/compare-options"] = "IgnoreExtraneous";
+  annotations["argocd.argoproj.io/sync-options"] = "Prune=false,Delete=false";
+  return object;
 }
 
 // Kubernetes deletes it with the cluster.
@@ -34,16 +46,6 @@ Desired Owned(const kube::Kind& kind, const Cluster& cluster, const std::string&
   return {kind, std::move(object)};
 }
 
-Desired SettingsMap(const Cluster& cluster, const std::string& component) {
-  std::string text;
-  const Json settings = Settings(cluster, component);
-  for (const auto& [key, value] : settings.items()) {
-    text += fmt::format("{}: {}\n", key, value.dump());
-  }
-  return Owned(kube::kConfigMap, cluster, cluster.name + "-" + component,
-               Labels(cluster, component), {{"data", {{kSettingsFile, text}}}});
-}
-
 Desired Budget(const Cluster& cluster, const std::string& name, const std::string& component,
                uint64_t gid) {
   return Owned(kube::kDisruptionBudget, cluster, name, Labels(cluster, component, gid),
@@ -52,19 +54,27 @@ Desired Budget(const Cluster& cluster, const std::string& name, const std::strin
                   {"selector", {{"matchLabels", Selector(cluster, component, gid)}}}}}});
 }
 
+// A service mesh guesses the protocol from a port's name. The port "grpc" also carries our frames.
 Json ServicePort(const char* name, int port) {
-  return {{"name", name}, {"port", port}, {"targetPort", name}, {"protocol", "TCP"}};
+  return {{"name", name},
+          {"port", port},
+          {"targetPort", name},
+          {"protocol", "TCP"},
+          {"appProtocol", "tcp"}};
 }
 
 // Names each pod, also before it is ready: members must find each other to become so.
-Desired HeadlessService(const Cluster& cluster, uint64_t gid) {
-  const std::string component = gid == 0 ? "meta" : "shard";
-  return Owned(kube::kService, cluster, ServersName(cluster, gid), Labels(cluster, component, gid),
+Desired HeadlessService(const Cluster& cluster, const std::string& name,
+                        const std::string& component, uint64_t gid) {
+  const Json port = component == "proxy"
+                        ? ServicePort("admin", kAdminPort)
+                        : ServicePort("grpc", component == "meta" ? kMetaPort : kKvPort);
+  return Owned(kube::kService, cluster, name, Labels(cluster, component, gid),
                {{"spec",
                  {{"clusterIP", "None"},
                   {"publishNotReadyAddresses", true},
                   {"selector", Selector(cluster, component, gid)},
-                  {"ports", {ServicePort("grpc", gid == 0 ? kMetaPort : kKvPort)}}}}});
+                  {"ports", Json::array({port})}}}});
 }
 
 Json VolumeClaim(const Cluster& cluster, const api::Servers& servers, const std::string& component,
@@ -72,20 +82,25 @@ Json VolumeClaim(const Cluster& cluster, const api::Servers& servers, const std:
   Json spec{{"accessModes", {"ReadWriteOnce"}},
             {"resources", {{"requests", {{"storage", servers.storage_size}}}}}};
   if (!servers.storage_class.empty()) spec["storageClassName"] = servers.storage_class;
-  return {{"apiVersion", "v1"},
-          {"kind", "PersistentVolumeClaim"},
-          {"metadata", {{"name", "data"}, {"labels", Labels(cluster, component, gid)}}},
-          {"spec", spec}};
+  Json claim = Kept(kube::kVolumeClaim, cluster, "data", Labels(cluster, component, gid));
+  claim["metadata"].erase("namespace");
+  claim["spec"] = std::move(spec);
+  return claim;
 }
 
-Desired ServersSet(const Cluster& cluster, uint64_t gid) {
-  const std::string component = gid == 0 ? "meta" : "shard";
-  const api::Servers& servers = gid == 0 ? cluster.meta : cluster.shard;
+Json Stamped(const Cluster& cluster, const std::string& component) {
+  return {{"annotations", {{kStampAnnotation, TemplateStamp(cluster, component)}}}};
+}
+
+Desired ServersSet(const Cluster& cluster, uint64_t gid, int pods) {
+  const std::string component = ComponentOf(gid);
+  const api::Servers& servers = cluster.ServersOf(gid);
   const std::string name = ServersName(cluster, gid);
   return Owned(kube::kStatefulSet, cluster, name, Labels(cluster, component, gid),
-               {{"spec",
+               {{"metadata", Stamped(cluster, component)},
+                {"spec",
                  {{"serviceName", name},
-                  {"replicas", servers.replicas},
+                  {"replicas", pods},
                   {"podManagementPolicy", "Parallel"},
                   {"updateStrategy", {{"type", "OnDelete"}}},
                   {"selector", {{"matchLabels", Selector(cluster, component, gid)}}},
@@ -96,8 +111,9 @@ Desired ServersSet(const Cluster& cluster, uint64_t gid) {
 Desired ProxyDeployment(const Cluster& cluster) {
   return Owned(
       kube::kDeployment, cluster, ProxyName(cluster), Labels(cluster, "proxy"),
-      {{"spec",
-        {{"replicas", cluster.proxy.replicas},
+      {{"metadata", Stamped(cluster, "proxy")},
+       {"spec",
+        {{"replicas", cluster.ProxiesWanted()},
          {"strategy",
           {{"type", "RollingUpdate"}, {"rollingUpdate", {{"maxUnavailable", 0}, {"maxSurge", 1}}}}},
          {"selector", {{"matchLabels", Selector(cluster, "proxy")}}},
@@ -111,40 +127,99 @@ Desired ProxyService(const Cluster& cluster) {
               {{"type", cluster.proxy.service_type},
                {"selector", Selector(cluster, "proxy")},
                {"ports", {ServicePort("redis", kRedisPort), ServicePort("kv", kKvApiPort)}}}}});
-  if (!cluster.proxy.service_annotations.empty()) {
-    service.object["metadata"]["annotations"] = cluster.proxy.service_annotations;
+  const api::Proxies& proxy = cluster.proxy;
+  for (const auto& [key, value] : proxy.service_annotations.items()) {
+    service.object["metadata"]["annotations"][key] = value;
   }
+  Json& spec = service.object["spec"];
+  if (proxy.node_port != 0) spec["ports"][0]["nodePort"] = proxy.node_port;
+  if (!proxy.source_ranges.empty()) spec["loadBalancerSourceRanges"] = proxy.source_ranges;
   return service;
+}
+
+Json Matching(Json labels) { return {{"matchLabels", std::move(labels)}}; }
+
+Json SecretData(const Json& texts) {
+  Json data;
+  for (const auto& [key, text] : texts.items()) {
+    data[key] = absl::Base64Escape(text.get<std::string>());
+  }
+  return data;
 }
 
 }  // namespace
 
-std::vector<Desired> SettingsObjects(const Cluster& cluster) {
-  return {SettingsMap(cluster, "meta"), SettingsMap(cluster, "shard")};
+std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid, int pods) {
+  const std::string name = ServersName(cluster, gid);
+  return {HeadlessService(cluster, name, ComponentOf(gid), gid), ServersSet(cluster, gid, pods),
+          Budget(cluster, name, ComponentOf(gid), gid)};
 }
 
-std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid) {
-  return {HeadlessService(cluster, gid), ServersSet(cluster, gid),
-          Budget(cluster, ServersName(cluster, gid), gid == 0 ? "meta" : "shard", gid)};
-}
-
+// A new proxy gets the catalog from any kv server while meta is down.
 std::vector<Desired> ProxyObjects(const Cluster& cluster) {
-  return {SettingsMap(cluster, "proxy"), ProxyService(cluster), ProxyDeployment(cluster),
-          Budget(cluster, ProxyName(cluster), "proxy", 0)};
+  return {ProxyService(cluster), ProxyDeployment(cluster),
+          Budget(cluster, ProxyName(cluster), "proxy", 0),
+          HeadlessService(cluster, ProxiesName(cluster), "proxy", 0),
+          HeadlessService(cluster, ShardsName(cluster), "shard", 0)};
+}
+
+Desired NetworkPolicy(const Cluster& cluster) {
+  const Json operator_namespace{
+      {"kubernetes.io/metadata.name", cluster.platform.operator_namespace}};
+  Json peers = Json::array();
+  peers.push_back({{"podSelector", Matching(Selector(cluster, ""))}});
+  peers.push_back({{"namespaceSelector", Matching(operator_namespace)},
+                   {"podSelector", Matching({{"app.kubernetes.io/name", kOperator}})}});
+  for (const Json& peer : cluster.network_policy.allow_from) peers.push_back(peer);
+  const Json servers{{"from", std::move(peers)}};
+  const Json admin_port{{"port", kAdminPort}, {"protocol", "TCP"}};
+  Json metrics{{"ports", Json::array({admin_port})}};
+  const Json& scrapers = cluster.network_policy.metrics_from;
+  if (!scrapers.empty()) metrics["from"] = scrapers;
+  Json pods = Matching(Selector(cluster, ""));
+  pods["matchExpressions"].push_back(
+      {{"key", kComponentLabel}, {"operator", "In"}, {"values", Json::array({"meta", "shard"})}});
+  return Owned(kube::kNetworkPolicy, cluster, PolicyName(cluster), Labels(cluster, ""),
+               {{"spec",
+                 {{"podSelector", std::move(pods)},
+                  {"policyTypes", Json::array({"Ingress"})},
+                  {"ingress", Json::array({servers, metrics})}}}});
+}
+
+Desired ConnectionSecret(const Cluster& cluster, const std::string& password) {
+  const std::string host = fmt::format("{}.{}.svc", ProxyName(cluster), cluster.ns);
+  const std::string login = password.empty() ? "" : "default:" + kube::UrlEncoded(password) + "@";
+  Json texts{{"host", host},
+             {"port", std::to_string(kRedisPort)},
+             {"uri", fmt::format("redis://{}{}:{}", login, host, kRedisPort)}};
+  if (!password.empty()) texts.update({{"username", "default"}, {"password", password}});
+  return Owned(kube::kSecret, cluster, cluster.name + "-connection", Labels(cluster, ""),
+               {{"type", "Opaque"}, {"data", SecretData(texts)}});
 }
 
 Json PasswordSecret(const Cluster& cluster, const std::string& password) {
-  Json secret = Object(kube::kSecret, cluster, cluster.name + "-auth", Labels(cluster, ""));
+  Json secret = Kept(kube::kSecret, cluster, cluster.name + "-auth", Labels(cluster, ""));
   secret["type"] = "Opaque";
-  secret["stringData"] = {{"password", password}};
+  secret["data"] = SecretData({{api::kPasswordKey, password}});
   return secret;
 }
 
-Json Identity(const Cluster& cluster, const std::string& cluster_id) {
-  Json identity = Object(kube::kConfigMap, cluster, IdentityName(cluster), Labels(cluster, ""));
+Json Identity(const Cluster& cluster, const std::string& cluster_id, bool closed) {
+  Json identity = Kept(kube::kConfigMap, cluster, IdentityName(cluster), Labels(cluster, ""));
   identity["immutable"] = true;
-  identity["data"] = {{"clusterID", cluster_id}};
+  identity["data"] = {{"clusterID", cluster_id}, {"networkPolicy", closed ? "true" : "false"}};
   return identity;
+}
+
+bool IsClosedByDefault(const Json& identity) {
+  return kube::TextAt(identity, "/data/networkPolicy") == "true";
+}
+
+// With the uid, applying it never creates an object.
+Desired KeptMetadata(const Cluster& cluster, const kube::Kind& kind, const Json& object) {
+  Json metadata_only = Kept(kind, cluster, kube::NameOf(object), cluster.common_labels);
+  metadata_only["metadata"]["uid"] = kube::UidOf(object);
+  return {kind, std::move(metadata_only)};
 }
 
 }  // namespace kdb::resources

@@ -16,12 +16,19 @@ struct Desired {
 
 // These follow the spec and are deleted with the cluster. Each list is in the order of creation.
 // No object depends on the number of shard groups, so scaling restarts no pod.
-std::vector<Desired> SettingsObjects(const api::Cluster& cluster);              // of meta and kv
-std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid);  // gid 0: meta
+std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid, int pods);  // 0: meta
 std::vector<Desired> ProxyObjects(const api::Cluster& cluster);
+// Admits only the cluster's own pods and the operator to meta and the shard groups.
+Desired NetworkPolicy(const api::Cluster& cluster);
+// Tells applications how to connect. An empty password: they need none.
+Desired ConnectionSecret(const api::Cluster& cluster, const std::string& password);
 
-// Made once, never changed, and kept with the volumes.
+// These are made once and kept with the volumes. Only their metadata changes.
 kube::Json PasswordSecret(const api::Cluster& cluster, const std::string& password);
-kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id);
+// `closed`: the cluster has a NetworkPolicy unless its spec says otherwise.
+kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id, bool closed);
+bool IsClosedByDefault(const kube::Json& identity);
+// The labels and annotations for an existing claim, password or identity.
+Desired KeptMetadata(const api::Cluster& cluster, const kube::Kind& kind, const kube::Json& object);
 
 }  // namespace kdb::resources

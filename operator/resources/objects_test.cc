@@ -6,9 +6,9 @@
 #include <map>
 #include <sstream>
 
+#include "operator/resources/names.h"
 #include "operator/resources/pods.h"
 #include "operator/resources/quantity.h"
-#include "operator/resources/settings.h"
 #include "operator/resources/yaml_test.h"
 #include "pkg/testing/golden.h"
 
@@ -23,6 +23,7 @@ Cluster Parse(const char* spec) {
   object["spec"] = Json::parse(spec);
   auto cluster = api::ParseCluster(object);
   EXPECT_TRUE(cluster.ok()) << cluster.status();
+  cluster->platform.operator_namespace = "kdb-system";
   return *cluster;
 }
 
@@ -32,7 +33,11 @@ const std::map<std::string, Cluster>& Clusters() {
          "image": "example/kdb:1", "imagePullPolicy": "Never",
          "meta": {"replicas": 1, "storage": {"size": "2Gi", "className": "fast"}},
          "shards": {"count": 2, "replicas": 5, "resources": {"limits": {"memory": "4Gi"}}},
-         "proxy": {"replicas": 4, "service": {"type": "LoadBalancer", "annotations": {"a/b": "c"}}},
+         "proxy": {"replicas": 4, "service": {"type": "LoadBalancer", "annotations": {"a/b": "c"},
+                   "nodePort": 30379, "loadBalancerSourceRanges": ["10.0.0.0/8"]}},
+         "commonLabels": {"cost": "shop"}, "commonAnnotations": {"owner": "z"},
+         "networkPolicy": {"allowFrom": [{"podSelector": {"matchLabels": {"app": "tools"}}}],
+                           "metricsFrom": [{"namespaceSelector": {}}]},
          "auth": {"disabled": true},
          "config": {"kv": {"memtable": "1MiB", "disk-full": 95}},
          "podTemplate": {"labels": {"team": "x", "app.kubernetes.io/name": "no"},
@@ -43,10 +48,10 @@ const std::map<std::string, Cluster>& Clusters() {
 }
 
 std::vector<Desired> Objects(const Cluster& cluster) {
-  std::vector<Desired> all;
-  for (const auto& part :
-       {SettingsObjects(cluster), ProxyObjects(cluster), ServerObjects(cluster, 0),
-        ServerObjects(cluster, 1), ServerObjects(cluster, 2)}) {
+  std::vector<Desired> all{NetworkPolicy(cluster), ConnectionSecret(cluster, "secret")};
+  for (const auto& part : {ProxyObjects(cluster), ServerObjects(cluster, 0, cluster.meta.replicas),
+                           ServerObjects(cluster, 1, cluster.shard.replicas),
+                           ServerObjects(cluster, 2, cluster.shard.replicas)}) {
     all.insert(all.end(), part.begin(), part.end());
   }
   return all;
@@ -77,21 +82,63 @@ TEST(ObjectsTest, AllOfThemBelongToTheCluster) {
   // These stay with the volumes.
   EXPECT_FALSE(
       PasswordSecret(Clusters().at("defaults"), "x")["metadata"].contains("ownerReferences"));
-  EXPECT_FALSE(Identity(Clusters().at("defaults"), "x")["metadata"].contains("ownerReferences"));
+  EXPECT_FALSE(
+      Identity(Clusters().at("defaults"), "x", true)["metadata"].contains("ownerReferences"));
 }
 
-TEST(SettingsTest, CachesFitIntoTheMemoryLimitWhateverItIs) {
-  for (const char* limit : {"256Mi", "512Mi", "4Gi", "64Gi", "1000M"}) {
+TEST(PodsTest, RequestsAndLimitsFollowEachOther) {
+  for (const auto& [given, wanted] : std::map<std::string, std::string>{
+           {R"({})", "100m 256Mi 512Mi"},
+           {R"({"limits": {"memory": "16Gi"}})", "100m 16Gi 16Gi"},
+           {R"({"limits": {"memory": "128Mi", "cpu": "50m"}})", "50m 128Mi 128Mi"},
+           {R"({"requests": {"memory": "4Gi"}})", "100m 4Gi 4Gi"},
+           {R"({"requests": {"memory": "64Mi", "cpu": "2"}})", "2 64Mi 512Mi"},
+           {R"({"requests": {"memory": "1Gi"}, "limits": {"memory": "2Gi"}})", "100m 1Gi 2Gi"}}) {
     Cluster cluster = Clusters().at("defaults");
-    cluster.shard.resources = {{"limits", {{"memory", limit}}}};
-    const Json settings = Settings(cluster, "shard");
-    uint64_t total = 0;
-    for (const auto& [key, value] : settings.items()) {
-      std::string text = value.get<std::string>();
-      text.pop_back();  // MiB: Mi
-      total += *ParseQuantity(text) * (key == "memtable" ? 2 : 1);
-    }
-    EXPECT_LT(total, *ParseQuantity(limit) * 6 / 10) << limit;
+    cluster.shard.resources = Json::parse(given);
+    const Json resources = ServerPods(cluster, 1)["spec"]["containers"][0]["resources"];
+    EXPECT_EQ(kube::TextAt(resources, "/requests/cpu") + " " +
+                  kube::TextAt(resources, "/requests/memory") + " " +
+                  kube::TextAt(resources, "/limits/memory"),
+              wanted);
+  }
+}
+
+TEST(PodsTest, AComponentsTemplateGoesOnTopOfTheCommonOne) {
+  const Cluster cluster = Parse(R"({"image": "i",
+      "podTemplate": {"labels": {"a": "all"}, "spec": {"priorityClassName": "low"}},
+      "shards": {"podTemplate": {"labels": {"a": "own"}, "spec": {"priorityClassName": "high"}}}})");
+  EXPECT_EQ(ServerPods(cluster, 1)["spec"]["priorityClassName"], "high");
+  EXPECT_EQ(kube::LabelOf(ServerPods(cluster, 1), "a"), "own");
+  EXPECT_EQ(ServerPods(cluster, 0)["spec"]["priorityClassName"], "low");
+  EXPECT_EQ(kube::LabelOf(ProxyPods(cluster), "a"), "all");
+}
+
+TEST(PodsTest, APlatformThatAssignsIdsGetsNone) {
+  Cluster cluster = Clusters().at("defaults");
+  cluster.platform.assigns_ids = true;
+  const Json context = ServerPods(cluster, 1)["spec"]["securityContext"];
+  for (const char* id : {"runAsUser", "runAsGroup", "fsGroup"}) EXPECT_FALSE(context.contains(id));
+  EXPECT_EQ(context["runAsNonRoot"], true);
+}
+
+TEST(PodsTest, TheChecksumIgnoresDefaultsAndOtherComponents) {
+  const std::string plain = PodChecksum(Parse(R"({"image": "i"})"), "shard");
+  EXPECT_EQ(PodChecksum(Parse(R"({"image": "i", "shards": {"count": 3, "resources": {"limits": {}}},
+                                  "config": {"kv": {}, "meta": {"tick": "1s"}}})"),
+                        "shard"),
+            plain);
+  EXPECT_NE(PodChecksum(Parse(R"({"image": "i", "config": {"kv": {"tick": "1s"}}})"), "shard"),
+            plain);
+}
+
+TEST(NamesTest, ReadsTheOrdinalOfItsOwnPodsOnly) {
+  const Cluster& cluster = Clusters().at("defaults");
+  EXPECT_EQ(OrdinalOf(cluster, 1, "my-shard-1-4"), 4);
+  EXPECT_EQ(OrdinalOf(cluster, 0, "my-meta-2.my-meta.shop.svc:8080"), 2);
+  for (const char* other : {"my-shard-11-4", "my-shard-1-4x", "my-shard-1-", "my-shard-1--1",
+                            "my-shard-1-4.my-shard-1.other.svc:8088"}) {
+    EXPECT_EQ(OrdinalOf(cluster, 1, other), std::nullopt) << other;
   }
 }
 

@@ -6,14 +6,22 @@
 #include <utility>
 
 #include "operator/resources/names.h"
-#include "operator/resources/settings.h"
+#include "operator/resources/quantity.h"
+#include "pkg/base/crc32c.h"
 
 namespace kdb::resources {
 namespace {
 
 using kube::Json;
 
+// Raise it with every change of the templates below, or the new operator restarts all pods.
+constexpr int kStyle = 2;
+
 constexpr int kUser = 65532;
+constexpr char kDefaultMemoryRequest[] = "256Mi";
+constexpr char kDefaultMemoryLimit[] = "512Mi";
+constexpr char kSettingsAnnotation[] = "kdb.eraft.io/settings";
+constexpr char kSettingsFile[] = "settings.yaml";
 constexpr char kSettingsDir[] = "/etc/eraftkdb";
 constexpr char kPasswordDir[] = "/etc/eraftkdb-auth";
 // A server that replays a long log is started, not stuck.
@@ -28,11 +36,30 @@ Json Probe(const char* path, int period_seconds, int failures) {
 
 Json Port(const char* name, int port) { return {{"name", name}, {"containerPort", port}}; }
 
-// What the container may use where the user says nothing: a limit of memory, since the caches
-// follow from it, and no limit of processors.
+// The parts of the spec that belong to one component.
+struct Component {
+  const Json& resources;
+  const Json& settings;
+  const api::PodTemplate& pods;
+};
+
+Component ComponentNamed(const api::Cluster& cluster, const std::string& name) {
+  if (name == "proxy") return {cluster.proxy.resources, cluster.proxy_config, cluster.proxy.pods};
+  if (name == "shard") return {cluster.shard.resources, cluster.kv_config, cluster.shard.pods};
+  return {cluster.meta.resources, cluster.meta_config, cluster.meta.pods};
+}
+
+// A missing request follows the limit. Memory always has a limit, because the servers size their
+// caches by it: a missing one follows the request, but is never below the default.
 Json Resources(const Json& users) {
-  Json resources{{"requests", {{"cpu", "100m"}, {"memory", "256Mi"}}},
-                 {"limits", {{"memory", kDefaultMemory}}}};
+  Json resources{{"requests", {{"cpu", "100m"}, {"memory", kDefaultMemoryRequest}}},
+                 {"limits", {{"memory", kDefaultMemoryLimit}}}};
+  const Json& request = kube::PartAt(users, "/requests/memory");
+  if (BytesOf(request) > ParseQuantity(kDefaultMemoryLimit))
+    resources["limits"]["memory"] = request;
+  for (const auto& [name, limit] : kube::PartAt(users, "/limits").items()) {
+    resources["requests"][name] = limit;
+  }
   resources.merge_patch(users);
   return resources;
 }
@@ -49,7 +76,9 @@ Json Container(const api::Cluster& cluster, const std::string& name, const std::
       {"args", std::move(args)},
       {"env",
        {{{"name", "POD_NAME"}, {"valueFrom", {{"fieldRef", {{"fieldPath", "metadata.name"}}}}}},
-        {{"name", "KDB_META"}, {"value", MetaSeed(cluster)}}}},
+        {{"name", "KDB_META"}, {"value", MetaSeed(cluster)}},
+        {{"name", "KDB_ADMIN"},
+         {"value", fmt::format("{}.{}.svc:{}", ProxiesName(cluster), cluster.ns, kAdminPort)}}}},
       {"resources", Resources(resources)},
       {"securityContext",
        {{"allowPrivilegeEscalation", false},
@@ -65,14 +94,17 @@ Json Container(const api::Cluster& cluster, const std::string& name, const std::
   return container;
 }
 
-// Evenly over the nodes that may run them. One node alone takes all: the condition FaultTolerant
-// says what that means.
-Json Spread(const Json& selector) {
-  return {{{"maxSkew", 1},
-           {"topologyKey", "kubernetes.io/hostname"},
-           {"whenUnsatisfiable", "DoNotSchedule"},
-           {"nodeTaintsPolicy", "Honor"},
-           {"labelSelector", {{"matchLabels", selector}}}}};
+// Prefers other nodes and other zones. A hard rule would strand a pod whose volume is local to a
+// node, and the scheduler ignores a soft spread constraint on nodes that have no zone.
+Json Apart(const Json& selector, bool per_revision) {
+  Json preferences = Json::array();
+  for (const char* key : {"kubernetes.io/hostname", kZoneLabel}) {
+    Json term{{"topologyKey", key}, {"labelSelector", {{"matchLabels", selector}}}};
+    // Old proxies are about to go: they must not push the new ones together.
+    if (per_revision) term["matchLabelKeys"] = Json::array({"pod-template-hash"});
+    preferences.push_back({{"weight", 100}, {"podAffinityTerm", std::move(term)}});
+  }
+  return {{"preferredDuringSchedulingIgnoredDuringExecution", std::move(preferences)}};
 }
 
 // INCRBYFLOAT's results depend on the processor's architecture: a group has one.
@@ -83,28 +115,56 @@ Json OneArchitecture(const Json& selector) {
                {"labelSelector", {{"matchLabels", selector}}}}}}}}};
 }
 
-// Its settings are part of the template: when they change, so does the pod.
-Json Template(const api::Cluster& cluster, const std::string& component, uint64_t gid, Json spec) {
-  Json labels = cluster.pod_labels;
-  labels.update(Labels(cluster, component, gid));
-  Json annotations = cluster.pod_annotations;
-  annotations["kdb.eraft.io/settings"] = SettingsChecksum(cluster, component);
-  spec["automountServiceAccountToken"] = false;
-  spec["enableServiceLinks"] = false;
-  spec["securityContext"] = {{"runAsNonRoot", true},
-                             {"runAsUser", kUser},
-                             {"runAsGroup", kUser},
-                             {"fsGroup", kUser},
-                             {"fsGroupChangePolicy", "OnRootMismatch"},
-                             {"seccompProfile", {{"type", "RuntimeDefault"}}}};
-  spec["topologySpreadConstraints"] = Spread(Selector(cluster, component, gid));
-  Overlay(cluster.pod_spec, &spec);
-  return {{"metadata", {{"labels", labels}, {"annotations", annotations}}},
-          {"spec", std::move(spec)}};
+Json SecurityContext(const api::Platform& platform) {
+  Json context{{"runAsNonRoot", true},
+               {"fsGroupChangePolicy", "OnRootMismatch"},
+               {"seccompProfile", {{"type", "RuntimeDefault"}}}};
+  if (!platform.assigns_ids) {
+    context.update({{"runAsUser", kUser}, {"runAsGroup", kUser}, {"fsGroup", kUser}});
+  }
+  return context;
 }
 
-Json SettingsVolume(const std::string& config_map) {
-  return {{"name", "settings"}, {"configMap", {{"name", config_map}}}};
+std::string SettingsText(const Json& settings) {
+  std::string text;
+  for (const auto& [key, value] : settings.items()) {
+    text += fmt::format("{}: {}\n", key, value.dump());
+  }
+  return text;
+}
+
+// A pod carries its settings in an annotation, so an old pod never reads new ones.
+Json SettingsVolume() {
+  const Json field{{"fieldPath", fmt::format("metadata.annotations['{}']", kSettingsAnnotation)}};
+  const Json file{{"path", kSettingsFile}, {"fieldRef", field}};
+  return {{"name", "settings"}, {"downwardAPI", {{"items", Json::array({file})}}}};
+}
+
+Json PasswordVolume(const api::Cluster& cluster) {
+  const Json file{{"key", cluster.auth_key}, {"path", "password"}};
+  return {{"name", "password"},
+          {"secret", {{"secretName", cluster.PasswordSecret()}, {"items", Json::array({file})}}}};
+}
+
+Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid, Json spec) {
+  const Component component = ComponentNamed(cluster, name);
+  spec["automountServiceAccountToken"] = false;
+  spec["enableServiceLinks"] = false;
+  spec["securityContext"] = SecurityContext(cluster.platform);
+  spec["affinity"]["podAntiAffinity"] = Apart(Selector(cluster, name, gid), name == "proxy");
+  Json labels = cluster.common_labels;
+  Json annotations = cluster.common_annotations;
+  for (const api::PodTemplate* users : {&cluster.pods, &component.pods}) {
+    labels.update(users->labels);
+    annotations.update(users->annotations);
+    Overlay(users->spec, &spec);
+  }
+  labels.update(Selector(cluster, name, gid));
+  labels[kManagerLabel] = kOperator;
+  annotations[kSettingsAnnotation] = SettingsText(component.settings);
+  annotations[kStampAnnotation] = TemplateStamp(cluster, name);
+  return {{"metadata", {{"labels", labels}, {"annotations", annotations}}},
+          {"spec", std::move(spec)}};
 }
 
 }  // namespace
@@ -114,21 +174,21 @@ Json ServerPods(const api::Cluster& cluster, uint64_t gid) {
   const int port = meta ? kMetaPort : kKvPort;
   Json args{"--data-dir=/data/kdb", fmt::format("--listen=:{}", port)};
   if (!meta) args.push_back("--meta=" + MetaSeed(cluster));
-  Json container = Container(cluster, meta ? "meta" : "kv", meta ? "kdb-meta" : "kdb-kv",
-                             std::move(args), (meta ? cluster.meta : cluster.shard).resources);
+  Json container = Container(cluster, ContainerName(gid), meta ? "kdb-meta" : "kdb-kv",
+                             std::move(args), cluster.ServersOf(gid).resources);
   container["ports"] = {Port("grpc", port), Port("admin", kAdminPort)};
   container["volumeMounts"].push_back({{"name", "data"}, {"mountPath", "/data"}});
-  const std::string component = meta ? "meta" : "shard";
+  const std::string component = ComponentOf(gid);
   Json spec{{"containers", {std::move(container)}},
             {"terminationGracePeriodSeconds", 60},
-            {"volumes", {SettingsVolume(cluster.name + "-" + component)}}};
+            {"volumes", Json::array({SettingsVolume()})}};
   if (!meta) spec["affinity"] = OneArchitecture(Selector(cluster, component, gid));
   return Template(cluster, component, gid, std::move(spec));
 }
 
 Json ProxyPods(const api::Cluster& cluster) {
   Json args{fmt::format("--listen=:{}", kRedisPort), fmt::format("--kv-listen=:{}", kKvApiPort),
-            "--meta=" + MetaSeed(cluster)};
+            "--meta=" + MetaSeed(cluster), "--kv=" + KvSeed(cluster)};
   if (cluster.auth) args.push_back(fmt::format("--password-file={}/password", kPasswordDir));
   Json container =
       Container(cluster, "proxy", "kdb-proxy", std::move(args), cluster.proxy.resources);
@@ -136,17 +196,41 @@ Json ProxyPods(const api::Cluster& cluster) {
                         Port("admin", kAdminPort)};
   // A proxy that is told to end takes no more connections at once: Services hear of it before.
   container["lifecycle"] = {{"preStop", {{"sleep", {{"seconds", 5}}}}}};
-  Json volumes = Json::array({SettingsVolume(ProxyName(cluster))});
+  Json volumes = Json::array({SettingsVolume()});
   if (cluster.auth) {
     container["volumeMounts"].push_back(
         {{"name", "password"}, {"mountPath", kPasswordDir}, {"readOnly", true}});
-    volumes.push_back(
-        {{"name", "password"}, {"secret", {{"secretName", cluster.PasswordSecret()}}}});
+    volumes.push_back(PasswordVolume(cluster));
   }
   Json spec{{"containers", {std::move(container)}},
             {"terminationGracePeriodSeconds", 30},
             {"volumes", std::move(volumes)}};
   return Template(cluster, "proxy", 0, std::move(spec));
+}
+
+std::string PodChecksum(const api::Cluster& cluster, const std::string& component) {
+  const Component own = ComponentNamed(cluster, component);
+  Json fields{{"image", cluster.image}, {"pull", cluster.pull_policy}};
+  const auto add = [&](const std::string& name, const Json& value) {
+    if (!value.empty()) fields[name] = value;
+  };
+  for (const auto& [name, amounts] : own.resources.items()) add("resources." + name, amounts);
+  add("settings", own.settings);
+  add("commonLabels", cluster.common_labels);
+  add("commonAnnotations", cluster.common_annotations);
+  for (const auto& [name, pods] : {std::pair("all", &cluster.pods), std::pair("own", &own.pods)}) {
+    add(fmt::format("{}.labels", name), pods->labels);
+    add(fmt::format("{}.annotations", name), pods->annotations);
+    add(fmt::format("{}.spec", name), pods->spec);
+  }
+  if (component == "proxy" && cluster.auth) {
+    add("password", cluster.PasswordSecret() + "/" + cluster.auth_key);
+  }
+  return fmt::format("{:08x}", Crc32c(fields.dump()));
+}
+
+std::string TemplateStamp(const api::Cluster& cluster, const std::string& component) {
+  return fmt::format("{}-{}", kStyle, PodChecksum(cluster, component));
 }
 
 void Overlay(const Json& overlay, Json* pod) {

@@ -8,9 +8,18 @@
 
 namespace kdb::resources {
 
+// The annotation of pods, StatefulSets and the Deployment that has a template's stamp.
+inline constexpr char kStampAnnotation[] = "kdb.eraft.io/template";
+
 // Pod templates. gid 0: meta.
 kube::Json ServerPods(const api::Cluster& cluster, uint64_t gid);
 kube::Json ProxyPods(const api::Cluster& cluster);
+
+// A checksum of the fields of the spec that shape a component's pods (meta, shard or proxy). It
+// must stay the same in all releases, so a field that is not set must not count.
+std::string PodChecksum(const api::Cluster& cluster, const std::string& component);
+// "STYLE-CHECKSUM". The style is a number that rises when a release shapes pods in a new way.
+std::string TemplateStamp(const api::Cluster& cluster, const std::string& component);
 
 // `pod` with the fields of `overlay` over its own. Containers and volumes are merged by their
 // names; other lists are replaced.

@@ -22,4 +22,8 @@ std::optional<uint64_t> ParseQuantity(const std::string& text) {
   return static_cast<uint64_t>(std::ceil(bytes));
 }
 
+std::optional<uint64_t> BytesOf(const kube::Json& quantity) {
+  return ParseQuantity(quantity.is_string() ? quantity.get<std::string>() : quantity.dump());
+}
+
 }  // namespace kdb::resources

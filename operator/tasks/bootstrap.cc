@@ -3,23 +3,34 @@
 // none.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
+#include "operator/tasks/network.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
 namespace {
 
-// Before anything builds on the cluster: what was recorded is never founded again.
+kube::Object IdentityOf(const Scope& scope) {
+  return scope.store.Get(kube::kConfigMap, scope.cluster.ns,
+                         resources::IdentityName(scope.cluster));
+}
+
+// Runs before anything builds on the cluster: a recorded cluster is never founded again.
 Outcome Record(Scope& scope, const std::string& id) {
   scope.cluster_id = id;
-  absl::Status status =
-      scope.api.Create(kube::kConfigMap, resources::Identity(scope.cluster, id)).status();
-  if (status.ok() || absl::IsAlreadyExists(status)) return Done();
-  return Retry("Creating", status);
+  const resources::Desired identity{
+      kube::kConfigMap, resources::Identity(scope.cluster, id, IsClosedByDefault(scope))};
+  const absl::Status status = scope.api.Create(identity.kind, identity.object).status();
+  if (absl::IsAlreadyExists(status)) {
+    return CheckName(scope, identity.kind, kube::NameOf(identity.object));
+  }
+  return status.ok() ? Done() : Refused(identity, status);
 }
 
 Outcome Foreign(const Server& server, const std::string& cluster_id) {
@@ -32,14 +43,40 @@ Outcome Foreign(const Server& server, const std::string& cluster_id) {
                           server.pod));
 }
 
-Outcome MetaLost(const Scope& scope) {
-  const std::string meta = resources::ServersName(scope.cluster, 0);
-  return Fail("MetaLost",
-              fmt::format("all volumes of {0} are empty, but this was cluster {1}: restore most of "
-                          "them from one backup. The data in the shard groups is still there, and "
-                          "running proxies serve it: do not restart them. To start over with an "
-                          "empty database, delete this KDBCluster with deletionPolicy: Delete",
-                          meta, scope.cluster_id));
+Outcome MetaLost(const Scope& scope, bool shards_are_empty) {
+  const std::string lost =
+      fmt::format("all volumes of {} are empty, but the ConfigMap {} says that this is cluster {}",
+                  resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
+                  scope.cluster_id);
+  return Fail(
+      "MetaLost",
+      fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
+                  "and all its claims, and create it again",
+                  lost,
+                  shards_are_empty
+                      ? "The shard groups have no data either: restore all volumes from one backup"
+                      : "The shard groups' volumes are still there: restore most of meta's from "
+                        "one backup"));
+}
+
+// A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.
+Outcome OnEmptyMeta(Scope& scope) {
+  const auto claims = scope.store.Of(kube::kVolumeClaim, scope.cluster.ns, scope.cluster.name);
+  const auto shard_claims = std::count_if(claims.begin(), claims.end(), [](const kube::Object& c) {
+    return GroupOfObject(*c) != 0 && !kube::IsDeleting(*c);
+  });
+  const kube::Object identity = IdentityOf(scope);
+  if (shard_claims == 0 && identity != nullptr && scope.cluster.cluster_id.empty()) {
+    const absl::Status status = DeleteObject(scope, kube::kConfigMap, *identity);
+    if (!status.ok()) return ApiError(status);
+    return Wait("Creating",
+                fmt::format("the volumes of cluster {} are gone; this is a new database",
+                            scope.cluster_id));
+  }
+  const auto empty = std::count_if(scope.servers.begin(), scope.servers.end(), [](const Server& s) {
+    return s.gid != 0 && s.status && s.status->cluster_id().empty();
+  });
+  return MetaLost(scope, empty >= shard_claims);
 }
 
 // An earlier cluster that was scaled may have left volumes under ids that no server starts on now.
@@ -87,14 +124,14 @@ Outcome Bootstrap(Scope& scope) {
     ++members;
   }
   const bool recorded = !scope.cluster_id.empty();
-  if (members > 0 && recorded) return Done();
+  if (members > 0 && recorded) return IdentityOf(scope) == nullptr ? Record(scope, id) : Done();
   // Volumes that were kept, or the operator ended before it could record the id.
   if (members > group.size() / 2) return Record(scope, id);
   if (members == 0 && !recorded) return Found(scope);
   if (answers < group.size()) {
     return Wait("WaitingForPods", "some meta servers do not answer yet");
   }
-  if (recorded) return MetaLost(scope);
+  if (recorded) return OnEmptyMeta(scope);
   // Founding has not reached most of them: the same call goes on with it.
   absl::StatusOr<std::string> founded =
       scope.database.Bootstrap(resources::Addresses(scope.cluster, 0));

@@ -34,6 +34,7 @@ class Database {
   virtual absl::Status Add(uint64_t gid, const std::string& address) = 0;
   // The same, in the place of another.
   virtual absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) = 0;
+  virtual absl::Status Remove(uint64_t gid, uint64_t member) = 0;
   // The member leads only while no other can.
   virtual absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds ttl) = 0;
   virtual absl::Status TransferLeader(uint64_t gid, uint64_t member) = 0;

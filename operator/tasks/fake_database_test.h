@@ -26,6 +26,7 @@ struct FakeServers {
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
   uint32_t meta_level = 2;
+  uint64_t last_member = 10;  // the id of the member that was added last, in any group
   metapb::ListCrossSlotReply cross_slot;
   std::map<uint64_t, metapb::GroupUsage> usage;
   metapb::MoveProgress progress;  // of every move
@@ -49,7 +50,8 @@ struct FakeServers {
   }
   void SetLeader(uint64_t gid, uint64_t member) {
     for (auto& [address, server] : servers) {
-      if (server.gid() != gid || server.member_id() == 0) continue;
+      if (server.gid() != gid || server.member_id() == 0 || server.role() == "quarantined")
+        continue;
       server.set_role(server.member_id() == member ? "leader" : "follower");
     }
   }
@@ -77,6 +79,34 @@ struct FakeServers {
       }
     }
     if (gid != 0) SetUsage(gid, 1000, 1'000'000);
+  }
+  catalog::Group& GroupOf(uint64_t gid) {
+    for (catalog::Group& group : *catalog.mutable_groups()) {
+      if (group.gid() == gid) return group;
+    }
+    return *catalog.mutable_meta();
+  }
+  // Removes a member, adds the server at an address, or both. The change is complete at once.
+  void ChangeMembers(uint64_t gid, uint64_t removed, const std::string& added) {
+    auto& members = *GroupOf(gid).mutable_members();
+    members.erase(std::remove_if(members.begin(), members.end(),
+                                 [&](const auto& member) { return member.id() == removed; }),
+                  members.end());
+    if (!added.empty()) {
+      catalog::Member& member = *members.Add();
+      member.set_id(++last_member);
+      member.set_address(added);
+      member.set_uuid(servers.at(added).uuid());
+      Accept(gid, member);
+    }
+    bool led = false;
+    for (auto& [address, server] : servers) {
+      if (server.gid() != gid || server.member_id() == 0) continue;
+      led |= server.role() == "leader" && server.member_id() != removed;
+      server.clear_progress();
+      for (const catalog::Member& member : members) server.add_progress()->set_id(member.id());
+    }
+    if (!led) SetLeader(gid, members.Get(0).id());
   }
   void Accept(uint64_t gid, const catalog::Member& member) {
     shardpb::StatusReply& server = servers.at(member.address());
@@ -132,14 +162,24 @@ class FakeDatabase final : public Database {
     return absl::OkStatus();
   }
   absl::Status Add(uint64_t gid, const std::string& address) override {
-    return servers_.Note(fmt::format("add {} {}", gid, address));
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("add {} {}", gid, address)));
+    servers_.ChangeMembers(gid, 0, address);
+    return absl::OkStatus();
   }
   absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) override {
-    return servers_.Note(fmt::format("replace {} {} {}", gid, member, address));
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("replace {} {} {}", gid, member, address)));
+    servers_.ChangeMembers(gid, member, address);
+    return absl::OkStatus();
+  }
+  absl::Status Remove(uint64_t gid, uint64_t member) override {
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("remove {} {}", gid, member)));
+    servers_.ChangeMembers(gid, member, "");
+    return absl::OkStatus();
   }
   absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds) override {
     KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("cordon {} {}", gid, member)));
-    servers_.SetLeader(gid, member == 1 ? 2 : 1);
+    const auto& members = servers_.GroupOf(gid).members();
+    servers_.SetLeader(gid, members.Get(members.Get(0).id() == member ? 1 : 0).id());
     return absl::OkStatus();
   }
   absl::Status TransferLeader(uint64_t gid, uint64_t member) override {

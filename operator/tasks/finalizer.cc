@@ -13,7 +13,10 @@ namespace {
 using kube::Json;
 
 absl::Status SetFinalizers(Scope& scope, const std::vector<std::string>& finalizers) {
-  const Json patch{{"metadata", {{"finalizers", finalizers}}}};
+  // The version keeps the patch from undoing what others have done to the list.
+  const Json patch{
+      {"metadata",
+       {{"finalizers", finalizers}, {"resourceVersion", scope.cluster.resource_version}}}};
   return scope.api.Patch(kube::kCluster, scope.cluster.ns, scope.cluster.name, patch).status();
 }
 
@@ -22,6 +25,20 @@ absl::Status DeleteAll(Scope& scope, const kube::Kind& kind) {
     KDB_RETURN_IF_ERROR(DeleteObject(scope, kind, *object));
   }
   return absl::OkStatus();
+}
+
+// `kubectl delete --cascade=orphan` sets a finalizer, which Kubernetes removes once the objects
+// have lost their owner. The store may not show that yet.
+absl::StatusOr<bool> IsOrphaning(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  if (std::count(cluster.finalizers.begin(), cluster.finalizers.end(), "orphan") > 0) return true;
+  for (const kube::Kind& kind : {kube::kStatefulSet, kube::kService}) {
+    const auto live = scope.api.Get(kind, cluster.ns, resources::ServersName(cluster, 0));
+    if (absl::IsNotFound(live.status())) continue;
+    KDB_RETURN_IF_ERROR(live.status());
+    return !IsOwned(cluster, *live) && !kube::IsDeleting(*live);
+  }
+  return false;
 }
 
 // Servers first: while one runs, its volume stays, and while there is a StatefulSet, it makes new
@@ -46,14 +63,22 @@ Outcome KeepFinalizer(Scope& scope) {
   std::vector<std::string> finalizers = cluster.finalizers;
   const auto ours = std::find(finalizers.begin(), finalizers.end(), api::kFinalizer);
   if (!cluster.deleting) {
-    if (ours != finalizers.end()) return Done();
-    finalizers.emplace_back(api::kFinalizer);
+    // Retain leaves nothing to do, and a finalizer would hold a deletion while no operator runs.
+    if ((ours != finalizers.end()) == cluster.delete_data) return Done();
+    if (cluster.delete_data) {
+      finalizers.emplace_back(api::kFinalizer);
+    } else {
+      finalizers.erase(ours);
+    }
     absl::Status status = SetFinalizers(scope, finalizers);
-    return status.ok() ? Done() : Retry("Creating", status);
+    // After a conflict, the newer object starts another pass.
+    return status.ok() || absl::IsAborted(status) ? Done() : ApiError(status);
   }
   if (ours == finalizers.end()) return Wait("Deleting", "others still have finalizers on it");
   if (cluster.delete_data) {
-    if (Outcome outcome = DeleteData(scope); !outcome.done()) return outcome;
+    const absl::StatusOr<bool> orphaning = IsOrphaning(scope);
+    if (!orphaning.ok()) return Retry("Deleting", orphaning.status());
+    if (Outcome outcome = *orphaning ? Done() : DeleteData(scope); !outcome.done()) return outcome;
   }
   finalizers.erase(ours);
   absl::Status status = SetFinalizers(scope, finalizers);

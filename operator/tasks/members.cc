@@ -2,11 +2,18 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
+#include "operator/resources/names.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
 namespace {
+
+bool IsSurplus(const Scope& scope, const Server& server) {
+  return server.ordinal >= scope.cluster.ServersOf(server.gid).replicas;
+}
 
 // Its address answers from an empty directory, which nobody has as a member yet.
 bool LostItsVolume(const Scope& scope, const catalog::Group& group, const catalog::Member& member) {
@@ -15,6 +22,7 @@ bool LostItsVolume(const Scope& scope, const catalog::Group& group, const catalo
       !server->status->cluster_id().empty()) {
     return false;
   }
+  if (IsSurplus(scope, *server)) return false;
   const auto& members = group.members();
   return std::none_of(members.begin(), members.end(), [&](const catalog::Member& other) {
     return other.uuid() == server->status->uuid();
@@ -23,19 +31,42 @@ bool LostItsVolume(const Scope& scope, const catalog::Group& group, const catalo
 
 // More replicas are wanted than there were.
 Outcome AddMissing(Scope& scope, const catalog::Group& group) {
-  const auto& members = group.members();
   for (const Server* server : scope.Group(group.gid())) {
-    const bool known = std::any_of(members.begin(), members.end(), [&](const auto& member) {
-      return member.address() == server->address;
-    });
-    if (known) continue;
+    if (scope.IsMember(*server) || IsSurplus(scope, *server)) continue;
     Outcome wait =
-        Wait("MembersUnavailable", fmt::format("{} becomes a member of its group", server->pod));
-    if (!server->status) return wait;
+        Wait("ChangingMembers", fmt::format("{} becomes a member of its group", server->pod));
+    // A server with an id has been added, or RepairMembers gives it an empty volume.
+    if (!server->status || server->status->cluster_id() == scope.cluster_id) return wait;
     absl::Status status = scope.database.Add(group.gid(), server->address);
-    return status.ok() ? wait : Retry("MembersUnavailable", status);
+    return status.ok() ? wait : Retry("ChangingMembers", status);
   }
   return Done();
+}
+
+// Members that do not work go first. One that works goes only while all that stay are well.
+Outcome RemoveSurplus(Scope& scope, const catalog::Group& group) {
+  const Server* leaving = nullptr;
+  const Server* unwell = nullptr;
+  uint64_t id = 0;
+  for (const catalog::Member& member : group.members()) {
+    const Server* server = scope.At(member.address());
+    if (server == nullptr) continue;
+    const auto rank = [&](const Server* s) { return std::pair(!scope.Votes(*s), s->ordinal); };
+    if (!IsSurplus(scope, *server)) {
+      if (!scope.IsWell(*server)) unwell = server;
+    } else if (leaving == nullptr || rank(server) >= rank(leaving)) {
+      leaving = server;
+      id = member.id();
+    }
+  }
+  if (leaving == nullptr) return Done();
+  if (unwell != nullptr && scope.Votes(*leaving)) {
+    return Wait("ChangingMembers",
+                fmt::format("{} leaves its group when {} is ready", leaving->pod, unwell->pod));
+  }
+  const absl::Status status = scope.database.Remove(group.gid(), id);
+  if (!status.ok() && !absl::IsNotFound(status)) return Retry("ChangingMembers", status);
+  return Wait("ChangingMembers", fmt::format("{} leaves its group", leaving->pod));
 }
 
 Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
@@ -57,8 +88,32 @@ Outcome KeepMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
     if (!HasJoined(*group)) continue;
-    const Outcome replaced = ReplaceLost(scope, *group);
-    KeepWorse(replaced.done() ? AddMissing(scope, *group) : replaced, &worst);
+    Outcome outcome = ReplaceLost(scope, *group);
+    if (outcome.done()) outcome = RemoveSurplus(scope, *group);
+    if (outcome.done()) outcome = AddMissing(scope, *group);
+    KeepWorse(outcome, &worst);
+  }
+  return worst;
+}
+
+// The pod must be gone, and the StatefulSet too small to make it again.
+Outcome DeleteSurplusClaims(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  Outcome worst;
+  for (const kube::Object& claim : scope.store.Of(kube::kVolumeClaim, cluster.ns, cluster.name)) {
+    const uint64_t gid = GroupOfObject(*claim);
+    const std::string name = kube::NameOf(*claim);
+    const std::string pod = name.substr(name.find('-') + 1);
+    const std::optional<int> ordinal = resources::OrdinalOf(cluster, gid, pod);
+    if (!ordinal || name != resources::ClaimName(pod) || *ordinal < scope.Replicas(gid)) continue;
+    if (!scope.IsCore(gid) || !scope.MembersAreCertain(gid)) continue;
+    KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod)),
+              &worst);
+    const kube::Object set =
+        Observed(scope, kube::kStatefulSet, resources::ServersName(cluster, gid));
+    if (set == nullptr || scope.store.Get(kube::kPod, cluster.ns, pod) != nullptr) continue;
+    if (absl::Status s = DeleteObject(scope, kube::kVolumeClaim, *claim); !s.ok())
+      return ApiError(s);
   }
   return worst;
 }

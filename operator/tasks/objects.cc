@@ -8,28 +8,15 @@
 #include <string>
 
 #include "operator/resources/names.h"
-#include "operator/resources/quantity.h"
+#include "operator/resources/pods.h"
+#include "operator/tasks/pods.h"
+#include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
-#include "pkg/base/random.h"
-#include "pkg/base/status.h"
 
 namespace kdb::tasks {
 namespace {
 
 using kube::Json;
-
-constexpr size_t kPasswordLength = 24;
-
-// The operating system's randomness for every character.
-std::string NewPassword() {
-  constexpr std::string_view kCharacters =
-      "abcdefghijkmnopqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
-  std::string password;
-  while (password.size() < kPasswordLength) {
-    password += kCharacters[Random(SystemSeed()).Uniform(kCharacters.size())];
-  }
-  return password;
-}
 
 std::string MemoryKey(const kube::Kind& kind, const std::string& name) {
   return fmt::format("{}/{}", kind.plural, name);
@@ -53,28 +40,28 @@ bool IsUnchanged(const Scope& scope, const resources::Desired& desired, const st
          applied->second.hash == hash && VersionOf(*present) <= applied->second.version;
 }
 
-// A StatefulSet's claim templates cannot change: GrowVolumes takes care of sizes.
-void KeepClaimTemplates(const Scope& scope, resources::Desired* desired) {
-  if (!(desired->kind == kube::kStatefulSet)) return;
-  const kube::Object present =
-      scope.store.Get(desired->kind, scope.cluster.ns, kube::NameOf(desired->object));
-  constexpr char kSize[] = "/spec/volumeClaimTemplates/0/spec/resources/requests/storage";
-  if (present == nullptr || kube::TextAt(*present, kSize).empty()) return;
-  desired->object[Json::json_pointer(kSize)] = kube::TextAt(*present, kSize);
-}
-
-Outcome Refused(const resources::Desired& desired, const absl::Status& error) {
-  const std::string message = fmt::format(
-      "{} {}: {}", desired.kind.name, kube::NameOf(desired.object), std::string(error.message()));
-  if (absl::IsInvalidArgument(error)) return Fail("ObjectRefused", message);
-  if (absl::IsPermissionDenied(error)) {
-    return Fail(message.find("quota") != message.npos ? "QuotaExceeded" : "ObjectRefused", message);
+// A StatefulSet's claim templates cannot change: GrowVolumes and TidyObjects change the claims.
+void KeepClaimTemplates(const Json& present, Json* desired) {
+  for (const char* field : {"/spec/volumeClaimTemplates/0/spec/resources/requests/storage",
+                            "/spec/volumeClaimTemplates/0/metadata"}) {
+    const Json& value = kube::PartAt(present, field);
+    if (!value.is_null()) (*desired)[Json::json_pointer(field)] = value;
   }
-  return Retry("Creating", error);
 }
 
-Outcome ApplyOne(Scope& scope, resources::Desired desired) {
-  KeepClaimTemplates(scope, &desired);
+void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {
+  if (desired->kind == kube::kStatefulSet) {
+    KeepClaimTemplates(present, &desired->object);
+  } else if (desired->kind != kube::kDeployment) {
+    return;
+  }
+  if (const auto stamp = StampOfKeptTemplate(scope, present)) {
+    desired->object["spec"]["template"] = kube::PartAt(present, "/spec/template");
+    desired->object["metadata"]["annotations"][resources::kStampAnnotation] = *stamp;
+  }
+}
+
+Outcome Write(Scope& scope, const resources::Desired& desired) {
   const std::string key = MemoryKey(desired.kind, kube::NameOf(desired.object));
   const uint64_t hash = std::hash<std::string>()(desired.object.dump());
   if (IsUnchanged(scope, desired, key, hash)) return Done();
@@ -84,52 +71,39 @@ Outcome ApplyOne(Scope& scope, resources::Desired desired) {
   return Done();
 }
 
-// It must have the key that proxies read.
-Outcome CheckUsersSecret(Scope& scope) {
-  const std::string& name = scope.cluster.auth_secret;
-  absl::StatusOr<Json> secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
-  if (!secret.ok() && !absl::IsNotFound(secret.status())) return Retry("Creating", secret.status());
-  if (secret.ok() && secret->contains(Json::json_pointer("/data/password"))) return Done();
-  return Fail(
-      "SecretMissing",
-      fmt::format("spec.auth.secretName: {}; create it, for example by: kubectl -n {} create "
-                  "secret generic {} --from-literal=password=...",
-                  secret.ok() ? fmt::format("Secret {} has no key \"password\"", name)
-                              : fmt::format("there is no Secret {}", name),
-                  scope.cluster.ns, name));
+// A deletion may have orphaned the object since this pass began. It must stay so.
+Outcome CheckClusterStays(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  const absl::StatusOr<Json> live = scope.api.Get(kube::kCluster, cluster.ns, cluster.name);
+  if (!live.ok() && !absl::IsNotFound(live.status())) return ApiError(live.status());
+  if (live.ok() && kube::UidOf(*live) == cluster.uid && !kube::IsDeleting(*live)) return Done();
+  return Wait("Deleting", "the KDBCluster was deleted");
 }
 
-Outcome EnsurePassword(Scope& scope) {
-  const api::Cluster& cluster = scope.cluster;
-  if (!cluster.auth) return Done();
-  if (!cluster.auth_secret.empty()) return CheckUsersSecret(scope);
-  const std::string key = MemoryKey(kube::kSecret, cluster.PasswordSecret());
-  if (scope.store.Get(kube::kSecret, cluster.ns, cluster.PasswordSecret()) != nullptr ||
-      scope.memory.applied.contains(key)) {
-    return Done();
+Outcome ApplyOne(Scope& scope, resources::Desired desired) {
+  const std::string name = kube::NameOf(desired.object);
+  const kube::Object present = scope.store.Get(desired.kind, scope.cluster.ns, name);
+  if (present == nullptr || !IsOwned(scope.cluster, *present)) {
+    if (Outcome outcome = CheckName(scope, desired.kind, name); !outcome.done()) return outcome;
   }
-  absl::Status status =
-      scope.api.Create(kube::kSecret, resources::PasswordSecret(cluster, NewPassword())).status();
-  if (!status.ok() && !absl::IsAlreadyExists(status)) return Retry("Creating", status);
-  scope.memory.applied[key] = {};
-  return Done();
+  if (present == nullptr) return Write(scope, desired);
+  if (kube::IsDeleting(*present)) {
+    return Wait("Creating",
+                fmt::format("waiting for the old {} {} to go", desired.kind.name, name));
+  }
+  if (!IsOwned(scope.cluster, *present)) {
+    if (Outcome outcome = CheckClusterStays(scope); !outcome.done()) return outcome;
+  }
+  KeepPresentParts(scope, *present, &desired);
+  return Write(scope, desired);
 }
 
-Outcome GrowVolume(Scope& scope, const Json& claim) {
-  const api::Cluster& cluster = scope.cluster;
-  const std::string& wanted =
-      (GroupOfObject(claim) == 0 ? cluster.meta : cluster.shard).storage_size;
-  const auto size =
-      resources::ParseQuantity(kube::TextAt(claim, "/spec/resources/requests/storage"));
-  if (!size.has_value() || size >= resources::ParseQuantity(wanted)) return Done();
-  // Kubernetes resizes a claim only once it is bound.
-  if (kube::TextAt(claim, "/status/phase") == "Pending") return Done();
-  const Json patch{{"spec", {{"resources", {{"requests", {{"storage", wanted}}}}}}}};
-  absl::Status status =
-      scope.api.Patch(kube::kVolumeClaim, cluster.ns, kube::NameOf(claim), patch).status();
-  if (status.ok()) return Done();
-  return Fail("VolumeNotGrown", fmt::format("volume {} cannot grow to {}: {}", kube::NameOf(claim),
-                                            wanted, std::string(status.message())));
+// A pod on a lost node stays Terminating for good, but its readiness is gone.
+bool ProxiesStillServe(const Scope& scope) {
+  const std::vector<kube::Object> pods = scope.ProxyPods();
+  return std::any_of(pods.begin(), pods.end(), [](const kube::Object& pod) {
+    return kube::TextAt(kube::ConditionOf(*pod, "Ready"), "/status") == "True";
+  });
 }
 
 }  // namespace
@@ -141,12 +115,47 @@ Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects) {
   return Done();
 }
 
-absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const Json& object) {
-  if (!kube::TextAt(object, "/metadata/deletionTimestamp").empty()) return absl::OkStatus();
+Outcome Refused(const resources::Desired& desired, const absl::Status& error) {
+  const std::string message = fmt::format(
+      "{} {}: {}", desired.kind.name, kube::NameOf(desired.object), std::string(error.message()));
+  if (absl::IsInvalidArgument(error)) return Fail("ObjectRefused", message);
+  if (absl::IsPermissionDenied(error)) {
+    return Fail(message.find("quota") != message.npos ? "QuotaExceeded" : "ObjectRefused", message);
+  }
+  return ApiError(error);
+}
+
+Outcome ApplyMetadata(Scope& scope, const resources::Desired& desired) {
+  return Write(scope, desired);
+}
+
+// The store has only objects with our label, so it cannot tell.
+Outcome CheckName(Scope& scope, const kube::Kind& kind, const std::string& name) {
+  const api::Cluster& cluster = scope.cluster;
+  const absl::StatusOr<Json> live = scope.api.Get(kind, cluster.ns, name);
+  if (!live.ok()) return absl::IsNotFound(live.status()) ? Done() : ApiError(live.status());
+  const bool labelled = kube::LabelOf(*live, resources::kManagerLabel) == resources::kOperator &&
+                        kube::LabelOf(*live, resources::kInstanceLabel) == cluster.name;
+  if (labelled || IsOwned(cluster, *live)) return Done();
+  return Fail("NameConflict",
+              fmt::format("{} {} exists and does not belong to this KDBCluster: delete it, or give "
+                          "the KDBCluster another name",
+                          kind.name, name));
+}
+
+bool IsOwned(const api::Cluster& cluster, const Json& object) {
+  const Json& owners = kube::PartAt(object, "/metadata/ownerReferences");
+  return std::any_of(owners.begin(), owners.end(),
+                     [&](const Json& owner) { return kube::TextAt(owner, "/uid") == cluster.uid; });
+}
+
+absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const Json& object,
+                          kube::Deletion how) {
+  if (kube::IsDeleting(object) && !how.force) return absl::OkStatus();
   const std::string name = kube::NameOf(object);
   scope.memory.applied.erase(MemoryKey(kind, name));
-  absl::Status status =
-      scope.api.Delete(kind, scope.cluster.ns, name, kube::TextAt(object, "/metadata/uid"));
+  how.uid = kube::UidOf(object);
+  absl::Status status = scope.api.Delete(kind, scope.cluster.ns, name, how);
   return absl::IsNotFound(status) || absl::IsAborted(status) ? absl::OkStatus() : status;
 }
 
@@ -159,30 +168,31 @@ kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::str
   return kube::At<uint64_t>(*object, "/status/observedGeneration", 0) == newest ? object : nullptr;
 }
 
-// A pod must not restart for new settings before they are in its ConfigMap.
+// Proxies stop first, so that their clients' last commands are answered.
 Outcome ApplyServers(Scope& scope) {
-  Outcome worst = ApplyAll(scope, resources::SettingsObjects(scope.cluster));
-  if (!worst.done()) return worst;
-  worst = ApplyAll(scope, resources::ServerObjects(scope.cluster, 0));
-  for (uint64_t gid : scope.roster.core) {
-    KeepWorse(ApplyAll(scope, resources::ServerObjects(scope.cluster, gid)), &worst);
+  if (scope.cluster.hibernate && ProxiesStillServe(scope)) {
+    return Wait("Hibernating", "the proxies stop");
+  }
+  Gids gids = scope.roster.core;
+  gids.insert(0);
+  Outcome worst;
+  for (uint64_t gid : gids) {
+    KeepWorse(ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid))),
+              &worst);
   }
   return worst;
 }
 
 Outcome ApplyProxies(Scope& scope) {
-  if (Outcome outcome = EnsurePassword(scope); !outcome.done()) return outcome;
   return ApplyAll(scope, resources::ProxyObjects(scope.cluster));
 }
 
-Outcome GrowVolumes(Scope& scope) {
-  Gids gids = scope.roster.core;
-  gids.insert(0);
-  Outcome worst;
-  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
-    KeepWorse(GrowVolume(scope, *claim), &worst);
-  }
-  return worst;
+Outcome Hibernate(Scope& scope) {
+  if (!scope.cluster.hibernate) return Done();
+  const auto pods = scope.store.Of(kube::kPod, scope.cluster.ns, scope.cluster.name);
+  const bool all_ended =
+      std::all_of(pods.begin(), pods.end(), [](const kube::Object& pod) { return HasEnded(*pod); });
+  return all_ended ? Done() : Wait("Hibernating", "the servers stop");
 }
 
 }  // namespace kdb::tasks

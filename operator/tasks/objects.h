@@ -10,11 +10,22 @@
 
 namespace kdb::tasks {
 
-// Applies them in order, up to the first that is refused. An unchanged object costs no call.
+// Applies them in order, up to the first that is refused or whose name belongs to somebody else's
+// object. An unchanged object costs no call.
 Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects);
+// Applies labels and annotations to an object that the operator does not own.
+Outcome ApplyMetadata(Scope& scope, const resources::Desired& desired);
+// Turns the error of a write into an outcome that quotes it.
+Outcome Refused(const resources::Desired& desired, const absl::Status& error);
 
-// OK also if the object is gone or on its way out.
-absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const kube::Json& object);
+// Asks the API server, and fails if the name belongs to somebody else's object.
+Outcome CheckName(Scope& scope, const kube::Kind& kind, const std::string& name);
+// The KDBCluster is among the object's owners.
+bool IsOwned(const api::Cluster& cluster, const kube::Json& object);
+
+// OK also if the object is gone or on its way out. It sets the uid in `how` itself.
+absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const kube::Json& object,
+                          kube::Deletion how = {});
 
 // The StatefulSet or Deployment, if its status is about the spec that was applied last; else null.
 kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::string& name);

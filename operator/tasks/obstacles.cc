@@ -39,7 +39,8 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment}) {
     for (const kube::Object& owner : scope.ObjectsOf(kind, gids)) {
       const int pods = kube::At<int>(*owner, "/status/replicas", 0);
-      if (pods < kube::At<int>(*owner, "/spec/replicas", 0)) {
+      if (pods < kube::At<int>(*owner, "/spec/replicas", 0) ||
+          !kube::ConditionOf(*owner, "ReplicaFailure").is_null()) {
         incomplete.push_back(kube::NameOf(*owner));
       }
     }
@@ -48,15 +49,20 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
   const auto events = scope.api.List(
       kube::kEvent, {.ns = scope.cluster.ns, .fields = "reason=FailedCreate,type=Warning"});
   if (!events.ok()) return std::nullopt;
+  std::string message, newest;
   for (const std::string& owner : incomplete) {
     for (const kube::Json& event : kube::PartAt(*events, "/items")) {
-      if (!IsAbout(event, owner)) continue;
-      const std::string message = kube::TextAt(event, "/message");
-      return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused",
-                     message};
+      const std::string time = kube::TextAt(event, "/lastTimestamp");
+      // A StatefulSet waits in this way for the claim of a member that is being replaced.
+      const bool passes =
+          kube::TextAt(event, "/message").find("is being deleted") != std::string::npos;
+      if (!IsAbout(event, owner) || passes || time < newest) continue;
+      newest = time;
+      message = kube::TextAt(event, "/message");
     }
   }
-  return std::nullopt;
+  if (message.empty()) return std::nullopt;
+  return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
 }
 
 }  // namespace

@@ -34,6 +34,8 @@ inline Outcome Wait(std::string reason, std::string message) {
 inline Outcome Retry(std::string reason, const absl::Status& error) {
   return {Outcome::Kind::kRetry, std::move(reason), std::string(error.message())};
 }
+// A call of the Kubernetes API failed.
+inline Outcome ApiError(const absl::Status& error) { return Retry("ApiError", error); }
 inline Outcome Fail(std::string reason, std::string message) {
   return {Outcome::Kind::kFail, std::move(reason), std::move(message)};
 }

@@ -37,7 +37,8 @@ Pass RunTasks(std::span<const Task> tasks, Scope& scope) {
   const bool paused = scope.cluster.paused && !scope.cluster.deleting;
   Pass pass;
   for (const Task& task : tasks) {
-    const bool runs = paused ? pass.results.empty() : NeedsAreDone(pass, task);
+    const bool asleep = task.needs_pods && scope.cluster.hibernate;
+    const bool runs = paused ? pass.results.empty() : !asleep && NeedsAreDone(pass, task);
     pass.results.push_back({&task, runs ? std::optional(task.run(scope)) : std::nullopt});
   }
   return pass;

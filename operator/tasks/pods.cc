@@ -10,15 +10,18 @@ using kube::TextAt;
 
 constexpr size_t kLongestMessage = 500;
 
-const Json* ConditionOf(const Json& pod, const char* type) {
-  for (const Json& condition : kube::PartAt(pod, "/status/conditions")) {
-    if (TextAt(condition, "/type") == type) return &condition;
+const Json* ContainerNamed(const Json& pod, const std::string& name) {
+  for (const Json& container : kube::PartAt(pod, "/status/containerStatuses")) {
+    if (TextAt(container, "/name") == name) return &container;
   }
   return nullptr;
 }
 
 // The last lines of what the process printed.
 std::string LastWords(const Json& container) {
+  for (const char* reason : {"/state/terminated/reason", "/lastState/terminated/reason"}) {
+    if (TextAt(container, reason) == "OOMKilled") return "it ran out of memory (OOMKilled)";
+  }
   std::string words = TextAt(container, "/state/terminated/message");
   if (words.empty()) words = TextAt(container, "/lastState/terminated/message");
   while (!words.empty() && words.back() == '\n') words.pop_back();
@@ -40,9 +43,13 @@ std::optional<Problem> ProblemOfContainer(const std::string& pod, const Json& co
   if (waiting == "CreateContainerConfigError" || waiting == "CreateContainerError") {
     return Problem{"ContainerNotCreated", fmt::format("pod {}: {}", pod, message)};
   }
-  if (waiting == "CrashLoopBackOff") {
+  // Between two starts, a kubelet shows either state.
+  const bool failed_again = kube::At<int>(container, "/state/terminated/exitCode", 0) != 0 &&
+                            kube::At<int>(container, "/restartCount", 0) > 0;
+  if (waiting == "CrashLoopBackOff" || failed_again) {
     return Problem{"ServersFail",
-                   fmt::format("pod {} ends again and again: {}", pod, LastWords(container))};
+                   fmt::format("container {} of pod {} ends again and again: {}",
+                               TextAt(container, "/name"), pod, LastWords(container))};
   }
   return std::nullopt;
 }
@@ -50,17 +57,31 @@ std::optional<Problem> ProblemOfContainer(const std::string& pod, const Json& co
 }  // namespace
 
 bool IsReady(const Json& pod) {
-  const Json* ready = ConditionOf(pod, "Ready");
-  return ready != nullptr && TextAt(*ready, "/status") == "True" &&
-         TextAt(pod, "/metadata/deletionTimestamp").empty();
+  return TextAt(kube::ConditionOf(pod, "Ready"), "/status") == "True" && !kube::IsDeleting(pod);
+}
+
+bool HasEnded(const Json& pod) {
+  const std::string phase = TextAt(pod, "/status/phase");
+  return phase == "Failed" || phase == "Succeeded";
+}
+
+bool ContainerRuns(const Json& pod, const std::string& name) {
+  const Json* container = ContainerNamed(pod, name);
+  return container != nullptr && !kube::PartAt(*container, "/state/running").is_null();
+}
+
+bool ContainerIsReady(const Json& pod, const std::string& name) {
+  const Json* container = ContainerNamed(pod, name);
+  return container != nullptr && kube::At<bool>(*container, "/ready", false);
 }
 
 std::optional<Problem> ProblemOf(const Json& pod) {
+  if (kube::IsDeleting(pod) || HasEnded(pod)) return std::nullopt;
   const std::string name = kube::NameOf(pod);
-  const Json* scheduled = ConditionOf(pod, "PodScheduled");
-  if (scheduled != nullptr && TextAt(*scheduled, "/reason") == "Unschedulable") {
+  const Json& scheduled = kube::ConditionOf(pod, "PodScheduled");
+  if (TextAt(scheduled, "/reason") == "Unschedulable") {
     return Problem{"Unschedulable",
-                   fmt::format("pod {} fits on no node: {}", name, TextAt(*scheduled, "/message"))};
+                   fmt::format("pod {} fits on no node: {}", name, TextAt(scheduled, "/message"))};
   }
   for (const char* containers : {"/status/initContainerStatuses", "/status/containerStatuses"}) {
     for (const Json& container : kube::PartAt(pod, containers)) {

@@ -1,4 +1,4 @@
-// What a pod's state says.
+// Reads the state of a pod.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,11 @@ namespace kdb::tasks {
 
 // Its processes run and want traffic, and nobody has deleted it.
 bool IsReady(const kube::Json& pod);
+// It was evicted or has finished, and will not run again.
+bool HasEnded(const kube::Json& pod);
+// The process of the container with this name runs, whatever the other containers do.
+bool ContainerRuns(const kube::Json& pod, const std::string& name);
+bool ContainerIsReady(const kube::Json& pod, const std::string& name);
 
 struct Problem {
   std::string reason;   // as of a cluster's condition

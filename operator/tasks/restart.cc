@@ -1,4 +1,6 @@
-// A StatefulSet's pods keep the template that they were made from until they are deleted.
+// A StatefulSet's pods keep the template that they were made from until they are deleted. A roll
+// never takes a member that serves unless all others of its group keep up, and it stops at the
+// first pod that fails with the new template.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -6,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
@@ -14,67 +17,140 @@
 namespace kdb::tasks {
 namespace {
 
-using std::chrono::milliseconds;
-
 // Long enough to hand over and to stop; it ends by itself.
-constexpr milliseconds kCordon{60'000};
+constexpr std::chrono::milliseconds kCordon{60'000};
 
 // The server's pod if it runs an old template and nobody has deleted it yet; else null.
-kube::Object OutdatedPod(const Scope& scope, const Server& server) {
+kube::Object OldPodOf(const Scope& scope, const Server& server) {
   kube::Object pod = scope.PodOf(server);
-  const bool outdated = pod != nullptr && RunsOldTemplate(scope, server.gid, *pod) &&
-                        kube::TextAt(*pod, "/metadata/deletionTimestamp").empty();
-  return outdated ? pod : nullptr;
+  const bool old =
+      pod != nullptr && !kube::IsDeleting(*pod) && RunsOldTemplate(scope, server.gid, *pod);
+  return old ? pod : nullptr;
 }
 
-Outcome DeletePod(Scope& scope, const Server& server) {
-  const kube::Object pod = OutdatedPod(scope, server);
-  absl::Status status = pod == nullptr ? absl::OkStatus() : DeleteObject(scope, kube::kPod, *pod);
-  if (!status.ok()) return Retry("Restarting", status);
+// A ready pod is evicted, so that the disruption budget keeps a drain from taking a second member.
+// A pod that is not ready has used up that budget already, and may be refused eviction for good.
+Outcome TakePod(Scope& scope, const Server& server, const kube::Json& pod) {
+  const absl::Status status = IsReady(pod)
+                                  ? scope.api.Evict(scope.cluster.ns, server.pod, kube::UidOf(pod))
+                                  : DeleteObject(scope, kube::kPod, pod);
+  if (absl::IsResourceExhausted(status)) {
+    return Wait("Restarting",
+                fmt::format("{} restarts when its disruption budget allows", server.pod));
+  }
+  if (!status.ok() && !absl::IsNotFound(status) && !absl::IsAborted(status)) {
+    return Retry("Restarting", status);
+  }
   return Wait("Restarting", fmt::format("{} restarts with its new template", server.pod));
 }
 
 // Leadership moves first, so that no client waits for an election.
-Outcome Restart(Scope& scope, const Server& server) {
-  if (!server.Leads() || scope.Group(server.gid).size() == 1) return DeletePod(scope, server);
+Outcome Restart(Scope& scope, const Server& server, const kube::Json& pod) {
+  if (!server.Leads() || scope.Group(server.gid).size() == 1) return TakePod(scope, server, pod);
   absl::Status status = scope.database.Cordon(server.gid, server.status->member_id(), kCordon);
   if (!status.ok()) return Retry("Restarting", status);
   return Wait("Restarting",
               fmt::format("{} hands its leadership over before it restarts", server.pod));
 }
 
-}  // namespace
+// The other members of the server's group. Without a catalog, every server may be one.
+std::vector<const Server*> Peers(const Scope& scope, const Server& server) {
+  std::vector<const Server*> peers = scope.Group(server.gid);
+  const bool listed = scope.FindGroup(server.gid) != nullptr;
+  std::erase_if(peers,
+                [&](const Server* s) { return s == &server || (listed && !scope.IsMember(*s)); });
+  return peers;
+}
 
-Outcome RenewStuckPods(Scope& scope) {
-  for (const Server& server : scope.servers) {
-    const kube::Object pod = OutdatedPod(scope, server);
-    if (pod == nullptr || !ProblemOf(*pod)) continue;
-    Outcome outcome = DeletePod(scope, server);
+// The server has been restarted, and it has not shown yet that the new template works. A server
+// that only lacks its group has shown that.
+bool DoubtsNewTemplate(const Scope& scope, const Server& server) {
+  if (OldPodOf(scope, server) != nullptr) return false;
+  const kube::Object pod = scope.PodOf(server);
+  if (pod == nullptr || kube::IsDeleting(*pod) || ProblemOf(*pod)) return true;
+  if (IsReady(*pod)) return false;
+  return !server.status || scope.KeepsUp(server) ||
+         server.status->trouble_code() == shardpb::StatusReply::DISK_FULL;
+}
+
+// Kubernetes cannot start the server's container, so deleting the pod loses nothing.
+bool NeverStarts(const Server& server, const kube::Json& pod) {
+  const std::optional<Problem> problem = ProblemOf(pod);
+  return problem && problem->reason != "ServersFail" &&
+         !ContainerRuns(pod, resources::ContainerName(server.gid));
+}
+
+// Decides about an old pod that has started and is not ready. Its server may serve all the same, if
+// a sidecar is at fault or its disk is full.
+bool MayRenew(const Scope& scope, const Server& server, const kube::Json& pod) {
+  const std::vector<const Server*> peers = Peers(scope, server);
+  const auto doubts = [&](const Server* peer) { return DoubtsNewTemplate(scope, *peer); };
+  if (std::any_of(peers.begin(), peers.end(), doubts)) return false;
+  const std::string container = resources::ContainerName(server.gid);
+  if (!ContainerRuns(pod, container)) return ProblemOf(pod).has_value();
+  if (!scope.Votes(server) && !ContainerIsReady(pod, container)) return true;
+  return std::all_of(peers.begin(), peers.end(),
+                     [&](const Server* s) { return scope.KeepsUp(*s); });
+}
+
+Outcome RenewGroup(Scope& scope, uint64_t gid) {
+  std::vector<const Server*> servers = scope.Group(gid);
+  std::stable_partition(servers.begin(), servers.end(),
+                        [](const Server* s) { return !s->Leads(); });
+  for (const Server* server : servers) {
+    const kube::Object pod = OldPodOf(scope, *server);
+    if (pod == nullptr || IsReady(*pod)) continue;
+    const bool never_starts = NeverStarts(*server, *pod);
+    if (!never_starts && !MayRenew(scope, *server, *pod)) continue;
+    Outcome outcome = Restart(scope, *server, *pod);
     if (outcome.kind == Outcome::Kind::kRetry) return outcome;
+    if (!never_starts && ContainerRuns(*pod, resources::ContainerName(gid))) break;
   }
   return Done();
 }
 
+// A group that loses members must not lose another one to the roll.
+bool IsFitForRoll(const Scope& scope, const Server& server) {
+  return scope.IsWell(server) && server.ordinal < scope.cluster.ServersOf(server.gid).replicas;
+}
+
+}  // namespace
+
+Outcome RenewStuckPods(Scope& scope) {
+  Gids gids;
+  for (const Server& server : scope.servers) gids.insert(server.gid);
+  Outcome worst;
+  for (uint64_t gid : gids) {
+    if (MakesNewPods(scope, gid)) KeepWorse(RenewGroup(scope, gid), &worst);
+  }
+  return worst;
+}
+
 // Groups that have not joined are left out: they may never get their pods.
 Outcome RestartServers(Scope& scope) {
-  std::vector<const Server*> outdated;
+  std::vector<std::pair<const Server*, kube::Object>> outdated;
   for (const Server& server : scope.servers) {
-    if (scope.IsCore(server.gid) && OutdatedPod(scope, server) != nullptr)
-      outdated.push_back(&server);
+    kube::Object pod = scope.IsCore(server.gid) ? OldPodOf(scope, server) : nullptr;
+    if (pod != nullptr) outdated.emplace_back(&server, std::move(pod));
   }
   if (outdated.empty()) return Done();
   for (const Server& server : scope.servers) {
-    if (!scope.IsCore(server.gid) || scope.IsWell(server)) continue;
-    return Wait(
-        "Restarting",
-        fmt::format("{} servers run an older template; the next one restarts when {} is ready",
-                    outdated.size(), server.pod));
+    if (!scope.IsCore(server.gid) || IsFitForRoll(scope, server)) continue;
+    return Wait("Restarting",
+                fmt::format("{} servers run an older template; the next one restarts when {} {}",
+                            outdated.size(), server.pod,
+                            scope.IsWell(server) ? "has left its group" : "is ready"));
   }
-  // Meta last, and of each group the leader.
-  std::stable_sort(outdated.begin(), outdated.end(), [](const Server* a, const Server* b) {
-    return std::pair(a->gid == 0, a->Leads()) < std::pair(b->gid == 0, b->Leads());
-  });
-  return Restart(scope, *outdated.front());
+  // Meta goes last, and in each group the leader.
+  const auto& [server, pod] =
+      *std::min_element(outdated.begin(), outdated.end(), [](const auto& a, const auto& b) {
+        return std::pair(a.first->gid == 0, a.first->Leads()) <
+               std::pair(b.first->gid == 0, b.first->Leads());
+      });
+  if (!MakesNewPods(scope, server->gid)) {
+    return Wait("Restarting", "waiting for Kubernetes to take the new template");
+  }
+  return Restart(scope, *server, *pod);
 }
 
 }  // namespace kdb::tasks

@@ -8,8 +8,18 @@
 
 namespace kdb::tasks {
 
-// The pod was made from an older template than the group's StatefulSet has now.
+// A new operator restarts no pod: a StatefulSet or Deployment keeps the template of an earlier
+// release until the spec changes its pods. Returns the owner's stamp while that holds.
+std::optional<std::string> StampOfKeptTemplate(const Scope& scope, const kube::Json& owner);
+
+// The server's pod differs from the spec, or from the newest revision of its StatefulSet.
 bool RunsOldTemplate(const Scope& scope, uint64_t gid, const kube::Json& pod);
+// Kubernetes has seen the group's newest template, and makes new pods from it.
+bool MakesNewPods(const Scope& scope, uint64_t gid);
+
+// Names a pod of these groups, or of the proxies, that is not being deleted and runs an old
+// template.
+std::optional<std::string> OutdatedPod(const Scope& scope, const Gids& gids);
 
 // The name of a core server's pod, a StatefulSet or the proxies' Deployment whose restart is not
 // over; nothing: all run the newest template.

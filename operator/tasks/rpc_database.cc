@@ -56,6 +56,13 @@ absl::Status RpcDatabase::Replace(uint64_t gid, uint64_t member, const std::stri
   return meta_.ChangeMembers(request, kChangeTimeout).status();
 }
 
+absl::Status RpcDatabase::Remove(uint64_t gid, uint64_t member) {
+  memberpb::ChangeMembersRequest request;
+  request.set_gid(gid);
+  request.mutable_remove()->set_id(member);
+  return meta_.ChangeMembers(request, kChangeTimeout).status();
+}
+
 absl::Status RpcDatabase::Cordon(uint64_t gid, uint64_t member, milliseconds ttl) {
   metapb::CordonRequest request;
   request.set_gid(gid);

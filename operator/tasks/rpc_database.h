@@ -23,6 +23,7 @@ class RpcDatabase final : public Database {
   absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots) override;
   absl::Status Add(uint64_t gid, const std::string& address) override;
   absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) override;
+  absl::Status Remove(uint64_t gid, uint64_t member) override;
   absl::Status Cordon(uint64_t gid, uint64_t member, std::chrono::milliseconds ttl) override;
   absl::Status TransferLeader(uint64_t gid, uint64_t member) override;
   absl::Status SetGroups(const std::vector<uint64_t>& gids) override;

@@ -25,7 +25,8 @@ Outcome AsScaling(const Scope& scope, Outcome outcome) {
 
 Outcome ApplyGroups(Scope& scope, const Gids& gids) {
   for (uint64_t gid : gids) {
-    Outcome outcome = ApplyAll(scope, resources::ServerObjects(scope.cluster, gid));
+    Outcome outcome =
+        ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid)));
     if (!outcome.done()) return AsScaling(scope, outcome);
   }
   return Done();

@@ -1,7 +1,9 @@
 #include "operator/tasks/scope.h"
 
 #include <algorithm>
+#include <set>
 
+#include "operator/resources/names.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::tasks {
@@ -11,12 +13,23 @@ constexpr uint64_t kMuchLag = 10'000;  // entries
 
 }  // namespace
 
+bool Scope::IsFounded() const {
+  return std::any_of(servers.begin(), servers.end(), [](const Server& server) {
+    return server.gid == 0 && server.status && !server.status->cluster_id().empty();
+  });
+}
+
 std::vector<const Server*> Scope::Group(uint64_t gid) const {
   std::vector<const Server*> group;
   for (const Server& server : servers) {
     if (server.gid == gid) group.push_back(&server);
   }
   return group;
+}
+
+int Scope::Replicas(uint64_t gid) const {
+  if (cluster.hibernate) return 0;
+  return std::max(cluster.ServersOf(gid).replicas, static_cast<int>(Group(gid).size()));
 }
 
 std::vector<const catalog::Group*> Scope::AllGroups() const {
@@ -28,10 +41,34 @@ std::vector<const catalog::Group*> Scope::AllGroups() const {
 
 const catalog::Group* Scope::FindGroup(uint64_t gid) const {
   if (!catalog) return nullptr;
+  if (gid == 0) return &catalog->meta();
   for (const catalog::Group& group : catalog->groups()) {
     if (group.gid() == gid) return &group;
   }
   return nullptr;
+}
+
+bool Scope::IsMember(const Server& server) const {
+  const catalog::Group* group = FindGroup(server.gid);
+  return group != nullptr &&
+         std::any_of(group->members().begin(), group->members().end(),
+                     [&](const auto& member) { return member.address() == server.address; });
+}
+
+bool Scope::MembersAreCertain(uint64_t gid) const {
+  const catalog::Group* group = FindGroup(gid);
+  if (group == nullptr) return false;
+  std::set<uint64_t> listed;
+  for (const catalog::Member& member : group->members()) listed.insert(member.id());
+  bool led = false;
+  for (const Server* server : Group(gid)) {
+    if (!server->Leads()) continue;
+    std::set<uint64_t> counted{server->status->member_id()};
+    for (const auto& member : server->status->progress()) counted.insert(member.id());
+    if (counted != listed) return false;
+    led = true;
+  }
+  return led;
 }
 
 Gids Scope::VitalGroups() const {
@@ -61,6 +98,22 @@ kube::Object Scope::PodOf(const Server& server) const {
   return store.Get(kube::kPod, cluster.ns, server.pod);
 }
 
+kube::Object Scope::ClaimOf(const Server& server) const {
+  return store.Get(kube::kVolumeClaim, cluster.ns, resources::ClaimName(server.pod));
+}
+
+kube::Object Scope::SetOf(uint64_t gid) const {
+  return store.Get(kube::kStatefulSet, cluster.ns, resources::ServersName(cluster, gid));
+}
+
+std::vector<kube::Object> Scope::ProxyPods() const {
+  std::vector<kube::Object> pods = store.Of(kube::kPod, cluster.ns, cluster.name);
+  std::erase_if(pods, [](const kube::Object& pod) {
+    return kube::LabelOf(*pod, resources::kComponentLabel) != "proxy" || HasEnded(*pod);
+  });
+  return pods;
+}
+
 const Server* Scope::At(const std::string& address) const {
   for (const Server& server : servers) {
     if (server.address == address) return &server;
@@ -81,9 +134,27 @@ std::optional<uint64_t> Scope::Lag(const Server& server) const {
   return std::nullopt;
 }
 
+bool Scope::Votes(const Server& server) const {
+  const kube::Object pod = PodOf(server);
+  if (pod == nullptr || kube::IsDeleting(*pod) || server.IsQuarantined() || !Lag(server)) {
+    return false;
+  }
+  for (const Server* leader : Group(server.gid)) {
+    if (!leader->Leads()) continue;
+    for (const shardpb::MemberStatus& member : leader->status->progress()) {
+      if (member.id() == server.status->member_id() && member.learner()) return false;
+    }
+  }
+  return true;
+}
+
+bool Scope::KeepsUp(const Server& server) const {
+  return Votes(server) && Lag(server).value_or(kMuchLag) < kMuchLag;
+}
+
 bool Scope::IsWell(const Server& server) const {
   const kube::Object pod = PodOf(server);
-  return pod != nullptr && IsReady(*pod) && Lag(server).value_or(kMuchLag) < kMuchLag;
+  return pod != nullptr && IsReady(*pod) && KeepsUp(server);
 }
 
 }  // namespace kdb::tasks

@@ -27,17 +27,21 @@ struct Memory {
   std::map<std::string, Applied> applied;
   // The last transfer of a leader, or else the first pass.
   std::chrono::nanoseconds last_transfer{0};
+  // The generation whose objects the previous operator had applied; 0: none.
+  int64_t inherited_generation = 0;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.
 struct Server {
   uint64_t gid = 0;
+  int ordinal = 0;
   std::string address;
   std::string pod;
   // Nothing: its pod does not run, or it does not answer.
   std::optional<shardpb::StatusReply> status = {};
 
   bool Leads() const { return status && status->role() == "leader"; }
+  bool IsQuarantined() const { return status && status->role() == "quarantined"; }
 };
 
 struct Scope {
@@ -47,6 +51,7 @@ struct Scope {
   Database& database;
   Memory& memory;
   std::chrono::nanoseconds now;  // monotonic, at the start of the pass
+  int64_t wall_millis;           // to compare with the times in objects
 
   // AskServers sets these.
   std::string cluster_id = {};                   // as recorded; empty: there is no cluster yet
@@ -57,13 +62,22 @@ struct Scope {
   Roster roster = {};
   std::vector<Server> servers = {};  // of meta, the core groups and the waiting groups
 
+  // KeepPassword sets it. Empty: clients need none, or it could not be read.
+  std::string password = {};
   // This pass gave meta a new list of groups, which `catalog` does not show yet.
   bool list_changed = false;
 
+  // A meta server answers that it belongs to a cluster.
+  bool IsFounded() const;
+  // By ordinal. A group keeps more servers than the spec asks for until they are no members.
   std::vector<const Server*> Group(uint64_t gid) const;
+  int Replicas(uint64_t gid) const;  // that the group's StatefulSet should have now
   // Meta's, then those of the shards, as the catalog has them; none without a catalog.
   std::vector<const catalog::Group*> AllGroups() const;
-  const catalog::Group* FindGroup(uint64_t gid) const;  // of shards; null: the catalog has none
+  const catalog::Group* FindGroup(uint64_t gid) const;  // null: the catalog has none
+  bool IsMember(const Server& server) const;            // by its address in the catalog
+  // The group's leader answers and has the same members as the catalog, which may lag behind it.
+  bool MembersAreCertain(uint64_t gid) const;
   // True for meta and for the core groups.
   bool IsCore(uint64_t gid) const { return gid == 0 || roster.core.contains(gid); }
   // The groups that Ready is about: not those that still wait for slots or have given all away.
@@ -73,11 +87,18 @@ struct Scope {
   // Returns the objects of these groups; 0 stands for meta and the proxies.
   std::vector<kube::Object> ObjectsOf(const kube::Kind& kind, const Gids& gids) const;
   kube::Object PodOf(const Server& server) const;  // null: there is none
+  kube::Object ClaimOf(const Server& server) const;
+  kube::Object SetOf(uint64_t gid) const;
+  std::vector<kube::Object> ProxyPods() const;  // without those that have ended
   const Server* At(const std::string& address) const;
   // Log entries that the server does not have yet, as its group's leader knows; nothing: no leader
   // answers, or it does not count the server as a member.
   std::optional<uint64_t> Lag(const Server& server) const;
-  // Its pod is ready, and it is not far behind its leader.
+  // It answers, its leader counts it as a voter, and its pod is not being deleted.
+  bool Votes(const Server& server) const;
+  // It votes and is not far behind its leader, whatever else runs in its pod.
+  bool KeepsUp(const Server& server) const;
+  // It keeps up, and its pod is ready.
   bool IsWell(const Server& server) const;
 };
 

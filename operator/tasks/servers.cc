@@ -10,29 +10,59 @@
 namespace kdb::tasks {
 namespace {
 
+constexpr int kMostReplicas = 5;  // that the CRD accepts
+
 // Other pods have no address: a call would only wait for one.
 bool IsRunning(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
   return pod != nullptr && kube::TextAt(*pod, "/status/phase") == "Running";
 }
 
-std::vector<Server> ServersOf(const api::Cluster& cluster, const Gids& gids) {
+// Returns how many pods the spec asks for, or more if the catalog has members in them.
+int PodsInUse(const Scope& scope, uint64_t gid) {
+  int pods = scope.cluster.ServersOf(gid).replicas;
+  const catalog::Group* group = scope.FindGroup(gid);
+  if (group == nullptr) return pods;
+  for (const catalog::Member& member : group->members()) {
+    const auto ordinal = resources::OrdinalOf(scope.cluster, gid, member.address());
+    pods = std::max(pods, ordinal.value_or(0) + 1);
+  }
+  return pods;
+}
+
+// Returns the servers of these groups that the scope lacks. The StatefulSet's size counts too: the
+// catalog may be unknown or old.
+std::vector<Server> MoreServers(const Scope& scope, const Gids& gids) {
   std::vector<Server> servers;
   for (uint64_t gid : gids) {
-    int ordinal = 0;
-    for (const std::string& address : resources::Addresses(cluster, gid)) {
-      servers.push_back(
-          {.gid = gid,
-           .address = address,
-           .pod = fmt::format("{}-{}", resources::ServersName(cluster, gid), ordinal++)});
+    const kube::Object set = scope.SetOf(gid);
+    const int present = set == nullptr ? 0 : kube::At<int>(*set, "/spec/replicas", 0);
+    const int pods = std::max(PodsInUse(scope, gid), std::min(present, kMostReplicas));
+    for (int i = static_cast<int>(scope.Group(gid).size()); i < pods; ++i) {
+      servers.push_back({.gid = gid,
+                         .ordinal = i,
+                         .address = resources::Address(scope.cluster, gid, i),
+                         .pod = resources::PodName(scope.cluster, gid, i)});
     }
   }
   return servers;
 }
 
+// Drops the servers beyond the spec's number, once it is certain that they are no members.
+void DropSurplus(Scope& scope, const Gids& gids) {
+  const bool unfounded = scope.cluster_id.empty() && !scope.IsFounded();
+  for (uint64_t gid : gids) {
+    const bool unjoined = scope.catalog && scope.FindGroup(gid) == nullptr;
+    if (!unfounded && !unjoined && !scope.MembersAreCertain(gid)) continue;
+    const int pods = PodsInUse(scope, gid);
+    std::erase_if(scope.servers,
+                  [&](const Server& s) { return s.gid == gid && s.ordinal >= pods; });
+  }
+}
+
 // Adds the servers of these groups to the scope, with their answers.
 void AskGroups(Scope& scope, const Gids& gids) {
-  std::vector<Server> servers = ServersOf(scope.cluster, gids);
+  std::vector<Server> servers = MoreServers(scope, gids);
   std::vector<Server*> running;
   std::vector<std::string> addresses;
   for (Server& server : servers) {
@@ -51,10 +81,7 @@ void AskGroups(Scope& scope, const Gids& gids) {
 
 // Query works with every release and without a leader. The leader's answer to ListMoves is newer.
 void AskMeta(Scope& scope) {
-  const bool founded = std::any_of(scope.servers.begin(), scope.servers.end(), [](const Server& s) {
-    return s.status && !s.status->cluster_id().empty();
-  });
-  if (!founded) return;
+  if (!scope.IsFounded()) return;
   absl::StatusOr<catalog::Catalog> catalog = scope.database.Catalog();
   scope.catalog_error = catalog.status();
   if (!catalog.ok()) return;
@@ -96,7 +123,9 @@ Outcome AskServers(Scope& scope) {
   scope.roster = DecideRoster(scope);
   Gids gids = scope.roster.core;
   gids.insert(scope.roster.waiting.begin(), scope.roster.waiting.end());
+  gids.insert(0);
   AskGroups(scope, gids);
+  DropSurplus(scope, gids);
   return Done();
 }
 

@@ -12,24 +12,36 @@ namespace kdb::tasks {
 
 // Asks all servers and meta for their state, and decides which groups the cluster should have.
 Outcome AskServers(Scope& scope);
-// Delays the cluster's deletion until its data is treated as the deletionPolicy says.
+// With deletionPolicy Delete, delays the cluster's deletion until its data is deleted.
 Outcome KeepFinalizer(Scope& scope);
-// Applies the settings and the objects of meta and of the core groups.
+// Applies or deletes the NetworkPolicy.
+Outcome KeepNetworkPolicy(Scope& scope);
+// Applies the objects of meta and of the core groups.
 Outcome ApplyServers(Scope& scope);
-// Makes sure that the password exists, and applies the proxies' objects.
+// Generates the password once, and reads it.
+Outcome KeepPassword(Scope& scope);
 Outcome ApplyProxies(Scope& scope);
-// Grows volumes to the size in the spec.
+Outcome ApplyConnection(Scope& scope);
+// Grows volumes to the size in the spec, and then makes their StatefulSet anew with that size.
 Outcome GrowVolumes(Scope& scope);
-// Gives the new template to pods that cannot run with their old one. That loses nothing.
+// Waits for the pods of a hibernating cluster to go.
+Outcome Hibernate(Scope& scope);
+// Gives the new template to pods that are not ready with their old one.
 Outcome RenewStuckPods(Scope& scope);
+// Deletes the pods on lost nodes that hold no member: proxies, and servers that have left.
+Outcome DeleteLostPods(Scope& scope);
 // Founds the cluster, once in the life of its volumes.
 Outcome Bootstrap(Scope& scope);
 // Is done when the catalog is known.
 Outcome RequireCatalog(Scope& scope);
 // Joins the first groups of a new cluster, and gives them even shares of the slots.
 Outcome AssignSlots(Scope& scope);
-// Makes a member of a server that lost its volume, or that was added.
+// Makes a member of a server that lost its volume or was added, and removes surplus members.
 Outcome KeepMembers(Scope& scope);
+// Deletes the claim and pod of a member that is quarantined or whose node is lost.
+Outcome RepairMembers(Scope& scope);
+// Deletes the claims of servers that are no members any more.
+Outcome DeleteSurplusClaims(Scope& scope);
 // Restarts servers that run an old template: one by one, leaders last.
 Outcome RestartServers(Scope& scope);
 // Creates and joins the groups that a higher count asks for.
@@ -40,6 +52,8 @@ Outcome SpreadSlots(Scope& scope);
 Outcome RemoveGroups(Scope& scope);
 // Moves one shard leader away from a node that has too many.
 Outcome BalanceLeaders(Scope& scope);
+// Labels and annotates the objects that outlive the cluster, and deletes unused ConfigMaps.
+Outcome TidyObjects(Scope& scope);
 
 // Where a task's outcome shows.
 enum class Concern {
@@ -54,24 +68,33 @@ struct Task {
   // Earlier tasks. This one is skipped unless all of them are done in the same pass.
   std::array<std::string_view, 3> needs = {};
   Concern concern = Concern::kHealth;
+  bool needs_pods = false;  // it is skipped while the cluster hibernates
 };
 
 inline constexpr Task kTasks[] = {
     {"servers", AskServers},
     {"finalizer", KeepFinalizer},
+    {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
-    {"proxies", ApplyProxies, {"finalizer"}},
+    {"password", KeepPassword, {"finalizer"}},
+    {"proxies", ApplyProxies, {"password"}},
+    {"connection", ApplyConnection, {"password"}},
     {"volumes", GrowVolumes, {"finalizer"}},
-    {"stuck", RenewStuckPods, {"finalizer"}},
-    {"bootstrap", Bootstrap, {"finalizer"}},
+    {"hibernate", Hibernate, {"finalizer"}},
+    {"stuck", RenewStuckPods, {"finalizer"}, Concern::kHealth, true},
+    {"lost", DeleteLostPods, {"finalizer"}},
+    {"bootstrap", Bootstrap, {"finalizer"}, Concern::kHealth, true},
     {"catalog", RequireCatalog, {"bootstrap"}},
     {"slots", AssignSlots, {"catalog"}},
     {"members", KeepMembers, {"catalog"}},
+    {"repair", RepairMembers, {"catalog"}},
+    {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
     {"restart", RestartServers, {"objects", "slots"}},
     {"add", AddGroups, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog"}, Concern::kScaling},
     {"leaders", BalanceLeaders, {"members", "restart"}, Concern::kTuning},
+    {"tidy", TidyObjects, {"objects", "proxies"}, Concern::kTuning},
 };
 
 }  // namespace kdb::tasks

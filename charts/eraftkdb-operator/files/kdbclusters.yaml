@@ -1,4 +1,5 @@
-# The KDBCluster API. `make manifests` copies this file into the operator's chart; a test compares the settings under
+# The KDBCluster API. Every map has a default, because server-side apply turns a map that it empties into null.
+# `make manifests` copies this file into the operator's chart; a test compares the settings under
 # spec.config with those of the servers.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -51,6 +52,20 @@ spec:
             - rule: size(self.metadata.name) > 40 || self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               fieldPath: .metadata.name
               message: "the name is part of Service names: use only lower-case letters, digits and '-', no dots, and begin with a letter"
+            - rule: >-
+                !isQuantity(self.spec.meta.storage.size) || !isQuantity(oldSelf.spec.meta.storage.size) ||
+                !quantity(self.spec.meta.storage.size).isLessThan(quantity(oldSelf.spec.meta.storage.size)) ||
+                has(oldSelf.status.storage) &&
+                !quantity(self.spec.meta.storage.size).isLessThan(quantity(oldSelf.status.storage.meta))
+              fieldPath: .spec.meta.storage.size
+              message: "volumes cannot shrink: keep at least status.storage.meta, or create a new cluster with smaller volumes and copy the data"
+            - rule: >-
+                !isQuantity(self.spec.shards.storage.size) || !isQuantity(oldSelf.spec.shards.storage.size) ||
+                !quantity(self.spec.shards.storage.size).isLessThan(quantity(oldSelf.spec.shards.storage.size)) ||
+                has(oldSelf.status.storage) &&
+                !quantity(self.spec.shards.storage.size).isLessThan(quantity(oldSelf.status.storage.shards))
+              fieldPath: .spec.shards.storage.size
+              message: "volumes cannot shrink: keep at least status.storage.shards, or create a new cluster with smaller volumes and copy the data"
           properties:
             apiVersion:
               type: string
@@ -88,21 +103,18 @@ spec:
                   default: {}
                   properties:
                     replicas:
-                      description: Number of meta members. One does not survive the loss of its node; three survive one loss, five survive two. It cannot become smaller yet.
+                      description: Number of meta members. One does not survive the loss of its node; three survive one loss, five survive two.
                       type: integer
                       format: int32
                       enum: [1, 3, 5]
                       default: 3
-                      x-kubernetes-validations: &growing
-                        - rule: self >= oldSelf
-                          message: "members cannot be removed yet: keep the number of replicas, or raise it"
                     storage:
                       description: The volume of each meta member.
                       type: object
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 1Gi. At least 100Mi. It cannot become smaller.
+                          description: Size of the volume, such as 1Gi. At least 100Mi. It cannot become smaller than the volumes are.
                           type: string
                           maxLength: 32
                           default: 1Gi
@@ -111,8 +123,6 @@ spec:
                               message: "not a size: write it like 10Gi"
                             - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity('100Mi'))"
                               message: "the volume is too small: use at least 100Mi"
-                            - rule: "!isQuantity(self) || !isQuantity(oldSelf) || !quantity(self).isLessThan(quantity(oldSelf))"
-                              message: "volumes cannot shrink: keep the size, or create a new cluster with smaller volumes and copy the data"
                         className: &className
                           description: Name of the StorageClass. Empty means the default class of Kubernetes. It cannot change.
                           type: string
@@ -122,7 +132,9 @@ spec:
                             - rule: self == oldSelf
                               message: "volumes cannot change their storage class: keep it, or create a new cluster with the other class and copy the data"
                     resources: &resources
-                      description: CPU and memory that each pod requests, and its limits, as in any container.
+                      description: >-
+                        CPU and memory that each pod requests, and its limits, as in any container. A missing request is the limit.
+                        A missing memory limit is the request, and at least 512Mi.
                       type: object
                       default: {}
                       x-kubernetes-preserve-unknown-fields: true
@@ -130,6 +142,7 @@ spec:
                         requests: &quantities
                           description: Amounts by resource name, such as cpu 500m and memory 1Gi.
                           type: object
+                          default: {}
                           maxProperties: 32
                           additionalProperties:
                             x-kubernetes-int-or-string: true
@@ -138,6 +151,38 @@ spec:
                               - rule: type(self) == int || isQuantity(string(self))
                                 message: "not an amount: write it like 500m, 2 or 1Gi"
                         limits: *quantities
+                    podTemplate:
+                      description: Additions to the pods of meta, on top of spec.podTemplate.
+                      type: object
+                      default: {}
+                      properties: &podTemplate
+                        labels:
+                          description: More labels for the pods.
+                          type: object
+                          default: {}
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                            maxLength: 63
+                          x-kubernetes-validations: &labels
+                            - rule: >-
+                                !['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component',
+                                'app.kubernetes.io/managed-by', 'kdb.eraft.io/group'].exists(name, name in self)
+                              message: "the operator finds its pods by app.kubernetes.io/name, instance, component and managed-by, and by kdb.eraft.io/group: use other labels"
+                        annotations:
+                          description: More annotations for the pods.
+                          type: object
+                          default: {}
+                          maxProperties: 64
+                          additionalProperties:
+                            type: string
+                        spec:
+                          description: >-
+                            Fields of a pod's spec that replace those that the operator sets, such as imagePullSecrets, affinity,
+                            nodeSelector, tolerations, priorityClassName and topologySpreadConstraints.
+                          type: object
+                          default: {}
+                          x-kubernetes-preserve-unknown-fields: true
                 shards:
                   description: The shard groups. Each holds a part of the data and replicates it by Raft.
                   type: object
@@ -168,25 +213,29 @@ spec:
                       type: boolean
                       default: true
                     replicas:
-                      description: Number of members of each group. One does not survive the loss of its node; three survive one loss, five survive two. It cannot become smaller yet.
+                      description: Number of members of each group. One does not survive the loss of its node; three survive one loss, five survive two.
                       type: integer
                       format: int32
                       enum: [1, 3, 5]
                       default: 3
-                      x-kubernetes-validations: *growing
                     storage:
                       description: The volume of each member.
                       type: object
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 10Gi. At least 100Mi. It cannot become smaller.
+                          description: Size of the volume, such as 10Gi. At least 100Mi. It cannot become smaller than the volumes are.
                           type: string
                           maxLength: 32
                           default: 10Gi
                           x-kubernetes-validations: *size
                         className: *className
                     resources: *resources
+                    podTemplate:
+                      description: Additions to the pods of the shard groups, on top of spec.podTemplate.
+                      type: object
+                      default: {}
+                      properties: *podTemplate
                 proxy:
                   description: The proxies. They hold no data, so their number can change at any time.
                   type: object
@@ -200,19 +249,43 @@ spec:
                       maximum: 1000
                       default: 2
                     resources: *resources
+                    podTemplate:
+                      description: Additions to the pods of the proxies, on top of spec.podTemplate.
+                      type: object
+                      default: {}
+                      properties: *podTemplate
                     service:
                       description: The Service that clients connect to.
                       type: object
                       default: {}
+                      x-kubernetes-validations:
+                        - rule: "!has(self.nodePort) || self.type != 'ClusterIP'"
+                          message: "nodePort needs the type NodePort or LoadBalancer"
+                        - rule: "!has(self.loadBalancerSourceRanges) || size(self.loadBalancerSourceRanges) == 0 || self.type == 'LoadBalancer'"
+                          message: "loadBalancerSourceRanges needs the type LoadBalancer"
                       properties:
                         type:
                           description: ClusterIP serves clients inside Kubernetes only. NodePort and LoadBalancer also serve clients outside.
                           type: string
                           enum: [ClusterIP, NodePort, LoadBalancer]
                           default: ClusterIP
+                        nodePort:
+                          description: The port of the nodes for Redis clients. If it is not set, Kubernetes picks one.
+                          type: integer
+                          format: int32
+                          minimum: 1
+                          maximum: 65535
+                        loadBalancerSourceRanges:
+                          description: The networks that the load balancer admits, such as 10.0.0.0/8. Empty means all.
+                          type: array
+                          maxItems: 256
+                          items:
+                            type: string
+                            maxLength: 64
                         annotations:
                           description: Annotations of the Service, for example for the cloud's load balancer.
                           type: object
+                          default: {}
                           maxProperties: 64
                           additionalProperties:
                             type: string
@@ -225,10 +298,16 @@ spec:
                       message: "secretName and disabled exclude each other: remove secretName to serve without a password, or disabled to use the Secret"
                   properties:
                     secretName:
-                      description: Name of a Secret of yours whose key `password` has the password. Empty means a generated one.
+                      description: Name of a Secret of yours that has the password. Empty means a generated one.
                       type: string
                       maxLength: 253
                       default: ""
+                    secretKey:
+                      description: The key of the password in the Secret that secretName names.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      default: password
                     disabled:
                       description: Serve everybody who can reach the proxies, without a password.
                       type: boolean
@@ -243,6 +322,7 @@ spec:
                     kv:
                       description: Settings of kdb-kv, the servers of the shard groups.
                       type: object
+                      default: {}
                       maxProperties: 64
                       additionalProperties: &setting
                         x-kubernetes-int-or-string: true
@@ -261,6 +341,7 @@ spec:
                     meta:
                       description: Settings of kdb-meta.
                       type: object
+                      default: {}
                       maxProperties: 64
                       additionalProperties: *setting
                       x-kubernetes-validations:
@@ -273,6 +354,7 @@ spec:
                     proxy:
                       description: Settings of kdb-proxy.
                       type: object
+                      default: {}
                       maxProperties: 64
                       additionalProperties: *setting
                       x-kubernetes-validations:
@@ -283,34 +365,64 @@ spec:
                             only these settings of kdb-proxy can be set: deadline, drain, io-threads, log-format, log-level, max-bulk,
                             max-clients, max-key, max-output, max-output-total, max-queued, max-request
                 podTemplate:
-                  description: Additions to every pod of the cluster.
+                  description: >-
+                    Additions to every pod of the cluster. Whoever may set this can run any pod in the namespace, with any of its
+                    Secrets and service accounts.
+                  type: object
+                  default: {}
+                  properties: *podTemplate
+                commonLabels:
+                  description: More labels for all objects of the cluster, its pods included.
+                  type: object
+                  default: {}
+                  maxProperties: 64
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                  x-kubernetes-validations: *labels
+                commonAnnotations:
+                  description: More annotations for all objects of the cluster, its pods included.
+                  type: object
+                  default: {}
+                  maxProperties: 64
+                  additionalProperties:
+                    type: string
+                networkPolicy:
+                  description: >-
+                    A NetworkPolicy that admits only the cluster's own pods and the operator to meta and the shard groups, which ask
+                    for no password. It does not restrict the proxies.
                   type: object
                   default: {}
                   properties:
-                    labels:
-                      description: More labels for the pods.
-                      type: object
-                      maxProperties: 64
-                      additionalProperties:
-                        type: string
-                        maxLength: 63
-                      x-kubernetes-validations:
-                        - rule: >-
-                            !['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/component',
-                            'app.kubernetes.io/managed-by', 'kdb.eraft.io/group'].exists(name, name in self)
-                          message: "the operator finds its pods by app.kubernetes.io/name, instance, component and managed-by, and by kdb.eraft.io/group: use other labels"
-                    annotations:
-                      description: More annotations for the pods.
-                      type: object
-                      maxProperties: 64
-                      additionalProperties:
-                        type: string
-                    spec:
-                      description: >-
-                        Fields of a pod's spec that replace those that the operator sets, such as imagePullSecrets, affinity,
-                        nodeSelector, tolerations, priorityClassName and topologySpreadConstraints.
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
+                    enabled:
+                      description: If it is not set, clusters founded by operator 0.2.0 or later have the policy, and older ones do not.
+                      type: boolean
+                    allowFrom:
+                      description: More peers that may reach the servers, written as in the `from` of a NetworkPolicy.
+                      type: array
+                      maxItems: 64
+                      items: &peer
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                    metricsFrom:
+                      description: The peers that may read the servers' metrics at port 9080. Empty means everybody.
+                      type: array
+                      maxItems: 64
+                      items: *peer
+                replacementDelay:
+                  description: >-
+                    How long a node may be away before its members get new volumes on other nodes, such as 30s, 10m or 1h30m. Never
+                    turns that off, and also the replacement of quarantined members.
+                  type: string
+                  maxLength: 24
+                  default: 10m
+                  x-kubernetes-validations:
+                    - rule: self.matches('^(Never|([0-9]{1,5}[hms])+)$')
+                      message: "not a delay: write it like 30s, 10m or 1h30m, or Never"
+                hibernate:
+                  description: While true, the cluster has no pods. Its volumes, password and Services stay.
+                  type: boolean
+                  default: false
                 paused:
                   description: While true, the operator changes nothing. The servers keep running.
                   type: boolean
@@ -339,6 +451,22 @@ spec:
                 version:
                   description: Version of ERaftKDB that the servers run.
                   type: string
+                passwordSecret:
+                  description: Name of the Secret that has the password. The operator does not make it anew if it is deleted.
+                  type: string
+                storage:
+                  description: The largest size that a volume has got. The sizes in the spec can be lowered as far as this.
+                  type: object
+                  required: [meta, shards]
+                  properties:
+                    meta:
+                      description: The size for the meta group.
+                      type: string
+                      maxLength: 32
+                    shards:
+                      description: The size for the shard groups.
+                      type: string
+                      maxLength: 32
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer
@@ -411,9 +539,10 @@ spec:
                               format: int64
                 conditions:
                   description: >-
-                    Ready is True when every member and proxy works; scaling does not change it.
+                    Ready is True when every member and proxy works and runs the newest spec; scaling does not change it.
                     Available is True when clients are served. Progressing is True while the operator still has something to do.
-                    FaultTolerant is True when every group goes on without any one node.
+                    FaultTolerant is True when clients are served without any one node or zone.
+                    Stalled is True when somebody has to act.
                     Unknown means that the operator could not find out.
                   type: array
                   x-kubernetes-list-type: map

@@ -15,6 +15,13 @@ rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [get]
+  # To find lost nodes, the volumes that are local to them, and zones.
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
   {{- if not .Values.namespaces }}
   {{- include "operator.rules" . | nindent 2 }}
   {{- end }}

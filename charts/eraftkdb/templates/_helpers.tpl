@@ -7,6 +7,9 @@ app.kubernetes.io/name: eraftkdb
 app.kubernetes.io/instance: {{ include "cluster.name" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- with omit (.Values.commonLabels | default dict) "helm.sh/chart" }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 
 {{/* Amounts as text: the API takes "0.5", but not 0.5. */}}
@@ -18,4 +21,17 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 {{- toYaml $resources }}
+{{- end }}
+
+{{/* Removes empty maps and lists, which server-side apply cannot take back. In a pod's spec, an empty map has a meaning. */}}
+{{- define "cluster.prune" -}}
+{{- $map := . }}
+{{- range $key, $value := $map }}
+{{- if and (kindIs "map" $value) (ne $key "spec") }}
+{{- include "cluster.prune" $value }}
+{{- end }}
+{{- if and (or (kindIs "map" $value) (kindIs "slice" $value)) (empty $value) }}
+{{- $_ := unset $map $key }}
+{{- end }}
+{{- end }}
 {{- end }}

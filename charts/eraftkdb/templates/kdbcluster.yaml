@@ -1,14 +1,18 @@
-{{- $spec := deepCopy (omit .Values "global" "name" "podMonitor") }}
+{{- $spec := deepCopy (omit .Values "enabled" "global" "name" "podMonitor") }}
 {{- if not $spec.image }}
 {{- $_ := set $spec "image" (printf "eraftkdb/eraftkdb:%s" .Chart.AppVersion) }}
 {{- end }}
 {{- range $part := list $spec.meta $spec.shards $spec.proxy }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
+{{- include "cluster.prune" $spec }}
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata:
   name: {{ include "cluster.name" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "cluster.labels" . | nindent 4 }}
+  {{- with .Values.commonAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec: {{- toYaml $spec | nindent 2 }}

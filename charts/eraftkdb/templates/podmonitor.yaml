@@ -4,11 +4,10 @@ kind: PodMonitor
 metadata:
   name: {{ include "cluster.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels:
-    {{- include "cluster.labels" . | nindent 4 }}
-    {{- with .Values.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  labels: {{- merge (deepCopy .Values.podMonitor.labels) (include "cluster.labels" . | fromYaml) | toYaml | nindent 4 }}
+  {{- with .Values.commonAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector:
     matchLabels:

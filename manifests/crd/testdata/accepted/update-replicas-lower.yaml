@@ -1,4 +1,3 @@
-# members cannot be removed yet
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: full}

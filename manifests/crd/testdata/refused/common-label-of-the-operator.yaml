@@ -1,0 +1,7 @@
+# the operator finds its pods by
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: my}
+spec:
+  image: eraftkdb/eraftkdb:0.1.0
+  commonLabels: {app.kubernetes.io/instance: other}

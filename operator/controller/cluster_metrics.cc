@@ -1,0 +1,95 @@
+#include "operator/controller/cluster_metrics.h"
+
+#include <string>
+
+#include "operator/controller/conditions.h"
+
+namespace kdb::controller {
+namespace {
+
+prometheus::Family<obs::Gauge>& AddFamily(obs::Registry& registry, const char* name,
+                                          const char* help) {
+  return prometheus::BuildGauge().Name(name).Help(help).Register(*registry.prometheus());
+}
+
+struct Votes {
+  int wanted = 0;
+  int healthy = 0;
+};
+
+// A server that has yet to join does not count, so that growth looks like no loss.
+std::map<uint64_t, Votes> VotesOf(const tasks::Scope& scope) {
+  std::map<uint64_t, Votes> groups;
+  if (scope.cluster.hibernate || scope.roster.founding) return groups;
+  for (const tasks::Server* server : VitalServers(scope)) {
+    const catalog::Group* group = scope.FindGroup(server->gid);
+    bool voter = group == nullptr;
+    for (int i = 0; !voter && i < group->members_size(); ++i) {
+      const catalog::Member& member = group->members(i);
+      voter = member.address() == server->address && member.role() == catalog::Member::VOTER;
+    }
+    groups[server->gid].wanted += voter ? 1 : 0;
+    groups[server->gid].healthy += scope.Votes(*server) ? 1 : 0;
+  }
+  return groups;
+}
+
+}  // namespace
+
+ClusterMetrics::ClusterMetrics(obs::Registry& registry)
+    : conditions_(AddFamily(registry, "kdb_cluster_condition",
+                            "1 for each condition of a KDBCluster, by type, status and reason")),
+      members_wanted_(AddFamily(registry, "kdb_cluster_members_wanted",
+                                "Voting members that a group of a KDBCluster should have")),
+      members_healthy_(AddFamily(registry, "kdb_cluster_members_healthy",
+                                 "Voting members of a group that answer and have a leader")),
+      proxies_wanted_(AddFamily(registry, "kdb_cluster_proxies_wanted",
+                                "Proxies that a KDBCluster should have")),
+      proxies_ready_(AddFamily(registry, "kdb_cluster_proxies_ready",
+                               "Proxies of a KDBCluster that are ready")),
+      paused_(AddFamily(registry, "kdb_cluster_paused",
+                        "1 while the operator changes nothing in a KDBCluster")) {}
+
+void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status) {
+  const api::Cluster& cluster = scope.cluster;
+  Series series;
+  const auto set = [&](Family& family, obs::Labels labels, int value) {
+    labels["cluster_namespace"] = cluster.ns;
+    labels["cluster_name"] = cluster.name;
+    obs::Gauge& gauge = family.Add(labels);
+    gauge.Set(value);
+    series.emplace(&family, &gauge);
+  };
+  for (const kube::Json& condition : kube::PartAt(status, "/conditions")) {
+    set(conditions_,
+        {{"type", kube::TextAt(condition, "/type")},
+         {"status", kube::TextAt(condition, "/status")},
+         {"reason", kube::TextAt(condition, "/reason")}},
+        1);
+  }
+  for (const auto& [gid, votes] : VotesOf(scope)) {
+    const obs::Labels group{{"group", gid == 0 ? "meta" : std::to_string(gid)}};
+    set(members_wanted_, group, votes.wanted);
+    set(members_healthy_, group, votes.healthy);
+  }
+  set(proxies_wanted_, {}, cluster.ProxiesWanted());
+  set(proxies_ready_, {}, ReadyProxies(scope));
+  set(paused_, {}, cluster.paused ? 1 : 0);
+  Keep({cluster.ns, cluster.name}, std::move(series));
+}
+
+void ClusterMetrics::Remove(const Key& key) { Keep(key, {}); }
+
+void ClusterMetrics::Keep(const Key& key, Series series) {
+  MutexLock lock(mu_);
+  for (const auto& old : series_[key]) {
+    if (!series.contains(old)) old.first->Remove(old.second);
+  }
+  if (series.empty()) {
+    series_.erase(key);
+  } else {
+    series_[key] = std::move(series);
+  }
+}
+
+}  // namespace kdb::controller

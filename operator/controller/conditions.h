@@ -1,0 +1,50 @@
+// The conditions of a KDBCluster. A condition that could not be found out is Unknown.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/tasks/outcome.h"
+#include "operator/tasks/scope.h"
+
+namespace kdb::controller {
+
+struct Condition {
+  const char* status;  // True, False, Unknown
+  std::string reason;
+  std::string message;
+  // For Ready: the cluster is stalled if this lasts so long. Nothing: it may last.
+  std::optional<std::chrono::seconds> patience = {};
+};
+
+// Returns the servers of the groups that Ready is about.
+std::vector<const tasks::Server*> VitalServers(const tasks::Scope& scope);
+// Its pod is ready, and its leader counts it as a member.
+bool IsHealthy(const tasks::Scope& scope, const tasks::Server& server);
+int ReadyProxies(const tasks::Scope& scope);
+
+// `outcome` is the worst of the tasks that concern health, and `scaling` that of scaling.
+Condition Ready(const tasks::Scope& scope, const tasks::Outcome& outcome);
+Condition Available(const tasks::Scope& scope, const tasks::Outcome& outcome);
+Condition Progressing(const tasks::Outcome& outcome, const tasks::Outcome& scaling,
+                      const Condition& ready);
+Condition FaultTolerant(const tasks::Scope& scope);
+
+// Finds the condition Stalled, which tells tools such as Helm and Flux to stop waiting. It
+// remembers how long a cluster has been unready for the same reason.
+class StallWatch {
+ public:
+  Condition Check(const tasks::Scope& scope, const Condition& ready, const tasks::Outcome& scaling);
+
+ private:
+  std::string state_;
+  std::chrono::nanoseconds since_{0};
+};
+
+// Null if the status has no condition of this type.
+const kube::Json& ConditionIn(const kube::Json& status, const std::string& type);
+
+}  // namespace kdb::controller

@@ -1,0 +1,128 @@
+// Members that cannot come back are replaced, with their claims.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/controller/bad_days_fixture_test.h"
+
+namespace kdb::controller {
+namespace {
+
+using std::chrono::seconds;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class ReplacementTest : public BadDaysFixture {
+ protected:
+  std::vector<std::string> DeletedClaims() const {
+    std::vector<std::string> claims;
+    for (const std::string& deletion : api_.deletions) {
+      const size_t data = deletion.find("/data-");
+      if (data != deletion.npos) claims.push_back(deletion.substr(data + 6));
+    }
+    return claims;
+  }
+};
+
+TEST_F(ReplacementTest, PodsOfALostNodeAreReplacedAfterTheDelay) {
+  Start();
+  LoseNode("node-1");
+  PassAfter(seconds(599));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_EQ(Condition("Ready"), "False NodeLost");
+  EXPECT_EQ(Condition("FaultTolerant"), "False MembersUnavailable");
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  PassAfter(seconds(1));
+  EXPECT_THAT(api_.deletions,
+              ElementsAre("pods/my-proxy-1 force", "persistentvolumeclaims/data-my-meta-1",
+                          "pods/my-meta-1 force", "persistentvolumeclaims/data-my-shard-1-1",
+                          "pods/my-shard-1-1 force"));
+  Converge();
+  EXPECT_THAT(servers_.calls, ElementsAre("replace 0 2 " + AddressOf("my-meta-1"),
+                                          "replace 1 2 " + AddressOf("my-shard-1-1")));
+  EXPECT_EQ(Condition("FaultTolerant"), "True Spread");
+}
+
+TEST_F(ReplacementTest, AServerThatStillAnswersKeepsItsVolume) {
+  Start();
+  SetNodeReady("node-2", false);
+  PassAfter(seconds(3600));
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+}
+
+TEST_F(ReplacementTest, NeverTurnsItOff) {
+  Start(R"({"replacementDelay": "Never"})");
+  LoseNode("node-2");
+  ServerIn("my-shard-1-1").set_role("quarantined");
+  PassAfter(seconds(3600));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+}
+
+TEST_F(ReplacementTest, AVolumeOnADeletedNodeIsGivenUp) {
+  Start(R"({"replacementDelay": "30s"})");
+  LoseNode("node-2");
+  ASSERT_TRUE(api_.Delete(kube::kNode, "", "node-2", {}).ok());
+  Delete(kube::kPod, "my-shard-1-2");
+  RunPods();
+  PassAfter(seconds(29));
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+  PassAfter(seconds(1));
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-2"));
+}
+
+TEST_F(ReplacementTest, AVolumeOnADrainedNodeIsKept) {
+  Start();
+  unschedulable_ = {"my-shard-1"};
+  Delete(kube::kPod, "my-shard-1-2");
+  RunPods();
+  PassAfter(seconds(3600));
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+  EXPECT_EQ(Condition("Ready"), "False Unschedulable");
+}
+
+TEST_F(ReplacementTest, NoneWithoutAHealthyMajority) {
+  Start(R"({"meta": {"replicas": 1}})");
+  LoseNode("node-1");
+  LoseNode("node-2");
+  PassAfter(seconds(3600));
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+  EXPECT_EQ(Condition("Stalled"), "True NoMajority");
+}
+
+TEST_F(ReplacementTest, OneMemberOfAGroupAtATime) {
+  Start(R"({"shards": {"replicas": 5}})");
+  LoseNode("node-3");
+  LoseNode("node-4");
+  clock_.now += seconds(600);
+  unschedulable_ = {"my-shard-1"};
+  for (int i = 0; i < 3; ++i) {
+    Restart();
+    Rounds(1);
+  }
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-3"));
+  unschedulable_.clear();
+  Delete(kube::kPod, "my-shard-1-3");
+  Converge();
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-3", "my-shard-1-4"));
+}
+
+TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {
+  Start();
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  Converge();
+  EXPECT_THAT(api_.deletions,
+              ElementsAre("persistentvolumeclaims/data-my-shard-1-2", "pods/my-shard-1-2"));
+  EXPECT_THAT(servers_.calls, ElementsAre("replace 1 3 " + AddressOf("my-shard-1-2")));
+}
+
+TEST_F(ReplacementTest, AnOperatorThatEndsAfterTheClaimIsGoneOnFrom) {
+  Start();
+  Patch(kube::kVolumeClaim, "data-my-shard-1-2",
+        {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+  Delete(kube::kVolumeClaim, "data-my-shard-1-2");
+  LoseNode("node-2");
+  Pass();
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-2 force"));
+}
+
+}  // namespace
+}  // namespace kdb::controller

@@ -1,0 +1,187 @@
+// Rolls that meet bad templates, sidecars and drains, and that are taken back.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/controller/bad_days_fixture_test.h"
+
+namespace kdb::controller {
+namespace {
+
+using std::chrono::seconds;
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+using ::testing::SizeIs;
+
+class RollTest : public BadDaysFixture {
+ protected:
+  std::string SettingsOf(const std::string& pod) {
+    return kube::AnnotationOf(Get(kube::kPod, pod), "kdb.eraft.io/settings");
+  }
+
+  // Makes the objects look as release 0.1.0 left them, and starts a new operator.
+  void InheritFromTheLastRelease() {
+    Json settings = Get(kube::kSecret, "my-connection");
+    settings["metadata"]["name"] = "my-shard";
+    ASSERT_TRUE(api_.Create(kube::kConfigMap, settings).ok());
+    const Json unstamped = Json::parse(R"({"annotations": {"kdb.eraft.io/template": null}})");
+    const Json patch{{"metadata", unstamped}, {"spec", {{"template", {{"metadata", unstamped}}}}}};
+    for (const char* set : {"my-meta", "my-shard-1"}) Patch(kube::kStatefulSet, set, patch);
+    Patch(kube::kDeployment, "my-proxy", patch);
+    Patch(kube::kStatefulSet, "my-shard-1", Json::parse(R"({"spec": {"template": {"spec": {
+        "volumes": [{"name": "settings", "configMap": {"name": "my-shard"}}]}}}})"));
+    for (const std::string& pod : api_.NamesOf(kube::kPod)) Delete(kube::kPod, pod);
+    RunPods();
+    Restart();
+  }
+};
+
+TEST_F(RollTest, EvictsShardMembersBeforeMetaAndLeadersLast) {
+  Start();
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
+  Converge();
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict", "pods/my-shard-1-2 evict",
+                                          "pods/my-shard-1-0 evict", "pods/my-meta-1 evict",
+                                          "pods/my-meta-2 evict", "pods/my-meta-0 evict"));
+}
+
+TEST_F(RollTest, MetaWaitsForAShardGroupWhoseStatusLags) {
+  Start();
+  unobserved_ = {"my-shard-1"};
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
+  Rounds(3);
+  EXPECT_THAT(api_.deletions, IsEmpty());
+}
+
+TEST_F(RollTest, ReadyIsFalseFromTheFirstPassToTheLastPod) {
+  Start();
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
+  for (int i = 0; i < 20 && api_.deletions.size() < 6; ++i) {
+    Rounds(1);
+    EXPECT_EQ(Condition("Ready"), "False Restarting");
+  }
+  Rounds(1);
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+}
+
+TEST_F(RollTest, ReadyWaitsForTheProxies) {
+  Start();
+  PatchSpec(R"({"config": {"proxy": {"deadline": "10"}}})");
+  Pass();
+  EXPECT_EQ(Condition("Ready"), "False Restarting");
+  on_start_ = CrashServer;
+  Rounds(2);
+  EXPECT_EQ(Condition("Ready"), "False ServersFail");
+  EXPECT_THAT(Message("Ready"), AllOf(HasSubstr("my-proxy"), HasSubstr("wrong setting")));
+}
+
+TEST_F(RollTest, WaitsWhileADrainUsesTheBudgetAndIsStuckAfterTenMinutes) {
+  Start();
+  api_.budgets_allow = false;
+  PatchSpec(kNewSettings);
+  Rounds(3);
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_THAT(Message("Ready"), HasSubstr("disruption budget"));
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  PassAfter(seconds(600));
+  EXPECT_EQ(Condition("Stalled"), "True RollStuck");
+  Restart();
+  Pass();
+  EXPECT_EQ(Condition("Stalled"), "True RollStuck");
+  api_.budgets_allow = true;
+  Converge();
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+}
+
+TEST_F(RollTest, ABadSettingReachesOnePodEvenIfAnotherCrashes) {
+  Start();
+  on_start_ = CrashServer;
+  PatchSpec(kNewSettings);
+  Rounds(3);
+  ChangePod("my-shard-1-2", CrashServer);
+  Rounds(5);
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict"));
+  EXPECT_EQ(SettingsOf("my-shard-1-1"), "log-level: \"debug\"\n");
+  EXPECT_EQ(SettingsOf("my-shard-1-2"), "");
+  EXPECT_EQ(Condition("Stalled"), "True ServersFail");
+}
+
+TEST_F(RollTest, RevertingReplacesThePodThatFailsAndNoOther) {
+  Start();
+  for (void (*fault)(Json&) : {CrashServer, FailProbe, CrashSidecar}) {
+    api_.deletions.clear();
+    on_start_ = fault;
+    PatchSpec(kNewSettings);
+    Rounds(5);
+    on_start_ = [](Json&) {};
+    PatchSpec(kOldSettings);
+    Pass();
+    EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+    Converge();
+    EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict", "pods/my-shard-1-1"));
+  }
+}
+
+TEST_F(RollTest, MembersThatServeBesideACrashingSidecarGoOneAtATime) {
+  Start();
+  for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2"})
+    ChangePod(pod, CrashSidecar);
+  PatchSpec(kNewSettings);
+  Rounds(1);
+  for (int i = 0; i < 3; ++i) Pass();
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1"));
+  Converge();
+  EXPECT_THAT(api_.deletions, SizeIs(3));
+  EXPECT_THAT(servers_.calls, ElementsAre("cordon 1 1"));
+}
+
+TEST_F(RollTest, AMemberThatServesStaysWhileAnotherIsAway) {
+  Start();
+  ChangePod("my-shard-1-1", CrashSidecar);
+  LoseNode("node-2");
+  PatchSpec(kNewSettings);
+  Rounds(3);
+  EXPECT_THAT(api_.deletions, Not(Contains("pods/my-shard-1-1")));
+}
+
+TEST_F(RollTest, ATypoInTheTemplateIsQuoted) {
+  Start();
+  api_.refusals["my-meta"] = absl::InvalidArgumentError(".spec.tolerashuns: field not declared");
+  PatchSpec(R"({"podTemplate": {"spec": {"tolerashuns": []}}})");
+  Rounds(2);
+  EXPECT_EQ(Condition("Stalled"), "True ObjectRefused");
+  EXPECT_THAT(Message("Stalled"), HasSubstr("tolerashuns"));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+}
+
+TEST_F(RollTest, ANewOperatorRestartsNoPodUntilTheSpecChangesIt) {
+  Start();
+  InheritFromTheLastRelease();
+  const auto pods = PodUids();
+  Rounds(1);
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  PatchSpec(R"({"deletionPolicy": "Delete"})");
+  Restart();
+  Rounds(3);
+  EXPECT_EQ(PodUids(), pods);
+  EXPECT_TRUE(Has(kube::kConfigMap, "my-shard"));
+  PatchSpec(kNewSettings);
+  Converge();
+  EXPECT_NE(PodUids().at("my-shard-1-0"), pods.at("my-shard-1-0"));
+  EXPECT_EQ(PodUids().at("my-meta-0"), pods.at("my-meta-0"));
+  EXPECT_FALSE(Has(kube::kConfigMap, "my-shard"));
+}
+
+TEST_F(RollTest, AChangeThatNoOperatorHasSeenIsRolledOut) {
+  Start();
+  InheritFromTheLastRelease();
+  PatchSpec(kNewSettings);
+  Converge();
+  EXPECT_THAT(SettingsOf("my-shard-1-0"), HasSubstr("debug"));
+}
+
+}  // namespace
+}  // namespace kdb::controller

@@ -1,0 +1,79 @@
+#include "operator/tasks/nodes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "pkg/base/status.h"
+
+namespace kdb::tasks {
+namespace {
+
+// A time that cannot be read counts as now, so that no delay ends by it.
+int64_t MillisAt(const Scope& scope, const kube::Json& object, const char* pointer) {
+  absl::Time time;
+  const bool read =
+      absl::ParseTime(absl::RFC3339_full, kube::TextAt(object, pointer), &time, nullptr);
+  return read ? absl::ToUnixMillis(time) : scope.wall_millis;
+}
+
+std::optional<Absence> AbsenceOf(const Scope& scope, const kube::Json& node) {
+  const kube::Json& ready = kube::ConditionOf(node, "Ready");
+  if (kube::TextAt(ready, "/status") == "True") return std::nullopt;
+  return Absence{fmt::format("node {} is not ready", kube::NameOf(node)),
+                 MillisAt(scope, ready, "/lastTransitionTime")};
+}
+
+// Volumes use the operator In. Any other counts as met, which errs towards keeping a volume.
+bool Meets(const kube::Json& requirement, const std::string& value) {
+  const kube::Json& values = kube::PartAt(requirement, "/values");
+  return kube::TextAt(requirement, "/operator") != "In" ||
+         std::find(values.begin(), values.end(), value) != values.end();
+}
+
+bool MatchesTerm(const kube::Json& node, const kube::Json& term) {
+  const kube::Json& labels = kube::PartAt(term, "/matchExpressions");
+  const kube::Json& names = kube::PartAt(term, "/matchFields");
+  return std::all_of(labels.begin(), labels.end(),
+                     [&](const kube::Json& label) {
+                       return Meets(label, kube::LabelOf(node, kube::TextAt(label, "/key")));
+                     }) &&
+         std::all_of(names.begin(), names.end(),
+                     [&](const kube::Json& name) { return Meets(name, kube::NameOf(node)); });
+}
+
+}  // namespace
+
+std::optional<Absence> AbsenceOfNode(const Scope& scope, const kube::Json& pod) {
+  const kube::Object node = scope.store.Get(kube::kNode, "", kube::TextAt(pod, "/spec/nodeName"));
+  return node == nullptr ? std::nullopt : AbsenceOf(scope, *node);
+}
+
+absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const kube::Json& pod,
+                                                       const kube::Json& claim) {
+  const std::string name = kube::TextAt(claim, "/spec/volumeName");
+  // A store without any node has not been able to list them.
+  if (name.empty() || !kube::TextAt(pod, "/spec/nodeName").empty() ||
+      !scope.store.HasAny(kube::kNode)) {
+    return std::nullopt;
+  }
+  Absence absence{fmt::format("no node can reach volume {}", name),
+                  MillisAt(scope, pod, "/metadata/creationTimestamp")};
+  const absl::StatusOr<kube::Json> volume = scope.api.Get(kube::kVolume, "", name);
+  if (absl::IsNotFound(volume.status())) return absence;
+  KDB_RETURN_IF_ERROR(volume.status());
+  const kube::Json& terms = kube::PartAt(*volume, "/spec/nodeAffinity/required/nodeSelectorTerms");
+  if (terms.empty()) return std::nullopt;
+  std::optional<Absence> latest;
+  for (const kube::Object& node : scope.store.All(kube::kNode)) {
+    const auto matches = [&](const kube::Json& term) { return MatchesTerm(*node, term); };
+    if (std::none_of(terms.begin(), terms.end(), matches)) continue;
+    std::optional<Absence> its = AbsenceOf(scope, *node);
+    if (!its) return std::nullopt;
+    if (!latest || its->since_millis > latest->since_millis) latest = std::move(its);
+  }
+  return latest.value_or(absence);
+}
+
+}  // namespace kdb::tasks

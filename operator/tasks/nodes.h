@@ -1,0 +1,24 @@
+// Finds out whether a pod's node is lost.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "operator/tasks/scope.h"
+
+namespace kdb::tasks {
+
+struct Absence {
+  std::string what;      // such as "node a is not ready"
+  int64_t since_millis;  // by the wall clock
+};
+
+// The pod's node is not ready. Kubernetes itself deletes the pods of a node that was deleted.
+std::optional<Absence> AbsenceOfNode(const Scope& scope, const kube::Json& pod);
+
+// The pod has no node, and no node that can reach its volume is ready. May call the API server.
+absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const kube::Json& pod,
+                                                       const kube::Json& claim);
+
+}  // namespace kdb::tasks

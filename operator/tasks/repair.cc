@@ -1,0 +1,168 @@
+// Gives up the volume of a member that cannot come back. Its StatefulSet then makes a new claim and
+// pod, and KeepMembers puts the empty server in the member's place.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "operator/resources/names.h"
+#include "operator/tasks/nodes.h"
+#include "operator/tasks/objects.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/base/status.h"
+#include "pkg/shard/group_name.h"
+
+namespace kdb::tasks {
+namespace {
+
+struct Loss {
+  const Server* server;
+  std::string why;
+  int64_t due_millis = 0;  // by the wall clock
+  bool node_is_lost = false;
+  bool begun = false;  // its claim is being deleted
+};
+
+int64_t DueAt(const Scope& scope, const Absence& absence) {
+  return absence.since_millis + scope.cluster.replacement_delay->count();
+}
+
+absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& server) {
+  const kube::Object pod = scope.PodOf(server);
+  const kube::Object claim = scope.ClaimOf(server);
+  if (pod == nullptr || !scope.cluster.replacement_delay) return std::nullopt;
+  std::optional<Absence> absence = server.status ? std::nullopt : AbsenceOfNode(scope, *pod);
+  if (claim != nullptr && kube::IsDeleting(*claim)) {
+    return Loss{&server, "its claim is being deleted", 0, absence.has_value(), true};
+  }
+  if (server.IsQuarantined())
+    return Loss{&server, "it is quarantined: " + server.status->trouble()};
+  if (!absence && claim != nullptr) {
+    KDB_ASSIGN_OR_RETURN(absence, AbsenceOfVolume(scope, *pod, *claim));
+  }
+  if (!absence) return std::nullopt;
+  return Loss{&server, absence->what, DueAt(scope, *absence), true};
+}
+
+// The claim goes first. It stays until the pod is gone, so the next pod cannot use it. A server
+// that still runs on a lost node does no harm: its member id is never used again.
+Outcome DiscardVolume(Scope& scope, const Loss& loss) {
+  const Server& server = *loss.server;
+  const kube::Object claim = scope.ClaimOf(server);
+  const kube::Object pod = scope.PodOf(server);
+  if (claim == nullptr) {
+    return Wait("ReplacingMember",
+                fmt::format("{} must be replaced, because {}. The operator did not make its claim: "
+                            "delete {} and the pod",
+                            server.pod, loss.why, resources::ClaimName(server.pod)));
+  }
+  absl::Status status = DeleteObject(scope, kube::kVolumeClaim, *claim);
+  if (status.ok() && pod != nullptr) {
+    status = scope.IsWell(server)
+                 ? scope.api.Evict(scope.cluster.ns, server.pod, kube::UidOf(*pod))
+                 : DeleteObject(scope, kube::kPod, *pod, {.force = loss.node_is_lost});
+  }
+  if (!status.ok()) return Retry("ReplacingMember", status);
+  return Wait("ReplacingMember",
+              fmt::format("{} gets a new volume, because {}", server.pod, loss.why));
+}
+
+// A member that is neither well nor lost may be the last replacement, which must end first.
+Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
+                    const std::vector<Loss>& losses) {
+  const Loss& first = losses.front();
+  int well = 0;
+  const Server* unwell = nullptr;
+  for (const Server* server : scope.Group(group.gid())) {
+    if (server == first.server || !scope.IsMember(*server)) continue;
+    const auto is_lost = [&](const Loss& loss) { return loss.server == server; };
+    if (scope.KeepsUp(*server)) {
+      ++well;
+    } else if (std::none_of(losses.begin(), losses.end(), is_lost)) {
+      unwell = server;
+    }
+  }
+  if (unwell != nullptr) {
+    return Wait("ReplacingMember",
+                fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod));
+  }
+  if (2 * well > group.members_size()) return Done();
+  return Fail(
+      "NoMajority",
+      fmt::format("{} cannot be replaced, although {}: {} has no majority without it. Bring "
+                  "members back, or restore a backup",
+                  first.server->pod, first.why, shard::GroupName(group.gid())));
+}
+
+// Replicas were lowered and raised again before the claim was deleted. Its data is of no use.
+bool WasRemoved(const Scope& scope, const Server& server) {
+  return server.status && server.status->cluster_id() == scope.cluster_id &&
+         server.status->gid() == server.gid && !scope.IsMember(server) &&
+         scope.MembersAreCertain(server.gid) && !scope.Lag(server);
+}
+
+Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
+  std::vector<Loss> losses;
+  for (const Server* server : scope.Group(group.gid())) {
+    if (WasRemoved(scope, *server) &&
+        server->ordinal < scope.cluster.ServersOf(server->gid).replicas) {
+      return DiscardVolume(scope, {server, "it was removed from its group"});
+    }
+    if (!scope.IsMember(*server)) continue;
+    absl::StatusOr<std::optional<Loss>> loss = FindLoss(scope, *server);
+    if (!loss.ok()) return ApiError(loss.status());
+    if (loss->has_value()) losses.push_back(**std::move(loss));
+  }
+  if (losses.empty()) return Done();
+  const auto order = [&](const Loss& loss) {
+    return std::tuple(scope.KeepsUp(*loss.server), !loss.begun, loss.due_millis,
+                      loss.server->ordinal);
+  };
+  std::sort(losses.begin(), losses.end(),
+            [&](const Loss& a, const Loss& b) { return order(a) < order(b); });
+  const Loss& first = losses.front();
+  if (first.due_millis > scope.wall_millis) {
+    return Wait(
+        "NodeLost",
+        fmt::format("{}; unless that changes, {} is replaced at {}", first.why, first.server->pod,
+                    absl::FormatTime("%FT%TZ", absl::FromUnixMillis(first.due_millis),
+                                     absl::UTCTimeZone())));
+  }
+  if (Outcome outcome = CheckOthers(scope, group, losses); !outcome.done()) return outcome;
+  return DiscardVolume(scope, first);
+}
+
+}  // namespace
+
+Outcome RepairMembers(Scope& scope) {
+  Outcome worst;
+  for (const catalog::Group* group : scope.AllGroups()) {
+    if (HasJoined(*group)) KeepWorse(RepairGroup(scope, *group), &worst);
+  }
+  return worst;
+}
+
+// Kubernetes would wait for word from the node, and keep the pod Terminating for good.
+Outcome DeleteLostPods(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  if (!cluster.replacement_delay) return Done();
+  for (const kube::Object& pod : scope.store.Of(kube::kPod, cluster.ns, cluster.name)) {
+    const auto runs_in = [&](const Server& server) { return server.pod == kube::NameOf(*pod); };
+    const bool proxy = kube::LabelOf(*pod, resources::kComponentLabel) == "proxy";
+    const bool unwanted =
+        kube::IsDeleting(*pod) && std::none_of(scope.servers.begin(), scope.servers.end(), runs_in);
+    if (!proxy && !unwanted) continue;
+    const std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
+    if (!absence || DueAt(scope, *absence) > scope.wall_millis) continue;
+    const absl::Status status = DeleteObject(scope, kube::kPod, *pod, {.force = true});
+    if (!status.ok()) return ApiError(status);
+  }
+  return Done();
+}
+
+}  // namespace kdb::tasks
