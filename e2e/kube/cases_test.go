@@ -23,7 +23,7 @@ var cases = []struct {
 	{"leader", killLeaders},                    // with the operator away, and with DNS away
 	{"restart", deleteAllPods},                 // at once
 	{"scale", scaleProxies},                    // without an error
-	{"settings", changeSettings},               // without an error
+	{"settings", changeSettings},               // without an error, although the operator is killed
 	{"volumes", loseVolumes},                   // of one member at a time
 	{"retain", deleteAndComeBack},              // then delete for good
 	{"shards", shareSlots},                     // between two groups
@@ -37,6 +37,16 @@ var cases = []struct {
 	{"conditions", reportObstacles},            // that the schema cannot know
 	{"operator", killOperator},                 // after each step of an install
 	{"meta", loseMeta},                         // with all its volumes
+	{"upgrade", upgradeFromOldRelease},         // the operator, then the database
+	{"rollback", rollBadChangesBack},           // a bad image, a bad setting, an unready pod
+	{"mistakes", takeMistakesBack},             // with Helm and with server-side apply
+	{"drain", drainDuringRoll},                 // without an error
+	{"lostnode", loseNode},                     // for good, and the operator is killed in the repair
+	{"replicas", growAndShrink},                // 3, 5, 3
+	{"large", writeLargeValues},                // into default pods
+	{"alert", alertOnLostGroup},                // with a real Prometheus
+	{"nometa", startProxiesWithoutMeta},        // they ask the kv servers
+	{"care", careForCluster},                   // passwords, volumes, hibernation, deletion
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)
@@ -53,6 +63,10 @@ func TestCases(t *testing.T) {
 	}
 	s := newSuite(t, name)
 	defer s.report(t)
+	defer s.awaitNamespaces(t)
+	if chosen["upgrade"] {
+		s.buildOldRelease(t)
+	}
 	for _, c := range cases {
 		if chosen[c.name] {
 			c := c
@@ -112,7 +126,7 @@ func newSuite(t *testing.T, cluster string) *suite {
 	if s.cluster, err = kind.Open(ctx, cluster, s.helm, t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
-	if s.image, err = s.installOperator(ctx); err != nil {
+	if s.image, err = s.installOperator(ctx, root); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("the operator runs, of image %s", s.image)
@@ -124,12 +138,12 @@ const (
 	operator          = "kdb-operator" // its release, Deployment and container
 )
 
-// installOperator returns its image.
-func (s *suite) installOperator(ctx context.Context) (string, error) {
+// installOperator takes the chart from a checkout, and returns the operator's image.
+func (s *suite) installOperator(ctx context.Context, checkout string, options ...string) (string, error) {
 	namespace := "--namespace=" + operatorNamespace
 	for _, argv := range [][]string{
-		{s.helm, "upgrade", "--install", operator, filepath.Join(s.root, "charts", "eraftkdb-operator"), namespace, "--create-namespace",
-			"--wait", "--timeout=3m"},
+		append([]string{s.helm, "upgrade", "--install", operator, filepath.Join(checkout, "charts", "eraftkdb-operator"), namespace,
+			"--create-namespace", "--reset-values", "--wait", "--timeout=3m"}, options...),
 		// The image may be a new one of the same name.
 		{"kubectl", "rollout", "restart", namespace, "deployment/" + operator},
 		{"kubectl", "rollout", "status", namespace, "deployment/" + operator, "--timeout=3m"},
@@ -170,7 +184,19 @@ func (e *env) clean() {
 	} else if err := os.Remove(e.dir); err != nil { // it is empty
 		e.Error(err)
 	}
-	e.removeNamespace()
+	// The next case does not wait for the namespace to go.
+	ctx, cancel := context.WithTimeout(context.Background(), namespaceLimit)
+	defer cancel()
+	if _, err := e.cluster.Run(ctx, "", "kubectl", "delete", "namespace", e.namespace, "--ignore-not-found", "--wait=false"); err != nil {
+		e.Errorf("the namespace cannot be deleted: %v", err)
+	}
+}
+
+func (s *suite) awaitNamespaces(t *testing.T) {
+	for _, row := range s.rows {
+		e := &env{T: t, suite: s, namespace: "e2e-" + row.Name}
+		e.removeNamespace()
+	}
 }
 
 func (s *suite) report(t *testing.T) {

@@ -5,14 +5,29 @@ import (
 	"strings"
 )
 
-// changeSettings: servers restart one by one with the new ones, and no client notices.
+// changeSettings: servers restart one by one with the new ones, and no client notices. The operator is killed midway, and
+// Ready is not True before the end.
 func changeSettings(e *env) {
 	e.create(nil)
 	t := e.startTraffic()
 	old := e.podUIDs(ofMy)
 	debug := spec{"log-level": "debug"}
 	e.apply("my", reachable.with(spec{"config": spec{"meta": debug, "kv": debug, "proxy": debug}}))
-	e.awaitReplaced(old)
+	e.until(recovery, "the first member has restarted", func() string {
+		for name, uid := range e.podUIDs(component("shard")) {
+			if old[name] != uid {
+				return ""
+			}
+		}
+		return "none has"
+	})
+	e.killOperatorPod()
+	e.awaitReady("my", 2*recovery)
+	for _, pod := range e.pods(ofMy) {
+		if old[pod.Metadata.Name] == pod.Metadata.UID && pod.Metadata.DeletionTimestamp == "" {
+			e.Errorf("the cluster is Ready while %s is an old pod", pod.Metadata.Name)
+		}
+	}
 	e.awaitWhole(allPods)
 	t.finish()
 	t.noErrors()
@@ -75,4 +90,20 @@ func (e *env) loseVolume(pod string) {
 func (e *env) claim(name string) string {
 	e.Helper()
 	return e.kubectl("get", "persistentvolumeclaim", name, "--ignore-not-found", "--output=jsonpath={.metadata.uid}")
+}
+
+// growAndShrink changes the replicas of meta and of the shard group, both ways.
+func growAndShrink(e *env) {
+	e.create(nil)
+	t := e.startTraffic()
+	for _, replicas := range []int{5, 3} {
+		e.apply("my", reachable.with(spec{"meta": spec{"replicas": replicas}, "shards": spec{"replicas": replicas}}))
+		e.awaitWhole(2*replicas + 2)
+		ids := strings.Fields(e.kubectl("get", "kdb", "my", "--output=jsonpath={.status.groups[*].members[*].id}"))
+		if claims := strings.Fields(e.left("persistentvolumeclaims")); len(ids) != 2*replicas || len(claims) != 2*replicas {
+			e.Errorf("%d replicas have the members %v and the claims %v", replicas, ids, claims)
+		}
+	}
+	t.finish()
+	t.noErrors()
 }

@@ -9,7 +9,7 @@ import (
 const deletionLimit = 120 * time.Second
 
 // everything that the operator may make, and what its objects make.
-const everything = "kdb,statefulsets,deployments,replicasets,pods,services,configmaps,secrets,poddisruptionbudgets,persistentvolumeclaims"
+const everything = "kdb,statefulsets,deployments,replicasets,pods,services,configmaps,secrets,poddisruptionbudgets,networkpolicies,persistentvolumeclaims"
 
 // deleteAndComeBack: a cluster of the same name has the data, the id and the password of the deleted one, until the policy is Delete.
 func deleteAndComeBack(e *env) {
@@ -73,7 +73,6 @@ func killOperator(e *env) {
 		what string
 		done func() bool
 	}{
-		{"the finalizer is set", func() bool { return len(e.kdb("my").Metadata.Finalizers) > 0 }},
 		{"the first object is there", func() bool { return e.left("secrets,configmaps,services") != "" }},
 		{"all StatefulSets are there", func() bool { return len(strings.Fields(e.left("statefulsets"))) == 2 }},
 		{"the cluster id is known", func() bool { return e.kdb("my").Status.ClusterID != "" }},

@@ -70,7 +70,7 @@ func (e *env) kdbctl(into interface{}, args ...string) {
 // address of the cluster `my` for clients outside.
 func (e *env) address() string {
 	e.Helper()
-	node, err := e.cluster.NodeAddress(e.ctx)
+	node, err := e.cluster.NodeAddress(e.ctx, e.doomed)
 	if err != nil {
 		e.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -103,23 +104,47 @@ func (c *Cluster) Get(ctx context.Context, into interface{}, args ...string) err
 	}
 }
 
-// NodeAddress is one at which this machine reaches the cluster's NodePorts: that of a worker if there is one.
-func (c *Cluster) NodeAddress(ctx context.Context) (string, error) {
+// NodeAddress is one at which this machine reaches the cluster's NodePorts: that of a worker if there is one, and not that of the
+// node named except.
+func (c *Cluster) NodeAddress(ctx context.Context, except string) (string, error) {
 	var nodes Nodes
 	if err := c.Get(ctx, &nodes, "nodes"); err != nil {
 		return "", err
 	}
+	others := nodes.Items[:0]
+	for _, node := range nodes.Items {
+		if node.Metadata.Name != except {
+			others = append(others, node)
+		}
+	}
+	nodes.Items = others
 	return nodes.address()
 }
 
-// Kill ends a pod's containers by SIGKILL, so that they cannot hand anything over, and then deletes the pod.
-func (c *Cluster) Kill(ctx context.Context, pod *Pod) error {
+// Start runs a command until the context ends. The returned function waits for that.
+func (c *Cluster) Start(ctx context.Context, output io.Writer, argv ...string) (wait func() error, err error) {
+	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	command.Stdout, command.Stderr = output, output
+	command.Env = append(os.Environ(), "KUBECONFIG="+c.kubeconfig)
+	return command.Wait, command.Start()
+}
+
+// Crash ends a pod's containers by SIGKILL, so that they cannot hand anything over. The kubelet starts them again.
+func (c *Cluster) Crash(ctx context.Context, pod *Pod) error {
 	for _, container := range pod.Status.ContainerStatuses {
 		id := strings.TrimPrefix(container.ContainerID, "containerd://")
 		if _, err := c.Run(ctx, "", "docker", "exec", pod.Spec.NodeName, "ctr", "--namespace", "k8s.io", "tasks", "kill",
 			"--signal", "SIGKILL", id); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// Kill crashes a pod's containers and then deletes the pod.
+func (c *Cluster) Kill(ctx context.Context, pod *Pod) error {
+	if err := c.Crash(ctx, pod); err != nil {
+		return err
 	}
 	_, err := c.Run(ctx, "", "kubectl", "delete", "pod", "--namespace", pod.Metadata.Namespace, pod.Metadata.Name, "--force",
 		"--grace-period=0", "--wait=false")

@@ -113,6 +113,7 @@ type KDB struct {
 		ObservedGeneration int64  `json:"observedGeneration"`
 		ClusterID          string `json:"clusterID"`
 		Members            string `json:"members"`
+		Version            string `json:"version"`
 		ProxyReplicas      int    `json:"proxyReplicas"`
 		Groups             []struct {
 			GID int `json:"gid"`

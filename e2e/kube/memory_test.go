@@ -1,0 +1,25 @@
+package kube
+
+import "strings"
+
+// writeLargeValues fills the caches of default pods, and then has many clients write values of 16 MB at once.
+func writeLargeValues(e *env) {
+	e.create(nil)
+	t := e.startTraffic()
+	host, port, _ := strings.Cut(e.address(), ":")
+	for _, load := range []string{
+		"-t set,get -d 4000 -r 100000 -n 100000 -P 16",
+		"-t set -d 16000000 -c 40 -n 40 -r 10",
+		"-t set -d 16000000 -c 80 -n 80",
+	} {
+		argv := append([]string{"redis-benchmark", "-h", host, "-p", port, "-a", e.password(), "--csv"}, strings.Fields(load)...)
+		e.Logf("%s\n%s", load, e.run(argv...))
+	}
+	t.awaitWrites(t.Now())
+	t.finish()
+	for _, pod := range e.pods(ofMy) {
+		if pod.Restarts() > 0 {
+			e.Errorf("%s was restarted", pod.Metadata.Name)
+		}
+	}
+}
