@@ -71,7 +71,7 @@ absl::Status ShardState::Commit() {
   dirty_.Note(overlay_);
   const bool large = batch_->bytes() > kMaxStagedBytes;
   overlay_.Clear();
-  batch_->Clear();
+  batch_->Clear();  // after the overlay: the engine's write of a large batch starts now
   if (large) ReturnFreePages();
   Publish();
   if (lookups_ != nullptr) lookups_->Write();

@@ -29,8 +29,6 @@ constexpr size_t kKeptBatchBytes = 1 << 20;
 // One large write can take a generation this far beyond its size. It is then written at once, and
 // not kept once it is written.
 constexpr size_t kOversizeBytes = 4 << 20;
-// Writing it takes two more copies. The writer gets this long to free its own two.
-constexpr std::chrono::milliseconds kOversizePause{50};
 // The pause of a write when the younger generation is three quarters full: a few times what writing
 // it to the engine takes.
 constexpr std::chrono::nanoseconds kPausePerChange{6000};
@@ -47,6 +45,11 @@ class Batch final : public WriteBatch {
     std::string_view value;  // kDeleteRange: the end
   };
 
+  Batch() = default;
+  Batch(const Batch&) = delete;
+  Batch& operator=(const Batch&) = delete;
+  ~Batch() override { Batch::Clear(); }
+
   void Put(std::string_view key, std::string_view value) override { Add(Kind::kPut, key, value); }
   void Insert(std::string_view key, std::string_view value) override {
     Add(Kind::kInsert, key, value);
@@ -59,9 +62,17 @@ class Batch final : public WriteBatch {
   void Clear() override {
     changes_.clear();
     bytes_.clear();
-    if (bytes_.capacity() > kKeptBatchBytes) bytes_.shrink_to_fit();
+    if (bytes_.capacity() > kKeptBatchBytes) {
+      FreeCapacity(bytes_);
+      FreeCapacity(changes_);
+    }
     has_ranges_ = false;
+    if (const std::shared_ptr<Task> task = std::exchange(when_cleared_, {}).lock()) {
+      std::exchange(*task, [] {})();
+    }
   }
+  // Runs `task` when the batch has freed its bytes, unless the task's owner is gone by then.
+  void WhenCleared(std::weak_ptr<Task> task) { when_cleared_ = std::move(task); }
   size_t bytes() const override { return bytes_.size(); }
   size_t count() const override { return changes_.size(); }
 
@@ -90,6 +101,7 @@ class Batch final : public WriteBatch {
   std::vector<Sizes> changes_;
   std::string bytes_;
   bool has_ranges_ = false;
+  std::weak_ptr<Task> when_cleared_;
 };
 
 // What a moment is looked up in.
@@ -215,11 +227,18 @@ class BufferedEngine final : public Engine {
   std::unique_ptr<WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
 
   absl::Status Write(WriteBatch& batch) override {
-    const auto& changes = static_cast<const Batch&>(batch);
+    auto& changes = static_cast<Batch&>(batch);
     Throttle(changes);
     KDB_RETURN_IF_ERROR(MakeRoom());
     std::shared_ptr<const View> view = Append(changes);
-    if (view->written && IsOversize(view->younger)) EndGeneration(std::move(view));
+    if (view->written && IsOversize(view->younger)) {
+      // Writing it takes two more copies, so that starts when the caller has freed its own.
+      start_oversize_ =
+          std::make_shared<Task>([this, write = EndGeneration(std::move(view))]() mutable {
+            role_.Post(std::move(write));
+          });
+      changes.WhenCleared(start_oversize_);
+    }
     return absl::OkStatus();
   }
 
@@ -315,23 +334,22 @@ class BufferedEngine final : public Engine {
       MutexLock lock(caches_.engine_mu());
       KDB_RETURN_IF_ERROR(WriteOlder());
     }
-    EndGeneration(std::move(view));
+    role_.Post(EndGeneration(std::move(view)));
     return absl::OkStatus();
   }
-  // Has the younger generation of `view` written in the background. The older one is written.
-  void EndGeneration(std::shared_ptr<const View> view) {
+  // Returns the task that writes the younger generation of `view`. The older one is written.
+  Task EndGeneration(std::shared_ptr<const View> view) {
     BeginGeneration();
     // With the oldest generation, for giving its memory back takes long. Not with the view: the
     // task may outlive the engine, and snapshots must not.
     const bool oversize = IsOversize(view->younger);
-    auto write = [this, oversize, oldest = std::exchange(view, nullptr)->older]() mutable {
+    return [this, oversize, oldest = std::exchange(view, nullptr)->older]() mutable {
       oldest = {};
       MutexLock lock(caches_.engine_mu());
       // The next Write tries again, and tells.
       failed_ = !WriteOlder().ok();
       if (oversize) ReturnFreePages();
     };
-    oversize ? role_.PostAfter(kOversizePause, std::move(write)) : role_.Post(std::move(write));
   }
   // Unless the older one is still to be written.
   void BeginGeneration() {
@@ -411,6 +429,7 @@ class BufferedEngine final : public Engine {
   const std::function<void(std::chrono::nanoseconds)> pause_;
   std::atomic<bool> failed_ = false;  // to write the older generation
   GatedExecutor role_;
+  std::shared_ptr<Task> start_oversize_;  // used by the writer; its batch may outlive the engine
 
   // Its lock is held while the older generation is written to engine_.
   mutable EngineCaches caches_;

@@ -314,5 +314,17 @@ TEST_F(WriteBufferTest, AGenerationThatOneWriteMakesOversizeIsWrittenAtOnceAndNo
   EXPECT_TRUE(engine_->NewMemorySnapshot()->Get("large", &value).ok());
 }
 
+TEST_F(WriteBufferTest, AnOversizeGenerationWaitsUntilTheWriterHasFreedItsBatch) {
+  Open(1 << 20);
+  const std::unique_ptr<WriteBatch> batch = engine_->NewBatch();
+  batch->Put("large", std::string(8 << 20, 'v'));
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  executor_.Run();
+  EXPECT_EQ(below_->writes, 0);
+  batch->Clear();
+  executor_.Run();
+  EXPECT_EQ(below_->writes, 1);
+}
+
 }  // namespace
 }  // namespace kdb::storage
