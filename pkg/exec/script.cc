@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "pkg/base/random.h"
 #include "pkg/base/sha1.h"
 #include "pkg/exec/budget.h"
@@ -21,12 +22,7 @@ constexpr std::string_view kNoRunner = "ERR scripts do not run here";
 constexpr size_t kHexDigits = 40;
 
 std::string ToHex(std::string_view digest) {
-  std::string hex;
-  for (const char c : digest) {
-    hex += "0123456789abcdef"[static_cast<uint8_t>(c) >> 4];
-    hex += "0123456789abcdef"[static_cast<uint8_t>(c) & 15];
-  }
-  return hex;
+  return absl::BytesToHexString({digest.data(), digest.size()});
 }
 
 std::string DigestOf(std::string_view text) {

@@ -97,7 +97,7 @@ TEST_F(BudgetTest, AnOpThatTakesTooMuchMemoryLeavesNothing) {
 TEST_F(BudgetTest, ASingleCommandMayTakeMoreUnlessItHasTooManyKeys) {
   EXPECT_EQ(ReplyTo(CommandOp("SETRANGE a 2000000 x"), kOneMiB), ":2000001\r\n");
   std::string many = "MSETNX";
-  for (int i = 0; i < 6000; ++i) many += fmt::format(" {} v", i);
+  for (int i = 0; i < 12000; ++i) many += fmt::format(" {} v", i);
   EXPECT_THAT(ReplyTo(CommandOp(many), kOneMiB), HasSubstr("op-memory"));
   EXPECT_EQ(ReplyTo(CommandOp(many)), ":1\r\n");
 }

@@ -150,9 +150,10 @@ void OpRunner::AnswerStopped() {
   reply_.clear();
 }
 
-// It follows CheckKeys. A new key has two records, and its name is in both.
+// It follows CheckKeys. A short new key takes about 900 bytes until it is written, and an op may
+// take a little over four times op-memory.
 bool OpRunner::HasTooManyKeys(const redis::Command& command) const {
-  constexpr size_t kLeastBytesPerKey = 2 * storage::Overlay::kRecordBytes;
+  constexpr size_t kLeastBytesPerKey = 200;
   return (command.flags & redis::kWrite) != 0 &&
          positions_.size() > limits_.max_op_bytes / kLeastBytesPerKey;
 }
