@@ -46,6 +46,9 @@ void AddSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* roc
              "Memory for short values that are read; 0: every read asks RocksDB", 0, 1ull << 40);
   s.AddBytes("op-memory", &kv->shard.limits.max_op_bytes,
              "Memory for the writes and replies of one transaction or script", 1 << 20, 1ull << 40);
+  s.AddBytes("max-in-flight", &kv->max_in_flight_bytes,
+             "Memory for large requests of all proxies, and for large replies; above it, they wait",
+             1 << 20, 1ull << 40);
   // The server passes for one of an earlier release: e2e/faults/upgrade_test.py.
   s.Add("max-apply-level", apply_level, "", 0, kv::kApplyLevel);
 }
@@ -59,6 +62,7 @@ void FitToMemory(const process::Memory& memory, server::KvOptions* kv, rocks::Op
   kv->value_cache_bytes = sizes.value_cache;
   kv->member.raft.log_cache_bytes = sizes.log_cache;
   kv->shard.limits.max_op_bytes = sizes.op_memory;
+  kv->max_in_flight_bytes = sizes.max_in_flight;
 }
 
 std::string Sizes(const server::KvOptions& kv, const rocks::Options& rocks) {

@@ -54,6 +54,9 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.AddBytes("max-key", &f->proxy.max_key_bytes,
              "Largest key that a command may create; longer ones stay readable", 256,
              wire::kMaxRequestBytes);
+  s.AddBytes("max-input-total", &f->proxy.max_input_total_bytes,
+             "Memory for the requests and open transactions of all clients; above it, clients wait",
+             1 << 20, 64ull << 30);
   s.AddBytes("max-output", &f->proxy.max_output_bytes,
              "Maximum size of replies waiting for one client; above it, the client is disconnected",
              1 << 16, 4ull << 30);
@@ -70,6 +73,7 @@ void AddSettings(config::Settings& s, Flags* f) {
 
 void FitToMemory(const process::Memory& memory, proxy::ProxyOptions* options) {
   const process::ProxySizes sizes = process::ProxySizesFor(memory);
+  options->max_input_total_bytes = sizes.max_input_total;
   options->max_queued_bytes = sizes.max_queued;
   options->max_output_bytes = sizes.max_output;
   options->max_output_total_bytes = sizes.max_output_total;

@@ -17,7 +17,8 @@ KvSizes KvSizesFor(const Memory& memory) {
           .value_cache = ShareOf(caches, memory.limited ? 10 : 40, 1, 1 << 20),
           .log_cache = ShareOf(caches, 4, 4, 32),
           // The largest request has to fit.
-          .op_memory = ShareOf(caches, 10, 48, 1024)};
+          .op_memory = ShareOf(caches, 10, 48, 1024),
+          .max_in_flight = ShareOf(caches, 5, 16, 256)};
 }
 
 }  // namespace kdb::process

@@ -16,6 +16,7 @@ struct KvSizes {
   uint64_t value_cache = 0;
   uint64_t log_cache = 0;
   uint64_t op_memory = 0;  // is used only while a large transaction or script runs
+  uint64_t max_in_flight = 0;
 };
 
 KvSizes KvSizesFor(const Memory& memory);

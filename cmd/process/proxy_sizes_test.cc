@@ -7,6 +7,7 @@ namespace {
 
 TEST(ProxySizesTest, AreSharesOfALimit) {
   const ProxySizes sizes = ProxySizesFor({.bytes = 512 << 20, .limited = true});
+  EXPECT_EQ(sizes.max_input_total, 81U << 20);
   EXPECT_EQ(sizes.max_queued, 64U << 20);
   EXPECT_EQ(sizes.max_output, 133U << 20);
   EXPECT_EQ(sizes.max_output_total, 204U << 20);

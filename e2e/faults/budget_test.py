@@ -3,55 +3,17 @@
 than that pod's memory. Slow scripts take turns with other clients, and expired keys do not pile up."""
 
 import os
-import pathlib
 import subprocess
-import threading
 import time
 
 import instrumented
 from cluster import Cluster, Failure, die_with_parent
 from harness import play_all, run
+from pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
 from redis_client import ArrayClient, ErrorReply, command
 
-MIB = 1 << 20
-POD_MIB = 512
-POD = {"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"}
 LARGEST = 16 * MIB
 ENDLESS = ("EVAL", "while true do end", 0)
-
-
-class PeakMemory:
-    """Samples the anonymous memory of the kv servers and the proxy, which is what a pod is killed for."""
-
-    def __init__(self, cluster):
-        self.pids = {p["name"]: p["pid"] for p in cluster.processes() if p["kind"] != "meta"}
-        self.mib = dict.fromkeys(self.pids, 0)
-        self.done = threading.Event()
-        self.thread = threading.Thread(target=self._sample)
-
-    def __enter__(self):
-        self.thread.start()
-        return self
-
-    def __exit__(self, *_):
-        self.done.set()
-        self.thread.join()
-
-    def _sample(self):
-        while not self.done.wait(0.003):
-            for name, pid in self.pids.items():
-                status = pathlib.Path(f"/proc/{pid}/status").read_text()
-                self.mib[name] = max(self.mib[name], int(status.split("RssAnon:")[1].split()[0]) >> 10)
-
-
-def fill_caches(client):
-    for size, keys in ((200, 200_000), (10_000, 8_000)):
-        step = 2 * MIB // size // 12
-        parts = [range(first, first + step) for first in range(0, keys, step)]
-        for part in parts:
-            client.run("MSET", *(word for n in part for word in (f"{size}:{n}", os.urandom(size))))
-        for part in parts:
-            client.run("MGET", *(f"{size}:{n}" for n in part))
 
 
 def transaction(commands):
@@ -72,7 +34,7 @@ def largest_requests():
         ("BITOP over 128 MiB", [("BITOP", "XOR", "c", *"abababab")], None),
         ("EXISTS of 5 million keys", [("EXISTS", *[b""] * 5_000_000)], None),
         ("12 GETDELs", [("GETDEL", f"day:{n}") for n in range(12)], None),
-        ("MSETNX of 130,000 keys", [("MSETNX", *(word for n in range(130_000) for word in (f"nx:{n}", "")))], None),
+        ("MSETNX of 250,000 keys", [("MSETNX", *(word for n in range(250_000) for word in (f"nx:{n}", "")))], None),
         ("MSETNX of 1.7 million keys", [("MSETNX", *(word for n in range(1_700_000) for word in (n, "")))], b"op-memory"),
         ("a transaction of 32 MiB", transaction([("SET", "a", value), ("SET", "b", value)]), None),
         ("a transaction that writes 48 MB", transaction([("SETRANGE", f"copy:{n}", 16_000_000, "x") for n in range(3)]), None),
@@ -87,10 +49,10 @@ def largest_requests():
 
 def memory(test, cluster):
     over = []
-    with ArrayClient(cluster.redis_ports()[0], instrumented.seconds(60)) as client:
+    with PatientProxy(test, cluster) as proxy, ArrayClient(proxy.port, instrumented.seconds(PATIENCE_S)) as client:
         fill_caches(client)
         for title, pipeline, error in largest_requests():
-            with PeakMemory(cluster) as peak:
+            with PeakMemory(cluster, [proxy]) as peak:
                 replies = client.pipeline(pipeline)
                 client.run("DBSIZE")
                 time.sleep(1)  # followers apply it, and RocksDB gets it, a little later
@@ -145,7 +107,7 @@ def short_lives(test, cluster):
 
 
 def budgets(test):
-    with Cluster(test.build, test.work / "cluster", env=POD) as cluster:
+    with Cluster(test.build, test.work / "cluster", env=POD, kv_flags=PATIENT_KV) as cluster:
         play_all(test, [lambda scene=scene: scene(test, cluster) for scene in (memory, slow_scripts, short_lives)])
 
 

@@ -1,6 +1,8 @@
 // What a session serves: unary gRPC methods.
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,12 +42,34 @@ class PendingCall {
   virtual ~PendingCall() = default;
 };
 
+// Memory for one large request, from before it is read until it is answered.
+class RequestRoom {
+ public:
+  struct Events {
+    std::function<void()> retry;    // Take is worth another call
+    std::function<void()> give_up;  // the client is too slow, and others wait for the memory
+  };
+
+  virtual ~RequestRoom() = default;
+  // False: the client has to wait.
+  virtual bool Take() = 0;
+  virtual void NoteReceived(size_t bytes) = 0;
+  // The request is whole, and its call starts.
+  virtual void NoteWhole() = 0;
+};
+
 class Service {
  public:
   virtual ~Service() = default;
   virtual bool Has(std::string_view path) const = 0;
   // `path` is one that it has. Null: nothing is kept, and the call is finished.
   virtual std::unique_ptr<PendingCall> Start(Call& call) = 0;
+  // Null: the request needs none. Events come from tasks of their own while the room exists, and
+  // may destroy it.
+  virtual std::unique_ptr<RequestRoom> NewRoom(size_t /*bytes*/,
+                                               const RequestRoom::Events& /*events*/) {
+    return nullptr;
+  }
 };
 
 }  // namespace kdb::http2

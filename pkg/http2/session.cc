@@ -132,6 +132,7 @@ void Session::GrantWaiting() {
     Stream* stream = Find(waiting_.front());
     size_t wanted = stream == nullptr ? 0 : stream->wanted();
     if (granted_ + wanted > 2 * options_.max_message_bytes) return;
+    if (wanted > 0 && !stream->TakeRoom()) return;
     if (wanted > 0) stream->Grant();
     waiting_.pop_front();
   }

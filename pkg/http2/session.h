@@ -5,9 +5,9 @@
 // Memory that a client can make a session hold is bounded: headers by kMaxHeaderBytes a call, small
 // requests by the initial window a call, large ones by what the session grants (a stream's window
 // grows to its message's length, first come first served, while all such messages together are
-// within twice the limit of one). Above pause_bytes of answers that the client has not taken no
-// call is started; those that are under way may still add to it, and the owner cuts off who takes
-// none.
+// within twice the limit of one, and the service has room). Above pause_bytes of answers that the
+// client has not taken no call is started; those that are under way may still add to it, and the
+// owner cuts off who takes none.
 #pragma once
 
 #include <cstdint>

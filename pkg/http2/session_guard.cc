@@ -93,9 +93,7 @@ void Session::CheckRequests() {
       return Fail(Failure::kTimeout, NGHTTP2_CANCEL,
                   "the headers of a request took too long to arrive");
     }
-    stream->Finish(absl::DeadlineExceededError(
-                       "TIMEOUT the request took too long to arrive; nothing was executed"),
-                   "");
+    stream->FailAsOverdue();
   }
 }
 

@@ -8,6 +8,8 @@
 #include <limits>
 #include <utility>
 
+#include "pkg/base/free_memory.h"
+
 namespace kdb::http2 {
 namespace {
 
@@ -35,6 +37,7 @@ Session::Stream::~Stream() {
   if (deadline_.has_value()) session_.deadlines_->Remove(*deadline_);
   if (sending_) session_.unsent_ -= response_bytes() - copied_;
   session_.Release(granted_);
+  if (waits_for_grant_) session_.GrantWaiting();  // others may have waited behind it
 }
 
 // --- The request.
@@ -113,6 +116,7 @@ void Session::Stream::OnHeaders() {
 
 void Session::Stream::OnData(std::string_view bytes) {
   if (answered_) return;
+  if (room_ != nullptr) room_->NoteReceived(bytes.size());
   absl::Status status = reader_.Take(bytes, session_.options_.max_message_bytes, encoding_);
   if (!status.ok()) return Finish(std::move(status), "");
   if (asked_ || !reader_.length().has_value()) return;
@@ -121,6 +125,24 @@ void Session::Stream::OnData(std::string_view bytes) {
   waits_for_grant_ = true;
   session_.waiting_.push_back(id_);
   session_.GrantWaiting();
+}
+
+bool Session::Stream::TakeRoom() {
+  auto retry = [&session = session_] {
+    session.GrantWaiting();
+    session.changed_();
+  };
+  if (room_ == nullptr) {
+    room_ = session_.service_->NewRoom(wanted(),
+                                       {.retry = retry, .give_up = [this] { FailAsOverdue(); }});
+  }
+  return room_ == nullptr || room_->Take();
+}
+
+void Session::Stream::FailAsOverdue() {
+  Finish(absl::DeadlineExceededError(
+             "TIMEOUT the request took too long to arrive; nothing was executed"),
+         "");
 }
 
 void Session::Stream::Grant() {
@@ -159,8 +181,9 @@ void Session::Stream::Start() {
   if (answered_) return;
   request_ = reader_.TakeMessage();
   started_ = true;
+  if (room_ != nullptr) room_->NoteWhole();
   pending_ = session_.service_->Start(*this);
-  request_ = {};
+  FreeCapacity(request_);
   session_.Release(std::exchange(granted_, 0));
 }
 
@@ -183,9 +206,16 @@ void Session::Stream::Finish(absl::Status status, std::string response) {
   SubmitResponse();
 }
 
-void Session::Stream::SubmitResponse() {
+void Session::Stream::SetAnswered() {
   answered_ = true;
   SetFinished();
+  if (room_ == nullptr) return;
+  const MessageReader unfinished = std::exchange(reader_, {});
+  room_ = nullptr;
+}
+
+void Session::Stream::SubmitResponse() {
+  SetAnswered();
   sending_ = true;
   session_.unsent_ += response_bytes();
   const std::array headers = {Constant(":status", kHttpOk),
@@ -199,8 +229,7 @@ void Session::Stream::SubmitResponse() {
 }
 
 void Session::Stream::SubmitError(const char* http_status, const absl::Status& status) {
-  answered_ = true;
-  SetFinished();
+  SetAnswered();
   std::string code = std::to_string(status.raw_code());
   std::string message = PercentEncode({status.message().data(), status.message().size()});
   const std::array headers = {Constant(":status", http_status),

@@ -27,8 +27,11 @@ class Session::Stream final : public Call, private Deadlines::Waiter {
   bool headers_whole() const { return headers_whole_; }
   // Its request took too long to come; asked once per `interval`.
   bool Overdue(Clock::Duration interval);
+  void FailAsOverdue();
   // The length of a message that waits for room in the window; 0: it needs none any more.
   size_t wanted() const { return answered_ || ended_ ? 0 : reader_.length().value_or(0); }
+  // Whether the service has memory for that message.
+  bool TakeRoom();
   void Grant();
   void Start();
 
@@ -61,6 +64,7 @@ class Session::Stream final : public Call, private Deadlines::Waiter {
   // An answer without a message ("trailers-only").
   void SubmitError(const char* http_status, const absl::Status& status);
   void SubmitTrailer();
+  void SetAnswered();
   // Nothing more is waited for from the client.
   void SetFinished();
   size_t CopyResponse(char* out, size_t size);
@@ -82,6 +86,7 @@ class Session::Stream final : public Call, private Deadlines::Waiter {
   MessageReader reader_;
   bool asked_ = false;  // for a grant, if it needs one
   bool waits_for_grant_ = false;
+  std::unique_ptr<RequestRoom> room_;
   size_t granted_ = 0;
   bool finished_ = false;  // the request is whole, or was answered
   int checks_ = 0;         // of an unfinished one

@@ -6,20 +6,40 @@
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/shard_state.h"
+#include "pkg/redis/runs_script.h"
 
 namespace kdb::kv {
 namespace {
 
 // Replies of a read batch beyond this are left for another: what is read at once is bounded by it
 // and one reply.
-constexpr size_t kMaxReadReplyBytes = 32 << 20;
+constexpr size_t kMaxReadReplyBytes = 4 << 20;
 
-// Ops after the first `max_steps` are left for another batch, too.
-absl::Status RunAll(const wire::Batch& batch, int64_t max_steps, ShardState::LogNow log_now,
-                    exec::Environment& env, OpRunner& runner, wire::BatchReplyBuilder& results) {
+bool EvaluatesScript(const wire::Op& op) {
+  return std::any_of(op.commands.begin(), op.commands.end(), [](const wire::CommandArgs& args) {
+    const redis::Command* command = redis::FindCommand(args[0]);
+    return command != nullptr && redis::IsEval(*command);
+  });
+}
+
+// Stops building a reply that outgrows `room`, and returns false then. A script could catch that
+// error, so only op-memory bounds it while it runs.
+absl::StatusOr<bool> RunWithin(const wire::Op& op, size_t room, const exec::Environment& env,
+                               OpRunner& runner, wire::BatchReplyBuilder& results) {
+  const bool bounded = room != SIZE_MAX && !EvaluatesScript(op);
+  KDB_RETURN_IF_ERROR(runner.Run(op, bounded ? room : SIZE_MAX, results));
+  return results.bytes() <= room && !(bounded && env.reply_too_large);
+}
+
+// Ops after the first `max_steps` are left for another batch, too. False: the replies need more
+// than `room`.
+absl::StatusOr<bool> RunAll(const wire::Batch& batch, int64_t max_steps, size_t room,
+                            ShardState::LogNow log_now, exec::Environment& env, OpRunner& runner,
+                            wire::BatchReplyBuilder& results) {
   int64_t steps = 0;
   LookAhead look_ahead(env.reader, batch.ops);
-  for (size_t i = 0; i < batch.ops.size(); ++i) {
+  bool fits = true;
+  for (size_t i = 0; i < batch.ops.size() && fits; ++i) {
     look_ahead.Reach(i);
     const wire::Op& op = batch.ops[i];
     auto late = [&op, log_now] { return op.not_after_ms != 0 && op.not_after_ms < log_now(); };
@@ -27,12 +47,12 @@ absl::Status RunAll(const wire::Batch& batch, int64_t max_steps, ShardState::Log
     if (results.bytes() >= kMaxReadReplyBytes || steps >= max_steps) {
       results.AddResult({.code = wire::ResultCode::kByIndex});
     } else {
-      KDB_RETURN_IF_ERROR(runner.Run(op, SIZE_MAX, results));
+      KDB_ASSIGN_OR_RETURN(fits, RunWithin(op, room, env, runner, results));
       steps += env.usage.steps;
     }
   }
   env.is_late.reset();
-  return absl::OkStatus();
+  return fits;
 }
 
 }  // namespace
@@ -110,8 +130,10 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   OpRunner runner(*view.ownership, env, counts);
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
-  KDB_RETURN_IF_ERROR(RunAll(*batch, options_.batch_budget_steps, log_now, env, runner, results));
+  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(*batch, options_.batch_budget_steps, options.room,
+                                               log_now, env, runner, results));
   KDB_RETURN_IF_ERROR(keys.status());
+  if (!fits) return ReadResult{.reply = {}, .needs_room = true};
 
   const bool needs_tick =
       newest_hidden_ms > view.committed_log_time_ms && !KDB_MUTANT(expire_by_local_clock);

@@ -218,5 +218,20 @@ TEST_F(ReadTest, RandomKeyVaries) {
   EXPECT_GT(seen.size(), 5u);
 }
 
+TEST_F(ReadTest, AReplyThatOutgrowsItsRoomIsNotBuilt) {
+  Run("SET k " + std::string(1000, 'v'));
+  auto read = [this](const wire::Op& op) {
+    return *replica_.state().Read(EncodedBatch({}, {op}), 1, [] { return kNoon; }, {.room = 2500});
+  };
+  EXPECT_FALSE(read(CommandOp("MGET k k")).needs_room);
+  EXPECT_TRUE(read(CommandOp("MGET k k k")).needs_room);
+  EXPECT_EQ(read(CommandOp("MGET k k k")).reply, "");
+  wire::Op transaction = CommandOp("GET k");
+  transaction.kind = wire::OpKind::kMulti;
+  const wire::CommandArgs get = transaction.commands.front();
+  transaction.commands.assign(4, get);
+  EXPECT_TRUE(read(transaction).needs_room);
+}
+
 }  // namespace
 }  // namespace kdb::kv

@@ -80,6 +80,7 @@ struct ReadOptions {
   bool memory_only = false;  // for a caller who cannot wait for a disk
   exec::LogCalendar calendar = {};
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};  // as in exec::Environment
+  size_t room = SIZE_MAX;                                            // for the reply, in bytes
 };
 
 struct ReadResult {
@@ -89,6 +90,8 @@ struct ReadResult {
   // The reply hides such a key, which could come back: log time must move first. The caller commits
   // a tick and reads again.
   bool needs_tick = false;
+  // The reply would be larger than ReadOptions::room: there is none.
+  bool needs_room = false;
 };
 
 // Whether a read batch takes microseconds when memory holds what it asks for: then the hop to

@@ -1,5 +1,7 @@
 // OpRunner's transactions: the commands of one op as one step. All that an entry changes is written
 // at once, so nobody sees half of it; and what cannot be done to its end is taken back.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -20,9 +22,6 @@ constexpr std::string_view kRepliesTooLarge =
 constexpr std::string_view kTransactionWritesTooMuch =
     "ERR the transaction was not executed: its commands write too much together; send fewer at "
     "once";
-constexpr std::string_view kTransactionWorksTooLong =
-    "ERR the transaction was not executed: its commands need more than 200 million steps together; "
-    "send fewer at once";
 
 }  // namespace
 
@@ -57,6 +56,7 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
     case QueueEnd::kDone:
       return;
     case QueueEnd::kRepliesTooLarge:
+      env_.reply_too_large = true;
       if (!bounded) return Fail(op.resp_version, kRepliesTooLarge);
       result_.code = wire::ResultCode::kByIndex;
       return;
@@ -65,7 +65,10 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
     case QueueEnd::kNoMemory:
       return FailForMemory(op.resp_version);
     case QueueEnd::kNoSteps:
-      return Fail(op.resp_version, kTransactionWorksTooLong);
+      return Fail(op.resp_version,
+                  fmt::format("ERR the transaction was not executed: its commands need more than "
+                              "{} million steps together; send fewer at once",
+                              env_.scripts->max_steps() / 1'000'000));
     case QueueEnd::kLate:
       result_.code = wire::ResultCode::kLate;
       return;

@@ -247,7 +247,19 @@ void Connection::OnRead(size_t n) {
     if (!failure_.ok()) return CloseNow(failure_);  // the peer's own words: no answer
     Fail(status);
   }
-  Read();
+  ReadOn(n);
+}
+
+void Connection::ReadOn(size_t n) {
+  const size_t awaited = input_.awaited_body_bytes();
+  paused_ = awaited > 0 && state_ == State::kOpen && !handler_->MayReadOn(awaited, n);
+  if (!paused_) Read();
+}
+
+void Connection::ResumeReading() {
+  asio::post(loop_, [self = shared_from_this()] {
+    if (self->paused_ && self->state_ != State::kClosed) self->ReadOn(0);
+  });
 }
 
 absl::Status Connection::HandleFrames() {

@@ -28,6 +28,9 @@ class Handler {
   virtual ~Handler() = default;
   // `body` is valid during the call. An error is sent to the peer and ends the connection.
   virtual absl::Status OnFrame(std::string_view body) = 0;
+  // A read has left a frame with a body of this size unfinished; `bytes` came with that read.
+  // False: the connection reads nothing until ResumeReading, which asks again.
+  virtual bool MayReadOn(size_t /*body_bytes*/, size_t /*bytes*/) { return true; }
   // The last call, once, never from within a call of the user's: the peer's reason, or what broke.
   virtual void OnClosed(const absl::Status& why) = 0;
 };
@@ -56,6 +59,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   // What Send has not got rid of, and what it has.
   size_t queued_bytes() const;
   uint64_t sent_bytes() const;
+  // Ends a pause that Handler::MayReadOn asked for, if there is one.
+  void ResumeReading();
   // Sends `why` behind what is queued, then closes; after some seconds in any case.
   void Fail(const absl::Status& why);
   // Drops what is queued.
@@ -91,6 +96,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void Open();
   void Read();
   void OnRead(size_t n);
+  void ReadOn(size_t n);
   absl::Status HandleFrames();
   void WaitWritable();
   void OnWritable();
@@ -106,6 +112,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<Handler> handler_;
   FrameReader input_;
   bool greeted_ = true;   // the first frame was welcome
+  bool paused_ = false;   // by the handler
   absl::Status failure_;  // why this side or the peer gave up
 
   // Held while the socket takes what it can at once: that is what keeps the order.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -9,6 +10,8 @@ namespace kdb::net {
 namespace {
 
 constexpr size_t kIdleBytes = 64 << 10;
+// A larger buffer ends with its frame, so that it is freed before the next frame begins.
+constexpr size_t kSharedBufferBytes = 2 << 20;
 
 }  // namespace
 
@@ -19,6 +22,8 @@ std::span<char> FrameReader::Space() {
     capacity = kIdleBytes;
   } else if (have == capacity_) {
     capacity = 2 * capacity_;
+    const size_t whole = FrameHeader::kBytes + awaited_body_bytes();
+    if (capacity > kSharedBufferBytes && whole > have) capacity = std::min(capacity, whole);
   }
   if (capacity != capacity_) {
     auto bytes = std::make_unique_for_overwrite<char[]>(capacity);
@@ -31,6 +36,11 @@ std::span<char> FrameReader::Space() {
   begin_ = 0;
   end_ = have;
   return {bytes_.get() + end_, capacity_ - end_};
+}
+
+size_t FrameReader::awaited_body_bytes() const {
+  const std::string_view have(bytes_.get() + begin_, end_ - begin_);
+  return have.size() < FrameHeader::kBytes ? 0 : FrameHeader::Decode(have).body_bytes;
 }
 
 absl::StatusOr<std::optional<FrameReader::Frame>> FrameReader::Next(size_t max_body_bytes) {

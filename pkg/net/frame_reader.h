@@ -29,6 +29,8 @@ class FrameReader {
   // The next frame; none: it is not whole yet. DATA_LOSS, for good: its body is longer than
   // `max_body_bytes`, or it is not as it was sent.
   absl::StatusOr<std::optional<Frame>> Next(size_t max_body_bytes);
+  // After Next has returned none: the size of the unfinished frame's body. 0: it is not known yet.
+  size_t awaited_body_bytes() const;
 
  private:
   // Not initialized: what no byte came for takes no memory.

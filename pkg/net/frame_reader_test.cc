@@ -111,5 +111,14 @@ TEST(FrameReaderTest, KeepsManyFramesOfAnySize) {
   EXPECT_EQ(frames, 200);
 }
 
+TEST(FrameReaderTest, ALargeBufferEndsWithItsFrame) {
+  FrameReader reader;
+  const std::string frame = ToFrame(std::string(5 << 20, 'x'));
+  Feed(reader, std::string_view(frame).substr(0, frame.size() - 1));
+  EXPECT_FALSE(Next(reader).value().has_value());
+  EXPECT_EQ(reader.awaited_body_bytes(), 5U << 20);
+  EXPECT_EQ(reader.Space().size(), 1U);
+}
+
 }  // namespace
 }  // namespace kdb::net

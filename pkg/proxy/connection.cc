@@ -35,7 +35,12 @@ Connection::Connection(asio::ip::tcp::socket socket, IoThread& thread, ClientInf
     : socket_(std::move(socket)),
       thread_(thread),
       info_(std::move(info)),
-      parser_(thread.limits().request) {}
+      parser_(thread.limits().request),
+      account_(thread.input(), [this] {
+        thread_.executor().Post([weak = weak_from_this()] {
+          if (const std::shared_ptr<Connection> self = weak.lock()) self->thread_.MarkDirty(*self);
+        });
+      }) {}
 
 void Connection::Start() {
   ConfigureSocket(socket_.native_handle());
@@ -75,7 +80,8 @@ void Connection::WaitReadable() {
 void Connection::OnReadable() {
   if (ended_ || !MayRun()) return;  // Turn goes on
   std::string_view data;
-  if (!ReadSome(&data)) return;
+  const size_t most = ReadableBytes();
+  if (most == 0 || !ReadSome(most, &data)) return;
   read_at_ = thread_.clock().Monotonic();
   TakeInput(data);
   // Its Turn goes on reading: the commands go to their shards before a system call for more.
@@ -83,13 +89,14 @@ void Connection::OnReadable() {
 }
 
 // Into the thread's buffer: an idle connection needs none.
-bool Connection::ReadSome(std::string_view* data) {
-  asio::mutable_buffer space = thread_.scratch();
+bool Connection::ReadSome(size_t most, std::string_view* data) {
+  const asio::mutable_buffer space = asio::buffer(thread_.scratch(), most);
   asio::error_code error;
   size_t n = socket_.read_some(space, error);
   *data = {static_cast<const char*>(space.data()), n};
   if (!input_.empty()) *data = input_.append(*data);
   thread_.stats().NoteReceived(n);
+  account_.NoteProgress(n);
   if (!error || error == asio::error::would_block || error == asio::error::try_again) return true;
   if (error != asio::error::eof) {
     Close(CloseReason::kClient);
@@ -115,6 +122,7 @@ void Connection::TakeInput(std::string_view data) {
   }
   kept_ = input_.size();
   thread_.stats().NoteInput(static_cast<int64_t>(kept_) - before);
+  CountInput(/*took_request=*/used > 0);
 }
 
 size_t Connection::RunRequests(std::string_view data) {
@@ -131,7 +139,9 @@ size_t Connection::RunRequests(std::string_view data) {
       case resp::RequestParser::Outcome::kRequest:
         used += parser_.consumed();
         wide_ = parser_.args().size() >= kWideArguments;
-        if (!parser_.args().empty()) Run(parser_.args());
+        if (parser_.args().empty()) break;
+        request_bytes_ = parser_.consumed();
+        Run(parser_.args());
         break;
       case resp::RequestParser::Outcome::kTooLarge:
         used += parser_.consumed();
@@ -162,6 +172,8 @@ void Connection::Complete(uint64_t number, std::string reply) {
   if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
   replies_.Complete(number, std::move(reply),
                     [this](std::string&& out) { output_.Append(std::move(out)); });
+  std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
+  CountOutput();
   thread_.MarkDirty(*this);
   if (subscriber_ != nullptr) subscriber_->OnReply();
 }
@@ -173,6 +185,7 @@ void Connection::Turn() {
   if (retiring_ && !ended_ && AtRest()) Drain();
   if (!writing_) Write();
   if (closed_) return;
+  CountOutput();
   if (untaken_bytes() > limits.max_output_bytes) return Close(CloseReason::kSlowReader);
   if (untaken_bytes() > kFairOutput) thread_.CutOffLargest();
   if (closed_) return;
@@ -199,6 +212,7 @@ asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {
     return asio::ip::tcp::socket(loop);
   }
   closed_ = true;
+  StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
   return *std::move(moved);
 }
@@ -215,6 +229,7 @@ void Connection::Write() {
     if (error == asio::error::would_block || error == asio::error::try_again) break;
     if (error) return Close(CloseReason::kClient);
     output_.Consume(n);
+    unread_since_ = {};
     thread_.stats().NoteSent(n);
     thread_.stats().NoteOutput(-static_cast<int64_t>(n));
   }

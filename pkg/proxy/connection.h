@@ -9,8 +9,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "pkg/net/intake.h"
 #include "pkg/proxy/connection_metrics.h"
 #include "pkg/proxy/local_command.h"
 #include "pkg/proxy/output_buffer.h"
@@ -35,6 +37,9 @@ struct ConnectionLimits {
 // What each may keep unread when all together have too much.
 inline constexpr size_t kFairOutput = 1 << 20;
 
+// A larger request counts towards max-input-total until it is answered; max-queued bounds the rest.
+inline constexpr size_t kLargeRequestBytes = 64 << 10;
+
 // Shared by its asynchronous operations. An idle one holds no buffer.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
@@ -54,6 +59,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Drain();
   void Close(CloseReason reason);
   const ClientInfo& info();
+  // Closes it if its client stands still and holds memory that others wait for. Call it a few times
+  // a second.
+  void CloseIfStalled(Clock::Duration now);
 
  private:
   class Call;
@@ -65,7 +73,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void WaitReadable();
   void OnReadable();
   // False when the connection is closed.
-  bool ReadSome(std::string_view* data);
+  bool ReadSome(size_t most, std::string_view* data);
   void TakeInput(std::string_view data);
   size_t RunRequests(std::string_view data);
   bool MayRun();
@@ -87,6 +95,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Refuse(const redis::Command* command, std::string_view error);
 
   using ArgSpan = std::span<const std::string_view>;
+
+  // --- connection_memory.cc
+  // How much it may read now. 0: it waits for memory, and gets a Turn when there is some.
+  size_t ReadableBytes();
+  // Tells the intake what it holds. `took_request`: a request has just ended.
+  void CountInput(bool took_request);
+  void CountOutput();
+  void StopCounting();
 
   // --- connection_pubsub.cc
   // False: it has nothing to do with pub/sub.
@@ -134,8 +150,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<Subscriber> subscriber_;  // from its first command for pub/sub on
   std::vector<std::string> waiting_;        // the arguments of a command that MustWait
   resp::RequestParser parser_;
-  std::string input_;  // of a request that is not whole, or may not run yet
-  size_t kept_ = 0;    // input_.size() as the metrics know it
+  std::string input_;             // of a request that is not whole, or may not run yet
+  size_t kept_ = 0;               // input_.size() as the metrics know it
+  net::Intake::Account account_;  // of input_, transaction_ and waiting_
+  size_t request_bytes_ = 0;      // of the request that starts now, or is in waiting_
+  // Large requests without a reply, by the numbers of their replies.
+  std::vector<std::pair<uint64_t, net::Intake::Charge>> charges_;
+  size_t counted_unread_ = 0;  // as the reply room knows them
+  size_t counted_queued_ = 0;
+  Clock::Duration unread_since_{};  // with no byte taken; zero: not watched
   ReplyQueue replies_;
   OutputBuffer output_;
   Clock::Duration read_at_{};

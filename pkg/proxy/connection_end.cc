@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kSilence{1};
 void Connection::Close(CloseReason reason) {
   if (closed_) return;
   closed_ = true;
+  StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
   thread_.stats().NoteOutput(-static_cast<int64_t>(untaken_bytes()));
   thread_.router().Forget(order_);

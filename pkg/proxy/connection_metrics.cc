@@ -8,6 +8,8 @@ namespace {
 
 constexpr std::string_view kReasonNames[kCloseReasons] = {
     "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages"};
+constexpr char kWaiting[] = "kdb_proxy_memory_waiting_clients";
+constexpr char kWaitingHelp[] = "Clients that wait for memory, for a request or for a reply";
 
 }  // namespace
 
@@ -35,7 +37,14 @@ ConnectionMetrics::ConnectionMetrics(obs::Registry& registry)
       input_bytes(
           registry.AddGauge("kdb_proxy_input_buffer_bytes", "Bytes of incomplete requests")),
       output_bytes(registry.AddGauge("kdb_proxy_output_buffer_bytes",
-                                     "Bytes of replies that clients have not read yet")) {
+                                     "Bytes of replies that clients have not read yet")),
+      request_bytes(registry.AddGauge("kdb_proxy_request_bytes",
+                                      "Bytes of requests that count towards max-input-total")),
+      arriving_reply_bytes(
+          registry.AddGauge("kdb_proxy_arriving_reply_bytes",
+                            "Bytes of large replies that are arriving from shard groups")),
+      waiting_to_send(registry.AddGauge(kWaiting, kWaitingHelp, {{"for", "request"}})),
+      waiting_for_replies(registry.AddGauge(kWaiting, kWaitingHelp, {{"for", "reply"}})) {
   for (const std::string& family : families.names()) {
     commands.push_back(&registry.AddCounter("kdb_proxy_commands_total",
                                             "Commands answered, by family", {{"family", family}}));

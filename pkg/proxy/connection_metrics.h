@@ -17,7 +17,7 @@ enum class CloseReason : uint8_t {
   kProtocolError,
   kSlowReader,  // over the output limit
   kDrain,
-  kTimeout,         // of the KV API: a handshake, a request or an answer made no progress
+  kTimeout,         // a request, or a handshake or an answer of the KV API, made no progress
   kMissedMessages,  // a subscriber has to learn of a gap
 };
 inline constexpr size_t kCloseReasons = 6;
@@ -52,6 +52,10 @@ struct ConnectionMetrics {
   obs::Counter& error_replies;
   obs::Gauge& input_bytes;
   obs::Gauge& output_bytes;
+  obs::Gauge& request_bytes;
+  obs::Gauge& arriving_reply_bytes;
+  obs::Gauge& waiting_to_send;
+  obs::Gauge& waiting_for_replies;
 };
 
 // One thread's share, published now and then. Not thread-safe.

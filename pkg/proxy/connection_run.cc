@@ -74,6 +74,7 @@ void Connection::RunWaiting() {
   held_ = false;
   const std::vector<std::string> args = std::exchange(waiting_, {});
   Run(resp::Args(args.begin(), args.end()));
+  if (!closed_) CountInput(/*took_request=*/true);
 }
 
 void Connection::Reject(const redis::Command* command, std::string_view error) {
@@ -93,8 +94,12 @@ void Connection::Refuse(const redis::Command* command, std::string_view error) {
 }
 
 uint64_t Connection::OpenReply(const redis::Command* command) {
-  return replies_.Open(read_at_, thread_.stats().IndexOf(command),
-                       info_.reply_mode != ReplyMode::kOn);
+  const uint64_t number =
+      replies_.Open(read_at_, thread_.stats().IndexOf(command), info_.reply_mode != ReplyMode::kOn);
+  if (const size_t bytes = std::exchange(request_bytes_, 0); bytes > kLargeRequestBytes) {
+    charges_.emplace_back(number, net::Intake::Charge(thread_.input(), bytes));
+  }
+  return number;
 }
 
 void Connection::NextReplyMode() {

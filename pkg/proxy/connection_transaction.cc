@@ -105,6 +105,7 @@ void Connection::Watch(const redis::Command& command, const resp::Args& args) {
 void Connection::Execute(const redis::Command& command) {
   if (!transaction_.open()) return Refuse(&command, "ERR EXEC without MULTI");
   Transaction transaction = std::exchange(transaction_, {});
+  request_bytes_ = transaction.bytes();
   if (transaction.failed()) {
     return Refuse(&command, "EXECABORT Transaction discarded because of previous errors.");
   }

@@ -43,7 +43,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       executor_(io_),
       dialer_(io_, shared.context.clock),
       links_(dialer_, fmt::format("{}/{}", options.proxy_name, options.index),
-             kMaxHeldLinks / static_cast<size_t>(options.threads)),
+             kMaxHeldLinks / static_cast<size_t>(options.threads), &shared.arriving),
       stats_(shared.metrics),
       scratch_(kScratchBytes),
       router_(std::make_unique<routing::Router>(
@@ -124,6 +124,12 @@ void IoThread::Remove(Connection& connection, CloseReason reason) {
   if (reason == CloseReason::kSlowReader) {
     shared_.logger->warn("disconnected client {}: too many bytes of replies are waiting for it",
                          connection.info_.address);
+  }
+  if (reason == CloseReason::kTimeout) {
+    shared_.logger->warn(
+        "disconnected client {}: its unfinished request holds memory that others wait for "
+        "(max-input-total)",
+        connection.info_.address);
   }
   Drop(connection);
   CheckDrained();
@@ -320,6 +326,20 @@ void IoThread::PublishCounts() {
   shared_.info.output_bytes.fetch_add(totals.sent);
 }
 
+void IoThread::WatchMemory() {
+  ConnectionMetrics& metrics = shared_.metrics;
+  metrics.request_bytes.Set(static_cast<double>(input().bytes()));
+  metrics.arriving_reply_bytes.Set(static_cast<double>(shared_.arriving.bytes()));
+  metrics.waiting_to_send.Set(static_cast<double>(input().waiting()));
+  metrics.waiting_for_replies.Set(static_cast<double>(reply_room().waiting()));
+  if (input().waiting() == 0 && reply_room().waiting() == 0) return;
+  std::vector<std::shared_ptr<Connection>> all;  // closing changes connections_
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) all.push_back(connection);
+  const Clock::Duration now = clock().Monotonic();
+  for (const std::shared_ptr<Connection>& connection : all) connection->CloseIfStalled(now);
+}
+
 void IoThread::Tick() {
   last_tick_.store(clock().Monotonic(), std::memory_order_relaxed);
   if (router_ != nullptr) {  // else this stops
@@ -328,6 +348,7 @@ void IoThread::Tick() {
     if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
   }
   CutOffLargest();  // a client that reads nothing has no Turn
+  WatchMemory();
   PublishCounts();
   shared_.output_bytes.fetch_add(stats_.output() - published_output_);
   published_output_ = stats_.output();

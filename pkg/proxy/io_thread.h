@@ -51,6 +51,9 @@ struct IoShared {
   pubsub::Uplink& pubsub;
   SubscriberMetrics& subscribers;
   ThreadPacking& packing;
+  net::Intake input;     // requests of all clients
+  net::Intake arriving;  // large replies of all shard groups
+  routing::ReplyRoom reply_room;
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
   ShardWatch shards{};
@@ -104,6 +107,8 @@ class IoThread {
   const Clock& clock() const { return shared_.context.clock; }
   const ConnectionLimits& limits() const { return options_.connection; }
   const ProxyContext& context() const { return shared_.context; }
+  net::Intake& input() { return shared_.input; }
+  routing::ReplyRoom& reply_room() { return shared_.reply_room; }
   CommandStats& stats() { return stats_; }
   asio::mutable_buffer scratch() { return asio::buffer(scratch_); }
   // All clients together have too many unread replies, and those here no less than the average
@@ -133,6 +138,7 @@ class IoThread {
   void TurnDirty();
   void ResumeBlocked();
   void Tick();
+  void WatchMemory();
   void PublishCounts();
   void HoldLinks();
   void CheckDrained();

@@ -78,7 +78,10 @@ class KvApiServer::Share final : private http2::Observer {
   }
   void OnReceived(size_t bytes) override { thread_.stats().NoteReceived(bytes); }
   void OnSent(size_t bytes) override { thread_.stats().NoteSent(bytes); }
-  void OnHeld(int64_t change) override { thread_.stats().NoteOutput(change); }
+  void OnHeld(int64_t change) override {
+    thread_.stats().NoteOutput(change);
+    shared_.reply_room.NoteUnread(change);
+  }
   bool MayHold(size_t bytes) override {
     return bytes <= max_output_bytes_ && (bytes <= kFairOutput || !thread_.output_over_total());
   }

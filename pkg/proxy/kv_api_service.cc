@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/proxy/kv_api_room.h"
 #include "pkg/proxy/kv_scan.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
@@ -239,6 +240,11 @@ absl::Status StatusOfError(std::string_view reply) {
 }
 
 bool KvApiService::Has(std::string_view path) const { return FindMethod(path) != nullptr; }
+
+std::unique_ptr<http2::RequestRoom> KvApiService::NewRoom(
+    size_t bytes, const http2::RequestRoom::Events& events) {
+  return NewKvApiRoom(thread_, bytes, events);
+}
 
 absl::Status KvApiService::Admit(const http2::Call& call) const {
   const Passwords& passwords = thread_.context().passwords;

@@ -27,6 +27,8 @@ class KvApiService final : public http2::Service {
 
   bool Has(std::string_view path) const override;
   std::unique_ptr<http2::PendingCall> Start(http2::Call& call) override;
+  std::unique_ptr<http2::RequestRoom> NewRoom(size_t bytes,
+                                              const http2::RequestRoom::Events& events) override;
 
  private:
   // Whether the call may run at all: its password, the router's load.

@@ -14,6 +14,9 @@ namespace {
 
 constexpr auto kPasswordCheck = std::chrono::seconds(1);
 constexpr size_t kLargestSocketBuffer = 16 << 20;
+// Parts of max-output-total. Large reads wait long before any client is cut off.
+constexpr size_t kReplyRoomShare = 3;
+constexpr size_t kArrivingShare = 6;
 constexpr char kTooManyClients[] = "-ERR max number of clients reached\r\n";
 constexpr auto kStuck = std::chrono::seconds(5);  // a loop that does not come round for so long
 
@@ -46,7 +49,10 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
               logger_,
               feed_,
               subscribers_,
-              packing_} {
+              packing_,
+              net::Intake(options.max_input_total_bytes),
+              net::Intake(options.max_output_total_bytes / kArrivingShare),
+              routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare)} {
   info_.version = options.version;
   info_.run_id = NewRunId(random_);
   info_.max_clients = options.max_clients;
@@ -95,6 +101,7 @@ void ProxyServer::CreateThreads() {
   options.last_command = options_.last_command;
   options.router.deadline = options_.deadline;
   options.router.max_queued_bytes = options_.max_queued_bytes;
+  options.router.reply_room = &shared_.reply_room;
   options.router.script_texts = &info_.scripts;
   // A client is cut off for more than that, unless its socket takes the difference at once.
   options.router.max_merged_bytes = options_.max_output_bytes + kLargestSocketBuffer;

@@ -39,8 +39,9 @@ void Transaction::Fail() {
 }
 
 bool Transaction::Fits(size_t bytes) {
+  if (bytes_ + bytes > kMaxQueuedBytes) return false;
   bytes_ += bytes;
-  return bytes_ <= kMaxQueuedBytes;
+  return true;
 }
 
 std::string Transaction::Queue(const redis::Command& command, const resp::Args& args) {

@@ -11,9 +11,12 @@ using shardpb::CommandsRequest;
 
 class FrameShardLinkFactory::Link final : public ShardLink {
  public:
-  Link(net::Dialer& dialer, const std::string& address)
-      : connection_(net::Connection::Dial(dialer, address, net::Service::kCommands,
-                                          std::make_unique<ReplyReceiver>(owner_))) {}
+  Link(net::Dialer& dialer, const std::string& address, net::Intake* intake)
+      : owner_(std::make_shared<LinkOwner>(LinkOwner{.intake = intake})),
+        connection_(net::Connection::Dial(dialer, address, net::Service::kCommands,
+                                          std::make_unique<ReplyReceiver>(owner_))) {
+    owner_->connection = connection_;
+  }
   ~Link() override {
     owner_->handler = nullptr;
     connection_->Close();
@@ -50,18 +53,20 @@ class FrameShardLinkFactory::Link final : public ShardLink {
     Send(request);
   }
   Traffic traffic() const override {
-    return {.sent = connection_->sent_bytes(), .queued = connection_->queued_bytes()};
+    return {.sent = connection_->sent_bytes(),
+            .queued = connection_->queued_bytes(),
+            .paused = owner_->paused};
   }
 
  private:
   // Shared with the connection's reader.
-  const std::shared_ptr<LinkOwner> owner_ = std::make_shared<LinkOwner>();
+  const std::shared_ptr<LinkOwner> owner_;
   const std::shared_ptr<net::Connection> connection_;  // shared with its asynchronous operations
 };
 
 FrameShardLinkFactory::FrameShardLinkFactory(net::Dialer& dialer, std::string client,
-                                             size_t max_held)
-    : dialer_(dialer), client_(std::move(client)), max_held_(max_held) {}
+                                             size_t max_held, net::Intake* replies)
+    : dialer_(dialer), client_(std::move(client)), max_held_(max_held), replies_(replies) {}
 
 FrameShardLinkFactory::~FrameShardLinkFactory() = default;
 
@@ -96,7 +101,7 @@ void FrameShardLinkFactory::Hold() {
 
 std::unique_ptr<FrameShardLinkFactory::Link> FrameShardLinkFactory::Dial(
     uint64_t gid, const std::string& address) {
-  auto link = std::make_unique<Link>(dialer_, address);
+  auto link = std::make_unique<Link>(dialer_, address, replies_);
   CommandsRequest hello;
   hello.mutable_hello()->set_cluster_id(cluster_id_);
   hello.mutable_hello()->set_gid(gid);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pkg/net/connection.h"
+#include "pkg/net/intake.h"
 #include "pkg/routing/shard_link.h"
 #include "proto/catalog.pb.h"
 
@@ -18,7 +19,9 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
  public:
   // `client` names this proxy in the servers' logs. `dialer` outlives the factory and its links. At
   // most `max_held` members have a connection; of the others the addresses are looked up.
-  FrameShardLinkFactory(net::Dialer& dialer, std::string client, size_t max_held);
+  // `replies` bounds the large replies that links are reading, and outlives them; null: no bound.
+  FrameShardLinkFactory(net::Dialer& dialer, std::string client, size_t max_held,
+                        net::Intake* replies = nullptr);
   ~FrameShardLinkFactory() override;
 
   // The one that is in use: servers refuse proxies of another cluster.
@@ -41,6 +44,7 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
   net::Dialer& dialer_;
   const std::string client_;
   const size_t max_held_;
+  net::Intake* const replies_;
   std::string cluster_id_;
   std::map<std::pair<uint64_t, std::string>, Member> members_;  // by group and address
 };

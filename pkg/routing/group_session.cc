@@ -19,6 +19,7 @@ constexpr size_t kMostReadOps = 128;
 constexpr size_t kReadsInFlight = 4;
 // The servers of a retired group usually run a little longer, and answer.
 constexpr auto kRetiredPatience = milliseconds(2000);
+constexpr auto kLookForRoomEvery = milliseconds(2);
 
 }  // namespace
 
@@ -36,6 +37,7 @@ GroupSession::GroupSession(uint64_t gid, const GroupLimits& limits, ShardLinkFac
       reads_{
           {{std::min(limits.max_batch_ops, kMostReadOps), limits.max_batch_bytes, /*first_id=*/2},
            {limits.max_batch_ops, limits.max_batch_bytes, /*first_id=*/1}}},
+      held_(limits.reply_room),
       leader_(gid, links, executor, clock, random_.Next(), metrics, *this, [this] { Connect(); }) {}
 
 GroupSession::~GroupSession() { *self_ = nullptr; }
@@ -62,7 +64,8 @@ void GroupSession::HoldForResume() {
 }
 
 bool GroupSession::idle() const {
-  return window_.empty() && reads_[0].empty() && reads_[1].empty() && writes_.empty();
+  return window_.empty() && reads_[0].empty() && reads_[1].empty() && writes_.empty() &&
+         held_.empty();
 }
 
 void GroupSession::Close() {
@@ -96,6 +99,7 @@ void GroupSession::EvictAll() {
   for (ReadWindow& window : reads_) {
     for (OpPtr& op : window.TakeAll()) router_.Evict(std::move(op));
   }
+  for (OpPtr& op : held_.TakeAll()) router_.Evict(std::move(op));
 }
 
 void GroupSession::Flush() {
@@ -149,6 +153,17 @@ void GroupSession::SendReadBatch(ReadBatch& batch) {
   batch.outstanding = true;
   leader_.link()->SendRead(batch.id, encoder_.Finish({}));
   leader_.Expect();
+}
+
+void GroupSession::WatchHeld() {
+  if (held_.empty() || std::exchange(watching_held_, true)) return;
+  executor_.PostAfter(kLookForRoomEvery, [self = self_] {
+    if (*self == nullptr) return;
+    GroupSession& session = **self;
+    session.watching_held_ = false;
+    for (OpPtr& op : session.held_.TakeReady()) session.router_.ReadAgain(std::move(op));
+    session.WatchHeld();
+  });
 }
 
 void GroupSession::DropUnwanted() {
@@ -228,8 +243,10 @@ void GroupSession::OnReadReply(std::string_view batch_reply) {
     if (!batch.ops.empty())
       log_time_.Note(reply->log_time_ms, batch.ops.front()->sent, clock_.Monotonic());
     for (size_t i = 0; i < batch.ops.size(); ++i) {
+      if (held_.Holds(batch.ops[i], batch.id, reply->results[i].reply.size())) continue;
       router_.OnResult(std::move(batch.ops[i]), reply->results[i]);
     }
+    WatchHeld();
   } else {
     if (reply->code == wire::BatchCode::kNotLeader) {
       leaving_ = true;

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/routing/held_reads.h"
 #include "pkg/routing/leader_link.h"
 #include "pkg/routing/log_time_estimate.h"
 #include "pkg/routing/read_window.h"
@@ -29,6 +30,7 @@ struct GroupLimits {
   size_t max_batch_ops;
   size_t max_batch_bytes;
   size_t max_in_flight;
+  ReplyRoom* reply_room;  // may be null
 };
 
 // Not thread-safe: used on `executor`.
@@ -96,6 +98,8 @@ class GroupSession final : private ShardLinkHandler {
 
   void SendReads(ReadWindow& window, size_t max_in_flight);
   void SendReadBatch(ReadBatch& batch);
+  // Looks for room every few milliseconds while reads are held: other threads free it, too.
+  void WatchHeld();
   void SendWrites();
   void ResendRefused();
   // False: no op can go now.
@@ -150,6 +154,8 @@ class GroupSession final : private ShardLinkHandler {
   std::bitset<shard::kSlots> refused_;  // slots that this session has to resume
   // By ShardOp::walks: nobody else waits for what may take seconds. Ids as of wire::OfWalks.
   std::array<ReadWindow, 2> reads_;
+  HeldReads held_;
+  bool watching_held_ = false;
   OpEncoder encoder_;
   LogTimeEstimate log_time_;
   uint32_t apply_level_ = 0;

@@ -124,6 +124,7 @@ void LeaderLink::ArmAnswerTimer(Clock::Duration delay) {
 // last look may still be on its way.
 bool LeaderLink::StillSends() {
   const ShardLink::Traffic before = std::exchange(traffic_, link()->traffic());
+  if (traffic_.paused) return true;  // the answer is there, and the silence is this side's
   return traffic_.sent != before.sent && (before.queued > 0 || traffic_.queued > 0);
 }
 

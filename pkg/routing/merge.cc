@@ -41,7 +41,11 @@ std::string Sum(resp::Version version, std::span<const PartReply> parts) {
 }
 
 std::string Join(resp::Version version, const std::vector<std::string_view>& elements) {
+  constexpr size_t kHeaderBytes = 24;
+  size_t bytes = kHeaderBytes;
+  for (std::string_view element : elements) bytes += element.size();
   std::string out;
+  out.reserve(bytes);  // growing would copy a large reply
   resp::ReplyWriter writer(version, out);
   writer.Array(elements.size());
   for (std::string_view element : elements) writer.Raw(element);

@@ -6,8 +6,35 @@
 #include <utility>
 
 namespace kdb::routing {
+namespace {
+
+// A smaller reply never waits for memory.
+constexpr size_t kLargeReplyFrameBytes = 512 << 10;
+// Growing copies the parts, while capacity takes no memory until it is used.
+constexpr size_t kPartsGrowth = 8;
+
+}  // namespace
 
 using shardpb::CommandsReply;
+
+ReplyReceiver::ReplyReceiver(std::shared_ptr<LinkOwner> owner, size_t max_reply_bytes)
+    : max_reply_bytes_(max_reply_bytes), owner_(std::move(owner)) {
+  if (owner_->intake == nullptr) return;
+  account_.emplace(*owner_->intake, [this] {
+    if (const auto connection = owner_->connection.lock()) connection->ResumeReading();
+  });
+}
+
+bool ReplyReceiver::MayReadOn(size_t body_bytes, size_t /*bytes*/) {
+  if (!account_.has_value() || body_bytes <= kLargeReplyFrameBytes) return true;
+  const size_t needed = parts_.size() + body_bytes;
+  if (account_->held() >= needed) return true;
+  owner_->paused = !account_->MayRead();
+  if (owner_->paused) return false;
+  account_->Hold(needed);
+  if (owner_->handler != nullptr) owner_->handler->OnProgress();
+  return true;
+}
 
 absl::Status ReplyReceiver::OnFrame(std::string_view body) {
   if (!reply_.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
@@ -20,6 +47,7 @@ absl::Status ReplyReceiver::OnFrame(std::string_view body) {
   Join();
   Deliver(*owner_->handler);
   reply_.Clear();  // may be large
+  if (account_.has_value() && parts_.empty()) account_->Clear();
   return absl::OkStatus();
 }
 
@@ -32,7 +60,10 @@ absl::Status ReplyReceiver::Keep(std::string_view part) {
     return absl::ResourceExhaustedError(
         fmt::format("a reply of more than {} bytes", max_reply_bytes_));
   }
+  const size_t needed = parts_.size() + part.size();
+  if (needed > parts_.capacity()) parts_.reserve(std::min(kPartsGrowth * needed, max_reply_bytes_));
   parts_.append(part);
+  reply_.Clear();  // a link that waits for memory must not keep the part twice
   owner_->handler->OnProgress();
   return absl::OkStatus();
 }

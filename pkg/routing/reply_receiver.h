@@ -2,10 +2,12 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "pkg/net/connection.h"
+#include "pkg/net/intake.h"
 #include "pkg/routing/shard_link.h"
 #include "proto/shard.pb.h"
 
@@ -15,6 +17,9 @@ namespace kdb::routing {
 struct LinkOwner {
   ShardLinkHandler* handler = nullptr;  // null: the link is not in use yet, or gone
   uint32_t apply_level = 0;             // as told, also before the link was in use
+  net::Intake* intake = nullptr;  // for large replies of all links; null: they take any memory
+  std::weak_ptr<net::Connection> connection = {};
+  bool paused = false;  // by the intake
 };
 
 // Hands replies on, those in parts as a whole. Belongs to the connection, which may outlive the
@@ -24,12 +29,12 @@ class ReplyReceiver final : public net::Handler {
   // Twice what a kv server lets the replies of a batch come to.
   static constexpr size_t kMaxReplyBytes = 512 << 20;
 
-  explicit ReplyReceiver(std::shared_ptr<LinkOwner> owner, size_t max_reply_bytes = kMaxReplyBytes)
-      : max_reply_bytes_(max_reply_bytes), owner_(std::move(owner)) {}
+  explicit ReplyReceiver(std::shared_ptr<LinkOwner> owner, size_t max_reply_bytes = kMaxReplyBytes);
 
   // A CommandsReply. INVALID_ARGUMENT: it is none. RESOURCE_EXHAUSTED: parts of more than the
   // largest reply.
   absl::Status OnFrame(std::string_view body) override;
+  bool MayReadOn(size_t body_bytes, size_t bytes) override;
   void OnClosed(const absl::Status& why) override;
 
  private:
@@ -40,7 +45,8 @@ class ReplyReceiver final : public net::Handler {
   const size_t max_reply_bytes_;
   const std::shared_ptr<LinkOwner> owner_;  // shared with the link
   shardpb::CommandsReply reply_;
-  std::string parts_;  // of a reply that is not whole yet
+  std::string parts_;                            // of a reply that is not whole yet
+  std::optional<net::Intake::Account> account_;  // of these, and of a large frame
 };
 
 }  // namespace kdb::routing

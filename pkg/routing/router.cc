@@ -38,7 +38,7 @@ Router::Group& Router::GroupOf(uint64_t gid) {
   Group& group = groups_[gid];
   if (group.session == nullptr) {
     GroupLimits limits{options_.max_batch_ops, options_.max_batch_bytes,
-                       static_cast<size_t>(options_.max_batches_in_flight)};
+                       static_cast<size_t>(options_.max_batches_in_flight), options_.reply_room};
     group.session = std::make_unique<GroupSession>(gid, limits, links_, executor_, clock_,
                                                    random_.Next(), metrics_, *this);
   }
@@ -248,12 +248,19 @@ void Router::Answer(ShardOp& op, PartEnd how, std::string text) {
     queue_latency_.Observe(op.sent - op.submitted);
     network_latency_.Observe(clock_.Monotonic() - op.sent);
   }
-  if (op.client != nullptr && op.client->gone) return;
+  // The op may live on in a batch, but its claim ends when the client has the reply.
+  const ReplyRoom::Claim claim = std::move(op.claim);
+  if (op.client != nullptr && op.client->gone) {
+    if (op.call != nullptr) op.call->claim() = {};
+    return;
+  }
   if (op.call == nullptr) {
     if (how != PartEnd::kReply) text = fmt::format("-{}\r\n", text);
     return op.done(std::move(text));
   }
-  if (op.call->End(op.part, how, std::move(text))) op.call->Finish(random_);
+  if (!op.call->End(op.part, how, std::move(text))) return;
+  op.call->Finish(random_);
+  op.call->claim() = {};
 }
 
 void Router::AnswerHere(OpPtr op, std::string reply) {

@@ -51,6 +51,7 @@ struct RouterOptions {
   size_t max_key_bytes = 1 << 20;       // of a key that a command may create
   size_t max_merged_bytes = SIZE_MAX;   // of a reply that several groups give
   ScriptTexts* script_texts = nullptr;  // of the process; outlives the router. Null: none are kept
+  ReplyRoom* reply_room = nullptr;      // the same. Null: replies take any memory
 };
 
 // Exactly one RESP reply in the version asked for.

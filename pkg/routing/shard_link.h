@@ -47,6 +47,7 @@ class ShardLink {
   struct Traffic {
     uint64_t sent = 0;  // in total
     size_t queued = 0;
+    bool paused = false;  // the link does not read: it waits for memory
   };
   virtual Traffic traffic() const { return {}; }
 };

@@ -13,9 +13,11 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
+#include "pkg/base/free_memory.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/routing/client_order.h"
+#include "pkg/routing/reply_room.h"
 #include "pkg/routing/script_texts.h"
 #include "pkg/shard/slot.h"
 #include "pkg/wire/batch.h"
@@ -38,7 +40,7 @@ class OwnedArgs {
     ends_.push_back(static_cast<uint32_t>(bytes_.size()));
   }
   void Clear() {
-    bytes_ = {};
+    FreeCapacity(bytes_);
     ends_.clear();
   }
   size_t size() const { return ends_.size(); }
@@ -105,11 +107,12 @@ struct ShardOp {
   bool rode = false;
   // The group left it for a later entry. No later op of its client may pass it, on any slot.
   bool deferred = false;
-  bool resumes = false;  // it was last encoded with the resume bit
-  bool probe = false;    // no client's command: it asks whether its slot has moved
-  bool probed = false;   // probes have asked whether its slots are really apart
-  bool counted = false;  // in its group's unresolved ops
-  uint8_t refusals = 0;  // how often it had to rest; saturates
+  bool resumes = false;   // it was last encoded with the resume bit
+  bool probe = false;     // no client's command: it asks whether its slot has moved
+  bool probed = false;    // probes have asked whether its slots are really apart
+  bool counted = false;   // in its group's unresolved ops
+  bool was_held = false;  // it has waited for room for its reply
+  uint8_t refusals = 0;   // how often it had to rest; saturates
   // This group refused it, and gets it again only after a pause. 0: it does not rest.
   uint64_t refused_by = 0;
   // In the order submitted. Parts share the command's number, but its steps count up from there.
@@ -126,6 +129,9 @@ struct ShardOp {
   uint32_t part = 0;
   ClientState* client = nullptr;  // nullptr: none, nothing orders the op
   ClientRef hold;  // on `client`; none while it waits in one of the client's own lanes
+
+  ReplyRoom::Claim claim;    // for a large reply; that of a part is in `call`
+  size_t claimed_bytes = 0;  // this op's share of the claim
 
   // Ops that are not answered, by deadline.
   ShardOp* older = nullptr;

@@ -50,6 +50,8 @@ class SplitCall {
   // True when it was the last: call Finish.
   bool End(uint32_t part, PartEnd how, std::string text);
   void Finish(Random& random);
+  // Room for the large replies of all parts.
+  ReplyRoom::Claim& claim() { return claim_; }
 
  private:
   struct Part {
@@ -68,6 +70,7 @@ class SplitCall {
   Done done_;
   DoneRaw done_raw_;
   std::vector<Part> parts_;
+  ReplyRoom::Claim claim_;
   size_t running_ = 0;
   size_t bytes_ = 0;       // of the replies so far
   bool executed_ = false;  // some part was

@@ -17,33 +17,31 @@ void CommandReplies::Send(const shardpb::CommandsReply& reply) {
 }
 
 void CommandReplies::SendWriteReply(const Payload& bytes) {
-  SendInParts(&shardpb::CommandsReply::mutable_write_reply, bytes);
+  SendInParts(shardpb::CommandsReply::kWriteReplyFieldNumber, bytes);
 }
 
 void CommandReplies::SendReadReply(const Payload& bytes) {
-  SendInParts(&shardpb::CommandsReply::mutable_read_reply, bytes);
+  SendInParts(shardpb::CommandsReply::kReadReplyFieldNumber, bytes);
 }
 
-void CommandReplies::SendInParts(Field field, const Payload& bytes) {
+void CommandReplies::SendInParts(int field, const Payload& bytes) {
   MutexLock lock(mu_);
   size_t sent = 0;
   for (; bytes.size() - sent > kMaxPartBytes; sent += kMaxPartBytes) {
-    SendPart(bytes.Slice(sent, kMaxPartBytes));
+    SendField(shardpb::CommandsReply::kPartFieldNumber, bytes.Slice(sent, kMaxPartBytes));
   }
-  shardpb::CommandsReply last;
-  (last.*field)()->assign(bytes.view().substr(sent));
-  Send(last);
+  SendField(field, bytes.Slice(sent, kMaxPartBytes));
 }
 
 // It encodes the message's one field by hand, so that a large reply is not in memory twice.
-void CommandReplies::SendPart(Payload part) {
+void CommandReplies::SendField(int field, Payload bytes) {
   if (connection_->queued_bytes() > max_unread_bytes_) return connection_->Close();
   constexpr uint64_t kLengthDelimited = 2;  // protobuf's wire type
-  std::string field;
-  AppendVarint(field, uint64_t{shardpb::CommandsReply::kPartFieldNumber} << 3 | kLengthDelimited);
-  AppendVarint(field, part.size());
-  std::string front = net::ToFrameFront(field, part.view());
-  connection_->Send(std::move(front), std::move(part));
+  std::string head;
+  AppendVarint(head, static_cast<uint64_t>(field) << 3 | kLengthDelimited);
+  AppendVarint(head, bytes.size());
+  std::string front = net::ToFrameFront(head, bytes.view());
+  connection_->Send(std::move(front), std::move(bytes));
 }
 
 }  // namespace kdb::server

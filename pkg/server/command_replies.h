@@ -27,9 +27,9 @@ class CommandReplies {
   void SendReadReply(const Payload& bytes);
 
  private:
-  using Field = std::string* (shardpb::CommandsReply::*)();
-  void SendInParts(Field field, const Payload& bytes);
-  void SendPart(Payload part);
+  // `field` is the number of a field of CommandsReply.
+  void SendInParts(int field, const Payload& bytes);
+  void SendField(int field, Payload bytes);
 
   const size_t max_unread_bytes_;
   Mutex mu_;                                           // keeps the parts of one reply together

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "pkg/server/command_replies.h"
@@ -16,6 +17,8 @@ static_assert(kMaxBatchBytes + (64 << 10) <= net::kMaxFrameBytes);
 
 // Proxies give up a leader of which they hear nothing for a second; a new one after 250 ms.
 constexpr auto kReassureEvery = std::chrono::milliseconds(100);
+// Smaller frames, such as the usual batches, never wait: a stream has only a few in flight.
+constexpr size_t kLargeFrameBytes = 512 << 10;
 
 shardpb::CommandsReply LeaderChanged(const std::string& address) {
   shardpb::CommandsReply reply;
@@ -40,15 +43,27 @@ class CommandService::Stream final : public net::Handler {
       : service_(service),
         replica_(replica),
         connection_(std::move(connection)),
-        replies_(std::make_shared<CommandReplies>(connection_)) {}
+        replies_(std::make_shared<CommandReplies>(connection_)),
+        requests_(service.requests_),
+        account_(*requests_, [this] { connection_->ResumeReading(); }) {}
 
   absl::Status OnFrame(std::string_view body) override {
     if (!request_.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
       return absl::InvalidArgumentError("a malformed request frame");
     }
-    absl::Status status = Handle();
+    net::Intake::Charge charge;
+    if (body.size() > kLargeFrameBytes) charge = {*requests_, body.size()};
+    account_.Clear();
+    absl::Status status = Handle(std::move(charge));
     request_.Clear();  // may be large
     return status;
+  }
+  bool MayReadOn(size_t body_bytes, size_t bytes) override {
+    account_.NoteProgress(bytes);
+    if (body_bytes <= kLargeFrameBytes || account_.held() > 0) return true;
+    waits_ = !account_.MayRead();
+    if (!waits_) account_.Hold(body_bytes);
+    return !waits_;
   }
   void OnClosed(const absl::Status& why) override;
 
@@ -57,7 +72,7 @@ class CommandService::Stream final : public net::Handler {
   // Large values may keep a leader busy for long. Its proxies must know that it is there: they
   // would send all that it has to do once more. And they must know when the apply level has risen.
   void Reassure(uint32_t apply_level) {
-    const bool answer_is_due = replies_.use_count() > 1;
+    const bool answer_is_due = replies_.use_count() > 1 || waits_;
     if (!answer_is_due && apply_level == told_level_) return;
     told_level_ = apply_level;
     shardpb::CommandsReply nothing;
@@ -65,9 +80,20 @@ class CommandService::Stream final : public net::Handler {
     nothing.set_apply_level(apply_level);
     replies_->Send(nothing);
   }
+  // A proxy that stands still in the middle of a large request or reply holds memory that others
+  // wait for. It sends its batches again on a new stream.
+  void CloseIfStalled(Clock::Duration now) {
+    const uint64_t sent = connection_->sent_bytes();
+    if (std::exchange(sent_, sent) != sent || connection_->queued_bytes() <= kLargeFrameBytes) {
+      sent_at_ = now;
+    }
+    if (account_.Stalls(now) || now - sent_at_.value_or(now) >= net::Intake::kStallTime) {
+      connection_->Close();
+    }
+  }
 
  private:
-  absl::Status Handle() {
+  absl::Status Handle(net::Intake::Charge charge) {
     if (!welcome_) {
       if (!request_.has_hello())
         return absl::InvalidArgumentError("the stream did not open with a hello");
@@ -76,9 +102,9 @@ class CommandService::Stream final : public net::Handler {
     }
     switch (request_.kind_case()) {
       case shardpb::CommandsRequest::kWriteBatch:
-        return Write();
+        return Write(std::move(charge));
       case shardpb::CommandsRequest::kReadBatch:
-        return Read(), absl::OkStatus();
+        return Read(std::move(charge)), absl::OkStatus();
       case shardpb::CommandsRequest::kOpenSession:
         return OpenSession(), absl::OkStatus();
       case shardpb::CommandsRequest::kCloseSession:
@@ -89,13 +115,14 @@ class CommandService::Stream final : public net::Handler {
     }
   }
 
-  absl::Status Write() {
+  absl::Status Write(net::Intake::Charge charge) {
     if (size_t bytes = request_.write_batch().size(); bytes > kMaxBatchBytes) {
       return absl::InvalidArgumentError(
           fmt::format("a batch of {} bytes; the limit is {}", bytes, kMaxBatchBytes));
     }
     replica_->Write(request_.write_batch(),
-                    [replies = replies_, replica = replica_](absl::StatusOr<Payload> result) {
+                    [replies = replies_, replica = replica_,
+                     charge = std::move(charge)](absl::StatusOr<Payload> result) {
                       if (!result.ok())
                         return replies->Send(LeaderChanged(replica->LeaderAddress()));
                       replies->SendWriteReply(*result);
@@ -103,14 +130,14 @@ class CommandService::Stream final : public net::Handler {
     return absl::OkStatus();
   }
 
-  void Read() {
+  void Read(net::Intake::Charge charge) {
     shardpb::ReadBatch& read = *request_.mutable_read_batch();
-    replica_->Read(std::move(*read.mutable_batch()), read.id(),
-                   [replies = replies_](absl::StatusOr<Payload> result) {
-                     if (!result.ok())
-                       return;  // the replica is shutting down, and the stream with it
-                     replies->SendReadReply(*result);
-                   });
+    replica_->Read(
+        std::move(*read.mutable_batch()), read.id(),
+        [replies = replies_, charge = std::move(charge)](absl::StatusOr<Payload> result) {
+          if (!result.ok()) return;  // the replica is shutting down, and the stream with it
+          replies->SendReadReply(*result);
+        });
   }
 
   void OpenSession() {
@@ -137,14 +164,28 @@ class CommandService::Stream final : public net::Handler {
   const std::shared_ptr<net::Connection> connection_;
   // Shared with the replica's callbacks, each until it has answered.
   const std::shared_ptr<CommandReplies> replies_;
+  const std::shared_ptr<net::Intake> requests_;
+  net::Intake::Account account_;  // of the large frame that is being read
+  bool waits_ = false;            // for its turn to read one
+  uint64_t sent_ = 0;
+  std::optional<Clock::Duration> sent_at_;
   shardpb::CommandsRequest request_;
   bool welcome_ = false;
   uint32_t told_level_ = 0;
 };
 
-CommandService::CommandService(net::Loop& loop, obs::Registry& metrics)
+CommandService::CommandService(net::Loop& loop, const Clock& clock, size_t max_request_bytes,
+                               obs::Registry& metrics)
     : loop_(loop),
+      clock_(clock),
+      requests_(std::make_shared<net::Intake>(max_request_bytes)),
       open_streams_(metrics.AddGauge("kdb_shard_streams", "Open command streams from proxies")),
+      request_bytes_(metrics.AddGauge("kdb_shard_request_bytes",
+                                      "Bytes of large requests that are being read or executed")),
+      reply_bytes_(metrics.AddGauge("kdb_shard_reply_bytes",
+                                    "Bytes of large replies that are not sent yet")),
+      waiting_streams_(metrics.AddGauge("kdb_shard_waiting_streams",
+                                        "Command streams that wait for memory to read a request")),
       reassure_(loop, kReassureEvery, [this] { ReassureAll(); }) {}
 
 void CommandService::Attach(KvReplica* replica, const std::string& cluster_id, uint64_t gid) {
@@ -172,6 +213,10 @@ void CommandService::AnnounceLeader() {
 
 void CommandService::ReassureAll() {
   MutexLock lock(mu_);
+  request_bytes_.Set(static_cast<double>(requests_->bytes()));
+  reply_bytes_.Set(static_cast<double>(replica_ == nullptr ? 0 : replica_->reply_bytes()));
+  waiting_streams_.Set(static_cast<double>(requests_->waiting()));
+  for (Stream* stream : streams_) stream->CloseIfStalled(clock_.Monotonic());
   if (replica_ == nullptr || !replica_->leads()) return;
   const uint32_t apply_level = replica_->apply_level();
   for (Stream* stream : streams_) stream->Reassure(apply_level);
@@ -187,6 +232,7 @@ std::unique_ptr<net::Handler> CommandService::Open(std::shared_ptr<net::Connecti
 }
 
 void CommandService::Stream::OnClosed(const absl::Status&) {
+  account_.Clear();
   MutexLock lock(service_.mu_);
   auto& streams = service_.streams_;
   streams.erase(std::find(streams.begin(), streams.end(), this));

@@ -8,6 +8,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/base/periodic.h"
 #include "pkg/net/connection.h"
+#include "pkg/net/intake.h"
 #include "pkg/net/loop.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/server/kv_replica.h"
@@ -19,7 +20,9 @@ namespace kdb::server {
 class CommandService {
  public:
   // `loop` is the one that its connections run on.
-  CommandService(net::Loop& loop, obs::Registry& metrics);
+  // Large requests take turns within `max_request_bytes` (net::Intake), until they are answered.
+  CommandService(net::Loop& loop, const Clock& clock, size_t max_request_bytes,
+                 obs::Registry& metrics);
 
   // `replica` must stay valid until Detach returned.
   void Attach(KvReplica* replica, const std::string& cluster_id, uint64_t gid);
@@ -38,7 +41,12 @@ class CommandService {
   void ReassureAll();
 
   net::Loop& loop_;
+  const Clock& clock_;
+  const std::shared_ptr<net::Intake> requests_;  // shared with streams, which the loop destroys
   obs::Gauge& open_streams_;
+  obs::Gauge& request_bytes_;
+  obs::Gauge& reply_bytes_;
+  obs::Gauge& waiting_streams_;
   mutable Mutex mu_;
   KvReplica* replica_ ABSL_GUARDED_BY(mu_) = nullptr;
   std::string cluster_id_ ABSL_GUARDED_BY(mu_);

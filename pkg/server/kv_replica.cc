@@ -66,7 +66,7 @@ KvReplica::KvReplica(const KvReplicaOptions& options, const catalog::BirthCertif
                      std::vector<Executor*> readers)
     : member::Replica(birth, self, env, options.hash_check, kReadyLag),
       options_(options),
-      readers_(std::move(readers), env.executors.raft),
+      readers_(std::move(readers), env.executors.raft, options.max_reply_bytes),
       proposer_(clock_),
       log_time_(proposer_, env.logger, env.metrics),
       refused_(
@@ -181,7 +181,8 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
                      done = std::move(done)](absl::StatusOr<Payload> r) mutable {
                       // The next leader has the reply that the log asks for.
                       if (failed_) return done(absl::AbortedError("this replica is damaged"));
-                      if (r.ok() || absl::IsAborted(r.status())) return done(std::move(r));
+                      if (r.ok()) return done(readers_.Track(*std::move(r)));
+                      if (absl::IsAborted(r.status())) return done(std::move(r));
                       done(Payload(Refusal(head, seq, r.status())));
                     });
 }

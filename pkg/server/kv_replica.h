@@ -38,7 +38,8 @@ struct KvReplicaOptions {
   ExpiryOptions expiry;
   hashcheck::HashCheckOptions hash_check;
   pubsub::BrokerServer* broker =
-      nullptr;  // takes messages of executed entries; outlives the replica
+      nullptr;                        // takes messages of executed entries; outlives the replica
+  size_t max_reply_bytes = SIZE_MAX;  // not sent yet; beyond it large reads wait (readers.h)
 };
 
 // Thread-safe.
@@ -76,6 +77,8 @@ class KvReplica final : public member::Replica, public MoveSource {
   void FollowCatalog(const catalog::Catalog& catalog) { cordon_.Follow(catalog); }
 
   bool leads() const { return leads_in_.load(std::memory_order_relaxed) != 0; }
+  // Of large replies that are not sent yet.
+  size_t reply_bytes() const { return readers_.reply_bytes(); }
   kv::ShardStats ShardStats() const { return state_->stats(); }
   // In force in the group, as far as this member knows.
   uint32_t apply_level() const { return levels_->level(); }
@@ -97,6 +100,7 @@ class KvReplica final : public member::Replica, public MoveSource {
 
  private:
   struct UnderWay;
+  struct Executed;
 
   KvReplica(const KvReplicaOptions& options, const catalog::BirthCertificate& birth,
             raft::NodeId self, const member::ReplicaEnvironment& env,
@@ -123,6 +127,8 @@ class KvReplica final : public member::Replica, public MoveSource {
   void Post(const std::shared_ptr<UnderWay>& read, Execution execute);
   // Not to the raft role.
   void PostToThread(const std::shared_ptr<UnderWay>& read, Execution execute);
+  // Has it executed again when there is room for a reply of any size.
+  void PostLarge(const std::shared_ptr<UnderWay>& read, Execution execute);
   void ExecuteEarly(const std::shared_ptr<UnderWay>& read);
   void OnReadPoint(const std::shared_ptr<UnderWay>& read, const absl::Status& status);
   void FinishRead(const std::shared_ptr<UnderWay>& read);
@@ -131,9 +137,8 @@ class KvReplica final : public member::Replica, public MoveSource {
   // Hides what has expired by log time, and nothing else.
   void ExecuteReadByLogTime(const std::shared_ptr<UnderWay>& read);
   // The end, too, when the state cannot be read: what it says then must not be served.
-  absl::StatusOr<kv::ReadResult> ReadState(const UnderWay& read,
-                                           kv::ExpiredKeys expired = kv::ExpiredKeys::kHide);
-  void Answer(UnderWay& read, absl::StatusOr<kv::ReadResult> result) const;
+  Executed ReadState(const UnderWay& read, kv::ExpiredKeys expired = kv::ExpiredKeys::kHide);
+  void Answer(UnderWay& read, Executed executed) const;
   void Refuse(UnderWay& read, const absl::Status& why) const;
 
   const KvReplicaOptions options_;

@@ -15,10 +15,15 @@ constexpr int kEarlyPause = 8;
 // After a read that memory could not answer, so many are not tried there.
 constexpr int kMemoryPause = 16;
 
-bool NeedsTick(const absl::StatusOr<kv::ReadResult>& read) { return read.ok() && read->needs_tick; }
-bool NeedsDisk(const absl::StatusOr<kv::ReadResult>& read) { return read.ok() && read->needs_disk; }
-
 }  // namespace
+
+// As kv::ReadResult. The readers count the reply for as long as it is kept.
+struct KvReplica::Executed {
+  std::optional<Payload> reply;  // none: the state cannot be read
+  bool needs_disk = false;
+  bool needs_tick = false;
+  bool needs_room = false;
+};
 
 // A read batch that is executed while its read point is being confirmed, which takes about as long.
 // What was executed counts if nothing was applied in between: then the state was that of the point.
@@ -33,7 +38,7 @@ struct KvReplica::UnderWay {
                                             : ReadKind::kOther) {}
 
   struct Early {
-    absl::StatusOr<kv::ReadResult> result;
+    Executed result;
     raft::Index applied = 0;  // the state had at least this
   };
   struct Point {
@@ -102,11 +107,16 @@ void KvReplica::PostToThread(const std::shared_ptr<UnderWay>& read, Execution ex
   Post(read, execute);
 }
 
+void KvReplica::PostLarge(const std::shared_ptr<UnderWay>& read, Execution execute) {
+  read->kind = ReadKind::kLarge;
+  Post(read, execute);
+}
+
 void KvReplica::ExecuteEarly(const std::shared_ptr<UnderWay>& read) {
   UnderWay::Early early;
   early.applied = state_->applied_index();  // before the snapshot is taken
   early.result = ReadState(*read);
-  if (NeedsDisk(early.result)) return PostToThread(read, &KvReplica::ExecuteEarly);
+  if (early.result.needs_disk) return PostToThread(read, &KvReplica::ExecuteEarly);
   {
     MutexLock lock(read->mu);
     read->early = std::move(early);
@@ -136,27 +146,34 @@ void KvReplica::FinishRead(const std::shared_ptr<UnderWay>& read) {
   if (!point.confirmed.ok()) return Refuse(*read, point.confirmed);
   const bool newest =
       early && (early->applied >= point.applied || KDB_MUTANT(early_read_counts_always));
-  if (newest && !NeedsTick(early->result)) return Answer(*read, std::move(early->result));
+  if (early && early->result.needs_room) return PostLarge(read, &KvReplica::ExecuteRead);
+  if (newest && !early->result.needs_tick) return Answer(*read, std::move(early->result));
   if (early) early_pause_.store(kEarlyPause, std::memory_order_relaxed);
   Post(read, &KvReplica::ExecuteRead);
 }
 
-absl::StatusOr<kv::ReadResult> KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys expired) {
+KvReplica::Executed KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys expired) {
   auto subscribers = [this] { return Subscribers(); };
   absl::StatusOr<kv::ReadResult> result =
       state_->Read(read.batch, read.id, [this] { return proposer_.NowMs(); },
                    {.expired = expired,
                     .memory_only = read.kind == ReadKind::kQuick,
                     .calendar = proposer_.Calendar().value_or(exec::LogCalendar()),
-                    .subscribers = absl::FunctionRef<std::string()>(subscribers)});
+                    .subscribers = absl::FunctionRef<std::string()>(subscribers),
+                    .room = readers_.room(read.kind)});
+  if (result.ok()) {
+    return {.reply = readers_.Track(Payload(std::move(result->reply))),
+            .needs_disk = result->needs_disk,
+            .needs_tick = result->needs_tick,
+            .needs_room = result->needs_room};
+  }
   // The next read may find a descriptor again.
-  if (result.ok() || IsShortage(result.status())) return result;
-  OnFatal(WithContext("reading the state", result.status()));
-  return result;
+  if (!IsShortage(result.status())) OnFatal(WithContext("reading the state", result.status()));
+  return {};
 }
 
-void KvReplica::Answer(UnderWay& read, absl::StatusOr<kv::ReadResult> result) const {
-  if (result.ok() && !failed_) return read.done(Payload(std::move(result->reply)));
+void KvReplica::Answer(UnderWay& read, Executed executed) const {
+  if (executed.reply.has_value() && !failed_) return read.done(*std::move(executed.reply));
   Refuse(read, absl::UnavailableError("the state cannot be read"));
 }
 
@@ -165,9 +182,10 @@ void KvReplica::Refuse(UnderWay& read, const absl::Status& why) const {
 }
 
 void KvReplica::ExecuteRead(const std::shared_ptr<UnderWay>& read) {
-  absl::StatusOr<kv::ReadResult> result = ReadState(*read);
-  if (NeedsDisk(result)) return PostToThread(read, &KvReplica::ExecuteRead);
-  if (!NeedsTick(result)) return Answer(*read, std::move(result));
+  Executed result = ReadState(*read);
+  if (result.needs_disk) return PostToThread(read, &KvReplica::ExecuteRead);
+  if (result.needs_room) return PostLarge(read, &KvReplica::ExecuteRead);
+  if (!result.needs_tick) return Answer(*read, std::move(result));
   // Something expired by this clock but not by log time: log time moves first, so that it never
   // runs backwards over a fail-over (design 4). Without room for a tick it stays: nobody was told
   // that these keys are gone, and the read would else be refused for as long as the disk is full.
@@ -192,7 +210,9 @@ void KvReplica::ReadBehindTick(const std::shared_ptr<UnderWay>& read) {
 }
 
 void KvReplica::ExecuteReadByLogTime(const std::shared_ptr<UnderWay>& read) {
-  Answer(*read, ReadState(*read, kv::ExpiredKeys::kShow));
+  Executed result = ReadState(*read, kv::ExpiredKeys::kShow);
+  if (result.needs_room) return PostLarge(read, &KvReplica::ExecuteReadByLogTime);
+  Answer(*read, std::move(result));
 }
 
 }  // namespace kdb::server

@@ -51,7 +51,7 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
       catalog_(env.fs, datadir::Paths{directory().path()}.catalog(), env.logger,
                ClusterOf(directory().identity())),
       admin_service_(directory(), host(), catalog_, options.version, env.logger),
-      commands_(loop(), env.metrics),
+      commands_(loop(), env.clock, options.max_in_flight_bytes, env.metrics),
       pubsub_(loop(), env.metrics),
       meta_(std::make_unique<rpc::MetaClient>(rpc::MetaClientOptions{.seeds = MetaServers()},
                                               Random(SystemSeed()))),
@@ -117,7 +117,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
                            .lookups = {},
                            .expiry = {},
                            .hash_check = options_.hash_check,
-                           .broker = &pubsub_},
+                           .broker = &pubsub_,
+                           .max_reply_bytes = options_.max_in_flight_bytes},
                           *identity.birth, id, with_commands, std::move(readers));
 }
 

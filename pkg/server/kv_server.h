@@ -24,9 +24,10 @@ namespace kdb::server {
 struct KvOptions : member::ServerOptions {
   std::vector<std::string> meta_seeds;  // host:port of meta servers, at least one
   size_t reader_threads = 2;
-  size_t record_cache_bytes = 32 << 20;  // of the engine's write buffer
-  size_t key_cache_bytes = 8 << 20;      // of what it knows of the keys in the engine
-  size_t value_cache_bytes = 8 << 20;    // of its short values
+  size_t record_cache_bytes = 32 << 20;    // of the engine's write buffer
+  size_t key_cache_bytes = 8 << 20;        // of what it knows of the keys in the engine
+  size_t value_cache_bytes = 8 << 20;      // of its short values
+  size_t max_in_flight_bytes = 256 << 20;  // of large requests, and again of large replies
   kv::ShardOptions shard;
   MoverOptions mover;
 };

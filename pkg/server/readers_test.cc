@@ -80,5 +80,33 @@ TEST_F(ReadersTest, ClosedTheyDropWhatWaits) {
   EXPECT_EQ(*held, 0);
 }
 
+TEST_F(ReadersTest, LargeReadsWaitUntilRepliesAreSentAndOthersGoOn) {
+  Readers readers({&first_}, raft_, /*max_reply_bytes=*/1 << 20);
+  const size_t usual = readers.room(ReadKind::kOther);
+  Payload part = readers.Track(Payload(std::string(2 << 20, 'r'))).Slice(0, 1);
+  EXPECT_EQ(readers.reply_bytes(), 2U << 20);
+  EXPECT_LT(readers.room(ReadKind::kOther), usual);
+  readers.Post([this] { ran_ += " large"; }, ReadKind::kLarge);
+  readers.Post([this] { ran_ += "small"; }, ReadKind::kOther);
+  first_.RunReady();
+  EXPECT_EQ(ran_, "small");
+  part = {};
+  first_.RunReady();
+  EXPECT_EQ(ran_, "small large");
+  EXPECT_EQ(readers.room(ReadKind::kOther), usual);
+}
+
+TEST_F(ReadersTest, LargeReadsRunOneAtATime) {
+  readers_.Post(
+      [this] {
+        Post(" second", ReadKind::kLarge);
+        first_.RunReady();
+        ran_ += "first";
+      },
+      ReadKind::kLarge);
+  second_.RunReady();
+  EXPECT_EQ(ran_, "first second");
+}
+
 }  // namespace
 }  // namespace kdb::server

@@ -331,13 +331,13 @@ spec:
                         - rule: >-
                             self.all(name, name in ['block-cache', 'disk-full', 'disk-warn', 'flush-log', 'fsync-stall',
                             'hash-check', 'hash-check-rate', 'key-cache', 'log-cache', 'log-format', 'log-hold', 'log-keep',
-                            'log-level', 'max-connections', 'memtable', 'op-memory', 'preface-timeout', 'reader-threads',
-                            'record-cache', 'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
+                            'log-level', 'max-connections', 'max-in-flight', 'memtable', 'op-memory', 'preface-timeout',
+                            'reader-threads', 'record-cache', 'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
                           message: >-
                             only these settings of kdb-kv can be set: block-cache, disk-full, disk-warn, flush-log, fsync-stall,
                             hash-check, hash-check-rate, key-cache, log-cache, log-format, log-hold, log-keep,
-                            log-level, max-connections, memtable, op-memory, preface-timeout, reader-threads, record-cache,
-                            segment-size, snapshot-rate, tick, value-cache
+                            log-level, max-connections, max-in-flight, memtable, op-memory, preface-timeout, reader-threads,
+                            record-cache, segment-size, snapshot-rate, tick, value-cache
                     meta:
                       description: Settings of kdb-meta.
                       type: object
@@ -360,10 +360,10 @@ spec:
                       x-kubernetes-validations:
                         - rule: >-
                             self.all(name, name in ['deadline', 'drain', 'io-threads', 'log-format', 'log-level', 'max-bulk',
-                            'max-clients', 'max-key', 'max-output', 'max-output-total', 'max-queued', 'max-request'])
+                            'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued', 'max-request'])
                           message: >-
                             only these settings of kdb-proxy can be set: deadline, drain, io-threads, log-format, log-level, max-bulk,
-                            max-clients, max-key, max-output, max-output-total, max-queued, max-request
+                            max-clients, max-input-total, max-key, max-output, max-output-total, max-queued, max-request
                 podTemplate:
                   description: >-
                     Additions to every pod of the cluster. Whoever may set this can run any pod in the namespace, with any of its

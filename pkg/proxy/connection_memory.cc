@@ -1,0 +1,65 @@
+// How a connection keeps to the bounds that all connections share: net::Intake for requests,
+// routing::ReplyRoom for replies.
+#include <algorithm>
+#include <utility>
+
+#include "pkg/proxy/connection.h"
+#include "pkg/proxy/io_thread.h"
+
+namespace kdb::proxy {
+namespace {
+
+// Every connection may hold this much input even at the limit, so small commands never wait.
+constexpr size_t kAlwaysReadBytes = 4 << 10;
+
+// Small amounts count as none, which keeps the usual command off the shared counters.
+int64_t Recount(size_t bytes, size_t& counted) {
+  if (bytes <= routing::kSmallReplyBytes) bytes = 0;
+  return static_cast<int64_t>(bytes) - static_cast<int64_t>(std::exchange(counted, bytes));
+}
+
+}  // namespace
+
+size_t Connection::ReadableBytes() {
+  const size_t held = account_.held();
+  if (!thread_.input().full()) {
+    return held < kLargeRequestBytes || account_.MayRead() ? SIZE_MAX : 0;
+  }
+  if (held < kAlwaysReadBytes) return kAlwaysReadBytes - held;
+  if (!account_.MayRead()) return 0;
+  // It reads little beyond its request, because it keeps the rest while it waits again.
+  const size_t wanted = parser_.bytes_wanted();
+  return std::max(kAlwaysReadBytes, wanted - std::min(wanted, input_.size()));
+}
+
+void Connection::CountInput(bool took_request) {
+  account_.Hold(input_.size() + transaction_.bytes() + request_bytes_);
+  // A transaction keeps the turn, because only its end frees its memory.
+  const bool finished = took_request && transaction_.bytes() < kAlwaysReadBytes;
+  if (finished || account_.held() < kAlwaysReadBytes) account_.EndTurn();
+}
+
+void Connection::CountOutput() {
+  const int64_t unread = Recount(closed_ ? 0 : output_.bytes(), counted_unread_);
+  const int64_t queued = Recount(closed_ ? 0 : replies_.held_bytes(), counted_queued_);
+  if (unread != 0) thread_.reply_room().NoteUnread(unread);
+  if (queued != 0) thread_.reply_room().NoteQueued(queued);
+}
+
+void Connection::StopCounting() {
+  account_.Clear();
+  charges_.clear();
+  CountOutput();
+}
+
+void Connection::CloseIfStalled(Clock::Duration now) {
+  if (closed_) return;
+  if (account_.has_turn() && account_.Stalls(now, /*excused=*/!MayRun())) {
+    return Close(CloseReason::kTimeout);
+  }
+  if (counted_unread_ == 0 || thread_.reply_room().waiting() == 0) return;
+  if (unread_since_ == Clock::Duration::zero()) unread_since_ = now;
+  if (now - unread_since_ >= net::Intake::kStallTime) Close(CloseReason::kSlowReader);
+}
+
+}  // namespace kdb::proxy
