@@ -5,10 +5,11 @@
 namespace kdb::process {
 
 KvSizes KvSizesFor(const Memory& memory) {
-  // The largest command needs this much beside the caches while it runs.
-  constexpr uint64_t kReserve = 256 << 20;
+  // The largest command needs this much beside the caches while it runs, if RocksDB is still
+  // flushing the one before it.
+  constexpr uint64_t kReserve = 320 << 20;
   Memory caches = memory;
-  if (memory.limited) caches.bytes -= std::min(kReserve, memory.bytes / 2);
+  if (memory.limited) caches.bytes -= std::min(kReserve, memory.bytes / 8 * 5);
   return {.block_cache = ShareOf(caches, 20, 8, 1 << 20),
           .memtable = ShareOf(caches, 8, 4, 64),
           .record_cache = ShareOf(caches, 12, 4, 256),

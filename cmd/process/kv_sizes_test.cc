@@ -13,7 +13,7 @@ uint64_t MostUsed(const KvSizes& sizes) {
 }
 
 TEST(KvSizesTest, AreTheDocumentedSharesOfALimit) {
-  EXPECT_THAT(KvSizesFor({.bytes = (500 + 256) << 20, .limited = true}),
+  EXPECT_THAT(KvSizesFor({.bytes = (500 + 320) << 20, .limited = true}),
               testing::FieldsAre(100U << 20, 40U << 20, 60U << 20, 25U << 20, 50U << 20, 20U << 20,
                                  50U << 20, 25U << 20));
 }
