@@ -72,7 +72,7 @@ func (e *env) awaitReply(password, want string, command ...interface{}) {
 	})
 }
 
-// rotatePassword as the manual says. Before its last step, the Secret is lost.
+// rotatePassword adds a new password before the old one. Then the Secret is lost, and is made again with the new one alone.
 func (e *env) rotatePassword() {
 	old := e.password()
 	// A change of a pod makes its kubelet read the Secret again at once.

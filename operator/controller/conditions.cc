@@ -21,7 +21,7 @@ using tasks::Server;
 
 constexpr seconds kObstaclePatience{15};
 constexpr seconds kSchedulingPatience{120};  // an autoscaler may be adding a node
-constexpr seconds kRollPatience{600};        // for one step
+constexpr seconds kLongestPatience{600};     // for one step of a roll, and for all other waits
 
 // Somebody may have added a member by hand, on a server elsewhere.
 std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
@@ -69,6 +69,15 @@ std::optional<tasks::Problem> TroubleOf(const Scope& scope) {
 Condition Obstructed(const tasks::Problem& cause) {
   return {"False", cause.reason, cause.message,
           cause.reason == "Unschedulable" ? kSchedulingPatience : kObstaclePatience};
+}
+
+// A member catches up, which takes hours with much data.
+bool CopiesData(const Scope& scope) {
+  return std::any_of(scope.servers.begin(), scope.servers.end(), [&](const Server& server) {
+    const kube::Object pod = scope.PodOf(server);
+    return scope.Lag(server) && !scope.KeepsUp(server) && !server.IsQuarantined() &&
+           pod != nullptr && !kube::IsDeleting(*pod);
+  });
 }
 
 bool HasLeader(const Scope& scope, uint64_t gid) {
@@ -119,7 +128,7 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
     return {"False", outcome.reason, outcome.message, seconds(0)};
   }
   if (scope.cluster.hibernate && !scope.cluster.paused) {
-    if (!outcome.done()) return {"False", outcome.reason, outcome.message};
+    if (!outcome.done()) return {"False", outcome.reason, outcome.message, kLongestPatience};
     return {"True", "Hibernated", "no pod runs, as specified; the volumes stay"};
   }
   const std::optional<tasks::Problem> trouble = TroubleOf(scope);
@@ -138,13 +147,15 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
   } else if (outcome.done()) {
     ready = {"False", trouble->reason, trouble->message};
   }
-  if (ready.reason == "Restarting" && !scope.cluster.paused) ready.patience = kRollPatience;
+  if (!scope.cluster.paused && !CopiesData(scope)) ready.patience = kLongestPatience;
   return ready;
 }
 
 // Clients are served: every slot's group has a leader, and there is a proxy.
 Condition Available(const Scope& scope, const Outcome& outcome) {
-  if (scope.cluster.hibernate) return {"False", "Hibernated", "spec.hibernate is true"};
+  if (scope.cluster.hibernate && ReadyProxies(scope) == 0) {
+    return {"False", "Hibernated", "spec.hibernate is true"};
+  }
   if (scope.cluster_id.empty()) return {"False", "Creating", "the cluster is being created"};
   if (!scope.catalog) return AvailableWithoutMeta(scope, outcome);
   size_t owned = 0;
@@ -161,12 +172,14 @@ Condition Available(const Scope& scope, const Outcome& outcome) {
 }
 
 // Scaling that waits for a user is still True: scripts wait for False to know that it is over.
-Condition Progressing(const Outcome& outcome, const Outcome& scaling, const Condition& ready) {
+Condition Progressing(const Scope& scope, const Outcome& outcome, const Outcome& scaling,
+                      const Condition& ready) {
   if (outcome.kind == Outcome::Kind::kFail) {
     return {scaling.done() ? "False" : "True", outcome.reason, outcome.message};
   }
   if (!outcome.done()) return {"True", outcome.reason, outcome.message};
   if (!scaling.done()) return {"True", scaling.reason, scaling.message};
+  if (scope.cluster.paused) return {"Unknown", "Paused", "the operator does not compare the spec"};
   if (std::string_view(ready.status) == "True") return {"False", "Done", "all is as specified"};
   return {"True", ready.reason, "waiting for pods"};
 }
@@ -183,7 +196,7 @@ Condition StallWatch::Check(const Scope& scope, const Condition& ready, const Ou
     const bool inherited =
         state_.empty() && kube::TextAt(before, "/reason") == reason &&
         kube::At<int64_t>(before, "/observedGeneration", 0) == scope.cluster.generation;
-    since_ = scope.now - (inherited ? kRollPatience : seconds(0));
+    since_ = scope.now - (inherited ? kLongestPatience : seconds(0));
     state_ = state;
   }
   if (ready.patience && scope.now - since_ >= *ready.patience)

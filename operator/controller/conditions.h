@@ -29,8 +29,8 @@ int ReadyProxies(const tasks::Scope& scope);
 // `outcome` is the worst of the tasks that concern health, and `scaling` that of scaling.
 Condition Ready(const tasks::Scope& scope, const tasks::Outcome& outcome);
 Condition Available(const tasks::Scope& scope, const tasks::Outcome& outcome);
-Condition Progressing(const tasks::Outcome& outcome, const tasks::Outcome& scaling,
-                      const Condition& ready);
+Condition Progressing(const tasks::Scope& scope, const tasks::Outcome& outcome,
+                      const tasks::Outcome& scaling, const Condition& ready);
 Condition FaultTolerant(const tasks::Scope& scope);
 
 // Finds the condition Stalled, which tells tools such as Helm and Flux to stop waiting. It

@@ -83,9 +83,10 @@ TEST_F(ReplacementTest, NoneWithoutAHealthyMajority) {
   Start(R"({"meta": {"replicas": 1}})");
   LoseNode("node-1");
   LoseNode("node-2");
+  Pass();
+  EXPECT_EQ(Condition("Stalled"), "True NoMajority");
   PassAfter(seconds(3600));
   EXPECT_THAT(DeletedClaims(), IsEmpty());
-  EXPECT_EQ(Condition("Stalled"), "True NoMajority");
 }
 
 TEST_F(ReplacementTest, OneMemberOfAGroupAtATime) {
@@ -105,9 +106,34 @@ TEST_F(ReplacementTest, OneMemberOfAGroupAtATime) {
   EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-3", "my-shard-1-4"));
 }
 
+TEST_F(ReplacementTest, AServerThatLosesItsNodeBeforeItJoinsIsReplaced) {
+  Start();
+  PatchSpec(R"({"shards": {"replicas": 5}})");
+  Rounds(1);
+  LoseNode("node-3");
+  clock_.now += seconds(600);
+  Converge();
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-3"));
+}
+
+TEST_F(ReplacementTest, ThePodThatKeepsTheOnlyCopyOfADeletedClaimStays) {
+  Start(R"({"shards": {"replicas": 1}})");
+  Patch(kube::kVolumeClaim, "data-my-shard-1-0",
+        {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+  Delete(kube::kVolumeClaim, "data-my-shard-1-0");
+  PatchSpec(kNewSettings);
+  Rounds(3);
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(3);
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_TRUE(Has(kube::kPod, "my-shard-1-0"));
+  EXPECT_EQ(Condition("Stalled"), "True ClaimDeleted");
+}
+
 TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {
   Start();
   ServerIn("my-shard-1-2").set_role("quarantined");
+  ChangePod("my-shard-1-2", FailProbe);
   Converge();
   EXPECT_THAT(api_.deletions,
               ElementsAre("persistentvolumeclaims/data-my-shard-1-2", "pods/my-shard-1-2"));

@@ -84,6 +84,11 @@ TEST_F(ResizeTest, ARemovedServerThatIsWantedAgainGetsAnEmptyVolume) {
 
 TEST_F(ResizeTest, TheStatefulSetIsMadeAnewOnceTheVolumesHaveGrown) {
   Start();
+  Patch(kube::kStatefulSet, "my-shard-1", Json::parse(R"({"spec": {"template": {"metadata": {
+      "annotations": {"kubectl.kubernetes.io/restartedAt": "once"}}}}})"));
+  RunPods();
+  Converge();
+  api_.deletions.clear();
   const auto pods = PodUids();
   resizes_ = false;
   PatchSpec(kLarger);
@@ -97,6 +102,14 @@ TEST_F(ResizeTest, TheStatefulSetIsMadeAnewOnceTheVolumesHaveGrown) {
   EXPECT_EQ(SizeInSet(), "20Gi");
   EXPECT_EQ(Status()["storage"]["shards"], "20Gi");
   EXPECT_EQ(PodUids(), pods);
+}
+
+TEST_F(ResizeTest, TheStatefulSetStaysWhileItsSuccessorWouldBeRefused) {
+  Start();
+  api_.refusals["my-shard-1"] = absl::InvalidArgumentError("field not declared");
+  PatchSpec(R"({"shards": {"storage": {"size": "20Gi"}, "podTemplate": {"spec": {"typo": 1}}}})");
+  Rounds(4);
+  EXPECT_THAT(api_.deletions, IsEmpty());
 }
 
 TEST_F(ResizeTest, AVolumeThatIsLargeEnoughIsNotGrown) {

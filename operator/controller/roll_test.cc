@@ -80,7 +80,7 @@ TEST_F(RollTest, ReadyWaitsForTheProxies) {
 
 TEST_F(RollTest, WaitsWhileADrainUsesTheBudgetAndIsStuckAfterTenMinutes) {
   Start();
-  api_.budgets_allow = false;
+  api_.evictions = absl::ResourceExhaustedError("would violate the budget");
   PatchSpec(kNewSettings);
   Rounds(3);
   EXPECT_THAT(api_.deletions, IsEmpty());
@@ -91,7 +91,7 @@ TEST_F(RollTest, WaitsWhileADrainUsesTheBudgetAndIsStuckAfterTenMinutes) {
   Restart();
   Pass();
   EXPECT_EQ(Condition("Stalled"), "True RollStuck");
-  api_.budgets_allow = true;
+  api_.evictions = absl::OkStatus();
   Converge();
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");
 }
@@ -107,6 +107,57 @@ TEST_F(RollTest, ABadSettingReachesOnePodEvenIfAnotherCrashes) {
   EXPECT_EQ(SettingsOf("my-shard-1-1"), "log-level: \"debug\"\n");
   EXPECT_EQ(SettingsOf("my-shard-1-2"), "");
   EXPECT_EQ(Condition("Stalled"), "True ServersFail");
+}
+
+TEST_F(RollTest, NorDoesABadImageReachAnotherGroupWhoseServerRestarts) {
+  Start(R"({"shards": {"count": 2}})");
+  on_start_ = CrashServer;
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:next"})");
+  Rounds(3);
+  for (const char* pod : {"my-shard-2-1", "my-meta-1"}) {
+    ChangePod(pod, FailProbe);
+    servers_.servers.erase(AddressOf(pod));
+  }
+  Rounds(3);
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict"));
+}
+
+TEST_F(RollTest, RevertingWorksWhileANodeIsLost) {
+  Start(R"({"meta": {"replicas": 1}})");
+  on_start_ = CrashServer;
+  PatchSpec(kNewSettings);
+  Rounds(3);
+  LoseNode("node-2");
+  ChangePod("my-shard-1-0", FailProbe);  // it has no majority
+  servers_.SetLeader(1, 0);
+  PatchSpec(kOldSettings);
+  Rounds(2);
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-1 evict", "pods/my-shard-1-1"));
+}
+
+TEST_F(RollTest, AUsersOwnBudgetDoesNotBlockIt) {
+  Start();
+  api_.evictions = absl::UnavailableError("This pod has more than one PodDisruptionBudget");
+  PatchSpec(kNewSettings);
+  Converge();
+  EXPECT_THAT(api_.deletions, SizeIs(3));
+}
+
+TEST_F(RollTest, ALastPodThatNeverGetsReadyStallsTheCluster) {
+  Start(R"({"shards": {"replicas": 1}})");
+  on_start_ = FailProbe;
+  PatchSpec(kNewSettings);
+  Rounds(4);
+  PassAfter(seconds(600));
+  EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
+}
+
+TEST_F(RollTest, APausedClusterDoesNotClaimToBeDone) {
+  Start();
+  PatchSpec(R"({"paused": true, "hibernate": true, "shards": {"count": 2}})");
+  Rounds(1);
+  EXPECT_EQ(Condition("Progressing"), "Unknown Paused");
+  EXPECT_EQ(Condition("Available"), "True Serving");
 }
 
 TEST_F(RollTest, RevertingReplacesThePodThatFailsAndNoOther) {

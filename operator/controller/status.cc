@@ -158,7 +158,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
       {"conditions",
        {ConditionJson(scope, "Ready", ready, now),
         ConditionJson(scope, "Available", Available(scope, outcome), now),
-        ConditionJson(scope, "Progressing", Progressing(outcome, scaling, ready), now),
+        ConditionJson(scope, "Progressing", Progressing(scope, outcome, scaling, ready), now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now),
         ConditionJson(scope, "Stalled", stall.Check(scope, ready, scaling), now)}},
       {"storage", {{"meta", GrantedSize(scope, "meta")}, {"shards", GrantedSize(scope, "shard")}}}};

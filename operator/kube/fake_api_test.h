@@ -113,7 +113,7 @@ class FakeApi final : public Api {
   }
   absl::Status Evict(const std::string& ns, const std::string& name,
                      const std::string& uid) override {
-    if (!budgets_allow) return absl::ResourceExhaustedError("would violate the disruption budget");
+    if (!evictions.ok()) return evictions;
     absl::Status status = Delete(kPod, ns, name, {.uid = uid});
     if (status.ok()) deletions.back() += " evict";
     return status;
@@ -144,7 +144,7 @@ class FakeApi final : public Api {
   int writes = 0;                      // that changed something
   std::vector<std::string> deletions;  // such as "pods/my-meta-0 evict"
   size_t page_size = 500;
-  bool budgets_allow = true;
+  absl::Status evictions;     // why they are refused
   bool tracks_fields = true;  // false: Apply removes no field, and keeps no copy of its argument
   std::function<absl::Status()> watch = [] { return absl::CancelledError("stopping"); };
   // By the object's name: why it is refused.

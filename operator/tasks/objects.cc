@@ -49,6 +49,20 @@ void KeepClaimTemplates(const Json& present, Json* desired) {
   }
 }
 
+// `kubectl rollout restart` annotates the template. A StatefulSet that is made anew takes the
+// annotation from a pod, or all its pods would restart.
+void KeepRestartMark(const Scope& scope, const kube::Object& present, Json* set) {
+  constexpr char kMark[] = "kubectl.kubernetes.io/restartedAt";
+  std::string mark;
+  if (present != nullptr) {
+    mark = kube::AnnotationOf(kube::PartAt(*present, "/spec/template"), kMark);
+  } else if (const auto pod =
+                 scope.store.Get(kube::kPod, scope.cluster.ns, kube::NameOf(*set) + "-0")) {
+    mark = kube::AnnotationOf(*pod, kMark);
+  }
+  if (!mark.empty()) (*set)["spec"]["template"]["metadata"]["annotations"][kMark] = mark;
+}
+
 void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {
   if (desired->kind == kube::kStatefulSet) {
     KeepClaimTemplates(present, &desired->object);
@@ -86,6 +100,7 @@ Outcome ApplyOne(Scope& scope, resources::Desired desired) {
   if (present == nullptr || !IsOwned(scope.cluster, *present)) {
     if (Outcome outcome = CheckName(scope, desired.kind, name); !outcome.done()) return outcome;
   }
+  if (desired.kind == kube::kStatefulSet) KeepRestartMark(scope, present, &desired.object);
   if (present == nullptr) return Write(scope, desired);
   if (kube::IsDeleting(*present)) {
     return Wait("Creating",
@@ -104,6 +119,18 @@ bool ProxiesStillServe(const Scope& scope) {
   return std::any_of(pods.begin(), pods.end(), [](const kube::Object& pod) {
     return kube::TextAt(kube::ConditionOf(*pod, "Ready"), "/status") == "True";
   });
+}
+
+// Proxies stop first, so that their clients' last commands are answered.
+Outcome MayStopServers(const Scope& scope) {
+  for (const Server& server : scope.servers) {
+    if (!scope.LosesVolume(server)) continue;
+    return Fail("ClaimDeleted",
+                fmt::format("the claim of {} is being deleted, and its data would go with the pod: "
+                            "set spec.hibernate back until the member is replaced",
+                            server.pod));
+  }
+  return ProxiesStillServe(scope) ? Wait("Hibernating", "the proxies stop") : Done();
 }
 
 }  // namespace
@@ -159,6 +186,17 @@ absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const Json& obje
   return absl::IsNotFound(status) || absl::IsAborted(status) ? absl::OkStatus() : status;
 }
 
+// A pod that is not ready has used up the budget already, and may be refused eviction for good.
+absl::Status TakePod(Scope& scope, const Json& pod) {
+  if (!IsReady(pod)) return DeleteObject(scope, kube::kPod, pod);
+  absl::Status status = scope.api.Evict(scope.cluster.ns, kube::NameOf(pod), kube::UidOf(pod));
+  // With a user's budget beside ours, Kubernetes refuses all evictions, those of a drain included.
+  if (status.message().find("more than one PodDisruptionBudget") != std::string::npos) {
+    return DeleteObject(scope, kube::kPod, pod);
+  }
+  return absl::IsNotFound(status) || absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
 kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::string& name) {
   kube::Object object = scope.store.Get(kind, scope.cluster.ns, name);
   if (object == nullptr) return nullptr;
@@ -168,10 +206,9 @@ kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::str
   return kube::At<uint64_t>(*object, "/status/observedGeneration", 0) == newest ? object : nullptr;
 }
 
-// Proxies stop first, so that their clients' last commands are answered.
 Outcome ApplyServers(Scope& scope) {
-  if (scope.cluster.hibernate && ProxiesStillServe(scope)) {
-    return Wait("Hibernating", "the proxies stop");
+  if (scope.cluster.hibernate) {
+    if (Outcome outcome = MayStopServers(scope); !outcome.done()) return outcome;
   }
   Gids gids = scope.roster.core;
   gids.insert(0);

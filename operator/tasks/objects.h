@@ -27,6 +27,10 @@ bool IsOwned(const api::Cluster& cluster, const kube::Json& object);
 absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const kube::Json& object,
                           kube::Deletion how = {});
 
+// Evicts a ready pod, so that its disruption budget keeps a drain from taking a second member, and
+// deletes any other. RESOURCE_EXHAUSTED: the budget does not allow it now.
+absl::Status TakePod(Scope& scope, const kube::Json& pod);
+
 // The StatefulSet or Deployment, if its status is about the spec that was applied last; else null.
 kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::string& name);
 

@@ -63,9 +63,8 @@ Outcome DiscardVolume(Scope& scope, const Loss& loss) {
   }
   absl::Status status = DeleteObject(scope, kube::kVolumeClaim, *claim);
   if (status.ok() && pod != nullptr) {
-    status = scope.IsWell(server)
-                 ? scope.api.Evict(scope.cluster.ns, server.pod, kube::UidOf(*pod))
-                 : DeleteObject(scope, kube::kPod, *pod, {.force = loss.node_is_lost});
+    status = loss.node_is_lost ? DeleteObject(scope, kube::kPod, *pod, {.force = true})
+                               : TakePod(scope, *pod);
   }
   if (!status.ok()) return Retry("ReplacingMember", status);
   return Wait("ReplacingMember",
@@ -106,13 +105,21 @@ bool WasRemoved(const Scope& scope, const Server& server) {
          scope.MembersAreCertain(server.gid) && !scope.Lag(server);
 }
 
+// A server that has yet to become a member has no data, so it needs no majority.
+Outcome RepairNewcomer(Scope& scope, const Server& server) {
+  if (WasRemoved(scope, server))
+    return DiscardVolume(scope, {&server, "it was removed from its group"});
+  const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr;
+  if (server.status || (!unjoined && !scope.MembersAreCertain(server.gid))) return Done();
+  const absl::StatusOr<std::optional<Loss>> loss = FindLoss(scope, server);
+  if (!loss.ok()) return ApiError(loss.status());
+  if (!loss->has_value() || (*loss)->due_millis > scope.wall_millis) return Done();
+  return DiscardVolume(scope, **loss);
+}
+
 Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
   std::vector<Loss> losses;
   for (const Server* server : scope.Group(group.gid())) {
-    if (WasRemoved(scope, *server) &&
-        server->ordinal < scope.cluster.ServersOf(server->gid).replicas) {
-      return DiscardVolume(scope, {server, "it was removed from its group"});
-    }
     if (!scope.IsMember(*server)) continue;
     absl::StatusOr<std::optional<Loss>> loss = FindLoss(scope, *server);
     if (!loss.ok()) return ApiError(loss.status());
@@ -126,15 +133,15 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
   std::sort(losses.begin(), losses.end(),
             [&](const Loss& a, const Loss& b) { return order(a) < order(b); });
   const Loss& first = losses.front();
-  if (first.due_millis > scope.wall_millis) {
+  Outcome others = CheckOthers(scope, group, losses);
+  if (first.due_millis > scope.wall_millis && others.kind != Outcome::Kind::kFail) {
     return Wait(
         "NodeLost",
         fmt::format("{}; unless that changes, {} is replaced at {}", first.why, first.server->pod,
                     absl::FormatTime("%FT%TZ", absl::FromUnixMillis(first.due_millis),
                                      absl::UTCTimeZone())));
   }
-  if (Outcome outcome = CheckOthers(scope, group, losses); !outcome.done()) return outcome;
-  return DiscardVolume(scope, first);
+  return others.done() ? DiscardVolume(scope, first) : others;
 }
 
 }  // namespace
@@ -143,6 +150,11 @@ Outcome RepairMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
     if (HasJoined(*group)) KeepWorse(RepairGroup(scope, *group), &worst);
+  }
+  for (const Server& server : scope.servers) {
+    if (scope.IsMember(server) || server.ordinal >= scope.cluster.ServersOf(server.gid).replicas)
+      continue;
+    KeepWorse(RepairNewcomer(scope, server), &worst);
   }
   return worst;
 }

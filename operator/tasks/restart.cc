@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
@@ -28,25 +29,19 @@ kube::Object OldPodOf(const Scope& scope, const Server& server) {
   return old ? pod : nullptr;
 }
 
-// A ready pod is evicted, so that the disruption budget keeps a drain from taking a second member.
-// A pod that is not ready has used up that budget already, and may be refused eviction for good.
-Outcome TakePod(Scope& scope, const Server& server, const kube::Json& pod) {
-  const absl::Status status = IsReady(pod)
-                                  ? scope.api.Evict(scope.cluster.ns, server.pod, kube::UidOf(pod))
-                                  : DeleteObject(scope, kube::kPod, pod);
+Outcome RestartNow(Scope& scope, const Server& server, const kube::Json& pod) {
+  const absl::Status status = TakePod(scope, pod);
   if (absl::IsResourceExhausted(status)) {
     return Wait("Restarting",
                 fmt::format("{} restarts when its disruption budget allows", server.pod));
   }
-  if (!status.ok() && !absl::IsNotFound(status) && !absl::IsAborted(status)) {
-    return Retry("Restarting", status);
-  }
+  if (!status.ok()) return Retry("Restarting", status);
   return Wait("Restarting", fmt::format("{} restarts with its new template", server.pod));
 }
 
 // Leadership moves first, so that no client waits for an election.
 Outcome Restart(Scope& scope, const Server& server, const kube::Json& pod) {
-  if (!server.Leads() || scope.Group(server.gid).size() == 1) return TakePod(scope, server, pod);
+  if (!server.Leads() || scope.Group(server.gid).size() == 1) return RestartNow(scope, server, pod);
   absl::Status status = scope.database.Cordon(server.gid, server.status->member_id(), kCordon);
   if (!status.ok()) return Retry("Restarting", status);
   return Wait("Restarting",
@@ -62,15 +57,31 @@ std::vector<const Server*> Peers(const Scope& scope, const Server& server) {
   return peers;
 }
 
-// The server has been restarted, and it has not shown yet that the new template works. A server
-// that only lacks its group has shown that.
-bool DoubtsNewTemplate(const Scope& scope, const Server& server) {
-  if (OldPodOf(scope, server) != nullptr) return false;
+// The server's pod is being replaced, and its node is there to do that.
+bool IsRestarting(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
-  if (pod == nullptr || kube::IsDeleting(*pod) || ProblemOf(*pod)) return true;
-  if (IsReady(*pod)) return false;
-  return !server.status || scope.KeepsUp(server) ||
+  return pod == nullptr || (kube::IsDeleting(*pod) && !AbsenceOfNode(scope, *pod));
+}
+
+// The server has the new template and does not work. A server that only lacks its group or a node
+// says nothing about the template.
+bool FailsWithNewTemplate(const Scope& scope, const Server& server, const kube::Json& pod) {
+  if (kube::TextAt(pod, "/spec/nodeName").empty() || AbsenceOfNode(scope, pod)) return false;
+  return ProblemOf(pod) || !server.status || scope.KeepsUp(server) ||
          server.status->trouble_code() == shardpb::StatusReply::DISK_FULL;
+}
+
+// Some server of the component, in any group, fails with the new template, and none works with it.
+bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component) {
+  bool fails = false;
+  for (const Server& server : scope.servers) {
+    const kube::Object pod =
+        resources::ComponentOf(server.gid) == component ? scope.PodOf(server) : nullptr;
+    if (pod == nullptr || RunsOldTemplate(scope, server.gid, *pod)) continue;
+    if (IsReady(*pod)) return false;
+    fails |= FailsWithNewTemplate(scope, server, *pod);
+  }
+  return fails;
 }
 
 // Kubernetes cannot start the server's container, so deleting the pod loses nothing.
@@ -84,13 +95,16 @@ bool NeverStarts(const Server& server, const kube::Json& pod) {
 // a sidecar is at fault or its disk is full.
 bool MayRenew(const Scope& scope, const Server& server, const kube::Json& pod) {
   const std::vector<const Server*> peers = Peers(scope, server);
-  const auto doubts = [&](const Server* peer) { return DoubtsNewTemplate(scope, *peer); };
-  if (std::any_of(peers.begin(), peers.end(), doubts)) return false;
+  const auto restarts = [&](const Server* peer) { return IsRestarting(scope, *peer); };
+  if (std::any_of(peers.begin(), peers.end(), restarts)) return false;
+  if (NewTemplateIsInDoubt(scope, resources::ComponentOf(server.gid))) return false;
+  // The shard groups get a new image first, and show whether it works.
+  if (server.gid == 0 && !ProblemOf(pod) && NewTemplateIsInDoubt(scope, "shard")) return false;
   const std::string container = resources::ContainerName(server.gid);
   if (!ContainerRuns(pod, container)) return ProblemOf(pod).has_value();
   if (!scope.Votes(server) && !ContainerIsReady(pod, container)) return true;
   return std::all_of(peers.begin(), peers.end(),
-                     [&](const Server* s) { return scope.KeepsUp(*s); });
+                     [&](const Server* s) { return scope.KeepsUp(*s) && !scope.LosesVolume(*s); });
 }
 
 Outcome RenewGroup(Scope& scope, uint64_t gid) {
@@ -99,7 +113,7 @@ Outcome RenewGroup(Scope& scope, uint64_t gid) {
                         [](const Server* s) { return !s->Leads(); });
   for (const Server* server : servers) {
     const kube::Object pod = OldPodOf(scope, *server);
-    if (pod == nullptr || IsReady(*pod)) continue;
+    if (pod == nullptr || IsReady(*pod) || scope.LosesVolume(*server)) continue;
     const bool never_starts = NeverStarts(*server, *pod);
     if (!never_starts && !MayRenew(scope, *server, *pod)) continue;
     Outcome outcome = Restart(scope, *server, *pod);
@@ -109,9 +123,13 @@ Outcome RenewGroup(Scope& scope, uint64_t gid) {
   return Done();
 }
 
-// A group that loses members must not lose another one to the roll.
-bool IsFitForRoll(const Scope& scope, const Server& server) {
-  return scope.IsWell(server) && server.ordinal < scope.cluster.ServersOf(server.gid).replicas;
+// Returns what a roll has to wait for from this server, or null. A group that loses members must
+// not lose another one to the roll.
+const char* AwaitedFrom(const Scope& scope, const Server& server) {
+  if (scope.LosesVolume(server)) return "is replaced";
+  if (!scope.IsWell(server)) return "is ready";
+  return server.ordinal < scope.cluster.ServersOf(server.gid).replicas ? nullptr
+                                                                       : "has left its group";
 }
 
 }  // namespace
@@ -135,11 +153,11 @@ Outcome RestartServers(Scope& scope) {
   }
   if (outdated.empty()) return Done();
   for (const Server& server : scope.servers) {
-    if (!scope.IsCore(server.gid) || IsFitForRoll(scope, server)) continue;
+    const char* awaited = scope.IsCore(server.gid) ? AwaitedFrom(scope, server) : nullptr;
+    if (awaited == nullptr) continue;
     return Wait("Restarting",
                 fmt::format("{} servers run an older template; the next one restarts when {} {}",
-                            outdated.size(), server.pod,
-                            scope.IsWell(server) ? "has left its group" : "is ready"));
+                            outdated.size(), server.pod, awaited));
   }
   // Meta goes last, and in each group the leader.
   const auto& [server, pod] =

@@ -102,6 +102,11 @@ kube::Object Scope::ClaimOf(const Server& server) const {
   return store.Get(kube::kVolumeClaim, cluster.ns, resources::ClaimName(server.pod));
 }
 
+bool Scope::LosesVolume(const Server& server) const {
+  const kube::Object claim = ClaimOf(server);
+  return claim != nullptr && kube::IsDeleting(*claim) && PodOf(server) != nullptr;
+}
+
 kube::Object Scope::SetOf(uint64_t gid) const {
   return store.Get(kube::kStatefulSet, cluster.ns, resources::ServersName(cluster, gid));
 }

@@ -88,6 +88,8 @@ struct Scope {
   std::vector<kube::Object> ObjectsOf(const kube::Kind& kind, const Gids& gids) const;
   kube::Object PodOf(const Server& server) const;  // null: there is none
   kube::Object ClaimOf(const Server& server) const;
+  // Its claim is being deleted, and only its pod keeps the volume.
+  bool LosesVolume(const Server& server) const;
   kube::Object SetOf(uint64_t gid) const;
   std::vector<kube::Object> ProxyPods() const;  // without those that have ended
   const Server* At(const std::string& address) const;

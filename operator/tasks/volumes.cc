@@ -9,6 +9,7 @@
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
@@ -83,6 +84,8 @@ Outcome RenewClaimTemplate(Scope& scope, uint64_t gid, uint64_t wanted) {
   }
   // Without a catalog, only the StatefulSets tell which groups there are.
   if (!scope.catalog && !scope.cluster_id.empty()) return Done();
+  // Its successor could be refused too.
+  if (!MakesNewPods(scope, gid)) return Done();
   const absl::Status status = DeleteObject(scope, kube::kStatefulSet, *set, {.orphan = true});
   if (!status.ok()) return ApiError(status);
   return Wait("GrowingVolumes",
