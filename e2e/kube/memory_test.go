@@ -1,10 +1,20 @@
 package kube
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"eraftkdb/e2e/chaos/cluster"
+)
+
+const defaultDeadline = 10 * time.Second
 
 // writeLargeValues fills the caches of default pods, and then has many clients write values of 16 MB at once.
 func writeLargeValues(e *env) {
-	e.create(nil)
+	// redis-benchmark ends at its first error, and a slow machine needs long for three copies of such a value.
+	deadline := fmt.Sprintf("%.0fs", cluster.Scaled(defaultDeadline).Seconds())
+	e.create(spec{"config": spec{"proxy": spec{"deadline": deadline}}})
 	t := e.startTraffic()
 	host, port, _ := strings.Cut(e.address(), ":")
 	for _, load := range []string{
