@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
@@ -37,6 +39,11 @@ absl::Status ConnectError(const std::string& message) {
   return absl::OkStatus();
 }
 
+bool IsName(const std::string& address) {
+  return !address.starts_with('[') &&
+         std::any_of(address.begin(), address.end(), absl::ascii_isalpha);
+}
+
 }  // namespace
 
 std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std::string& purpose) {
@@ -55,6 +62,9 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std:
   // Equal arguments would share one connection between channels.
   args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   args.SetString("kdb.purpose", purpose);
+  // One name may stand for all meta servers. A repeated call must reach another of them, because
+  // the first may have lost its data and wait for that very call to replace it.
+  if (purpose == "meta" && IsName(address)) args.SetLoadBalancingPolicyName("round_robin");
   return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
 }
 

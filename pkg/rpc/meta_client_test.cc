@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <limits>
 
 #include "pkg/net/fixture_test.h"
 #include "pkg/rpc/channel.h"
@@ -112,6 +113,15 @@ TEST(MetaClientTest, ACallSucceedsThatWasMadeBeforeItsServerListens) {
   port.socket().Close();
   FakeMeta meta("c1", port.address());
   EXPECT_EQ(call.get(), absl::OkStatus());
+}
+
+TEST(MetaClientTest, ANameForSeveralServersLeadsPastOneThatCannotServe) {
+  FakeMeta empty("ours"), working("ours");
+  empty.lost_answers = std::numeric_limits<int>::max();
+  const std::string both = "ipv4:" + empty.address() + "," + working.address();
+  MetaClient client({.seeds = {both}, .cluster_id = "ours"}, Random(1));
+  EXPECT_TRUE(client.Leave(7, kPatience).ok());
+  EXPECT_FALSE(working.has_group);
 }
 
 TEST(MetaClientTest, AGroupThatIsGoneWhenTheCallIsRepeatedHasLeft) {
