@@ -12,7 +12,7 @@ constexpr long kConnectTimeoutMs = 5000;
 constexpr long kKeepaliveSeconds = 10;
 
 struct Transfer {
-  CURL* curl;
+  CURL* curl = nullptr;
   const HttpRequest& request;
   const std::atomic<bool>& stopping;
   HttpAnswer answer = {};
@@ -37,8 +37,8 @@ int OnProgress(void* context, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
 
 // Once in the process's life, before there are threads that use it.
 bool InitializeCurl() {
-  static const bool initialized = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
-  return initialized;
+  static const bool kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
+  return kInitialized;
 }
 
 }  // namespace
