@@ -51,7 +51,7 @@ func reportObstacles(e *env) {
 		e.bound(obstacle.reason, e.awaitReason(obstacle.name, obstacle.reason, 2*conditionLimit), conditionLimit)
 		e.staysQuiet(obstacle.name)
 		if obstacle.name != "image" {
-			e.kubectl("delete", "kdb", obstacle.name)
+			e.kubectl("delete", "kdb", obstacle.name, "--cascade=foreground") // its pods could keep the next ones off the nodes
 		}
 	}
 	e.apply("image", small) // corrected, it goes on

@@ -155,7 +155,7 @@ func (e *env) objectsOfOtherGroups(ids []int) string {
 	e.Helper()
 	list := strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ",")
 	return e.kubectl("get", "statefulsets,pods,persistentvolumeclaims,services,poddisruptionbudgets", "--output=name",
-		fmt.Sprintf("--selector=%s,kdb.eraft.io/group notin (%s)", component("shard"), list))
+		fmt.Sprintf("--selector=%s,kdb.eraft.io/group,kdb.eraft.io/group notin (%s)", component("shard"), list))
 }
 
 // awaitLeadersApart needs as many nodes as groups.
