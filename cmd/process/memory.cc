@@ -26,7 +26,7 @@ void Lower(const std::string& file, uint64_t* limit) {
 void LowerToGroup(const std::string& folder, std::string path, const std::string& file,
                   uint64_t* limit) {
   for (;;) {
-    Lower(folder + path + "/" + file, limit);
+    Lower(fmt::format("{}{}/{}", folder, path, file), limit);
     if (path.empty()) return;
     path.resize(path.rfind('/'));
   }
