@@ -87,7 +87,7 @@ class Intake {
 
   explicit Intake(size_t limit) : limit_(limit) {}
 
-  // Of accounts and charges.
+  // Counts accounts and charges.
   size_t bytes() const { return total_.load(); }
   bool full() const { return bytes() >= limit_; }
   // Accounts in line.

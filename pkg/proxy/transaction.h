@@ -34,7 +34,7 @@ class Transaction {
   // A command was refused since MULTI: EXEC runs nothing.
   bool failed() const { return failed_; }
   size_t commands() const { return commands_.size(); }
-  // Of its commands and watched keys.
+  // Counts its commands and watched keys.
   size_t bytes() const { return bytes_; }
 
   // The encoded reply to MULTI, DISCARD or UNWATCH.

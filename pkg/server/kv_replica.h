@@ -77,7 +77,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   void FollowCatalog(const catalog::Catalog& catalog) { cordon_.Follow(catalog); }
 
   bool leads() const { return leads_in_.load(std::memory_order_relaxed) != 0; }
-  // Of large replies that are not sent yet.
+  // Counts the large replies that are not sent yet.
   size_t reply_bytes() const { return readers_.reply_bytes(); }
   kv::ShardStats ShardStats() const { return state_->stats(); }
   // In force in the group, as far as this member knows.
