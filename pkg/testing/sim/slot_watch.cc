@@ -148,6 +148,9 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
             "slot {} has two owners: groups {} and {}", slot, last.gid, gid);
   // One write of the engine may hold both `own` and the first commands after it.
   if (given.record.state != SlotState::kMoved || now.newest_rev > given.newest_rev) return;
+  // FLUSHALL notes its deletion at the rev before its own, which may be the source's last.
+  const bool flushed = now.heads == 0 && now.record.deletion == given.newest_rev;
+  if (flushed && rev > given.newest_rev) return;
   KDB_CHECK(now.lasting_digest == given.lasting_digest,
             "group {} owns slot {} with other data than group {} handed over", gid, slot, last.gid);
 }

@@ -51,6 +51,14 @@ TEST_F(SlotWatchDeathTest, AcceptsAMoveInTheRightOrder) {
   EXPECT_EQ(watch_.moved(), 1u);
 }
 
+TEST_F(SlotWatchDeathTest, AcceptsAFlushInTheWriteThatOwnsTheSlot) {
+  const kv::SlotRecord emptied{.state = State::kOwned, .epoch = 9, .move = 9, .deletion = 3};
+  HandOver();
+  EXPECT_DEATH(Write(target_, emptied, "", /*group_rev=*/3), "with other data");
+  Write(target_, emptied, "", /*group_rev=*/4);
+  EXPECT_EQ(watch_.moved(), 1u);
+}
+
 TEST_F(SlotWatchDeathTest, NoticesEachViolation) {
   EXPECT_DEATH(Write(target_, owned_, "v"), "two owners");
   EXPECT_DEATH(Write(source_, {State::kOwned, 1, 9, 4, 2, 1}, "v"), "goes back");
