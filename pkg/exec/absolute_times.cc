@@ -9,6 +9,7 @@ namespace kdb::exec {
 namespace {
 
 using Arguments = std::vector<std::string_view>;
+using redis::AbsoluteTime;
 using redis::EqualsIgnoreCase;
 using redis::Expiry;
 
@@ -31,17 +32,27 @@ std::optional<int64_t> RestoresAt(const Arguments& args) {
   return absolute && ms && *ms > 0 ? ms : std::nullopt;
 }
 
-std::optional<int64_t> WallTime(const Arguments& args, std::string_view name) {
-  if (name == "set") {
-    absl::StatusOr<redis::SetOptions> options = redis::ParseSetOptions(args);
-    return options.ok() ? WallTime(options->expiry) : std::nullopt;
+std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where) {
+  switch (where) {
+    case AbsoluteTime::kSet: {
+      absl::StatusOr<redis::SetOptions> options = redis::ParseSetOptions(args);
+      return options.ok() ? WallTime(options->expiry) : std::nullopt;
+    }
+    case AbsoluteTime::kGetex:
+      return WallTime(redis::ParseGetexOptions(args));
+    case AbsoluteTime::kRestore:
+      return RestoresAt(args);
+    case AbsoluteTime::kSeconds:
+    case AbsoluteTime::kMillis: {
+      const redis::ExpireUnit unit{.seconds = where == AbsoluteTime::kSeconds, .absolute = true};
+      absl::StatusOr<redis::ExpireRequest> request = redis::ParseExpire(args, "", unit, 0);
+      return request.ok() ? std::optional(request->when_ms) : std::nullopt;
+    }
+    case AbsoluteTime::kNone:
+    case AbsoluteTime::kReply:
+      break;
   }
-  if (name == "getex") return WallTime(redis::ParseGetexOptions(args));
-  if (name == "restore") return RestoresAt(args);
-  if (name != "expireat" && name != "pexpireat") return std::nullopt;
-  absl::StatusOr<redis::ExpireRequest> request =
-      redis::ParseExpire(args, name, {.seconds = name == "expireat", .absolute = true}, 0);
-  return request.ok() ? std::optional(request->when_ms) : std::nullopt;
+  return std::nullopt;
 }
 
 // Whether a value to compare with follows, which may look like an option.
@@ -50,13 +61,13 @@ bool TakesValue(std::string_view option) {
 }
 
 // `args` have a WallTime. An option may be there more than once.
-void SetTime(Arguments& args, std::string_view name, std::string_view ms) {
-  if (name != "set" && name != "getex") {
-    if (name != "restore") args[0] = "PEXPIREAT";
+void SetTime(Arguments& args, AbsoluteTime where, std::string_view ms) {
+  if (where != AbsoluteTime::kSet && where != AbsoluteTime::kGetex) {
+    if (where != AbsoluteTime::kRestore) args[0] = "PEXPIREAT";
     args[2] = ms;
     return;
   }
-  for (size_t i = name == "set" ? 3 : 2; i < args.size(); ++i) {
+  for (size_t i = where == AbsoluteTime::kSet ? 3 : 2; i < args.size(); ++i) {
     if (TakesValue(args[i])) {
       ++i;
     } else if (EqualsIgnoreCase(args[i], "EXAT") || EqualsIgnoreCase(args[i], "PXAT")) {
@@ -68,12 +79,12 @@ void SetTime(Arguments& args, std::string_view name, std::string_view ms) {
 
 }  // namespace
 
-bool ConvertToLogTime(std::string_view name, const LogCalendar& calendar,
+bool ConvertToLogTime(const redis::Command& command, const LogCalendar& calendar,
                       std::vector<std::string_view>& args, std::string* time) {
-  const std::optional<int64_t> wall_ms = WallTime(args, name);
+  const std::optional<int64_t> wall_ms = WallTime(args, command.absolute_time);
   if (!wall_ms || calendar.LogOf(*wall_ms) == *wall_ms) return false;
   *time = std::to_string(calendar.LogOf(*wall_ms));
-  SetTime(args, name, *time);
+  SetTime(args, command.absolute_time, *time);
   return true;
 }
 

@@ -6,12 +6,13 @@
 #include <vector>
 
 #include "pkg/exec/log_calendar.h"
+#include "pkg/redis/command.h"
 
 namespace kdb::exec {
 
-// `name` is the command's name in the table. Returns whether `args` have changed: they point into
+// Returns whether `args` have changed: they point into
 // `*time` then, and EXPIREAT has become PEXPIREAT.
-bool ConvertToLogTime(std::string_view name, const LogCalendar& calendar,
+bool ConvertToLogTime(const redis::Command& command, const LogCalendar& calendar,
                       std::vector<std::string_view>& args, std::string* time);
 
 }  // namespace kdb::exec

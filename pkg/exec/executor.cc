@@ -45,8 +45,7 @@ absl::Status ReplyTooLarge(Call& call, std::string_view advice) {
 
 absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
                      Environment& env, resp::ReplyWriter& reply) {
-  const bool tells = env.outbox != nullptr && env.outbox->wants_events();
-  Keyspace keys(env, tells ? &EventsOf(command.name) : nullptr);
+  Keyspace keys(env, &command);
   Call call{command, args, env, keys, reply};
   Executor run = FindExecutor(command.name);
   if (run == nullptr) return ReplyError(call, "ERR this command does not run on a shard");

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "pkg/exec/script_store.h"
+#include "pkg/redis/runs_script.h"
 #include "pkg/script/called_commands.h"
 
 namespace kdb::exec {
@@ -23,8 +24,8 @@ bool ScriptMayGrow(std::string_view text) {
 
 bool MayGrow(const redis::Command& command, std::span<const std::string_view> args,
              const storage::Reader& state) {
-  if (command.name == "eval") return ScriptMayGrow(args[1]);
-  if (command.name != "evalsha") return NeedsRoom(command);
+  if (!redis::RunsScript(command)) return NeedsRoom(command);
+  if (!command.is(redis::kByDigest)) return ScriptMayGrow(args[1]);
   std::string text;
   const absl::StatusOr<bool> found = ScriptStore::Find(state, ParseDigest(args[1]), &text);
   return !found.ok() || (*found && ScriptMayGrow(text));

@@ -71,7 +71,7 @@ absl::Status KdbWatch(Call& call) {
 
 absl::Status KdbExpireTime(Call& call) {
   const redis::Command* command = redis::FindCommand(call.args[2]);
-  if (command == nullptr || (command->name != "expiretime" && command->name != "pexpiretime")) {
+  if (command == nullptr || command->absolute_time != redis::AbsoluteTime::kReply) {
     return ReplyError(call, redis::SyntaxError());
   }
   KDB_ASSIGN_OR_REPLY(int64_t right_from_ms, redis::IntegerArgument(call.args[3]));

@@ -119,13 +119,16 @@ void Keyspace::Tell(redis::EventClass event_class, std::string_view event, const
 }
 
 void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) {
-  if (!entry.found_ || events_->always_new) Tell(redis::kNewKeyEvents, "new", entry);
-  Tell(events_->stored_class, events_->stored, entry);
-  if (events_->sets_expiry && expire_ms) Tell(redis::kGenericEvents, "expire", entry);
+  if (env_.outbox == nullptr || !env_.outbox->wants_events()) return;
+  if (!entry.found_ || command_->is(redis::kReplacesAsNew))
+    Tell(redis::kNewKeyEvents, "new", entry);
+  Tell(command_->event_class, command_->event, entry);
+  if (command_->is(redis::kNotifiesExpiry) && expire_ms)
+    Tell(redis::kGenericEvents, "expire", entry);
 }
 
 void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {
-  if (events_ != nullptr) TellStored(entry, expire_ms);
+  TellStored(entry, expire_ms);
   if (expire_ms && *expire_ms <= env_.now_ms) {
     Tell(redis::kExpiredEvents, "expired", entry);
     if (entry.found_) Erase(entry, Rev());
@@ -135,7 +138,7 @@ void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<i
 }
 
 void Keyspace::StoreKeepingExpiry(Entry& entry, std::string_view value) {
-  if (events_ != nullptr) TellStored(entry, std::nullopt);
+  TellStored(entry, std::nullopt);
   Put(entry, value, entry.found_ ? entry.head_.expire_ms : std::nullopt);
 }
 
@@ -158,7 +161,7 @@ absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch
   const std::optional<int64_t> expire_ms =
       entry.found_ ? entry.head_.expire_ms : std::optional<int64_t>();
   if (entry.found_ && entry.head_.apart()) {
-    if (events_ != nullptr) TellStored(entry, expire_ms);
+    TellStored(entry, expire_ms);
     StringChunks chunks(env_, entry.slot_, entry.head_);
     KDB_RETURN_IF_ERROR(chunks.Patch(offset, patch));
     Head head = entry.head_;
@@ -186,21 +189,19 @@ void Keyspace::SetExpiry(Entry& entry, std::optional<int64_t> expire_ms) {
   EncodeHead(head, &value_buffer_);
   env_.writer->Put(entry.head_key_, value_buffer_);
   MoveExpiry(entry, expire_ms);
-  if (events_ != nullptr) Tell(redis::kGenericEvents, expire_ms ? "expire" : "persist", entry);
+  Tell(redis::kGenericEvents, expire_ms ? "expire" : "persist", entry);
 }
 
 void Keyspace::Erase(const Entry& entry) {
-  if (events_ != nullptr) Tell(redis::kGenericEvents, "del", entry);
+  Tell(redis::kGenericEvents, "del", entry);
   Erase(entry, Rev());
 }
 
 absl::Status Keyspace::Rename(Entry& from, Entry& to) {
   KDB_ASSIGN_OR_RETURN(const std::string_view value, Value(from));
-  if (events_ != nullptr) {
-    Tell(redis::kNewKeyEvents, "new", to);
-    Tell(redis::kGenericEvents, "rename_from", from);
-    Tell(redis::kGenericEvents, "rename_to", to);
-  }
+  Tell(redis::kNewKeyEvents, "new", to);
+  Tell(redis::kGenericEvents, "rename_from", from);
+  Tell(redis::kGenericEvents, "rename_to", to);
   Put(to, value, from.head().expire_ms);
   Erase(from, Rev());
   return absl::OkStatus();

@@ -11,7 +11,6 @@
 #include "absl/status/statusor.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/exec/executor.h"
-#include "pkg/exec/key_events.h"
 
 namespace kdb::exec {
 
@@ -48,9 +47,9 @@ inline bool Expired(const Environment& env, const Head& head) {
 // For one command. Errors are the engine's, or DATA_LOSS for a record that cannot be read.
 class Keyspace {
  public:
-  // `events`: of the command, when subscribers are told of them.
-  explicit Keyspace(Environment& env, const KeyEvents* events = nullptr)
-      : env_(env), events_(events) {}
+  // `command` names the key events. Without one, only expired keys may be deleted.
+  explicit Keyspace(Environment& env, const redis::Command* command = nullptr)
+      : env_(env), command_(command) {}
 
   int64_t now_ms() const { return env_.now_ms; }
 
@@ -106,7 +105,7 @@ class Keyspace {
   uint64_t Rev();
 
   Environment& env_;
-  const KeyEvents* const events_;
+  const redis::Command* const command_;
   uint64_t rev_ = 0;
   std::string key_buffer_;
   std::string value_buffer_;

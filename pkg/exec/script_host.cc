@@ -29,8 +29,6 @@ constexpr size_t kMaxWrittenBytes = 128 << 20;
 constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 64 keys
 constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
 constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
-constexpr uint64_t kStepsOfScan = 500'000;                   // of one that looks into all slots
-constexpr uint64_t kStepsOfProduct = 20'000'000;             // LCS compares each byte with each
 
 bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
@@ -40,8 +38,7 @@ bool RunsInProxies(const redis::Command& command) {
 void SpendWork(const redis::Command& command, std::span<const std::string_view> args,
                script::Meter& meter) {
   if (command.route == redis::Route::kAllGroups) meter.TrySpend(kStepsOfWalk);
-  if (command.name == "keys" || command.name.starts_with("flush")) meter.TrySpend(kStepsOfScan);
-  if (command.name == "lcs") meter.TrySpend(kStepsOfProduct);
+  meter.TrySpend(command.script_steps);
   if (command.route == redis::Route::kScan) {
     constexpr int64_t kMaxCount = 10'000;
     const absl::StatusOr<redis::ScanOptions> options = redis::ParseScan(args);
@@ -98,7 +95,7 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
 std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
                                    const redis::Command** command) {
   const absl::Status resolved = ResolveOnShard(args, command, env_.level);
-  if (*command == nullptr || (*command)->group == "internal") return kUnknown;
+  if (*command == nullptr || (*command)->is(redis::kProxiesOnly)) return kUnknown;
   if (!resolved.ok()) return kWrongCount;
   const redis::Command& row = **command;
   if ((row.flags & redis::kNoScript) != 0) return kNotAllowed;
@@ -140,7 +137,7 @@ absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
   if (env_.calendar.right()) return Execute(command, args, meter, reply);
   std::vector<std::string_view> converted(args.begin(), args.end());
   std::string time;
-  const bool changed = ConvertToLogTime(command.name, env_.calendar, converted, &time);
+  const bool changed = ConvertToLogTime(command, env_.calendar, converted, &time);
   return Execute(changed ? *redis::FindCommand(converted[0]) : command, converted, meter, reply);
 }
 

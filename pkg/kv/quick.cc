@@ -8,13 +8,15 @@ namespace kdb::kv {
 namespace {
 
 // Reads that ride the log may go through all keys, and generic commands through all of a value.
-bool WritesStrings(std::string_view name) {
+bool IsQuickWrite(std::string_view name, size_t arguments) {
   const redis::Command* command = redis::FindCommand(name);
-  return command != nullptr && command->group == "string" && (command->flags & redis::kWrite) != 0;
+  if (command == nullptr) return false;
+  const bool bare = arguments == static_cast<size_t>(std::abs(command->arity));
+  return command->is(redis::kQuick) || (bare && command->is(redis::kQuickWithoutOptions));
 }
 
 // Those that look at one record for each key.
-bool LooksAtKeys(std::string_view name) {
+bool LooksAtKeys(std::string_view name, size_t /*arguments*/) {
   const redis::Command* command = exec::FindInternalCommand(name);
   if (command == nullptr) command = redis::FindCommand(name);
   constexpr uint32_t kWanted = redis::kReadonly | redis::kFast;
@@ -37,8 +39,8 @@ bool ShardState::IsQuick(const raft::Entry& entry) const {
   if (entry.type != raft::EntryType::kNormal) return false;
   auto decoded = DecodeEntry(entry.data.view());
   size_t writes = 0;
-  auto quick = [&writes](std::string_view name) {
-    return ++writes <= kMaxQuickWrites && WritesStrings(name);
+  auto quick = [&writes](std::string_view name, size_t arguments) {
+    return ++writes <= kMaxQuickWrites && IsQuickWrite(name, arguments);
   };
   if (!decoded.ok()) return false;
   const bool is_batch =

@@ -23,13 +23,13 @@ class Rewriter {
       const redis::Command* command = nullptr;
       if (!exec::ResolveOnShard(args, &command).ok()) continue;
       const bool in_transaction = op.kind == wire::OpKind::kMulti;
-      const bool tells = command->name == "expiretime" || command->name == "pexpiretime";
+      const bool tells = command->absolute_time == redis::AbsoluteTime::kReply;
       if (tells && op.bounded_reply && !in_transaction) {
         op.commands.clear();
         return true;
       }
       if (tells && in_transaction) AddCalendar(args);
-      changed |= tells ? in_transaction : Rewrite(args, command->name);
+      changed |= tells ? in_transaction : Rewrite(args, *command);
     }
     return changed;
   }
@@ -39,8 +39,8 @@ class Rewriter {
     args = {redis::kKdbExpireTime.name, args[1], args[0],
             Own(std::to_string(calendar_.right_from_ms()))};
   }
-  bool Rewrite(wire::CommandArgs& args, std::string_view name) {
-    return exec::ConvertToLogTime(name, calendar_, args, &times_.emplace_back());
+  bool Rewrite(wire::CommandArgs& args, const redis::Command& command) {
+    return exec::ConvertToLogTime(command, calendar_, args, &times_.emplace_back());
   }
   std::string_view Own(std::string time) { return times_.emplace_back(std::move(time)); }
 

@@ -106,33 +106,26 @@ CommandIndex::CommandIndex() {
 
 void CommandIndex::AddAll(std::span<const redis::Command> commands) {
   for (const redis::Command& command : commands) {
-    KDB_CHECK(commands_.size() <= UINT8_MAX, "more commands than a reply's place can number");
-    index_.emplace(&command, static_cast<uint8_t>(commands_.size()));
+    KDB_CHECK(commands_.size() <= UINT16_MAX, "more commands than a reply's place can number");
+    index_.emplace(&command, static_cast<uint16_t>(commands_.size()));
     commands_.push_back(&command);
     AddAll(command.subcommands);
   }
 }
 
-uint8_t CommandIndex::Of(const redis::Command* command) const {
+uint16_t CommandIndex::Of(const redis::Command* command) const {
   auto it = index_.find(command);
   return it == index_.end() ? 0 : it->second;
 }
 
 // --- UsageCounter.
 
-UsageCounter::UsageCounter(const CommandIndex& index) : tells_(index.size()) {
-  constexpr std::pair<std::string_view, Tells> kTelling[] = {
-      {"get", Tells::kNull},      {"getdel", Tells::kNull},
-      {"getex", Tells::kNull},    {"getset", Tells::kNull},
-      {"mget", Tells::kNulls},    {"ttl", Tells::kMinusTwo},
-      {"pttl", Tells::kMinusTwo}, {"expiretime", Tells::kMinusTwo},
-      {"type", Tells::kNone},     {"pexpiretime", Tells::kMinusTwo},
-  };
-  for (auto [name, tells] : kTelling) tells_[index.Of(redis::FindCommand(name))] = tells;
+UsageCounter::UsageCounter(const CommandIndex& index) : misses_(index.size()) {
+  for (size_t i = 1; i < index.size(); ++i) misses_[i] = index.At(static_cast<uint16_t>(i))->miss;
   usage_.commands.resize(index.size());
 }
 
-void UsageCounter::Note(uint8_t command, nanoseconds latency, std::string_view reply) {
+void UsageCounter::Note(uint16_t command, nanoseconds latency, std::string_view reply) {
   CommandUse& use = usage_.commands[command];
   if (reply.starts_with('-')) {
     NoteError(reply);
@@ -141,8 +134,8 @@ void UsageCounter::Note(uint8_t command, nanoseconds latency, std::string_view r
       return;
     }
     ++use.failed;
-  } else if (tells_[command] != Tells::kNothing) {
-    NoteLookup(tells_[command], reply);
+  } else if (misses_[command] != redis::Miss::kUnknown) {
+    NoteLookup(misses_[command], reply);
   }
   ++use.calls;
   use.spent += latency;
@@ -160,20 +153,20 @@ void UsageCounter::NoteError(std::string_view reply) {
   ++it->second;
 }
 
-void UsageCounter::NoteLookup(Tells tells, std::string_view reply) {
+void UsageCounter::NoteLookup(redis::Miss miss, std::string_view reply) {
   bool missed = false;
-  switch (tells) {
-    case Tells::kNothing:
+  switch (miss) {
+    case redis::Miss::kUnknown:
       return;
-    case Tells::kNulls:
+    case redis::Miss::kNulls:
       return CountElements(reply);
-    case Tells::kNull:
+    case redis::Miss::kNull:
       missed = IsNull(reply);
       break;
-    case Tells::kMinusTwo:
+    case redis::Miss::kMinusTwo:
       missed = reply == ":-2\r\n";
       break;
-    case Tells::kNone:
+    case redis::Miss::kNone:
       missed = reply == "+none\r\n";
       break;
   }

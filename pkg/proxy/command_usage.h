@@ -50,15 +50,15 @@ struct CommandUse {
 class CommandIndex {
  public:
   CommandIndex();
-  uint8_t Of(const redis::Command* command) const;
-  const redis::Command* At(uint8_t index) const { return commands_[index]; }
+  uint16_t Of(const redis::Command* command) const;
+  const redis::Command* At(uint16_t index) const { return commands_[index]; }
   size_t size() const { return commands_.size(); }
 
  private:
   void AddAll(std::span<const redis::Command> commands);
 
   std::vector<const redis::Command*> commands_{nullptr};
-  std::unordered_map<const redis::Command*, uint8_t> index_;
+  std::unordered_map<const redis::Command*, uint16_t> index_;
 };
 
 // Not thread-safe.
@@ -79,19 +79,16 @@ class UsageCounter {
  public:
   explicit UsageCounter(const CommandIndex& index);
 
-  void Note(uint8_t command, std::chrono::nanoseconds latency, std::string_view reply);
+  void Note(uint16_t command, std::chrono::nanoseconds latency, std::string_view reply);
   // What was counted since the last time.
   CommandUsage Take();
 
  private:
-  // How a reply tells whether keys were found.
-  enum class Tells : uint8_t { kNothing, kNull, kNulls, kMinusTwo, kNone };
-
   void NoteError(std::string_view reply);
-  void NoteLookup(Tells tells, std::string_view reply);
+  void NoteLookup(redis::Miss miss, std::string_view reply);
   void CountElements(std::string_view array);
 
-  std::vector<Tells> tells_;  // by CommandIndex
+  std::vector<redis::Miss> misses_;  // by CommandIndex
   CommandUsage usage_;
 };
 

@@ -79,7 +79,7 @@ TEST_F(CommandUsageTest, CodesAreBounded) {
 TEST_F(CommandUsageTest, EveryCommandHasANumber) {
   EXPECT_EQ(index_.Of(nullptr), 0);
   for (size_t i = 1; i < index_.size(); ++i) {
-    EXPECT_EQ(index_.Of(index_.At(static_cast<uint8_t>(i))), i);
+    EXPECT_EQ(index_.Of(index_.At(static_cast<uint16_t>(i))), i);
   }
   EXPECT_NE(index_.Of(redis::FindByFullName("client|list")), 0);
 }

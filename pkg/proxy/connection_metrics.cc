@@ -15,7 +15,7 @@ constexpr char kWaitingHelp[] = "Clients that wait for memory, for a request or 
 
 Families::Families(const CommandIndex& index) : names_{"none"}, by_command_(index.size()) {
   for (size_t i = 1; i < index.size(); ++i) {
-    std::string_view group = index.At(static_cast<uint8_t>(i))->group;
+    std::string_view group = index.At(static_cast<uint16_t>(i))->group;
     auto name = std::find(names_.begin() + 1, names_.end(), group);
     if (name == names_.end()) name = names_.insert(name, std::string(group));
     by_command_[i] = static_cast<uint8_t>(name - names_.begin());

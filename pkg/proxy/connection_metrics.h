@@ -27,7 +27,7 @@ class Families {
  public:
   explicit Families(const CommandIndex& index);
   // Below names().size().
-  uint8_t Of(uint8_t command) const { return by_command_[command]; }
+  uint8_t Of(uint16_t command) const { return by_command_[command]; }
   const std::vector<std::string>& names() const { return names_; }
 
  private:
@@ -64,9 +64,9 @@ class CommandStats {
   explicit CommandStats(ConnectionMetrics& metrics);
 
   // A command's number; 0: none.
-  uint8_t IndexOf(const redis::Command* command) const { return metrics_.index.Of(command); }
+  uint16_t IndexOf(const redis::Command* command) const { return metrics_.index.Of(command); }
   // Its reply at `now`, monotonic.
-  void Note(uint8_t command, Clock::Duration began, Clock::Duration now, std::string_view reply) {
+  void Note(uint16_t command, Clock::Duration began, Clock::Duration now, std::string_view reply) {
     uint8_t family = metrics_.families.Of(command);
     latency_[family].Observe(now - began);
     ++commands_[family];

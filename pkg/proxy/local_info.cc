@@ -152,7 +152,7 @@ std::string EachCommand(std::string_view heading, const CommandUsage& usage, Lin
   std::string text(heading);
   for (size_t i = 1; i < usage.commands.size(); ++i) {
     if (!usage.commands[i].used()) continue;
-    text.append(line(kIndex.At(static_cast<uint8_t>(i))->name, usage.commands[i]));
+    text.append(line(kIndex.At(static_cast<uint16_t>(i))->name, usage.commands[i]));
   }
   return text;
 }

@@ -15,13 +15,13 @@ class ReplyQueue {
   struct Slot {
     std::string reply;
     std::chrono::nanoseconds began{};
-    uint8_t command = 0;  // its number
-    bool silent = false;  // its client wants no reply
+    uint16_t command = 0;  // its number
+    bool silent = false;   // its client wants no reply
     bool ready = false;
   };
 
   // The next command's place; the number it is completed by.
-  uint64_t Open(std::chrono::nanoseconds began, uint8_t command, bool silent) {
+  uint64_t Open(std::chrono::nanoseconds began, uint16_t command, bool silent) {
     if (next_ - first_ == slots_.size()) Grow();
     Slot& slot = At(next_);
     slot.began = began;

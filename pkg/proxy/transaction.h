@@ -24,7 +24,9 @@ inline constexpr size_t kMaxQueuedBytes = 32 << 20;
 class Transaction {
  public:
   // MULTI, EXEC, DISCARD, WATCH and UNWATCH.
-  static bool Handles(const redis::Command& command) { return command.group == "transactions"; }
+  static bool Handles(const redis::Command& command) {
+    return command.is(redis::kControlsTransaction);
+  }
   // Whether the command waits for EXEC while a transaction is open.
   static bool Queues(const redis::Command& command);
 

@@ -4,113 +4,47 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kBitmapCommands[] = {
-    {.name = "bitcount",
-     .arity = -2,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read bitmap slow",
-     .group = "bitmap",
-     .since = "2.6.0",
-     .summary = "Counts the bits of a string that are set",
-     .syntax = "key [start end [BYTE | BIT]]",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RO access",
-     .level = 1},
-    {.name = "bitfield",
-     .arity = -2,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write bitmap slow",
-     .group = "bitmap",
-     .since = "3.2.0",
-     .summary = "Reads and changes integers of any width inside a string",
-     .syntax = "key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY "
-               "type offset increment ...]",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RW access update variable_flags",
-     .key_notes = "This command allows both access and modification of the key",
-     .level = 1},
-    {.name = "bitfield_ro",
-     .arity = -2,
-     .flags = kReadonly | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read bitmap fast",
-     .group = "bitmap",
-     .since = "6.0.0",
-     .summary = "Reads integers of any width inside a string",
-     .syntax = "key [GET type offset ...]",
-     .complexity = "O(1) for each GET",
-     .key_flags = "RO access",
-     .level = 1},
-    {.name = "bitop",
-     .arity = -4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 2,
-     .last_key = -1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write bitmap slow",
-     .group = "bitmap",
-     .since = "2.6.0",
-     .summary = "Combines strings bit by bit and stores the result",
-     .syntax = "AND | OR | XOR | NOT destkey key [key ...]",
-     .complexity = "O(N) with N the length of all strings",
-     .key_flags = "OW update|RO access",
-     .level = 1},
-    {.name = "bitpos",
-     .arity = -3,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read bitmap slow",
-     .group = "bitmap",
-     .since = "2.8.7",
-     .summary = "Finds the first bit of a string that is set, or that is clear",
-     .syntax = "key bit [start [end [BYTE | BIT]]]",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RO access",
-     .level = 1},
-    {.name = "getbit",
-     .arity = 3,
-     .flags = kReadonly | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read bitmap fast",
-     .group = "bitmap",
-     .since = "2.2.0",
-     .summary = "Returns a bit of a string",
-     .syntax = "key offset",
-     .complexity = "O(1)",
-     .key_flags = "RO access",
-     .level = 1},
-    {.name = "setbit",
-     .arity = 4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write bitmap slow",
-     .group = "bitmap",
-     .since = "2.2.0",
-     .summary = "Sets or clears a bit of a string, padding it with zero bytes",
-     .syntax = "key offset value",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RW access update",
-     .level = 1},
+    kBitmaps.Read("bitcount", -2, Key(1, kRO | kAccess))
+        .Level(1)
+        .Doc("2.6.0", "key [start end [BYTE | BIT]]", "Counts the bits of a string that are set",
+             "O(N) with N the length of the string"),
+    kBitmaps.Write("bitfield", -2, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
+        .Grows()
+        .Level(1)
+        .Event("setbit")
+        .KeyNotes("This command allows both access and modification of the key")
+        .Doc("3.2.0",
+             "key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY "
+             "type offset increment ...]",
+             "Reads and changes integers of any width inside a string",
+             "O(N) with N the length of the string"),
+    kBitmaps.Read("bitfield_ro", -2, Key(1, kRO | kAccess))
+        .Fast()
+        .Level(1)
+        .Doc("6.0.0", "key [GET type offset ...]", "Reads integers of any width inside a string",
+             "O(1) for each GET"),
+    kBitmaps.Write("bitop", -4, Key(2, kOW | kUpdate), Keys(3, -1, kRO | kAccess))
+        .Grows()
+        .Level(1)
+        .Doc("2.6.0", "AND | OR | XOR | NOT destkey key [key ...]",
+             "Combines strings bit by bit and stores the result",
+             "O(N) with N the length of all strings"),
+    kBitmaps.Read("bitpos", -3, Key(1, kRO | kAccess))
+        .Level(1)
+        .Doc("2.8.7", "key bit [start [end [BYTE | BIT]]]",
+             "Finds the first bit of a string that is set, or that is clear",
+             "O(N) with N the length of the string"),
+    kBitmaps.Read("getbit", 3, Key(1, kRO | kAccess))
+        .Fast()
+        .Level(1)
+        .Doc("2.2.0", "key offset", "Returns a bit of a string"),
+    kBitmaps.Write("setbit", 4, Key(1, kRW | kAccess | kUpdate))
+        .Grows()
+        .Level(1)
+        .Event("setbit")
+        .Doc("2.2.0", "key offset value",
+             "Sets or clears a bit of a string, padding it with zero bytes",
+             "O(N) with N the length of the string"),
 };
 
 }  // namespace

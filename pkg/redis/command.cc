@@ -48,7 +48,7 @@ class Table {
   }
 
  private:
-  static constexpr int kBucketBits = 9;
+  static constexpr int kBucketBits = 10;
   static constexpr size_t kBuckets = size_t{1} << kBucketBits;
 
   // By the first eight bytes, their case bits set, and the length: cheap, and nearly without
@@ -80,8 +80,8 @@ bool LacksAValue(const Command& command, size_t arguments) {
   return command.last_key < 0 && command.key_step == 2 && arguments % 2 == 0;
 }
 
-void CountedKeys(const Command& command, std::span<const std::string_view> args,
-                 std::vector<int>* positions) {
+void AddCountedKeys(const Command& command, std::span<const std::string_view> args,
+                    std::vector<int>* positions) {
   const auto at = static_cast<size_t>(command.key_count_at);
   if (args.size() <= at) return;
   const std::optional<int64_t> count = resp::ParseInteger(args[at]);
@@ -146,11 +146,12 @@ bool ArityMatches(const Command& command, size_t arguments) {
 void KeyPositions(const Command& command, std::span<const std::string_view> args,
                   std::vector<int>* positions) {
   positions->clear();
-  if (command.key_count_at > 0) return CountedKeys(command, args, positions);
-  if (command.first_key == 0) return;
-  const int count = static_cast<int>(args.size());
-  const int last = command.last_key >= 0 ? command.last_key : count + command.last_key;
-  for (int i = command.first_key; i <= last; i += command.key_step) positions->push_back(i);
+  if (command.first_key != 0) {
+    const int count = static_cast<int>(args.size());
+    const int last = command.last_key >= 0 ? command.last_key : count + command.last_key;
+    for (int i = command.first_key; i <= last; i += command.key_step) positions->push_back(i);
+  }
+  if (command.key_count_at > 0) AddCountedKeys(command, args, positions);
 }
 
 }  // namespace kdb::redis

@@ -2,6 +2,7 @@
 // documentation read it.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/redis/event_classes.h"
 
 namespace kdb::redis {
 
@@ -31,7 +33,103 @@ enum Flag : uint32_t {
   kNoMulti = 1u << 14,
   kNoMandatoryKeys = 1u << 15,
   kPubSub = 1u << 16,
+  kBlocking = 1u << 17,
 };
+
+// Facts about a command that only we need.
+enum Trait : uint32_t {
+  kProxiesOnly = 1u << 0,          // no client or script can name it
+  kQuick = 1u << 1,                // a write whose work is bounded by its arguments
+  kQuickWithoutOptions = 1u << 2,  // the same if it has the fewest arguments
+  kCreatesKey = 1u << 3,           // although it lacks kDenyOom
+  kAnyGroup = 1u << 4,             // in a transaction, any shard group can run it
+  kNeedsSavepoint = 1u << 5,       // it may reach a limit after it has written
+  kNotifiesExpiry = 1u << 6,       // the event "expire" follows its own if the key has an expiry
+  kReplacesAsNew = 1u << 7,        // a key that it replaces gets the event "new"
+  kAboutScripts = 1u << 8,
+  kEvaluates = 1u << 9,  // it runs a script, which may use keys that the arguments do not name
+  kByDigest = 1u << 10,  // it names that script by its SHA-1
+  kLoadsScript = 1u << 11,
+  kFlushesScripts = 1u << 12,
+  kControlsTransaction = 1u << 13,
+  kUsesCounts = 1u << 14,  // it reads or resets the proxy's counts of commands
+};
+
+// ACL categories, in the order in which Redis lists them.
+namespace acl {
+enum Category : uint32_t {
+  kKeyspace = 1u << 0,
+  kRead = 1u << 1,
+  kWrite = 1u << 2,
+  kSet = 1u << 3,
+  kSortedSet = 1u << 4,
+  kList = 1u << 5,
+  kHash = 1u << 6,
+  kString = 1u << 7,
+  kBitmap = 1u << 8,
+  kPubSub = 1u << 9,
+  kAdmin = 1u << 10,
+  kFast = 1u << 11,
+  kSlow = 1u << 12,
+  kBlocking = 1u << 13,
+  kDangerous = 1u << 14,
+  kConnection = 1u << 15,
+  kTransaction = 1u << 16,
+  kScripting = 1u << 17,
+};
+}  // namespace acl
+
+// What a command does with a key (Redis documentation, "key specifications"), in Redis's order.
+enum KeyFlag : uint16_t {
+  kRO = 1u << 0,
+  kRW = 1u << 1,
+  kOW = 1u << 2,
+  kRM = 1u << 3,
+  kAccess = 1u << 4,
+  kUpdate = 1u << 5,
+  kInsert = 1u << 6,
+  kDelete = 1u << 7,
+  kNotKey = 1u << 8,
+  kVariableFlags = 1u << 9,
+};
+
+// Some of a command's keys, which it treats alike.
+struct KeySpec {
+  uint16_t flags = 0;  // 0: the command has no more keys
+  int first = 0;       // if `counted`, the argument that says how many keys follow
+  int last = 0;        // negative: from the end
+  int step = 1;
+  bool counted = false;
+};
+
+// Where a command has a Unix time, which shard groups convert to or from log time.
+enum class AbsoluteTime : uint8_t { kNone, kSet, kGetex, kRestore, kSeconds, kMillis, kReply };
+
+// How a command's reply shows that a key was missing, for INFO's keyspace_misses.
+enum class Miss : uint8_t { kUnknown, kNull, kNulls, kMinusTwo, kNone };
+
+// The databases that a command uses (key_slots.h).
+enum class Reach : uint8_t {
+  kSelected,
+  kAll,   // FLUSHALL
+  kMove,  // the key also goes to the database in its second argument
+  kCopy,  // the second key is in the database of the option DB
+  kSwap,  // all keys of the databases in its two arguments
+};
+
+// How a command takes elements from the first of its keys that has any.
+enum class Pop : uint8_t {
+  kNone,
+  kListHead,   // it replies with the key and one element
+  kListTail,   // the same
+  kListMany,   // LEFT or RIGHT follows the keys; it replies with the key and an array
+  kListMove,   // the element goes to another list
+  kScored,     // it replies with the key, a member and its score
+  kScoredMany  // it replies with the key and an array of pairs
+};
+
+// The apply level that brings hashes, lists, sets, sorted sets and databases.
+inline constexpr uint32_t kCollectionLevel = 5;
 
 // Where a command runs and how the proxy treats its parts.
 enum class Route : uint8_t {
@@ -68,14 +166,14 @@ struct Command {
   int key_step = 0;
   Route route = Route::kProxy;
   Merge merge = Merge::kNone;
-  std::string_view categories = {};  // ACL categories, space-separated, without '@'
+  uint32_t categories = 0;           // acl::Category
+  std::array<KeySpec, 2> keys = {};  // the three fields above and key_count_at follow from them
   std::string_view group = {};       // documentation: "string", "generic", ...
   std::string_view since = {};       // Redis version
   std::string_view summary = {};     // own words
   std::string_view syntax = {};      // what follows the name, as documentation writes it
   std::string_view complexity = {};  // "O(1)"
   std::string_view tips = {};        // COMMAND INFO's, space-separated
-  std::string_view key_flags = {};   // of the key specifications: "RO", "RW delete|OW insert"
   std::string_view key_notes = {};   // of the key specification, mostly none
   std::string_view deprecated_since = {};
   std::string_view replaced_by = {};
@@ -87,6 +185,18 @@ struct Command {
   int key_count_at = 0;
   // It may change data, although COMMAND INFO does not call it a write: EVAL.
   bool may_write = false;
+  uint32_t traits = 0;
+  // The key event of a string that it stores, and the class of its events.
+  std::string_view event = "set";
+  EventClass event_class = kGenericEvents;
+  AbsoluteTime absolute_time = AbsoluteTime::kNone;
+  Miss miss = Miss::kUnknown;
+  uint32_t script_steps = 0;  // a script pays these on top of the bytes that it reads
+  Reach reach = Reach::kSelected;
+  Pop pop = Pop::kNone;
+  int timeout_at = 0;  // the argument of a blocking command; negative: from the end
+
+  bool is(Trait trait) const { return (traits & trait) != 0; }
 };
 
 // Whether the command goes through the raft log.
@@ -116,7 +226,7 @@ absl::Status UnknownCommand(std::span<const std::string_view> args);
 bool ArityMatches(const Command& command, size_t arguments);
 
 // Positions of the keys in `args`, instead of what `positions` held; `command` must be Resolve's.
-// None if the number of keys is no number, or larger than what follows.
+// Counted keys are left out if their number is no number, or larger than what follows.
 void KeyPositions(const Command& command, std::span<const std::string_view> args,
                   std::vector<int>* positions);
 

@@ -31,6 +31,7 @@ constexpr std::pair<Flag, std::string_view> kFlagNames[] = {
     {kAdmin, "admin"},
     {kPubSub, "pubsub"},
     {kNoScript, "noscript"},
+    {kBlocking, "blocking"},
     {kLoading, "loading"},
     {kStale, "stale"},
     {kSkipMonitor, "skip_monitor"},
@@ -53,27 +54,37 @@ void AppendFlags(uint32_t flags, ReplyWriter& reply) {
   }
 }
 
+// By the numbers of their bits.
+constexpr std::string_view kCategoryNames[] = {
+    "keyspace", "read",     "write",     "set",        "sortedset",   "list",
+    "hash",     "string",   "bitmap",    "pubsub",     "admin",       "fast",
+    "slow",     "blocking", "dangerous", "connection", "transaction", "scripting"};
+constexpr std::string_view kKeyFlagNames[] = {
+    "RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "variable_flags"};
+
+std::vector<std::string_view> NamesOf(uint32_t bits, std::span<const std::string_view> names) {
+  std::vector<std::string_view> set;
+  for (size_t i = 0; i < names.size(); ++i) {
+    if ((bits >> i & 1) != 0) set.push_back(names[i]);
+  }
+  return set;
+}
+
 void AppendCategories(const Command& command, ReplyWriter& reply) {
-  const std::vector<std::string_view> categories = Words(command.categories);
+  const std::vector<std::string_view> categories = NamesOf(command.categories, kCategoryNames);
   reply.Set(categories.size());
   for (const std::string_view category : categories) reply.Simple(fmt::format("@{}", category));
 }
 
-void AppendKeyFlags(std::string_view flags, ReplyWriter& reply) {
-  const std::vector<std::string_view> words = Words(flags);
+void AppendKeyFlags(uint16_t flags, ReplyWriter& reply) {
+  const std::vector<std::string_view> words = NamesOf(flags, kKeyFlagNames);
   reply.Set(words.size());
   for (const std::string_view word : words) reply.Simple(word);
 }
 
-// The flags of one key specification after the other: each but the last is of one key.
-std::vector<std::string_view> KeySpecifications(std::string_view key_flags) {
-  std::vector<std::string_view> specifications;
-  while (!key_flags.empty()) {
-    const size_t end = std::min(key_flags.find('|'), key_flags.size());
-    specifications.push_back(key_flags.substr(0, end));
-    key_flags.remove_prefix(std::min(end + 1, key_flags.size()));
-  }
-  return specifications;
+std::span<const KeySpec> SpecsOf(const Command& command) {
+  const auto used = std::ranges::count_if(command.keys, [](KeySpec s) { return s.flags != 0; });
+  return std::span(command.keys).first(static_cast<size_t>(used));
 }
 
 using Fields = std::initializer_list<std::pair<std::string_view, int>>;
@@ -101,24 +112,21 @@ void AppendSearch(int begin, std::string_view find, Fields fields, ReplyWriter& 
 }
 
 void AppendKeySpecifications(const Command& command, ReplyWriter& reply) {
-  const std::vector<std::string_view> specifications = KeySpecifications(command.key_flags);
-  reply.Set(specifications.size());
-  for (size_t i = 0; i < specifications.size(); ++i) {
+  reply.Set(SpecsOf(command).size());
+  for (const KeySpec& spec : SpecsOf(command)) {
     reply.Map(command.key_notes.empty() ? 3 : 4);
     if (!command.key_notes.empty()) {
       reply.Bulk("notes");
       reply.Bulk(command.key_notes);
     }
     reply.Bulk("flags");
-    AppendKeyFlags(specifications[i], reply);
-    const int first = command.first_key + static_cast<int>(i);
-    int last = command.last_key < 0 ? command.last_key : command.last_key - first;
-    if (i + 1 < specifications.size()) last = 0;
-    if (command.key_count_at != 0) {
-      AppendSearch(command.key_count_at, "keynum",
-                   {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}}, reply);
+    AppendKeyFlags(spec.flags, reply);
+    if (spec.counted) {
+      AppendSearch(spec.first, "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}},
+                   reply);
     } else {  // the last key is relative to the first, or counts from the end
-      AppendSearch(first, "range", {{"lastkey", last}, {"keystep", command.key_step}, {"limit", 0}},
+      const int last = spec.last < 0 ? spec.last : spec.last - spec.first;
+      AppendSearch(spec.first, "range", {{"lastkey", last}, {"keystep", spec.step}, {"limit", 0}},
                    reply);
     }
   }
@@ -167,7 +175,7 @@ bool Listed(const Command& command, ListFilter filter, std::string_view operand)
     case ListFilter::kCategory:
       break;
   }
-  for (const std::string_view category : Words(command.categories)) {
+  for (const std::string_view category : NamesOf(command.categories, kCategoryNames)) {
     if (EqualsIgnoreCase(category, operand)) return true;
   }
   return false;
@@ -218,15 +226,13 @@ bool OnlyReads(Args operations) {
   return true;
 }
 
-// What this very call does with its keys, where that depends on its options.
-std::string_view KeyFlagsOfCall(const Command& command, Args call) {
-  if (command.name == "set") {
-    return HasOption(call.subspan(3), "GET") ? "RW access update" : "OW update";
-  }
-  if (command.name == "bitfield") {
-    return OnlyReads(call.subspan(2)) ? "RO access" : "RW access update";
-  }
-  return command.key_flags;
+// What this very call does with its key number `key`. That may depend on its options.
+uint16_t KeyFlagsOfCall(const Command& command, Args call, size_t key) {
+  constexpr uint16_t kChanges = kRW | kAccess | kUpdate;
+  if (command.name == "set") return HasOption(call.subspan(3), "GET") ? kChanges : kOW | kUpdate;
+  if (command.name == "bitfield") return OnlyReads(call.subspan(2)) ? kRO | kAccess : kChanges;
+  const std::span<const KeySpec> specs = SpecsOf(command);
+  return specs[std::min(key, specs.size() - 1)].flags;  // only the last one has several keys
 }
 
 // COMMAND GETKEYS and GETKEYSANDFLAGS; `call` is the command in question.
@@ -237,7 +243,7 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
   }
   if (command == nullptr) return reply.Error("ERR Invalid command specified");
   const bool keyed = command->first_key != 0 || command->key_count_at != 0;
-  if (!keyed || command->key_flags == "not_key") {
+  if (!keyed || command->keys[0].flags == kNotKey) {
     return reply.Error("ERR The command has no key arguments");
   }
   if (!ArityMatches(*command, call.size())) {
@@ -245,12 +251,11 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
   }
   std::vector<int> positions;
   KeyPositions(*command, call, &positions);
-  const std::vector<std::string_view> flags = KeySpecifications(KeyFlagsOfCall(*command, call));
   reply.Array(positions.size());
   for (size_t i = 0; i < positions.size(); ++i) {
     if (with_flags) reply.Array(2);
     reply.Bulk(call[static_cast<size_t>(positions[i])]);
-    if (with_flags) AppendKeyFlags(flags[std::min(i, flags.size() - 1)], reply);
+    if (with_flags) AppendKeyFlags(KeyFlagsOfCall(*command, call, i), reply);
   }
 }
 

@@ -5,36 +5,18 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kCompareCommands[] = {
-    {.name = "delex",
-     .arity = -2,
-     .flags = kWrite | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "8.4.0",
-     .summary = "Deletes a key if its string is, or is not, the given one",
-     .syntax = "key [IFEQ value | IFNE value]",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RW delete variable_flags",
-     .level = 1},
-    {.name = "lcs",
-     .arity = -3,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read string slow",
-     .group = "string",
-     .since = "7.0.0",
-     .summary = "Returns the longest common subsequence of two strings",
-     .syntax = "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
-     .complexity = "O(N*M) with N and M the lengths of the strings",
-     .key_flags = "RO access",
-     .level = 1},
+    kStrings.Write("delex", -2, Key(1, kRW | kDelete | kVariableFlags))
+        .Fast()
+        .Level(1)
+        .Doc("8.4.0", "key [IFEQ value | IFNE value]",
+             "Deletes a key if its string is, or is not, the given one",
+             "O(N) with N the length of the string"),
+    kStrings.Read("lcs", -3, Keys(1, 2, kRO | kAccess))
+        .Level(1)
+        .ScriptSteps(20'000'000)
+        .Doc("7.0.0", "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
+             "Returns the longest common subsequence of two strings",
+             "O(N*M) with N and M the lengths of the strings"),
 };
 
 }  // namespace

@@ -4,168 +4,76 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kClientSubcommands[] = {
-    {.name = "client|getname",
-     .arity = 2,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "2.6.9",
-     .summary = "Returns the name of this connection",
-     .complexity = "O(1)"},
-    {.name = "client|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "5.0.0",
-     .summary = "Describes the subcommands",
-     .complexity = "O(1)"},
-    {.name = "client|id",
-     .arity = 2,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "5.0.0",
-     .summary = "Returns the id of this connection",
-     .complexity = "O(1)"},
-    {.name = "client|info",
-     .arity = 2,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "6.2.0",
-     .summary = "Describes this connection",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output"},
-    {.name = "client|list",
-     .arity = -2,
-     .flags = kAdmin | kNoScript | kLoading | kStale,
-     .categories = "admin slow dangerous connection",
-     .group = "connection",
-     .since = "2.4.0",
-     .summary = "Describes the connections of this proxy",
-     .syntax = "[TYPE NORMAL | MASTER | REPLICA | PUBSUB] [ID client-id [client-id ...]]",
-     .complexity = "O(N) with N the number of connections",
-     .tips = "nondeterministic_output"},
-    {.name = "client|no-evict",
-     .arity = 3,
-     .flags = kAdmin | kNoScript | kLoading | kStale,
-     .categories = "admin slow dangerous connection",
-     .group = "connection",
-     .since = "7.0.0",
-     .summary = "Accepted; connections are not evicted for memory",
-     .syntax = "ON | OFF",
-     .complexity = "O(1)"},
-    {.name = "client|no-touch",
-     .arity = 3,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "7.2.0",
-     .summary = "Accepted; reads never change a key",
-     .syntax = "ON | OFF",
-     .complexity = "O(1)"},
-    {.name = "client|reply",
-     .arity = 3,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "3.2.0",
-     .summary = "Sets whether commands get replies",
-     .syntax = "ON | OFF | SKIP",
-     .complexity = "O(1)"},
-    {.name = "client|setinfo",
-     .arity = 4,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "7.2.0",
-     .summary = "Sets the client library's name or version",
-     .syntax = "LIB-NAME libname | LIB-VER libver",
-     .complexity = "O(1)"},
-    {.name = "client|setname",
-     .arity = 3,
-     .flags = kNoScript | kLoading | kStale,
-     .categories = "slow connection",
-     .group = "connection",
-     .since = "2.6.9",
-     .summary = "Names this connection",
-     .syntax = "connection-name",
-     .complexity = "O(1)"},
+    kConnection.Other("client|getname", 2)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("2.6.9", "", "Returns the name of this connection"),
+    kConnection.Other("client|help", 2)
+        .Flags(kLoading | kStale)
+        .Doc("5.0.0", "", "Describes the subcommands"),
+    kConnection.Other("client|id", 2)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("5.0.0", "", "Returns the id of this connection"),
+    kConnection.Other("client|info", 2)
+        .Flags(kNoScript | kLoading | kStale)
+        .Tips("nondeterministic_output")
+        .Doc("6.2.0", "", "Describes this connection"),
+    kConnection.Other("client|list", -2)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Tips("nondeterministic_output")
+        .Doc("2.4.0", "[TYPE NORMAL | MASTER | REPLICA | PUBSUB] [ID client-id [client-id ...]]",
+             "Describes the connections of this proxy", "O(N) with N the number of connections"),
+    kConnection.Other("client|no-evict", 3)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Doc("7.0.0", "ON | OFF", "Accepted; connections are not evicted for memory"),
+    kConnection.Other("client|no-touch", 3)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("7.2.0", "ON | OFF", "Accepted; reads never change a key"),
+    kConnection.Other("client|reply", 3)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("3.2.0", "ON | OFF | SKIP", "Sets whether commands get replies"),
+    kConnection.Other("client|setinfo", 4)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("7.2.0", "LIB-NAME libname | LIB-VER libver",
+             "Sets the client library's name or version"),
+    kConnection.Other("client|setname", 3)
+        .Flags(kNoScript | kLoading | kStale)
+        .Doc("2.6.9", "connection-name", "Names this connection"),
 };
 
 constexpr Command kConnectionCommands[] = {
-    {.name = "auth",
-     .arity = -2,
-     .flags = kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "1.0.0",
-     .summary = "Authenticates the connection",
-     .syntax = "[username] password",
-     .complexity = "O(1)"},
-    {.name = "client",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "connection",
-     .since = "2.4.0",
-     .summary = "Commands about connections",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kClientSubcommands},
-    {.name = "echo",
-     .arity = 2,
-     .flags = kLoading | kStale | kFast,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "1.0.0",
-     .summary = "Returns its argument",
-     .syntax = "message",
-     .complexity = "O(1)"},
-    {.name = "hello",
-     .arity = -1,
-     .flags = kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "6.0.0",
-     .summary = "Chooses the protocol version and describes the server",
-     .syntax = "[protover [AUTH username password] [SETNAME clientname]]",
-     .complexity = "O(1)"},
-    {.name = "ping",
-     .arity = -1,
-     .flags = kFast,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "1.0.0",
-     .summary = "Returns PONG, or its argument",
-     .syntax = "[message]",
-     .complexity = "O(1)",
-     .tips = "request_policy:all_shards response_policy:all_succeeded"},
-    {.name = "quit",
-     .arity = -1,
-     .flags = kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "1.0.0",
-     .summary = "Closes the connection",
-     .complexity = "O(1)"},
-    {.name = "reset",
-     .arity = 1,
-     .flags = kNoScript | kLoading | kStale | kFast | kNoAuth | kAllowBusy,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "6.2.0",
-     .summary = "Resets the connection to its initial state",
-     .complexity = "O(1)"},
-    {.name = "select",
-     .arity = 2,
-     .flags = kLoading | kStale | kFast,
-     .categories = "fast connection",
-     .group = "connection",
-     .since = "1.0.0",
-     .summary = "Selects the database; only 0 exists",
-     .syntax = "index",
-     .complexity = "O(1)"},
+    kConnection.Other("auth", -2)
+        .Fast()
+        .Flags(kNoScript | kLoading | kStale | kNoAuth | kAllowBusy)
+        .Doc("1.0.0", "[username] password", "Authenticates the connection"),
+    kConnection.Other("client", -2)
+        .OnlyAcl(0)
+        .With(kClientSubcommands)
+        .Doc("2.4.0", "", "Commands about connections", "Depends on the subcommand"),
+    kConnection.Other("echo", 2)
+        .Fast()
+        .Flags(kLoading | kStale)
+        .Doc("1.0.0", "message", "Returns its argument"),
+    kConnection.Other("hello", -1)
+        .Fast()
+        .Flags(kNoScript | kLoading | kStale | kNoAuth | kAllowBusy)
+        .Doc("6.0.0", "[protover [AUTH username password] [SETNAME clientname]]",
+             "Chooses the protocol version and describes the server"),
+    kConnection.Other("ping", -1)
+        .Fast()
+        .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Doc("1.0.0", "[message]", "Returns PONG, or its argument"),
+    kConnection.Other("quit", -1)
+        .Fast()
+        .Flags(kNoScript | kLoading | kStale | kNoAuth | kAllowBusy)
+        .Doc("1.0.0", "", "Closes the connection"),
+    kConnection.Other("reset", 1)
+        .Fast()
+        .Flags(kNoScript | kLoading | kStale | kNoAuth | kAllowBusy)
+        .Doc("6.2.0", "", "Resets the connection to its initial state"),
+    kConnection.Other("select", 2)
+        .Fast()
+        .Flags(kLoading | kStale)
+        .Doc("1.0.0", "index", "Selects the database; only 0 exists"),
 };
 
 }  // namespace

@@ -16,8 +16,11 @@ enum EventClass : uint32_t {
   kExpiredEvents = 1u << 4,     // x
   kNewKeyEvents = 1u << 5,      // n
   kKeyMissEvents = 1u << 6,     // m
-  // Of types that there are none of, and of evictions: l s h z e t d.
-  kOtherEvents = 0x7fu << 7,
+  kListEvents = 1u << 7,        // l
+  kSetEvents = 1u << 8,         // s
+  kHashEvents = 1u << 9,        // h
+  kSortedSetEvents = 1u << 10,  // z
+  kOtherEvents = 0x7u << 11,    // e t d: nothing causes them
 };
 
 // nullopt: an unknown letter.

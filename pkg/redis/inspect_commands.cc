@@ -5,127 +5,47 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kObjectCommands[] = {
-    {.name = "object|encoding",
-     .arity = 3,
-     .flags = kReadonly,
-     .first_key = 2,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace read slow",
-     .group = "generic",
-     .since = "2.2.3",
-     .summary = "Returns the encoding that Redis would choose for a value",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output",
-     .key_flags = "RO",
-     .level = 1},
-    {.name = "object|freq",
-     .arity = 3,
-     .flags = kReadonly,
-     .first_key = 2,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace read slow",
-     .group = "generic",
-     .since = "4.0.0",
-     .summary = "Returns an error: accesses are not counted",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output",
-     .key_flags = "RO",
-     .level = 1},
-    {.name = "object|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "keyspace slow",
-     .group = "generic",
-     .since = "6.2.0",
-     .summary = "Lists the subcommands",
-     .complexity = "O(1)"},
-    {.name = "object|idletime",
-     .arity = 3,
-     .flags = kReadonly,
-     .first_key = 2,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace read slow",
-     .group = "generic",
-     .since = "2.2.3",
-     .summary = "Returns 0: times of access are not kept",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output",
-     .key_flags = "RO",
-     .level = 1},
-    {.name = "object|refcount",
-     .arity = 3,
-     .flags = kReadonly,
-     .first_key = 2,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace read slow",
-     .group = "generic",
-     .since = "2.2.3",
-     .summary = "Returns the number of references that Redis would have to a value",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output",
-     .key_flags = "RO",
-     .level = 1},
+    kGeneric.Read("object|encoding", 3, Key(2, kRO))
+        .Level(1)
+        .Tips("nondeterministic_output")
+        .Doc("2.2.3", "key", "Returns the encoding that Redis would choose for a value"),
+    kGeneric.Read("object|freq", 3, Key(2, kRO))
+        .Level(1)
+        .Tips("nondeterministic_output")
+        .Doc("4.0.0", "key", "Returns an error: accesses are not counted"),
+    kGeneric.Other("object|help", 2)
+        .Flags(kLoading | kStale)
+        .Doc("6.2.0", "", "Lists the subcommands"),
+    kGeneric.Read("object|idletime", 3, Key(2, kRO))
+        .Level(1)
+        .Tips("nondeterministic_output")
+        .Doc("2.2.3", "key", "Returns 0: times of access are not kept"),
+    kGeneric.Read("object|refcount", 3, Key(2, kRO))
+        .Level(1)
+        .Tips("nondeterministic_output")
+        .Doc("2.2.3", "key", "Returns the number of references that Redis would have to a value"),
 };
 
 constexpr Command kMemoryCommands[] = {
-    {.name = "memory|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow",
-     .group = "server",
-     .since = "4.0.0",
-     .summary = "Lists the subcommands",
-     .complexity = "O(1)"},
-    {.name = "memory|usage",
-     .arity = -3,
-     .flags = kReadonly,
-     .first_key = 2,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read slow",
-     .group = "server",
-     .since = "4.0.0",
-     .summary = "Returns the bytes that a key and its value take, before compression",
-     .syntax = "key [SAMPLES count]",
-     .complexity = "O(1)",
-     .key_flags = "RO",
-     .level = 1},
+    kServer.Other("memory|help", 2)
+        .Flags(kLoading | kStale)
+        .Doc("4.0.0", "", "Lists the subcommands"),
+    kServer.Read("memory|usage", -3, Key(2, kRO))
+        .Level(1)
+        .Doc("4.0.0", "key [SAMPLES count]",
+             "Returns the bytes that a key and its value take, before compression"),
 };
 
 constexpr Command kInspectCommands[] = {
-    {.name = "memory",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "server",
-     .since = "4.0.0",
-     .summary = "Tells how much space keys take",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kMemoryCommands,
-     .level = 1},
-    {.name = "object",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "generic",
-     .since = "2.2.3",
-     .summary = "Describes how Redis would keep a value",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kObjectCommands,
-     .level = 1},
+    kServer.Other("memory", -2)
+        .Level(1)
+        .With(kMemoryCommands)
+        .Doc("4.0.0", "", "Tells how much space keys take", "Depends on the subcommand"),
+    kGeneric.Other("object", -2)
+        .Level(1)
+        .OnlyAcl(0)
+        .With(kObjectCommands)
+        .Doc("2.2.3", "", "Describes how Redis would keep a value", "Depends on the subcommand"),
 };
 
 }  // namespace

@@ -4,160 +4,80 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kPubsubSubcommands[] = {
-    {.name = "pubsub|channels",
-     .arity = -2,
-     .flags = kPubSub | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.8.0",
-     .summary = "Returns the channels that have subscribers, by default all",
-     .syntax = "[pattern]",
-     .complexity = "O(N) with N the number of channels"},
-    {.name = "pubsub|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow",
-     .group = "pubsub",
-     .since = "6.2.0",
-     .summary = "Describes the subcommands",
-     .complexity = "O(1)"},
-    {.name = "pubsub|numpat",
-     .arity = 2,
-     .flags = kPubSub | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.8.0",
-     .summary = "Counts the patterns that have subscribers",
-     .complexity = "O(1)"},
-    {.name = "pubsub|numsub",
-     .arity = -2,
-     .flags = kPubSub | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.8.0",
-     .summary = "Counts the subscribers of channels",
-     .syntax = "[channel [channel ...]]",
-     .complexity = "O(N) with N the number of channels asked for"},
-    {.name = "pubsub|shardchannels",
-     .arity = -2,
-     .flags = kPubSub | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "7.0.0",
-     .summary = "Returns the shard channels that have subscribers, by default all",
-     .syntax = "[pattern]",
-     .complexity = "O(N) with N the number of shard channels"},
-    {.name = "pubsub|shardnumsub",
-     .arity = -2,
-     .flags = kPubSub | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "7.0.0",
-     .summary = "Counts the subscribers of shard channels",
-     .syntax = "[shardchannel [shardchannel ...]]",
-     .complexity = "O(N) with N the number of shard channels asked for"},
+    kChannels.Other("pubsub|channels", -2)
+        .Flags(kPubSub | kLoading | kStale)
+        .Doc("2.8.0", "[pattern]", "Returns the channels that have subscribers, by default all",
+             "O(N) with N the number of channels"),
+    kChannels.Other("pubsub|help", 2)
+        .Flags(kLoading | kStale)
+        .Doc("6.2.0", "", "Describes the subcommands"),
+    kChannels.Other("pubsub|numpat", 2)
+        .Flags(kPubSub | kLoading | kStale)
+        .Doc("2.8.0", "", "Counts the patterns that have subscribers"),
+    kChannels.Other("pubsub|numsub", -2)
+        .Flags(kPubSub | kLoading | kStale)
+        .Doc("2.8.0", "[channel [channel ...]]", "Counts the subscribers of channels",
+             "O(N) with N the number of channels asked for"),
+    kChannels.Other("pubsub|shardchannels", -2)
+        .Flags(kPubSub | kLoading | kStale)
+        .Doc("7.0.0", "[pattern]",
+             "Returns the shard channels that have subscribers, by default all",
+             "O(N) with N the number of shard channels"),
+    kChannels.Other("pubsub|shardnumsub", -2)
+        .Flags(kPubSub | kLoading | kStale)
+        .Doc("7.0.0", "[shardchannel [shardchannel ...]]",
+             "Counts the subscribers of shard channels",
+             "O(N) with N the number of shard channels asked for"),
 };
 
 constexpr Command kPubsubCommands[] = {
-    {.name = "psubscribe",
-     .arity = -2,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.0.0",
-     .summary = "Subscribes to all channels that match globs",
-     .syntax = "pattern [pattern ...]",
-     .complexity = "O(N) with N the number of patterns"},
-    {.name = "publish",
-     .arity = 3,
-     .flags = kPubSub | kLoading | kStale | kFast,
-     .route = Route::kSingle,
-     .categories = "pubsub fast",
-     .group = "pubsub",
-     .since = "2.0.0",
-     .summary = "Sends a message to the subscribers of a channel",
-     .syntax = "channel message",
-     .complexity = "O(N+M) with N the number of subscribers and M the number of all patterns",
-     .level = 1,
-     .may_write = true},
-    {.name = "pubsub",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "pubsub",
-     .since = "2.8.0",
-     .summary = "Commands about channels and their subscribers",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kPubsubSubcommands},
-    {.name = "punsubscribe",
-     .arity = -1,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.0.0",
-     .summary = "Ends subscriptions to globs, by default all",
-     .syntax = "[pattern [pattern ...]]",
-     .complexity = "O(N) with N the number of patterns"},
-    {.name = "spublish",
-     .arity = 3,
-     .flags = kPubSub | kLoading | kStale | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "pubsub fast",
-     .group = "pubsub",
-     .since = "7.0.0",
-     .summary = "Sends a message to the subscribers of a shard channel",
-     .syntax = "shardchannel message",
-     .complexity = "O(N) with N the number of subscribers",
-     .key_flags = "not_key",
-     .level = 1,
-     .may_write = true},
-    {.name = "ssubscribe",
-     .arity = -2,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .first_key = 1,
-     .last_key = -1,
-     .key_step = 1,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "7.0.0",
-     .summary = "Subscribes to shard channels",
-     .syntax = "shardchannel [shardchannel ...]",
-     .complexity = "O(N) with N the number of shard channels",
-     .key_flags = "not_key"},
-    {.name = "subscribe",
-     .arity = -2,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.0.0",
-     .summary = "Subscribes to channels",
-     .syntax = "channel [channel ...]",
-     .complexity = "O(N) with N the number of channels"},
-    {.name = "sunsubscribe",
-     .arity = -1,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .first_key = 1,
-     .last_key = -1,
-     .key_step = 1,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "7.0.0",
-     .summary = "Ends subscriptions to shard channels, by default all",
-     .syntax = "[shardchannel [shardchannel ...]]",
-     .complexity = "O(N) with N the number of shard channels",
-     .key_flags = "not_key"},
-    {.name = "unsubscribe",
-     .arity = -1,
-     .flags = kPubSub | kNoScript | kLoading | kStale,
-     .categories = "pubsub slow",
-     .group = "pubsub",
-     .since = "2.0.0",
-     .summary = "Ends subscriptions to channels, by default all",
-     .syntax = "[channel [channel ...]]",
-     .complexity = "O(N) with N the number of channels"},
+    kChannels.Other("psubscribe", -2)
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("2.0.0", "pattern [pattern ...]", "Subscribes to all channels that match globs",
+             "O(N) with N the number of patterns"),
+    kChannels.Other("publish", 3)
+        .Fast()
+        .Flags(kPubSub | kLoading | kStale)
+        .Routed(Route::kSingle)
+        .MayWrite()
+        .Level(1)
+        .Is(kAnyGroup)
+        .Doc("2.0.0", "channel message", "Sends a message to the subscribers of a channel",
+             "O(N+M) with N the number of subscribers and M the number of all patterns"),
+    kChannels.Other("pubsub", -2)
+        .With(kPubsubSubcommands)
+        .Doc("2.8.0", "", "Commands about channels and their subscribers",
+             "Depends on the subcommand"),
+    kChannels.Other("punsubscribe", -1)
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("2.0.0", "[pattern [pattern ...]]", "Ends subscriptions to globs, by default all",
+             "O(N) with N the number of patterns"),
+    kChannels.Other("spublish", 3, Key(1, kNotKey))
+        .Fast()
+        .Flags(kPubSub | kLoading | kStale)
+        .Routed(Route::kSingle)
+        .MayWrite()
+        .Level(1)
+        .Doc("7.0.0", "shardchannel message",
+             "Sends a message to the subscribers of a shard channel",
+             "O(N) with N the number of subscribers"),
+    kChannels.Other("ssubscribe", -2, Keys(1, -1, kNotKey))
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("7.0.0", "shardchannel [shardchannel ...]", "Subscribes to shard channels",
+             "O(N) with N the number of shard channels"),
+    kChannels.Other("subscribe", -2)
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("2.0.0", "channel [channel ...]", "Subscribes to channels",
+             "O(N) with N the number of channels"),
+    kChannels.Other("sunsubscribe", -1, Keys(1, -1, kNotKey))
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("7.0.0", "[shardchannel [shardchannel ...]]",
+             "Ends subscriptions to shard channels, by default all",
+             "O(N) with N the number of shard channels"),
+    kChannels.Other("unsubscribe", -1)
+        .Flags(kPubSub | kNoScript | kLoading | kStale)
+        .Doc("2.0.0", "[channel [channel ...]]", "Ends subscriptions to channels, by default all",
+             "O(N) with N the number of channels"),
 };
 
 }  // namespace

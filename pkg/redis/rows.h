@@ -1,7 +1,7 @@
 // The families of the command table, one file each. Only the table's own files include this.
 #pragma once
 
-#include "pkg/redis/command.h"
+#include "pkg/redis/row.h"
 
 namespace kdb::redis {
 

@@ -7,7 +7,7 @@
 namespace kdb::redis {
 
 // True for EVAL, EVALSHA and their _RO forms, which may use keys that their arguments do not name.
-inline bool IsEval(const Command& command) { return (command.flags & kMovableKeys) != 0; }
+inline bool IsEval(const Command& command) { return command.is(kEvaluates); }
 
 // True for those of them that may write.
 inline bool RunsScript(const Command& command) { return command.may_write && IsEval(command); }

@@ -3,140 +3,83 @@
 namespace kdb::redis {
 namespace {
 
-constexpr uint32_t kEvalFlags = kNoScript | kStale | kSkipMonitor | kNoMandatoryKeys | kMovableKeys;
+constexpr uint32_t kEvalFlags = kNoScript | kStale | kSkipMonitor | kNoMandatoryKeys;
 
 constexpr Command kScriptSubcommands[] = {
-    {.name = "script|exists",
-     .arity = -3,
-     .flags = kNoScript,
-     .route = Route::kAllGroups,
-     .merge = Merge::kEachTrue,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Tells which scripts are known",
-     .syntax = "sha1 [sha1 ...]",
-     .complexity = "O(N) with N the number of digests",
-     .tips = "request_policy:all_shards response_policy:agg_logical_and",
-     .level = 1},
-    {.name = "script|flush",
-     .arity = -2,
-     .flags = kNoScript,
-     .route = Route::kAllGroups,
-     .merge = Merge::kAllOk,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Forgets all scripts",
-     .syntax = "[ASYNC | SYNC]",
-     .complexity = "O(N) with N the number of scripts",
-     .tips = "request_policy:all_nodes response_policy:all_succeeded",
-     .level = 1,
-     .may_write = true},
-    {.name = "script|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "5.0.0",
-     .summary = "Describes the subcommands",
-     .complexity = "O(1)",
-     .level = 1},
-    {.name = "script|kill",
-     .arity = 2,
-     .flags = kNoScript | kAllowBusy,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Finds no script to stop: each ends at its limits",
-     .complexity = "O(1)",
-     .tips = "request_policy:all_shards response_policy:one_succeeded",
-     .level = 1},
-    {.name = "script|load",
-     .arity = 3,
-     .flags = kNoScript | kStale,
-     .route = Route::kAllGroups,
-     .merge = Merge::kAnyNonNull,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Makes a script known by its SHA-1 digest",
-     .syntax = "script",
-     .complexity = "O(N) with N the length of the script",
-     .tips = "request_policy:all_nodes response_policy:all_succeeded",
-     .level = 1,
-     .may_write = true},
+    kScripting.Other("script|exists", -3)
+        .Flags(kNoScript)
+        .Routed(Route::kAllGroups, Merge::kEachTrue)
+        .Level(1)
+        .Is(kAnyGroup)
+        .Tips("request_policy:all_shards response_policy:agg_logical_and")
+        .Doc("2.6.0", "sha1 [sha1 ...]", "Tells which scripts are known",
+             "O(N) with N the number of digests"),
+    kScripting.Other("script|flush", -2)
+        .Flags(kNoScript)
+        .Routed(Route::kAllGroups, Merge::kAllOk)
+        .MayWrite()
+        .Level(1)
+        .Is(kFlushesScripts)
+        .Tips("request_policy:all_nodes response_policy:all_succeeded")
+        .Doc("2.6.0", "[ASYNC | SYNC]", "Forgets all scripts", "O(N) with N the number of scripts"),
+    kScripting.Other("script|help", 2)
+        .Flags(kLoading | kStale)
+        .Routed(Route::kSingle)
+        .Level(1)
+        .Doc("5.0.0", "", "Describes the subcommands"),
+    kScripting.Other("script|kill", 2)
+        .Flags(kNoScript | kAllowBusy)
+        .Routed(Route::kSingle)
+        .Level(1)
+        .Tips("request_policy:all_shards response_policy:one_succeeded")
+        .Doc("2.6.0", "", "Finds no script to stop: each ends at its limits"),
+    kScripting.Other("script|load", 3)
+        .Flags(kNoScript | kStale)
+        .Routed(Route::kAllGroups, Merge::kAnyNonNull)
+        .MayWrite()
+        .Level(1)
+        .Is(kLoadsScript)
+        .Tips("request_policy:all_nodes response_policy:all_succeeded")
+        .Doc("2.6.0", "script", "Makes a script known by its SHA-1 digest",
+             "O(N) with N the length of the script"),
 };
 
 constexpr Command kScriptCommands[] = {
-    {.name = "eval",
-     .arity = -3,
-     .flags = kEvalFlags,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Runs a Lua script, atomically",
-     .syntax = "script numkeys [key [key ...]] [arg [arg ...]]",
-     .complexity = "Depends on the script",
-     .key_flags = "RW access update",
-     .key_notes = "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE",
-     .level = 1,
-     .key_count_at = 2,
-     .may_write = true},
-    {.name = "eval_ro",
-     .arity = -3,
-     .flags = kEvalFlags | kReadonly,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "7.0.0",
-     .summary = "Runs a Lua script that only reads",
-     .syntax = "script numkeys [key [key ...]] [arg [arg ...]]",
-     .complexity = "Depends on the script",
-     .key_flags = "RO access",
-     .key_notes = "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS",
-     .level = 1,
-     .key_count_at = 2},
-    {.name = "evalsha",
-     .arity = -3,
-     .flags = kEvalFlags,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Runs the Lua script with a SHA-1 digest, atomically",
-     .syntax = "sha1 numkeys [key [key ...]] [arg [arg ...]]",
-     .complexity = "Depends on the script",
-     .key_flags = "RW access update",
-     .level = 1,
-     .key_count_at = 2,
-     .may_write = true},
-    {.name = "evalsha_ro",
-     .arity = -3,
-     .flags = kEvalFlags | kReadonly,
-     .route = Route::kSingle,
-     .categories = "slow scripting",
-     .group = "scripting",
-     .since = "7.0.0",
-     .summary = "Runs the Lua script with a SHA-1 digest, which only reads",
-     .syntax = "sha1 numkeys [key [key ...]] [arg [arg ...]]",
-     .complexity = "Depends on the script",
-     .key_flags = "RO access",
-     .level = 1,
-     .key_count_at = 2},
-    {.name = "script",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "scripting",
-     .since = "2.6.0",
-     .summary = "Commands about scripts",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kScriptSubcommands,
-     .level = 1},
+    kScripting.Other("eval", -3, CountedKeys(2, kRW | kAccess | kUpdate))
+        .Flags(kEvalFlags)
+        .Routed(Route::kSingle)
+        .MayWrite()
+        .Level(1)
+        .Is(kEvaluates)
+        .KeyNotes("We cannot tell how the keys will be used so we assume the worst, RW and UPDATE")
+        .Doc("2.6.0", "script numkeys [key [key ...]] [arg [arg ...]]",
+             "Runs a Lua script, atomically", "Depends on the script"),
+    kScripting.Read("eval_ro", -3, CountedKeys(2, kRO | kAccess))
+        .Flags(kEvalFlags)
+        .Level(1)
+        .Is(kEvaluates)
+        .KeyNotes("We cannot tell how the keys will be used so we assume the worst, RO and ACCESS")
+        .Doc("7.0.0", "script numkeys [key [key ...]] [arg [arg ...]]",
+             "Runs a Lua script that only reads", "Depends on the script"),
+    kScripting.Other("evalsha", -3, CountedKeys(2, kRW | kAccess | kUpdate))
+        .Flags(kEvalFlags)
+        .Routed(Route::kSingle)
+        .MayWrite()
+        .Level(1)
+        .Is(kEvaluates | kByDigest)
+        .Doc("2.6.0", "sha1 numkeys [key [key ...]] [arg [arg ...]]",
+             "Runs the Lua script with a SHA-1 digest, atomically", "Depends on the script"),
+    kScripting.Read("evalsha_ro", -3, CountedKeys(2, kRO | kAccess))
+        .Flags(kEvalFlags)
+        .Level(1)
+        .Is(kEvaluates | kByDigest)
+        .Doc("7.0.0", "sha1 numkeys [key [key ...]] [arg [arg ...]]",
+             "Runs the Lua script with a SHA-1 digest, which only reads", "Depends on the script"),
+    kScripting.Other("script", -2)
+        .Level(1)
+        .OnlyAcl(0)
+        .With(kScriptSubcommands)
+        .Doc("2.6.0", "", "Commands about scripts", "Depends on the subcommand"),
 };
 
 }  // namespace

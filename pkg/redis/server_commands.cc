@@ -4,192 +4,110 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kCommandSubcommands[] = {
-    {.name = "command|count",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "2.8.13",
-     .summary = "Counts the commands",
-     .complexity = "O(1)"},
-    {.name = "command|docs",
-     .arity = -2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "7.0.0",
-     .summary = "Documents commands, by default all",
-     .syntax = "[command-name [command-name ...]]",
-     .complexity = "O(N) with N the number of commands",
-     .tips = "nondeterministic_output_order"},
-    {.name = "command|getkeys",
-     .arity = -4,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "2.8.13",
-     .summary = "Returns the keys in a command",
-     .syntax = "command [arg [arg ...]]",
-     .complexity = "O(N) with N the number of arguments"},
-    {.name = "command|getkeysandflags",
-     .arity = -4,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "7.0.0",
-     .summary = "Returns the keys in a command and how it uses them",
-     .syntax = "command [arg [arg ...]]",
-     .complexity = "O(N) with N the number of arguments"},
-    {.name = "command|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "5.0.0",
-     .summary = "Describes the subcommands",
-     .complexity = "O(1)"},
-    {.name = "command|info",
-     .arity = -2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "2.8.13",
-     .summary = "Describes commands, by default all",
-     .syntax = "[command-name [command-name ...]]",
-     .complexity = "O(N) with N the number of commands",
-     .tips = "nondeterministic_output_order"},
-    {.name = "command|list",
-     .arity = -2,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "7.0.0",
-     .summary = "Returns the names of commands",
-     .syntax = "[FILTERBY MODULE module-name | ACLCAT category | PATTERN pattern]",
-     .complexity = "O(N) with N the number of commands",
-     .tips = "nondeterministic_output_order"},
+    kServer.Other("command|count", 2)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Doc("2.8.13", "", "Counts the commands"),
+    kServer.Other("command|docs", -2)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Tips("nondeterministic_output_order")
+        .Doc("7.0.0", "[command-name [command-name ...]]", "Documents commands, by default all",
+             "O(N) with N the number of commands"),
+    kServer.Other("command|getkeys", -4)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Doc("2.8.13", "command [arg [arg ...]]", "Returns the keys in a command",
+             "O(N) with N the number of arguments"),
+    kServer.Other("command|getkeysandflags", -4)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Doc("7.0.0", "command [arg [arg ...]]",
+             "Returns the keys in a command and how it uses them",
+             "O(N) with N the number of arguments"),
+    kServer.Other("command|help", 2)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Doc("5.0.0", "", "Describes the subcommands"),
+    kServer.Other("command|info", -2)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Tips("nondeterministic_output_order")
+        .Doc("2.8.13", "[command-name [command-name ...]]", "Describes commands, by default all",
+             "O(N) with N the number of commands"),
+    kServer.Other("command|list", -2)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .Tips("nondeterministic_output_order")
+        .Doc("7.0.0", "[FILTERBY MODULE module-name | ACLCAT category | PATTERN pattern]",
+             "Returns the names of commands", "O(N) with N the number of commands"),
 };
 
 constexpr Command kConfigSubcommands[] = {
-    {.name = "config|get",
-     .arity = -3,
-     .flags = kAdmin | kNoScript | kLoading | kStale,
-     .categories = "admin slow dangerous",
-     .group = "server",
-     .since = "2.0.0",
-     .summary = "Returns the settings that match globs",
-     .syntax = "parameter [parameter ...]",
-     .complexity = "O(N) with N the number of settings"},
-    {.name = "config|help",
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .categories = "slow",
-     .group = "server",
-     .since = "5.0.0",
-     .summary = "Describes the subcommands",
-     .complexity = "O(1)"},
-    {.name = "config|resetstat",
-     .arity = 2,
-     .flags = kAdmin | kNoScript | kLoading | kStale,
-     .categories = "admin slow dangerous",
-     .group = "server",
-     .since = "2.0.0",
-     .summary = "Sets the counters of INFO to zero",
-     .complexity = "O(1)"},
-    {.name = "config|set",
-     .arity = -4,
-     .flags = kAdmin | kNoScript | kLoading | kStale,
-     .categories = "admin slow dangerous",
-     .group = "server",
-     .since = "2.0.0",
-     .summary = "Changes settings",
-     .syntax = "parameter value [parameter value ...]",
-     .complexity = "O(N) with N the number of settings",
-     .tips = "request_policy:all_nodes response_policy:all_succeeded"},
+    kServer.Other("config|get", -3)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Doc("2.0.0", "parameter [parameter ...]", "Returns the settings that match globs",
+             "O(N) with N the number of settings"),
+    kServer.Other("config|help", 2)
+        .Flags(kLoading | kStale)
+        .Doc("5.0.0", "", "Describes the subcommands"),
+    kServer.Other("config|resetstat", 2)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Is(kUsesCounts)
+        .Doc("2.0.0", "", "Sets the counters of INFO to zero"),
+    kServer.Other("config|set", -4)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Tips("request_policy:all_nodes response_policy:all_succeeded")
+        .Doc("2.0.0", "parameter value [parameter value ...]", "Changes settings",
+             "O(N) with N the number of settings"),
 };
 
 constexpr Command kServerCommands[] = {
-    {.name = "command",
-     .arity = -1,
-     .flags = kLoading | kStale,
-     .categories = "slow connection",
-     .group = "server",
-     .since = "2.8.13",
-     .summary = "Describes all commands",
-     .complexity = "O(N) with N the number of commands",
-     .tips = "nondeterministic_output_order",
-     .subcommands = kCommandSubcommands},
-    {.name = "config",
-     .arity = -2,
-     .flags = 0,
-     .categories = "slow",
-     .group = "server",
-     .since = "2.0.0",
-     .summary = "Commands about the configuration",
-     .complexity = "Depends on the subcommand",
-     .subcommands = kConfigSubcommands},
-    {.name = "dbsize",
-     .arity = 1,
-     .flags = kReadonly | kFast,
-     .route = Route::kAllGroups,
-     .merge = Merge::kSum,
-     .categories = "keyspace read fast",
-     .group = "server",
-     .since = "1.0.0",
-     .summary = "Counts the keys",
-     .complexity = "O(N) with N the number of slots",
-     .tips = "request_policy:all_shards response_policy:agg_sum"},
-    {.name = "flushall",
-     .arity = -1,
-     .flags = kWrite,
-     .route = Route::kAllGroups,
-     .merge = Merge::kAllOk,
-     .categories = "keyspace write slow dangerous",
-     .group = "server",
-     .since = "1.0.0",
-     .summary = "Deletes all keys; atomic per shard group",
-     .syntax = "[ASYNC | SYNC]",
-     .complexity = "O(N) with N the number of slots",
-     .tips = "request_policy:all_shards response_policy:all_succeeded"},
-    {.name = "flushdb",
-     .arity = -1,
-     .flags = kWrite,
-     .route = Route::kAllGroups,
-     .merge = Merge::kAllOk,
-     .categories = "keyspace write slow dangerous",
-     .group = "server",
-     .since = "1.0.0",
-     .summary = "Deletes all keys; atomic per shard group",
-     .syntax = "[ASYNC | SYNC]",
-     .complexity = "O(N) with N the number of slots",
-     .tips = "request_policy:all_shards response_policy:all_succeeded"},
-    {.name = "info",
-     .arity = -1,
-     .flags = kLoading | kStale,
-     .categories = "slow dangerous",
-     .group = "server",
-     .since = "1.0.0",
-     .summary = "Describes the server and the cluster",
-     .syntax = "[section [section ...]]",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output request_policy:all_shards response_policy:special"},
-    {.name = "role",
-     .arity = 1,
-     .flags = kNoScript | kLoading | kStale | kFast,
-     .categories = "admin fast dangerous",
-     .group = "server",
-     .since = "2.8.12",
-     .summary = "Returns the replication role: always master",
-     .complexity = "O(1)"},
-    {.name = "time",
-     .arity = 1,
-     .flags = kLoading | kStale | kFast,
-     .categories = "fast",
-     .group = "server",
-     .since = "2.6.0",
-     .summary = "Returns the server's time",
-     .complexity = "O(1)",
-     .tips = "nondeterministic_output"},
+    kServer.Other("command", -1)
+        .Flags(kLoading | kStale)
+        .Acl(acl::kConnection)
+        .With(kCommandSubcommands)
+        .Tips("nondeterministic_output_order")
+        .Doc("2.8.13", "", "Describes all commands", "O(N) with N the number of commands"),
+    kServer.Other("config", -2)
+        .With(kConfigSubcommands)
+        .Doc("2.0.0", "", "Commands about the configuration", "Depends on the subcommand"),
+    kServer.Read("dbsize", 1)
+        .Fast()
+        .Routed(Route::kAllGroups, Merge::kSum)
+        .Acl(acl::kKeyspace)
+        .Tips("request_policy:all_shards response_policy:agg_sum")
+        .Doc("1.0.0", "", "Counts the keys", "O(N) with N the number of slots"),
+    kServer.Write("flushall", -1)
+        .Routed(Route::kAllGroups, Merge::kAllOk)
+        .ScriptSteps(500'000)
+        .Acl(acl::kDangerous | acl::kKeyspace)
+        .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Doc("1.0.0", "[ASYNC | SYNC]", "Deletes all keys; atomic per shard group",
+             "O(N) with N the number of slots"),
+    kServer.Write("flushdb", -1)
+        .Routed(Route::kAllGroups, Merge::kAllOk)
+        .ScriptSteps(500'000)
+        .Acl(acl::kDangerous | acl::kKeyspace)
+        .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Doc("1.0.0", "[ASYNC | SYNC]", "Deletes all keys; atomic per shard group",
+             "O(N) with N the number of slots"),
+    kServer.Other("info", -1)
+        .Flags(kLoading | kStale)
+        .Is(kUsesCounts)
+        .Acl(acl::kDangerous)
+        .Tips("nondeterministic_output request_policy:all_shards response_policy:special")
+        .Doc("1.0.0", "[section [section ...]]", "Describes the server and the cluster"),
+    kServer.Other("role", 1)
+        .Fast()
+        .Flags(kNoScript | kLoading | kStale)
+        .Acl(acl::kAdmin | acl::kDangerous)
+        .Doc("2.8.12", "", "Returns the replication role: always master"),
+    kServer.Other("time", 1)
+        .Fast()
+        .Flags(kLoading | kStale)
+        .Tips("nondeterministic_output")
+        .Doc("2.6.0", "", "Returns the server's time"),
 };
 
 }  // namespace

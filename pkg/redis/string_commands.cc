@@ -4,314 +4,117 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kStringCommands[] = {
-    {.name = "append",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "2.0.0",
-     .summary = "Appends bytes to a string; creates it if the key does not exist",
-     .syntax = "key value",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RW insert"},
-    {.name = "decr",
-     .arity = 2,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Subtracts one from an integer",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .key_flags = "RW access update"},
-    {.name = "decrby",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Subtracts a number from an integer",
-     .syntax = "key decrement",
-     .complexity = "O(1)",
-     .key_flags = "RW access update"},
-    {.name = "get",
-     .arity = 2,
-     .flags = kReadonly | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Returns a string",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .key_flags = "RO access"},
-    {.name = "getdel",
-     .arity = 2,
-     .flags = kWrite | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "6.2.0",
-     .summary = "Returns a string and deletes its key",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .key_flags = "RW access delete"},
-    {.name = "getex",
-     .arity = -2,
-     .flags = kWrite | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "6.2.0",
-     .summary = "Returns a string and changes its expiry",
-     .syntax = "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
-               "unix-time-milliseconds | PERSIST]",
-     .complexity = "O(1)",
-     .key_flags = "RW access update",
-     .key_notes = "RW and UPDATE because it changes the TTL"},
-    {.name = "getrange",
-     .arity = 4,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read string slow",
-     .group = "string",
-     .since = "2.4.0",
-     .summary = "Returns a part of a string",
-     .syntax = "key start end",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RO access"},
-    {.name = "getset",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Sets a string and returns the previous one",
-     .syntax = "key value",
-     .complexity = "O(1)",
-     .key_flags = "RW access update",
-     .deprecated_since = "6.2.0",
-     .replaced_by = "`SET` with the `GET` argument"},
-    {.name = "incr",
-     .arity = 2,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Adds one to an integer",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .key_flags = "RW access update"},
-    {.name = "incrby",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Adds a number to an integer",
-     .syntax = "key increment",
-     .complexity = "O(1)",
-     .key_flags = "RW access update"},
-    {.name = "incrbyfloat",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "2.6.0",
-     .summary = "Adds a number to a floating-point value",
-     .syntax = "key increment",
-     .complexity = "O(1)",
-     .key_flags = "RW access update"},
-    {.name = "mget",
-     .arity = -2,
-     .flags = kReadonly | kFast,
-     .first_key = 1,
-     .last_key = -1,
-     .key_step = 1,
-     .route = Route::kSplitKeys,
-     .merge = Merge::kInKeyOrder,
-     .categories = "read string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Returns several strings",
-     .syntax = "key [key ...]",
-     .complexity = "O(N) with N the number of keys",
-     .tips = "request_policy:multi_shard",
-     .key_flags = "RO access"},
-    {.name = "mset",
-     .arity = -3,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = -1,
-     .key_step = 2,
-     .route = Route::kSplitKeys,
-     .merge = Merge::kAllOk,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "1.0.1",
-     .summary = "Sets several strings; atomic per shard group",
-     .syntax = "key value [key value ...]",
-     .complexity = "O(N) with N the number of keys",
-     .tips = "request_policy:multi_shard response_policy:all_succeeded",
-     .key_flags = "OW update"},
-    {.name = "msetnx",
-     .arity = -3,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = -1,
-     .key_step = 2,
-     .route = Route::kSingle,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "1.0.1",
-     .summary = "Sets several strings of one slot if none of the keys exists",
-     .syntax = "key value [key value ...]",
-     .complexity = "O(N) with N the number of keys",
-     .tips = "request_policy:multi_shard response_policy:agg_min",
-     .key_flags = "OW insert"},
-    {.name = "psetex",
-     .arity = 4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "2.6.0",
-     .summary = "Sets a string and its expiry, in milliseconds from now",
-     .syntax = "key milliseconds value",
-     .complexity = "O(1)",
-     .key_flags = "OW update"},
-    {.name = "set",
-     .arity = -3,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Sets a string",
-     .syntax =
-         "key value [NX | XX | IFEQ value | IFNE value] [GET] [EX seconds | PX milliseconds | "
-         "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
-     .complexity = "O(1)",
-     .key_flags = "RW access update variable_flags",
-     .key_notes = "RW and ACCESS due to the optional `GET` argument"},
-    {.name = "setex",
-     .arity = 4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "2.0.0",
-     .summary = "Sets a string and its expiry, in seconds from now",
-     .syntax = "key seconds value",
-     .complexity = "O(1)",
-     .key_flags = "OW update"},
-    {.name = "setnx",
-     .arity = 3,
-     .flags = kWrite | kDenyOom | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string fast",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Sets a string if its key does not exist",
-     .syntax = "key value",
-     .complexity = "O(1)",
-     .key_flags = "OW insert"},
-    {.name = "setrange",
-     .arity = 4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "write string slow",
-     .group = "string",
-     .since = "2.2.0",
-     .summary = "Overwrites a part of a string, padding it with zero bytes",
-     .syntax = "key offset value",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RW update"},
-    {.name = "strlen",
-     .arity = 2,
-     .flags = kReadonly | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read string fast",
-     .group = "string",
-     .since = "2.2.0",
-     .summary = "Returns the length of a string",
-     .syntax = "key",
-     .complexity = "O(1)",
-     .key_flags = "RO"},
-    {.name = "substr",
-     .arity = 4,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "read string slow",
-     .group = "string",
-     .since = "1.0.0",
-     .summary = "Returns a part of a string",
-     .syntax = "key start end",
-     .complexity = "O(N) with N the length of the string",
-     .key_flags = "RO access",
-     .deprecated_since = "2.0.0",
-     .replaced_by = "`GETRANGE`"},
+    kStrings.Write("append", 3, Key(1, kRW | kInsert))
+        .Fast()
+        .Grows()
+        .Event("append")
+        .Doc("2.0.0", "key value",
+             "Appends bytes to a string; creates it if the key does not exist",
+             "O(N) with N the length of the string"),
+    kStrings.Write("decr", 2, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Event("incrby")
+        .Doc("1.0.0", "key", "Subtracts one from an integer"),
+    kStrings.Write("decrby", 3, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Event("incrby")
+        .Doc("1.0.0", "key decrement", "Subtracts a number from an integer"),
+    kStrings.Read("get", 2, Key(1, kRO | kAccess))
+        .Fast()
+        .Misses(Miss::kNull)
+        .Doc("1.0.0", "key", "Returns a string"),
+    kStrings.Write("getdel", 2, Key(1, kRW | kAccess | kDelete))
+        .Fast()
+        .Misses(Miss::kNull)
+        .Doc("6.2.0", "key", "Returns a string and deletes its key"),
+    kStrings.Write("getex", -2, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Time(AbsoluteTime::kGetex)
+        .Misses(Miss::kNull)
+        .KeyNotes("RW and UPDATE because it changes the TTL")
+        .Doc("6.2.0",
+             "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+             "unix-time-milliseconds | PERSIST]",
+             "Returns a string and changes its expiry"),
+    kStrings.Read("getrange", 4, Key(1, kRO | kAccess))
+        .Doc("2.4.0", "key start end", "Returns a part of a string",
+             "O(N) with N the length of the string"),
+    kStrings.Write("getset", 3, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Misses(Miss::kNull)
+        .Deprecated("6.2.0", "`SET` with the `GET` argument")
+        .Doc("1.0.0", "key value", "Sets a string and returns the previous one"),
+    kStrings.Write("incr", 2, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Event("incrby")
+        .Doc("1.0.0", "key", "Adds one to an integer"),
+    kStrings.Write("incrby", 3, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Event("incrby")
+        .Doc("1.0.0", "key increment", "Adds a number to an integer"),
+    kStrings.Write("incrbyfloat", 3, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Grows()
+        .Event("incrbyfloat")
+        .Doc("2.6.0", "key increment", "Adds a number to a floating-point value"),
+    kStrings.Read("mget", -2, Keys(1, -1, kRO | kAccess))
+        .Fast()
+        .Routed(Route::kSplitKeys, Merge::kInKeyOrder)
+        .Misses(Miss::kNulls)
+        .Tips("request_policy:multi_shard")
+        .Doc("1.0.0", "key [key ...]", "Returns several strings", "O(N) with N the number of keys"),
+    kStrings.Write("mset", -3, Keys(1, -1, kOW | kUpdate, 2))
+        .Grows()
+        .Routed(Route::kSplitKeys, Merge::kAllOk)
+        .Tips("request_policy:multi_shard response_policy:all_succeeded")
+        .Doc("1.0.1", "key value [key value ...]", "Sets several strings; atomic per shard group",
+             "O(N) with N the number of keys"),
+    kStrings.Write("msetnx", -3, Keys(1, -1, kOW | kInsert, 2))
+        .Grows()
+        .Tips("request_policy:multi_shard response_policy:agg_min")
+        .Doc("1.0.1", "key value [key value ...]",
+             "Sets several strings of one slot if none of the keys exists",
+             "O(N) with N the number of keys"),
+    kStrings.Write("psetex", 4, Key(1, kOW | kUpdate))
+        .Grows()
+        .Is(kNotifiesExpiry)
+        .Doc("2.6.0", "key milliseconds value",
+             "Sets a string and its expiry, in milliseconds from now"),
+    kStrings.Write("set", -3, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
+        .Grows()
+        .Is(kNotifiesExpiry)
+        .Time(AbsoluteTime::kSet)
+        .KeyNotes("RW and ACCESS due to the optional `GET` argument")
+        .Doc("1.0.0",
+             "key value [NX | XX | IFEQ value | IFNE value] [GET] [EX seconds | PX milliseconds | "
+             "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+             "Sets a string"),
+    kStrings.Write("setex", 4, Key(1, kOW | kUpdate))
+        .Grows()
+        .Is(kNotifiesExpiry)
+        .Doc("2.0.0", "key seconds value", "Sets a string and its expiry, in seconds from now"),
+    kStrings.Write("setnx", 3, Key(1, kOW | kInsert))
+        .Fast()
+        .Grows()
+        .Doc("1.0.0", "key value", "Sets a string if its key does not exist"),
+    kStrings.Write("setrange", 4, Key(1, kRW | kUpdate))
+        .Grows()
+        .Event("setrange")
+        .Doc("2.2.0", "key offset value",
+             "Overwrites a part of a string, padding it with zero bytes",
+             "O(N) with N the length of the string"),
+    kStrings.Read("strlen", 2, Key(1, kRO))
+        .Fast()
+        .Doc("2.2.0", "key", "Returns the length of a string"),
+    kStrings.Read("substr", 4, Key(1, kRO | kAccess))
+        .Deprecated("2.0.0", "`GETRANGE`")
+        .Doc("1.0.0", "key start end", "Returns a part of a string",
+             "O(N) with N the length of the string"),
 };
 
 }  // namespace

@@ -5,97 +5,44 @@ namespace kdb::redis {
 namespace {
 
 constexpr Command kTransferCommands[] = {
-    {.name = "copy",
-     .arity = -3,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace write slow",
-     .group = "generic",
-     .since = "6.2.0",
-     .summary = "Copies a value and its expiry to another key",
-     .syntax = "source destination [DB destination-db] [REPLACE]",
-     .complexity = "O(N) with N the length of the value",
-     .key_flags = "RO access|OW update",
-     .level = 1},
-    {.name = "dump",
-     .arity = 2,
-     .flags = kReadonly,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace read slow",
-     .group = "generic",
-     .since = "2.6.0",
-     .summary = "Returns a value in the form that RESTORE takes, here and in Redis",
-     .syntax = "key",
-     .complexity = "O(N) with N the length of the value",
-     .tips = "nondeterministic_output",
-     .key_flags = "RO access",
-     .level = 1},
-    {.name = "move",
-     .arity = 3,
-     .flags = kWrite | kFast,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace write fast",
-     .group = "generic",
-     .since = "1.0.0",
-     .summary = "Returns an error: there is one database",
-     .syntax = "key db",
-     .complexity = "O(1)",
-     .key_flags = "RW access update",
-     .level = 1},
-    {.name = "rename",
-     .arity = 3,
-     .flags = kWrite,
-     .first_key = 1,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace write slow",
-     .group = "generic",
-     .since = "1.0.0",
-     .summary = "Renames a key; replaces the new name's value",
-     .syntax = "key newkey",
-     .complexity = "O(N) with N the length of the value",
-     .key_flags = "RW access delete|OW update",
-     .level = 1},
-    {.name = "renamenx",
-     .arity = 3,
-     .flags = kWrite | kFast,
-     .first_key = 1,
-     .last_key = 2,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace write fast",
-     .group = "generic",
-     .since = "1.0.0",
-     .summary = "Renames a key if the new name does not exist",
-     .syntax = "key newkey",
-     .complexity = "O(N) with N the length of the value",
-     .key_flags = "RW access delete|OW insert",
-     .level = 1},
-    {.name = "restore",
-     .arity = -4,
-     .flags = kWrite | kDenyOom,
-     .first_key = 1,
-     .last_key = 1,
-     .key_step = 1,
-     .route = Route::kSingle,
-     .categories = "keyspace write slow dangerous",
-     .group = "generic",
-     .since = "2.6.0",
-     .summary = "Creates a key from what DUMP returned, here or in Redis; strings only",
-     .syntax = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-     .complexity = "O(N) with N the length of the value",
-     .key_flags = "OW update",
-     .level = 1},
+    kGeneric.Write("copy", -3, Key(1, kRO | kAccess), Key(2, kOW | kUpdate))
+        .Grows()
+        .Level(1)
+        .Event("copy_to")
+        .Is(kReplacesAsNew)
+        .Doc("6.2.0", "source destination [DB destination-db] [REPLACE]",
+             "Copies a value and its expiry to another key", "O(N) with N the length of the value"),
+    kGeneric.Read("dump", 2, Key(1, kRO | kAccess))
+        .Level(1)
+        .Tips("nondeterministic_output")
+        .Doc("2.6.0", "key", "Returns a value in the form that RESTORE takes, here and in Redis",
+             "O(N) with N the length of the value"),
+    kGeneric.Write("move", 3, Key(1, kRW | kAccess | kUpdate))
+        .Fast()
+        .Level(1)
+        .Doc("1.0.0", "key db", "Returns an error: there is one database"),
+    kGeneric.Write("rename", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kUpdate))
+        .Level(1)
+        .Is(kCreatesKey)
+        .Doc("1.0.0", "key newkey", "Renames a key; replaces the new name's value",
+             "O(N) with N the length of the value"),
+    kGeneric.Write("renamenx", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kInsert))
+        .Fast()
+        .Level(1)
+        .Is(kCreatesKey)
+        .Doc("1.0.0", "key newkey", "Renames a key if the new name does not exist",
+             "O(N) with N the length of the value"),
+    kGeneric.Write("restore", -4, Key(1, kOW | kUpdate))
+        .Grows()
+        .Level(1)
+        .Event("restore")
+        .Is(kReplacesAsNew)
+        .Time(AbsoluteTime::kRestore)
+        .Acl(acl::kDangerous)
+        .Doc("2.6.0",
+             "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+             "Creates a key from what DUMP returned, here or in Redis; strings only",
+             "O(N) with N the length of the value"),
 };
 
 }  // namespace

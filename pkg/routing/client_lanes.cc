@@ -18,7 +18,7 @@ bool Touches(const Lane& lane, const ShardOp& op) {
 // Not a script: with a reply too large for the log it fails, where other reads are done again.
 bool MayRide(const ShardOp& op) {
   return !op.rode && op.slots.size() == 1 && !op.walks() && op.transaction == nullptr &&
-         op.command->group != "scripting";
+         !op.command->is(redis::kAboutScripts);
 }
 
 }  // namespace

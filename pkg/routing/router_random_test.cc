@@ -58,7 +58,8 @@ constexpr redis::Command kModelScript{.name = "script",
                                       .last_key = 1,
                                       .key_step = 1,
                                       .route = redis::Route::kSingle,
-                                      .may_write = true};
+                                      .may_write = true,
+                                      .traits = redis::kEvaluates};
 
 struct Trouble {
   bool faults = false;

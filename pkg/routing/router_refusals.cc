@@ -113,7 +113,7 @@ bool Router::AwaitsProbes(ShardOp& op) {
 // Each part of SCRIPT FLUSH empties its whole group. An earlier EVALSHA that another group refuses
 // could otherwise get there after it.
 bool Router::AwaitsEarlierScripts(const ShardOp& op) {
-  if (op.command->name != "script|flush" || op.client == nullptr || op.call != nullptr)
+  if (!op.command->is(redis::kFlushesScripts) || op.client == nullptr || op.call != nullptr)
     return false;
   if (op.client->lanes.empty() && op.client->first_parked >= op.number) return false;
   ArmRefusedTimer(kQuickRetry);

@@ -17,11 +17,11 @@ bool HasValidKeyCount(const OwnedArgs& args) {
 // Returns the text if the command names a known script by its digest.
 ScriptTexts::Text NoteScript(ScriptTexts& texts, const redis::Command& command,
                              const OwnedArgs& args) {
-  if ((command.flags & redis::kNoScript) == 0) return nullptr;
-  if (command.name.starts_with("evalsha")) return texts.Find(args[1]);
+  if (!command.is(redis::kAboutScripts)) return nullptr;
+  if (command.is(redis::kByDigest)) return texts.Find(args[1]);
   if (redis::IsEval(command) && HasValidKeyCount(args)) texts.Add(args[1]);
-  if (command.name == "script|load") texts.Add(args[2]);
-  if (command.name == "script|flush") texts.Clear();
+  if (command.is(redis::kLoadsScript)) texts.Add(args[2]);
+  if (command.is(redis::kFlushesScripts)) texts.Clear();
   return nullptr;
 }
 

@@ -152,8 +152,7 @@ std::string Router::FindKeys(const redis::Command& command, ArgSpan args) {
   if (positions_.capacity() > kKeptPositions) FreeCapacity(positions_);
   redis::KeyPositions(command, args, &positions_);
   // Only what may create a key is refused: whatever is there can be read and deleted.
-  const bool renames = command.last_key == 2 && command.key_flags.find("|OW") != std::string::npos;
-  const bool creates = (command.flags & redis::kDenyOom) != 0 || renames;
+  const bool creates = (command.flags & redis::kDenyOom) != 0 || command.is(redis::kCreatesKey);
   if (!creates) return {};
   for (int position : positions_) {
     const size_t bytes = KeyAt(args, position).size();

@@ -59,8 +59,7 @@ std::string Router::PlaceTransaction(ShardOp& op) {
   std::vector<std::string_view> args;
   std::string_view first_key, last_key;  // examples
   for (const QueuedCommand& queued : transaction.commands) {
-    if (queued.command->name == "publish") continue;                 // any group can
-    if (queued.command->merge == redis::Merge::kEachTrue) continue;  // it asks that group alone
+    if (queued.command->is(redis::kAnyGroup)) continue;
     queued.args.Views(&args);
     std::string error = Place(*queued.command, args, op);
     if (!error.empty()) return error;

@@ -145,7 +145,7 @@ struct ShardOp {
   // behind it.
   bool walks() const {
     if (rode && has_command(redis::IsEval)) return true;
-    if (for_all_groups()) return command->group != "scripting";
+    if (for_all_groups()) return !command->is(redis::kAboutScripts);
     return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
   bool has_command(bool (*is)(const redis::Command&)) const {

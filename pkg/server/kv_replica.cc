@@ -25,7 +25,7 @@ namespace {
 constexpr int64_t kSubscribersForMs = 5000;
 
 bool HasScripts(std::string_view batch) {
-  return !wire::AllCommands(batch, [](std::string_view name) {
+  return !wire::AllCommands(batch, [](std::string_view name, size_t /*arguments*/) {
     const redis::Command* command = redis::FindCommand(name);
     return command == nullptr || !redis::IsEval(*command);
   });

@@ -90,7 +90,7 @@ bool ReadOp(StrictReader& in, Op* op) {
   return in.ok();
 }
 
-bool AllCommandsOfOp(StrictReader& in, absl::FunctionRef<bool(std::string_view name)> holds) {
+bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
   in.Little<uint8_t>();
   in.Little<int64_t>();
   for (size_t slots = in.Count(sizeof(uint16_t)); slots > 0; --slots) in.Little<uint16_t>();
@@ -100,7 +100,7 @@ bool AllCommandsOfOp(StrictReader& in, absl::FunctionRef<bool(std::string_view n
   }
   for (size_t commands = in.Count(kMinCommandBytes); commands > 0; --commands) {
     size_t arguments = in.Count(kMinArgumentBytes);
-    if (arguments == 0 || !holds(in.LengthPrefixed())) return false;
+    if (arguments == 0 || !holds(in.LengthPrefixed(), arguments)) return false;
     while (--arguments > 0) in.LengthPrefixed();
   }
   return in.ok();
@@ -158,7 +158,7 @@ absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   return header;
 }
 
-bool AllCommands(std::string_view bytes, absl::FunctionRef<bool(std::string_view name)> holds) {
+bool AllCommands(std::string_view bytes, CommandTest holds) {
   if (!DecodeBatchHeader(bytes).ok()) return false;
   StrictReader in(bytes.substr(kHeadBytes));
   for (auto ops = LoadLittle<uint32_t>(bytes.data() + kOpsAt); ops > 0; --ops) {

@@ -76,9 +76,10 @@ class BatchBuilder {
 absl::StatusOr<Batch> DecodeBatch(std::string_view bytes);
 // The head alone, cheaply.
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes);
-// Whether `holds` for the name of each command, cheaply: nothing is allocated. False when the bytes
+using CommandTest = absl::FunctionRef<bool(std::string_view name, size_t arguments)>;
+// Whether `holds` for each command, cheaply: nothing is allocated. False when the bytes
 // cannot be followed to their end.
-bool AllCommands(std::string_view bytes, absl::FunctionRef<bool(std::string_view name)> holds);
+bool AllCommands(std::string_view bytes, CommandTest holds);
 
 enum class ResultCode : uint8_t {
   kReply = 0,     // reply: RESP bytes in the op's version

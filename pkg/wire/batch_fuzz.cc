@@ -10,7 +10,7 @@ namespace {
 
 void FuzzBatch(std::string_view in) {
   auto batch = kdb::wire::DecodeBatch(in);
-  const bool followed = kdb::wire::AllCommands(in, [](std::string_view) { return true; });
+  const bool followed = kdb::wire::AllCommands(in, [](std::string_view, size_t) { return true; });
   if (!batch.ok()) return;
   KDB_CHECK(followed, "a batch whose commands are not found");
   kdb::wire::BatchBuilder builder;

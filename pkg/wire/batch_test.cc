@@ -141,13 +141,13 @@ TEST(BatchTest, AChangedByteIsRefusedOrStillCanonical) {
 TEST(BatchTest, TheNamesOfCommandsAloneAreReadToTheEndOrTheFirstThatDoesNotHold) {
   const std::string bytes = RichBatch();
   std::vector<std::string_view> names;
-  auto any = [&](std::string_view name) {
+  auto any = [&](std::string_view name, size_t) {
     names.push_back(name);
     return true;
   };
   EXPECT_TRUE(AllCommands(bytes, any));
   EXPECT_EQ(names, (std::vector<std::string_view>{"SET", "GET", {"\0\r\n", 3}}));
-  EXPECT_FALSE(AllCommands(bytes, [](std::string_view name) { return name != "GET"; }));
+  EXPECT_FALSE(AllCommands(bytes, [](std::string_view name, size_t) { return name != "GET"; }));
   for (size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(AllCommands(bytes.substr(0, n), any)) << n;
 }
 

@@ -19,9 +19,7 @@ bool IsHttp(std::string_view name) {
 }
 
 // These commands run alone, so that they see the counts of exactly the commands before them.
-bool UsesCounts(const redis::Command& command) {
-  return command.name == "info" || command.name == "config|resetstat";
-}
+bool UsesCounts(const redis::Command& command) { return command.is(redis::kUsesCounts); }
 
 std::string ErrorReply(std::string_view text) {
   std::string out;

@@ -1,0 +1,143 @@
+// Builds rows of the command table. A row begins with its family, which supplies the defaults:
+//
+//   kHashes.Write("hdel", -3, Key(1, kRW | kDelete)).Fast().Doc("2.0.0", "key field ...", "...")
+#pragma once
+
+#include "pkg/redis/command.h"
+
+namespace kdb::redis {
+
+constexpr KeySpec Key(int at, uint16_t flags) { return {flags, at, at}; }
+// A negative `last` counts from the end.
+constexpr KeySpec Keys(int first, int last, uint16_t flags, int step = 1) {
+  return {flags, first, last, step};
+}
+// The argument at `count_at` says how many keys follow it.
+constexpr KeySpec CountedKeys(int count_at, uint16_t flags) {
+  return {.flags = flags, .first = count_at, .counted = true};
+}
+
+class Row {
+ public:
+  constexpr explicit Row(const Command& command) : c_(command) {}
+
+  // Adds the ACL categories that follow from the flags, as Redis does.
+  constexpr operator Command() const {  // NOLINT(google-explicit-constructor)
+    Command c = c_;
+    auto has = [&c](uint32_t flag) { return (c.flags & flag) != 0; };
+    c.categories |= has(kFast) ? acl::kFast : acl::kSlow;
+    if (has(kWrite)) c.categories |= acl::kWrite;
+    if (has(kReadonly) && (c.categories & acl::kScripting) == 0) c.categories |= acl::kRead;
+    if (has(kAdmin)) c.categories |= acl::kAdmin | acl::kDangerous;
+    if (has(kPubSub)) c.categories |= acl::kPubSub;
+    if (has(kBlocking)) c.categories |= acl::kBlocking;
+    return c;
+  }
+
+  // Each of these sets the field of Command with the same name, or adds to it.
+  constexpr Row Flags(uint32_t flags) const { return Set(&Command::flags, c_.flags | flags); }
+  constexpr Row Fast() const { return Flags(kFast); }
+  constexpr Row Grows() const { return Flags(kDenyOom); }
+  constexpr Row Is(uint32_t traits) const { return Set(&Command::traits, c_.traits | traits); }
+  constexpr Row Routed(Route route, Merge merge = Merge::kNone) const {
+    return Set(&Command::route, route).Set(&Command::merge, merge);
+  }
+  constexpr Row MayWrite() const { return Set(&Command::may_write, true); }
+  constexpr Row Level(uint32_t level) const { return Set(&Command::level, level); }
+  constexpr Row Event(std::string_view event) const { return Set(&Command::event, event); }
+  constexpr Row Time(AbsoluteTime time) const { return Set(&Command::absolute_time, time); }
+  constexpr Row Misses(Miss miss) const { return Set(&Command::miss, miss); }
+  constexpr Row ScriptSteps(uint32_t steps) const { return Set(&Command::script_steps, steps); }
+  constexpr Row Reaches(Reach reach) const { return Set(&Command::reach, reach); }
+  constexpr Row Pops(Pop pop) const { return Set(&Command::pop, pop); }
+  constexpr Row Blocks(int timeout_at) const {
+    return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
+  }
+  constexpr Row Acl(uint32_t categories) const { return OnlyAcl(c_.categories | categories); }
+  // Leaves out the family's category.
+  constexpr Row OnlyAcl(uint32_t categories) const { return Set(&Command::categories, categories); }
+  constexpr Row With(Subcommands rows) const { return Set(&Command::subcommands, rows); }
+  constexpr Row Tips(std::string_view tips) const { return Set(&Command::tips, tips); }
+  constexpr Row KeyNotes(std::string_view notes) const { return Set(&Command::key_notes, notes); }
+  constexpr Row Deprecated(std::string_view since, std::string_view replaced_by) const {
+    return Set(&Command::deprecated_since, since).Set(&Command::replaced_by, replaced_by);
+  }
+  constexpr Row Doc(std::string_view since, std::string_view syntax, std::string_view summary,
+                    std::string_view complexity = "O(1)") const {
+    return Set(&Command::since, since)
+        .Set(&Command::syntax, syntax)
+        .Set(&Command::summary, summary)
+        .Set(&Command::complexity, complexity);
+  }
+
+ private:
+  template <typename T>
+  constexpr Row Set(T Command::*field, T value) const {
+    Row row = *this;
+    row.c_.*field = value;
+    return row;
+  }
+
+  Command c_;
+};
+
+struct Family {
+  std::string_view group;
+  uint32_t categories = 0;
+  EventClass event_class = kGenericEvents;
+  uint32_t level = 0;
+  uint32_t traits = 0;
+  uint32_t write_traits = 0;
+
+  // These two run on one shard group, unless the row says otherwise.
+  constexpr Row Read(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
+    return Other(name, arity, a, b).Flags(kReadonly).Routed(Route::kSingle);
+  }
+  constexpr Row Write(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
+    return Other(name, arity, a, b).Flags(kWrite).Routed(Route::kSingle).Is(write_traits);
+  }
+  // This one runs in the proxy, unless the row says otherwise.
+  constexpr Row Other(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
+    Command c{.name = name, .arity = arity, .flags = 0};
+    c.keys = {a, b};
+    for (const KeySpec& spec : c.keys) {
+      if (spec.counted) {
+        c.key_count_at = spec.first;
+        c.flags |= kMovableKeys;
+      } else if (spec.flags != 0) {
+        if (c.first_key == 0) c.first_key = spec.first;
+        c.last_key = spec.last;
+        c.key_step = spec.step;
+      }
+    }
+    c.group = group;
+    c.categories = categories;
+    c.event_class = event_class;
+    c.level = level;
+    c.traits = traits;
+    return Row(c);
+  }
+};
+
+inline constexpr Family kGeneric{"generic", acl::kKeyspace};
+inline constexpr Family kStrings{.group = "string",
+                                 .categories = acl::kString,
+                                 .event_class = kStringEvents,
+                                 .write_traits = kQuick};
+inline constexpr Family kBitmaps{"bitmap", acl::kBitmap, kStringEvents};
+inline constexpr Family kHashes{"hash", acl::kHash, kHashEvents, kCollectionLevel};
+inline constexpr Family kLists{"list", acl::kList, kListEvents, kCollectionLevel};
+inline constexpr Family kSets{"set", acl::kSet, kSetEvents, kCollectionLevel};
+inline constexpr Family kSortedSets{"sorted-set", acl::kSortedSet, kSortedSetEvents,
+                                    kCollectionLevel};
+inline constexpr Family kConnection{"connection", acl::kConnection};
+inline constexpr Family kServer{"server"};
+inline constexpr Family kChannels{"pubsub"};
+inline constexpr Family kCluster{"cluster"};
+inline constexpr Family kScripting{
+    .group = "scripting", .categories = acl::kScripting, .traits = kAboutScripts};
+inline constexpr Family kTransactions{
+    .group = "transactions", .categories = acl::kTransaction, .traits = kControlsTransaction};
+inline constexpr Family kInternal{.group = "internal", .traits = kProxiesOnly};
+
+}  // namespace kdb::redis
