@@ -97,7 +97,7 @@ void Reply(Call& call, std::string_view value, const Steps& steps) {
 absl::Status ReadFields(Call& call, Steps steps) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   const Window window = MoveToWindow(steps);
   KDB_ASSIGN_OR_RETURN(const std::string_view value,
                        call.keys.Value(entry, window.begin, window.count));
@@ -109,7 +109,7 @@ absl::Status ReadFields(Call& call, Steps steps) {
 absl::Status WriteFields(Call& call, Steps steps) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   const Window window = MoveToWindow(steps);
   KDB_ASSIGN_OR_RETURN(const std::string_view there,
                        call.keys.Value(entry, window.begin, window.count));
@@ -131,7 +131,7 @@ absl::Status WriteFields(Call& call, Steps steps) {
 }
 
 absl::Status BitField(Call& call) {
-  KDB_ASSIGN_OR_REPLY(
+  KDB_ASSIGN_OR_RETURN(
       const Steps steps,
       redis::ParseBitField(call.args, call.env.limits.max_value_bytes, ReadableBytes(call.env)));
   if (std::none_of(steps.begin(), steps.end(), Writes)) return ReadFields(call, steps);

@@ -51,10 +51,7 @@ absl::StatusOr<bool> CombineAll(Call& call, Operation operation, std::string* re
   Entry entry;
   for (size_t i = 3; i < call.args.size(); ++i) {
     KDB_RETURN_IF_ERROR(call.keys.Find(call.args[i], &entry));
-    if (entry.found() && !entry.is_string()) {
-      KDB_RETURN_IF_ERROR(ReplyWrongType(call));
-      return false;
-    }
+    if (entry.found() && !entry.is_string()) return WrongType();
     bytes += entry.length();
     if (bytes > kMaxSourceBytes) {
       call.reply.Error("ERR the strings have more than 128 MiB together: combine fewer at once");
@@ -72,7 +69,7 @@ absl::StatusOr<bool> CombineAll(Call& call, Operation operation, std::string* re
 
 absl::Status BitOp(Call& call) {
   const std::optional<Operation> operation = OperationOf(call.args[1]);
-  if (!operation) return ReplyError(call, redis::SyntaxError());
+  if (!operation) return redis::SyntaxError();
   if (*operation == Operation::kNot && call.args.size() != 4) {
     return ReplyError(call, "ERR BITOP NOT must be called with a single source key.");
   }

@@ -10,14 +10,14 @@ namespace kdb::exec {
 namespace {
 
 absl::Status SetBit(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const uint64_t offset,
-                      redis::BitOffset(call.args[2], call.env.limits.max_value_bytes));
+  KDB_ASSIGN_OR_RETURN(const uint64_t offset,
+                       redis::BitOffset(call.args[2], call.env.limits.max_value_bytes));
   if (call.args[3] != "0" && call.args[3] != "1") {
     return ReplyError(call, "ERR bit is not an integer or out of range");
   }
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   KDB_ASSIGN_OR_RETURN(const std::string_view there, call.keys.Value(entry, offset / 8, 1));
   const bool before = BitAt(there, offset % 8), after = call.args[3] == "1";
   if (before != after || there.empty()) {
@@ -31,11 +31,11 @@ absl::Status SetBit(Call& call) {
 }
 
 absl::Status GetBit(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const uint64_t offset,
-                      redis::BitOffset(call.args[2], ReadableBytes(call.env)));
+  KDB_ASSIGN_OR_RETURN(const uint64_t offset,
+                       redis::BitOffset(call.args[2], ReadableBytes(call.env)));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   KDB_ASSIGN_OR_RETURN(const std::string_view byte, call.keys.Value(entry, offset / 8, 1));
   call.reply.Integer(BitAt(byte, offset % 8) ? 1 : 0);
   return absl::OkStatus();
@@ -115,8 +115,9 @@ absl::Status BitCount(Call& call) {
     call.reply.Integer(0);
     return absl::OkStatus();
   }
-  if (!entry.is_string()) return ReplyWrongType(call);
-  KDB_ASSIGN_OR_REPLY(const redis::BitRange range, redis::ParseBitCountRange(call.args.subspan(2)));
+  if (!entry.is_string()) return WrongType();
+  KDB_ASSIGN_OR_RETURN(const redis::BitRange range,
+                       redis::ParseBitCountRange(call.args.subspan(2)));
   // Both before the string's beginning would become its first unit.
   const bool reversed = range.start < 0 && range.end < 0 && range.start > range.end;
   const Span span = reversed ? Span() : SpanOf(range, entry.length());
@@ -131,7 +132,7 @@ absl::Status BitCount(Call& call) {
 }
 
 absl::Status BitPos(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const int64_t bit, redis::IntegerArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(const int64_t bit, redis::IntegerArgument(call.args[2]));
   if (bit != 0 && bit != 1) return ReplyError(call, "ERR The bit argument must be 1 or 0.");
   const bool wanted = bit == 1;
   Entry entry;
@@ -140,8 +141,8 @@ absl::Status BitPos(Call& call) {
     call.reply.Integer(wanted ? -1 : 0);
     return absl::OkStatus();
   }
-  if (!entry.is_string()) return ReplyWrongType(call);
-  KDB_ASSIGN_OR_REPLY(const redis::BitRange range, redis::ParseBitPosRange(call.args.subspan(3)));
+  if (!entry.is_string()) return WrongType();
+  KDB_ASSIGN_OR_RETURN(const redis::BitRange range, redis::ParseBitPosRange(call.args.subspan(3)));
   const Span span = SpanOf(range, entry.length());
   uint64_t found = span.end;
   auto find = [&](std::string_view bytes, const Span& part, uint64_t first) {

@@ -8,6 +8,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace.h"
+#include "pkg/redis/arguments.h"
 
 namespace kdb::exec {
 
@@ -18,10 +19,30 @@ struct Call {
   Keyspace& keys;
   resp::ReplyWriter& reply;
   size_t reply_begin = reply.size();
+
+  redis::Arguments ArgumentsFrom(size_t first) const {
+    return redis::Arguments(args.subspan(first));
+  }
+  bool resp3() const { return reply.version() == resp::Version::kResp3; }
+
+  // Each writes the whole reply, and returns OK.
+  absl::Status ReplyInteger(int64_t value);
+  absl::Status ReplyCount(uint64_t count) { return ReplyInteger(static_cast<int64_t>(count)); }
+  absl::Status ReplyOk();
+  absl::Status ReplyNull();
+  absl::Status ReplyNullArray();
+
+  // These throw an Interruption when the reply passes its limit. So a command writes its reply
+  // before it saves. Expect refuses a hopeless number of elements before any is read.
+  void Expect(uint64_t elements) const;
+  void Element(std::string_view bytes);
+  void Score(double score);
 };
 
-// Writes one reply, and nothing of it before it knows that it can go on, or rewinds; a non-OK
-// status is the engine's. One whose reply has no bound of its own asks ReplyFits as it goes.
+// Writes one reply, or returns an error. INVALID_ARGUMENT with the text of a RESP error is the
+// client's: Execute makes it the reply. Any other error is the engine's, which may differ between
+// replicas, and never becomes a reply. A command whose reply has no bound of its own asks ReplyFits
+// as it goes, or uses Call::Element.
 using Executor = absl::Status (*)(Call& call);
 
 struct ExecutorRow {
@@ -44,20 +65,26 @@ std::span<const ExecutorRow> GenericKeyExecutors();
 std::span<const ExecutorRow> GenericExpireExecutors();
 std::span<const ExecutorRow> GenericKeyspaceExecutors();
 std::span<const ExecutorRow> GenericScanExecutors();
+std::span<const ExecutorRow> HashExecutors();
+std::span<const ExecutorRow> ListExecutors();
+std::span<const ExecutorRow> ListPopExecutors();
+std::span<const ExecutorRow> SetExecutors();
+std::span<const ExecutorRow> SetAlgebraExecutors();
+std::span<const ExecutorRow> SortedSetExecutors();
+std::span<const ExecutorRow> SortedSetRangeExecutors();
 std::span<const ExecutorRow> InternalExecutors();
 std::span<const ExecutorRow> PublishExecutors();
 std::span<const ExecutorRow> ScriptExecutors();
 
-// The command's error as its reply.
-inline absl::Status ReplyError(Call& call, const absl::Status& error) {
-  call.reply.Error({error.message().data(), error.message().size()});
-  return absl::OkStatus();
-}
+// nullptr: the command does not run on shards.
+Executor FindExecutor(std::string_view name);
+
+// `text` begins with "ERR ".
+inline absl::Status ClientError(const char* text) { return absl::InvalidArgumentError(text); }
 inline absl::Status ReplyError(Call& call, std::string_view text) {
   call.reply.Error(text);
   return absl::OkStatus();
 }
-absl::Status ReplyWrongType(Call& call);
 
 // Whether the reply may grow by a bulk of `bytes`, when `pending` bytes of it are not in call.reply
 // yet.
@@ -70,12 +97,3 @@ inline bool ReplyFits(const Call& call, size_t bytes, size_t pending = 0) {
 absl::Status ReplyTooLarge(Call& call, std::string_view advice);
 
 }  // namespace kdb::exec
-
-// KDB_ASSIGN_OR_REPLY(auto x, Parse()): declares x from an absl::StatusOr, or makes the error this
-// command's reply and returns. A `Call& call` is in scope.
-#define KDB_ASSIGN_OR_REPLY(lhs, expr) \
-  KDB_ASSIGN_OR_REPLY_INNER(KDB_STATUS_CONCAT(kdb_parsed_, __LINE__), lhs, expr)
-#define KDB_ASSIGN_OR_REPLY_INNER(tmp, lhs, expr)       \
-  auto tmp = (expr);                                    \
-  if (!tmp.ok()) return ReplyError(call, tmp.status()); \
-  lhs = *std::move(tmp)

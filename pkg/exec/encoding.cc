@@ -13,6 +13,10 @@ constexpr uint8_t kHasExpiry = 0x10;
 constexpr uint8_t kHasGeneration = 0x20;
 constexpr uint8_t kVersionMask = 0xC0;
 constexpr uint8_t kVersion1 = 0x40;
+constexpr Type kNewestType = Type::kHash;
+
+// A key's third byte has the database above the kind.
+constexpr int kKindBits = 4;
 
 }  // namespace
 
@@ -20,6 +24,14 @@ std::string_view TypeName(Type type) {
   switch (type) {
     case Type::kString:
       return "string";
+    case Type::kList:
+      return "list";
+    case Type::kSet:
+      return "set";
+    case Type::kSortedSet:
+      return "zset";
+    case Type::kHash:
+      return "hash";
   }
   return "none";
 }
@@ -46,14 +58,14 @@ bool DecodeHead(std::string_view bytes, Head* head) {
   ByteReader in(bytes);
   const auto tag = in.Little<uint8_t>();
   if ((tag & kVersionMask) != kVersion1) return false;
-  if ((tag & kTypeMask) != static_cast<uint8_t>(Type::kString)) return false;
   head->type = static_cast<Type>(tag & kTypeMask);
+  if (head->type < Type::kString || head->type > kNewestType) return false;
   head->rev = in.Varint();
   if (tag & kHasExpiry) head->expire_ms = in.Little<int64_t>();
   if (tag & kHasGeneration) {
     head->generation = in.Varint();
     head->bytes_apart = in.Varint();
-    return in.done() && head->apart();
+    return in.done() && head->apart() && head->type == Type::kString;
   }
   head->payload = in.rest();
   return in.ok();
@@ -66,7 +78,7 @@ bool IsPlainString(char tag) {
 absl::Status BadHead(std::string_view bytes) {
   const uint8_t tag = bytes.empty() ? 0 : static_cast<uint8_t>(bytes[0]);
   const bool newer =
-      (tag & kVersionMask) > kVersion1 || (tag & kTypeMask) > static_cast<uint8_t>(Type::kString);
+      (tag & kVersionMask) > kVersion1 || (tag & kTypeMask) > static_cast<uint8_t>(kNewestType);
   if (!newer) return DamageError(fmt::format("a key's head of {} bytes is damaged", bytes.size()));
   return absl::UnimplementedError(
       fmt::format("a key's head of {} bytes is damaged, or was written by a newer release (then "
@@ -79,44 +91,64 @@ void SlotPrefix(uint32_t slot, std::string* out) {
   AppendBig(*out, static_cast<uint16_t>(slot));
 }
 
-void RecordPrefix(shard::Slot slot, RecordKind kind, std::string* out) {
-  SlotPrefix(slot, out);
-  out->push_back(static_cast<char>(kind));
+void RecordPrefix(Partition partition, RecordKind kind, std::string* out) {
+  SlotPrefix(partition.slot, out);
+  out->push_back(static_cast<char>(partition.database << kKindBits | static_cast<uint8_t>(kind)));
 }
 
-void RecordEnd(shard::Slot slot, RecordKind kind, std::string* out) {
-  SlotPrefix(slot, out);
-  out->push_back(static_cast<char>(static_cast<uint8_t>(kind) + 1));
+void RecordEnd(Partition partition, RecordKind kind, std::string* out) {
+  RecordPrefix(partition, kind, out);
+  ++out->back();
+}
+
+void PartitionEnd(Partition partition, std::string* out) {
+  if (partition.database != 0) return SlotPrefix(partition.slot + 1, out);
+  RecordPrefix({partition.slot, 1}, RecordKind::kHead, out);
 }
 
 std::vector<std::pair<std::string, std::string>> HeadRanges() {
-  std::vector<std::pair<std::string, std::string>> ranges(shard::kSlots);
+  std::vector<std::pair<std::string, std::string>> ranges;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    RecordPrefix(slot, RecordKind::kHead, &ranges[slot].first);
-    RecordEnd(slot, RecordKind::kHead, &ranges[slot].second);
+    for (const Partition partition : PartitionsOf(slot)) {
+      auto& [begin, end] = ranges.emplace_back();
+      RecordPrefix(partition, RecordKind::kHead, &begin);
+      RecordEnd(partition, RecordKind::kHead, &end);
+    }
   }
   return ranges;
 }
 
-void HeadKey(shard::Slot slot, std::string_view user_key, std::string* out) {
-  RecordPrefix(slot, RecordKind::kHead, out);
-  out->append(user_key);
-}
-
-void ChunkKey(shard::Slot slot, uint64_t generation, uint32_t number, std::string* out) {
-  RecordPrefix(slot, RecordKind::kElement, out);
+void PageKey(Partition partition, uint64_t generation, uint64_t number, std::string* out) {
+  RecordPrefix(partition, RecordKind::kPage, out);
   AppendBig(*out, generation);
   AppendBig(*out, number);
 }
 
-void ExpiryKey(shard::Slot slot, int64_t expire_ms, std::string_view user_key, std::string* out) {
-  RecordPrefix(slot, RecordKind::kExpiry, out);
+void GarbageKey(Partition partition, uint64_t number, std::string* out) {
+  RecordPrefix(partition, RecordKind::kGarbage, out);
+  AppendBig(*out, number);
+}
+
+void HeadKey(Partition partition, std::string_view user_key, std::string* out) {
+  RecordPrefix(partition, RecordKind::kHead, out);
+  out->append(user_key);
+}
+
+void ChunkKey(Partition partition, uint64_t generation, uint32_t number, std::string* out) {
+  RecordPrefix(partition, RecordKind::kElement, out);
+  AppendBig(*out, generation);
+  AppendBig(*out, number);
+}
+
+void ExpiryKey(Partition partition, int64_t expire_ms, std::string_view user_key,
+               std::string* out) {
+  RecordPrefix(partition, RecordKind::kExpiry, out);
   AppendBig(*out, static_cast<uint64_t>(expire_ms));
   out->append(user_key);
 }
 
-void ScanKey(shard::Slot slot, uint64_t hash48, std::string_view user_key, std::string* out) {
-  RecordPrefix(slot, RecordKind::kScan, out);
+void ScanKey(Partition partition, uint64_t hash48, std::string_view user_key, std::string* out) {
+  RecordPrefix(partition, RecordKind::kScan, out);
   AppendBig(*out, static_cast<uint16_t>(hash48 >> 32));
   AppendBig(*out, static_cast<uint32_t>(hash48));
   out->append(user_key);
@@ -128,6 +160,14 @@ uint64_t Hash48(const SipKey& seed, std::string_view user_key) {
 
 shard::Slot SlotOfRecord(std::string_view record_key) {
   return LoadBig<uint16_t>(record_key.data());
+}
+
+uint8_t DatabaseOfRecord(std::string_view record_key) {
+  return static_cast<uint8_t>(record_key[kKeyPrefixBytes - 1]) >> kKindBits;
+}
+
+RecordKind KindOfRecord(std::string_view record_key) {
+  return static_cast<RecordKind>(record_key[kKeyPrefixBytes - 1] & ((1 << kKindBits) - 1));
 }
 
 int64_t TimeOfExpiryKey(std::string_view record_key) {

@@ -8,13 +8,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "pkg/base/siphash.h"
+#include "pkg/shard/database.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::exec {
 
-enum class Type : uint8_t { kString = 1 };
+enum class Type : uint8_t { kString = 1, kList = 2, kSet = 3, kSortedSet = 4, kHash = 5 };
 
 // As TYPE replies.
 std::string_view TypeName(Type type);
@@ -25,7 +27,7 @@ struct Head {
   std::optional<int64_t> expire_ms;
   uint64_t generation = 0;   // of the records that hold the value apart; 0: the head holds it
   size_t bytes_apart = 0;    // of a string in such records
-  std::string_view payload;  // a string in the head; of a decoded one: points into its bytes
+  std::string_view payload;  // a string, or a tree's root; it points into the decoded bytes
 
   bool apart() const { return generation != 0; }
   // Of a string.
@@ -41,7 +43,36 @@ bool IsPlainString(char tag);
 // What those are: damage, or DATA_LOSS alone when a newer release may have written them.
 absl::Status BadHead(std::string_view bytes);
 
-enum class RecordKind : uint8_t { kHead = 0, kElement = 1, kExpiry = 2, kScan = 3 };
+// Number 6 is left for the expiry of fields.
+enum class RecordKind : uint8_t {
+  kHead = 0,
+  kElement = 1,
+  kExpiry = 2,
+  kScan = 3,
+  kPage = 4,
+  kGarbage = 5,
+  kDeletion = 7,
+  kDatabase = 8,
+};
+
+// The records of one database in one slot. A slot alone stands for its part of database 0.
+struct Partition {
+  constexpr Partition(shard::Slot slot,
+                      uint8_t database = 0)  // NOLINT(google-explicit-constructor)
+      : slot(slot), database(database) {}
+
+  shard::Slot slot;
+  uint8_t database;
+
+  friend bool operator==(const Partition&, const Partition&) = default;
+};
+inline Partition PartitionOf(std::string_view user_key, uint8_t database) {
+  return {shard::SlotOf(user_key, database), database};
+}
+inline absl::InlinedVector<Partition, 2> PartitionsOf(shard::Slot slot) {
+  if (shard::DatabaseIn(slot) == 0) return {Partition(slot)};
+  return {Partition(slot), Partition(slot, shard::DatabaseIn(slot))};
+}
 
 inline constexpr size_t kKeyPrefixBytes = 3;                       // slot and kind
 inline constexpr size_t kExpiryPrefixBytes = kKeyPrefixBytes + 8;  // and the time
@@ -49,14 +80,18 @@ inline constexpr size_t kScanPrefixBytes = kKeyPrefixBytes + 6;    // and hash48
 inline constexpr size_t kChunkKeyBytes = kKeyPrefixBytes + 8 + 4;  // generation, number
 
 // Builders replace `*out`; a caller reuses its buffer.
-void RecordPrefix(shard::Slot slot, RecordKind kind, std::string* out);
+void RecordPrefix(Partition partition, RecordKind kind, std::string* out);
 // The first key behind all records of that kind in the slot.
-void RecordEnd(shard::Slot slot, RecordKind kind, std::string* out);
-void HeadKey(shard::Slot slot, std::string_view user_key, std::string* out);
-void ChunkKey(shard::Slot slot, uint64_t generation, uint32_t number, std::string* out);
-void ExpiryKey(shard::Slot slot, int64_t expire_ms, std::string_view user_key, std::string* out);
-void ScanKey(shard::Slot slot, uint64_t hash48, std::string_view user_key, std::string* out);
-// [first, second) of the heads of each slot.
+void RecordEnd(Partition partition, RecordKind kind, std::string* out);
+void HeadKey(Partition partition, std::string_view user_key, std::string* out);
+void ChunkKey(Partition partition, uint64_t generation, uint32_t number, std::string* out);
+void ExpiryKey(Partition partition, int64_t expire_ms, std::string_view user_key, std::string* out);
+void ScanKey(Partition partition, uint64_t hash48, std::string_view user_key, std::string* out);
+void PageKey(Partition partition, uint64_t generation, uint64_t number, std::string* out);
+void GarbageKey(Partition partition, uint64_t number, std::string* out);
+// The first key after all records of the partition.
+void PartitionEnd(Partition partition, std::string* out);
+// [first, second) of the heads of each partition, in order.
 std::vector<std::pair<std::string, std::string>> HeadRanges();
 // The first key of a slot; that of slot + 1 is the end of its range.
 void SlotPrefix(uint32_t slot, std::string* out);
@@ -66,6 +101,8 @@ uint64_t Hash48(const SipKey& seed, std::string_view user_key);
 
 // Of keys that the builders made.
 shard::Slot SlotOfRecord(std::string_view record_key);
+uint8_t DatabaseOfRecord(std::string_view record_key);
+RecordKind KindOfRecord(std::string_view record_key);
 int64_t TimeOfExpiryKey(std::string_view record_key);
 uint64_t HashOfScanKey(std::string_view record_key);
 

@@ -13,28 +13,76 @@ using Executors = absl::flat_hash_map<std::string_view, Executor>;
 
 Executors AllExecutors() {
   Executors all;
-  for (std::span<const ExecutorRow> family :
-       {BitmapExecutors(), BitFieldExecutors(), BitOpExecutors(), KeyDumpExecutors(),
-        KeyInspectExecutors(), KeyTransferExecutors(), StringCompareExecutors(),
-        StringReadExecutors(), StringWriteExecutors(), StringRangeExecutors(),
-        StringNumberExecutors(), GenericKeyExecutors(), GenericExpireExecutors(),
-        GenericKeyspaceExecutors(), GenericScanExecutors(), InternalExecutors(), PublishExecutors(),
-        ScriptExecutors()}) {
+  for (std::span<const ExecutorRow> family : {BitmapExecutors(),        BitFieldExecutors(),
+                                              BitOpExecutors(),         KeyDumpExecutors(),
+                                              KeyInspectExecutors(),    KeyTransferExecutors(),
+                                              StringCompareExecutors(), StringReadExecutors(),
+                                              StringWriteExecutors(),   StringRangeExecutors(),
+                                              StringNumberExecutors(),  GenericKeyExecutors(),
+                                              GenericExpireExecutors(), GenericKeyspaceExecutors(),
+                                              GenericScanExecutors(),   InternalExecutors(),
+                                              PublishExecutors(),       ScriptExecutors(),
+                                              HashExecutors(),          ListExecutors(),
+                                              ListPopExecutors(),       SetExecutors(),
+                                              SetAlgebraExecutors(),    SortedSetExecutors(),
+                                              SortedSetRangeExecutors()}) {
     for (const ExecutorRow& row : family) all.emplace(row.name, row.run);
   }
   return all;
 }
 
-Executor FindExecutor(std::string_view name) {
-  static const Executors kExecutors = AllExecutors();
-  auto it = kExecutors.find(name);
-  return it == kExecutors.end() ? nullptr : it->second;
+bool IsClientError(const absl::Status& status) {
+  const std::string_view text = redis::ErrorText(status);
+  return absl::IsInvalidArgument(status) &&
+         (text.starts_with("ERR ") || text.starts_with("WRONGTYPE "));
+}
+
+// Takes the command's op back, with an error that names the limit.
+absl::Status ReplyOverLimit(Call& call, std::string_view limit) {
+  call.env.undo = true;
+  return ReplyError(
+      call,
+      fmt::format("ERR nothing was written: '{}' needs more than {}; use fewer elements at once",
+                  call.command.name, limit));
+}
+
+absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
+  call.reply.Rewind(call.reply_begin);
+  switch (interruption.cause) {
+    case Interruption::Cause::kSteps:
+      if (call.env.quick) return absl::OutOfRangeError("the command takes long");
+      return ReplyOverLimit(call, "the 200 million steps of one command, transaction or script");
+    case Interruption::Cause::kMemory:
+      return ReplyOverLimit(call,
+                            fmt::format("{} MiB (op-memory)", call.env.limits.max_op_bytes >> 20));
+    case Interruption::Cause::kReply:
+      return ReplyTooLarge(call, "ask for fewer elements at once, or use HSCAN, SSCAN or ZSCAN");
+    case Interruption::Cause::kLate:
+      call.env.gave_up = true;
+      return ReplyError(call, "ERR the command took too long");
+    case Interruption::Cause::kEngine:
+      break;
+  }
+  return interruption.status;
+}
+
+absl::Status Run(Executor executor, Call& call) {
+  try {
+    absl::Status status = executor(call);
+    if (status.ok() || !IsClientError(status)) return status;
+    call.reply.Rewind(call.reply_begin);
+    return ReplyError(call, redis::ErrorText(status));
+  } catch (const Interruption& interruption) {
+    return ReplyInterrupted(call, interruption);
+  }
 }
 
 }  // namespace
 
-absl::Status ReplyWrongType(Call& call) {
-  return ReplyError(call, "WRONGTYPE Operation against a key holding the wrong kind of value");
+Executor FindExecutor(std::string_view name) {
+  static const Executors kExecutors = AllExecutors();
+  auto it = kExecutors.find(name);
+  return it == kExecutors.end() ? nullptr : it->second;
 }
 
 absl::Status ReplyTooLarge(Call& call, std::string_view advice) {
@@ -53,7 +101,9 @@ absl::Status Execute(const redis::Command& command, std::span<const std::string_
   if (redis::Writes(command) && env.writer == nullptr) {
     return ReplyError(call, "ERR a write command was sent as a read");
   }
-  return run(call);
+  const absl::Status status = Run(run, call);
+  env.usage.work = keys.work().steps();
+  return status.ok() ? keys.status() : status;
 }
 
 }  // namespace kdb::exec

@@ -47,13 +47,14 @@ class KeyCounts {
 struct Limits {
   size_t max_value_bytes = 16 << 20;      // that APPEND and SETRANGE may make
   size_t max_readable_bytes = 512 << 20;  // bits can be read this far, as in Redis
-  // Of one command that only reads, while it is executed too; beyond, its reply is an error. One
-  // that writes answers with at most one value.
+  // A command whose reply would be larger gets an error, and writes nothing.
   size_t max_reply_bytes = 128 << 20;
   // A string above this lies apart from its head (value_chunks.h), in records of `chunk_bytes`: to
   // change these is to change the format.
   size_t max_head_value_bytes = 64 << 10;
   size_t chunk_bytes = 16 << 10;
+  // A page of a tree is split when it is larger.
+  size_t page_bytes = 1 << 10;
   // Memory for one transaction or script (budget.h). It is the one limit that a setting changes:
   // the leader writes its own value into each log entry.
   size_t max_op_bytes = SIZE_MAX;
@@ -65,6 +66,7 @@ struct Usage {
   size_t published_bytes = 0;  // by all ops
   size_t bytes_before_op = 0;  // BatchBytes when the op began
   uint64_t random_draws = 0;
+  int64_t work = 0;  // steps that the last command spent on collections (work.h)
 };
 
 // For callers outside the log, which see all that this release knows.
@@ -100,6 +102,8 @@ struct Environment {
   // Returns redis::SubscriberCounts for scripts. Unset: the log entry does not have them.
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};
   Usage usage = {};
+  uint8_t database = 0;
+  int64_t max_work = INT64_MAX;  // steps that the next command may spend on collections
   // The op may be sent again in a later entry, and its proxy then adds the texts of its scripts.
   bool may_defer = false;
   bool has_script_texts = false;
@@ -109,8 +113,8 @@ struct Environment {
   bool quick = false;
   // Set by a command whose reply would have been larger than the limit.
   bool reply_too_large = false;
-  // Set by a command that may write more than its arguments say (Command::may_write) and went
-  // beyond a limit: the caller takes back all that it changed, and keeps its reply, an error.
+  // Set by a command that went beyond a limit. The caller takes back the op's changes, and keeps
+  // the command's reply, an error.
   bool undo = false;
   // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
   bool met_frozen = false;

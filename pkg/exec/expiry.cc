@@ -8,11 +8,16 @@
 namespace kdb::exec {
 namespace {
 
-// Adds the keys of a slot that are due until there are `limit`.
-absl::Status DueKeys(const Environment& env, shard::Slot slot, size_t limit, storage::Iterator& it,
-                     std::vector<std::string>* keys) {
+struct DueKey {
+  std::string key;
+  uint8_t database;
+};
+
+// Adds the keys of a partition that are due until there are `limit`.
+absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
+                     storage::Iterator& it, std::vector<DueKey>* keys) {
   std::string begin;
-  ExpiryKey(slot, env.expiries->of(slot), {}, &begin);
+  ExpiryKey(partition, env.expiries->of(partition), {}, &begin);
   const std::string_view index = std::string_view(begin).substr(0, kKeyPrefixBytes);
   int64_t next = kNoExpiry;
   for (it.Seek(begin); it.Valid() && it.key().starts_with(index); it.Next()) {
@@ -21,23 +26,24 @@ absl::Status DueKeys(const Environment& env, shard::Slot slot, size_t limit, sto
       next = time;
       break;
     }
-    keys->emplace_back(it.key().substr(kExpiryPrefixBytes));
+    keys->push_back({std::string(it.key().substr(kExpiryPrefixBytes)), partition.database});
   }
-  env.expiries->Found(slot, next);
+  env.expiries->Found(partition, next);
   return it.status();
 }
 
-absl::StatusOr<std::vector<std::string>> AllDueKeys(const Environment& env, size_t limit,
-                                                    shard::Slot* slot) {
-  std::vector<std::string> keys;
+absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t limit,
+                                               shard::Slot* slot) {
+  std::vector<DueKey> keys;
   std::string end;
   SlotPrefix(shard::kSlots, &end);
   const auto it = env.reader.NewIterator({}, end);
   for (int visited = 0; visited < shard::kSlots && keys.size() < limit; ++visited) {
     *slot %= shard::kSlots;
-    if (!env.owned[*slot]) env.expiries->Found(*slot, kNoExpiry);
-    if (env.expiries->of(*slot) <= env.now_ms) {
-      KDB_RETURN_IF_ERROR(DueKeys(env, *slot, limit, *it, &keys));
+    for (const Partition partition : PartitionsOf(*slot)) {
+      if (!env.owned[*slot]) env.expiries->Found(partition, kNoExpiry);
+      if (env.expiries->of(partition) > env.now_ms) continue;
+      KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, *it, &keys));
     }
     if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;
   }
@@ -48,10 +54,13 @@ absl::StatusOr<std::vector<std::string>> AllDueKeys(const Environment& env, size
 
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot* slot) {
   // Before the first change, which would make an iterator invalid.
-  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> keys, AllDueKeys(env, limit, slot));
+  KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
   Keyspace keyspace(env);
   Entry entry;
-  for (const std::string& key : keys) KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, &entry));
+  for (const auto& [key, database] : keys) {
+    KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
+  }
+  KDB_RETURN_IF_ERROR(keyspace.status());
   return keys.size();
 }
 

@@ -2,47 +2,59 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <cstdint>
 
-#include "pkg/shard/slot.h"
+#include "pkg/exec/encoding.h"
 
 namespace kdb::exec {
 
 inline constexpr int64_t kNoExpiry = INT64_MAX;
 
-// For each slot a time before which none of its keys expires: when to look for expired ones, and
-// from where on. What expired or was given another time has left tombstones until a compaction,
-// which a look from the slot's beginning would pass again and again. It decides no result: in
-// memory only. Not thread-safe.
+// For each partition, a time before which none of its keys expires, and whether it may have
+// garbage. The time says when to look for expired keys, and from where on: earlier index records
+// have left tombstones, which a search from the beginning would pass again and again. The bounds
+// decide no result, and are in memory only. Not thread-safe.
 class ExpiryBounds {
  public:
-  ExpiryBounds() { slots_.fill(kNoExpiry); }
+  ExpiryBounds() { times_.fill(kNoExpiry); }
 
-  int64_t of(shard::Slot slot) const { return slots_[slot]; }
-  // Of all slots. Dear after Found.
+  int64_t of(Partition partition) const { return times_[IndexOf(partition)]; }
+  // Returns when the expiry step next has work. It is slow after Found.
   int64_t earliest() {
-    if (!known_) earliest_ = *std::min_element(slots_.begin(), slots_.end());
+    if (!known_) earliest_ = *std::min_element(times_.begin(), times_.end());
     known_ = true;
-    return earliest_;
+    return any_garbage() ? 0 : earliest_;
   }
 
   // How often Lower was called, which is about once for each expiry that was set.
   uint64_t lowered() const { return lowered_; }
 
   // A key may expire then.
-  void Lower(shard::Slot slot, int64_t ms) {
+  void Lower(Partition partition, int64_t ms) {
     ++lowered_;
-    slots_[slot] = std::min(slots_[slot], ms);
+    times_[IndexOf(partition)] = std::min(times_[IndexOf(partition)], ms);
     earliest_ = std::min(earliest_, ms);
   }
   // No key expires before.
-  void Found(shard::Slot slot, int64_t ms) {
-    slots_[slot] = ms;
+  void Found(Partition partition, int64_t ms) {
+    times_[IndexOf(partition)] = ms;
     known_ = false;
   }
 
+  bool garbage(Partition partition) const { return garbage_[IndexOf(partition)]; }
+  bool any_garbage() const { return garbage_.any(); }
+  void SetGarbage(Partition partition, bool any) { garbage_[IndexOf(partition)] = any; }
+
  private:
-  std::array<int64_t, shard::kSlots> slots_{};
+  static constexpr size_t kPartitions =
+      shard::kSlots + shard::kSlots / shard::kSlotsBetweenDatabases;
+  static size_t IndexOf(Partition p) {
+    return p.database == 0 ? p.slot : shard::kSlots + p.database;
+  }
+
+  std::array<int64_t, kPartitions> times_{};
+  std::bitset<kPartitions> garbage_;
   int64_t earliest_ = kNoExpiry;
   bool known_ = true;
   uint64_t lowered_ = 0;

@@ -11,8 +11,8 @@ constexpr int64_t kNoKey = -2;
 constexpr int64_t kNoExpiry = -1;
 
 absl::Status ExpireGeneric(Call& call, redis::ExpireUnit unit) {
-  KDB_ASSIGN_OR_REPLY(redis::ExpireRequest request,
-                      redis::ParseExpire(call.args, call.command.name, unit, call.keys.now_ms()));
+  KDB_ASSIGN_OR_RETURN(redis::ExpireRequest request,
+                       redis::ParseExpire(call.args, call.command.name, unit, call.keys.now_ms()));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   bool allowed =

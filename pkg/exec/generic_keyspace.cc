@@ -4,62 +4,82 @@
 #include "pkg/base/random.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/watch.h"
+#include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
 namespace {
 
-uint64_t OwnedKeys(const Environment& env) {
+uint64_t SumOfKeys(const std::vector<PartitionCounts>& partitions) {
   uint64_t keys = 0;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (env.owned[slot]) keys += env.counts.Keys(slot);
-  }
+  for (const PartitionCounts& counts : partitions) keys += counts.keys;
   return keys;
 }
 
 absl::Status DbSize(Call& call) {
-  call.reply.Integer(static_cast<int64_t>(OwnedKeys(call.env)));
-  return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  return call.ReplyCount(SumOfKeys(filled));
 }
 
-// Sets the counts of an owned slot to 0; whether it had keys.
-bool ForgetKeys(Environment& env, uint32_t slot) {
-  const auto owned = static_cast<shard::Slot>(slot);
-  const uint64_t keys = env.counts.Keys(owned);
-  if (keys == 0) return false;
-  env.counts.AddKeys(owned, -static_cast<int64_t>(keys));
-  env.counts.AddExpires(owned, -static_cast<int64_t>(env.counts.Expires(owned)));
-  // A client that watches an absent key must notice only keys that were written after its WATCH.
-  NoteDeletion(env, owned, HasBudgets(env) ? *env.rev - 1 : *env.rev);
-  return true;
+// A client that watches an absent key must notice only keys that were written after its WATCH.
+uint64_t RevOfFlush(const Environment& env) { return HasBudgets(env) ? *env.rev - 1 : *env.rev; }
+
+void Uncount(Environment& env, shard::Slot slot, uint64_t keys, uint64_t expires) {
+  env.counts.AddKeys(slot, -static_cast<int64_t>(keys));
+  env.counts.AddExpires(slot, -static_cast<int64_t>(expires));
 }
 
-// ASYNC and SYNC are the same here: range deletions are quick. Adjacent slots share one, for every
-// one that is not flushed yet slows readers down (design 2).
-absl::Status Flush(Call& call) {
-  if (call.args.size() > 2 ||
-      (call.args.size() == 2 && !redis::EqualsIgnoreCase(call.args[1], "async") &&
-       !redis::EqualsIgnoreCase(call.args[1], "sync"))) {
-    return ReplyError(call, redis::SyntaxError());
-  }
-  Environment& env = call.env;
-  ++*env.rev;
+// Adjacent slots share a range deletion, because each one slows readers down until it is flushed
+// (design 2). A range ends at the records of another database.
+absl::Status FlushDatabase0(Environment& env) {
   std::string begin, end;
-  uint32_t first = 0;
-  while (first < shard::kSlots) {
-    bool any = false;
-    uint32_t next = first;
-    for (; next < shard::kSlots && env.owned[next]; ++next) any |= ForgetKeys(env, next);
-    if (any) {
-      SlotPrefix(first, &begin);
-      SlotPrefix(next, &end);
-      env.writer->DeleteRange(begin, end);
+  bool any = false;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!env.owned[slot]) continue;
+    if (begin.empty()) SlotPrefix(slot, &begin);
+    KDB_ASSIGN_OR_RETURN(const PartitionCounts counts, CountsOf(env, slot));
+    if (counts.keys > 0) {
+      any = true;
+      Uncount(env, slot, counts.keys, counts.expires);
+      NoteDeletion(env, slot, RevOfFlush(env));
     }
-    first = next + 1;
+    KDB_ASSIGN_OR_RETURN(const auto other, ReadDatabase(env, shard::DatabaseIn(slot)));
+    if (!other && slot + 1 < shard::kSlots && env.owned[slot + 1]) continue;
+    other ? PartitionEnd(slot, &end) : SlotPrefix(slot + 1, &end);
+    if (std::exchange(any, false)) env.writer->DeleteRange(begin, end);
+    begin.clear();
   }
-  call.reply.Ok();
   return absl::OkStatus();
+}
+
+absl::Status FlushDatabase(Environment& env, uint8_t database) {
+  if (database == 0) return FlushDatabase0(env);
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(env, database));
+  for (const auto& [partition, keys, expires] : filled) {
+    Uncount(env, partition.slot, keys, expires);
+    std::string begin, end;
+    RecordPrefix(partition, RecordKind::kHead, &begin);
+    PartitionEnd(partition, &end);
+    env.writer->DeleteRange(begin, end);
+    WriteDatabase(env, database, {.flushed = RevOfFlush(env)});
+  }
+  return absl::OkStatus();
+}
+
+// ASYNC and SYNC are the same here: range deletions are quick.
+absl::Status Flush(Call& call) {
+  redis::Arguments args = call.ArgumentsFrom(1);
+  if (!args.Option("ASYNC")) args.Option("SYNC");
+  KDB_RETURN_IF_ERROR(args.End());
+  ++*call.env.rev;
+  const redis::DatabaseSet databases =
+      redis::WholeDatabases(call.command, call.args, call.env.database);
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (databases[database]) KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));
+  }
+  return call.ReplyOk();
 }
 
 // The only slot whose keys can begin with `prefix`, if there is one: its hash tag is complete.
@@ -80,12 +100,12 @@ struct Elements {
 
 constexpr size_t kAskEvery = 64;  // keys: matching one may take long, too
 
-// Adds the live keys of a slot that begin with `prefix` and match. False when they do not fit, or
-// when nobody waits for them.
-absl::StatusOr<bool> MatchingKeys(Call& call, shard::Slot slot, std::string_view prefix,
+// Adds the live keys of a partition that begin with `prefix` and match. False when they do not fit,
+// or when nobody waits for them.
+absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_view prefix,
                                   storage::Iterator& it, Elements& keys) {
   std::string record;
-  HeadKey(slot, prefix, &record);
+  HeadKey(partition, prefix, &record);
   for (it.Seek(record); it.Valid() && it.key().starts_with(record); it.Next()) {
     const std::string_view key = it.key().substr(kKeyPrefixBytes);
     if (++keys.looked_at % kAskEvery == 0 && call.env.is_late && (*call.env.is_late)()) {
@@ -107,32 +127,28 @@ absl::Status Keys(Call& call) {
   bool exact = false;
   const std::string prefix = redis::GlobPrefix(call.args[1], &exact);
   shard::Slot only = shard::SlotOf(prefix);
-  const bool one_slot = exact || SlotOfPrefix(prefix, &only);
+  const bool one_slot = call.env.database == 0 && (exact || SlotOfPrefix(prefix, &only));
   std::string end;
   SlotPrefix(shard::kSlots, &end);
   const auto it = call.env.reader.NewScan({}, end);
   Elements keys;
-  for (shard::Slot slot = one_slot ? only : 0; slot < shard::kSlots; ++slot) {
-    if (call.env.owned[slot] && call.env.counts.Keys(slot) > 0) {
-      KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, slot, prefix, *it, keys));
-      if (call.env.gave_up) {
-        call.reply.Rewind(call.reply_begin);
-        return ReplyError(call, "ERR the command took too long");
-      }
-      if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
-    }
-    if (one_slot) break;
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  for (const PartitionCounts& counts : filled) {
+    if (one_slot && counts.partition.slot != only) continue;
+    KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, counts.partition, prefix, *it, keys));
+    if (call.env.gave_up) return ClientError("ERR the command took too long");
+    if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
   }
   Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));
   call.reply.InsertArray(call.reply_begin, keys.count);
   return absl::OkStatus();
 }
 
-// The first live key at or behind a record of the scan index, in its slot.
-absl::StatusOr<bool> FirstLive(Call& call, shard::Slot slot, const std::string& from,
+// The first live key at or after a record of the scan index, in its partition.
+absl::StatusOr<bool> FirstLive(Call& call, Partition partition, const std::string& from,
                                std::string* key) {
   std::string end;
-  RecordEnd(slot, RecordKind::kScan, &end);
+  RecordEnd(partition, RecordKind::kScan, &end);
   const auto it = call.env.reader.NewIterator(from, end);
   Entry entry;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
@@ -147,35 +163,26 @@ absl::StatusOr<bool> FirstLive(Call& call, shard::Slot slot, const std::string& 
 // Slots by their numbers of keys, then a random hash; expired keys that are still there are passed
 // over, to the next slots if need be.
 absl::Status RandomKey(Call& call) {
-  const Environment& env = call.env;
-  const uint64_t keys = OwnedKeys(env);
-  if (keys == 0) {
-    call.reply.Null();
-    return absl::OkStatus();
-  }
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  if (filled.empty()) return call.ReplyNull();
   Random random(NextRandomSeed(call.env));
-  uint64_t nth = random.Uniform(keys);
-  shard::Slot slot = 0;
-  for (; !env.owned[slot] || nth >= env.counts.Keys(slot); ++slot) {
-    if (env.owned[slot]) nth -= env.counts.Keys(slot);
+  size_t at = 0;
+  for (uint64_t nth = random.Uniform(SumOfKeys(filled)); nth >= filled[at].keys; ++at) {
+    nth -= filled[at].keys;
   }
   std::string from, key;
-  ScanKey(slot, random.Next() & kHash48Max, {}, &from);
-  for (int round = 0; round <= shard::kSlots; ++round) {
-    if (env.owned[slot] && env.counts.Keys(slot) > 0) {
-      KDB_ASSIGN_OR_RETURN(bool found, FirstLive(call, slot, from, &key));
-      if (found) {
-        call.reply.Bulk(key);
-        return absl::OkStatus();
-      }
+  ScanKey(filled[at].partition, random.Next() & kHash48Max, {}, &from);
+  for (size_t round = 0; round <= filled.size(); ++round) {
+    KDB_ASSIGN_OR_RETURN(bool found, FirstLive(call, filled[at].partition, from, &key));
+    if (found) {
+      call.reply.Bulk(key);
+      return absl::OkStatus();
     }
-    // The second round is the first slot's again, from its beginning: behind the random hash there
-    // may be nothing.
-    if (round > 0) slot = (slot + 1) % shard::kSlots;
-    RecordPrefix(slot, RecordKind::kScan, &from);
+    // The second round starts the first slot again: there may be nothing after the random hash.
+    if (round > 0) at = (at + 1) % filled.size();
+    RecordPrefix(filled[at].partition, RecordKind::kScan, &from);
   }
-  call.reply.Null();
-  return absl::OkStatus();
+  return call.ReplyNull();
 }
 
 constexpr ExecutorRow kRows[] = {

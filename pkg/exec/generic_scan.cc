@@ -36,12 +36,14 @@ class Scanner {
   absl::Status Run(uint64_t* cursor) {
     // A slot beyond the last comes from no earlier call: nothing is left there.
     uint64_t hash = *cursor & kHash48Max;
-    for (uint64_t slot = *cursor >> kHashBits; slot < shard::kSlots; ++slot, hash = 0) {
+    const uint8_t database = call_.env.database;
+    const uint64_t end = database == 0 ? shard::kSlots : shard::SlotOfDatabase(database) + 1;
+    for (uint64_t slot = *cursor >> kHashBits; slot < end; ++slot, hash = 0) {
       *cursor = slot << kHashBits | hash;
       if (!call_.env.owned[slot] && SkipsOtherGroups(call_.env)) continue;
       if (!call_.env.owned[slot]) return absl::OkStatus();  // another group goes on there
       if (call_.env.counts.Keys(slot) == 0) continue;
-      KDB_ASSIGN_OR_RETURN(bool whole, VisitSlot(slot, &hash));
+      KDB_ASSIGN_OR_RETURN(bool whole, Visit({static_cast<shard::Slot>(slot), database}, &hash));
       if (!whole) {
         *cursor = slot << kHashBits | hash;
         return absl::OkStatus();
@@ -55,11 +57,11 @@ class Scanner {
 
  private:
   // From *hash on. False when it stopped early, at *hash.
-  absl::StatusOr<bool> VisitSlot(shard::Slot slot, uint64_t* hash) {
+  absl::StatusOr<bool> Visit(Partition partition, uint64_t* hash) {
     std::string record;
-    RecordPrefix(slot, RecordKind::kScan, &record);
+    RecordPrefix(partition, RecordKind::kScan, &record);
     const std::string prefix = record;
-    ScanKey(slot, *hash, {}, &record);
+    ScanKey(partition, *hash, {}, &record);
     uint64_t last = *hash;
     for (it_->Seek(record); it_->Valid() && it_->key().starts_with(prefix); it_->Next()) {
       const uint64_t next = HashOfScanKey(it_->key());
@@ -98,10 +100,13 @@ class Scanner {
 };
 
 absl::Status Scan(Call& call) {
-  KDB_ASSIGN_OR_REPLY(redis::ScanOptions options, redis::ParseScan(call.args));
-  uint64_t cursor = options.cursor;
+  KDB_ASSIGN_OR_RETURN(redis::ScanOptions options, redis::ParseScan(call.args));
+  const uint8_t database = call.env.database;
+  uint64_t cursor =
+      std::max(options.cursor, uint64_t{shard::SlotOfDatabase(database)} << kHashBits);
   const uint64_t slot = cursor >> kHashBits;
-  if (slot < shard::kSlots && !call.env.owned[slot] && !SkipsOtherGroups(call.env)) {
+  if (database == 0 && slot < shard::kSlots && !call.env.owned[slot] &&
+      !SkipsOtherGroups(call.env)) {
     return ReplyError(call, "TRYAGAIN the slot of this cursor is not served here");
   }
   Scanner scanner(call, options);

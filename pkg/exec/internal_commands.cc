@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
+#include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -20,10 +22,10 @@ absl::StatusOr<bool> Switch(std::string_view text) {
 }
 
 absl::Status KdbScan(Call& call) {
-  KDB_ASSIGN_OR_REPLY(int64_t limit, redis::IntegerArgument(call.args[3]));
-  if (limit < 0) return ReplyError(call, redis::NotAnInteger());
-  KDB_ASSIGN_OR_REPLY(bool reverse, Switch(call.args[4]));
-  KDB_ASSIGN_OR_REPLY(bool keys_only, Switch(call.args[5]));
+  KDB_ASSIGN_OR_RETURN(int64_t limit, redis::IntegerArgument(call.args[3]));
+  if (limit < 0) return redis::NotAnInteger();
+  KDB_ASSIGN_OR_RETURN(bool reverse, Switch(call.args[4]));
+  KDB_ASSIGN_OR_RETURN(bool keys_only, Switch(call.args[5]));
   const OrderedScan scan{call.args[1], call.args[2], static_cast<size_t>(limit), reverse,
                          keys_only};
   // The header, with the number of elements, comes before what is counted.
@@ -43,18 +45,21 @@ absl::Status KdbScan(Call& call) {
   return absl::OkStatus();
 }
 
-// What INFO's "# Keyspace" tells: keys, and those of them with an expiry.
+// For INFO's "# Keyspace": the keys of database 0, and those of them with an expiry. The same two
+// numbers follow for the other databases, up to the last one that has keys.
 absl::Status KdbKeyspace(Call& call) {
-  const Environment& env = call.env;
-  uint64_t keys = 0, expires = 0;
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (!env.owned[slot]) continue;
-    keys += env.counts.Keys(slot);
-    expires += env.counts.Expires(slot);
+  std::vector<uint64_t> numbers(size_t{2} * redis::kDatabases);
+  size_t used = 2;
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, database));
+    for (const PartitionCounts& counts : filled) {
+      used = size_t{2} * database + 2;
+      numbers[used - 2] += counts.keys;
+      numbers[used - 1] += counts.expires;
+    }
   }
-  call.reply.Array(2);
-  call.reply.Integer(static_cast<int64_t>(keys));
-  call.reply.Integer(static_cast<int64_t>(expires));
+  call.reply.Array(used);
+  for (size_t i = 0; i < used; ++i) call.reply.Integer(static_cast<int64_t>(numbers[i]));
   return absl::OkStatus();
 }
 
@@ -72,9 +77,9 @@ absl::Status KdbWatch(Call& call) {
 absl::Status KdbExpireTime(Call& call) {
   const redis::Command* command = redis::FindCommand(call.args[2]);
   if (command == nullptr || command->absolute_time != redis::AbsoluteTime::kReply) {
-    return ReplyError(call, redis::SyntaxError());
+    return redis::SyntaxError();
   }
-  KDB_ASSIGN_OR_REPLY(int64_t right_from_ms, redis::IntegerArgument(call.args[3]));
+  KDB_ASSIGN_OR_RETURN(int64_t right_from_ms, redis::IntegerArgument(call.args[3]));
   const std::array<std::string_view, 2> args{call.args[2], call.args[1]};
   const LogCalendar before =
       std::exchange(call.env.calendar, LogCalendar::RightFrom(right_from_ms));

@@ -15,7 +15,7 @@ absl::Status Dump(Call& call) {
   if (!entry.found()) {
     call.reply.Null();
   } else if (!entry.is_string()) {
-    return ReplyWrongType(call);
+    return ClientError("ERR only strings can be dumped");
   } else {
     KDB_ASSIGN_OR_RETURN(const std::string_view value, call.keys.Value(entry));
     call.reply.Bulk(redis::EncodeDump(value));
@@ -71,16 +71,16 @@ absl::StatusOr<std::optional<int64_t>> RestoredExpiry(std::string_view text, boo
 }
 
 absl::Status Restore(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const RestoreOptions options, ParseRestoreOptions(call.args.subspan(4)));
+  KDB_ASSIGN_OR_RETURN(const RestoreOptions options, ParseRestoreOptions(call.args.subspan(4)));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   if (entry.found() && !options.replaces) {
     return ReplyError(call, "BUSYKEY Target key name already exists.");
   }
-  KDB_ASSIGN_OR_REPLY(const std::optional<int64_t> expire_ms,
-                      RestoredExpiry(call.args[2], options.absolute, call.keys.now_ms()));
-  KDB_ASSIGN_OR_REPLY(const std::string value,
-                      redis::DecodeDump(call.args[3], call.env.limits.max_value_bytes));
+  KDB_ASSIGN_OR_RETURN(const std::optional<int64_t> expire_ms,
+                       RestoredExpiry(call.args[2], options.absolute, call.keys.now_ms()));
+  KDB_ASSIGN_OR_RETURN(const std::string value,
+                       redis::DecodeDump(call.args[3], call.env.limits.max_value_bytes));
   call.keys.StoreString(entry, value, expire_ms);
   call.reply.Ok();
   return absl::OkStatus();

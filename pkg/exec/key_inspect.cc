@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/collection.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -18,6 +19,7 @@ absl::StatusOr<bool> FindObject(Call& call, Entry* entry) {
 // nullopt: the value is none. An integer has at most 20 characters, so more than them tell nothing
 // new.
 absl::StatusOr<std::optional<int64_t>> IntegerOf(const Call& call, Entry& entry) {
+  if (!entry.is_string()) return std::nullopt;
   KDB_ASSIGN_OR_RETURN(const std::string_view text, call.keys.Value(entry, 0, 21));
   return redis::ParseInteger(text);
 }
@@ -27,6 +29,11 @@ absl::Status Encoding(Call& call) {
   Entry entry;
   KDB_ASSIGN_OR_RETURN(const bool found, FindObject(call, &entry));
   if (!found) return absl::OkStatus();
+  if (!entry.is_string()) {
+    KDB_ASSIGN_OR_RETURN(const auto collection, call.keys.OpenAny(entry));
+    call.reply.Bulk(collection->RedisEncoding());
+    return absl::OkStatus();
+  }
   KDB_ASSIGN_OR_RETURN(const std::optional<int64_t> integer, IntegerOf(call, entry));
   if (integer) {
     call.reply.Bulk("int");
@@ -65,28 +72,29 @@ absl::Status Frequency(Call& call) {
                     "will take some time to adjust.");
 }
 
-// SAMPLES count, any number of times: it is for collections.
-absl::Status CheckUsageOptions(redis::ArgSpan options) {
-  for (size_t i = 0; i < options.size(); i += 2) {
-    if (!redis::EqualsIgnoreCase(options[i], "SAMPLES") || i + 1 == options.size()) {
-      return redis::SyntaxError();
-    }
-    KDB_ASSIGN_OR_RETURN(const int64_t samples, redis::IntegerArgument(options[i + 1]));
+absl::StatusOr<uint64_t> ParseSamples(redis::Arguments args) {
+  int64_t samples = 5;
+  while (!args.done()) {
+    if (!args.Option("SAMPLES", 1)) return redis::SyntaxError();
+    KDB_ASSIGN_OR_RETURN(samples, args.Integer());
     if (samples < 0) return redis::SyntaxError();
   }
-  return absl::OkStatus();
+  return static_cast<uint64_t>(samples);
 }
 
-// Of all records of the key.
+// Counts all records of the key. The pages of a collection are estimated from samples.
 absl::Status MemoryUsage(Call& call) {
-  absl::Status error = CheckUsageOptions(call.args.subspan(3));
-  if (!error.ok()) return ReplyError(call, error);
+  KDB_ASSIGN_OR_RETURN(const uint64_t samples, ParseSamples(call.ArgumentsFrom(3)));
   Entry entry;
   KDB_ASSIGN_OR_RETURN(const bool found, FindObject(call, &entry));
   if (!found) return absl::OkStatus();
   const size_t key = call.args[2].size();
   size_t bytes = call.keys.RecordBytes(entry) + kScanPrefixBytes + key;
   if (entry.head().expire_ms) bytes += kExpiryPrefixBytes + key;
+  if (!entry.is_string()) {
+    KDB_ASSIGN_OR_RETURN(const auto collection, call.keys.OpenAny(entry));
+    bytes += collection->EstimateBytes(samples) - entry.head().payload.size();
+  }
   call.reply.Integer(static_cast<int64_t>(bytes));
   return absl::OkStatus();
 }

@@ -1,70 +1,92 @@
-// COPY MOVE RENAME RENAMENX.
-#include <limits>
+// COPY MOVE RENAME RENAMENX SWAPDB.
+#include <set>
+#include <string>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/database.h"
+#include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
 namespace {
 
-constexpr std::string_view kSameKey = "ERR source and destination objects are the same";
-
-// There is one database, and it has the number 0.
-absl::Status CheckDatabase(std::string_view text) {
-  using Int = std::numeric_limits<int32_t>;
-  KDB_ASSIGN_OR_RETURN(const int64_t database, redis::IntegerArgument(text));
-  if (database < Int::min() || database > Int::max()) {
-    return absl::InvalidArgumentError(
-        "ERR value is out of range, value must between -2147483648 and 2147483647");
-  }
-  if (database != 0) return absl::InvalidArgumentError("ERR DB index is out of range");
-  return absl::OkStatus();
-}
+absl::Status SameKey() { return ClientError("ERR source and destination objects are the same"); }
 
 absl::Status Move(Call& call) {
-  if (absl::Status error = CheckDatabase(call.args[2]); !error.ok()) return ReplyError(call, error);
-  return ReplyError(call, kSameKey);
-}
-
-absl::StatusOr<bool> ParseCopyReplaces(redis::ArgSpan options) {
-  bool replaces = false;
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (redis::EqualsIgnoreCase(options[i], "REPLACE")) {
-      replaces = true;
-    } else if (redis::EqualsIgnoreCase(options[i], "DB") && i + 1 < options.size()) {
-      KDB_RETURN_IF_ERROR(CheckDatabase(options[++i]));
-    } else {
-      return redis::SyntaxError();
-    }
-  }
-  return replaces;
+  KDB_ASSIGN_OR_RETURN(const uint8_t database,
+                       redis::ParseDatabase(call.args[2], DatabasesOf(call.env)));
+  if (database == call.env.database) return SameKey();
+  Entry source, target;
+  KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
+  if (!source.found()) return call.ReplyInteger(0);
+  KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], database, &target));
+  if (target.found()) return call.ReplyInteger(0);
+  KDB_RETURN_IF_ERROR(call.keys.Move(source, target));
+  return call.ReplyInteger(1);
 }
 
 absl::Status Copy(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const bool replaces, ParseCopyReplaces(call.args.subspan(3)));
-  if (call.args[1] == call.args[2]) return ReplyError(call, kSameKey);
-  Entry source;
+  KDB_ASSIGN_OR_RETURN(const redis::CopyOptions options,
+                       redis::ParseCopy(call.args, call.env.database, DatabasesOf(call.env)));
+  if (call.args[1] == call.args[2] && options.database == call.env.database) return SameKey();
+  Entry source, target;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
-  bool copied = false;
-  if (source.found()) {
-    if (!source.is_string()) return ReplyWrongType(call);
-    Entry target;
-    KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], &target));
-    copied = replaces || !target.found();
-    if (copied) {
-      KDB_ASSIGN_OR_RETURN(const std::string_view value, call.keys.Value(source));
-      call.keys.StoreString(target, value, source.head().expire_ms);
-    }
+  if (!source.found()) return call.ReplyInteger(0);
+  KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], options.database, &target));
+  if (target.found() && !options.replaces) return call.ReplyInteger(0);
+  KDB_RETURN_IF_ERROR(call.keys.Copy(source, target));
+  return call.ReplyInteger(1);
+}
+
+// Adds the names of a database's keys, and counts the memory that moving them will take.
+absl::Status ListKeys(Call& call, uint8_t database, std::set<std::string>* keys) {
+  constexpr size_t kRecordsPerKey = 4;  // the head and the scan record go, and come
+  Work& work = call.keys.work();
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, database));
+  for (const PartitionCounts& counts : filled) {
+    work.Hold(counts.keys * kRecordsPerKey * storage::Overlay::kRecordBytes);
   }
-  call.reply.Integer(copied ? 1 : 0);
+  std::string begin, end;
+  for (const PartitionCounts& counts : filled) {
+    RecordPrefix(counts.partition, RecordKind::kHead, &begin);
+    RecordEnd(counts.partition, RecordKind::kHead, &end);
+    const auto it = call.env.reader.NewIterator(begin, end);
+    for (it->SeekToFirst(); it->Valid(); it->Next()) {
+      work.SpendOnPage(it->value().size());
+      work.Hold(kRecordsPerKey * it->key().size());
+      keys->emplace(it->key().substr(kKeyPrefixBytes));
+    }
+    KDB_RETURN_IF_ERROR(it->status());
+  }
   return absl::OkStatus();
+}
+
+absl::Status SwapDb(Call& call) {
+  auto is_int = [](std::string_view text) {
+    const std::optional<int64_t> value = redis::ParseInteger(text);
+    return value && *value >= INT32_MIN && *value <= INT32_MAX;
+  };
+  if (!is_int(call.args[1])) return ClientError("ERR invalid first DB index");
+  if (!is_int(call.args[2])) return ClientError("ERR invalid second DB index");
+  KDB_ASSIGN_OR_RETURN(const uint8_t first, redis::ParseDatabase(call.args[1]));
+  KDB_ASSIGN_OR_RETURN(const uint8_t second, redis::ParseDatabase(call.args[2]));
+  if (first == second) return call.ReplyOk();
+  std::set<std::string> keys;
+  KDB_RETURN_IF_ERROR(ListKeys(call, first, &keys));
+  KDB_RETURN_IF_ERROR(ListKeys(call, second, &keys));
+  Entry a, b;
+  for (const std::string& key : keys) {
+    KDB_RETURN_IF_ERROR(call.keys.FindForWrite(key, first, &a));
+    KDB_RETURN_IF_ERROR(call.keys.FindForWrite(key, second, &b));
+    KDB_RETURN_IF_ERROR(call.keys.Swap(a, b));
+  }
+  return call.ReplyOk();
 }
 
 absl::Status RenameGeneric(Call& call, bool replaces) {
   Entry source;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
   if (!source.found()) return ReplyError(call, "ERR no such key");
-  if (!source.is_string()) return ReplyWrongType(call);
   bool renamed = false;
   if (call.args[1] != call.args[2]) {
     Entry target;
@@ -83,7 +105,7 @@ absl::Status Rename(Call& call) { return RenameGeneric(call, true); }
 absl::Status RenameNx(Call& call) { return RenameGeneric(call, false); }
 
 constexpr ExecutorRow kRows[] = {
-    {"copy", Copy}, {"move", Move}, {"rename", Rename}, {"renamenx", RenameNx}};
+    {"copy", Copy}, {"move", Move}, {"rename", Rename}, {"renamenx", RenameNx}, {"swapdb", SwapDb}};
 
 }  // namespace
 

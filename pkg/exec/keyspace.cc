@@ -1,16 +1,22 @@
 #include "pkg/exec/keyspace.h"
 
 #include "pkg/base/status.h"
+#include "pkg/exec/database.h"
+#include "pkg/exec/garbage.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/string_chunks.h"
-#include "pkg/exec/watch.h"
 
 namespace kdb::exec {
 
-absl::Status Keyspace::Load(std::string_view key, Entry* entry) const {
+absl::Status WrongType() {
+  return absl::InvalidArgumentError(
+      "WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+
+absl::Status Keyspace::Load(std::string_view key, uint8_t database, Entry* entry) const {
   entry->user_key_ = key;
-  entry->slot_ = shard::SlotOf(key);
-  HeadKey(entry->slot_, key, &entry->head_key_);
+  entry->partition_ = PartitionOf(key, database);
+  HeadKey(entry->partition_, key, &entry->head_key_);
   KDB_ASSIGN_OR_RETURN(entry->found_, env_.reader.Get(entry->head_key_, &entry->record_));
   if (entry->found_ && !DecodeHead(entry->record_, &entry->head_)) {
     return BadHead(entry->record_);
@@ -19,13 +25,13 @@ absl::Status Keyspace::Load(std::string_view key, Entry* entry) const {
 }
 
 absl::Status Keyspace::Find(std::string_view key, Entry* entry) const {
-  KDB_RETURN_IF_ERROR(Load(key, entry));
+  KDB_RETURN_IF_ERROR(Load(key, env_.database, entry));
   if (entry->found_ && Expired(entry->head_)) entry->found_ = false;
   return absl::OkStatus();
 }
 
-absl::Status Keyspace::FindForWrite(std::string_view key, Entry* entry) {
-  KDB_RETURN_IF_ERROR(Load(key, entry));
+absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entry* entry) {
+  KDB_RETURN_IF_ERROR(Load(key, database, entry));
   if (entry->found_ && Expired(entry->head_)) {
     Rev();
     Erase(*entry, entry->head_.rev);
@@ -38,8 +44,8 @@ absl::Status Keyspace::FindForWrite(std::string_view key, Entry* entry) {
 absl::Status Keyspace::FindToReplace(std::string_view key, Entry* entry) {
   if (env_.metered) return FindForWrite(key, entry);
   entry->user_key_ = key;
-  entry->slot_ = shard::SlotOf(key);
-  HeadKey(entry->slot_, key, &entry->head_key_);
+  entry->partition_ = PartitionOf(key, env_.database);
+  HeadKey(entry->partition_, key, &entry->head_key_);
   KDB_ASSIGN_OR_RETURN(const std::optional<char> tag, env_.reader.FirstByte(entry->head_key_));
   if (tag && !IsPlainString(*tag)) return FindForWrite(key, entry);
   entry->found_ = tag.has_value();
@@ -49,7 +55,7 @@ absl::Status Keyspace::FindToReplace(std::string_view key, Entry* entry) {
 
 absl::StatusOr<std::string_view> Keyspace::Value(Entry& entry, size_t begin, size_t count) const {
   if (!entry.found_) return std::string_view();
-  return ReadString(env_, entry.slot_, entry.head_, begin, count, &entry.value_);
+  return ReadString(env_, entry.partition_, entry.head_, begin, count, &entry.value_);
 }
 
 absl::StatusOr<bool> Keyspace::Equals(Entry& entry, std::string_view value) const {
@@ -61,7 +67,7 @@ absl::StatusOr<bool> Keyspace::Equals(Entry& entry, std::string_view value) cons
 size_t Keyspace::RecordBytes(const Entry& entry) const {
   const size_t head = entry.head_key_.size() + entry.record_.size();
   if (!entry.head_.apart()) return head;
-  return head + StringChunks(env_, entry.slot_, entry.head_).record_bytes();
+  return head + StringChunks(env_, entry.partition_, entry.head_).record_bytes();
 }
 
 absl::StatusOr<bool> Keyspace::IsLive(std::string_view head_bytes) const {
@@ -78,44 +84,46 @@ uint64_t Keyspace::Rev() {
 void Keyspace::Place(const Entry& entry, std::string_view value, Head* head) {
   const Head before = entry.found_ ? entry.head_ : Head();
   if (!GoesApart(env_, value.size())) {
-    if (before.apart()) StringChunks(env_, entry.slot_, before).Delete();
+    if (before.apart()) StringChunks(env_, entry.partition_, before).Delete();
     head->payload = value;
     return;
   }
   // Not the head's rev: a command may write several keys of a slot.
   head->generation = before.apart() ? before.generation : ++*env_.rev;
   head->bytes_apart = before.bytes_apart;
-  StringChunks(env_, entry.slot_, *head).Replace(value);
+  StringChunks(env_, entry.partition_, *head).Replace(value);
   head->bytes_apart = value.size();
 }
 
 void Keyspace::MoveExpiry(const Entry& entry, std::optional<int64_t> to) {
   const std::optional<int64_t> from = entry.found_ ? entry.head_.expire_ms : std::nullopt;
   if (from == to) return;
-  if (from.has_value() != to.has_value()) env_.counts.AddExpires(entry.slot_, to ? 1 : -1);
+  if (from.has_value() != to.has_value())
+    status_.Update(AddCounts(env_, entry.partition_, 0, to ? 1 : -1));
   if (from) {
-    ExpiryKey(entry.slot_, *from, entry.user_key_, &key_buffer_);
+    ExpiryKey(entry.partition_, *from, entry.user_key_, &key_buffer_);
     env_.writer->Delete(key_buffer_);
   }
   if (to) {
-    ExpiryKey(entry.slot_, *to, entry.user_key_, &key_buffer_);
+    ExpiryKey(entry.partition_, *to, entry.user_key_, &key_buffer_);
     env_.writer->Insert(key_buffer_, {});
-    env_.expiries->Lower(entry.slot_, *to);
+    env_.expiries->Lower(entry.partition_, *to);
   }
 }
 
 void Keyspace::WriteScanIndex(const Entry& entry, bool present) {
-  ScanKey(entry.slot_, Hash48(env_.hash_seed, entry.user_key_), entry.user_key_, &key_buffer_);
+  ScanKey(entry.partition_, Hash48(env_.hash_seed, entry.user_key_), entry.user_key_, &key_buffer_);
   if (present) {
     env_.writer->Insert(key_buffer_, {});
   } else {
     env_.writer->Delete(key_buffer_);
   }
-  env_.counts.AddKeys(entry.slot_, present ? 1 : -1);
+  status_.Update(AddCounts(env_, entry.partition_, present ? 1 : -1, 0));
 }
 
 void Keyspace::Tell(redis::EventClass event_class, std::string_view event, const Entry& entry) {
-  if (env_.outbox != nullptr) env_.outbox->Notify(event_class, event, entry.user_key_);
+  if (env_.outbox != nullptr)
+    env_.outbox->Notify(event_class, event, entry.user_key_, entry.partition_.database);
 }
 
 void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) {
@@ -146,7 +154,12 @@ void Keyspace::Put(Entry& entry, std::string_view value, std::optional<int64_t> 
   Head head;
   head.rev = Rev();
   head.expire_ms = expire_ms;
+  if (entry.found_ && !entry.is_string()) DropValue(entry);
   Place(entry, value, &head);
+  WriteHead(entry, head);
+}
+
+void Keyspace::WriteHead(const Entry& entry, const Head& head) {
   EncodeHead(head, &value_buffer_);
   if (entry.found_) {
     env_.writer->Put(entry.head_key_, value_buffer_);
@@ -154,7 +167,7 @@ void Keyspace::Put(Entry& entry, std::string_view value, std::optional<int64_t> 
     env_.writer->Insert(entry.head_key_, value_buffer_);
     WriteScanIndex(entry, true);
   }
-  MoveExpiry(entry, expire_ms);
+  MoveExpiry(entry, head.expire_ms);
 }
 
 absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch) {
@@ -162,7 +175,7 @@ absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch
       entry.found_ ? entry.head_.expire_ms : std::optional<int64_t>();
   if (entry.found_ && entry.head_.apart()) {
     TellStored(entry, expire_ms);
-    StringChunks chunks(env_, entry.slot_, entry.head_);
+    StringChunks chunks(env_, entry.partition_, entry.head_);
     KDB_RETURN_IF_ERROR(chunks.Patch(offset, patch));
     Head head = entry.head_;
     head.rev = Rev();
@@ -185,10 +198,8 @@ void Keyspace::SetExpiry(Entry& entry, std::optional<int64_t> expire_ms) {
   Head head = entry.head_;
   head.rev = Rev();
   head.expire_ms = expire_ms;
-  if (!head.apart()) Place(entry, entry.head_.payload, &head);
-  EncodeHead(head, &value_buffer_);
-  env_.writer->Put(entry.head_key_, value_buffer_);
-  MoveExpiry(entry, expire_ms);
+  if (entry.is_string() && !head.apart()) Place(entry, entry.head_.payload, &head);
+  WriteHead(entry, head);
   Tell(redis::kGenericEvents, expire_ms ? "expire" : "persist", entry);
 }
 
@@ -197,22 +208,21 @@ void Keyspace::Erase(const Entry& entry) {
   Erase(entry, Rev());
 }
 
-absl::Status Keyspace::Rename(Entry& from, Entry& to) {
-  KDB_ASSIGN_OR_RETURN(const std::string_view value, Value(from));
-  Tell(redis::kNewKeyEvents, "new", to);
-  Tell(redis::kGenericEvents, "rename_from", from);
-  Tell(redis::kGenericEvents, "rename_to", to);
-  Put(to, value, from.head().expire_ms);
-  Erase(from, Rev());
-  return absl::OkStatus();
+// A collection's entry has no payload if its pages are gone, or belong to another key now.
+void Keyspace::DropValue(const Entry& entry) {
+  if (entry.head_.apart()) {
+    StringChunks(env_, entry.partition_, entry.head_).Delete();
+  } else if (!entry.is_string() && !entry.head_.payload.empty()) {
+    status_.Update(DiscardTree(env_, entry.partition_, entry.head_.payload));
+  }
 }
 
 void Keyspace::Erase(const Entry& entry, uint64_t deleted) {
-  if (entry.head_.apart()) StringChunks(env_, entry.slot_, entry.head_).Delete();
+  DropValue(entry);
   env_.writer->Delete(entry.head_key_);
   MoveExpiry(entry, std::nullopt);
   WriteScanIndex(entry, false);
-  NoteDeletion(env_, entry.slot_, deleted);
+  status_.Update(NoteKeyDeletion(env_, entry.partition_, entry.user_key_, deleted));
 }
 
 }  // namespace kdb::exec

@@ -4,15 +4,23 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/exec/executor.h"
+#include "pkg/exec/work.h"
 
 namespace kdb::exec {
+
+class Collection;  // collection.h
+
+// The error of a command on a key of another type.
+absl::Status WrongType();
 
 // A key that was looked up; reusable for another one.
 class Entry {
@@ -22,17 +30,18 @@ class Entry {
   bool is_string() const { return head_.type == Type::kString; }
   // Of a string; 0 of a key that was not found.
   size_t length() const { return found_ ? head_.length() : 0; }
+  Partition partition() const { return partition_; }
 
  private:
   friend class Keyspace;
 
   bool found_ = false;
-  shard::Slot slot_ = 0;
+  Partition partition_{0};
   std::string_view user_key_;
   std::string head_key_;
   std::string record_;  // the head's bytes
   Head head_;
-  std::string value_;  // what was read of one that lies apart
+  std::string value_;  // the chunks that were read, or the payload of a copy
 };
 
 // Whether the key's time has come; notes it in `env` when it has.
@@ -44,19 +53,26 @@ inline bool Expired(const Environment& env, const Head& head) {
   return true;
 }
 
-// For one command. Errors are the engine's, or DATA_LOSS for a record that cannot be read.
+// For one command. Errors are the engine's, DATA_LOSS for a record that cannot be read, or
+// WrongType. Strings are in keyspace.cc, collections and copies in keyspace_values.cc.
 class Keyspace {
  public:
   // `command` names the key events. Without one, only expired keys may be deleted.
   explicit Keyspace(Environment& env, const redis::Command* command = nullptr)
-      : env_(env), command_(command) {}
+      : env_(env), command_(command), work_(env) {}
 
   int64_t now_ms() const { return env_.now_ms; }
+  Work& work() { return work_; }
+  // The first error of the engine in a function that returns none. Nothing may be kept after one.
+  const absl::Status& status() const { return status_; }
 
   // Not found when the key's time has come. `key` must live as long as the entry is used.
   absl::Status Find(std::string_view key, Entry* entry) const;
   // The same for a command that writes: it deletes a key whose time has come.
-  absl::Status FindForWrite(std::string_view key, Entry* entry);
+  absl::Status FindForWrite(std::string_view key, Entry* entry) {
+    return FindForWrite(key, env_.database, entry);
+  }
+  absl::Status FindForWrite(std::string_view key, uint8_t database, Entry* entry);
   // The same for a command that does not use the value: the entry may know that there is a string
   // without an expiry, and neither its value nor its rev.
   absl::Status FindToReplace(std::string_view key, Entry* entry);
@@ -85,12 +101,48 @@ class Keyspace {
   // Of an entry that was found.
   void SetExpiry(Entry& entry, std::optional<int64_t> expire_ms);
   void Erase(const Entry& entry);
-  // Gives the value and the expiry of `from`, a string that was found, to the key of `to`, which is
-  // as StoreString needs it. `from` is gone.
+
+  // These give the value and the expiry of `from`, which was found, to the key of `to`, which is as
+  // StoreString needs it. A collection's pages are copied unless they stay in their partition.
+  absl::Status Copy(Entry& from, Entry& to);
   absl::Status Rename(Entry& from, Entry& to);
+  absl::Status Move(Entry& from, Entry& to);  // to another database
+  // Exchanges two keys, of which either may be missing. Subscribers get no event.
+  absl::Status Swap(Entry& a, Entry& b);
+
+  // Opens a key as a class of collection.h. A missing key is an empty collection.
+  template <typename T>
+  absl::StatusOr<std::unique_ptr<T>> Open(std::string_view key) {
+    auto collection = std::make_unique<T>(work_);
+    KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/false, *collection));
+    return collection;
+  }
+  // Returns an empty collection. When it is saved, it replaces the key, whatever type that has.
+  template <typename T>
+  absl::StatusOr<std::unique_ptr<T>> Create(std::string_view key) {
+    auto collection = std::make_unique<T>(work_);
+    KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/true, *collection));
+    return collection;
+  }
+  // Opens the key of an entry that was found and is no string.
+  absl::StatusOr<std::unique_ptr<Collection>> OpenAny(const Entry& entry);
+  // Writes the collection's changes, or deletes its key if it is empty, and publishes `event`. This
+  // is the last use of the collection. It never throws, so a command can save several or none.
+  void Save(Collection& collection, std::string_view event);
+  // Publishes an event that comes before the one of Save.
+  void Notify(const Collection& collection, std::string_view event);
 
  private:
-  absl::Status Load(std::string_view key, Entry* entry) const;
+  absl::Status Load(std::string_view key, uint8_t database, Entry* entry) const;
+  absl::Status Attach(std::string_view key, bool replaces, Collection& collection);
+  // The payload that `from` would have in partition `to`.
+  absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
+  absl::Status Transfer(Entry& from, Entry& to);
+  // Replaces the entry's value, whatever its type.
+  void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms);
+  // Deletes the records that hold the entry's value apart from its head.
+  void DropValue(const Entry& entry);
+  void WriteHead(const Entry& entry, const Head& head);
   bool Expired(const Head& head) const { return exec::Expired(env_, head); }
   // Makes `value` that of `head`, which replaces the entry's: in it, or apart.
   void Place(const Entry& entry, std::string_view value, Head* head);
@@ -106,6 +158,8 @@ class Keyspace {
 
   Environment& env_;
   const redis::Command* const command_;
+  Work work_;
+  absl::Status status_;
   uint64_t rev_ = 0;
   std::string key_buffer_;
   std::string value_buffer_;

@@ -51,7 +51,8 @@ class SlotSource {
     RecordPrefix(slot_, RecordKind::kHead, &prefix);
     HeadKey(slot_, scan_.start, &lower);
     size_t bytes = 0;
-    while (items_.size() < chunk_ && bytes < kReadAheadBytes) {
+    // It reads on until it has an item: without one, the slot would count as finished.
+    while (items_.empty() || (items_.size() < chunk_ && bytes < kReadAheadBytes)) {
       const bool within = it.Valid() && it.key().starts_with(prefix) && it.key() >= lower &&
                           (scan_.end.empty() || it.key().substr(kKeyPrefixBytes) < scan_.end);
       if (!within) {

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "pkg/redis/databases.h"
+
 namespace kdb::exec {
 
 void Outbox::Publish(Message message) {
@@ -15,15 +17,22 @@ void Outbox::Publish(Message message) {
   messages_.push_back(std::move(message));
 }
 
-void Outbox::Notify(redis::EventClass event_class, std::string_view event, std::string_view key) {
+void Outbox::Notify(redis::EventClass event_class, std::string_view event, std::string_view key,
+                    uint8_t database) {
   if (!open_ || (classes_ & event_class) == 0) return;
-  std::string keyspace = fmt::format("__keyspace@0__:{}", key);
+  std::string keyspace = fmt::format("__keyspace@{}__:{}", database, key);
   if ((classes_ & redis::kKeyspaceChannels) != 0 && keyspace.size() <= kMaxChannelBytes) {
     Publish({.channel = std::move(keyspace), .payload = std::string(event)});
   }
   if ((classes_ & redis::kKeyeventChannels) != 0) {
-    Publish({.channel = fmt::format("__keyevent@0__:{}", event), .payload = std::string(key)});
+    Publish({.channel = fmt::format("__keyevent@{}__:{}", database, event),
+             .payload = std::string(key)});
   }
+}
+
+void Outbox::Signal(uint8_t database, std::string_view key, bool list) {
+  if (open_)
+    Publish({.signal = true, .channel = redis::SignalName(database, key, list), .payload = {}});
 }
 
 void Outbox::Rewind(size_t size) {

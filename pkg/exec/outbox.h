@@ -23,6 +23,7 @@ class Outbox {
 
   struct Message {
     bool shard_channel = false;  // of SPUBLISH
+    bool signal = false;         // `channel` is a redis::SignalName
     std::string channel;
     std::string payload;
   };
@@ -44,7 +45,10 @@ class Outbox {
   }
   void Publish(Message message);
   // `event` as Redis names it.
-  void Notify(redis::EventClass event_class, std::string_view event, std::string_view key);
+  void Notify(redis::EventClass event_class, std::string_view event, std::string_view key,
+              uint8_t database);
+  // Wakes the clients that are blocked on the key, which has become a list or a sorted set.
+  void Signal(uint8_t database, std::string_view key, bool list);
 
   // For what is taken back: forgets all but the first `size` messages.
   size_t size() const { return messages_.size(); }

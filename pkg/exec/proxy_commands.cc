@@ -6,6 +6,7 @@
 #include "pkg/base/clock.h"
 #include "pkg/base/mutant.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/database.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/subscriber_counts.h"
 
@@ -37,10 +38,12 @@ void AnswerInfo(std::span<const std::string_view> wanted, resp::ReplyWriter& rep
   reply.Verbatim("txt", text);
 }
 
-void AnswerSelect(std::string_view database, resp::ReplyWriter& reply) {
+void Select(Environment& env, std::string_view database, resp::ReplyWriter& reply) {
   const std::optional<int64_t> index = redis::ParseInteger(database);
   if (!index) return reply.Error("ERR value is not an integer or out of range");
-  *index == 0 ? reply.Ok() : reply.Error("ERR DB index is out of range");
+  if (*index < 0 || *index >= DatabasesOf(env)) return reply.Error("ERR DB index is out of range");
+  env.database = static_cast<uint8_t>(*index);
+  reply.Ok();
 }
 
 void AnswerTime(const Environment& env, resp::ReplyWriter& reply) {
@@ -62,7 +65,7 @@ bool AnswersProxyCommand(const Environment& env, const redis::Command& command) 
          (counts_subscribers && (env.subscribers.has_value() || env.may_defer));
 }
 
-uint64_t AnswerProxyCommand(const Environment& env, const redis::Command& command,
+uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,
                             std::span<const std::string_view> args, resp::ReplyWriter& reply) {
   if ((command.flags & redis::kPubSub) != 0) {
     const std::string counts = (*env.subscribers)();
@@ -74,7 +77,7 @@ uint64_t AnswerProxyCommand(const Environment& env, const redis::Command& comman
   } else if (command.name == "info") {
     AnswerInfo(args.subspan(1), reply);
   } else if (command.name == "select") {
-    AnswerSelect(args[1], reply);
+    Select(env, args[1], reply);
   } else if (args.size() > 1) {
     reply.Bulk(args[1]);
   } else {

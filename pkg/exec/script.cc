@@ -62,7 +62,9 @@ absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::stri
                                       .steps_used = env.usage.steps};
   ScriptHost host(env, script.read_only || read_only);
   const ScriptRunner::Lease interpreter(*env.scripts, env.limits.max_op_bytes);
+  const uint8_t database = env.database;  // SELECT lasts until the script ends
   KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
+  env.database = database;
   env.limits.max_reply_bytes = outer_limit;
   if (HasBudgets(env)) env.usage.steps = interpreter->steps();
   env.undo = interpreter->stopped();
@@ -72,11 +74,11 @@ absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::stri
 
 absl::Status Eval(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
-  KDB_ASSIGN_OR_REPLY(const size_t key_count, KeyCount(call.args));
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, KeyCount(call.args));
   const std::string_view text = call.args[1];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
-                      call.env.scripts->Compile(hex, text, call.env.level));
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
   if (call.env.writer != nullptr) {
     KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
   }
@@ -87,7 +89,7 @@ absl::Status EvalSha(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string digest = ParseDigest(call.args[1]);
   if (call.args[1].size() != kHexDigits) return ReplyError(call, kNoScript);
-  KDB_ASSIGN_OR_REPLY(const size_t key_count, KeyCount(call.args));
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, KeyCount(call.args));
   std::string text;
   KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
   if (!found) {
@@ -95,8 +97,8 @@ absl::Status EvalSha(Call& call) {
     return ReplyError(call, kNoScript);
   }
   const std::string hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
-                      call.env.scripts->Compile(hex, text, call.env.level));
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
   return Run(call, script, hex, key_count);
 }
 
@@ -104,8 +106,8 @@ absl::Status Load(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string_view text = call.args[2];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
-  KDB_ASSIGN_OR_REPLY(const ScriptRunner::Script script,
-                      call.env.scripts->Compile(hex, text, call.env.level));
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
   KDB_ASSIGN_OR_RETURN(const bool stored, ScriptStore(call.env).AddLoaded(digest, text));
   if (!stored && !HasBudgets(call.env)) {
     return ReplyError(call, "ERR too many scripts are loaded: SCRIPT FLUSH makes room");

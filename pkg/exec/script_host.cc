@@ -6,6 +6,7 @@
 
 #include "pkg/exec/absolute_times.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/proxy_commands.h"
 #include "pkg/exec/script_runner.h"
@@ -56,7 +57,8 @@ ScriptHost::ScriptHost(Environment& env, bool read_only)
 
 ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
-  if (command.route == redis::Route::kAllGroups || command.route == redis::Route::kScan) {
+  const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
+  if (whole[0]) {
     undeclared_ |= env_.declared != nullptr && !env_.declared->all();
     if (env_.frozen.any()) return Reach::kFrozen;
     return HasBudgets(env_) && !env_.owned.all() ? Reach::kSpread : Reach::kHere;
@@ -65,13 +67,15 @@ ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
     env_.scripts->NoteSubscribersAsked(env_.now_ms);
     return env_.subscribers.has_value() ? Reach::kHere : Reach::kNextEntry;
   }
-  redis::KeyPositions(command, args, &positions_);
   Reach reach = Reach::kHere;
-  for (int position : positions_) {
-    const shard::Slot slot = shard::SlotOf(args[static_cast<size_t>(position)]);
+  auto need = [&](shard::Slot slot) {
     undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
-    if (env_.owned[slot]) continue;
+    if (env_.owned[slot]) return;
     reach = std::max(reach, env_.frozen[slot] ? Reach::kFrozen : Reach::kElsewhere);
+  };
+  ForEachSlot(env_, command, args, &positions_, need);
+  for (uint8_t database = 1; whole.any() && database < redis::kDatabases; ++database) {
+    if (whole[database]) need(shard::SlotOfDatabase(database));
   }
   return reach;
 }
@@ -154,8 +158,15 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   env_.is_late.emplace(stop);
   absl::Status status;
   env_.metered = true;
+  const int64_t outer_work = std::exchange(env_.max_work, env_.scripts->max_steps() - meter.used());
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
+  env_.max_work = outer_work;
   env_.metered = false;
+  // Out of steps, the meter stops the script with its own error.
+  if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
+    meter.Exhaust(fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
+                              command.name, env_.limits.max_op_bytes >> 20));
+  }
   env_.is_late.reset();
   if (outer) env_.is_late.emplace(*outer);
   env_.gave_up = nobody_waits;

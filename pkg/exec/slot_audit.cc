@@ -2,18 +2,38 @@
 
 #include <fmt/format.h>
 
+#include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/garbage.h"
 
 namespace kdb::exec {
 
+namespace {
+
+uint64_t HashOf(uint8_t database, uint64_t generation, const Subtree& subtree) {
+  std::string text{static_cast<char>(database), static_cast<char>(subtree.height)};
+  AppendLittle(text, subtree.count);
+  return SipHash24({generation, subtree.page}, text);
+}
+
+}  // namespace
+
 void SlotAudit::Add(std::string_view key, std::string_view value) {
-  // The upper four bits of the kind are left for the number of a database.
-  constexpr uint8_t kKindBits = 15;
   if (key.size() < kKeyPrefixBytes) return;
-  switch (static_cast<RecordKind>(static_cast<uint8_t>(key[kKeyPrefixBytes - 1]) & kKindBits)) {
+  switch (KindOfRecord(key)) {
     case RecordKind::kHead:
-      return AddHead(value);
+      return AddHead(DatabaseOfRecord(key), value);
+    case RecordKind::kPage:
+      return AddPage(key, value);
+    case RecordKind::kGarbage:
+      return AddGarbage(key, value);
+    case RecordKind::kDatabase:
+      if (DatabaseRecord record; DecodeDatabase(value, &record)) other_keys_ += record.keys;
+      return;
+    case RecordKind::kDeletion:
+      return;
     case RecordKind::kElement:
       chunk_bytes_ += value.size();
       return;
@@ -26,11 +46,42 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
   }
 }
 
-void SlotAudit::AddHead(std::string_view value) {
+uint64_t SlotAudit::AddChildren(uint8_t database, uint64_t generation, std::string_view page) {
+  PageReader reader(page);
+  uint64_t count = 0;
+  for (PageEntry entry; reader.Next(&entry); count += entry.count) {
+    if (reader.height() == 0) continue;
+    const auto below = static_cast<uint8_t>(reader.height() - 1);
+    page_owners_ += HashOf(database, generation, {below, entry.child, entry.count});
+  }
+  return count;
+}
+
+void SlotAudit::AddPage(std::string_view key, std::string_view value) {
+  ByteReader in(key.substr(kKeyPrefixBytes));
+  const auto generation = in.Big<uint64_t>(), number = in.Big<uint64_t>();
+  const uint64_t count = AddChildren(DatabaseOfRecord(key), generation, value);
+  pages_ += HashOf(DatabaseOfRecord(key), generation, {PageReader(value).height(), number, count});
+}
+
+// Record 0 is the depth of the stack, which reads as garbage without subtrees.
+void SlotAudit::AddGarbage(std::string_view key, std::string_view value) {
+  Garbage garbage;
+  if (!DecodeGarbage(value, &garbage)) return;
+  for (const Subtree& subtree : garbage.subtrees) {
+    page_owners_ += HashOf(DatabaseOfRecord(key), garbage.generation, subtree);
+  }
+}
+
+void SlotAudit::AddHead(uint8_t database, std::string_view value) {
   ++heads_;
+  if (database != 0) ++other_heads_;
   Head head;
   if (DecodeHead(value, &head)) {
     bytes_apart_ += head.bytes_apart;
+    if (TreeRoot root; head.type != Type::kString && DecodeRoot(head.payload, &root)) {
+      AddChildren(database, root.generation, root.page);
+    }
   } else if (IsDamage(BadHead(value))) {
     ++damaged_heads_;
   } else {
@@ -39,6 +90,13 @@ void SlotAudit::AddHead(std::string_view value) {
 }
 
 absl::Status SlotAudit::Check(shard::Slot slot, uint64_t keys, uint64_t expires) const {
+  if (!unknown_types_ && damaged_heads_ == 0 && pages_ != page_owners_) {
+    return DamageError(fmt::format("slot {} lacks a page, or has one without an owner", slot));
+  }
+  if (other_heads_ != other_keys_) {
+    return DamageError(fmt::format("slot {} counts {} keys in its second database, but has {}",
+                                   slot, other_keys_, other_heads_));
+  }
   if (heads_ == keys && scan_records_ == keys && expiry_records_ == expires &&
       damaged_heads_ == 0 && (unknown_types_ || chunk_bytes_ == bytes_apart_)) {
     return absl::OkStatus();

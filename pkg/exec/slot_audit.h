@@ -21,13 +21,23 @@ class SlotAudit {
   uint64_t heads() const { return heads_; }
 
  private:
-  void AddHead(std::string_view value);
+  void AddHead(uint8_t database, std::string_view value);
+  void AddPage(std::string_view key, std::string_view value);
+  void AddGarbage(std::string_view key, std::string_view value);
+  // Notes the page's children, and returns the number of elements below it.
+  uint64_t AddChildren(uint8_t database, uint64_t generation, std::string_view page);
 
   uint64_t heads_ = 0;
   uint64_t scan_records_ = 0;
   uint64_t expiry_records_ = 0;
   uint64_t chunk_bytes_ = 0;
   uint64_t bytes_apart_ = 0;  // as the heads have it
+  // Sums of hashes over all pages, and over all entries that name one. They are equal if each page
+  // has exactly one owner, which knows its height and its count.
+  uint64_t pages_ = 0;
+  uint64_t page_owners_ = 0;
+  uint64_t other_heads_ = 0;  // in the slot's second database
+  uint64_t other_keys_ = 0;   // the same, as its record has it
   uint64_t damaged_heads_ = 0;
   bool unknown_types_ = false;
 };

@@ -20,7 +20,7 @@ size_t StringChunks::record_bytes() const {
 }
 
 void StringChunks::SetKey(size_t at) {
-  ChunkKey(slot_, generation_, static_cast<uint32_t>(at / chunk_bytes_), &key_);
+  ChunkKey(partition_, generation_, static_cast<uint32_t>(at / chunk_bytes_), &key_);
 }
 
 absl::Status StringChunks::Load(size_t at) {
@@ -78,14 +78,14 @@ void StringChunks::Replace(std::string_view value) {
   length_ = value.size();
 }
 
-absl::StatusOr<std::string_view> ReadString(const Environment& env, shard::Slot slot,
+absl::StatusOr<std::string_view> ReadString(const Environment& env, Partition partition,
                                             const Head& head, size_t begin, size_t count,
                                             std::string* buffer) {
   const size_t length = head.length();
   begin = std::min(begin, length);
   count = std::min(count, length - begin);
   if (!head.apart()) return head.payload.substr(begin, count);
-  KDB_RETURN_IF_ERROR(StringChunks(env, slot, head).Read(begin, begin + count, buffer));
+  KDB_RETURN_IF_ERROR(StringChunks(env, partition, head).Read(begin, begin + count, buffer));
   return std::string_view(*buffer);
 }
 

@@ -28,9 +28,9 @@ inline bool GoesApart(const Environment& env, size_t bytes) {
 class StringChunks {
  public:
   // `head` lies apart; `env` outlives this, and has a writer for what writes.
-  StringChunks(const Environment& env, shard::Slot slot, const Head& head)
+  StringChunks(const Environment& env, Partition partition, const Head& head)
       : env_(env),
-        slot_(slot),
+        partition_(partition),
         generation_(head.generation),
         chunk_bytes_(env.limits.chunk_bytes),
         length_(head.bytes_apart) {}
@@ -54,7 +54,7 @@ class StringChunks {
   void SetKey(size_t at);
 
   const Environment& env_;
-  const shard::Slot slot_;
+  const Partition partition_;
   const uint64_t generation_;
   const size_t chunk_bytes_;
   size_t length_;
@@ -63,7 +63,7 @@ class StringChunks {
 };
 
 // Up to `count` bytes of a string from `begin` on: those in `head`, or read into *buffer.
-absl::StatusOr<std::string_view> ReadString(const Environment& env, shard::Slot slot,
+absl::StatusOr<std::string_view> ReadString(const Environment& env, Partition partition,
                                             const Head& head, size_t begin, size_t count,
                                             std::string* buffer);
 

@@ -17,13 +17,13 @@ absl::Status DelEx(Call& call) {
   bool deletes = entry.found();
   if (entry.found() && call.args.size() > 2) {
     if (call.args.size() != 4) {
-      return ReplyError(call, redis::WrongArgumentCount(call.command.name));
+      return redis::WrongArgumentCount(call.command.name);
     }
     const bool if_equal = redis::EqualsIgnoreCase(call.args[2], "IFEQ");
     if (!if_equal && !redis::EqualsIgnoreCase(call.args[2], "IFNE")) {
       return ReplyError(call, "ERR Invalid condition. Use IFEQ or IFNE");
     }
-    if (!entry.is_string()) return ReplyWrongType(call);
+    if (!entry.is_string()) return WrongType();
     KDB_ASSIGN_OR_RETURN(const bool equal, call.keys.Equals(entry, call.args[3]));
     deletes = equal == if_equal;
   }
@@ -156,7 +156,7 @@ std::string Subsequence(std::string_view a, const Lcs& lcs) {
 }
 
 absl::Status LongestCommonSubsequence(Call& call) {
-  KDB_ASSIGN_OR_REPLY(const LcsOptions options, ParseLcsOptions(call.args.subspan(3)));
+  KDB_ASSIGN_OR_RETURN(const LcsOptions options, ParseLcsOptions(call.args.subspan(3)));
   Entry first, second;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &first));
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[2], &second));

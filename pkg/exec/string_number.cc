@@ -21,9 +21,9 @@ absl::Status AddInteger(Call& call, int64_t delta) {
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   int64_t value = 0;
   if (entry.found()) {
-    if (!entry.is_string()) return ReplyWrongType(call);
+    if (!entry.is_string()) return WrongType();
     KDB_ASSIGN_OR_RETURN(const std::string_view text, NumberOf(call, entry));
-    KDB_ASSIGN_OR_REPLY(value, redis::IntegerArgument(text));
+    KDB_ASSIGN_OR_RETURN(value, redis::IntegerArgument(text));
   }
   if (__builtin_add_overflow(value, delta, &value)) {
     return ReplyError(call, "ERR increment or decrement would overflow");
@@ -40,12 +40,12 @@ absl::Status Incr(Call& call) { return AddInteger(call, 1); }
 absl::Status Decr(Call& call) { return AddInteger(call, -1); }
 
 absl::Status IncrBy(Call& call) {
-  KDB_ASSIGN_OR_REPLY(int64_t delta, redis::IntegerArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(int64_t delta, redis::IntegerArgument(call.args[2]));
   return AddInteger(call, delta);
 }
 
 absl::Status DecrBy(Call& call) {
-  KDB_ASSIGN_OR_REPLY(int64_t delta, redis::IntegerArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(int64_t delta, redis::IntegerArgument(call.args[2]));
   if (delta == std::numeric_limits<int64_t>::min()) {
     return ReplyError(call, "ERR decrement would overflow");
   }
@@ -57,11 +57,11 @@ absl::Status IncrByFloat(Call& call) {
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   long double value = 0;
   if (entry.found()) {
-    if (!entry.is_string()) return ReplyWrongType(call);
+    if (!entry.is_string()) return WrongType();
     KDB_ASSIGN_OR_RETURN(const std::string_view text, NumberOf(call, entry));
-    KDB_ASSIGN_OR_REPLY(value, redis::FloatArgument(text));
+    KDB_ASSIGN_OR_RETURN(value, redis::FloatArgument(text));
   }
-  KDB_ASSIGN_OR_REPLY(long double delta, redis::FloatArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(long double delta, redis::FloatArgument(call.args[2]));
   value += delta;
   if (!std::isfinite(value)) {
     return ReplyError(call, "ERR increment would produce NaN or Infinity");

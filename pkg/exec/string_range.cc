@@ -18,8 +18,8 @@ absl::Status Append(Call& call) {
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   const size_t length = entry.length();
   if (entry.found()) {
-    if (!entry.is_string()) return ReplyWrongType(call);
-    if (TooLong(call, length, tail.size())) return ReplyError(call, redis::ValueTooLong());
+    if (!entry.is_string()) return WrongType();
+    if (TooLong(call, length, tail.size())) return redis::ValueTooLong();
   }
   KDB_RETURN_IF_ERROR(call.keys.Patch(entry, length, tail));
   call.reply.Integer(static_cast<int64_t>(length + tail.size()));
@@ -27,18 +27,18 @@ absl::Status Append(Call& call) {
 }
 
 absl::Status SetRange(Call& call) {
-  KDB_ASSIGN_OR_REPLY(int64_t offset, redis::IntegerArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(int64_t offset, redis::IntegerArgument(call.args[2]));
   if (offset < 0) return ReplyError(call, "ERR offset is out of range");
   const std::string_view patch = call.args[3];
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   const size_t length = entry.length();
   if (patch.empty()) {
     call.reply.Integer(static_cast<int64_t>(length));
     return absl::OkStatus();
   }
-  if (TooLong(call, offset, patch.size())) return ReplyError(call, redis::ValueTooLong());
+  if (TooLong(call, offset, patch.size())) return redis::ValueTooLong();
   const auto begin = static_cast<size_t>(offset);
   KDB_RETURN_IF_ERROR(call.keys.Patch(entry, begin, patch));
   call.reply.Integer(static_cast<int64_t>(std::max(length, begin + patch.size())));

@@ -13,7 +13,7 @@ absl::Status Get(Call& call) {
   if (!entry.found()) {
     call.reply.Null();
   } else if (!entry.is_string()) {
-    return ReplyWrongType(call);
+    return WrongType();
   } else {
     KDB_ASSIGN_OR_RETURN(const std::string_view value, call.keys.Value(entry));
     call.reply.Bulk(value);
@@ -43,7 +43,7 @@ absl::Status MGet(Call& call) {
 absl::Status StrLen(Call& call) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   call.reply.Integer(static_cast<int64_t>(entry.length()));
   return absl::OkStatus();
 }
@@ -65,11 +65,11 @@ Range RangeOf(size_t length, int64_t start, int64_t end) {
 }
 
 absl::Status GetRange(Call& call) {
-  KDB_ASSIGN_OR_REPLY(int64_t start, redis::IntegerArgument(call.args[2]));
-  KDB_ASSIGN_OR_REPLY(int64_t end, redis::IntegerArgument(call.args[3]));
+  KDB_ASSIGN_OR_RETURN(int64_t start, redis::IntegerArgument(call.args[2]));
+  KDB_ASSIGN_OR_RETURN(int64_t end, redis::IntegerArgument(call.args[3]));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   const Range range = RangeOf(entry.length(), start, end);
   KDB_ASSIGN_OR_RETURN(const std::string_view value,
                        call.keys.Value(entry, range.begin, range.count));

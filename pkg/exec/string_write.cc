@@ -38,19 +38,19 @@ absl::StatusOr<bool> Allows(const Call& call, const SetOptions& options, Entry& 
 }
 
 absl::Status Set(Call& call) {
-  KDB_ASSIGN_OR_REPLY(SetOptions options, redis::ParseSetOptions(call.args));
-  if (options.compares() && call.env.level < 1) return ReplyError(call, redis::SyntaxError());
+  KDB_ASSIGN_OR_RETURN(SetOptions options, redis::ParseSetOptions(call.args));
+  if (options.compares() && call.env.level < 1) return redis::SyntaxError();
   std::optional<int64_t> expire_ms;
   if (options.expiry.has_time()) {
-    KDB_ASSIGN_OR_REPLY(expire_ms,
-                        redis::ExpiryMillis(options.expiry, call.keys.now_ms(), call.command.name));
+    KDB_ASSIGN_OR_RETURN(
+        expire_ms, redis::ExpiryMillis(options.expiry, call.keys.now_ms(), call.command.name));
   }
   Entry entry;
   KDB_RETURN_IF_ERROR(options.get || options.compares()
                           ? call.keys.FindForWrite(call.args[1], &entry)
                           : call.keys.FindToReplace(call.args[1], &entry));
   if ((options.get || options.compares()) && entry.found() && !entry.is_string()) {
-    return ReplyWrongType(call);
+    return WrongType();
   }
   if (options.get) KDB_RETURN_IF_ERROR(ReplyOldValue(call, entry));
   KDB_ASSIGN_OR_RETURN(const bool allowed, Allows(call, options, entry));
@@ -78,8 +78,8 @@ absl::Status SetNx(Call& call) {
 // SETEX and PSETEX: key, time, value.
 absl::Status SetWithTime(Call& call, Expiry::Kind unit) {
   const Expiry expiry{unit, call.args[2]};
-  KDB_ASSIGN_OR_REPLY(int64_t expire_ms,
-                      redis::ExpiryMillis(expiry, call.keys.now_ms(), call.command.name));
+  KDB_ASSIGN_OR_RETURN(int64_t expire_ms,
+                       redis::ExpiryMillis(expiry, call.keys.now_ms(), call.command.name));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindToReplace(call.args[1], &entry));
   call.keys.StoreString(entry, call.args[3], expire_ms);
@@ -92,7 +92,7 @@ absl::Status PSetEx(Call& call) { return SetWithTime(call, Expiry::Kind::kMillis
 absl::Status GetSet(Call& call) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   KDB_RETURN_IF_ERROR(ReplyOldValue(call, entry));
   call.keys.StoreString(entry, call.args[2], std::nullopt);
   return absl::OkStatus();
@@ -101,25 +101,25 @@ absl::Status GetSet(Call& call) {
 absl::Status GetDel(Call& call) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !entry.is_string()) return ReplyWrongType(call);
+  if (entry.found() && !entry.is_string()) return WrongType();
   KDB_RETURN_IF_ERROR(ReplyOldValue(call, entry));
   if (entry.found()) call.keys.Erase(entry);
   return absl::OkStatus();
 }
 
 absl::Status GetEx(Call& call) {
-  KDB_ASSIGN_OR_REPLY(Expiry expiry, redis::ParseGetexOptions(call.args));
+  KDB_ASSIGN_OR_RETURN(Expiry expiry, redis::ParseGetexOptions(call.args));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
   if (!entry.found()) {
     call.reply.Null();
     return absl::OkStatus();
   }
-  if (!entry.is_string()) return ReplyWrongType(call);
+  if (!entry.is_string()) return WrongType();
   std::optional<int64_t> expire_ms;
   if (expiry.has_time()) {
-    KDB_ASSIGN_OR_REPLY(expire_ms,
-                        redis::ExpiryMillis(expiry, call.keys.now_ms(), call.command.name));
+    KDB_ASSIGN_OR_RETURN(expire_ms,
+                         redis::ExpiryMillis(expiry, call.keys.now_ms(), call.command.name));
   }
   KDB_RETURN_IF_ERROR(ReplyOldValue(call, entry));
   bool persists = expiry.kind == Expiry::Kind::kPersist && entry.head().expire_ms;
@@ -138,7 +138,7 @@ absl::Status StoreAll(Call& call) {
 
 absl::Status MSet(Call& call) {
   if (call.args.size() % 2 == 0) {
-    return ReplyError(call, redis::WrongArgumentCount(call.command.name));
+    return redis::WrongArgumentCount(call.command.name);
   }
   KDB_RETURN_IF_ERROR(StoreAll(call));
   call.reply.Ok();
@@ -147,7 +147,7 @@ absl::Status MSet(Call& call) {
 
 absl::Status MSetNx(Call& call) {
   if (call.args.size() % 2 == 0) {
-    return ReplyError(call, redis::WrongArgumentCount(call.command.name));
+    return redis::WrongArgumentCount(call.command.name);
   }
   Entry entry;
   for (size_t i = 1; i < call.args.size(); i += 2) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "pkg/base/status.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/keyspace.h"
 #include "pkg/storage/system_record.h"
 
@@ -15,9 +16,9 @@ struct Seen {
   uint64_t rev = 0;   // of its head, also of one whose time has come; 0: there is none
 };
 
-absl::StatusOr<Seen> Look(const Environment& env, std::string_view key) {
+absl::StatusOr<Seen> Look(const Environment& env, std::string_view key, uint8_t database) {
   std::string record_key, record;
-  HeadKey(shard::SlotOf(key), key, &record_key);
+  HeadKey(PartitionOf(key, database), key, &record_key);
   KDB_ASSIGN_OR_RETURN(bool found, env.reader.Get(record_key, &record));
   if (!found) return Seen{};
   Head head;
@@ -35,19 +36,21 @@ absl::StatusOr<uint64_t> GroupRev(const Environment& env) {
 }  // namespace
 
 absl::StatusOr<uint64_t> WatchVersion(const Environment& env, std::string_view key) {
-  KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key));
+  KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key, env.database));
   if (seen.live) return 2 * seen.rev;
   KDB_ASSIGN_OR_RETURN(uint64_t rev, GroupRev(env));
   return 2 * rev + 1;
 }
 
-absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint64_t version) {
-  KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key));
+absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint8_t database,
+                               uint64_t version) {
+  KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key, database));
   const bool was_there = version % 2 == 0;
   const uint64_t rev = version / 2;
   if (was_there || seen.live) return was_there && seen.live && seen.rev == rev;
   // It may have come and gone. One that had expired before was written before, too.
-  return std::max(seen.rev, env.counts.Deletion(shard::SlotOf(key))) <= rev;
+  KDB_ASSIGN_OR_RETURN(const uint64_t deleted, LastDeletion(env, PartitionOf(key, database), key));
+  return std::max(seen.rev, deleted) <= rev;
 }
 
 }  // namespace kdb::exec

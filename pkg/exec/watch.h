@@ -18,7 +18,8 @@ absl::StatusOr<uint64_t> WatchVersion(const Environment& env, std::string_view k
 
 // Whether nobody has changed the key since it had `version`. False at times although nobody has: if
 // the key was absent, and another one of its slot was deleted since.
-absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint64_t version);
+absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uint8_t database,
+                               uint64_t version);
 
 // A key of the slot was deleted: as of `rev`.
 inline void NoteDeletion(Environment& env, shard::Slot slot, uint64_t rev) {

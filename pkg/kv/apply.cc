@@ -9,6 +9,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/garbage.h"
 #include "pkg/kv/entry.h"
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/move_step.h"
@@ -30,6 +31,8 @@ constexpr std::string_view kWritesTooMuch =
 // What is staged is in memory twice when it is written. Beyond this Commit comes first.
 constexpr size_t kMaxStagedBytes = 4 << 20;
 constexpr int64_t kStepsOfMuchMemory = 500'000;  // 32 MB copied, or 8 MB read
+
+constexpr size_t kGarbagePagesPerStep = 4096;
 
 // Earlier releases cannot decode such a batch.
 bool NeedsBudgets(const wire::Batch& batch) {
@@ -123,7 +126,9 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
     if (staged_steps_ >= options_.batch_budget_steps) break;  // the results so far go out first
     KDB_ASSIGN_OR_RETURN(Payload result, ApplyEntry(committed));
     // Expiry forgets its bound for a slot that is not served, and a restart would bring it back.
-    for (shard::Slot slot : state_->slots.TakeNewlyOwned()) state_->LookForExpiries(slot);
+    for (shard::Slot slot : state_->slots.TakeNewlyOwned()) {
+      KDB_RETURN_IF_ERROR(state_->LookForExpiries(overlay_, slot));
+    }
     results->push_back(std::move(result));
     ++apply_counts_.entries;
   }
@@ -212,7 +217,9 @@ absl::StatusOr<Payload> ShardState::ApplyStampedBatch(std::string_view body) {
 
 absl::StatusOr<Payload> ShardState::ApplyBatch(std::string_view bytes, const BatchStamp& stamp) {
   auto header = wire::DecodeBatchHeader(bytes);
-  if (!header.ok()) return Payload(Refuse(wire::BatchCode::kMalformed));
+  const bool too_new =
+      wire::HasDatabases(bytes) && state_->system.apply_level < redis::kCollectionLevel;
+  if (!header.ok() || too_new) return Payload(Refuse(wire::BatchCode::kMalformed));
   // Without a session a write could apply twice: only reads do without one, and they are not
   // logged.
   if (header->session == 0 || header->seq == 0) {
@@ -322,7 +329,8 @@ absl::StatusOr<Payload> ShardState::ApplyExpireKeys(std::string_view body) {
   exec::Environment env = WriteEnvironment();
   shard::Slot next = step->from;
   KDB_ASSIGN_OR_RETURN(size_t deleted, exec::DeleteExpired(env, step->limit, &next));
-  if (deleted < step->limit) return Payload();
+  KDB_ASSIGN_OR_RETURN(const bool garbage, exec::CollectGarbage(env, kGarbagePagesPerStep));
+  if (deleted < step->limit && !garbage) return Payload();
   return Payload(EncodeExpireKeys({.from = next, .limit = step->limit}));
 }
 

@@ -15,7 +15,7 @@ void LookAhead::Fetch() {
   for (; seen_ < end; ++seen_) {
     const wire::Op& op = ops_[seen_];
     if (op.slots.size() != 1 || op.commands.size() != 1 || op.commands[0].size() < 2) continue;
-    exec::HeadKey(op.slots[0], op.commands[0][1], &keys_[count]);
+    exec::HeadKey({op.slots[0], op.database(0)}, op.commands[0][1], &keys_[count]);
     views[count] = keys_[count];
     ++count;
   }

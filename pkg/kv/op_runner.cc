@@ -8,7 +8,9 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/script_runner.h"
 #include "pkg/exec/watch.h"
 #include "pkg/kv/importer.h"
 #include "pkg/kv/savepoint.h"
@@ -23,6 +25,9 @@ namespace {
 constexpr std::string_view kNoRoom =
     "OOM the disks of the shard group are nearly full; nothing was executed. Reads and deletions "
     "are served";
+
+// A read that others wait for gets this many steps for collections. Then it runs again elsewhere.
+constexpr int64_t kStepsOfShortRead = 50'000;
 
 bool RunsOnShards(const redis::Command& command) {
   return command.route != redis::Route::kProxy && command.route != redis::Route::kCatalog;
@@ -171,11 +176,11 @@ void OpRunner::FailForMemory(uint8_t resp_version) {
 }
 
 bool OpRunner::CheckKeys(const redis::Command& command, const wire::CommandArgs& args) {
-  redis::KeyPositions(command, args, &positions_);
-  for (int position : positions_) {
-    if (!claimed_[shard::SlotOf(args[static_cast<size_t>(position)])]) return false;
-  }
-  return true;
+  bool claimed = true;
+  exec::ForEachSlot(env_, command, args, &positions_,
+                    [&](shard::Slot slot) { claimed &= claimed_[slot]; });
+  if (command.reach != redis::Reach::kSwap) return claimed;
+  return (exec::SlotsOf(redis::WholeDatabases(command, args, env_.database)) & ~claimed_).none();
 }
 
 const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArgs& args) {
@@ -201,6 +206,7 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
 
 absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
   const wire::CommandArgs& args = op.commands.front();
+  env_.database = op.database(0);
   const redis::Command* command = Admit(op, args);
   if (command == nullptr) return absl::OkStatus();
   resp::ReplyWriter reply(static_cast<resp::Version>(op.resp_version), reply_);
@@ -210,13 +216,15 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
   // A write happens: its reply is kept whatever its size.
   const bool bounded = op.bounded_reply && !redis::Writes(*command);
   std::optional<Savepoint> before;
-  if (command->may_write) before.emplace(env_, scope_.slots);
+  if (command->may_write || command->is(redis::kNeedsSavepoint)) before.emplace(env_, scope_.slots);
   // Its part of a command for all groups: another part may cover this group's other slots.
   const bool narrowed = command->route == redis::Route::kAllGroups && !op.slots.empty() &&
                         env_.level >= redis::kMoveLevel;
   if (narrowed) env_.owned = claimed_;
+  rides_ = bounded;
   const absl::Status executed =
       Execute(*command, args, std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX), reply);
+  rides_ = false;
   if (narrowed) env_.owned = ownership_.owned;
   KDB_RETURN_IF_ERROR(executed);
   const bool too_much = !env_.undo && redis::RunsScript(*command) && TakesTooMuchMemory();
@@ -227,7 +235,8 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
     result_.code = wire::ResultCode::kLate;
     reply_.clear();
   }
-  if (bounded && (env_.reply_too_large || reply_.size() > kBoundedReplyBytes)) {
+  const bool too_slow = env_.usage.work > kStepsOfShortRead;
+  if (bounded && (env_.reply_too_large || too_slow || reply_.size() > kBoundedReplyBytes)) {
     result_.code = wire::ResultCode::kByIndex;
   }
   return absl::OkStatus();
@@ -241,14 +250,19 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.met_frozen = false;
   env_.defers = false;
   env_.gave_up = false;
-  if (env_.writer == nullptr || redis::IsEval(command)) {
-    return exec::Execute(command, args, env_, reply);
-  }
-  const uint64_t read_before = env_.writer->bytes_read();
+  env_.max_work = MaxWork();
+  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->bytes_read();
   KDB_RETURN_IF_ERROR(exec::Execute(command, args, env_, reply));
-  const auto read = static_cast<int64_t>(env_.writer->bytes_read() - read_before);
-  exec::Spend(env_, read / exec::kBytesReadPerStep);
+  if (redis::IsEval(command)) return absl::OkStatus();  // it has counted its steps itself
+  const uint64_t read = env_.writer == nullptr ? 0 : env_.writer->bytes_read() - read_before;
+  exec::Spend(env_, env_.usage.work + static_cast<int64_t>(read) / exec::kBytesReadPerStep);
   return absl::OkStatus();
+}
+
+// A read outside the log is bounded by its deadline and its reply instead.
+int64_t OpRunner::MaxWork() const {
+  if (rides_ || env_.quick) return kStepsOfShortRead;
+  return env_.writer == nullptr ? INT64_MAX : env_.scripts->max_steps() - env_.usage.steps;
 }
 
 void OpRunner::Fail(uint8_t resp_version, std::string_view error) {

@@ -79,6 +79,7 @@ class OpRunner {
   // `reply_limit`: for what reads.
   absl::Status Execute(const redis::Command& command, const wire::CommandArgs& args,
                        size_t reply_limit, resp::ReplyWriter& reply);
+  int64_t MaxWork() const;
   void Fail(uint8_t resp_version, std::string_view error);
 
   // All of its commands as one step, or none: if a watched key has changed, or what they write or
@@ -109,6 +110,7 @@ class OpRunner {
   ResultCounts& counts_;
   const WriteScope scope_;
   bool holds_batch_ = false;  // no later op of the batch resumes
+  bool rides_ = false;        // the command that runs is a read in the log
   exec::SlotSet claimed_;
   std::vector<int> positions_;
   std::string reply_;

@@ -6,6 +6,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/garbage.h"
 
 namespace kdb::kv {
 namespace {
@@ -84,7 +85,9 @@ absl::Status ShardState::Load() {
   std::string events;
   KDB_RETURN_IF_ERROR(engine_.Get(exec::EventsKey(), &events).status());
   outbox_.SetEvents(redis::ParseEventClasses(events).value_or(0));
-  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) state->LookForExpiries(slot);
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    KDB_RETURN_IF_ERROR(state->LookForExpiries(engine_, slot));
+  }
   state_ = std::move(state);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),
                 std::make_shared<AllCounts>(state_->slots.counts())});
@@ -123,8 +126,13 @@ absl::StatusOr<std::vector<SessionInfo>> ShardState::OpenSessions() const {
   return ListSessions(*engine_.NewSnapshot());
 }
 
-void ShardState::State::LookForExpiries(shard::Slot slot) {
-  if (slots.Expires(slot) > 0) expiries.Lower(slot, 0);
+absl::Status ShardState::State::LookForExpiries(const storage::Reader& reader, shard::Slot slot) {
+  for (const exec::Partition partition : exec::PartitionsOf(slot)) {
+    if (slots.Expires(slot) > 0) expiries.Lower(partition, 0);
+  }
+  if (system.apply_level < redis::kCollectionLevel || !slots.record(slot).held())
+    return absl::OkStatus();
+  return exec::LookForGarbage(reader, slot, expiries);
 }
 
 absl::StatusOr<ShardState::SlotsView> ShardState::ReadSlots() const {

@@ -47,7 +47,7 @@
 namespace kdb::kv {
 
 // The newest semantics of apply that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = 4;
+inline constexpr uint32_t kApplyLevel = 5;
 
 // They decide results, so they must be the same on every member of a group.
 struct ShardOptions {
@@ -172,8 +172,8 @@ class ShardState final : public raftnode::StateMachine {
     Sessions sessions;
     exec::ExpiryBounds expiries;
 
-    // The expiry of any key of the slot may be due.
-    void LookForExpiries(shard::Slot slot);
+    // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
+    absl::Status LookForExpiries(const storage::Reader& reader, shard::Slot slot);
   };
   // A moment of the engine, who owned what in it, and perhaps how much there was.
   struct View {

@@ -12,6 +12,7 @@
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/runs_script.h"
+#include "pkg/shard/database.h"
 
 namespace kdb::kv {
 namespace {
@@ -29,6 +30,7 @@ absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
   std::vector<const redis::Command*> commands;
   bool writes = false, scripts = false;
   for (const wire::CommandArgs& args : op.commands) {
+    env_.database = op.database(commands.size());
     const redis::Command* command = Admit(op, args);
     if (command == nullptr) return absl::OkStatus();
     commands.push_back(command);
@@ -81,12 +83,13 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
 
 absl::StatusOr<bool> OpRunner::WatchesHold(const wire::Op& op) {
   for (const wire::Watch& watch : op.watches) {
-    if (claimed_[shard::SlotOf(watch.key)]) continue;
+    if (claimed_[shard::SlotOf(watch.key, watch.database)]) continue;
     Fail(op.resp_version, kKeyElsewhere);
     return false;
   }
   for (const wire::Watch& watch : op.watches) {
-    KDB_ASSIGN_OR_RETURN(bool unchanged, exec::Unchanged(env_, watch.key, watch.rev));
+    KDB_ASSIGN_OR_RETURN(bool unchanged,
+                         exec::Unchanged(env_, watch.key, watch.database, watch.rev));
     if (unchanged) continue;
     resp::ReplyWriter(static_cast<resp::Version>(op.resp_version), reply_).NullArray();
     return false;
@@ -108,6 +111,7 @@ absl::StatusOr<OpRunner::QueueEnd> OpRunner::RunQueued(
       continue;
     }
     const size_t begin = reply_.size();
+    env_.database = op.database(i);
     KDB_RETURN_IF_ERROR(Execute(*commands[i], op.commands[i], reply_limit - begin, reply));
     if (env_.gave_up) return QueueEnd::kLate;
     if (env_.reply_too_large) return QueueEnd::kRepliesTooLarge;

@@ -125,7 +125,10 @@ void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
   if (feed.ended) return;
   feed.paused = frame.paused();
   for (const pubsubpb::Interest& interest : frame.interests()) SetInterest(feed, interest);
-  if (frame.interests_size() > 0) CountSubscribers();
+  auto of_subscriber = [](const pubsubpb::Interest& interest) {
+    return interest.kind() != pubsubpb::SIGNAL;
+  };
+  if (std::ranges::any_of(frame.interests(), of_subscriber)) CountSubscribers();
   if (frame.resume()) {
     Replay(feed);
     ++feeds_resumed_;
@@ -226,7 +229,7 @@ void Broker::NoteGap() {
 
 void Broker::CountSubscribers() {
   redis::SubscriberCounts counts;
-  for (size_t kind = 0; kind < kKinds; ++kind) {
+  for (size_t kind = 0; kind < pubsubpb::SIGNAL; ++kind) {
     for (const auto& [name, takers] : topics_[kind]) {
       if (!counts.Add(static_cast<redis::SubscriberCounts::Kind>(kind), name, Subscribers(takers)))
         break;
@@ -267,7 +270,7 @@ void Broker::SetInterest(Feed& feed, const pubsubpb::Interest& interest) {
 // Calls `visit` with the takers of each name that the message goes to.
 template <typename Visit>
 void Broker::ForEachTopic(const pubsubpb::Message& message, Visit visit) const {
-  if (message.kind() != pubsubpb::CHANNEL && message.kind() != pubsubpb::SHARD_CHANNEL) return;
+  if (!pubsubpb::Kind_IsValid(message.kind()) || message.kind() == pubsubpb::PATTERN) return;
   const Topics& topics = topics_[message.kind()];
   if (auto topic = topics.find(message.channel()); topic != topics.end()) visit(topic->second);
   if (message.kind() != pubsubpb::CHANNEL) return;
@@ -277,13 +280,14 @@ void Broker::ForEachTopic(const pubsubpb::Message& message, Visit visit) const {
 }
 
 uint64_t Broker::Deliver(const pubsubpb::Message& message) {
-  ++published_;
+  ++delivered_;
+  if (message.kind() != pubsubpb::SIGNAL) ++published_;
   if (backlog_) Keep(message);
   uint64_t receivers = 0;
   ForEachTopic(message, [&](const Takers& takers) {
     receivers += Subscribers(takers);
     for (const Taker& taker : takers) {
-      const bool has_it = std::exchange(taker.feed->newest, published_) == published_;
+      const bool has_it = std::exchange(taker.feed->newest, delivered_) == delivered_;
       if (!has_it && !taker.feed->paused) Hand(message, *taker.feed);
     }
   });

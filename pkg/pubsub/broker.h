@@ -19,7 +19,7 @@
 namespace kdb::pubsub {
 
 // By pubsubpb::Kind.
-inline constexpr size_t kKinds = 3;
+inline constexpr size_t kKinds = 4;
 
 // Not thread-safe, but for subscribers().
 class Broker {
@@ -98,6 +98,7 @@ class Broker {
   std::vector<std::unique_ptr<Feed>> feeds_;
   std::vector<Feed*> waiting_;  // may have something to be sent
   uint64_t published_ = 0;
+  uint64_t delivered_ = 0;  // counts signals, too
   bool takes_requests_ = true;
   PatternIndex patterns_;
   uint64_t round_ = 0;  // of confirmations

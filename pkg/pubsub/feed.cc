@@ -123,6 +123,7 @@ void Feed::AnswerWaiters() {
   while (!waiters_.empty()) {
     const Waiter& waiter = waiters_.front();
     if (upgrading == 0 && waiter.change > known && waiter.deadline > now) return;
+    for (const auto& [gid, group] : groups_) group.feed->TellWhenKnown(waiter.change);
     OnHappening(Outcome{.ticket = waiter.ticket, .upgrading = upgrading});
     waiters_.pop_front();
     if (upgrading == 0 && !std::exchange(confirmed_any_, true)) NoteAwaited();
@@ -225,6 +226,7 @@ void Feed::ExpireHeld() {
 // --- What happens.
 
 void Feed::OnHappening(Happening happening) {
+  if (std::holds_alternative<Listening>(happening) && interests_[pubsubpb::SIGNAL].empty()) return;
   FlushSoon();
   if (const Outcome* outcome = std::get_if<Outcome>(&happening)) {
     const size_t receiver = outcome->ticket.receiver;

@@ -108,7 +108,7 @@ class Feed final : private GroupFeed::Owner {
   // Shared with posted tasks, which outlive this object: null when it is gone.
   std::shared_ptr<Feed*> self_;
 
-  std::array<absl::flat_hash_map<std::string, uint32_t>, 3> interests_;  // subscribers, by Kind
+  std::array<absl::flat_hash_map<std::string, uint32_t>, 4> interests_;  // subscribers, by Kind
   std::vector<uint64_t> subscriptions_;                                  // by receiver
   uint64_t change_ = 0;                                                  // the newest of interests_
   std::deque<Waiter> waiters_;

@@ -87,6 +87,7 @@ void GroupFeed::DropLink(const pubsubpb::NotLeading& word) {
 void GroupFeed::Confirm(uint64_t term) {
   if (has_leader_) return;
   has_leader_ = had_leader_ = true;
+  TellWhenKnown(1);
   resuming_ = term != 0 && term == resume_term_;
   if (std::exchange(missed_, false) && !resuming_) parts_.owner.OnHappening(Gap());
   met_old_release_ = false;
@@ -135,6 +136,10 @@ void GroupFeed::OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& fram
   }
   if (event.kind_case() == pubsubpb::Event::kChange) {
     known_ = event.change();
+    if (overdue_ != 0 && known_ >= overdue_) {
+      overdue_ = 0;
+      parts_.owner.OnHappening(Listening());
+    }
     return parts_.owner.OnProgress();
   }
   if (event.gap()) return parts_.owner.OnHappening(Gap());
@@ -152,6 +157,10 @@ void GroupFeed::OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& fram
 }
 
 // --- What it is sent.
+
+void GroupFeed::TellWhenKnown(uint64_t change) {
+  if (change > known_) overdue_ = std::max(overdue_, change);
+}
 
 void GroupFeed::AddInterest(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers) {
   AddBytes(name.size());

@@ -77,6 +77,8 @@ class GroupFeed final : private BrokerLinkHandler {
 
   // For a leader that is there; Flush sends it.
   void AddInterest(pubsubpb::Kind kind, const std::string& name, uint32_t subscribers);
+  // Reports Listening when the leader confirms this change, unless it already has.
+  void TellWhenKnown(uint64_t change);
   // Waits for a leader if there is none. Its outcome is a happening, later or now.
   void Submit(const Ticket& ticket, pubsubpb::Request request);
   // `change`: the one up to which interests were added.
@@ -134,7 +136,8 @@ class GroupFeed final : private BrokerLinkHandler {
   bool upgrading_ = false;
   bool met_old_release_ = false;  // in this round of members
   uint64_t known_ = 0;
-  uint64_t told_ = 0;  // the newest change in what was sent
+  uint64_t overdue_ = 0;  // the change of TellWhenKnown; 0: none
+  uint64_t told_ = 0;     // the newest change in what was sent
   Clock::Duration heard_at_{};
   Clock::Duration led_at_;                             // when the search for a leader began
   Clock::Duration ended_at_ = Clock::Duration::min();  // of the last request

@@ -32,7 +32,11 @@ struct Outcome {
 using MessageRef = std::shared_ptr<const pubsubpb::Message>;
 // Subscribers may have missed messages.
 struct Gap {};
-using Happening = std::variant<MessageRef, Outcome, Gap>;
+// A group's leader has only now learned of this proxy's interests, so it may not have sent earlier
+// signals. Receivers get this only while some of them waits for signals.
+struct Listening {};
+
+using Happening = std::variant<MessageRef, Outcome, Gap, Listening>;
 
 // One more, or one less, client of a receiver subscribes to a name.
 struct Change {

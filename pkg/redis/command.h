@@ -53,6 +53,7 @@ enum Trait : uint32_t {
   kFlushesScripts = 1u << 12,
   kControlsTransaction = 1u << 13,
   kUsesCounts = 1u << 14,  // it reads or resets the proxy's counts of commands
+  kSelects = 1u << 15,
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -202,6 +203,11 @@ struct Command {
 // Whether the command goes through the raft log.
 inline bool Writes(const Command& command) {
   return (command.flags & kWrite) != 0 || command.may_write;
+}
+
+// Whether a proxy may try the command's keys one after the other, and so in different groups.
+inline bool PopsKeysApart(const Command& command) {
+  return command.pop != Pop::kNone && command.pop != Pop::kListMove;
 }
 
 // Every command, by name.

@@ -38,6 +38,10 @@ constexpr Command kClientSubcommands[] = {
     kConnection.Other("client|setname", 3)
         .Flags(kNoScript | kLoading | kStale)
         .Doc("2.6.9", "connection-name", "Names this connection"),
+    kConnection.Other("client|unblock", -3)
+        .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Doc("5.0.0", "client-id [TIMEOUT | ERROR]",
+             "Ends the blocking command of a client of this proxy"),
 };
 
 constexpr Command kConnectionCommands[] = {
@@ -73,7 +77,8 @@ constexpr Command kConnectionCommands[] = {
     kConnection.Other("select", 2)
         .Fast()
         .Flags(kLoading | kStale)
-        .Doc("1.0.0", "index", "Selects the database; only 0 exists"),
+        .Is(kSelects)
+        .Doc("1.0.0", "index", "Selects one of the databases 0 to 15"),
 };
 
 }  // namespace

@@ -33,7 +33,6 @@ inline constexpr ReferenceException kOnlyInRedis[] = {
     {"client|kill", "connections are spread over proxies"},
     {"client|pause", "connections are spread over proxies"},
     {"client|unpause", "connections are spread over proxies"},
-    {"client|unblock", "there are no blocking commands"},
     {"memory|doctor", "memory is no more than a cache"},
     {"memory|malloc-stats", "memory is no more than a cache"},
     {"memory|purge", "memory is no more than a cache"},

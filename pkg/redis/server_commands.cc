@@ -83,6 +83,7 @@ constexpr Command kServerCommands[] = {
         .ScriptSteps(500'000)
         .Acl(acl::kDangerous | acl::kKeyspace)
         .Tips("request_policy:all_shards response_policy:all_succeeded")
+        .Reaches(Reach::kAll)
         .Doc("1.0.0", "[ASYNC | SYNC]", "Deletes all keys; atomic per shard group",
              "O(N) with N the number of slots"),
     kServer.Write("flushdb", -1)

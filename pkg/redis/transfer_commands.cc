@@ -9,7 +9,8 @@ constexpr Command kTransferCommands[] = {
         .Grows()
         .Level(1)
         .Event("copy_to")
-        .Is(kReplacesAsNew)
+        .Is(kReplacesAsNew | kNeedsSavepoint)
+        .Reaches(Reach::kCopy)
         .Doc("6.2.0", "source destination [DB destination-db] [REPLACE]",
              "Copies a value and its expiry to another key", "O(N) with N the length of the value"),
     kGeneric.Read("dump", 2, Key(1, kRO | kAccess))
@@ -20,16 +21,19 @@ constexpr Command kTransferCommands[] = {
     kGeneric.Write("move", 3, Key(1, kRW | kAccess | kUpdate))
         .Fast()
         .Level(1)
-        .Doc("1.0.0", "key db", "Returns an error: there is one database"),
+        .Reaches(Reach::kMove)
+        .Is(kNeedsSavepoint)
+        .Doc("1.0.0", "key db", "Moves a key to another database",
+             "O(N) with N the length of the value"),
     kGeneric.Write("rename", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kUpdate))
         .Level(1)
-        .Is(kCreatesKey)
+        .Is(kCreatesKey | kNeedsSavepoint)
         .Doc("1.0.0", "key newkey", "Renames a key; replaces the new name's value",
              "O(N) with N the length of the value"),
     kGeneric.Write("renamenx", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kInsert))
         .Fast()
         .Level(1)
-        .Is(kCreatesKey)
+        .Is(kCreatesKey | kNeedsSavepoint)
         .Doc("1.0.0", "key newkey", "Renames a key if the new name does not exist",
              "O(N) with N the length of the value"),
     kGeneric.Write("restore", -4, Key(1, kOW | kUpdate))
@@ -43,6 +47,14 @@ constexpr Command kTransferCommands[] = {
              "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
              "Creates a key from what DUMP returned, here or in Redis; strings only",
              "O(N) with N the length of the value"),
+    kServer.Write("swapdb", 3)
+        .Fast()
+        .Level(kCollectionLevel)
+        .Reaches(Reach::kSwap)
+        .Is(kNeedsSavepoint)
+        .Acl(acl::kKeyspace | acl::kDangerous)
+        .Doc("4.0.0", "index1 index2", "Exchanges the keys of two databases",
+             "O(N) with N the size of both"),
 };
 
 }  // namespace

@@ -52,6 +52,12 @@ void ReplyWriter::InsertArray(size_t begin, size_t n) {
   out_.insert(begin, header);
 }
 
+void ReplyWriter::InsertSet(size_t begin, size_t n) {
+  std::string header;
+  ReplyWriter(version_, header).Set(n);
+  out_.insert(begin, header);
+}
+
 void ReplyWriter::Null() { out_.append(version_ == Version::kResp2 ? "$-1\r\n" : "_\r\n"); }
 
 void ReplyWriter::NullArray() { out_.append(version_ == Version::kResp2 ? "*-1\r\n" : "_\r\n"); }

@@ -39,6 +39,7 @@ class ReplyWriter {
   }
   // Makes an array of the `n` replies that were written since size() was `begin`.
   void InsertArray(size_t begin, size_t n);
+  void InsertSet(size_t begin, size_t n);
 
   // The length of the string so far; back to a length that it had, when what was begun cannot be
   // finished.

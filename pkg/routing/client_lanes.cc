@@ -40,6 +40,8 @@ void ClientOrder::Abandon() {
   state_ = ClientRef();
 }
 
+void ClientOrder::Withdraw() { state()->withdrawn = true; }
+
 bool ClientOrder::idle() const {
   return state_.get() == nullptr || (state_->lanes.empty() && state_->parked == 0);
 }
@@ -50,7 +52,7 @@ const ClientRef& ClientOrder::state() {
 }
 
 bool ShardOp::unwanted() const {
-  if (answered) return true;
+  if (answered || (client != nullptr && client->withdrawn)) return true;
   if (client == nullptr || !client->gone) return false;
   return !writes() || client->deadline != ClientOrder::kNoDeadline;
 }

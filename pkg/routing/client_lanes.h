@@ -45,6 +45,7 @@ struct Lane {
 struct ClientState {
   uint32_t references = 0;
   bool gone = false;
+  bool withdrawn = false;
   Clock::Duration deadline = ClientOrder::kNoDeadline;
   uint32_t parked = 0;                         // ops in kParked
   uint64_t first_parked = UINT64_MAX;          // no higher than the lowest number among them

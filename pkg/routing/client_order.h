@@ -51,6 +51,8 @@ class ClientOrder {
 
   // See Router::Forget.
   void Abandon();
+  // Commands that were not sent yet are dropped with their `done`. The others are still answered.
+  void Withdraw();
   // Nothing of the client is on its way: another router may take it over.
   bool idle() const;
   // For the router.

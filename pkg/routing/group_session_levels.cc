@@ -18,6 +18,13 @@ uint32_t LevelOf(const redis::Command& command) {
   return std::max(command.level, redis::FindCommand(command.name.substr(0, bar))->level);
 }
 
+bool UsesOtherDatabases(const ShardOp& op) {
+  if (op.transaction == nullptr) return op.database != 0;
+  auto other = [](const auto& part) { return part.database != 0; };
+  return std::ranges::any_of(op.transaction->commands, other) ||
+         std::ranges::any_of(op.transaction->watches, other);
+}
+
 }  // namespace
 
 void GroupSession::OnApplyLevel(uint32_t level) {
@@ -28,6 +35,8 @@ void GroupSession::OnApplyLevel(uint32_t level) {
 
 const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
   if (LevelOf(*op.command) > apply_level_) return op.command;
+  if (apply_level_ < redis::kCollectionLevel && UsesOtherDatabases(op))
+    return redis::FindCommand("select");
   if (op.transaction == nullptr) return nullptr;
   for (const QueuedCommand& queued : op.transaction->commands) {
     if (LevelOf(*queued.command) > apply_level_) return queued.command;

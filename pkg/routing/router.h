@@ -27,6 +27,7 @@
 #include "pkg/obs/latency_buffer.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/databases.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/routing/client_lanes.h"
 #include "pkg/routing/client_order.h"
@@ -54,6 +55,15 @@ struct RouterOptions {
   ReplyRoom* reply_room = nullptr;      // the same. Null: replies take any memory
 };
 
+// The settings of a client's connection that its commands depend on.
+struct ClientMode {
+  ClientMode(resp::Version version, uint8_t database = 0)  // NOLINT(google-explicit-constructor)
+      : version(version), database(database) {}
+
+  resp::Version version;
+  uint8_t database;
+};
+
 // Exactly one RESP reply in the version asked for.
 using ReplyDone = absl::AnyInvocable<void(std::string reply)>;
 // Replies that together cover every owned slot once, or a RESP error alone. A group sends several
@@ -79,12 +89,12 @@ class Router final {
   // call. `done` may be called before Submit returns (an error known at once), and is called
   // exactly once unless `client` is forgotten or the router destroyed: then it is dropped.
   void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-              resp::Version version, ClientOrder& client, ReplyDone done);
+              ClientMode mode, ClientOrder& client, ReplyDone done);
   // Runs `commands` as one step at the group that owns all keys, those of `watches` too, or not at
   // all. `done` gets one reply: an array; or Null, as a watched key has changed; or an error, and
   // then nothing was executed, unless it is -UNKNOWN. `client` and `done` as above.
   void SubmitTransaction(std::vector<QueuedCommand> commands, std::vector<WatchedKey> watches,
-                         resp::Version version, ClientOrder& client, ReplyDone done);
+                         ClientMode mode, ClientOrder& client, ReplyDone done);
   // Runs a read at every group that owns slots; the replies are not merged. `client` as above, or
   // null: nobody's, in no order.
   void SubmitToAll(const redis::Command& command, const std::vector<std::string_view>& args,
@@ -96,6 +106,9 @@ class Router final {
   // `client`'s connection is gone: `done` is dropped, `client` is as new. Its writes go on, unless
   // it had a deadline; what else was not sent is not executed.
   void Forget(ClientOrder& client) { client.Abandon(); }
+
+  // The group that owns the slot, as far as the router knows; 0: none.
+  uint64_t OwnerOf(shard::Slot slot) const { return routes_[slot].owner.gid; }
 
   // Too much is queued: stop reading sockets until false; `resume` of SetResume is called when that
   // happens, and must not call the router.
@@ -129,7 +142,7 @@ class Router final {
   };
 
   // --- Submitting.
-  OpPtr NewOp(const redis::Command& command, resp::Version version, ClientRef client);
+  OpPtr NewOp(const redis::Command& command, ClientMode mode, ClientRef client);
   // An op with all its arguments begins its life: it is answered at once with `reply`, if not
   // empty, or routed.
   void Start(OpPtr op, std::string reply);
@@ -137,7 +150,8 @@ class Router final {
   // Puts where the keys are into positions_; returns the reply if the command cannot run.
   std::string FindKeys(const redis::Command& command, ArgSpan args);
   // Adds the slots of the command's keys to those of the op; returns the reply if it cannot run.
-  std::string Place(const redis::Command& command, ArgSpan args, ShardOp& op);
+  std::string Place(const redis::Command& command, ArgSpan args, uint8_t database, ShardOp& op);
+  static void AddDatabases(redis::DatabaseSet databases, ShardOp& op);
   // Slots of a SCAN and of a transaction; returns the reply if there is one already.
   std::string PlaceCursor(ShardOp& op);
   std::string PlaceTransaction(ShardOp& op);

@@ -48,7 +48,8 @@ std::string LongKeyReply(size_t bytes, size_t limit);
 std::string LongTransactionReply(size_t bytes, size_t limit);
 
 inline constexpr char kCrossSlotReply[] =
-    "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}\r\n";
+    "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or use one of "
+    "the databases 1 to 15\r\n";
 inline constexpr char kScanArityReply[] = "-ERR wrong number of arguments for 'scan' command\r\n";
 inline constexpr char kDiskFullReply[] =
     "-OOM the disk of the shard group's leader is full; nothing was executed\r\n";

@@ -10,6 +10,7 @@
 #include "pkg/base/free_memory.h"
 #include "pkg/redis/parse.h"
 #include "pkg/routing/router.h"
+#include "pkg/shard/database.h"
 
 namespace kdb::routing {
 namespace {
@@ -61,10 +62,11 @@ void AddSlots(ShardOp& op, size_t count, KeyOf key_of) {
 
 }  // namespace
 
-OpPtr Router::NewOp(const redis::Command& command, resp::Version version, ClientRef client) {
+OpPtr Router::NewOp(const redis::Command& command, ClientMode mode, ClientRef client) {
   auto op = std::make_unique<ShardOp>();
   op->command = &command;
-  op->resp_version = static_cast<uint8_t>(version);
+  op->resp_version = static_cast<uint8_t>(mode.version);
+  op->database = mode.database;
   op->client = client.get();
   op->hold = std::move(client);
   op->submitted = clock_.Monotonic();
@@ -97,14 +99,15 @@ void Router::Start(OpPtr op, std::string reply) {
 }
 
 void Router::Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-                    resp::Version version, ClientOrder& client, ReplyDone done) {
-  OpPtr op = NewOp(command, version, client.state());
+                    ClientMode mode, ClientOrder& client, ReplyDone done) {
+  OpPtr op = NewOp(command, mode, client.state());
   op->done = std::move(done);
   Own(args, &op->args);
-  std::string reply = Place(command, args, *op);
-  if (op->slots.size() > 1) {
-    CountCrossSlot(command.name, /*atomic=*/command.route != redis::Route::kSplitKeys,
-                   KeyAt(args, positions_.front()), KeyAt(args, positions_.back()));
+  std::string reply = Place(command, args, mode.database, *op);
+  if (op->slots.size() > 1 && !positions_.empty()) {
+    const bool apart = command.route == redis::Route::kSplitKeys || redis::PopsKeysApart(command);
+    CountCrossSlot(command.name, /*atomic=*/!apart, KeyAt(args, positions_.front()),
+                   KeyAt(args, positions_.back()));
   }
   Start(std::move(op), std::move(reply));
 }
@@ -129,17 +132,36 @@ void Router::SubmitToGroup(uint64_t gid, const redis::Command& command,
   Dispatch(std::move(op));
 }
 
-std::string Router::Place(const redis::Command& command, ArgSpan args, ShardOp& op) {
+void Router::AddDatabases(redis::DatabaseSet databases, ShardOp& op) {
+  for (shard::Slot slot = 0; databases[0] && slot < shard::kSlots; ++slot) op.AddSlot(slot);
+  for (uint8_t database = 1; databases.any() && database < redis::kDatabases; ++database) {
+    if (databases[database]) op.AddSlot(shard::SlotOfDatabase(database));
+  }
+}
+
+std::string Router::Place(const redis::Command& command, ArgSpan args, uint8_t database,
+                          ShardOp& op) {
+  const redis::DatabaseSet whole = redis::WholeDatabases(command, args, database);
   switch (command.route) {
     case redis::Route::kSingle:
     case redis::Route::kSplitKeys: {
       std::string error = FindKeys(command, args);
-      AddSlots(op, positions_.size(), [&](size_t i) { return KeyAt(args, positions_[i]); });
-      if (positions_.empty()) op.AddSlot(0);  // a script without keys
+      if (database == 0 && command.reach == redis::Reach::kSelected) {
+        AddSlots(op, positions_.size(), [&](size_t i) { return KeyAt(args, positions_[i]); });
+      } else {
+        redis::ForEachKey(
+            command, args, positions_, database,
+            [&op](std::string_view key, uint8_t in) { op.AddSlot(shard::SlotOf(key, in)); });
+        AddDatabases(whole, op);
+      }
+      // A script without keys, or a command with bad arguments.
+      if (positions_.empty() && whole.none()) op.AddSlot(shard::SlotOfDatabase(database));
       return error;
     }
     case redis::Route::kScan:
     case redis::Route::kAllGroups:
+      positions_.clear();
+      if (!whole[0]) AddDatabases(whole, op);  // the slots of database 0 depend on the owners
       return {};
     case redis::Route::kProxy:
     case redis::Route::kCatalog:
@@ -209,7 +231,8 @@ void Router::Divide(ShardOp& op, size_t keys) {
 }
 
 OpPtr Router::NewPart(const ShardOp& whole, std::vector<uint32_t> keys) {
-  OpPtr part = NewOp(*whole.command, resp::Version{whole.resp_version}, whole.hold);
+  OpPtr part =
+      NewOp(*whole.command, {resp::Version{whole.resp_version}, whole.database}, whole.hold);
   part->number = whole.number;
   part->submitted = whole.submitted;
   part->deadline = whole.deadline;
@@ -219,7 +242,7 @@ OpPtr Router::NewPart(const ShardOp& whole, std::vector<uint32_t> keys) {
 }
 
 bool Router::IsWide(const ShardOp& op) {
-  return op.command->route == redis::Route::kSplitKeys && op.writes() &&
+  return op.command->route == redis::Route::kSplitKeys && op.writes() && op.database == 0 &&
          SplitArgs(*op.command, op.args).keys() > kMostKeysAtOnce;
 }
 

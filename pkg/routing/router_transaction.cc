@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/routing/router.h"
+#include "pkg/shard/database.h"
 #include "pkg/wire/limits.h"
 
 namespace kdb::routing {
@@ -27,8 +28,8 @@ bool AnyWrites(const std::vector<QueuedCommand>& commands) {
 
 // At least as much as they take in a batch.
 size_t Bytes(const Transaction& transaction) {
-  constexpr size_t kCount = 4;     // of a command's arguments
-  constexpr size_t kVersion = 14;  // of a key, and its length
+  constexpr size_t kCount = 5;     // of a command's arguments, and its database
+  constexpr size_t kVersion = 15;  // of a key, its length and its database
   size_t bytes = 0;
   for (const QueuedCommand& queued : transaction.commands) bytes += queued.args.bytes() + kCount;
   for (const WatchedKey& watched : transaction.watches) bytes += watched.key.size() + kVersion;
@@ -38,8 +39,8 @@ size_t Bytes(const Transaction& transaction) {
 }  // namespace
 
 void Router::SubmitTransaction(std::vector<QueuedCommand> commands, std::vector<WatchedKey> watches,
-                               resp::Version version, ClientOrder& client, ReplyDone done) {
-  OpPtr op = NewOp(AnyWrites(commands) ? kWrites : kReads, version, client.state());
+                               ClientMode mode, ClientOrder& client, ReplyDone done) {
+  OpPtr op = NewOp(AnyWrites(commands) ? kWrites : kReads, mode, client.state());
   op->done = std::move(done);
   op->transaction = std::make_unique<Transaction>();
   op->transaction->commands = std::move(commands);
@@ -61,20 +62,20 @@ std::string Router::PlaceTransaction(ShardOp& op) {
   for (const QueuedCommand& queued : transaction.commands) {
     if (queued.command->is(redis::kAnyGroup)) continue;
     queued.args.Views(&args);
-    std::string error = Place(*queued.command, args, op);
+    std::string error = Place(*queued.command, args, queued.database, op);
     if (!error.empty()) return error;
-    const redis::Route route = queued.command->route;
-    if (route == redis::Route::kAllGroups || route == redis::Route::kScan) {
-      all_keys = true;
-    } else if (!positions_.empty()) {
+    all_keys |= redis::WholeDatabases(*queued.command, args, queued.database)[0];
+    if (!positions_.empty()) {
       last_key = args[static_cast<size_t>(positions_.back())];
       if (first_key.empty()) first_key = args[static_cast<size_t>(positions_.front())];
     }
   }
-  for (const WatchedKey& watched : transaction.watches) op.AddSlot(shard::SlotOf(watched.key));
+  for (const WatchedKey& watched : transaction.watches) {
+    op.AddSlot(shard::SlotOf(watched.key, watched.database));
+  }
   // What looks at all keys is one step only where one group has all of them.
   for (shard::Slot slot = 0; all_keys && slot < shard::kSlots; ++slot) op.AddSlot(slot);
-  if (op.slots.empty()) op.AddSlot(0);
+  if (op.slots.empty()) op.AddSlot(shard::SlotOfDatabase(op.database));
   if (op.slots.size() > 1) CountCrossSlot("exec", /*atomic=*/true, first_key, last_key);
   return {};
 }

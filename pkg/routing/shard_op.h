@@ -64,11 +64,13 @@ class OwnedArgs {
 struct QueuedCommand {
   const redis::Command* command = nullptr;
   OwnedArgs args;
+  uint8_t database = 0;
 };
 // A key that must not have changed since kdb.watch told this version of it.
 struct WatchedKey {
   std::string key;
   uint64_t version;
+  uint8_t database = 0;
 };
 struct Transaction {
   std::vector<QueuedCommand> commands;
@@ -97,6 +99,7 @@ struct ShardOp {
   OpState state = OpState::kParked;
   uint64_t gid = 0;  // its group; 0 exactly if it is parked
   uint8_t resp_version = 2;
+  uint8_t database = 0;  // a transaction's commands and watches have their own
   // Its client has the answer, or is gone. No state: a batch that was sent keeps its ops until the
   // group has answered, and other ops wait for that.
   bool answered = false;
@@ -163,8 +166,9 @@ struct ShardOp {
     auto it = std::lower_bound(slots.begin(), slots.end(), slot);
     if (*it != slot) slots.insert(it, slot);
   }
-  // It need not be sent: it was answered, or its client is gone and it is a read. A write whose
-  // client is gone is executed, as Redis does, unless the client had a deadline for its answer.
+  // It need not be sent: it was answered or withdrawn, or its client is gone and it is a read. A
+  // write whose client is gone is executed, as Redis does, unless the client had a deadline for its
+  // answer.
   bool unwanted() const;  // client_lanes.cc
   size_t bytes() const {
     if (transaction != nullptr) return transaction->bytes;

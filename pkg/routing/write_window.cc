@@ -45,13 +45,15 @@ void OpEncoder::AddLift(shard::Slot slot) {
 
 void OpEncoder::AddCommands(const ShardOp& op) {
   scratch_.commands.resize(op.transaction == nullptr ? 1 : op.transaction->commands.size());
+  scratch_.databases.assign(scratch_.commands.size(), op.database);
   if (op.transaction == nullptr) return op.args.Views(&scratch_.commands.front());
   scratch_.kind = wire::OpKind::kMulti;
   for (size_t i = 0; i < scratch_.commands.size(); ++i) {
     op.transaction->commands[i].args.Views(&scratch_.commands[i]);
+    scratch_.databases[i] = op.transaction->commands[i].database;
   }
   for (const WatchedKey& watched : op.transaction->watches) {
-    scratch_.watches.push_back({watched.key, watched.version});
+    scratch_.watches.push_back({watched.key, watched.version, watched.database});
   }
 }
 

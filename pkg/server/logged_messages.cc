@@ -8,6 +8,7 @@ void LoggedMessages::OnMessages(std::vector<exec::Outbox::Message> messages, uin
   std::vector<pubsubpb::Message> out(messages.size());
   for (size_t i = 0; i < messages.size(); ++i) {
     out[i].set_kind(messages[i].shard_channel ? pubsubpb::SHARD_CHANNEL : pubsubpb::CHANNEL);
+    if (messages[i].signal) out[i].set_kind(pubsubpb::SIGNAL);
     out[i].set_channel(std::move(messages[i].channel));
     out[i].set_payload(std::move(messages[i].payload));
   }

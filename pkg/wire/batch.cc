@@ -11,6 +11,8 @@ namespace kdb::wire {
 namespace {
 
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kExtendedVersion = 2;
+constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
 constexpr size_t kSessionAt = 1;
@@ -21,6 +23,7 @@ constexpr size_t kHeadBytes = 29;
 
 // The first byte of an op.
 constexpr uint8_t kKindMask = 0x03;
+constexpr uint8_t kExtended = 0x03;  // in place of the kind, which follows
 constexpr uint8_t kResp3 = 0x04;
 constexpr uint8_t kResume = 0x08;
 constexpr uint8_t kBoundedReply = 0x10;
@@ -37,6 +40,13 @@ constexpr size_t kMinArgumentBytes = 1;
 
 absl::Status Malformed(std::string_view what) {
   return absl::InvalidArgumentError(fmt::format("batch: {}", what));
+}
+
+bool IsExtended(const Op& op) {
+  bool any = !op.user.empty();
+  for (const Watch& watch : op.watches) any |= watch.database != 0;
+  for (size_t i = 0; i < op.commands.size(); ++i) any |= op.database(i) != 0;
+  return any;
 }
 
 uint8_t OpBits(const Op& op) {
@@ -70,8 +80,22 @@ bool ReadCommand(StrictReader& in, CommandArgs* args) {
   return in.ok();
 }
 
-bool ReadOp(StrictReader& in, Op* op) {
-  if (!SetOpBits(in.Little<uint8_t>(), op)) return false;
+bool ReadDatabase(StrictReader& in, uint8_t* database) {
+  *database = in.Little<uint8_t>();
+  return *database < kDatabases;
+}
+
+bool ReadOp(StrictReader& in, Op* op, bool* any_extended) {
+  auto bits = in.Little<uint8_t>();
+  const bool extended = (bits & kKindMask) == kExtended;
+  if (extended) {
+    const auto kind = in.Little<uint8_t>();
+    if (kind >= kExtended) return false;
+    bits = (bits & ~kKindMask) | kind;
+    op->user = in.LengthPrefixed();
+    *any_extended = true;
+  }
+  if (!SetOpBits(bits, op)) return false;
   op->not_after_ms = in.Little<int64_t>();
   size_t slots = in.Count(sizeof(uint16_t));
   op->slots.reserve(slots);
@@ -81,24 +105,32 @@ bool ReadOp(StrictReader& in, Op* op) {
   for (size_t i = 0; i < watches; ++i) {
     std::string_view key = in.LengthPrefixed();
     op->watches.push_back({key, in.Varint()});
+    if (extended && !ReadDatabase(in, &op->watches.back().database)) return false;
   }
   size_t commands = in.Count(kMinCommandBytes);
   op->commands.reserve(commands);
   for (size_t i = 0; i < commands; ++i) {
+    if (extended && !ReadDatabase(in, &op->databases.emplace_back())) return false;
     if (!ReadCommand(in, &op->commands.emplace_back())) return false;
   }
-  return in.ok();
+  return in.ok() && (!extended || IsExtended(*op));
 }
 
 bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
-  in.Little<uint8_t>();
+  const bool extended = (in.Little<uint8_t>() & kKindMask) == kExtended;
+  if (extended) {
+    in.Little<uint8_t>();
+    in.LengthPrefixed();
+  }
   in.Little<int64_t>();
   for (size_t slots = in.Count(sizeof(uint16_t)); slots > 0; --slots) in.Little<uint16_t>();
   for (size_t watches = in.Count(kMinWatchBytes); watches > 0; --watches) {
     in.LengthPrefixed();
     in.Varint();
+    if (extended) in.Little<uint8_t>();
   }
   for (size_t commands = in.Count(kMinCommandBytes); commands > 0; --commands) {
+    if (extended) in.Little<uint8_t>();
     size_t arguments = in.Count(kMinArgumentBytes);
     if (arguments == 0 || !holds(in.LengthPrefixed(), arguments)) return false;
     while (--arguments > 0) in.LengthPrefixed();
@@ -111,11 +143,18 @@ bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
 void BatchBuilder::Start() {
   body_.assign(kHeadBytes, '\0');
   ops_ = 0;
+  extended_ = false;
 }
 
 void BatchBuilder::AddOp(const Op& op) {
   if (body_.empty()) Start();
-  AppendLittle(body_, OpBits(op));
+  const bool extended = IsExtended(op);
+  AppendLittle(body_, static_cast<uint8_t>(OpBits(op) | (extended ? kExtended : 0)));
+  if (extended) {
+    AppendLittle(body_, static_cast<uint8_t>(op.kind));
+    AppendLengthPrefixed(body_, op.user);
+    extended_ = true;
+  }
   AppendLittle(body_, op.not_after_ms);
   AppendVarint(body_, op.slots.size());
   for (uint16_t slot : op.slots) AppendLittle(body_, slot);
@@ -123,9 +162,12 @@ void BatchBuilder::AddOp(const Op& op) {
   for (const Watch& watch : op.watches) {
     AppendLengthPrefixed(body_, watch.key);
     AppendVarint(body_, watch.rev);
+    if (extended) AppendLittle(body_, watch.database);
   }
   AppendVarint(body_, op.commands.size());
-  for (const CommandArgs& args : op.commands) {
+  for (size_t i = 0; i < op.commands.size(); ++i) {
+    const CommandArgs& args = op.commands[i];
+    if (extended) AppendLittle(body_, op.database(i));
     KDB_CHECK(!args.empty(), "a command has a name");
     AppendVarint(body_, args.size());
     for (std::string_view arg : args) AppendLengthPrefixed(body_, arg);
@@ -136,7 +178,7 @@ void BatchBuilder::AddOp(const Op& op) {
 std::string BatchBuilder::Finish(const BatchHeader& header) {
   if (body_.empty()) Start();
   char* head = body_.data();
-  StoreLittle(head, kVersion);
+  StoreLittle(head, extended_ ? kExtendedVersion : kVersion);
   StoreLittle(head + kSessionAt, header.session);
   StoreLittle(head + kSeqAt, header.seq);
   StoreLittle(head + kAckBelowAt, header.ack_below);
@@ -150,12 +192,18 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version != kVersion) return Malformed(fmt::format("version {} is unknown", version));
+  if (version != kVersion && version != kExtendedVersion) {
+    return Malformed(fmt::format("version {} is unknown", version));
+  }
   BatchHeader header;
   header.session = LoadLittle<uint64_t>(bytes.data() + kSessionAt);
   header.seq = LoadLittle<uint64_t>(bytes.data() + kSeqAt);
   header.ack_below = LoadLittle<uint64_t>(bytes.data() + kAckBelowAt);
   return header;
+}
+
+bool HasDatabases(std::string_view bytes) {
+  return bytes.starts_with(static_cast<char>(kExtendedVersion));
 }
 
 bool AllCommands(std::string_view bytes, CommandTest holds) {
@@ -174,10 +222,12 @@ absl::StatusOr<Batch> DecodeBatch(std::string_view bytes) {
   StrictReader in(bytes.substr(kHeadBytes));
   if (ops > in.rest().size() / kMinOpBytes) return Malformed("more ops than bytes");
   batch.ops.reserve(ops);
+  bool extended = false;
   for (uint32_t i = 0; i < ops; ++i) {
-    if (!ReadOp(in, &batch.ops.emplace_back()))
+    if (!ReadOp(in, &batch.ops.emplace_back(), &extended))
       return Malformed(fmt::format("op {} is malformed", i));
   }
+  if (extended != HasDatabases(bytes)) return Malformed("its ops are not of its version");
   if (!in.done()) return Malformed("bytes are left over");
   return batch;
 }

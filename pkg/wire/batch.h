@@ -22,6 +22,7 @@ enum class OpKind : uint8_t { kSingle = 0, kMulti = 1, kScript = 2 };
 struct Watch {
   std::string_view key = {};
   uint64_t rev = 0;
+  uint8_t database = 0;
 };
 
 // Ops of one client command (or, later, of one MULTI).
@@ -41,6 +42,13 @@ struct Op {
   absl::InlinedVector<uint16_t, 4> slots;
   std::vector<Watch> watches;
   absl::InlinedVector<CommandArgs, 1> commands;  // none is empty
+  // A database other than 0 or a user needs version 2 of the batch, and so apply level 5.
+  absl::InlinedVector<uint8_t, 1> databases;  // by command; missing ones are 0
+  std::string_view user = {};                 // nobody sets or checks it yet
+
+  uint8_t database(size_t command) const {
+    return command < databases.size() ? databases[command] : 0;
+  }
 };
 
 // The head of a write batch; session 0 is no session: executed without deduplication (never for
@@ -70,12 +78,15 @@ class BatchBuilder {
  private:
   std::string body_;
   size_t ops_ = 0;
+  bool extended_ = false;  // some op needs version 2
 };
 
 // INVALID_ARGUMENT on anything BatchBuilder does not write. Views point into `bytes`.
 absl::StatusOr<Batch> DecodeBatch(std::string_view bytes);
 // The head alone, cheaply.
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes);
+// Whether the batch is of version 2, which releases before apply level 5 cannot decode.
+bool HasDatabases(std::string_view bytes);
 using CommandTest = absl::FunctionRef<bool(std::string_view name, size_t arguments)>;
 // Whether `holds` for each command, cheaply: nothing is allocated. False when the bytes
 // cannot be followed to their end.

@@ -1,0 +1,132 @@
+// Keyspace opens and saves collections, and gives values of any type to other keys.
+#include "pkg/exec/collection.h"
+#include "pkg/exec/keyspace.h"
+#include "pkg/exec/outbox.h"
+
+namespace kdb::exec {
+namespace {
+
+// Clients may be blocked on a key that becomes a list or a sorted set.
+void Signal(const Environment& env, Partition partition, std::string_view key, Type type) {
+  if (env.outbox == nullptr || (type != Type::kList && type != Type::kSortedSet)) return;
+  env.outbox->Signal(partition.database, key, type == Type::kList);
+}
+
+template <typename T>
+absl::StatusOr<std::unique_ptr<Collection>> OpenAs(Keyspace& keys, std::string_view key) {
+  return keys.Open<T>(key);
+}
+
+}  // namespace
+
+absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& collection) {
+  Entry& entry = collection.entry_;
+  KDB_RETURN_IF_ERROR(redis::Writes(*command_) ? FindForWrite(key, &entry) : Find(key, &entry));
+  const bool continues = entry.found_ && !replaces;
+  if (continues && entry.head_.type != collection.type_) return WrongType();
+  collection.replaces_ = replaces;
+  collection.tree_.Open(entry.partition_, continues ? entry.head_.payload : std::string_view());
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Collection>> Keyspace::OpenAny(const Entry& entry) {
+  switch (entry.head_.type) {
+    case Type::kList:
+      return OpenAs<List>(*this, entry.user_key_);
+    case Type::kSet:
+      return OpenAs<Set>(*this, entry.user_key_);
+    case Type::kSortedSet:
+      return OpenAs<SortedSet>(*this, entry.user_key_);
+    case Type::kHash:
+      return OpenAs<Hash>(*this, entry.user_key_);
+    case Type::kString:
+      break;
+  }
+  return WrongType();
+}
+
+void Keyspace::Notify(const Collection& collection, std::string_view event) {
+  Tell(command_->event_class, event, collection.entry_);
+}
+
+void Keyspace::Save(Collection& collection, std::string_view event) {
+  Entry& entry = collection.entry_;
+  std::string payload;
+  status_.Update(collection.tree_.Save(&payload));
+  const bool continues = entry.found_ && !collection.replaces_;
+  if (collection.empty()) {
+    if (continues) {
+      Notify(collection, event);
+      entry.head_.payload = {};
+    }
+    if (entry.found_) Erase(entry);
+    return;
+  }
+  if (!entry.found_) Tell(redis::kNewKeyEvents, "new", entry);
+  Notify(collection, event);
+  if (!continues) return Store(entry, collection.type_, payload, std::nullopt);
+  WriteHead(entry, {.type = collection.type_,
+                    .rev = Rev(),
+                    .expire_ms = entry.head_.expire_ms,
+                    .payload = payload});
+}
+
+void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
+                     std::optional<int64_t> expire_ms) {
+  if (type == Type::kString) return Put(entry, payload, expire_ms);
+  if (entry.found_) DropValue(entry);
+  WriteHead(entry, {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload});
+  Signal(env_, entry.partition_, entry.user_key_, type);
+}
+
+absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) {
+  if (from.is_string()) return Value(from);
+  from.value_ = CopyTree(work_, from.partition_, to, from.head_.payload);
+  return from.value_;
+}
+
+absl::Status Keyspace::Copy(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const std::string_view payload, PayloadIn(to.partition_, from));
+  TellStored(to, from.head_.expire_ms);
+  Store(to, from.head_.type, payload, from.head_.expire_ms);
+  return absl::OkStatus();
+}
+
+absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
+  std::string_view payload;
+  if (!from.is_string() && from.partition_ == to.partition_) {
+    payload = std::exchange(from.head_.payload, {});
+  } else {
+    KDB_ASSIGN_OR_RETURN(payload, PayloadIn(to.partition_, from));
+  }
+  Store(to, from.head_.type, payload, from.head_.expire_ms);
+  Erase(from, Rev());
+  return absl::OkStatus();
+}
+
+absl::Status Keyspace::Rename(Entry& from, Entry& to) {
+  Tell(redis::kNewKeyEvents, "new", to);
+  Tell(redis::kGenericEvents, "rename_from", from);
+  Tell(redis::kGenericEvents, "rename_to", to);
+  return Transfer(from, to);
+}
+
+absl::Status Keyspace::Move(Entry& from, Entry& to) {
+  Tell(redis::kNewKeyEvents, "new", to);
+  Tell(redis::kGenericEvents, "move_from", from);
+  Tell(redis::kGenericEvents, "move_to", to);
+  return Transfer(from, to);
+}
+
+absl::Status Keyspace::Swap(Entry& a, Entry& b) {
+  for (const Entry* entry : {&a, &b}) work_.Hold(entry->length());
+  if (!a.found_) return b.found_ ? Transfer(b, a) : absl::OkStatus();
+  if (!b.found_) return Transfer(a, b);
+  KDB_ASSIGN_OR_RETURN(const std::string_view for_b, PayloadIn(b.partition_, a));
+  KDB_ASSIGN_OR_RETURN(const std::string_view for_a, PayloadIn(a.partition_, b));
+  Store(b, a.head_.type, for_b, a.head_.expire_ms);
+  Store(a, b.head_.type, for_a, b.head_.expire_ms);
+  return absl::OkStatus();
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,44 @@
+#include "pkg/exec/work.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/exec/budget.h"
+
+namespace kdb::exec {
+namespace {
+
+constexpr int64_t kStepsBetweenChecks = 100'000;  // about a millisecond
+// Only very many open keys, or several with huge elements, need this much.
+constexpr size_t kMaxCachedBytes = 96 << 20;
+
+}  // namespace
+
+void Work::Check() {
+  if (steps_ > env_.max_work) throw Interruption{Interruption::Cause::kSteps};
+  // Only a read outside the log may look at a clock. A script does that itself.
+  const bool asks = checked_until_ > 0 && env_.writer == nullptr && !env_.metered && env_.is_late;
+  if (asks && (*env_.is_late)()) throw Interruption{Interruption::Cause::kLate};
+  checked_until_ = std::min(env_.max_work, steps_ + kStepsBetweenChecks);
+}
+
+void Work::SpendOnPage(size_t bytes) {
+  Spend(kStepsPerPage + static_cast<int64_t>(bytes) / kBytesReadPerStep);
+}
+
+void Work::Hold(size_t bytes) {
+  if (held_ == 0) held_ = OpBytes(env_);
+  held_ += bytes;
+  if (held_ > env_.limits.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
+}
+
+void Work::Cache(size_t bytes) {
+  cached_ += bytes;
+  if (cached_ > kMaxCachedBytes) throw Interruption{Interruption::Cause::kMemory};
+}
+
+void Work::Fail(absl::Status engine_error) {
+  throw Interruption{Interruption::Cause::kEngine, std::move(engine_error)};
+}
+
+}  // namespace kdb::exec
