@@ -35,6 +35,20 @@ void ClientList::SetThreads(std::vector<IoThread*> threads) {
   threads_ = std::move(threads);
 }
 
+void ClientList::Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) {
+  MutexLock lock(mu_);
+  if (threads_.empty()) return done(false);
+  threads_.front()->WithWaiters(
+      [id, with_error, done = std::move(done)](blocking::Waiters& waiters) mutable {
+        done(waiters.Unblock(id, with_error));
+      });
+}
+
+size_t ClientList::blocked() {
+  MutexLock lock(mu_);
+  return threads_.empty() ? 0 : threads_.front()->waiters().blocked();
+}
+
 void ClientList::List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) {
   MutexLock lock(mu_);
   // Shared by the tasks on the threads.

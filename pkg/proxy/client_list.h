@@ -1,4 +1,4 @@
-// The clients of all I/O threads, for CLIENT LIST.
+// The clients of all I/O threads, for CLIENT LIST and CLIENT UNBLOCK.
 #pragma once
 
 #include <vector>
@@ -14,6 +14,8 @@ class ClientList final : public ClientDirectory {
  public:
   // They outlive this, or are taken back by SetThreads({}).
   void SetThreads(std::vector<IoThread*> threads);
+  void Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) override;
+  size_t blocked() override;
   void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) override;
 
  private:

@@ -1,6 +1,7 @@
 #include "pkg/proxy/connection.h"
 
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <asio/write.hpp>
@@ -15,6 +16,7 @@ namespace {
 
 // Taking a request with so many apart keeps a thread busy for milliseconds.
 constexpr size_t kWideArguments = 20'000;
+constexpr std::chrono::milliseconds kPeekInterval{250};
 
 // A peer that vanished is noticed after some minutes. Without TCP_USER_TIMEOUT, which would also
 // end a living one that reads nothing for as long: max-output bounds what waits for it.
@@ -34,7 +36,7 @@ void ConfigureSocket(int fd) {
 Connection::Connection(asio::ip::tcp::socket socket, IoThread& thread, ClientInfo info)
     : socket_(std::move(socket)),
       thread_(thread),
-      info_(std::move(info)),
+      session_(*this, thread, std::move(info)),
       parser_(thread.limits().request),
       account_(thread.input(), [this] {
         thread_.executor().Post([weak = weak_from_this()] {
@@ -50,7 +52,7 @@ void Connection::Start() {
 }
 
 void Connection::Resume(std::string input, bool wide) {
-  served_ = true;
+  session_.NoteServed();
   wide_ = wide;
   input_ = std::move(input);
   Start();
@@ -58,11 +60,12 @@ void Connection::Resume(std::string input, bool wide) {
 }
 
 const ClientInfo& Connection::info() {
-  info_.fd = socket_.native_handle();
-  info_.queued = transaction_.open() ? static_cast<int>(transaction_.commands()) : -1;
-  info_.input_bytes = input_.size();
-  info_.output_bytes = untaken_bytes();
-  return info_;
+  ClientInfo& info = session_.info();
+  info.fd = socket_.native_handle();
+  info.queued = session_.queued();
+  info.input_bytes = input_.size();
+  info.output_bytes = untaken_bytes();
+  return info;
 }
 
 // --- Reading.
@@ -77,7 +80,26 @@ void Connection::WaitReadable() {
                      });
 }
 
+// A blocked client's input stays unread, but its end must be noticed: it would take an element.
+void Connection::WatchBlockedClient() {
+  CloseIfPeerLeft();
+  if (closed_ || std::exchange(peeks_later_, true)) return;
+  thread_.executor().PostAfter(kPeekInterval, [weak = weak_from_this()] {
+    const std::shared_ptr<Connection> self = weak.lock();
+    if (self == nullptr) return;
+    self->peeks_later_ = false;
+    self->thread_.MarkDirty(*self);
+  });
+}
+
+void Connection::CloseIfPeerLeft() {
+  if (closed_) return;
+  pollfd peer{.fd = socket_.native_handle(), .events = POLLRDHUP, .revents = 0};
+  if (poll(&peer, 1, 0) == 1) Close(CloseReason::kClient);
+}
+
 void Connection::OnReadable() {
+  if (session_.blocked()) return WatchBlockedClient();
   if (ended_ || !MayRun()) return;  // Turn goes on
   std::string_view data;
   const size_t most = ReadableBytes();
@@ -128,24 +150,24 @@ void Connection::TakeInput(std::string_view data) {
 size_t Connection::RunRequests(std::string_view data) {
   size_t used = 0;
   while (!ended_ && !closed_ && used < data.size() && MayRun()) {
-    parser_.set_authenticated(info_.authenticated);
+    parser_.set_authenticated(session_.info().authenticated);
     switch (parser_.Parse(data.substr(used))) {
       case resp::RequestParser::Outcome::kNeedMore:
         wide_ = parser_.arguments_wanted() >= kWideArguments;
         return used + parser_.consumed();
       case resp::RequestParser::Outcome::kError:
-        FailProtocol(parser_.error());
+        End(CloseReason::kProtocolError);
+        session_.RefuseRequest(parser_.error(), read_at_);
         return data.size();
       case resp::RequestParser::Outcome::kRequest:
         used += parser_.consumed();
         wide_ = parser_.args().size() >= kWideArguments;
         if (parser_.args().empty()) break;
-        request_bytes_ = parser_.consumed();
-        Run(parser_.args());
+        session_.Run(parser_.args(), parser_.consumed(), read_at_);
         break;
       case resp::RequestParser::Outcome::kTooLarge:
         used += parser_.consumed();
-        Refuse(nullptr, parser_.error());
+        session_.RefuseRequest(parser_.error(), read_at_);
         break;
     }
   }
@@ -153,9 +175,7 @@ size_t Connection::RunRequests(std::string_view data) {
 }
 
 bool Connection::MayRun() {
-  if (held_) return false;
-  if (replies_.pending() >= thread_.limits().max_pending) return false;
-  if (subscriber_ != nullptr && subscriber_->waits()) return false;
+  if (!session_.ready()) return false;
   // Its Turn is due: it writes, and closes if that does not help.
   if (untaken_bytes() > thread_.limits().max_output_bytes) return false;
   if (!thread_.router().backlogged()) return true;
@@ -165,23 +185,15 @@ bool Connection::MayRun() {
 
 // --- Writing.
 
-void Connection::Complete(uint64_t number, std::string reply) {
-  if (closed_) return;
-  const ReplyQueue::Slot& slot = replies_.slot(number);
-  thread_.stats().Note(slot.command, slot.began, thread_.clock().Monotonic(), reply);
-  if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
-  replies_.Complete(number, std::move(reply),
-                    [this](std::string&& out) { output_.Append(std::move(out)); });
-  std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
+void Connection::OnReply() {
   CountOutput();
   thread_.MarkDirty(*this);
-  if (subscriber_ != nullptr) subscriber_->OnReply();
 }
 
 void Connection::Turn() {
   if (closed_ || lingering_) return;
   const ConnectionLimits& limits = thread_.limits();
-  if (!waiting_.empty()) RunWaiting();
+  if (session_.RunWaiting() && !closed_) CountInput(/*took_request=*/true);
   if (retiring_ && !ended_ && AtRest()) Drain();
   if (!writing_) Write();
   if (closed_) return;
@@ -192,17 +204,17 @@ void Connection::Turn() {
   if (Finished()) return Linger();
   if (thread_.Moves(*this)) return;
   if (!input_.empty() && !ended_ && MayRun()) TakeInput(input_);
-  if (!closed_ && !ended_ && MayRun()) WaitReadable();
+  if (closed_ || ended_) return;
+  if (session_.blocked() ? !peeks_later_ : MayRun()) WaitReadable();
 }
 
 // --- To another thread.
 
 bool Connection::MayMove() {
-  const bool plain = subscriber_ == nullptr && transaction_.idle() && !held_ && !parser_.drops();
   // A client may write all before it reads: it would wait for this connection, and that for it.
   if (writing_) return false;
-  // A command that was answered as given up may still be on its way, and keeps its place.
-  return (served_ || wide_) && plain && !ended_ && !retiring_ && (AwaitsReplies() || order_.idle());
+  return (session_.served() || wide_) && session_.movable() && !parser_.drops() && !ended_ &&
+         !retiring_;
 }
 
 asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {
@@ -217,7 +229,9 @@ asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {
   return *std::move(moved);
 }
 
-bool Connection::Finished() const { return ended_ && replies_.empty() && output_.empty(); }
+bool Connection::Finished() const {
+  return ended_ && session_.replies().empty() && output_.empty();
+}
 
 void Connection::Write() {
   while (!output_.empty()) {
@@ -225,7 +239,7 @@ void Connection::Write() {
     output_.Fill(&gather);
     asio::error_code error;
     // The end of the stream goes with the last reply: who has that sees both, or neither.
-    size_t n = socket_.send(gather, ended_ && replies_.empty() ? MSG_MORE : 0, error);
+    size_t n = socket_.send(gather, ended_ && session_.replies().empty() ? MSG_MORE : 0, error);
     if (error == asio::error::would_block || error == asio::error::try_again) break;
     if (error) return Close(CloseReason::kClient);
     output_.Consume(n);

@@ -1,26 +1,19 @@
-// One client's connection: reads requests, runs them in order, writes replies in order. All of it
-// on its I/O thread.
+// One client's socket: reads requests for its Session, and writes the replies. All of it runs on
+// its I/O thread.
 #pragma once
 
 #include <asio/ip/tcp.hpp>
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "pkg/net/intake.h"
 #include "pkg/proxy/connection_metrics.h"
-#include "pkg/proxy/local_command.h"
 #include "pkg/proxy/output_buffer.h"
-#include "pkg/proxy/reply_queue.h"
-#include "pkg/proxy/subscriber.h"
-#include "pkg/proxy/transaction.h"
+#include "pkg/proxy/session.h"
 #include "pkg/resp/request_parser.h"
-#include "pkg/routing/client_order.h"
 
 namespace kdb::proxy {
 
@@ -36,9 +29,6 @@ struct ConnectionLimits {
 
 // What each may keep unread when all together have too much.
 inline constexpr size_t kFairOutput = 1 << 20;
-
-// A larger request counts towards max-input-total until it is answered; max-queued bounds the rest.
-inline constexpr size_t kLargeRequestBytes = 64 << 10;
 
 // Shared by its asynchronous operations. An idle one holds no buffer.
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -56,22 +46,31 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // nothing meanwhile, so none of its commands meets a closed connection.
   void Retire() { retiring_ = true; }
   // Runs no more; closes when what was read is answered and the client has the replies.
-  void Drain();
+  void Drain() { End(CloseReason::kDrain); }
   void Close(CloseReason reason);
   const ClientInfo& info();
   // Closes it if its client stands still and holds memory that others wait for. Call it a few times
   // a second.
   void CloseIfStalled(Clock::Duration now);
 
- private:
-  class Call;
-  class PubsubSide;
-  struct Execution;
-  // Takes the encoded reply, on the connection's thread and while the connection exists.
-  using Finish = std::function<void(std::string reply)>;
+  // --- For its session.
+  Session& session() { return session_; }
+  // Appends to the output.
+  void Send(std::string bytes) { output_.Append(std::move(bytes)); }
+  // A reply has come: counts the output, and asks for a Turn.
+  void OnReply();
+  // Runs no more commands, and closes when the client has the replies.
+  void End(CloseReason reason);
+  bool ended() const { return ended_; }
+  // Counts replies that wait for older ones, too.
+  size_t untaken_bytes() const { return output_.bytes() + session_.replies().held_bytes(); }
+  // Closes it if the client has closed its side, even if there is input left to read.
+  void CloseIfPeerLeft();
 
+ private:
   void WaitReadable();
   void OnReadable();
+  void WatchBlockedClient();
   // False when the connection is closed.
   bool ReadSome(size_t most, std::string_view* data);
   void TakeInput(std::string_view data);
@@ -79,23 +78,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool MayRun();
   // It has nothing that stays on this thread but what is under way.
   bool MayMove();
-  bool AwaitsReplies() const { return !replies_.empty() || !output_.empty(); }
+  bool AwaitsReplies() const { return !session_.replies().empty() || !output_.empty(); }
   // The socket, from now on of another thread's loop. Not open: that has no room for it, and the
   // connection is closed.
   asio::ip::tcp::socket HandOver(asio::io_context& loop);
-  void Run(const resp::Args& args);
-  // Whether the command has to wait for replies to earlier ones before it starts.
-  bool MustWait(const redis::Command& command) const;
-  // Starts the command that waited, if it may.
-  void RunWaiting();
-  void RunLocal(const redis::Command& command, const resp::Args& args);
-  void RunRouted(const redis::Command& command, const resp::Args& args);
-  // The client's mistake: nothing of an open transaction will run.
-  void Reject(const redis::Command* command, std::string_view error);
-  void Refuse(const redis::Command* command, std::string_view error);
-
-  using ArgSpan = std::span<const std::string_view>;
-
   // --- connection_memory.cc
   // How much it may read now. 0: it waits for memory, and gets a Turn when there is some.
   size_t ReadableBytes();
@@ -104,37 +90,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void CountOutput();
   void StopCounting();
 
-  // --- connection_pubsub.cc
-  // False: it has nothing to do with pub/sub.
-  bool RunPubsub(const redis::Command& command, const resp::Args& args);
-  // Runs a command with the flag kPubSub; its reply comes by FinishPubsub.
-  void StartPubsub(const redis::Command& command, ArgSpan args, uint64_t number);
-  // In RESP2, where messages look like replies.
-  bool OnlySubscribes() const;
-  // The reply to PING then: as a message, too.
-  std::string Pong(ArgSpan args) const;
-
-  // --- connection_transaction.cc
-  void RunTransaction(const redis::Command& command, const resp::Args& args);
-  void Queue(const redis::Command& command, const resp::Args& args);
-  void Watch(const redis::Command& command, const resp::Args& args);
-  void Execute(const redis::Command& command);
-  // The shard group ran its commands of a transaction; what the proxy answers follows.
-  void RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply);
-  // One after the other: each may change the connection for the next.
-  void RunLocals();
-  void RunLocal(const redis::Command& command, const routing::OwnedArgs& queued);
-  void OnLocalReply(std::string reply);
-  // To a command alone, or in the transaction under way.
-  void FinishPubsub(uint64_t number, std::string reply);
-
-  void FailProtocol(const std::string& error);
-  void EndUnanswered();
-  uint64_t OpenReply(const redis::Command* command);
-  void NextReplyMode();
-  void Complete(uint64_t number, std::string reply);
-  // Of replies: those that wait for older ones, too.
-  size_t untaken_bytes() const { return output_.bytes() + replies_.held_bytes(); }
   void Write();
   bool AtRest();
   bool Finished() const;
@@ -143,34 +98,23 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   asio::ip::tcp::socket socket_;
   IoThread& thread_;
-  ClientInfo info_;
-  routing::ClientOrder order_;
-  Transaction transaction_;
-  std::shared_ptr<Execution> execution_;    // while the proxy runs its part; shared with RunLocals
-  std::unique_ptr<Subscriber> subscriber_;  // from its first command for pub/sub on
-  std::vector<std::string> waiting_;        // the arguments of a command that MustWait
+  Session session_;
   resp::RequestParser parser_;
   std::string input_;             // of a request that is not whole, or may not run yet
   size_t kept_ = 0;               // input_.size() as the metrics know it
-  net::Intake::Account account_;  // of input_, transaction_ and waiting_
-  size_t request_bytes_ = 0;      // of the request that starts now, or is in waiting_
-  // Large requests without a reply, by the numbers of their replies.
-  std::vector<std::pair<uint64_t, net::Intake::Charge>> charges_;
-  size_t counted_unread_ = 0;  // as the reply room knows them
+  net::Intake::Account account_;  // of input_, and the session's
+  size_t counted_unread_ = 0;     // as the reply room knows them
   size_t counted_queued_ = 0;
   Clock::Duration unread_since_{};  // with no byte taken; zero: not watched
-  ReplyQueue replies_;
   OutputBuffer output_;
   Clock::Duration read_at_{};
 
   bool reading_ = false;  // waits for the socket
   bool writing_ = false;
-  bool dirty_ = false;          // Turn is due
-  bool blocked_ = false;        // the router will wake it
-  bool held_ = false;           // the next command depends on one that is under way
-  bool queued_counts_ = false;  // its transaction has a command that uses the counts
-  bool served_ = false;         // it has sent a command for the shards: its handshake is over
-  bool wide_ = false;  // its last request, which may be unfinished, has very many arguments
+  bool dirty_ = false;        // Turn is due
+  bool blocked_ = false;      // the router will wake it
+  bool peeks_later_ = false;  // its client is blocked, and has sent more
+  bool wide_ = false;         // its last request, which may be unfinished, has very many arguments
   bool retiring_ = false;
   bool ended_ = false;  // runs no more: end of file, QUIT, a protocol error, drain
   bool eof_ = false;

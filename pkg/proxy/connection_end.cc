@@ -18,11 +18,10 @@ constexpr std::chrono::seconds kSilence{1};
 void Connection::Close(CloseReason reason) {
   if (closed_) return;
   closed_ = true;
+  session_.Close();
   StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
   thread_.stats().NoteOutput(-static_cast<int64_t>(untaken_bytes()));
-  thread_.router().Forget(order_);
-  if (subscriber_ != nullptr) subscriber_->Close();
   asio::error_code ignored;
   socket_.close(ignored);
   thread_.Remove(*this, reason);
@@ -31,13 +30,13 @@ void Connection::Close(CloseReason reason) {
 // The client is about to have every reply that it waits for.
 bool Connection::AtRest() {
   asio::error_code ignored;
-  return served_ && !held_ && replies_.empty() && !output_.empty() && input_.empty() &&
-         socket_.available(ignored) == 0;
+  return session_.served() && !session_.held() && session_.replies().empty() && !output_.empty() &&
+         input_.empty() && socket_.available(ignored) == 0;
 }
 
-void Connection::Drain() {
+void Connection::End(CloseReason reason) {
   ended_ = true;
-  end_reason_ = CloseReason::kDrain;
+  end_reason_ = reason;
   thread_.MarkDirty(*this);
 }
 

@@ -33,22 +33,21 @@ size_t Connection::ReadableBytes() {
 }
 
 void Connection::CountInput(bool took_request) {
-  account_.Hold(input_.size() + transaction_.bytes() + request_bytes_);
+  account_.Hold(input_.size() + session_.input_bytes());
   // A transaction keeps the turn, because only its end frees its memory.
-  const bool finished = took_request && transaction_.bytes() < kAlwaysReadBytes;
+  const bool finished = took_request && session_.transaction_bytes() < kAlwaysReadBytes;
   if (finished || account_.held() < kAlwaysReadBytes) account_.EndTurn();
 }
 
 void Connection::CountOutput() {
   const int64_t unread = Recount(closed_ ? 0 : output_.bytes(), counted_unread_);
-  const int64_t queued = Recount(closed_ ? 0 : replies_.held_bytes(), counted_queued_);
+  const int64_t queued = Recount(closed_ ? 0 : session_.replies().held_bytes(), counted_queued_);
   if (unread != 0) thread_.reply_room().NoteUnread(unread);
   if (queued != 0) thread_.reply_room().NoteQueued(queued);
 }
 
 void Connection::StopCounting() {
   account_.Clear();
-  charges_.clear();
   CountOutput();
 }
 

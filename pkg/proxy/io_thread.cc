@@ -49,6 +49,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       router_(std::make_unique<routing::Router>(
           options.router, links_, executor_, shared.context.clock, Random(seed), shared.registry)),
       shard_probe_(*router_, shared.shards, /*asks=*/options.index == 0),
+      shards_(*router_),
       subscribers_(static_cast<size_t>(options.index), shared.pubsub, executor_,
                    shared.subscribers),
       work_(io_.get_executor()) {
@@ -57,7 +58,12 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
   }
   router_->SetResume([this] { ResumeBlocked(); });
   router_->SetFence([this](uint64_t gid, Task then) { subscribers_.Fence(gid, std::move(then)); });
-  if (options.index == 0) events_keeper_.emplace(*router_);
+  if (options.index != 0) return;
+  events_keeper_.emplace(*router_);
+  // The uplink knows them as one more receiver, after those of all threads.
+  waiters_ = std::make_unique<blocking::Waiters>(
+      blocking::Waiters::Parts{shards_, shared.pubsub, static_cast<size_t>(options.threads),
+                               executor_, clock(), shared.registry});
 }
 
 void IoThread::Stop() {
@@ -66,6 +72,7 @@ void IoThread::Stop() {
   if (thread_.joinable()) thread_.join();
   // This thread is the only one left. Tasks that were posted still find the router.
   draining_ = false;
+  if (waiters_ != nullptr) waiters_->Stop();
   while (!connections_.empty()) connections_.begin()->second->Close(CloseReason::kDrain);
   io_.restart();
   io_.poll();
@@ -123,13 +130,13 @@ void IoThread::Remove(Connection& connection, CloseReason reason) {
   shared_.metrics.closed[static_cast<size_t>(reason)]->Increment();
   if (reason == CloseReason::kSlowReader) {
     shared_.logger->warn("disconnected client {}: too many bytes of replies are waiting for it",
-                         connection.info_.address);
+                         connection.session().info().address);
   }
   if (reason == CloseReason::kTimeout) {
     shared_.logger->warn(
         "disconnected client {}: its unfinished request holds memory that others wait for "
         "(max-input-total)",
-        connection.info_.address);
+        connection.session().info().address);
   }
   Drop(connection);
   CheckDrained();
@@ -137,14 +144,14 @@ void IoThread::Remove(Connection& connection, CloseReason reason) {
 
 // The caller is a member function of the connection: it goes a little later.
 void IoThread::Drop(Connection& connection) {
-  auto it = connections_.find(connection.info_.id);
+  auto it = connections_.find(connection.session().info().id);
   dirty_.push_back(std::move(it->second));
   connections_.erase(it);
   MarkDirty(*dirty_.back());
 }
 
 bool IoThread::Moves(Connection& connection) {
-  const uint64_t id = connection.info_.id;
+  const uint64_t id = connection.session().info().id;
   const ThreadPacking& packing = shared_.packing;
   IoThread& home =
       *shared_.threads[connection.wide_ ? packing.ThreadApart(id) : packing.ThreadOf(id)];
@@ -152,7 +159,7 @@ bool IoThread::Moves(Connection& connection) {
   if (connection.AwaitsReplies()) return true;  // the last one brings it here again
   asio::ip::tcp::socket socket = connection.HandOver(home.io_);
   if (!socket.is_open()) return true;
-  asio::post(home.io_, [&home, socket = std::move(socket), info = connection.info_,
+  asio::post(home.io_, [&home, socket = std::move(socket), info = connection.session().info(),
                         input = std::move(connection.input_), wide = connection.wide_]() mutable {
     if (home.stopped_) return;
     home.Add(std::move(socket), std::move(info)).Resume(std::move(input), wide);
@@ -237,6 +244,11 @@ void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
   });
 }
 
+void IoThread::WithWaiters(absl::AnyInvocable<void(blocking::Waiters&)> task) {
+  IoThread& first = *shared_.threads.front();
+  first.executor_.Post([&first, task = std::move(task)]() mutable { task(first.waiters()); });
+}
+
 void IoThread::KeepClients(Task done) {
   executor_.Post([this, done = std::move(done)]() mutable {
     keeps_clients_ = true;
@@ -249,6 +261,7 @@ void IoThread::Drain() {
     draining_ = true;
     shard_probe_.Stop();
     if (events_keeper_) events_keeper_->Stop();
+    if (waiters_ != nullptr) waiters_->Drain();
     for (const auto& [id, connection] : connections_) connection->Retire();
     DrainSilent(options_.last_command);
     executor_.PostAfter(options_.last_command, [this] { DrainSilent({}); });
@@ -260,7 +273,8 @@ void IoThread::Drain() {
 void IoThread::DrainSilent(std::chrono::milliseconds silence) {
   for (const auto& [id, connection] : connections_) {
     // It closes later, in its Turn.
-    if (clock().Monotonic() - connection->info_.last_command_at >= silence) connection->Drain();
+    if (clock().Monotonic() - connection->session().info().last_command_at >= silence)
+      connection->Drain();
   }
 }
 

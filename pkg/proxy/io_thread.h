@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "pkg/base/mutex.h"
+#include "pkg/blocking/waiters.h"
 #include "pkg/net/asio_executor.h"
 #include "pkg/net/dialer.h"
 #include "pkg/obs/log.h"
@@ -96,6 +97,11 @@ class IoThread {
   // `done` is called on this thread.
   void ListClients(absl::AnyInvocable<void(std::vector<ClientInfo>)> done);
 
+  // Runs `task` on the first thread, which has the blocked clients of the whole proxy.
+  void WithWaiters(absl::AnyInvocable<void(blocking::Waiters&)> task);
+  // Only the first thread has them.
+  blocking::Waiters& waiters() { return *waiters_; }
+
   // --- On this thread only, or before Start.
 
   // It is not drained until released as often: there are others that serve clients on it.
@@ -155,6 +161,8 @@ class IoThread {
   std::unique_ptr<routing::Router> router_;
   ShardProbe shard_probe_;
   std::optional<EventsKeeper> events_keeper_;  // the first thread has it
+  blocking::RouterShards shards_;
+  std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;
 
   // Shared with the asynchronous operations of each.

@@ -27,6 +27,7 @@ std::string Flags(const ClientInfo& c) {
   std::string flags;
   if (Subscribed(c)) flags += 'P';
   if (c.queued >= 0) flags += 'x';
+  if (c.blocked) flags += 'b';
   if (c.no_evict) flags += 'e';
   if (c.no_touch) flags += 'T';
   return flags.empty() ? "N" : flags;
@@ -36,15 +37,16 @@ std::string Flags(const ClientInfo& c) {
 // where it is unused.
 std::string Describe(const ClientInfo& c, Clock::Duration now) {
   return fmt::format(
-      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db=0 sub={} psub={} ssub={} "
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} "
       "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r "
       "cmd={} "
       "user=default redir=-1 resp={} lib-name={} lib-ver={}",
       c.id, c.address, c.local_address, c.fd, c.name, Seconds(now - c.since),
-      Seconds(now - c.last_command_at), Flags(c), c.subscriptions[0], c.subscriptions[1],
-      c.subscriptions[2], c.queued, c.input_bytes, c.output_bytes, c.input_bytes + c.output_bytes,
-      c.last_command, static_cast<int>(c.version), c.lib_name, c.lib_version);
+      Seconds(now - c.last_command_at), Flags(c), c.database, c.subscriptions[0],
+      c.subscriptions[1], c.subscriptions[2], c.queued, c.input_bytes, c.output_bytes,
+      c.input_bytes + c.output_bytes, c.last_command, static_cast<int>(c.version), c.lib_name,
+      c.lib_version);
 }
 
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.client.id)); }
@@ -129,6 +131,23 @@ void List(LocalCall& call) {
   });
 }
 
+void Unblock(LocalCall& call) {
+  if (call.args.size() > 4) {
+    return call.reply.Error(fmt::format(
+        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.",
+        call.args[1]));
+  }
+  const std::string reason = call.args.size() == 4 ? redis::ToLower(call.args[3]) : "timeout";
+  if (reason != "timeout" && reason != "error") {
+    return call.reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const absl::StatusOr<int64_t> id = redis::IntegerArgument(call.args[2]);
+  if (!id.ok()) return call.reply.Error(redis::ErrorText(id.status()));
+  call.proxy.clients.Unblock(
+      static_cast<uint64_t>(*id), reason == "error",
+      [done = call.Later()](bool was_blocked) mutable { done(was_blocked ? ":1\r\n" : ":0\r\n"); });
+}
+
 void Reply(LocalCall& call) {
   std::string mode = redis::ToLower(call.args[2]);
   if (mode == "on") {
@@ -159,10 +178,10 @@ void NoTouch(LocalCall& call) { SetSwitch(call, &call.client.no_touch); }
 
 std::span<const LocalRow> ClientRows() {
   static constexpr LocalRow kRows[] = {
-      {"client|getname", GetName},  {"client|help", ReplyHelp}, {"client|id", Id},
-      {"client|info", OwnInfo},     {"client|list", List},      {"client|no-evict", NoEvict},
-      {"client|no-touch", NoTouch}, {"client|reply", Reply},    {"client|setinfo", SetInfo},
-      {"client|setname", SetName},
+      {"client|getname", GetName},  {"client|help", ReplyHelp},  {"client|id", Id},
+      {"client|info", OwnInfo},     {"client|list", List},       {"client|no-evict", NoEvict},
+      {"client|no-touch", NoTouch}, {"client|reply", Reply},     {"client|setinfo", SetInfo},
+      {"client|setname", SetName},  {"client|unblock", Unblock},
   };
   return kRows;
 }

@@ -39,7 +39,9 @@ struct ClientInfo {
   Clock::Duration last_command_at{};
   std::string_view last_command = "NULL";  // of the command table
   resp::Version version = resp::Version::kResp2;
+  uint8_t database = 0;
   bool authenticated = false;
+  bool blocked = false;
   ReplyMode reply_mode = ReplyMode::kOn;
   bool no_evict = false;
   bool no_touch = false;

@@ -37,7 +37,7 @@ constexpr std::string_view kEvents = "notify-keyspace-events";
 
 constexpr char kEmpty[] = "";
 constexpr char kZero[] = "0";
-constexpr char kOne[] = "1";
+constexpr char kSixteen[] = "16";
 constexpr char kYes[] = "yes";
 constexpr char kAlways[] = "always";
 constexpr char kNoEviction[] = "noeviction";
@@ -68,7 +68,7 @@ std::string CheckEvents(const ProxyContext&, std::string_view value) {
 // nothing is evicted.
 constexpr Parameter kParameters[] = {
     {"appendfsync", Fixed<kAlways>}, {"appendonly", Fixed<kYes>},
-    {"databases", Fixed<kOne>},      {"maxclients", MaxClients, SetMaxClients},
+    {"databases", Fixed<kSixteen>},  {"maxclients", MaxClients, SetMaxClients},
     {"maxmemory", Fixed<kZero>},     {"maxmemory-policy", Fixed<kNoEviction>},
     {kEvents, nullptr, CheckEvents}, {"port", Port},
     {"proto-max-bulk-len", MaxBulk}, {"save", Fixed<kEmpty>},

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "pkg/proxy/local_command.h"
+#include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::proxy {
@@ -31,6 +32,7 @@ void Reset(LocalCall& call) {
   ClientInfo& client = call.client;
   client.version = resp::Version::kResp2;
   client.name.clear();
+  client.database = 0;
   client.authenticated = !call.proxy.passwords.required();
   client.reply_mode = ReplyMode::kOn;
   client.no_evict = false;
@@ -42,13 +44,9 @@ void Reset(LocalCall& call) {
 void Unwatch(LocalCall& call) { call.reply.Ok(); }
 
 void Select(LocalCall& call) {
-  std::optional<int64_t> index = redis::ParseInteger(call.args[1]);
-  if (!index.has_value()) return call.reply.Error("ERR value is not an integer or out of range");
-  if (*index < INT32_MIN || *index > INT32_MAX) {
-    return call.reply.Error(
-        "ERR value is out of range, value must between -2147483648 and 2147483647");
-  }
-  if (*index != 0) return call.reply.Error("ERR DB index is out of range");
+  const absl::StatusOr<uint8_t> database = redis::ParseDatabase(call.args[1]);
+  if (!database.ok()) return call.reply.Error(redis::ErrorText(database.status()));
+  call.client.database = *database;
   call.reply.Ok();
 }
 

@@ -46,6 +46,10 @@ class ScriptedCatalog final : public CatalogAdmin {
 
 class ScriptedClients final : public ClientDirectory {
  public:
+  void Unblock(uint64_t id, bool /*with_error*/, absl::AnyInvocable<void(bool)> done) override {
+    done(id == 7);
+  }
+  size_t blocked() override { return 0; }
   void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) override { done(clients); }
   std::vector<ClientInfo> clients;
 };

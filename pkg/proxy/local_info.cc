@@ -9,6 +9,7 @@
 #include <fstream>
 #include <optional>
 
+#include "pkg/redis/databases.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::proxy {
@@ -50,13 +51,14 @@ std::string ServerSection(const Facts& facts) {
       proxy.info.port, proxy.clock.WallMillis() * 1000, uptime, uptime / 86400);
 }
 
-// No command blocks, and nothing is tracked. The largest buffers of present clients would take a
+// Nothing is tracked. The largest buffers of present clients would take a
 // look at each: CLIENT LIST does that.
 std::string ClientsSection(const Facts& facts) {
   return fmt::format(
       "# Clients\r\nconnected_clients:{}\r\ncluster_connections:0\r\nmaxclients:{}\r\n"
-      "blocked_clients:0\r\ntracking_clients:0\r\nclients_in_timeout_table:0\r\n",
-      facts.proxy.info.connected.load(), facts.proxy.info.max_clients.load());
+      "blocked_clients:{}\r\ntracking_clients:0\r\nclients_in_timeout_table:0\r\n",
+      facts.proxy.info.connected.load(), facts.proxy.info.max_clients.load(),
+      facts.proxy.clients.blocked());
 }
 
 size_t ResidentBytes() {
@@ -255,20 +257,22 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
 
 std::string KeyspaceSection(const std::vector<std::string>& replies) {
   std::string text = "# Keyspace\r\n";
-  int64_t keys = 0, expires = 0;
+  std::array<int64_t, size_t{2} * redis::kDatabases> sums{};  // keys and expiries of each database
   for (const std::string& bytes : replies) {
     if (bytes.starts_with('-')) {
       return text + fmt::format("keyspace_error:{}\r\n", bytes.substr(1, bytes.find('\r') - 1));
     }
     auto reply = resp::ReadReply(bytes);
-    if (!reply || reply->elements.size() != 2) {
+    if (!reply || reply->elements.size() < 2 || reply->elements.size() > sums.size()) {
       return text + "keyspace_error:a shard group's reply is malformed\r\n";
     }
-    keys += reply->elements[0].integer;
-    expires += reply->elements[1].integer;
+    for (size_t i = 0; i < reply->elements.size(); ++i) sums[i] += reply->elements[i].integer;
   }
-  if (keys == 0) return text;
-  return text + fmt::format("db0:keys={},expires={},avg_ttl=0\r\n", keys, expires);
+  for (size_t i = 0; i < sums.size(); i += 2) {
+    if (sums[i] > 0)
+      text += fmt::format("db{}:keys={},expires={},avg_ttl=0\r\n", i / 2, sums[i], sums[i + 1]);
+  }
+  return text;
 }
 
 std::string MetaSection(const absl::StatusOr<metapb::QueryReply>& meta) {

@@ -43,6 +43,9 @@ class ClientDirectory {
   virtual ~ClientDirectory() = default;
   // `done` is called once, on any thread, with copies ordered by id; dropped with the server.
   virtual void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) = 0;
+  // `done` learns whether the client was blocked. It may be called on any thread.
+  virtual void Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) = 0;
+  virtual size_t blocked() = 0;
 };
 
 // The Redis version that this proxy answers as.

@@ -124,6 +124,7 @@ void ProxyServer::CreateThreads() {
 void ProxyServer::StartFeed() {
   std::vector<pubsub::Receiver*> receivers;
   for (const auto& thread : threads_) receivers.push_back(&thread->subscribers());
+  receivers.push_back(&threads_.front()->waiters());
   pubsub::FeedOptions options;
   options.deadline = options_.deadline;
   options.on_names = [this](const std::array<size_t, 3>& names) {

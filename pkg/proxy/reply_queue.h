@@ -30,6 +30,7 @@ class ReplyQueue {
     slot.ready = false;
     return next_++;
   }
+  void SetBegan(uint64_t number, std::chrono::nanoseconds began) { At(number).began = began; }
   void SetSilent(uint64_t number, bool silent) { At(number).silent = silent; }
   // For the caller to look at before Complete.
   const Slot& slot(uint64_t number) { return At(number); }

@@ -1,10 +1,11 @@
-// How a connection runs a command: here, or at the shards.
+#include "pkg/proxy/session.h"
+
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "pkg/proxy/connection_call.h"
 #include "pkg/proxy/io_thread.h"
+#include "pkg/proxy/session_call.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/runs_script.h"
 
@@ -29,11 +30,42 @@ std::string ErrorReply(std::string_view text) {
 
 }  // namespace
 
-void Connection::Run(const resp::Args& args) {
+void Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at) {
+  request_bytes_ = bytes;
+  read_at_ = read_at;
+  Start(args);
+}
+
+void Session::RefuseRequest(std::string_view error, Clock::Duration read_at) {
+  read_at_ = read_at;
+  Refuse(nullptr, error);
+}
+
+bool Session::ready() const {
+  return !held_ && replies_.pending() < thread_.limits().max_pending &&
+         (subscriber_ == nullptr || !subscriber_->waits());
+}
+
+// A command that was answered as given up may still be on its way, and keeps its place.
+bool Session::movable() const {
+  return subscriber_ == nullptr && transaction_.idle() && !held_ &&
+         (!replies_.empty() || order_.idle());
+}
+
+void Session::Close() {
+  closed_ = true;
+  charges_.clear();
+  thread_.router().Forget(order_);
+  if (subscriber_ != nullptr) subscriber_->Close();
+  if (!info_.blocked) return;
+  thread_.WithWaiters([id = info_.id](blocking::Waiters& waiters) { waiters.Cancel(id); });
+}
+
+void Session::Start(const resp::Args& args) {
   const redis::Command* command = nullptr;
   absl::Status status = redis::Resolve(args, &command);
   if (!status.ok()) {
-    if (IsHttp(args[0])) return EndUnanswered();
+    if (IsHttp(args[0])) return connection_.End(CloseReason::kProtocolError);
     return Reject(command, std::string_view(status.message().data(), status.message().size()));
   }
   info_.last_command = command->name;
@@ -45,8 +77,13 @@ void Connection::Run(const resp::Args& args) {
     queued_counts_ |= UsesCounts(*command);
     return Queue(*command, args);
   }
-  if (RunPubsub(*command, args)) return;
-  if (MustWait(*command)) {
+  if (OnlySubscribes() && !AllowsSubscribers(*command)) {
+    return Refuse(command,
+                  fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE "
+                              "/ PING / QUIT / RESET are allowed in this context",
+                              command->name));
+  }
+  if (MustWait(*command, args)) {
     held_ = true;
     return waiting_.assign(args.begin(), args.end());
   }
@@ -55,11 +92,15 @@ void Connection::Run(const resp::Args& args) {
     queued_counts_ &= transaction_.open();
     return;
   }
-  bool local = command->route == redis::Route::kProxy || command->route == redis::Route::kCatalog;
+  if (NeedsWaiters(*command, args)) return Block(*command, args);
+  const bool local = command->route == redis::Route::kProxy ||
+                     command->route == redis::Route::kCatalog ||
+                     (command->flags & redis::kPubSub) != 0;
   local ? RunLocal(*command, args) : RunRouted(*command, args);
 }
 
-bool Connection::MustWait(const redis::Command& command) const {
+bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
+  if (NeedsWaiters(command, args)) return !replies_.empty();  // they use another router
   if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
   if (queued_counts_ && command.name == "exec") return !replies_.empty();
   // A message from a script or a transaction must not overtake an earlier one.
@@ -67,15 +108,15 @@ bool Connection::MustWait(const redis::Command& command) const {
          (redis::RunsScript(command) || command.name == "exec");
 }
 
-void Connection::RunWaiting() {
-  if (!replies_.empty()) return;
+bool Session::RunWaiting() {
+  if (waiting_.empty() || !replies_.empty()) return false;
   held_ = false;
   const std::vector<std::string> args = std::exchange(waiting_, {});
-  Run(resp::Args(args.begin(), args.end()));
-  if (!closed_) CountInput(/*took_request=*/true);
+  Start(resp::Args(args.begin(), args.end()));
+  return true;
 }
 
-void Connection::Reject(const redis::Command* command, std::string_view error) {
+void Session::Reject(const redis::Command* command, std::string_view error) {
   if (command == nullptr || command->name != "exec") {
     transaction_.Fail();
     return Refuse(command, error);
@@ -85,13 +126,13 @@ void Connection::Reject(const redis::Command* command, std::string_view error) {
   Refuse(command, fmt::format("EXECABORT Transaction discarded because of: {}", error));
 }
 
-void Connection::Refuse(const redis::Command* command, std::string_view error) {
+void Session::Refuse(const redis::Command* command, std::string_view error) {
   uint64_t number = OpenReply(command);
   NextReplyMode();
   Complete(number, ErrorReply(error));
 }
 
-uint64_t Connection::OpenReply(const redis::Command* command) {
+uint64_t Session::OpenReply(const redis::Command* command) {
   const uint64_t number =
       replies_.Open(read_at_, thread_.stats().IndexOf(command), info_.reply_mode != ReplyMode::kOn);
   if (const size_t bytes = std::exchange(request_bytes_, 0); bytes > kLargeRequestBytes) {
@@ -100,7 +141,7 @@ uint64_t Connection::OpenReply(const redis::Command* command) {
   return number;
 }
 
-void Connection::NextReplyMode() {
+void Session::NextReplyMode() {
   if (info_.reply_mode == ReplyMode::kSkip) {
     info_.reply_mode = ReplyMode::kOn;
   } else if (info_.reply_mode == ReplyMode::kSkipNext) {
@@ -108,46 +149,62 @@ void Connection::NextReplyMode() {
   }
 }
 
-void Connection::RunLocal(const redis::Command& command, const resp::Args& args) {
-  LocalHandler handler = thread_.LocalHandlerOf(command);
-  if (handler == nullptr) return Refuse(&command, "ERR the proxy does not run this command yet");
-  if (command.name == "reset") transaction_ = {};
-  uint64_t number = OpenReply(&command);
-  info();  // for commands that describe this connection
-  const bool alone = UsesCounts(command);
-  Call call(*this, command, args, [this, number, alone](std::string reply) {
-    if (alone) held_ = false;
-    Complete(number, std::move(reply));
-  });
-  handler(call);
-  held_ = alone && call.later();
+void Session::RunLocal(const redis::Command& command, const resp::Args& args) {
+  const uint64_t number = OpenReply(&command);
+  // Confirmations are messages: CLIENT REPLY does not silence them.
+  if (Subscribes(command)) replies_.SetSilent(number, false);
+  std::optional<std::string> reply = Dispatch(command, args, number);
+  if (!reply && UsesCounts(command)) held_ = true;
   // CLIENT REPLY counts for its own reply.
-  replies_.SetSilent(number, info_.reply_mode != ReplyMode::kOn);
+  if (reply) replies_.SetSilent(number, info_.reply_mode != ReplyMode::kOn);
   NextReplyMode();
-  if (!call.later()) Complete(number, call.TakeReply());
+  if (reply) Complete(number, *std::move(reply));
 }
 
-void Connection::RunRouted(const redis::Command& command, const resp::Args& args) {
+std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgSpan args,
+                                             uint64_t number) {
+  if ((command.flags & redis::kPubSub) != 0) {
+    StartPubsub(command, args, number);
+    return std::nullopt;
+  }
+  if (command.name == "ping" && OnlySubscribes() && args.size() <= 2) return Pong(args);
+  if (command.name == "reset") {
+    transaction_ = {};
+    if (subscriber_ != nullptr) subscriber_->Clear();
+    info_.subscriptions = {};
+  }
+  const LocalHandler handler = thread_.LocalHandlerOf(command);
+  if (handler == nullptr) return ErrorReply("ERR the proxy does not run this command here");
+  connection_.info();  // for commands that describe this connection
+  const bool alone = UsesCounts(command) && execution_ == nullptr;
+  Call call(*this, command, args, [this, number, alone](std::string reply) {
+    if (alone) held_ = false;
+    FinishLocal(number, std::move(reply));
+  });
+  handler(call);
+  return call.later() ? std::nullopt : std::optional(call.TakeReply());
+}
+
+void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
   served_ = true;
   uint64_t number = OpenReply(&command);
   NextReplyMode();
   // Not called once the router was told to forget order_.
-  thread_.router().Submit(command, args, info_.version, order_, [this, number](std::string reply) {
+  thread_.router().Submit(command, args, mode(), order_, [this, number](std::string reply) {
     Complete(number, std::move(reply));
   });
 }
 
-void Connection::FailProtocol(const std::string& error) {
-  uint64_t number = OpenReply(nullptr);
-  ended_ = true;
-  end_reason_ = CloseReason::kProtocolError;
-  Complete(number, ErrorReply(error));
-}
-
-void Connection::EndUnanswered() {
-  ended_ = true;
-  end_reason_ = CloseReason::kProtocolError;
-  thread_.MarkDirty(*this);
+void Session::Complete(uint64_t number, std::string reply) {
+  if (closed_) return;
+  const ReplyQueue::Slot& slot = replies_.slot(number);
+  thread_.stats().Note(slot.command, slot.began, thread_.clock().Monotonic(), reply);
+  if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
+  replies_.Complete(number, std::move(reply),
+                    [this](std::string&& out) { connection_.Send(std::move(out)); });
+  std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
+  connection_.OnReply();
+  if (subscriber_ != nullptr) subscriber_->OnReply();
 }
 
 }  // namespace kdb::proxy

@@ -11,21 +11,21 @@
 
 namespace kdb::proxy {
 
-class Connection::Call final : public LocalCall {
+class Session::Call final : public LocalCall {
  public:
   // `finish` gets the reply if it comes later(); else TakeReply has it.
-  Call(Connection& connection, const redis::Command& command,
+  Call(Session& session, const redis::Command& command,
        std::span<const std::string_view> args, Finish finish)
-      : LocalCall(command, args, connection.info_, connection.thread_.context(),
-                  connection.thread_.stats().usage_totals(), writer_),
-        connection_(connection),
+      : LocalCall(command, args, session.info_, session.thread_.context(),
+                  session.thread_.stats().usage_totals(), writer_),
+        session_(session),
         finish_(std::move(finish)),
-        writer_(connection.info_.version, out_) {}
+        writer_(session.info_.version, out_) {}
 
   Done Later() override {
     later_ = true;
     // Weak: the connection may be gone by then.
-    return [weak = connection_.weak_from_this(), executor = &connection_.thread_.executor(),
+    return [weak = session_.connection_.weak_from_this(), executor = &session_.thread_.executor(),
             finish = std::move(finish_)](std::string reply) mutable {
       executor->Post([weak, finish = std::move(finish), reply = std::move(reply)]() mutable {
         if (std::shared_ptr<Connection> self = weak.lock()) finish(std::move(reply));
@@ -33,28 +33,28 @@ class Connection::Call final : public LocalCall {
     };
   }
   void AskShards(const redis::Command& command, ShardsDone done) override {
-    AskAllShards(connection_.thread_.router(), connection_.thread_.executor(), command,
+    AskAllShards(session_.thread_.router(), session_.thread_.executor(), command,
                  std::move(done));
   }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {
-    connection_.thread_.router().Submit(told, with, connection_.info_.version, connection_.order_,
+    session_.thread_.router().Submit(told, with, session_.info_.version, session_.order_,
                                         std::move(done));
   }
   void AskMeta(CatalogAdmin::QueryDone done) override {
-    proxy::AskMeta(proxy.catalog, connection_.thread_.executor(), std::move(done));
+    proxy::AskMeta(proxy.catalog, session_.thread_.executor(), std::move(done));
   }
   void CollectCounts(absl::AnyInvocable<void()> done) override {
-    connection_.thread_.CollectCounts(std::move(done));
+    session_.thread_.CollectCounts(std::move(done));
   }
-  void CloseAfterReply() override { connection_.ended_ = true; }
-  resp::ReplyWriter Writer() override { return {connection_.info_.version, out_}; }
+  void CloseAfterReply() override { session_.connection_.End(CloseReason::kClient); }
+  resp::ReplyWriter Writer() override { return {session_.info_.version, out_}; }
 
   bool later() const { return later_; }
   std::string TakeReply() { return std::move(out_); }
 
  private:
-  Connection& connection_;
+  Session& session_;
   Finish finish_;
   bool later_ = false;
   std::string out_;

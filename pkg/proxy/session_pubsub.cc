@@ -1,4 +1,4 @@
-// How a connection runs SUBSCRIBE, PUBLISH and their like, and what its client may do meanwhile.
+// Runs SUBSCRIBE, PUBLISH and their like for a session.
 #include <fmt/format.h>
 
 #include <utility>
@@ -8,97 +8,70 @@
 #include "pkg/pubsub/limits.h"
 
 namespace kdb::proxy {
-namespace {
 
-constexpr uint32_t kSubscribes = redis::kPubSub | redis::kNoScript;
-
-// In RESP2 messages look like replies, so that a subscriber may ask for nothing else.
-bool AllowsSubscribers(const redis::Command& command) {
-  return (command.flags & kSubscribes) == kSubscribes || command.name == "ping" ||
-         command.name == "quit" || command.name == "reset";
-}
-
-}  // namespace
-
-class Connection::PubsubSide final : public SubscriberClient {
+class Session::PubsubSide final : public SubscriberClient {
  public:
-  explicit PubsubSide(Connection& connection) : connection_(connection) {}
+  explicit PubsubSide(Session& session)
+      : session_(session), connection_(session.connection_), thread_(session.thread_) {}
 
-  uint64_t id() const override { return connection_.info_.id; }
-  resp::Version version() const override { return connection_.info_.version; }
-  size_t pending() const override { return connection_.replies_.pending(); }
-  uint64_t first_pending() const override { return connection_.replies_.first(); }
+  uint64_t id() const override { return session_.info_.id; }
+  resp::Version version() const override { return session_.info_.version; }
+  size_t pending() const override { return session_.replies_.pending(); }
+  uint64_t first_pending() const override { return session_.replies_.first(); }
   void Reply(uint64_t number, std::string reply) override {
-    connection_.FinishPubsub(number, std::move(reply));
+    session_.FinishLocal(number, std::move(reply));
   }
 
   void Push(std::string_view bytes) override {
-    Connection& c = connection_;
-    if (c.closed_ || c.ended_ || cut_off_) return;
-    const size_t unread = c.untaken_bytes() + bytes.size();
+    if (session_.closed_ || connection_.ended() || cut_off_) return;
+    const size_t unread = connection_.untaken_bytes() + bytes.size();
     if (unread > pubsub::kMaxUnreadBytes) return CutOff();
-    if (unread > kFairOutput && c.thread_.output_over_total()) return CutOff();
-    c.thread_.stats().NoteOutput(static_cast<int64_t>(bytes.size()));
-    c.output_.Append(std::string(bytes));
-    c.thread_.MarkDirty(c);
+    if (unread > kFairOutput && thread_.output_over_total()) return CutOff();
+    thread_.stats().NoteOutput(static_cast<int64_t>(bytes.size()));
+    connection_.Send(std::string(bytes));
+    thread_.MarkDirty(connection_);
   }
 
   void CutOff() override {
     if (std::exchange(cut_off_, true)) return;
-    connection_.thread_.subscribers().metrics().cut_off.Increment();
-    connection_.thread_.executor().Post([weak = connection_.weak_from_this()] {
+    thread_.subscribers().metrics().cut_off.Increment();
+    thread_.executor().Post([weak = connection_.weak_from_this()] {
       if (std::shared_ptr<Connection> self = weak.lock()) self->Close(CloseReason::kSlowReader);
     });
   }
 
   void EndAfterGap() override {
-    if (std::exchange(connection_.ended_, true)) return;
-    connection_.end_reason_ = CloseReason::kMissedMessages;
-    connection_.thread_.MarkDirty(connection_);
+    if (connection_.ended()) return;
+    connection_.End(CloseReason::kMissedMessages);
+    if (!session_.blocked()) return;
+    thread_.WithWaiters(
+        [id = id()](blocking::Waiters& waiters) { waiters.Unblock(id, /*with_error=*/false); });
   }
 
  private:
+  Session& session_;
   Connection& connection_;
+  IoThread& thread_;
   bool cut_off_ = false;
 };
 
-bool Connection::OnlySubscribes() const {
+bool Session::OnlySubscribes() const {
   return info_.version == resp::Version::kResp2 && subscriber_ != nullptr &&
          subscriber_->subscribed();
 }
 
-bool Connection::RunPubsub(const redis::Command& command, const resp::Args& args) {
-  const bool pubsub = (command.flags & redis::kPubSub) != 0;
-  if (!pubsub && subscriber_ == nullptr) return false;
-  if (OnlySubscribes()) {
-    if (!AllowsSubscribers(command)) {
-      Refuse(&command, fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE "
-                                   "/ PING / QUIT / RESET are allowed in this context",
-                                   command.name));
-      return true;
-    }
-    if (command.name == "ping" && args.size() <= 2) {
-      const uint64_t number = OpenReply(&command);
-      NextReplyMode();
-      Complete(number, Pong(args));
-      return true;
-    }
-  }
-  if (command.name == "reset") {
-    subscriber_->Clear();
-    info_.subscriptions = {};
-  }
-  if (!pubsub) return false;
-  served_ = true;
-  const uint64_t number = OpenReply(&command);
-  // Confirmations are messages: CLIENT REPLY does not silence them.
-  if ((command.flags & kSubscribes) == kSubscribes) replies_.SetSilent(number, false);
-  NextReplyMode();
-  StartPubsub(command, args, number);
-  return true;
+bool Session::Subscribes(const redis::Command& command) {
+  constexpr uint32_t kSubscribes = redis::kPubSub | redis::kNoScript;
+  return (command.flags & kSubscribes) == kSubscribes;
 }
 
-void Connection::StartPubsub(const redis::Command& command, ArgSpan args, uint64_t number) {
+bool Session::AllowsSubscribers(const redis::Command& command) {
+  return Subscribes(command) || command.name == "ping" || command.name == "quit" ||
+         command.name == "reset";
+}
+
+void Session::StartPubsub(const redis::Command& command, ArgSpan args, uint64_t number) {
+  served_ = true;
   if (subscriber_ == nullptr) {
     subscriber_ =
         std::make_unique<Subscriber>(std::make_unique<PubsubSide>(*this), thread_.subscribers());
@@ -109,7 +82,7 @@ void Connection::StartPubsub(const redis::Command& command, ArgSpan args, uint64
                          subscriber_->names(pubsubpb::SHARD_CHANNEL)};
 }
 
-std::string Connection::Pong(ArgSpan args) const {
+std::string Session::Pong(ArgSpan args) const {
   std::string out;
   resp::ReplyWriter reply(info_.version, out);
   reply.Array(2);

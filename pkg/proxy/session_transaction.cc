@@ -1,8 +1,8 @@
-// MULTI, WATCH, EXEC and their like on a connection. Commands of shards go to their group as one
+// MULTI, WATCH, EXEC and their like for a session. Commands of shards go to their group as one
 // step; those that the proxy answers itself run when that step is done.
 #include <utility>
 
-#include "pkg/proxy/connection_call.h"
+#include "pkg/proxy/session_call.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 
@@ -19,7 +19,7 @@ bool IsLocal(const redis::Command& command) {
 }  // namespace
 
 // An EXEC: the replies to its commands, some of which the proxy makes.
-struct Connection::Execution {
+struct Session::Execution {
   struct Local {
     routing::QueuedCommand queued;
     size_t place;  // among all
@@ -70,7 +70,7 @@ struct Connection::Execution {
   }
 };
 
-void Connection::RunTransaction(const redis::Command& command, const resp::Args& args) {
+void Session::RunTransaction(const redis::Command& command, const resp::Args& args) {
   if (command.name == "watch") return Watch(command, args);
   if (command.name == "exec") return Execute(command);
   const uint64_t number = OpenReply(&command);
@@ -78,14 +78,14 @@ void Connection::RunTransaction(const redis::Command& command, const resp::Args&
   Complete(number, std::string(transaction_.Run(command)));
 }
 
-void Connection::Queue(const redis::Command& command, const resp::Args& args) {
+void Session::Queue(const redis::Command& command, const resp::Args& args) {
   const uint64_t number = OpenReply(nullptr);
   NextReplyMode();
-  Complete(number, transaction_.Queue(command, args));
+  Complete(number, transaction_.Queue(command, args, info_.database));
 }
 
 // The next command waits for the versions: it may be what they are to be compared with.
-void Connection::Watch(const redis::Command& command, const resp::Args& args) {
+void Session::Watch(const redis::Command& command, const resp::Args& args) {
   if (transaction_.open()) return Refuse(&command, "ERR WATCH inside MULTI is not allowed");
   served_ = true;
   const uint64_t number = OpenReply(&command);
@@ -94,15 +94,15 @@ void Connection::Watch(const redis::Command& command, const resp::Args& args) {
   question.front() = redis::kKdbWatch.name;
   held_ = true;
   thread_.router().Submit(
-      redis::kKdbWatch, question, resp::Version::kResp2, order_,
+      redis::kKdbWatch, question, {resp::Version::kResp2, info_.database}, order_,
       [this, number,
        keys = std::vector<std::string>(args.begin() + 1, args.end())](std::string versions) {
         held_ = false;
-        Complete(number, transaction_.Watch(keys, std::move(versions)));
+        Complete(number, transaction_.Watch(keys, info_.database, std::move(versions)));
       });
 }
 
-void Connection::Execute(const redis::Command& command) {
+void Session::Execute(const redis::Command& command) {
   if (!transaction_.open()) return Refuse(&command, "ERR EXEC without MULTI");
   Transaction transaction = std::exchange(transaction_, {});
   request_bytes_ = transaction.bytes();
@@ -119,11 +119,11 @@ void Connection::Execute(const redis::Command& command) {
   held_ = !execution->locals.empty();
   if (routed.empty() && watches.empty()) return RunQueuedHere(execution, "*0\r\n");
   thread_.router().SubmitTransaction(
-      std::move(routed), std::move(watches), info_.version, order_,
+      std::move(routed), std::move(watches), mode(), order_,
       [this, execution](std::string reply) { RunQueuedHere(execution, std::move(reply)); });
 }
 
-void Connection::RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply) {
+void Session::RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply) {
   if (execution->locals.empty()) return Complete(execution->number, std::move(reply));
   // An error, or Null: a watched key has changed. No command runs then.
   const bool ran = reply.starts_with('*') && !reply.starts_with("*-1");
@@ -136,13 +136,16 @@ void Connection::RunQueuedHere(const std::shared_ptr<Execution>& execution, std:
   RunLocals();
 }
 
-void Connection::RunLocals() {
+void Session::RunLocals() {
   const std::shared_ptr<Execution> execution = execution_;
   execution->running = true;
   while (execution->next_local < execution->locals.size()) {
     const size_t now = execution->next_local;
     const routing::QueuedCommand& queued = execution->locals[now].queued;
-    RunLocal(*queued.command, queued.args);
+    std::vector<std::string_view> args;
+    queued.args.Views(&args);
+    std::optional<std::string> reply = queued.command->name == "ssubscribe" ? kNoShardChannels : Dispatch(*queued.command, args, execution->number);
+    if (reply) OnLocalReply(*std::move(reply));
     if (execution->next_local == now) {  // its reply comes later, and goes on here
       execution->running = false;
       return;
@@ -153,32 +156,13 @@ void Connection::RunLocals() {
   Complete(execution->number, execution->Join());
 }
 
-void Connection::RunLocal(const redis::Command& command, const routing::OwnedArgs& queued) {
-  std::vector<std::string_view> args;
-  queued.Views(&args);
-  if ((command.flags & redis::kPubSub) != 0) {
-    if (command.name == "ssubscribe") return OnLocalReply(kNoShardChannels);
-    return StartPubsub(command, args, execution_->number);
-  }
-  if (command.name == "ping" && OnlySubscribes() && args.size() <= 2) {
-    return OnLocalReply(Pong(args));
-  }
-  LocalHandler handler = thread_.LocalHandlerOf(command);
-  if (handler == nullptr) {
-    return OnLocalReply("-ERR this command does not run inside a transaction\r\n");
-  }
-  Call call(*this, command, args, [this](std::string reply) { OnLocalReply(std::move(reply)); });
-  handler(call);
-  if (!call.later()) OnLocalReply(call.TakeReply());
-}
-
-void Connection::OnLocalReply(std::string reply) {
+void Session::OnLocalReply(std::string reply) {
   Execution& execution = *execution_;
   execution.replies[execution.locals[execution.next_local++].place] = std::move(reply);
   if (!execution.running) RunLocals();
 }
 
-void Connection::FinishPubsub(uint64_t number, std::string reply) {
+void Session::FinishLocal(uint64_t number, std::string reply) {
   const bool queued = execution_ != nullptr && execution_->number == number;
   queued ? OnLocalReply(std::move(reply)) : Complete(number, std::move(reply));
 }

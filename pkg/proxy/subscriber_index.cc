@@ -105,7 +105,7 @@ void SubscriberIndex::Deliver(std::vector<pubsub::Happening> happenings) {
         Take(**message);
       } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
         Take(*outcome);
-      } else {
+      } else if (std::holds_alternative<pubsub::Gap>(happening)) {
         Take(pubsub::Gap());
       }
     }
@@ -126,6 +126,7 @@ void SubscriberIndex::Take(const pubsub::Outcome& outcome) {
 }
 
 void SubscriberIndex::Take(const pubsubpb::Message& message) {
+  if (message.kind() == pubsubpb::SIGNAL) return;
   size_t delivered = 0;
   const Topic* exact = Find(message.kind(), message.channel());
   if (exact != nullptr) delivered += Hand(message, *exact);

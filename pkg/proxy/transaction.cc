@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "pkg/redis/databases.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::proxy {
@@ -44,7 +45,8 @@ bool Transaction::Fits(size_t bytes) {
   return true;
 }
 
-std::string Transaction::Queue(const redis::Command& command, const resp::Args& args) {
+std::string Transaction::Queue(const redis::Command& command, const resp::Args& args,
+                               uint8_t selected) {
   if ((command.flags & redis::kNoMulti) != 0) {
     Fail();
     return "-ERR Command not allowed inside a transaction\r\n";
@@ -52,7 +54,9 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
   if (failed_) return "+QUEUED\r\n";  // EXEC says so
   size_t bytes = 0;
   for (std::string_view arg : args) bytes += arg.size();
-  routing::QueuedCommand queued{&command, {}};
+  routing::QueuedCommand queued{&command, {}, database_.value_or(selected)};
+  if (command.is(redis::kSelects))
+    database_ = redis::ParseDatabase(args[1]).value_or(queued.database);
   queued.args.Reserve(args.size(), bytes);
   for (std::string_view arg : args) queued.args.Add(arg);
   if (commands_.size() >= kMaxQueuedCommands || !Fits(sizeof(queued) + queued.args.bytes())) {
@@ -66,18 +70,20 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
   return "+QUEUED\r\n";
 }
 
-std::string Transaction::Watch(std::vector<std::string> keys, std::string versions) {
+std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
+                               std::string versions) {
   if (versions.starts_with('-')) return versions;
   const std::optional<resp::Reply> reply = resp::ReadReply(versions);
   if (!reply || reply->elements.size() != keys.size()) {
     return "-ERR the shard group does not say whether the keys change\r\n";
   }
   for (size_t i = 0; i < keys.size(); ++i) {
-    if (watches_.contains(keys[i])) continue;
-    if (!Fits(sizeof(routing::WatchedKey) + keys[i].size())) {
+    std::pair key(database, std::move(keys[i]));
+    if (watches_.contains(key)) continue;
+    if (!Fits(sizeof(routing::WatchedKey) + key.second.size())) {
       return fmt::format("-ERR the watched keys take more than {} MiB\r\n", kMaxQueuedBytes >> 20);
     }
-    watches_.emplace(std::move(keys[i]), static_cast<uint64_t>(reply->elements[i].integer));
+    watches_.emplace(std::move(key), static_cast<uint64_t>(reply->elements[i].integer));
   }
   return std::string(kOk);
 }
@@ -85,7 +91,7 @@ std::string Transaction::Watch(std::vector<std::string> keys, std::string versio
 std::vector<routing::WatchedKey> Transaction::TakeWatches() {
   std::vector<routing::WatchedKey> watches;
   watches.reserve(watches_.size());
-  for (auto& [key, version] : watches_) watches.push_back({key, version});
+  for (auto& [key, version] : watches_) watches.push_back({key.second, version, key.first});
   watches_.clear();
   return watches;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,11 +43,11 @@ class Transaction {
   // The encoded reply to MULTI, DISCARD or UNWATCH.
   std::string_view Run(const redis::Command& command);
   // The encoded reply: QUEUED, or an error.
-  std::string Queue(const redis::Command& command, const resp::Args& args);
+  std::string Queue(const redis::Command& command, const resp::Args& args, uint8_t selected);
   void Fail();
   // The encoded reply to WATCH, of which the shard group said `versions` (kdb.watch). A key that is
   // watched already keeps its version.
-  std::string Watch(std::vector<std::string> keys, std::string versions);
+  std::string Watch(std::vector<std::string> keys, uint8_t database, std::string versions);
 
   std::vector<routing::QueuedCommand> TakeCommands() { return std::move(commands_); }
   std::vector<routing::WatchedKey> TakeWatches();
@@ -58,7 +59,8 @@ class Transaction {
   bool failed_ = false;
   size_t bytes_ = 0;
   std::vector<routing::QueuedCommand> commands_;
-  absl::flat_hash_map<std::string, uint64_t> watches_;
+  std::optional<uint8_t> database_;  // of the last SELECT that was queued
+  absl::flat_hash_map<std::pair<uint8_t, std::string>, uint64_t> watches_;  // by database and key
 };
 
 }  // namespace kdb::proxy

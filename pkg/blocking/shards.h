@@ -1,0 +1,39 @@
+// The shard groups, as blocked clients need them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "pkg/routing/router.h"
+
+namespace kdb::blocking {
+
+// Its functions are those of routing::Router.
+class Shards {
+ public:
+  virtual ~Shards() = default;
+  virtual void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
+                      routing::ClientMode mode, routing::ClientOrder& client,
+                      routing::ReplyDone done) = 0;
+  virtual uint64_t OwnerOf(shard::Slot slot) const = 0;
+};
+
+class RouterShards final : public Shards {
+ public:
+  explicit RouterShards(routing::Router& router) : router_(router) {}
+
+  void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
+              routing::ClientMode mode, routing::ClientOrder& client,
+              routing::ReplyDone done) override {
+    router_.Submit(command, args, mode, client, std::move(done));
+  }
+  uint64_t OwnerOf(shard::Slot slot) const override { return router_.OwnerOf(slot); }
+
+ private:
+  routing::Router& router_;
+};
+
+}  // namespace kdb::blocking

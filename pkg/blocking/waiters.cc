@@ -1,0 +1,258 @@
+#include "pkg/blocking/waiters.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "pkg/base/mutant.h"
+#include "pkg/resp/reply_writer.h"
+
+namespace kdb::blocking {
+namespace {
+
+// Longer timeouts would overflow the clock.
+constexpr std::chrono::milliseconds kLongestTimeout = std::chrono::years(100);
+// Timers cannot be cancelled, so none is set further ahead.
+constexpr std::chrono::seconds kLongestTimer{1};
+constexpr uint64_t kWantsOutcome = 1;  // a ticket's client
+
+}  // namespace
+
+Waiters::Waiters(const Parts& parts)
+    : parts_(parts),
+      blocked_gauge_(parts.metrics.AddGauge("kdb_proxy_blocked_clients",
+                                            "Clients in BLPOP or another blocking command")),
+      put_back_(parts.metrics.AddCounter("kdb_proxy_put_back_total",
+                                         "Pops that were undone because their client had left")),
+      put_back_failures_(parts.metrics.AddCounter(
+          "kdb_proxy_put_back_failures_total",
+          "Pops that could not be undone after their client had left; their elements may be lost")),
+      self_(std::make_shared<Waiters*>(this)) {}
+
+void Waiters::Stop() {
+  *self_ = nullptr;
+  waiters_.clear();
+}
+
+void Waiters::Block(uint64_t client, RequestRef request, Done done) {
+  if (*self_ == nullptr) return;
+  const bool waits = request->waits() && !draining_;
+  if (waits && places_ + request->keys() > kMaxAwaitedKeys) {
+    return done(fmt::format("-ERR the clients of this proxy would wait for more than {} keys; "
+                            "nothing was executed\r\n",
+                            kMaxAwaitedKeys),
+                parts_.clock.Monotonic());
+  }
+  Waiter& waiter =
+      waiters_.emplace(client, Waiter{client, std::move(request), std::move(done)}).first->second;
+  if (!waits) {
+    waiter.ending = Ending::kNull;
+    return StartTry(waiter, nullptr);
+  }
+  Enter(waiter);
+  // A newcomer lets older clients have their turn first.
+  for (const Place& place : waiter.places) {
+    if (!place.queue->ready || place.queue->asleep == 1) continue;
+    place.queue->has_untried = true;
+    return;
+  }
+  StartTry(waiter, nullptr);
+}
+
+void Waiters::Enter(Waiter& waiter) {
+  for (size_t i = 0; i < waiter.request->keys(); ++i) {
+    const std::string name = waiter.request->SignalName(i);
+    Queue& queue = queues_.try_emplace(name, Queue{name}).first->second;
+    if (!queue.waiters.empty() && queue.waiters.back() == &waiter) continue;  // named twice
+    waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter)});
+    ++queue.asleep;
+  }
+  places_ += waiter.places.size();
+  blocked_gauge_.Set(static_cast<double>(++blocked_));
+  const std::chrono::milliseconds timeout{waiter.request->timeout_ms()};
+  if (timeout.count() == 0) return;
+  waiter.deadline = parts_.clock.Monotonic() + std::min(timeout, kLongestTimeout);
+  deadlines_.emplace(waiter.deadline, waiter.client);
+  Arm();
+}
+
+Waiters::Done Waiters::Remove(Waiter& waiter) {
+  EndTurn(waiter);
+  const auto node = waiters_.extract(waiter.client);  // keeps it alive until the end
+  deadlines_.erase({waiter.deadline, waiter.client});
+  places_ -= waiter.places.size();
+  if (!waiter.places.empty()) blocked_gauge_.Set(static_cast<double>(--blocked_));
+  for (const Place& place : waiter.places) {
+    place.queue->waiters.erase(place.at);
+    if (waiter.current == nullptr) --place.queue->asleep;
+  }
+  for (const Place& place : waiter.places) {
+    place.queue->waiters.empty() ? Rest(*place.queue) : Pump(*place.queue);
+  }
+  return std::move(waiter.done);
+}
+
+void Waiters::Cancel(uint64_t client) {
+  const auto found = waiters_.find(client);
+  if (found == waiters_.end()) return;
+  if (found->second.current != nullptr) found->second.current->order.Withdraw();
+  Remove(found->second);
+}
+
+bool Waiters::Unblock(uint64_t client, bool with_error) {
+  const auto found = waiters_.find(client);
+  if (found == waiters_.end() || found->second.ending != Ending::kNotYet) return false;
+  End(found->second, with_error ? Ending::kError : Ending::kNull);
+  return true;
+}
+
+void Waiters::Drain() {
+  draining_ = true;
+  std::vector<uint64_t> clients;
+  clients.reserve(waiters_.size());
+  for (const auto& [client, waiter] : waiters_) clients.push_back(client);
+  std::ranges::sort(clients);
+  for (const uint64_t client : clients) Unblock(client, /*with_error=*/false);
+}
+
+// Null says that the keys were empty. So it needs a try that found them so, and none in doubt.
+void Waiters::End(Waiter& waiter, Ending ending) {
+  waiter.ending = ending;
+  if (waiter.current != nullptr) return;
+  waiter.found_empty ? AnswerEmpty(waiter) : StartTry(waiter, nullptr);
+}
+
+void Waiters::AnswerEmpty(Waiter& waiter) {
+  std::string reply;
+  resp::ReplyWriter writer(waiter.request->mode().version, reply);
+  if (waiter.ending == Ending::kError) {
+    writer.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  } else {
+    writer.NullArray();
+  }
+  Remove(waiter)(std::move(reply), parts_.clock.Monotonic());
+}
+
+// --- Signals.
+
+// Elements may come before the leaders know of a key. So the confirmation counts as a signal.
+void Waiters::Register(Waiter& waiter) {
+  std::vector<pubsub::Change> names;
+  for (const Place& place : waiter.places) {
+    if (!std::exchange(place.queue->registered, true))
+      names.push_back({pubsubpb::SIGNAL, place.queue->name});
+  }
+  if (names.empty()) return;
+  const auto changes = std::make_shared<const std::vector<pubsub::Change>>(std::move(names));
+  registering_.emplace(++last_ticket_, changes);
+  parts_.uplink.Subscribe({parts_.receiver, kWantsOutcome, last_ticket_}, changes);
+}
+
+void Waiters::Deliver(std::vector<pubsub::Happening> happenings) {
+  std::erase_if(happenings, [](const pubsub::Happening& happening) {
+    const auto* message = std::get_if<pubsub::MessageRef>(&happening);
+    return message != nullptr && (*message)->kind() != pubsubpb::SIGNAL;
+  });
+  if (happenings.empty()) return;
+  parts_.executor.Post([self = self_, happenings = std::move(happenings)] {
+    for (const pubsub::Happening& happening : happenings) {
+      if (*self != nullptr) (*self)->Take(happening);
+    }
+  });
+}
+
+void Waiters::Take(const pubsub::Happening& happening) {
+  if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
+    Signal((*message)->channel());
+  } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
+    const auto confirmed = registering_.extract(outcome->ticket.number);
+    if (confirmed.empty() || KDB_MUTANT(no_try_after_registering)) return;
+    for (const pubsub::Change& change : *confirmed.mapped()) Signal(change.name);
+  } else {  // any signal may have been lost
+    std::vector<std::string> names;
+    names.reserve(queues_.size());
+    for (const auto& [name, queue] : queues_) names.push_back(name);
+    std::ranges::sort(names);
+    for (const std::string& name : names) Signal(name);
+  }
+}
+
+void Waiters::Signal(const std::string& name) {
+  const auto found = queues_.find(name);
+  if (found == queues_.end()) return;
+  Queue& queue = found->second;
+  ++queue.signals;
+  queue.ready = true;
+  Pump(queue);
+}
+
+// While the key may have elements, the oldest clients try, in batches that double.
+void Waiters::Pump(Queue& queue) {
+  if (!queue.ready) {
+    queue.batch = 1;
+    if (!std::exchange(queue.has_untried, false)) return;
+    for (Waiter* waiter : queue.waiters) {
+      if (waiter->current == nullptr && !waiter->found_empty) StartTry(*waiter, nullptr);
+    }
+    return;
+  }
+  if (queue.turns > 0) return;
+  for (Waiter* waiter : queue.waiters) {
+    if (queue.turns == queue.batch || queue.asleep == 0) return;
+    if (waiter->current == nullptr) StartTry(*waiter, &queue);
+  }
+}
+
+// --- Time.
+
+// The queue has lost its last client.
+void Waiters::Rest(Queue& queue) {
+  if (!queue.registered) {
+    queues_.erase(std::string(queue.name));
+    return;
+  }
+  queue.emptied = parts_.clock.Monotonic();
+  if (std::exchange(queue.lingers, true)) return;
+  lingering_.emplace_back(queue.emptied + kLinger, &queue);
+  Arm();
+}
+
+void Waiters::Arm() {
+  Clock::Duration due = Clock::Duration::max();
+  if (!deadlines_.empty()) due = deadlines_.begin()->first;
+  if (!lingering_.empty()) due = std::min(due, lingering_.front().first);
+  if (due >= armed_) return;
+  const Clock::Duration now = parts_.clock.Monotonic();
+  armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
+  parts_.executor.PostAfter(armed_ - now, [self = self_, at = armed_] {
+    if (*self != nullptr && (*self)->armed_ == at) (*self)->OnTime();
+  });
+}
+
+void Waiters::OnTime() {
+  armed_ = Clock::Duration::max();
+  const Clock::Duration now = parts_.clock.Monotonic();
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    Unblock(deadlines_.extract(deadlines_.begin()).value().second, /*with_error=*/false);
+  }
+  std::vector<pubsub::Change> unused;
+  while (!lingering_.empty() && lingering_.front().first <= now) {
+    Queue& queue = *lingering_.front().second;
+    lingering_.pop_front();
+    if (!queue.waiters.empty()) {
+      queue.lingers = false;
+    } else if (queue.emptied + kLinger > now) {
+      lingering_.emplace_back(now + kLinger, &queue);
+    } else {
+      unused.push_back({pubsubpb::SIGNAL, queue.name, /*more=*/false});
+      queues_.erase(unused.back().name);
+    }
+  }
+  if (!unused.empty()) {
+    parts_.uplink.Subscribe({parts_.receiver},
+                            std::make_shared<const std::vector<pubsub::Change>>(std::move(unused)));
+  }
+  Arm();
+}
+
+}  // namespace kdb::blocking

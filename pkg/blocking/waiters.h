@@ -1,0 +1,159 @@
+// The blocked clients of one proxy. Shard groups know nothing of them: they run a blocking command
+// once, which is a try, and signal when a key gets elements. README.md has the rules.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <memory>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/clock.h"
+#include "pkg/base/executor.h"
+#include "pkg/blocking/request.h"
+#include "pkg/blocking/shards.h"
+#include "pkg/obs/metrics.h"
+#include "pkg/pubsub/receiver.h"
+
+namespace kdb::blocking {
+
+// Over all clients of a proxy, each counting its own keys. A key takes some 300 bytes.
+inline constexpr size_t kMaxAwaitedKeys = 200'000;
+// Leaders keep signalling a key this long after its last client left: workers come back at once.
+inline constexpr std::chrono::seconds kLinger{5};
+
+// Not thread-safe, but for Deliver and blocked(): it is used on `executor`. Queues of keys are in
+// waiters.cc, tries in waiters_tries.cc.
+class Waiters final : public pubsub::Receiver {
+ public:
+  // All outlive it. `receiver` is its number at the uplink.
+  struct Parts {
+    Shards& shards;
+    pubsub::Uplink& uplink;
+    size_t receiver;
+    Executor& executor;
+    const Clock& clock;
+    obs::Registry& metrics;
+  };
+  // Gets one reply. `since` is when the client stopped waiting, for its latency.
+  using Done = absl::AnyInvocable<void(std::string reply, Clock::Duration since)>;
+  // Shared by the client's connection, which may have to put the reply back, and its tries.
+  using RequestRef = std::shared_ptr<const Request>;
+
+  explicit Waiters(const Parts& parts);
+  ~Waiters() override { Stop(); }
+  Waiters(const Waiters&) = delete;
+  Waiters& operator=(const Waiters&) = delete;
+
+  // The client's earlier commands are answered, and it has no other request here.
+  void Block(uint64_t client, RequestRef request, Done done);
+  // The client is gone. An element that its try still takes is put back.
+  void Cancel(uint64_t client);
+  // CLIENT UNBLOCK. Returns whether the client was blocked. A try under way may still serve it.
+  bool Unblock(uint64_t client, bool with_error);
+  // Returns the elements of a reply that nobody will read to their key.
+  void PutBack(const Request& request, std::string_view reply);
+  // Answers all clients as if their time were up, and later ones after one try.
+  void Drain();
+  // Drops all clients, and uses none of its parts but the executor from now on.
+  void Stop();
+
+  size_t blocked() const { return blocked_.load(std::memory_order_relaxed); }
+  void Deliver(std::vector<pubsub::Happening> happenings) override;
+
+ private:
+  struct Waiter;
+  // The clients that wait for one key, oldest first.
+  struct Queue {
+    std::string name;  // of its signal
+    std::list<Waiter*> waiters = {};
+    size_t asleep = 0;     // waiters without a try under way
+    uint64_t signals = 0;  // so far
+    bool ready = false;    // no try has found the key empty since the last signal
+    size_t turns = 0;      // tries under way that it has started
+    size_t batch = 1;      // how many it starts at once
+    bool has_untried = false;
+    bool registered = false;  // the uplink knows of it
+    bool lingers = false;     // it is in lingering_
+    Clock::Duration emptied{};
+  };
+  struct Place {
+    Queue* queue;
+    std::list<Waiter*>::iterator at;
+    uint64_t signals = 0;  // of the queue, when the last try began
+  };
+  // Runs the command on its keys, in order, one shard group at a time.
+  struct Try {
+    uint64_t client;
+    RequestRef request;
+    Clock::Duration began;
+    routing::ClientOrder order = {};
+    size_t first = 0;  // the keys under way are [first, last)
+    size_t last = 0;
+    bool key_by_key = false;  // owners have changed under it
+  };
+  // Shared by its waiter and the router's callback, either of which may end first.
+  using TryRef = std::shared_ptr<Try>;
+  enum class Ending : uint8_t { kNotYet, kNull, kError };
+  struct Waiter {
+    uint64_t client;
+    RequestRef request;
+    Done done;
+    std::vector<Place> places = {};
+    Clock::Duration deadline = Clock::Duration::max();
+    TryRef current = nullptr;
+    Queue* turn = nullptr;  // the queue that started the current try
+    bool found_empty = false;
+    Ending ending = Ending::kNotYet;
+  };
+
+  void Enter(Waiter& waiter);
+  // Removes the waiter. The returned function has not been called.
+  Done Remove(Waiter& waiter);
+  void End(Waiter& waiter, Ending ending);
+  void AnswerEmpty(Waiter& waiter);
+  void Register(Waiter& waiter);
+  void Take(const pubsub::Happening& happening);
+  void Signal(const std::string& name);
+  void Pump(Queue& queue);
+  void Rest(Queue& queue);
+  void Arm();
+  void OnTime();
+
+  void StartTry(Waiter& waiter, Queue* turn);
+  void Send(const TryRef& attempt);
+  Waiter* WaiterOf(const TryRef& attempt);
+  void OnReply(const TryRef& attempt, std::string reply);
+  void OnEmpty(Waiter& waiter);
+  void OnTimeout(Waiter& waiter, std::string reply);
+  static void EndTurn(Waiter& waiter);
+
+  const Parts parts_;
+  obs::Gauge& blocked_gauge_;
+  obs::Counter& put_back_;
+  obs::Counter& put_back_failures_;
+  // Shared with posted tasks, which outlive this object: null once it has stopped.
+  const std::shared_ptr<Waiters*> self_;
+
+  std::unordered_map<uint64_t, Waiter> waiters_;  // by client
+  std::unordered_map<std::string, Queue> queues_;
+  size_t places_ = 0;
+  std::atomic<size_t> blocked_ = 0;
+  bool draining_ = false;
+
+  // Names whose registration the uplink has yet to confirm, by the number of its ticket.
+  std::unordered_map<uint64_t, pubsub::Changes> registering_;
+  uint64_t last_ticket_ = 0;
+
+  std::set<std::pair<Clock::Duration, uint64_t>> deadlines_;  // with their clients
+  std::deque<std::pair<Clock::Duration, Queue*>> lingering_;  // until then
+  Clock::Duration armed_ = Clock::Duration::max();
+};
+
+}  // namespace kdb::blocking

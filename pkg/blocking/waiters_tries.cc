@@ -1,0 +1,123 @@
+// Sends the tries of blocked clients to the shard groups, and acts on their replies.
+#include <algorithm>
+
+#include "pkg/base/mutant.h"
+#include "pkg/blocking/waiters.h"
+#include "pkg/shard/database.h"
+
+namespace kdb::blocking {
+namespace {
+
+constexpr size_t kLargestBatch = 256;
+constexpr std::chrono::milliseconds kPauseAfterTimeout{100};
+
+std::vector<std::string_view> Views(const std::vector<std::string>& args) {
+  return {args.begin(), args.end()};
+}
+
+}  // namespace
+
+void Waiters::StartTry(Waiter& waiter, Queue* turn) {
+  for (Place& place : waiter.places) {
+    place.signals = place.queue->signals;
+    --place.queue->asleep;
+  }
+  waiter.turn = turn;
+  if (turn != nullptr) ++turn->turns;
+  waiter.current =
+      std::make_shared<Try>(Try{waiter.client, waiter.request, parts_.clock.Monotonic()});
+  Send(waiter.current);
+}
+
+void Waiters::EndTurn(Waiter& waiter) {
+  if (waiter.turn != nullptr) --std::exchange(waiter.turn, nullptr)->turns;
+}
+
+// Sends the keys from `first` on that have one owner. The reply is posted: it may come at once.
+void Waiters::Send(const TryRef& attempt) {
+  const Request& request = *attempt->request;
+  auto owner = [&](size_t key) {
+    return parts_.shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
+  };
+  size_t& last = attempt->last;
+  last = std::min(attempt->first + 1, request.keys());
+  while (!attempt->key_by_key && last < request.keys() && owner(last) == owner(attempt->first))
+    ++last;
+  parts_.shards.Submit(request.command(), Views(request.Cut(attempt->first, last)), request.mode(),
+                       attempt->order,
+                       [self = self_, &executor = parts_.executor, attempt](std::string reply) {
+                         executor.Post([self, attempt, reply = std::move(reply)]() mutable {
+                           if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
+                         });
+                       });
+}
+
+Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
+  const auto found = waiters_.find(attempt->client);
+  return found != waiters_.end() && found->second.current == attempt ? &found->second : nullptr;
+}
+
+void Waiters::OnReply(const TryRef& attempt, std::string reply) {
+  Waiter* waiter = WaiterOf(attempt);
+  if (waiter == nullptr) {
+    if (!KDB_MUTANT(late_element_dropped)) PutBack(*attempt->request, reply);
+    return;
+  }
+  if (FoundNothing(reply)) {
+    attempt->first = attempt->last;
+    return attempt->first < attempt->request->keys() ? Send(attempt) : OnEmpty(*waiter);
+  }
+  if (reply.starts_with("-CROSSSLOT") && attempt->last - attempt->first > 1) {
+    attempt->key_by_key = true;
+    return Send(attempt);
+  }
+  if (reply.starts_with("-TIMEOUT")) return OnTimeout(*waiter, std::move(reply));
+  if (waiter->turn != nullptr)
+    waiter->turn->batch = std::min(waiter->turn->batch + 1, kLargestBatch);
+  Remove (*waiter)(std::move(reply), attempt->began);
+}
+
+// A key that was signalled during the try may have got its elements after the try looked.
+void Waiters::OnEmpty(Waiter& waiter) {
+  EndTurn(waiter);
+  waiter.current = nullptr;
+  waiter.found_empty = true;
+  for (const Place& place : waiter.places) {
+    ++place.queue->asleep;
+    if (place.signals == place.queue->signals) place.queue->ready = false;
+  }
+  if (waiter.ending != Ending::kNotYet) return AnswerEmpty(waiter);
+  Register(waiter);
+  for (const Place& place : waiter.places) Pump(*place.queue);
+}
+
+// Nothing was executed. The client keeps trying, but others need not wait for it.
+void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
+  if (waiter.ending != Ending::kNotYet) {
+    const Clock::Duration began = waiter.current->began;
+    return waiter.found_empty ? AnswerEmpty(waiter) : Remove(waiter)(std::move(reply), began);
+  }
+  Queue* turn = waiter.turn;
+  EndTurn(waiter);
+  if (turn != nullptr) Pump(*turn);
+  parts_.executor.PostAfter(kPauseAfterTimeout, [self = self_, attempt = waiter.current] {
+    if (*self == nullptr || (*self)->WaiterOf(attempt) == nullptr) return;
+    attempt->first = 0;
+    (*self)->Send(attempt);
+  });
+}
+
+void Waiters::PutBack(const Request& request, std::string_view reply) {
+  const std::vector<std::string> args = request.Undo(reply);
+  if (args.empty() || *self_ == nullptr) return;
+  auto order = std::make_unique<routing::ClientOrder>();
+  routing::ClientOrder& client = *order;
+  parts_.shards.Submit(
+      *redis::FindCommand(args[0]), Views(args), request.mode(), client,
+      [self = self_, order = std::move(order)](const std::string& result) {
+        if (*self == nullptr) return;
+        (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
+      });
+}
+
+}  // namespace kdb::blocking

@@ -1,0 +1,138 @@
+// One client's commands: starts them in order, keeps the state that they leave, and puts their
+// replies in order. Connection has the socket.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "pkg/net/intake.h"
+#include "pkg/proxy/local_command.h"
+#include "pkg/proxy/reply_queue.h"
+#include "pkg/proxy/subscriber.h"
+#include "pkg/proxy/transaction.h"
+#include "pkg/resp/request_parser.h"
+#include "pkg/routing/router.h"
+
+namespace kdb::proxy {
+
+class Connection;
+class IoThread;
+
+// A larger request counts towards max-input-total until it is answered; max-queued bounds the rest.
+inline constexpr size_t kLargeRequestBytes = 64 << 10;
+
+// A member of its connection, and used on that one's thread.
+class Session {
+ public:
+  Session(Connection& connection, IoThread& thread, ClientInfo info)
+      : connection_(connection), thread_(thread), info_(std::move(info)) {}
+
+  // Starts the command of a request of `bytes`, which was read at `read_at`.
+  void Run(const resp::Args& args, size_t bytes, Clock::Duration read_at);
+  // Answers a request that could not be taken apart.
+  void RefuseRequest(std::string_view error, Clock::Duration read_at);
+  // Starts the command that waited for earlier replies, if they have come. Returns whether it did.
+  bool RunWaiting();
+  // The client is gone. Its writes go on, and nothing is answered any more.
+  void Close();
+
+  ClientInfo& info() { return info_; }
+  // It takes another command now.
+  bool ready() const;
+  // The next command depends on one that is under way.
+  bool held() const { return held_; }
+  bool blocked() const { return info_.blocked; }
+  // It has sent a command for the shards, so its handshake is over.
+  bool served() const { return served_; }
+  void NoteServed() { served_ = true; }
+  // Its ClientInfo is all its state, apart from replies under way. So it may change threads.
+  bool movable() const;
+  const ReplyQueue& replies() const { return replies_; }
+  // Commands since MULTI; -1: no transaction is open.
+  int queued() const {
+    return transaction_.open() ? static_cast<int>(transaction_.commands()) : -1;
+  }
+  size_t transaction_bytes() const { return transaction_.bytes(); }
+  // Requests that it keeps, and that have not started.
+  size_t input_bytes() const { return transaction_.bytes() + request_bytes_; }
+
+ private:
+  class Call;
+  class PubsubSide;
+  struct Execution;
+  using ArgSpan = std::span<const std::string_view>;
+  // Takes the encoded reply, on the session's thread and while the session exists.
+  using Finish = std::function<void(std::string reply)>;
+
+  void Start(const resp::Args& args);
+  // Whether the command has to wait for replies to earlier ones before it starts.
+  bool MustWait(const redis::Command& command, ArgSpan args) const;
+  void RunLocal(const redis::Command& command, const resp::Args& args);
+  // Runs a command that the proxy answers, alone or in a transaction. Returns its reply, unless
+  // that comes later through FinishLocal.
+  std::optional<std::string> Dispatch(const redis::Command& command, ArgSpan args, uint64_t number);
+  void FinishLocal(uint64_t number, std::string reply);
+  void RunRouted(const redis::Command& command, const resp::Args& args);
+  // Answers the client's mistake. Nothing of an open transaction will run.
+  void Reject(const redis::Command* command, std::string_view error);
+  void Refuse(const redis::Command* command, std::string_view error);
+  routing::ClientMode mode() const { return {info_.version, info_.database}; }
+
+  uint64_t OpenReply(const redis::Command* command);
+  void NextReplyMode();
+  void Complete(uint64_t number, std::string reply);
+
+  // --- session_blocking.cc
+  // Whether it blocks, or pops from keys of several groups.
+  bool NeedsWaiters(const redis::Command& command, ArgSpan args) const;
+  void Block(const redis::Command& command, ArgSpan args);
+  // Returns false if the client has left.
+  bool Unblock(uint64_t number, const std::string& reply, Clock::Duration since);
+
+  // --- session_pubsub.cc
+  // In RESP2 messages look like replies, so a subscriber may send only a few commands.
+  bool OnlySubscribes() const;
+  static bool AllowsSubscribers(const redis::Command& command);
+  static bool Subscribes(const redis::Command& command);
+  void StartPubsub(const redis::Command& command, ArgSpan args, uint64_t number);
+  // A subscriber's reply to PING is a message, too.
+  std::string Pong(ArgSpan args) const;
+
+  // --- session_transaction.cc
+  void RunTransaction(const redis::Command& command, const resp::Args& args);
+  void Queue(const redis::Command& command, const resp::Args& args);
+  void Watch(const redis::Command& command, const resp::Args& args);
+  void Execute(const redis::Command& command);
+  // The shard group has run its commands of a transaction. The proxy's follow.
+  void RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply);
+  // Runs them one after the other: each may change the session for the next.
+  void RunLocals();
+  void OnLocalReply(std::string reply);
+
+  Connection& connection_;
+  IoThread& thread_;
+  ClientInfo info_;
+  routing::ClientOrder order_;
+  Transaction transaction_;
+  std::shared_ptr<Execution> execution_;    // while the proxy runs its part; shared with RunLocals
+  std::unique_ptr<Subscriber> subscriber_;  // from its first command for pub/sub on
+  std::vector<std::string> waiting_;        // the arguments of a command that MustWait
+  size_t request_bytes_ = 0;                // of the request that starts now, or is in waiting_
+  Clock::Duration read_at_{};               // of the same
+  // Large requests without a reply, by the numbers of their replies.
+  std::vector<std::pair<uint64_t, net::Intake::Charge>> charges_;
+  ReplyQueue replies_;
+  bool held_ = false;
+  bool queued_counts_ = false;  // its transaction has a command that uses the counts
+  bool served_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace kdb::proxy

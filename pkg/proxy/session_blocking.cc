@@ -1,0 +1,52 @@
+// Hands a session's blocking command to the proxy's waiters, which are on the first I/O thread. So
+// the clients of all threads share one queue for each key.
+#include <algorithm>
+#include <utility>
+
+#include "pkg/proxy/connection.h"
+#include "pkg/proxy/io_thread.h"
+#include "pkg/shard/database.h"
+
+namespace kdb::proxy {
+
+bool Session::NeedsWaiters(const redis::Command& command, ArgSpan args) const {
+  if (command.timeout_at != 0) return true;
+  if (!redis::PopsKeysApart(command)) return false;
+  std::vector<int> positions;
+  redis::KeyPositions(command, args, &positions);
+  auto owner = [&](int at) {
+    return thread_.router().OwnerOf(shard::SlotOf(args[static_cast<size_t>(at)], info_.database));
+  };
+  return std::ranges::any_of(positions, [&](int at) { return owner(at) != owner(positions[0]); });
+}
+
+void Session::Block(const redis::Command& command, ArgSpan args) {
+  served_ = held_ = info_.blocked = true;
+  const uint64_t number = OpenReply(&command);
+  NextReplyMode();
+  auto request = std::make_shared<const blocking::Request>(command, args, mode());
+  auto deliver = [weak = connection_.weak_from_this(), &home = thread_, number, request](
+                     const std::string& reply, Clock::Duration since) {
+    const std::shared_ptr<Connection> connection = weak.lock();
+    if (connection != nullptr && connection->session().Unblock(number, reply, since)) return;
+    home.WithWaiters(
+        [request, reply](blocking::Waiters& waiters) { waiters.PutBack(*request, reply); });
+  };
+  auto done = [&executor = thread_.executor(), deliver](std::string reply, Clock::Duration since) {
+    executor.Post([deliver, reply = std::move(reply), since] { deliver(reply, since); });
+  };
+  thread_.WithWaiters([id = info_.id, request, done](blocking::Waiters& waiters) {
+    waiters.Block(id, request, done);
+  });
+}
+
+bool Session::Unblock(uint64_t number, const std::string& reply, Clock::Duration since) {
+  connection_.CloseIfPeerLeft();
+  if (closed_) return false;
+  held_ = info_.blocked = false;
+  replies_.SetBegan(number, since);
+  Complete(number, reply);
+  return true;
+}
+
+}  // namespace kdb::proxy
