@@ -63,13 +63,17 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
     if (!KDB_MUTANT(late_element_dropped)) PutBack(*attempt->request, reply);
     return;
   }
-  if (FoundNothing(reply)) {
-    attempt->first = attempt->last;
-    return attempt->first < attempt->request->keys() ? Send(attempt) : OnEmpty(*waiter);
-  }
-  if (reply.starts_with("-CROSSSLOT") && attempt->last - attempt->first > 1) {
+  // As in Redis, a client keeps waiting for a key that has become something else meanwhile.
+  const bool other_type = waiter->found_empty &&
+                          redis::PopsKeysApart(attempt->request->command()) &&
+                          reply.starts_with("-WRONGTYPE");
+  if ((other_type || reply.starts_with("-CROSSSLOT")) && attempt->last - attempt->first > 1) {
     attempt->key_by_key = true;
     return Send(attempt);
+  }
+  if (other_type || FoundNothing(reply)) {
+    attempt->first = attempt->last;
+    return attempt->first < attempt->request->keys() ? Send(attempt) : OnEmpty(*waiter);
   }
   if (reply.starts_with("-TIMEOUT")) return OnTimeout(*waiter, std::move(reply));
   if (waiter->turn != nullptr)

@@ -7,6 +7,8 @@
 namespace kdb::routing {
 namespace {
 
+constexpr char kCrossDatabaseReply[] =
+    "-CROSSSLOT The databases of this command are not all in one shard group\r\n";
 constexpr auto kPublishInterval = std::chrono::milliseconds(250);
 
 }  // namespace
@@ -61,7 +63,9 @@ void Router::Route(OpPtr op) {
     }
     if (routes_.SpanGroups(op->slots)) {
       if (AwaitsProbes(*op)) return routes_.Park(std::move(op));
-      return AnswerHere(std::move(op), kCrossSlotReply);
+      const bool databases = op->database != 0 || op->command->reach == redis::Reach::kSwap ||
+                             op->command->reach == redis::Reach::kMove;
+      return AnswerHere(std::move(op), databases ? kCrossDatabaseReply : kCrossSlotReply);
     }
   }
   const uint64_t gid = routes_[op->slots.front()].owner.gid;
