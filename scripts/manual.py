@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """manual.py ROOT PROGRAM...: checks the tables of docs/ against the product: settings and their defaults against the --help of
-the servers, commands against the table in pkg/redis. Metrics that a page names must be in pkg/obs/metrics.txt, and
+the servers, commands against the rows in pkg/redis. Metrics that a page names must be in pkg/obs/metrics.txt, and
 reasons of conditions in the operator.
+
+manual.py --write ROOT: writes the table of commands into docs/commands.md.
 """
 
 import pathlib
@@ -14,7 +16,11 @@ NOT_SETTINGS = {"help", "version", "config"}
 ROW = re.compile(r"^\| ([^|]+?) \| ([^|]*?) \|", re.MULTILINE)
 NO_DEFAULT = {"none", "(required)"}
 REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
-COMMAND = re.compile(r'\.name = "([a-z-]+)(?:\|([a-z-]+))?"')
+COMMAND = re.compile(r'\bk(\w+)\s*\.(?:Read|Write|Other)\(\s*"([a-z_-]+)(?:\|([a-z-]+))?"')
+# The families of pkg/redis/row.h, in the order of the manual.
+FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lists": "lists", "Sets": "sets",
+            "SortedSets": "sorted sets", "Generic": "keys", "Transactions": "transactions", "Scripting": "scripts",
+            "Channels": "pub/sub", "Connection": "connection", "Server": "server", "Cluster": "cluster"}
 
 
 def settings(program: pathlib.Path) -> dict[str, str]:
@@ -57,13 +63,34 @@ def check_settings(page: str, program: pathlib.Path) -> list[str]:
                for name in sorted(real.keys() & told.keys()) if real[name] != told[name] and not told[name].endswith(" %")])
 
 
+def command_table(rows: str) -> str:
+    """The commands of each family. Those with subcommands come last, each with its own."""
+    found = sorted(COMMAND.findall(rows))
+    lines = ["| family | commands |", "| --- | --- |"]
+    for family, title in FAMILIES.items():
+        subcommands: dict[str, list[str]] = {name: [] for of, name, _ in found if of == family}
+        for of, name, subcommand in found:
+            if of == family and subcommand not in ("", "help"):
+                subcommands[name].append(subcommand)
+        parts = [" ".join(name for name, own in subcommands.items() if not own)]
+        parts += [" ".join([name, *own]) for name, own in subcommands.items() if own]
+        if subcommands:
+            lines.append(f"| {title} | {', '.join(part for part in parts if part).upper()} |")
+    return "\n".join(lines)
+
+
+def with_command_table(page: str, rows: str) -> str:
+    """Replaces the page's first table."""
+    before, _, rest = page.partition("\n\n|")
+    return f"{before}\n\n{command_table(rows)}\n\n" + rest.partition("\n\n")[2]
+
+
 def check_commands(page: str, rows: str) -> list[str]:
-    table = page.partition("\n\n|")[2].partition("\n\n")[0]
-    told = set(re.findall(r"\b[A-Z][A-Z-]+\b", table))
-    real = {name.upper() for pair in COMMAND.findall(rows) if pair[0] != "command" or not pair[1]
-            for name in pair if name and name != "help"}
-    return [f"docs/commands.md: {name}: {'missing in the table' if name in real else 'no such command'}"
-            for name in sorted(real ^ told)]
+    unlisted = sorted({family for family, _, _ in COMMAND.findall(rows)} - FAMILIES.keys())
+    errors = [f"scripts/manual.py: FAMILIES lacks {family}" for family in unlisted]
+    if with_command_table(page, rows) != page:
+        errors.append("docs/commands.md: its table is out of date: run scripts/manual.py --write .")
+    return errors
 
 
 def check_metrics(page: str, listing: str) -> list[str]:
@@ -84,9 +111,14 @@ def check_reasons(page: str, sources: str) -> list[str]:
 
 
 def main() -> int:
-    root = pathlib.Path(sys.argv[1])
+    writes = sys.argv[1] == "--write"
+    root = pathlib.Path(sys.argv[2 if writes else 1])
     rows = "".join(path.read_text() for path in sorted(root.glob("pkg/redis/*_commands.cc")))
-    errors = check_commands((root / "docs/commands.md").read_text(), rows)
+    commands = root / "docs/commands.md"
+    if writes:
+        commands.write_text(with_command_table(commands.read_text(), rows))
+        return 0
+    errors = check_commands(commands.read_text(), rows)
     sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*")) if "_test." not in path.name)
     errors += check_reasons((root / "docs/kubernetes.md").read_text(), sources)
     listing = (root / "pkg/obs/metrics.txt").read_text()

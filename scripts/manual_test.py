@@ -63,13 +63,18 @@ class SettingsTest(unittest.TestCase):
 
 
 class CommandsTest(unittest.TestCase):
-    ROWS = '{.name = "get",}, {.name = "client",}, {.name = "client|no-evict",}, {.name = "client|help",}, {.name = "command|docs",}'
+    ROWS = ('kStrings.Read("get", 2), kStrings\n  .Write("append", 3), kConnection.Other("client", -2), kConnection.Other("ping", -1),'
+            'kConnection.Other("client|no-evict", 3), kConnection.Other("client|help", 2)')
+    PAGE = ("# Commands\n\n| family | commands |\n| --- | --- |\n| strings | APPEND GET |\n"
+            "| connection | PING, CLIENT NO-EVICT |\n\nSET is not in the table.\n")
 
-    def test_commands(self) -> None:
-        page = "# Commands\n\n| family | commands |\n| --- | --- |\n| strings | GET CLIENT NO-EVICT |\n\nSET is not in the table.\n"
-        self.assertEqual(manual.check_commands(page, self.ROWS), [])
-        self.assertEqual(manual.check_commands(page.replace("GET", "SET"), self.ROWS),
-                         ["docs/commands.md: GET: missing in the table", "docs/commands.md: SET: no such command"])
+    def test_the_table_is_generated(self) -> None:
+        self.assertEqual(manual.with_command_table(self.PAGE.replace("GET", "SET"), self.ROWS), self.PAGE)
+
+    def test_a_stale_table_and_a_new_family_are_found(self) -> None:
+        self.assertEqual(manual.check_commands(self.PAGE, self.ROWS), [])
+        self.assertIn("out of date", manual.check_commands(self.PAGE.replace("GET", "SET"), self.ROWS)[0])
+        self.assertIn("lacks Streams", manual.check_commands(self.PAGE, self.ROWS + 'kStreams.Read("xlen", 2)')[0])
 
 
 class MetricsTest(unittest.TestCase):
