@@ -53,7 +53,8 @@ TEST_F(KeyTransferTest, AnExpiredKeyIsNeitherSourceNorTarget) {
         {"DBSIZE", ":1\r\n"}});
 }
 
-TEST_F(KeyTransferTest, ThereIsOneDatabase) {
+TEST_F(KeyTransferTest, ThereIsOneDatabaseBelowTheLevelOfCollections) {
+  shard_.set_level(redis::kCollectionLevel - 1);
   constexpr char kSame[] = "-ERR source and destination objects are the same\r\n";
   constexpr char kNoDatabase[] = "-ERR DB index is out of range\r\n";
   Play({{"SET a 1", kOk},

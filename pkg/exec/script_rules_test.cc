@@ -51,7 +51,7 @@ TEST_F(ScriptRulesTest, AScriptCannotWalkOverAPartOfTheKeys) {
 
 TEST_F(ScriptRulesTest, SelectAndInfoWorkInScripts) {
   EXPECT_EQ(Script("return redis.call('select', 0)"), "+OK\r\n");
-  EXPECT_THAT(Script("return redis.pcall('select', 1)"), ::testing::HasSubstr("out of range"));
+  EXPECT_THAT(Script("return redis.pcall('select', 16)"), ::testing::HasSubstr("out of range"));
   EXPECT_EQ(Script("return redis.call('info', 'SERVER'):match('redis_version:(%d+)')"),
             "$1\r\n7\r\n");
 }

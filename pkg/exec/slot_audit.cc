@@ -24,6 +24,9 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
   if (key.size() < kKeyPrefixBytes) return;
   switch (KindOfRecord(key)) {
     case RecordKind::kHead:
+      if (const uint8_t other = shard::DatabaseIn(SlotOfRecord(key)); other != 0) {
+        other_heads_ += DatabaseOfRecord(key) == other ? 1 : 0;
+      }
       return AddHead(DatabaseOfRecord(key), value);
     case RecordKind::kPage:
       return AddPage(key, value);
@@ -75,7 +78,6 @@ void SlotAudit::AddGarbage(std::string_view key, std::string_view value) {
 
 void SlotAudit::AddHead(uint8_t database, std::string_view value) {
   ++heads_;
-  if (database != 0) ++other_heads_;
   Head head;
   if (DecodeHead(value, &head)) {
     bytes_apart_ += head.bytes_apart;

@@ -6,7 +6,11 @@
 #include <map>
 
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/garbage.h"
 #include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/slot_audit.h"
+#include "pkg/exec/watch.h"
+#include "pkg/redis/databases.h"
 
 namespace kdb::exec {
 namespace {
@@ -16,12 +20,12 @@ constexpr SipKey kSeed{0x0123456789abcdef, 0xfedcba9876543210};
 using Records = std::map<std::string, std::string>;
 
 // Adds the chunks that a head must have: their keys and sizes.
-void AddChunks(shard::Slot slot, const Head& head, const Limits& limits, Records* chunks) {
+void AddChunks(Partition partition, const Head& head, const Limits& limits, Records* chunks) {
   if (!head.apart()) return;
   EXPECT_GT(head.length(), limits.max_head_value_bytes) << "it belongs into its head";
   std::string record;
   for (size_t at = 0; at < head.length(); at += limits.chunk_bytes) {
-    ChunkKey(slot, head.generation, static_cast<uint32_t>(at / limits.chunk_bytes), &record);
+    ChunkKey(partition, head.generation, static_cast<uint32_t>(at / limits.chunk_bytes), &record);
     const size_t bytes = std::min(limits.chunk_bytes, head.length() - at);
     EXPECT_TRUE(chunks->emplace(record, std::to_string(bytes)).second) << "two heads have it";
   }
@@ -48,7 +52,9 @@ Environment TestShard::Env(const storage::Reader& reader, storage::Overlay* writ
           .newest_hidden_ms = &newest_hidden_ms_,
           .expiries = &expiries_,
           .outbox = outbox_,
-          .scripts = scripts_.get()};
+          .scripts = scripts_.get(),
+          .database = database_,
+          .max_work = max_work_};
 }
 
 std::string TestShard::Execute(const std::vector<std::string>& args, const storage::Reader& reader,
@@ -60,6 +66,13 @@ std::string TestShard::Execute(const std::vector<std::string>& args, const stora
   absl::Status status = ResolveOnShard(views, &command, level_);
   if (!status.ok()) {
     writer_of_reply.Error(std::string(status.message()));
+    return reply;
+  }
+  if (command->is(redis::kSelects)) {
+    const absl::StatusOr<uint8_t> database = redis::ParseDatabase(views[1]);
+    database_ = database.value_or(database_);
+    database.ok() ? writer_of_reply.Ok()
+                  : writer_of_reply.Error(redis::ErrorText(database.status()));
     return reply;
   }
   Environment env = Env(reader, writer);
@@ -95,6 +108,17 @@ absl::StatusOr<size_t> TestShard::DeleteExpired(size_t limit, shard::Slot* slot)
   return deleted;
 }
 
+bool TestShard::CollectGarbage(size_t pages) {
+  Environment env = Env(overlay_, &overlay_);
+  const bool more = exec::CollectGarbage(env, pages).value();
+  if (!batch_open_) CloseBatch();
+  return more;
+}
+
+bool TestShard::Unchanged(std::string_view key, uint64_t version) {
+  return exec::Unchanged(Env(overlay_, &overlay_), key, database_, version).value();
+}
+
 void TestShard::Recover() {
   batch_open_ = false;
   overlay_.Clear();
@@ -106,11 +130,13 @@ void TestShard::Recover() {
   const auto it = engine_->NewIterator("", end);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const shard::Slot slot = SlotOfRecord(it->key());
-    const auto kind = static_cast<RecordKind>(it->key()[2]);
+    const auto kind = KindOfRecord(it->key());
     if (kind == RecordKind::kHead) counts_.AddKeys(slot, 1);
+    const Partition partition(slot, DatabaseOfRecord(it->key()));
+    if (kind == RecordKind::kGarbage) expiries_.SetGarbage(partition, true);
     if (kind != RecordKind::kExpiry) continue;
     counts_.AddExpires(slot, 1);
-    expiries_.Lower(slot, 0);
+    expiries_.Lower(partition, 0);
   }
 }
 
@@ -129,12 +155,16 @@ void TestShard::CloseBatch(const storage::SystemRecord* record) {
 void TestShard::CheckInvariants() {
   Records expected, actual;
   TestCounts heads;
+  std::map<shard::Slot, SlotAudit> audits;  // they check pages and the counts of databases
   std::string end;
   SlotPrefix(shard::kSlots, &end);
   const auto it = engine_->NewIterator("", end);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    const auto kind = static_cast<RecordKind>(it->key()[2]);
+    const auto kind = KindOfRecord(it->key());
     const shard::Slot slot = SlotOfRecord(it->key());
+    const Partition partition(slot, DatabaseOfRecord(it->key()));
+    audits[slot].Add(it->key(), it->value());
+    if (kind >= RecordKind::kPage) continue;
     if (kind != RecordKind::kHead) {
       const bool chunk = kind == RecordKind::kElement;
       actual.emplace(it->key(),
@@ -144,17 +174,20 @@ void TestShard::CheckInvariants() {
     const std::string key(it->key().substr(kKeyPrefixBytes));
     Head head;
     EXPECT_TRUE(DecodeHead(it->value(), &head)) << key;
-    EXPECT_EQ(slot, shard::SlotOf(key)) << key;
+    EXPECT_EQ(slot, shard::SlotOf(key, partition.database)) << key;
     heads.AddKeys(slot, 1);
-    AddChunks(slot, head, limits_, &expected);
+    AddChunks(partition, head, limits_, &expected);
     std::string record;
-    ScanKey(slot, Hash48(kSeed, key), key, &record);
+    ScanKey(partition, Hash48(kSeed, key), key, &record);
     expected.emplace(record, "");
     if (head.expire_ms) {
       heads.AddExpires(slot, 1);
-      ExpiryKey(slot, *head.expire_ms, key, &record);
+      ExpiryKey(partition, *head.expire_ms, key, &record);
       expected.emplace(record, "");
     }
+  }
+  for (const auto& [slot, audit] : audits) {
+    EXPECT_EQ(audit.Check(slot, heads.Keys(slot), heads.Expires(slot)), absl::OkStatus());
   }
   EXPECT_EQ(actual, expected) << "indexes or chunks are not those of the heads";
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {

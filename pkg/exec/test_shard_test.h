@@ -47,6 +47,11 @@ class TestShard {
   // Runs the logged expiry step.
   absl::StatusOr<size_t> DeleteExpired(size_t limit, shard::Slot* slot);
 
+  // The same step for garbage. Returns whether there may be more.
+  bool CollectGarbage(size_t pages);
+  // Whether a watched key of the selected database still has this version.
+  bool Unchanged(std::string_view key, uint64_t version);
+
   // While open, commands see each other through the overlay only.
   void OpenBatch() { batch_open_ = true; }
   // Writes it, with `record` in it when there is one.
@@ -67,6 +72,7 @@ class TestShard {
   void set_outbox(Outbox* outbox) { outbox_ = outbox; }
   void set_version(resp::Version version) { version_ = version; }
   void set_level(uint32_t level) { level_ = level; }
+  void set_max_work(int64_t steps) { max_work_ = steps; }
   SlotSet& owned() { return owned_; }
   Limits& limits() { return limits_; }
   uint64_t rev() const { return rev_; }
@@ -96,6 +102,8 @@ class TestShard {
   ExpiryBounds expiries_;
   uint64_t rev_ = 0;
   uint32_t level_ = kNewestLevel;
+  uint8_t database_ = 0;  // Run takes SELECT, as a proxy does
+  int64_t max_work_ = INT64_MAX;
   Outbox* outbox_ = nullptr;
   int64_t newest_hidden_ms_ = 0;
   resp::Version version_ = resp::Version::kResp2;

@@ -212,7 +212,7 @@ class LogPlayer {
   }
 
   wire::Op OpOf(const Line& line, std::string_view text) {
-    wire::Op op = CommandOp(text);
+    wire::Op op = CommandOp(text, line.Number("db", uint8_t{0}));
     const redis::Command* command = nullptr;
     if (redis::Resolve(op.commands[0], &command).ok()) commands_.insert(command->name);
     op.kind = line.Number("kind", op.kind);

@@ -7,6 +7,8 @@
 
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/raft/conf_change.h"
+#include "pkg/redis/databases.h"
+#include "pkg/shard/database.h"
 #include "pkg/testing/engine/failing_snapshot_test.h"
 
 namespace kdb::kv {
@@ -99,7 +101,7 @@ uint64_t LogBuilder::Batch(const wire::BatchHeader& header, const std::vector<wi
   return Add(EntryKind::kBatch, EncodedBatch(header, ops));
 }
 
-wire::Op CommandOp(std::string_view line) {
+wire::Op CommandOp(std::string_view line, uint8_t database) {
   wire::CommandArgs args;
   while (!line.empty()) {
     size_t space = std::min(line.find(' '), line.size());
@@ -111,10 +113,15 @@ wire::Op CommandOp(std::string_view line) {
   if (exec::ResolveOnShard(args, &command).ok()) {
     std::vector<int> positions;
     redis::KeyPositions(*command, args, &positions);
-    for (int position : positions) {
-      op.slots.push_back(shard::SlotOf(args[static_cast<size_t>(position)]));
+    redis::ForEachKey(*command, args, positions, database, [&op](std::string_view key, uint8_t in) {
+      op.slots.push_back(shard::SlotOf(key, in));
+    });
+    const redis::DatabaseSet whole = redis::WholeDatabases(*command, args, database);
+    for (uint8_t other = 1; !whole[0] && other < redis::kDatabases; ++other) {
+      if (whole[other]) op.slots.push_back(shard::SlotOfDatabase(other));
     }
   }
+  op.databases = {database};
   op.commands.push_back(std::move(args));
   return op;
 }

@@ -103,5 +103,12 @@ TEST_F(LocalClientTest, ReplyModesAreRemembered) {
 
 TEST_F(LocalClientTest, IdIsTheConnections) { EXPECT_EQ(Run({"client", "id"}), ":7\r\n"); }
 
+TEST_F(LocalClientTest, UnblockSaysWhetherTheClientWasBlocked) {
+  EXPECT_EQ(Run({"client", "unblock", "7", "ERROR"}), ":1\r\n");
+  EXPECT_EQ(Run({"client", "unblock", "8"}), ":0\r\n");
+  EXPECT_EQ(Run({"client", "unblock", "7", "now"}),
+            "-ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR\r\n");
+}
+
 }  // namespace
 }  // namespace kdb::proxy

@@ -12,7 +12,7 @@ TEST_F(LocalConfigTest, GetTakesGlobsOfAnyCase) {
             "*4\r\n$4\r\nport\r\n$4\r\n6379\r\n$18\r\nproto-max-bulk-len\r\n$8\r\n16777216\r\n");
   EXPECT_EQ(Run({"config", "get", "bogus"}), "*0\r\n");
   client_.version = resp::Version::kResp3;
-  EXPECT_EQ(Run({"config", "get", "databases"}), "%1\r\n$9\r\ndatabases\r\n$1\r\n1\r\n");
+  EXPECT_EQ(Run({"config", "get", "databases"}), "%1\r\n$9\r\ndatabases\r\n$2\r\n16\r\n");
 }
 
 TEST_F(LocalConfigTest, SetChangesMaxClients) {

@@ -35,9 +35,11 @@ TEST_F(LocalConnectionTest, QuitClosesAfterItsReply) {
   EXPECT_TRUE(closed_);
 }
 
-TEST_F(LocalConnectionTest, OnlyDatabaseZeroIsThere) {
+TEST_F(LocalConnectionTest, ThereAreSixteenDatabases) {
   EXPECT_EQ(Run({"select", "0"}), "+OK\r\n");
-  EXPECT_EQ(Run({"select", "1"}), "-ERR DB index is out of range\r\n");
+  EXPECT_EQ(Run({"select", "15"}), "+OK\r\n");
+  EXPECT_EQ(client_.database, 15);
+  EXPECT_EQ(Run({"select", "16"}), "-ERR DB index is out of range\r\n");
   EXPECT_EQ(Run({"select", "x"}), "-ERR value is not an integer or out of range\r\n");
   EXPECT_EQ(Run({"select", "2147483648"}),
             "-ERR value is out of range, value must between -2147483648 and 2147483647\r\n");

@@ -17,7 +17,7 @@ class TransactionTest : public ::testing::Test {
     return transaction_.Run(*redis::FindCommand(name));
   }
   std::string Queue(const resp::Args& args) {
-    return transaction_.Queue(*redis::FindCommand(args[0]), args);
+    return transaction_.Queue(*redis::FindCommand(args[0]), args, /*selected=*/1);
   }
 
   Transaction transaction_;
@@ -51,8 +51,8 @@ TEST_F(TransactionTest, HasABoundOfBytes) {
 
 TEST_F(TransactionTest, AWatchedKeyKeepsItsFirstVersion) {
   Run("discard");
-  EXPECT_EQ(transaction_.Watch({"a", "b"}, "*2\r\n:4\r\n:7\r\n"), "+OK\r\n");
-  EXPECT_EQ(transaction_.Watch({"b"}, "*1\r\n:9\r\n"), "+OK\r\n");
+  EXPECT_EQ(transaction_.Watch({"a", "b"}, 0, "*2\r\n:4\r\n:7\r\n"), "+OK\r\n");
+  EXPECT_EQ(transaction_.Watch({"b"}, 0, "*1\r\n:9\r\n"), "+OK\r\n");
   std::vector<routing::WatchedKey> watches = transaction_.TakeWatches();
   std::sort(watches.begin(), watches.end(),
             [](const auto& x, const auto& y) { return x.key < y.key; });
@@ -63,8 +63,18 @@ TEST_F(TransactionTest, AWatchedKeyKeepsItsFirstVersion) {
 
 TEST_F(TransactionTest, AnErrorOfTheShardGroupIsTheReplyToWatch) {
   Run("discard");
-  EXPECT_EQ(transaction_.Watch({"a"}, "-TIMEOUT no leader\r\n"), "-TIMEOUT no leader\r\n");
+  EXPECT_EQ(transaction_.Watch({"a"}, 0, "-TIMEOUT no leader\r\n"), "-TIMEOUT no leader\r\n");
   EXPECT_TRUE(transaction_.TakeWatches().empty());
+}
+
+TEST_F(TransactionTest, AQueuedSelectChoosesTheDatabaseOfLaterCommands) {
+  transaction_.Run(*redis::FindCommand("multi"));
+  for (const resp::Args& args :
+       {resp::Args{"get", "a"}, {"select", "2"}, {"select", "99"}, {"get", "a"}})
+    Queue(args);
+  const std::vector<routing::QueuedCommand> commands = transaction_.TakeCommands();
+  EXPECT_EQ(commands.front().database, 1);
+  EXPECT_EQ(commands.back().database, 2);
 }
 
 }  // namespace

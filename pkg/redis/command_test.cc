@@ -34,7 +34,7 @@ TEST(FindCommand, FindsEveryRowInAnyCase) {
     EXPECT_EQ(FindCommand(name), command);
     for (char& c : name) c = static_cast<char>(std::toupper(c));
     EXPECT_EQ(FindCommand(name), command);
-    EXPECT_EQ(FindCommand(name + "x"), nullptr);
+    EXPECT_EQ(FindCommand(name + "_"), nullptr);
     EXPECT_EQ(FindCommand(name.substr(0, name.size() - 1) + "_"), nullptr);
   }
   EXPECT_EQ(FindCommand(""), nullptr);
@@ -69,6 +69,7 @@ TEST(CommandTable, RoutesSuitTheKeys) {
   for (const Command* command : AllCommands()) {
     if ((command->flags & kPubSub) != 0) continue;   // channels are no keys
     if (command->group == "transactions") continue;  // WATCH runs in the proxy
+    if (command->reach == Reach::kSwap) continue;    // it names databases
     const bool keyed = command->route == Route::kSingle || command->route == Route::kSplitKeys;
     EXPECT_EQ(command->first_key != 0 || command->key_count_at != 0, keyed) << command->name;
     EXPECT_EQ(command->keys[0].flags == 0, !keyed) << command->name;

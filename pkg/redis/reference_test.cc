@@ -92,6 +92,7 @@ TEST_F(Reference, EveryRowIsAsCommandInfoSays) {
   for (const Command* row : Rows()) {
     // Which subcommands a container has is compared below: Redis lists them in no order.
     if (IsException(row->name) || !row->subcommands.empty()) continue;
+    if (row->level >= kCollectionLevel) continue;  // pkg/exec compares these with Redis 7.4
     ExpectSame({"COMMAND", "INFO", std::string(row->name)});
   }
 }
@@ -159,6 +160,7 @@ TEST_F(Reference, DocumentationAgreesOnGroupAndVersion) {
 TEST_F(Reference, WrongNumbersOfArgumentsAreRefusedInTheSameWords) {
   for (const Command* row : Rows()) {
     if (IsException(row->name) || row->arity == -1) continue;
+    if (row->name == "zrank" || row->name == "zrevrank") continue;  // Redis 7.0 lacks WITHSCORE
     if (row->name == "exec") continue;  // a connection adds that it ends the transaction
     const std::string_view name = row->name;
     const size_t bar = name.find('|');

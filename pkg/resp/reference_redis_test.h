@@ -99,7 +99,9 @@ class ReferenceConnection {
 // socket in a directory of its own.
 class ReferenceRedis {
  public:
-  explicit ReferenceRedis(const std::vector<std::string>& options = {}) {
+  explicit ReferenceRedis(const std::vector<std::string>& options = {},
+                          std::string program = "redis-server")
+      : program_(std::move(program)) {
     std::string directory = std::filesystem::temp_directory_path() / "kdb-redis-XXXXXX";
     KDB_CHECK(mkdtemp(directory.data()) != nullptr, "mkdtemp: {}",
               std::system_category().message(errno));
@@ -128,7 +130,7 @@ class ReferenceRedis {
   [[noreturn]] void RunServer(const std::vector<std::string>& options, int log) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     dup2(log, STDOUT_FILENO);
-    std::vector<std::string> words = {"redis-server",
+    std::vector<std::string> words = {program_,
                                       "--port",
                                       "0",
                                       "--unixsocket",
@@ -152,7 +154,7 @@ class ReferenceRedis {
   // The server says in its log when it listens.
   void AwaitReady() {
     std::string seen;
-    while (seen.find("ready to accept connections") == seen.npos) {
+    while (seen.find(" to accept connections") == seen.npos) {
       char chunk[4096];
       const ssize_t n = read(log_, chunk, sizeof(chunk));
       KDB_CHECK(n > 0, "redis-server did not start; is the package redis-server installed?\n{}",
@@ -161,6 +163,7 @@ class ReferenceRedis {
     }
   }
 
+  const std::string program_;
   std::filesystem::path directory_;
   pid_t pid_ = -1;
   int log_ = -1;

@@ -55,7 +55,8 @@ TEST(RouterErrors, Others) {
       LongTransactionReply(50, 40),
       "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed\r\n");
   EXPECT_STREQ(kCrossSlotReply,
-               "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}\r\n");
+               "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or "
+               "use one of the databases 1 to 15\r\n");
 }
 
 // What a command is told follows from where it waits.

@@ -13,7 +13,8 @@ using ::testing::IsEmpty;
 using wire::BatchCode;
 
 constexpr char kCrossSlot[] =
-    "exec: -CROSSSLOT Keys are in different shard groups; give them the same {hash tag}";
+    "exec: -CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or use "
+    "one of the databases 1 to 15";
 
 class RouterTransaction : public RouterFixture {
  protected:

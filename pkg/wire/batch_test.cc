@@ -153,7 +153,7 @@ TEST(BatchTest, TheNamesOfCommandsAloneAreReadToTheEndOrTheFirstThatDoesNotHold)
 
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 2;
+  bytes[0] = 3;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }
@@ -197,6 +197,34 @@ TEST(BatchTest, RandomBytesNeverCrash) {
       EXPECT_EQ(Reencoded(*batch), bytes);
     }
   }
+}
+
+TEST(Batch, DatabasesAndAUserNeedVersion2) {
+  Op plain;
+  plain.commands = {{"GET", "a"}};
+  plain.databases = {0};
+  Op extended;
+  extended.kind = OpKind::kMulti;
+  extended.commands = {{"GET", "a"}, {"GET", "b"}};
+  extended.databases = {0, 15};
+  extended.watches = {{"w", 7, 3}};
+  extended.user = "alice";
+  BatchBuilder builder;
+  builder.AddOp(plain);
+  builder.AddOp(extended);
+  std::string bytes = builder.Finish({});
+  EXPECT_TRUE(HasDatabases(bytes));
+  EXPECT_TRUE(
+      AllCommands(bytes, [](std::string_view name, size_t n) { return name == "GET" && n == 2; }));
+  const Op op = DecodeBatch(bytes).value().ops.at(1);
+  EXPECT_EQ(op.kind, OpKind::kMulti);
+  EXPECT_EQ(op.databases, extended.databases);
+  EXPECT_EQ(op.watches.at(0).database, 3);
+  EXPECT_EQ(op.user, "alice");
+  bytes[0] = 1;
+  EXPECT_FALSE(DecodeBatch(bytes).ok());
+  builder.AddOp(plain);
+  EXPECT_FALSE(HasDatabases(builder.Finish({})));
 }
 
 }  // namespace
