@@ -33,6 +33,15 @@ def same_elements(_, ours, theirs):
     return ours.kind == theirs.kind and not ours.is_error() and sorted(map(repr, ours.value)) == sorted(map(repr, theirs.value))
 
 
+def same_size(args, ours, theirs):
+    return same_kind(args, ours, theirs) and not ours.is_error() and (ours.kind == "$" or len(ours.value) == len(theirs.value))
+
+
+def same_members(args, ours, theirs):
+    """Compares SSCAN's pages like those of SCAN, which has no key before its cursor."""
+    return same_page(args[1:], ours, theirs)
+
+
 def same_page(args, ours, theirs):
     """Cursor and keys: compared where one call says it all."""
     if ours.kind != "*" or theirs.kind != "*" or len(ours.value) != 2 or len(theirs.value) != 2:
@@ -97,15 +106,27 @@ def other_encoding(_, ours, theirs):
     return ours.kind == theirs.kind == "$" and theirs.value in (b"raw", b"embstr")
 
 
+def other_collection_encoding(_, ours, theirs):
+    names = (b"listpack", b"quicklist", b"intset", b"hashtable", b"skiplist")
+    return ours.kind == theirs.kind == "$" and ours.value in names and theirs.value in names
+
+
+def no_dump(_, ours, theirs):
+    """The first byte of a dump is its type, and 0 is a string."""
+    return ours.value == b"ERR only strings can be dumped" and theirs.kind == "$" and bool(theirs.value) and theirs.value[0] != 0
+
+
 OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup")
+# These rows follow Redis 7.4, which describes them differently.
+CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")
 SUBCOMMANDS = 9  # of an element of COMMAND
 
 
 def known(rows):
-    """COMMAND's elements by name, subcommands among them, without rows that Redis 7.0 does not have."""
+    """COMMAND's elements by name, subcommands among them, without rows that Redis 7.0 does not have or describes differently."""
     found = {}
     for row in rows:
-        if row.value[0].value.startswith(OURS_ONLY):
+        if row.value[0].value.startswith(OURS_ONLY) or row.value[0].value in CHANGED:
             continue
         found[row.value[0].value] = row.value[:SUBCOMMANDS]
         found.update(known(row.value[SUBCOMMANDS].value))
@@ -214,9 +235,14 @@ DIFFERENCES = [
                rounding_overflows),
     Difference(("keys",), "the order of KEYS is unspecified", same_elements),
     Difference(("randomkey",), "RANDOMKEY is random", same_kind),
+    Difference(("hrandfield", "srandmember", "zrandmember"), "the elements are random", same_size),
+    Difference(("sdiff", "sinter", "smembers", "spop", "sunion"), "the order of a set is unspecified", same_elements),
+    Difference(("sscan",), "the order of a set is unspecified", same_members),
     Difference(("scan",), "cursors and pages are each server's own; scan_test.py covers whole walks", same_page),
     Difference(("dump",), "Redis compresses what DUMP returns", same_value),
     Difference(("object|encoding",), "an object of Redis remembers which commands made it", other_encoding),
+    Difference(("dump",), "we do not dump collections", no_dump),
+    Difference(("object|encoding",), "Redis 7.2 changed the encodings of small collections", other_collection_encoding),
     Difference(("object|refcount", "object|idletime"), "an object of Redis remembers which commands made and used it", any_integer),
     Difference(("memory|usage",), "each server has its own records", any_integer),
     Difference(("client|id",), "ids are each server's own", any_integer),

@@ -8,6 +8,7 @@ import hashlib
 import itertools
 
 import bitmap_args
+import collection_args
 import dump
 
 MAX_VALUE = 16 << 20  # bytes, of both servers
@@ -40,13 +41,13 @@ class Generator:
             return [(end, [end.encode(), b"channel"])]
         return []
 
-    def make(self, row):
+    def make(self, row, may_spoil=True):
         """The row's name, and a command of it."""
         form = ROWS[row]
         args = [self.any_case(word) for word in row.encode().split(b"|")]
         for maker in form.makers:
             args += maker(self)
-        if form.may_spoil:
+        if form.may_spoil and may_spoil:
             self.spoil(args, 1 + row.count("|"))
         return row, args
 
@@ -113,6 +114,10 @@ class Generator:
 
     def two_tagged_keys(self):
         return self.tagged_key() + self.tagged_key()
+
+    def two_string_keys(self):
+        """These never hold a collection."""
+        return [b"k%d" % self.random.randrange(12) for _ in range(2)]
 
     def tagged_key_values(self):
         pairs = [self.tagged_key() + self.value() for _ in range(self.pick(1, 2, 3, 8))]
@@ -201,7 +206,7 @@ class Generator:
         args = [self.odd() if self.one_in(10) else b"0"]
         while self.one_in(2):
             args += self.pick(lambda: [self.any_case(b"match")] + self.pattern(),
-                              lambda: [self.any_case(b"type"), self.pick(b"string", b"STRING", b"hash", b"bogus")],
+                              lambda: [self.any_case(b"type"), self.pick(b"string", b"STRING", b"hash", b"zset", b"bogus")],
                               lambda: [self.any_case(b"count")] + self.integer(),
                               lambda: [self.any_case(b"count"), b"100000"])()
         return args
@@ -267,7 +272,8 @@ class Generator:
 
     def whole_command(self):
         rows = [name for name in ROWS if ROWS[name].may_spoil and not name.startswith(NEWER)]
-        return self.make(self.random.choice(rows))[1]
+        row = self.random.choice(rows)
+        return self.make(row, may_spoil=row not in collection_args.COUNTED)[1]
 
     def config_names(self):
         names = (b"maxclients", b"databases", b"save", b"appendfsync", b"maxmemory", b"maxmemory-policy", b"timeout",
@@ -284,7 +290,7 @@ class Generator:
                           b"everything", b"cluster", b"persistence", b"keyspace", b"commandstats", b"errorstats"), 3)
 
     def database(self):
-        return [self.pick(b"0", b"0", b"0", b"1", b"-1", b"16", b"x", b"", b"2147483648", b"9223372036854775808", b"00",
+        return [self.pick(b"0", b"0", b"0", b"1", b"1", b"-1", b"16", b"x", b"", b"2147483648", b"9223372036854775808", b"00",
                           b"-2147483649")]
 
     def wait_args(self):
@@ -365,6 +371,7 @@ ROWS = {
     "client|reply": fixed(1, lambda g: [g.any_case(g.pick(b"on", b"on", b"maybe"))]),  # OFF and SKIP: connection_test.py
     "client|setinfo": Form(1, lambda g: [g.any_case(g.pick(b"lib-name", b"lib-ver", b"lib"))], G.client_name),
     "client|setname": Form(2, G.client_name),
+    "client|unblock": Form(1, collection_args.words("999999999", "999999999 ERROR", "999999999 timeout", "999999999 x", "x")),
     "command": fixed(1, G.bogus),
     "command|count": Form(1),
     "command|docs": Form(1, G.row_names_or_odd),
@@ -410,7 +417,7 @@ ROWS = {
     "incrbyfloat": Form(5, G.key, G.float),
     "info": Form(1, G.info_sections),
     "keys": Form(2, G.pattern),
-    "lcs": fixed(3, G.two_tagged_keys, G.lcs_options),
+    "lcs": fixed(3, G.two_string_keys, G.lcs_options),
     "memory": fixed(1, G.bogus),
     "memory|help": Form(1),
     "memory|usage": Form(1, G.key, G.usage_options),
@@ -474,6 +481,7 @@ ROWS = {
     "strlen": Form(3, G.key),
     "subscribe": fixed(1, channel),
     "substr": Form(3, G.key, G.position, G.position),
+    "swapdb": Form(1, G.database, G.database),
     "time": Form(1),
     "touch": Form(2, G.keys),
     "ttl": Form(4, G.key),
@@ -484,3 +492,5 @@ ROWS = {
     "wait": fixed(1, G.wait_args),
     "watch": fixed(1, G.keys),
 }
+ROWS |= {row: Form(6 if row in ("hset", "rpush", "sadd") else 1, *makers) for row, makers in collection_args.FREE.items()}
+ROWS |= {row: fixed(8 if row == "zadd" else 1, *makers) for row, makers in collection_args.FIXED.items()}

@@ -8,9 +8,10 @@ import subprocess
 from cluster import Failure, die_with_parent, free_ports, wait_for
 
 VERSION = "7.0."
-# What our proxy is like: one database, values up to 16 MiB.
-OPTIONS = {"databases": "1", "save": "", "appendfsync": "always", "maxclients": "10000",
-           "proto-max-bulk-len": "16777216"}
+# Like our proxy, it takes values up to 16 MiB. With a high hz, short timeouts of blocking commands end on time.
+# A hash keeps the order of its fields only as a listpack.
+OPTIONS = {"save": "", "appendfsync": "always", "maxclients": "10000", "proto-max-bulk-len": "16777216", "hz": "500",
+           "hash-max-listpack-value": "1000"}
 
 
 class RedisServer:
