@@ -106,13 +106,13 @@ void PartitionEnd(Partition partition, std::string* out) {
   RecordPrefix({partition.slot, 1}, RecordKind::kHead, out);
 }
 
-std::vector<std::pair<std::string, std::string>> HeadRanges() {
+std::vector<std::pair<std::string, std::string>> RangesOf(RecordKind kind) {
   std::vector<std::pair<std::string, std::string>> ranges;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     for (const Partition partition : PartitionsOf(slot)) {
       auto& [begin, end] = ranges.emplace_back();
-      RecordPrefix(partition, RecordKind::kHead, &begin);
-      RecordEnd(partition, RecordKind::kHead, &end);
+      RecordPrefix(partition, kind, &begin);
+      RecordEnd(partition, kind, &end);
     }
   }
   return ranges;

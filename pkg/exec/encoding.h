@@ -91,8 +91,8 @@ void PageKey(Partition partition, uint64_t generation, uint64_t number, std::str
 void GarbageKey(Partition partition, uint64_t number, std::string* out);
 // The first key after all records of the partition.
 void PartitionEnd(Partition partition, std::string* out);
-// [first, second) of the heads of each partition, in order.
-std::vector<std::pair<std::string, std::string>> HeadRanges();
+// [first, second) of the records of one kind in each partition, in order.
+std::vector<std::pair<std::string, std::string>> RangesOf(RecordKind kind);
 // The first key of a slot; that of slot + 1 is the end of its range.
 void SlotPrefix(uint32_t slot, std::string* out);
 

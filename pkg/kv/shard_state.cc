@@ -63,7 +63,11 @@ ShardState::ShardState(const ShardOptions& options, GroupRecord group, raftnode:
       overlay_(lookups != nullptr ? *lookups : static_cast<const storage::Reader&>(engine)) {}
 
 std::vector<std::pair<std::string, std::string>> ShardState::KeyRanges() {
-  return exec::HeadRanges();
+  return exec::RangesOf(exec::RecordKind::kHead);
+}
+
+std::vector<std::pair<std::string, std::string>> ShardState::ValueRanges() {
+  return exec::RangesOf(exec::RecordKind::kPage);
 }
 
 absl::Status ShardState::Load() {

@@ -112,6 +112,7 @@ class ShardState final : public raftnode::StateMachine {
                                                           LookupJournal* lookups = nullptr);
   // [first, second): where the records are of which writes ask the engine for the first byte alone.
   static std::vector<std::pair<std::string, std::string>> KeyRanges();
+  static std::vector<std::pair<std::string, std::string>> ValueRanges();
 
   // Before the first Apply; nullptr: nobody listens.
   void SetHashListener(hashcheck::HashListener* listener) { hash_listener_ = listener; }

@@ -97,6 +97,7 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std:
                                      .value_bytes = options_.value_cache_bytes,
                                      .seed = SystemSeed(),
                                      .key_ranges = kv::ShardState::KeyRanges(),
+                                     .value_ranges = kv::ShardState::ValueRanges(),
                                      .pause = [](auto time) { std::this_thread::sleep_for(time); },
                                      .on_fill_error = on_fill_error},
                                     *buffer_writer_);

@@ -72,12 +72,14 @@ EngineCaches::EngineCaches(const Engine& engine, const BufferOptions& options, G
     : engine_(engine),
       role_(role),
       ranges_(options.key_ranges),
+      value_ranges_(options.value_ranges),
       on_fill_error_(options.on_fill_error),
       keys_(options.key_bytes, options.seed),
       values_(options.value_bytes, options.seed),
       key_walk_(ranges_, kMostReadForKeys * options.key_bytes),
       value_walk_(ranges_, kMostReadForValues * options.value_bytes) {
-  KDB_CHECK(ranges_.size() <= KeyCache::kTags, "{} key ranges are too many", ranges_.size());
+  const size_t most = std::max(ranges_.size(), value_ranges_.size());
+  KDB_CHECK(most <= KeyCache::kTags, "{} ranges are too many", most);
 }
 
 void EngineCaches::KeyMissed(std::string_view key, std::optional<char> first_byte) {
@@ -89,7 +91,11 @@ void EngineCaches::KeyMissed(std::string_view key, std::optional<char> first_byt
 }
 
 void EngineCaches::ValueMissed(std::string_view key, std::string_view value, uint64_t version) {
-  if (!RangeOf(ranges_, key) || !values_.Fill(key, value, version)) return;
+  if (!RangeOf(ranges_, key)) {
+    if (RangeOf(value_ranges_, key)) values_.Fill(key, value, version);
+    return;
+  }
+  if (!values_.Fill(key, value, version)) return;
   // One step waits at most: generations are written by the same role.
   if (values_wanted_ && ++value_misses_ == kMissesPerStep) role_.Post([this] { LearnValues(); });
 }
@@ -100,7 +106,8 @@ void EngineCaches::AddChanges(const Generation& changes, uint64_t version, Write
   const DeletedRanges* deleted = changes.ranges.get();
   if (deleted != nullptr) {
     deleted->AddTo(batch);
-    if (ForgetKeys(deleted->Joined())) {
+    const Overlap values = OverlapOf(value_ranges_, deleted->Joined());
+    if (ForgetKeys(deleted->Joined()) || values.whole.any() || !values.parts.empty()) {
       has_values = has_values && values_.EraseIf([deleted](std::string_view key) {
         return deleted->Contains(key);
       });
@@ -108,13 +115,12 @@ void EngineCaches::AddChanges(const Generation& changes, uint64_t version, Write
     }
   }
   KeyCache::Bulk keys(keys_);
-  TagCursor tags(ranges_);
+  TagCursor tags(ranges_), value_tags(value_ranges_);
   changes.table->AddTo(batch, [&](std::string_view key, const Memtable::Change& newest) {
     if (deleted != nullptr && deleted->DeletedAfter(key, newest.moment)) return false;
     const std::optional<KeyCache::Tag> tag = tags.TagOf(key);
-    if (!tag) return true;
-    newest.deleted ? keys.Erase(key) : keys.Put(key, FirstByteOf(newest.value), *tag);
-    if (!has_values) return true;
+    if (tag) newest.deleted ? keys.Erase(key) : keys.Put(key, FirstByteOf(newest.value), *tag);
+    if (!has_values || (!tag && !value_tags.TagOf(key))) return true;
     if (newest.deleted || newest.value.empty()) {
       values_.Erase(key);
     } else {

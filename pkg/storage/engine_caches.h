@@ -22,7 +22,7 @@
 
 namespace kdb::storage {
 
-// Thread-safe. The caches hold only keys of BufferOptions::key_ranges, so deleting other ranges
+// Thread-safe. The caches hold only keys of BufferOptions' ranges, so deleting other ranges
 // costs them nothing.
 class EngineCaches {
  public:
@@ -59,6 +59,7 @@ class EngineCaches {
   const Engine& engine_;
   GatedExecutor& role_;
   const std::vector<RangeWalk::Range> ranges_;
+  const std::vector<RangeWalk::Range> value_ranges_;
   const std::function<void(const absl::Status&)> on_fill_error_;
   KeyCache keys_;
   ValueCache values_;

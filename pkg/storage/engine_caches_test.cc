@@ -38,6 +38,25 @@ TEST_F(CachedValueTest, AValueThatWasReadIsKeptAndFollowsWrites) {
   EXPECT_EQ(Read(*engine_, "1"), "second");
 }
 
+TEST_F(CachedValueTest, ValuesOutsideTheKeyRangesFollowWritesAndRangeDeletions) {
+  PutBelow(3, "first");
+  BufferOptions options = WithCaches(1 << 20);
+  options.key_ranges = {{"x", "y"}};
+  options.value_ranges = {{"0", "3"}};
+  engine_ = NewBufferedEngine(std::make_unique<CountingEngine>(*memory_), options, executor_);
+  for (const char* key : {"0", "1", "2"}) EXPECT_EQ(Read(*engine_, key), "first");
+  const auto batch = engine_->NewBatch();
+  batch->Put("1", "second");
+  batch->DeleteRange("2", "3");
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  PassGenerations();
+  PutBelow(2, "asked");
+  PassGenerations();
+  EXPECT_EQ(Read(*engine_, "0"), "first");
+  EXPECT_EQ(Read(*engine_, "1"), "second");
+  EXPECT_EQ(Read(*engine_, "2"), "(none)");
+}
+
 TEST_F(CachedValueTest, AReplicaThatOnlyWritesKeepsNoValues) {
   PutBelow(1, "first");
   Open(1 << 20);

@@ -30,6 +30,8 @@ struct BufferOptions {
   // KeyCache::kTags ranges. Deleting whole ones, or anything between them, keeps the rest cached.
   // So does deleting up to about 100,000 records from within them; more empty the key cache.
   std::vector<std::pair<std::string, std::string>> key_ranges = {};
+  // More ranges for the value cache alone, in order. Their values are kept once they are used.
+  std::vector<std::pair<std::string, std::string>> value_ranges = {};
   // Has the caller of Write wait. While the older generation is being written and the younger one
   // fills up, every write pauses a little, so that none has to wait for all of it. Null: none does.
   std::function<void(std::chrono::nanoseconds)> pause = nullptr;
