@@ -42,7 +42,7 @@ ALLOWED = {
                    "pkg/obs", "pkg/pubsub", "pkg/raftnode", "pkg/redis", "pkg/routing", "pkg/rpc", "pkg/shard",
                    "pkg/storage", "pkg/wire", "proto"],
     "pkg/routing": ["pkg/base", "pkg/net", "pkg/obs", "pkg/redis", "pkg/resp", "pkg/shard", "pkg/wire", "proto"],
-    "pkg/blocking": ["pkg/base", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing", "pkg/shard", "proto"],
+    "pkg/blocking": ["pkg/base", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing", "pkg/shard"],
     "pkg/proxy": ["pkg/base", "pkg/blocking", "pkg/http2", "pkg/net", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing",
                   "pkg/rpc", "pkg/shard", "pkg/wire", "proto"],
     "pkg/ctl": ["pkg/base", "pkg/env", "pkg/obs", "pkg/rpc", "pkg/shard", "proto"],

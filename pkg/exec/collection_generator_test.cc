@@ -147,7 +147,8 @@ constexpr std::string_view kForms[] = {
     "getex $K",
     "bitcount $K",
     "bitpos $K 1",
-    "bitop or $K $K"};
+    "bitop or $K $K",
+    "lcs $K $K len ?idx"};
 
 }  // namespace
 

@@ -156,13 +156,17 @@ std::string Subsequence(std::string_view a, const Lcs& lcs) {
 }
 
 absl::Status LongestCommonSubsequence(Call& call) {
-  KDB_ASSIGN_OR_RETURN(const LcsOptions options, ParseLcsOptions(call.args.subspan(3)));
+  const absl::StatusOr<LcsOptions> parsed = ParseLcsOptions(call.args.subspan(3));
+  // Redis judges the types first. Levels without other types do not pay for reading the keys.
+  if (!parsed.ok() && call.env.level < redis::kCollectionLevel) return parsed.status();
   Entry first, second;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &first));
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[2], &second));
   if ((first.found() && !first.is_string()) || (second.found() && !second.is_string())) {
     return ReplyError(call, "ERR The specified keys must contain string values");
   }
+  KDB_RETURN_IF_ERROR(parsed.status());
+  const LcsOptions& options = *parsed;
   // The limit of Redis, which bounds the time too.
   if (Lcs::TableBytes(first.length(), second.length()) > call.env.limits.max_value_bytes) {
     return ReplyError(call,

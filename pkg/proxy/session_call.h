@@ -14,8 +14,8 @@ namespace kdb::proxy {
 class Session::Call final : public LocalCall {
  public:
   // `finish` gets the reply if it comes later(); else TakeReply has it.
-  Call(Session& session, const redis::Command& command,
-       std::span<const std::string_view> args, Finish finish)
+  Call(Session& session, const redis::Command& command, std::span<const std::string_view> args,
+       Finish finish)
       : LocalCall(command, args, session.info_, session.thread_.context(),
                   session.thread_.stats().usage_totals(), writer_),
         session_(session),
@@ -33,13 +33,12 @@ class Session::Call final : public LocalCall {
     };
   }
   void AskShards(const redis::Command& command, ShardsDone done) override {
-    AskAllShards(session_.thread_.router(), session_.thread_.executor(), command,
-                 std::move(done));
+    AskAllShards(session_.thread_.router(), session_.thread_.executor(), command, std::move(done));
   }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {
     session_.thread_.router().Submit(told, with, session_.info_.version, session_.order_,
-                                        std::move(done));
+                                     std::move(done));
   }
   void AskMeta(CatalogAdmin::QueryDone done) override {
     proxy::AskMeta(proxy.catalog, session_.thread_.executor(), std::move(done));

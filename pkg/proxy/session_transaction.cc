@@ -144,7 +144,9 @@ void Session::RunLocals() {
     const routing::QueuedCommand& queued = execution->locals[now].queued;
     std::vector<std::string_view> args;
     queued.args.Views(&args);
-    std::optional<std::string> reply = queued.command->name == "ssubscribe" ? kNoShardChannels : Dispatch(*queued.command, args, execution->number);
+    std::optional<std::string> reply = queued.command->name == "ssubscribe"
+                                           ? kNoShardChannels
+                                           : Dispatch(*queued.command, args, execution->number);
     if (reply) OnLocalReply(*std::move(reply));
     if (execution->next_local == now) {  // its reply comes later, and goes on here
       execution->running = false;

@@ -109,7 +109,7 @@ enum class AbsoluteTime : uint8_t { kNone, kSet, kGetex, kRestore, kSeconds, kMi
 // How a command's reply shows that a key was missing, for INFO's keyspace_misses.
 enum class Miss : uint8_t { kUnknown, kNull, kNulls, kMinusTwo, kNone };
 
-// The databases that a command uses (key_slots.h).
+// The databases that a command uses (databases.h).
 enum class Reach : uint8_t {
   kSelected,
   kAll,   // FLUSHALL

@@ -251,6 +251,10 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
   }
   std::vector<int> positions;
   KeyPositions(*command, call, &positions);
+  const bool lacks_counted = positions.empty() || positions.back() < command->key_count_at;
+  if (command->key_count_at != 0 && lacks_counted && (command->flags & kNoMandatoryKeys) == 0) {
+    return reply.Error("ERR Invalid arguments specified for command");
+  }
   reply.Array(positions.size());
   for (size_t i = 0; i < positions.size(); ++i) {
     if (with_flags) reply.Array(2);
