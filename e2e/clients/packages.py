@@ -21,28 +21,29 @@ UNREACHABLE = re.compile(r".*(NewConnectionError|ConnectTimeoutError|ENOTFOUND|E
 
 
 def python(test):
-    """Makes what python/requirements.txt lists importable, before Debian's packages of the same name."""
+    """Makes what python/requirements.txt lists importable, before Debian's packages of the same name. Returns the folder."""
     requirements = HERE / "python" / "requirements.txt"
     folder = _install(test, "python", [requirements], lambda folder: [
         sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--root-user-action=ignore",
         "--no-deps", "--no-compile", "--only-binary=:all:", "--target", folder, "--requirement", requirements])
     sys.path.insert(0, str(folder))
+    return folder
 
 
 def node(test):
     """The environment in which Node finds what node/package.json lists."""
-    _tool("npm", "npm")
+    tool("npm", "npm")
     folder = _install(test, "node", [HERE / "node" / "package.json", HERE / "node" / "package-lock.json"], lambda folder: [
         "npm", "ci", "--loglevel=error", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", folder])
     return dict(os.environ, NODE_PATH=str(folder / "node_modules"))
 
 
-def java(test):
-    """The class path of what java/pom.xml lists."""
-    _tool("mvn", "maven")
-    _tool("java", "openjdk-17-jdk-headless")
+def java(test, project="java"):
+    """The class path of the libraries that pom.xml in the folder `project` lists."""
+    tool("mvn", "maven")
+    tool("java", "openjdk-17-jdk-headless")
     options = " ".join([*JVM_FOR_SECONDS, os.environ.get("MAVEN_OPTS", "")])
-    folder = _install(test, "java", [HERE / "java" / "pom.xml"], lambda folder: [
+    folder = _install(test, project, [HERE / project / "pom.xml"], lambda folder: [
         "env", f"MAVEN_OPTS={options}", "mvn", "--quiet", "--batch-mode", "--file", folder / "pom.xml",
         "dependency:copy-dependencies", f"-DoutputDirectory={folder / 'lib'}"])
     return str(folder / "lib" / "*")
@@ -60,7 +61,7 @@ def run(what, command, seconds=60, **options):
     return result.stdout.strip()
 
 
-def _tool(program, package):
+def tool(program, package):
     if shutil.which(program) is None:
         raise Failure(f"{program} (Debian package {package}) is not installed: run make test-deps")
 

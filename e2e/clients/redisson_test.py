@@ -1,23 +1,25 @@
 #!/usr/bin/env python3
-"""A session of Redisson with two proxies: java/RedissonSession.java."""
+"""Redisson with two proxies: java/RedissonSession.java, and java/RedissonLocks.java while leaders are killed and slots move."""
 
 import pathlib
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
 
+import disturbance
 import harness
 import packages
 from cluster import Cluster
 
-SESSION = pathlib.Path(__file__).with_name("java") / "RedissonSession.java"
+JAVA = pathlib.Path(__file__).resolve().with_name("java")
 
 
 def main(test):
-    classes = packages.java(test)
-    with Cluster(test.build, test.work / "cluster", proxies=2) as cluster:
+    java = ["java", *packages.JVM_FOR_SECONDS, "-cp", packages.java(test)]
+    with Cluster(test.build, test.work / "one_group", proxies=2) as cluster:
         ports = [str(port) for port in cluster.redis_ports()]
-        packages.run("Redisson", ["java", *packages.JVM_FOR_SECONDS, "-cp", classes, SESSION, *ports], seconds=120)
+        packages.run("Redisson", [*java, JAVA / "RedissonSession.java", *ports], seconds=120)
+    disturbance.run_jobs(test, database=0, producer=[*java, JAVA / "RedissonLocks.java"])  # the keys of a lock share a tag
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-// A session of Redisson with what needs only strings, scripts and pub/sub. Usage: java RedissonSession.java PORT PORT
+// A session of Redisson on a calm cluster. Usage: java RedissonSession.java PORT PORT
 
 import java.time.Duration;
 import java.util.List;
@@ -51,7 +51,6 @@ public class RedissonSession {
     expect("trySet of several", client.getBuckets().trySet(Map.of("y", 3, "z", 3)), false);
   }
 
-  /** Redisson's own locks need hashes. */
   private void bucketAsLock() {
     RBucket<String> lock = client.getBucket("lock");
     RBucket<String> rival = other.getBucket("lock");
@@ -60,6 +59,39 @@ public class RedissonSession {
     expect("release by another", rival.compareAndSet("theirs", null), false);
     expect("release", lock.compareAndSet("mine", null), true);
     expect("lock after the release", rival.setIfAbsent("theirs", Duration.ofSeconds(30)), true);
+  }
+
+  private void locks() {
+    RLock lock = client.getLock("rlock");
+    RLock rival = other.getLock("rlock");
+    expect("tryLock, twice", lock.tryLock() && lock.tryLock(), true);
+    expect("getHoldCount", lock.getHoldCount(), 2);
+    lock.unlock();
+    expect("tryLock by another", rival.tryLock(), false);
+    lock.unlock();
+    expect("tryLock after the last unlock", rival.tryLock(), true);
+    expect("forceUnlock", lock.forceUnlock() && !rival.isLocked(), true);
+
+    RLock fair = client.getFairLock("fair");
+    expect("a fair lock", fair.tryLock() && !other.getFairLock("fair").tryLock(), true);
+    fair.unlock();
+
+    RReadWriteLock mine = client.getReadWriteLock("rw");
+    RReadWriteLock theirs = other.getReadWriteLock("rw");
+    expect("two readers", mine.readLock().tryLock() && theirs.readLock().tryLock(), true);
+    mine.readLock().unlock();
+    expect("a writer beside a reader", mine.writeLock().tryLock(), false);
+    theirs.readLock().unlock();
+    expect("a writer alone", mine.writeLock().tryLock(), true);
+    expect("a reader beside a writer", theirs.readLock().tryLock(), false);
+    mine.writeLock().unlock();
+  }
+
+  private void rateLimiter() {
+    RRateLimiter limiter = client.getRateLimiter("limiter");
+    expect("trySetRate", limiter.trySetRate(RateType.OVERALL, 3, Duration.ofHours(1)), true);
+    expect("permits within the rate", limiter.tryAcquire(2) && other.getRateLimiter("limiter").tryAcquire(), true);
+    expect("a permit beyond the rate", limiter.tryAcquire(), false);
   }
 
   private void numbers() {
@@ -121,6 +153,8 @@ public class RedissonSession {
   private void play() throws InterruptedException {
     buckets();
     bucketAsLock();
+    locks();
+    rateLimiter();
     numbers();
     scriptsAndBatches();
     topics();

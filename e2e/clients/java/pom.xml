@@ -1,4 +1,4 @@
-<!-- What RedissonSession.java uses. -->
+<!-- The libraries of the Redisson programs. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>eraftkdb</groupId>

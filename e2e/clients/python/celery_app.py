@@ -1,0 +1,59 @@
+"""A Celery application with Redis as broker and result backend. Run as a program, it is the producer.
+
+../disturbance.py describes its environment.
+"""
+
+import os
+import sys
+
+import celery
+
+WAIT_S = 40
+URL = os.environ["PRODUCER_URL" if __name__ == "__main__" else "WORKER_URL"]
+
+app = celery.Celery("celery_app", broker=URL, backend=URL)
+app.conf.task_acks_late = True
+
+
+def journal(verb, number):
+    with open(os.environ["JOURNAL"], "a") as file:
+        file.write(f"{verb} {number}\n")
+
+
+@app.task(name="double", bind=True)
+def double(task, number):
+    if number % 10 == 1 and task.request.retries == 0:
+        raise task.retry(countdown=0)
+    journal("ran", number)
+    return 2 * number
+
+
+@app.task(name="add")
+def add(numbers):
+    return sum(numbers)
+
+
+@app.task(name="square")
+def square(number):
+    return number * number
+
+
+def expect(what, got, want):
+    if got != want:
+        raise SystemExit(f"{what}: {got!r}, not {want!r}")
+
+
+def produce():
+    results = {}
+    for number in map(int, sys.stdin):
+        options = {0: {"countdown": 0.5}, 2: {"queue": "urgent"}, 3: {"priority": 6}}.get(number % 10, {})
+        results[number] = double.apply_async([number], **options)
+        journal("sent", number)
+    for number, result in results.items():
+        expect(f"the result of task {number}", result.get(timeout=WAIT_S), 2 * number)
+    expect("a chord", celery.chord(square.s(n) for n in range(5))(add.s()).get(timeout=WAIT_S), 30)
+    expect("workers that answer a ping", len(app.control.ping(timeout=WAIT_S, limit=1)), 1)
+
+
+if __name__ == "__main__":
+    produce()
