@@ -9,8 +9,8 @@ namespace {
 class BrokerStream final : public Connection {
  public:
   BrokerStream(World& world, testing::EndpointId client, SimServer* server, Executor& executor,
-               pubsub::BrokerLinkHandler& handler)
-      : Connection(world, client, server), executor_(executor), handler_(handler) {}
+               pubsub::BrokerLinkHandler& handler, BrokerKind kind)
+      : Connection(world, client, server), executor_(executor), handler_(handler), kind_(kind) {}
 
   void Greet() {
     Open();
@@ -18,13 +18,13 @@ class BrokerStream final : public Connection {
   }
   void Send(const pubsubpb::FeedFrame& frame) {
     ToServer([self = Self(), frame](SimServer& server) {
-      if (self->feed_ != nullptr && !self->over()) server.kv()->broker().Handle(self->feed_, frame);
+      if (self->feed_ == nullptr || self->over()) return;
+      self->BrokerAt(server).broker().Handle(*self->feed_, frame);
     });
   }
+  // The broker of signals tells its feeds itself, when its term has ended.
   void Announce(const std::string& leader) override {
-    pubsubpb::BrokerFrame frame;
-    frame.mutable_not_leading()->set_leader_address(leader);
-    Tell(frame);
+    if (kind_ == BrokerKind::kMessages) Redirect(leader);
   }
 
  private:
@@ -33,8 +33,18 @@ class BrokerStream final : public Connection {
   }
   void Welcome(SimServer& server) {
     if (server.kv() == nullptr) return CloseAtServer(true);
-    if (!server.leads()) return Announce(server.LeaderAddress());
-    feed_ = server.kv()->broker().Open(Self(), [this](const auto& frame) { Tell(frame); });
+    const bool signals = kind_ == BrokerKind::kSignals;
+    const uint64_t term = signals ? server.kv()->signals().leads_in() : 0;
+    if (signals ? term == 0 : !server.leads()) return Redirect(server.LeaderAddress());
+    feed_ = BrokerAt(server).Open(Self(), term, [this](const auto& frame) { Tell(frame); });
+  }
+  SimBroker& BrokerAt(SimServer& server) const {
+    return kind_ == BrokerKind::kSignals ? server.kv()->signals().feeds() : server.kv()->broker();
+  }
+  void Redirect(const std::string& leader) {
+    pubsubpb::BrokerFrame frame;
+    frame.mutable_not_leading()->set_leader_address(leader);
+    Tell(frame);
   }
   void Tell(const pubsubpb::BrokerFrame& frame) {
     ToClient([self = Self(), shared = std::make_shared<const pubsubpb::BrokerFrame>(frame)] {
@@ -51,6 +61,7 @@ class BrokerStream final : public Connection {
 
   Executor& executor_;
   pubsub::BrokerLinkHandler& handler_;
+  const BrokerKind kind_;
   pubsub::Broker::Feed* feed_ = nullptr;  // the broker's, until the connection is over
 };
 
@@ -72,8 +83,11 @@ class SimBrokerLink final : public pubsub::BrokerLink {
 SimBroker::SimBroker(Executor& executor)
     : tick_(executor, pubsub::kReassureEvery, [this] { Tick(); }) {}
 
-pubsub::Broker::Feed* SimBroker::Open(std::shared_ptr<Connection> connection, const Send& send) {
-  send({});
+pubsub::Broker::Feed* SimBroker::Open(std::shared_ptr<Connection> connection, uint64_t term,
+                                      const Send& send) {
+  pubsubpb::BrokerFrame first;
+  first.set_term(term);
+  send(first);
   feeds_.push_back({std::move(connection), broker_.Open(send, /*confirms=*/true), send});
   return feeds_.back().feed;
 }
@@ -89,7 +103,7 @@ void SimBroker::Tick() {
 std::unique_ptr<pubsub::BrokerLink> SimBrokerLinks::Connect(uint64_t, const std::string& address,
                                                             pubsub::BrokerLinkHandler& handler) {
   return std::make_unique<SimBrokerLink>(std::make_shared<BrokerStream>(
-      world_, endpoint_, world_.HostAt(address), executor_, handler));
+      world_, endpoint_, world_.HostAt(address), executor_, handler, kind_));
 }
 
 }  // namespace kdb::sim

@@ -14,18 +14,23 @@
 
 namespace kdb::sim {
 
-// The broker of one kv member. Not thread-safe.
+// A simulated member has two brokers, so that each workload can run without the other.
+enum class BrokerKind {
+  kMessages,  // messages.h
+  kSignals,   // signal_broker.h
+};
+
+// One broker of a kv member. Not thread-safe.
 class SimBroker {
  public:
   // `executor` outlives it.
   explicit SimBroker(Executor& executor);
 
   using Send = std::function<void(const pubsubpb::BrokerFrame&)>;
-  // The feed is closed soon after its connection has ended.
-  pubsub::Broker::Feed* Open(std::shared_ptr<Connection> connection, const Send& send);
-  void Handle(pubsub::Broker::Feed* feed, const pubsubpb::FeedFrame& frame) {
-    broker_.Handle(*feed, frame);
-  }
+  // The feed is closed soon after its connection has ended. `term` is 0 if the broker follows none.
+  pubsub::Broker::Feed* Open(std::shared_ptr<Connection> connection, uint64_t term,
+                             const Send& send);
+  pubsub::Broker& broker() { return broker_; }
 
  private:
   struct OpenFeed {
@@ -45,8 +50,8 @@ class SimBroker {
 class SimBrokerLinks final : public pubsub::BrokerLinks {
  public:
   // `world` and `executor`, on which handlers are called, outlive it.
-  SimBrokerLinks(World& world, testing::EndpointId endpoint, Executor& executor)
-      : world_(world), endpoint_(endpoint), executor_(executor) {}
+  SimBrokerLinks(World& world, testing::EndpointId endpoint, Executor& executor, BrokerKind kind)
+      : world_(world), endpoint_(endpoint), executor_(executor), kind_(kind) {}
 
   std::unique_ptr<pubsub::BrokerLink> Connect(uint64_t gid, const std::string& address,
                                               pubsub::BrokerLinkHandler& handler) override;
@@ -55,6 +60,7 @@ class SimBrokerLinks final : public pubsub::BrokerLinks {
   World& world_;
   const testing::EndpointId endpoint_;
   Executor& executor_;
+  const BrokerKind kind_;
 };
 
 }  // namespace kdb::sim

@@ -55,7 +55,16 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
     StartMover();
     broker_.emplace(machine().thread(SimMachine::kBackground));
   }
+  if (world().scenario.queues) {
+    signals_.emplace(machine().thread(SimMachine::kBackground),
+                     [this] { return replica_->LeaderAddress(); });
+    replica_->state().SetMessageListener(&*signals_);
+  }
   return replica;
+}
+
+void KvMember::OnLeadership() {
+  if (signals_.has_value()) signals_->SetLeading(leads() ? group().leadership().term : 0);
 }
 
 // A member that stops drops the tasks of its machine, so they may refer to it.

@@ -10,6 +10,7 @@
 #include "pkg/server/mover.h"
 #include "pkg/testing/sim/broker_stream.h"
 #include "pkg/testing/sim/catalog_follower.h"
+#include "pkg/testing/sim/signal_broker.h"
 #include "pkg/testing/sim/sim_member.h"
 #include "pkg/testing/sim/stream_links.h"
 
@@ -24,6 +25,10 @@ class KvMember final : public SimMember {
   server::KvReplica& replica() { return *replica_; }
   // Only in scenarios with moves.
   SimBroker& broker() { return broker_.value(); }
+  // Only in scenarios with queues.
+  SignalBroker& signals() { return signals_.value(); }
+  // The member's role or term has changed.
+  void OnLeadership();
   void BreakMoverLinks(const std::string& why) { links_.Break(why); }
   absl::StatusOr<std::optional<catalog::Catalog>> NewerCatalog(uint64_t version) override;
 
@@ -44,6 +49,7 @@ class KvMember final : public SimMember {
   std::unique_ptr<server::Mover> mover_;
   std::vector<metapb::MoveReport> moves_;  // as the mover reported them last
   std::optional<SimBroker> broker_;
+  std::optional<SignalBroker> signals_;
 };
 
 }  // namespace kdb::sim

@@ -29,7 +29,7 @@ class Messages::Node final : private pubsub::Receiver {
         number_(number),
         clock_(world_.loop, kEpochMs),
         executor_(world_.loop.NewExecutor("feed")),
-        links_(world_, endpoint, *executor_),
+        links_(world_, endpoint, *executor_, BrokerKind::kMessages),
         feed_({.deadline = world_.scenario.router.deadline}, links_, *executor_, clock_,
               Random(world_.loop.random().Next()), {static_cast<pubsub::Receiver*>(this)}),
         follower_(world_, endpoint, [this](const catalog::Catalog& catalog) {
@@ -74,10 +74,10 @@ class Messages::Node final : private pubsub::Receiver {
         Receive(std::stoull((*message)->payload()));
         continue;
       }
-      if (std::holds_alternative<pubsub::Gap>(happening)) continue;  // only faults excuse a loss
-      const auto& outcome = std::get<pubsub::Outcome>(happening);
-      if (outcome.error.empty() || outcome.ticket.number < all_.reliable_from_) continue;
-      world_.Problem(fmt::format("PUBLISH failed without a fault: {}", outcome.error));
+      const auto* outcome = std::get_if<pubsub::Outcome>(&happening);
+      if (outcome == nullptr) continue;  // a gap is no excuse for a loss, only a fault is
+      if (outcome->error.empty() || outcome->ticket.number < all_.reliable_from_) continue;
+      world_.Problem(fmt::format("PUBLISH failed without a fault: {}", outcome->error));
     }
   }
 

@@ -108,6 +108,8 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.upgrades = random.OneIn(4);
   DrawMoves(random, s);
   s.replica.shard.batch_budget_bytes = OneOf<size_t>(random, {500, 4 << 20, 4 << 20});
+  s.queues = random.OneIn(3) && !s.quiet;
+  s.replica.shard.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
   return s;
 }
 

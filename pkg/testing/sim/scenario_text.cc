@@ -63,6 +63,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("freeze-limit", s.mover.freeze_limit);
   visit("dirty-bytes", s.replica.shard.max_dirty_bytes);
   visit("batch-budget", s.replica.shard.batch_budget_bytes);
+  visit("queues", s.queues);
+  visit("page-bytes", s.replica.shard.limits.page_bytes);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }

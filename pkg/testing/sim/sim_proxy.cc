@@ -25,6 +25,10 @@ void SimProxy::Start() {
   ++life_;
   router_ = std::make_unique<routing::Router>(world_.scenario.router, links_, *executor_, clock_,
                                               Random(world_.loop.random().Next()), metrics_);
+  if (world_.scenario.queues) {
+    blocked_ = std::make_unique<ProxyWaiters>(
+        ProxyWaiters::Parts{world_, endpoint_, *router_, *executor_, clock_, metrics_});
+  }
   follower_ = std::make_unique<CatalogFollower>(
       world_, endpoint_, [this](const catalog::Catalog& catalog) { OnCatalog(catalog); });
   router_->SetCatalogWanted([this] { follower_->Refresh(); });
@@ -38,13 +42,17 @@ void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
   uint32_t owned = 0;
   for (const catalog::SlotRange& range : catalog.slots()) owned += range.last() - range.first() + 1;
   if (world_.scenario.moves && owned < shard::kSlots) return;
-  executor_->Post([this, table = *std::move(table)] { router_->SetCatalog(table); });
+  executor_->Post([this, table = *std::move(table)] {
+    router_->SetCatalog(table);
+    if (blocked_ != nullptr) blocked_->SetCatalog(*table);
+  });
 }
 
 void SimProxy::Kill() {
   if (!running()) return;
   world_.trace.Note(name_, "killed");
   follower_.reset();
+  blocked_.reset();
   router_.reset();
   executor_->Drop();
 }

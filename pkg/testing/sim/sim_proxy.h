@@ -1,4 +1,4 @@
-// One proxy of the simulation: a router over simulated streams.
+// One proxy of the simulation: a router over simulated streams, and its blocked clients.
 #pragma once
 
 #include <memory>
@@ -8,6 +8,7 @@
 #include "pkg/routing/router.h"
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/sim/catalog_follower.h"
+#include "pkg/testing/sim/proxy_waiters.h"
 #include "pkg/testing/sim/stream_links.h"
 #include "pkg/testing/sim/world.h"
 
@@ -32,6 +33,8 @@ class SimProxy final {
   testing::EndpointId endpoint() const { return endpoint_; }
   testing::SimExecutor& executor() { return *executor_; }
   routing::Router& router() { return *router_; }
+  // Only in scenarios with queues.
+  ProxyWaiters& blocked() { return *blocked_; }
   // Counts the starts: connections of an earlier life are gone.
   uint64_t life() const { return life_; }
 
@@ -46,6 +49,7 @@ class SimProxy final {
   std::unique_ptr<testing::SimExecutor> executor_;
   StreamLinks links_;
   std::unique_ptr<routing::Router> router_;
+  std::unique_ptr<ProxyWaiters> blocked_;
   std::unique_ptr<CatalogFollower> follower_;
   uint64_t life_ = 0;
 };

@@ -173,6 +173,7 @@ void SimServer::Accept(std::shared_ptr<Connection> connection) {
 void SimServer::OnLeadership() {
   if (member_ == nullptr) return;  // it is starting
   world_.Watch(member_->self().gid).Observed(member_->node().Status());
+  if (kv() != nullptr) kv()->OnLeadership();
   const bool leads = this->leads();
   if (leads != std::exchange(led_, leads)) {
     world_.trace.Note(name_, "{} term {}", leads ? "leads" : "leads no more,",

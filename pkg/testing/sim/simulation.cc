@@ -17,6 +17,7 @@
 #include "pkg/testing/sim/late_writes.h"
 #include "pkg/testing/sim/member_changes.h"
 #include "pkg/testing/sim/messages.h"
+#include "pkg/testing/sim/queues.h"
 #include "pkg/testing/sim/scaler.h"
 #include "pkg/testing/sim/world.h"
 
@@ -85,6 +86,7 @@ class Simulation {
   ClockWatch clocks_;
   Scaler scaler_;
   Messages messages_;
+  Queues queues_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
 };
@@ -96,7 +98,8 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       faults_(world_, cluster_, members_, clients_),
       clocks_(world_, cluster_),
       scaler_(world_, cluster_),
-      messages_(world_, cluster_) {
+      messages_(world_, cluster_),
+      queues_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
   }
@@ -118,12 +121,13 @@ Report Simulation::Run() {
       Require(FinishUpgrade(), "no progress during the upgrade") &&
       Require(!LogIsHeld() || EndChanges(), "a change of the members did not end under load") &&
       Require(EndMoves(), "a move did not end under load") &&
-      Require(DrainClients(), "calls without an answer") &&
+      Require(DrainClients(), "calls without an answer") && queues_.NoneSleeps() &&
       Require(EndChanges(), "a change of the members did not end") &&
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
-      Require(LevelIsRaised(), "the apply level was not raised") && UseAll() &&
-      ScaleWithoutFaults()) {
+      Require(LevelIsRaised(), "the apply level was not raised") && queues_.Finish(log_.calls()) &&
+      UseAll() && ScaleWithoutFaults()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
+    queues_.CheckPages();
     CheckGroups();
     clocks_.CheckWentOn(kPause);
   }
@@ -138,6 +142,7 @@ void Simulation::RunFaults() {
   for (const auto& client : clients_) client->Start();
   faults_.Start();
   clocks_.Start();
+  queues_.Start();
   const Scenario& scenario = world_.scenario;
   if (scenario.moves) {
     scaler_.Start();
@@ -149,6 +154,7 @@ void Simulation::RunFaults() {
   done_in_faults_ = log_.done();
   moved_in_faults_ = world_.slots.moved();
   scaler_.Stop();
+  queues_.Stop();
 }
 
 // All is healed, but a machine of one group comes back only when the others have gone on without
@@ -406,6 +412,8 @@ Report Simulation::MakeReport() const {
   report.transfers = world_.transfers;
   report.snapshots = world_.snapshots;
   report.moved_slots = moved_in_faults_;
+  report.elements = world_.elements.deliveries();
+  report.put_backs = world_.put_backs;
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   for (const Call& call : log_.calls()) {

@@ -25,6 +25,8 @@ struct Report {
   uint64_t moved_slots = 0;  // before all was healed
   uint64_t cancels = 0;      // of moves
   uint64_t retired = 0;      // groups
+  uint64_t elements = 0;     // popped from queues
+  uint64_t put_backs = 0;
   double simulated_seconds = 0;
 };
 

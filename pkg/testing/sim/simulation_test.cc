@@ -32,6 +32,15 @@ TEST(SimulationDeterminismTest, SameTraceWhileSlotsMove) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithQueues) {
+  const Scenario scenario =
+      *Scenario::FromSeed(1).With("queues=1 page-bytes=48 shards=2 proxies=2 time=3s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.elements, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
   const absl::StatusOr<std::string> table = MeasureTraffic(4);
   ASSERT_TRUE(table.ok()) << table.status();

@@ -4,8 +4,10 @@
 #include <tuple>
 
 #include "pkg/base/check.h"
+#include "pkg/base/coding.h"
 #include "pkg/base/siphash.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/database.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/storage/system_record.h"
@@ -80,7 +82,16 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
     const uint64_t hash = SipHash24({SipHash24({}, it->key()), 0}, it->value());
     ++seen.records;
     seen.digest += hash;
-    const auto kind = static_cast<exec::RecordKind>(it->key()[exec::kKeyPrefixBytes - 1] & 15);
+    const exec::RecordKind kind = exec::KindOfRecord(it->key());
+    // Databases 1 to 15 note deletions and flushes in records of their own.
+    if (kind == exec::RecordKind::kDeletion) {
+      seen.newest_rev = std::max(seen.newest_rev, ByteReader(it->value()).Varint());
+    } else if (kind == exec::RecordKind::kDatabase) {
+      exec::DatabaseRecord database;
+      KDB_CHECK(exec::DecodeDatabase(it->value(), &database), "slot {} has a bad database", slot);
+      seen.flushed = database.flushed;
+      seen.newest_rev = std::max(seen.newest_rev, database.flushed);
+    }
     if (kind == exec::RecordKind::kExpiry) ++seen.expiries;
     if (kind != exec::RecordKind::kHead) continue;
     exec::Head head;
@@ -149,7 +160,8 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   // One write of the engine may hold both `own` and the first commands after it.
   if (given.record.state != SlotState::kMoved || now.newest_rev > given.newest_rev) return;
   // FLUSHALL notes its deletion at the rev before its own, which may be the source's last.
-  const bool flushed = now.heads == 0 && now.record.deletion == given.newest_rev;
+  const bool flushed =
+      now.heads == 0 && std::max(now.record.deletion, now.flushed) == given.newest_rev;
   if (flushed && rev > given.newest_rev) return;
   KDB_CHECK(now.lasting_digest == given.lasting_digest,
             "group {} owns slot {} with other data than group {} handed over", gid, slot, last.gid);

@@ -47,6 +47,7 @@ class SlotWatch {
     uint64_t heads = 0;
     uint64_t expiries = 0;
     uint64_t newest_rev = 0;  // of a write or a deletion
+    uint64_t flushed = 0;     // the rev before the last flush of the slot's second database
     uint64_t digest = 0;
     uint64_t lasting_digest = 0;  // of the heads without an expiry
   };

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/base/coding.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/storage/system_record.h"
 #include "pkg/testing/engine/memory_engine.h"
@@ -27,6 +28,7 @@ class SlotWatchDeathTest : public ::testing::Test {
     exec::EncodeHead({.rev = 3, .expire_ms = std::nullopt, .payload = value}, &head);
     value.empty() ? batch->Delete(key) : batch->Put(key, head);
     batch->Put(kv::SlotKey(kSlot), kv::EncodeSlotRecord(record));
+    for (const auto& [more_key, bytes] : more_) batch->Put(more_key, bytes);
     storage::SystemRecord system;
     system.applied_index = ++index_;
     system.rev = group_rev;
@@ -42,6 +44,7 @@ class SlotWatchDeathTest : public ::testing::Test {
   SlotWatchedEngine source_{watch_, 1, storage::NewMemoryEngine()};
   SlotWatchedEngine target_{watch_, 2, storage::NewMemoryEngine()};
   uint64_t index_ = 0;
+  std::map<std::string, std::string> more_;  // records that each write has, too
 };
 
 TEST_F(SlotWatchDeathTest, AcceptsAMoveInTheRightOrder) {
@@ -56,6 +59,28 @@ TEST_F(SlotWatchDeathTest, AcceptsAFlushInTheWriteThatOwnsTheSlot) {
   HandOver();
   EXPECT_DEATH(Write(target_, emptied, "", /*group_rev=*/3), "with other data");
   Write(target_, emptied, "", /*group_rev=*/4);
+  EXPECT_EQ(watch_.moved(), 1u);
+}
+
+TEST_F(SlotWatchDeathTest, AcceptsADeletionThatAHigherDatabaseNotes) {
+  HandOver();
+  std::string key, rev;
+  exec::RecordPrefix({kSlot, 1}, exec::RecordKind::kDeletion, &key);
+  AppendVarint(rev, 4);
+  const kv::SlotRecord emptied{.state = State::kOwned, .epoch = 9, .move = 9};
+  EXPECT_DEATH(Write(target_, emptied, "", /*group_rev=*/4), "with other data");
+  more_ = {{key, rev}};
+  Write(target_, emptied, "", /*group_rev=*/4);
+  EXPECT_EQ(watch_.moved(), 1u);
+}
+
+TEST_F(SlotWatchDeathTest, AcceptsAFlushThatAHigherDatabaseNotes) {
+  HandOver();
+  std::string key, record;
+  exec::RecordPrefix({kSlot, 1}, exec::RecordKind::kDatabase, &key);
+  for (const uint64_t keys_expires_flushed : {0, 0, 3}) AppendVarint(record, keys_expires_flushed);
+  more_ = {{key, record}};
+  Write(target_, {.state = State::kOwned, .epoch = 9, .move = 9}, "", /*group_rev=*/4);
   EXPECT_EQ(watch_.moved(), 1u);
 }
 

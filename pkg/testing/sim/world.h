@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/testing/sim/element_ledger.h"
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/scenario.h"
 #include "pkg/testing/sim/slot_watch.h"
@@ -57,8 +58,10 @@ struct World {
   std::vector<std::string> problems;
   catalog::Catalog catalog;  // the newest that any process has had
   SlotWatch slots{catalog};
-  Volume catalogs;  // each version once
-  Volume reports;   // from groups to meta
+  ElementLedger elements;
+  uint64_t put_backs = 0;  // of elements whose consumers had left
+  Volume catalogs;         // each version once
+  Volume reports;          // from groups to meta
   // What faults set going and was carried out.
   uint64_t changes = 0;    // of members
   uint64_t transfers = 0;  // of leadership

@@ -24,6 +24,7 @@ inline constexpr std::string_view kBusyMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
 inline constexpr std::string_view kAmbushedMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 gap=150ms faults=ambush";
+inline constexpr std::string_view kQueues = "queues=1 quiet=0";
 
 inline constexpr Mutant kMutants[] = {
     // Votes and terms.
@@ -139,6 +140,15 @@ inline constexpr Mutant kMutants[] = {
     {"all_groups_without_slots",
      "a command for all groups misses a slot that moves, or covers it twice", Finder::kCluster, 100,
      "(DBSIZE|KEYS) (finds|shows)|NOSCRIPT", kBusyMoves},
+
+    // Collections and blocked clients.
+    {"empty_page_stays", "a page that has lost its last element is not deleted", Finder::kCluster,
+     50, "has one without an owner", kQueues},
+    {"no_try_after_registering",
+     "a waiter misses an element that comes before the leader knows of its key", Finder::kCluster,
+     100, "sleeps beside an element", kQueues},
+    {"late_element_dropped", "an element that was popped for a client that has left is lost",
+     Finder::kCluster, 50, "elements were lost", kQueues},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,

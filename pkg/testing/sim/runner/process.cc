@@ -42,6 +42,8 @@ std::string ToJson(const Report& report) {
                       {"moved_slots", report.moved_slots},
                       {"cancels", report.cancels},
                       {"retired", report.retired},
+                      {"elements", report.elements},
+                      {"put_backs", report.put_backs},
                       {"simulated_seconds", report.simulated_seconds}};
   // Values in problems may be any bytes.
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -63,6 +65,8 @@ Report FromJson(const std::string& text) {
           .moved_slots = json["moved_slots"],
           .cancels = json["cancels"],
           .retired = json["retired"],
+          .elements = json["elements"],
+          .put_backs = json["put_backs"],
           .simulated_seconds = json["simulated_seconds"]};
 }
 

@@ -57,12 +57,14 @@ class Suite {
   uint64_t in_faults_ = 0;   // of these
   uint64_t unknown_ = 0;
   uint64_t timeouts_ = 0;
-  uint64_t changes_ = 0;  // these six: as in Report
+  uint64_t changes_ = 0;  // these eight: as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
   uint64_t moved_slots_ = 0;
   uint64_t cancels_ = 0;
   uint64_t retired_ = 0;
+  uint64_t elements_ = 0;
+  uint64_t put_backs_ = 0;
   double simulated_seconds_ = 0;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
@@ -126,6 +128,8 @@ void Suite::Count(uint64_t number, Result result) {
   moved_slots_ += report.moved_slots;
   cancels_ += report.cancels;
   retired_ += report.retired;
+  elements_ += report.elements;
+  put_backs_ += report.put_backs;
   simulated_seconds_ += report.simulated_seconds;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
@@ -149,6 +153,7 @@ void Suite::PrintSummary() const {
              seconds, static_cast<double>(ended_) / seconds, simulated_seconds_, failed_.size());
   fmt::print("operations: {} answered, {} of them under faults; {} timed out, {} unknown\n",
              operations_, in_faults_, timeouts_, unknown_);
+  fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");

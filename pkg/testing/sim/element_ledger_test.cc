@@ -1,0 +1,62 @@
+#include "pkg/testing/sim/element_ledger.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace kdb::sim {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::StartsWith;
+
+class ElementLedgerTest : public ::testing::Test {
+ protected:
+  static constexpr Pool kPool{.database = 3, .lists = true};
+  static constexpr int64_t kOfferedAt = 10;
+
+  void Push(const std::string& element) {
+    ledger_.Offered(element, kPool, kOfferedAt);
+    ledger_.Pushed(element);
+  }
+
+  ElementLedger ledger_;
+};
+
+TEST_F(ElementLedgerTest, AnElementIsMovedOnceAndDeliveredOnce) {
+  Push("a");
+  Push("b");
+  for (const char* element : {"a", "b"}) {
+    ledger_.Moved(element);
+    ledger_.Delivered(element);
+  }
+  EXPECT_THAT(ledger_.Check(0), IsEmpty());
+  ledger_.Moved("a");
+  ledger_.Delivered("b");
+  EXPECT_THAT(ledger_.Check(0),
+              ElementsAre("element a was delivered twice", "element b was delivered twice"));
+}
+
+TEST_F(ElementLedgerTest, APushOfUnknownOutcomeMayOrMayNotDeliver) {
+  ledger_.Offered("a", kPool, kOfferedAt);
+  EXPECT_THAT(ledger_.Check(0), IsEmpty());
+  ledger_.Delivered("a");
+  EXPECT_THAT(ledger_.Check(0), IsEmpty());
+  ledger_.Refused("a");
+  EXPECT_THAT(ledger_.Check(0), ElementsAre("element a was delivered, but never pushed"));
+}
+
+TEST_F(ElementLedgerTest, EachLossNeedsAReason) {
+  for (const char* element : {"a", "b", "c"}) Push(element);
+  ledger_.Moved("c");
+  ledger_.Excuse("a");
+  ledger_.Doubt(kPool);
+  ledger_.Doubt({.database = 3, .lists = false});
+  EXPECT_THAT(ledger_.Check(kOfferedAt - 1), ElementsAre(StartsWith("elements were lost: 2 ")));
+  EXPECT_THAT(ledger_.Check(/*flushed=*/kOfferedAt), IsEmpty());
+  ledger_.Doubt(kPool);
+  EXPECT_THAT(ledger_.Check(0), IsEmpty());
+}
+
+}  // namespace
+}  // namespace kdb::sim

@@ -1,0 +1,43 @@
+#include "pkg/testing/sim/page_audit.h"
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "pkg/base/status.h"
+#include "pkg/exec/encoding.h"
+#include "pkg/exec/slot_audit.h"
+#include "pkg/kv/system_records.h"
+
+namespace kdb::sim {
+
+absl::StatusOr<uint64_t> AuditPages(const storage::Reader& state) {
+  struct Found {
+    exec::SlotAudit audit;
+    uint64_t garbage = 0;
+  };
+  std::map<shard::Slot, Found> slots;
+  const std::string lower = kv::RecordsOfSlot(0).lower;
+  const std::string upper = kv::RecordsOfSlot(shard::kSlots - 1).upper;
+  const std::unique_ptr<storage::Iterator> it = state.NewScan(lower, upper);
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    Found& found = slots[exec::SlotOfRecord(it->key())];
+    found.audit.Add(it->key(), it->value());
+    if (exec::KindOfRecord(it->key()) == exec::RecordKind::kGarbage) ++found.garbage;
+  }
+  KDB_RETURN_IF_ERROR(it->status());
+
+  uint64_t garbage = 0;
+  std::string bytes;
+  for (const auto& [slot, found] : slots) {
+    KDB_ASSIGN_OR_RETURN(const bool has_record, state.Get(kv::SlotKey(slot), &bytes));
+    if (!has_record) continue;
+    KDB_ASSIGN_OR_RETURN(const kv::SlotRecord record, kv::DecodeSlotRecord(bytes));
+    if (!record.held()) continue;
+    KDB_RETURN_IF_ERROR(found.audit.Check(slot, record.keys, record.expires));
+    garbage += found.garbage;
+  }
+  return garbage;
+}
+
+}  // namespace kdb::sim

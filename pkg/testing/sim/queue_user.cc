@@ -1,0 +1,81 @@
+#include "pkg/testing/sim/queue_user.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "pkg/redis/databases.h"
+#include "pkg/routing/router_errors.h"
+
+namespace kdb::sim {
+
+Words SharedQueues(Pool pool) {
+  return pool.lists ? Words{kMoveSource, "q1", "q2", kMoveTarget} : Words{"z0", "z1"};
+}
+
+std::vector<Pool> SharedPools(const Scenario& scenario) {
+  const auto higher = static_cast<uint8_t>(1 + scenario.seed % (redis::kDatabases - 1));
+  return {{0, true}, {0, false}, {higher, true}, {higher, false}};
+}
+
+QueueUser::QueueUser(World& world, SimProxy& proxy, std::string name)
+    : world_(world), proxy_(proxy), name_(std::move(name)), random_(world.loop.random().Next()) {}
+
+void QueueUser::Start() {
+  stopped_ = false;
+  ScheduleStep();
+}
+
+// Slower than the other clients, which decide how long a run takes.
+void QueueUser::ScheduleStep() {
+  if (std::exchange(scheduled_, true)) return;
+  const auto think = std::max(world_.scenario.think, std::chrono::microseconds(10'000));
+  world_.loop.After(UpTo(5 * think), [this] {
+    scheduled_ = false;
+    if (stopped_) return;
+    if (proxy_.running()) Step();
+    ScheduleStep();
+  });
+}
+
+void QueueUser::Send(uint8_t database, Words args, Then then) {
+  if (!proxy_.running()) return;
+  proxy_.executor().Post([this, database, args = std::move(args), then = std::move(then)] {
+    world_.trace.Note(name_, "database {}: {:.20}", database, fmt::join(args, " "));
+    auto order = std::make_unique<routing::ClientOrder>();
+    routing::ClientOrder& client = *order;
+    proxy_.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
+                           {resp::Version::kResp2, database}, client,
+                           [this, args, then, order = std::move(order)](const std::string& bytes) {
+                             const resp::Reply reply = Read(args, bytes);
+                             if (then) then(reply);
+                           });
+  });
+}
+
+resp::Reply QueueUser::Read(const Words& args, const std::string& bytes) {
+  resp::Reply reply = resp::ReadReply(bytes).value();
+  std::string shown = bytes.substr(0, 60);
+  std::erase(shown, '\r');
+  std::ranges::replace(shown, '\n', ' ');
+  world_.trace.Note(name_, "{} {} -> {}", args[0], args[1], shown);
+  if (IsError(reply) && !IsUnknown(reply) && !reply.text.starts_with("TIMEOUT ") &&
+      !routing::IsUpgradeReply(bytes)) {
+    world_.Problem(fmt::format("{} {} got {}", args[0], args[1], reply.text));
+  }
+  return reply;
+}
+
+testing::SimLoop::Duration QueueUser::UpTo(testing::SimLoop::Duration longest) {
+  return testing::SimLoop::Duration(random_.Uniform(static_cast<uint64_t>(longest.count())));
+}
+
+Pool QueueUser::AnySharedPool() {
+  const std::vector<Pool> pools = SharedPools(world_.scenario);
+  return pools[random_.Uniform(pools.size())];
+}
+
+}  // namespace kdb::sim
