@@ -113,7 +113,9 @@ mutants: build-deps  ## known bugs, one at a time: the simulation must find each
 	$(call build_preset,mutants)
 	@build/mutants/bin/kdb-mutants --report build/mutants/report.md
 
-bench: deps build  ## beside Redis and etcd: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
+bench: deps build  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
+	@if [[ "$${DEPS:-}" != skip && ( -z "$(findstring --only,$(BENCH))" || -n "$(findstring collections,$(BENCH))" ) ]]; then \
+	  scripts/conda_tool.sh build/tools/kvrocks kvrocks=2.14.0 || echo "Kvrocks could not be installed" >&2; fi
 	@python3 e2e/bench/bench.py --build build/release --dir build/bench $(BENCH)
 
 faults: deps build  ## the full fault run on real processes (ROUNDS=100)

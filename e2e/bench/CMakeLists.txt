@@ -29,4 +29,5 @@ target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME e2e.bench COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py)
-set_tests_properties(e2e.bench PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME e2e.bench_collections COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/collection_test.py)
+set_tests_properties(e2e.bench e2e.bench_collections PROPERTIES LABELS unit TIMEOUT 60)

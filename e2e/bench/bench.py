@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`make bench`: ERaftKDB beside Redis and etcd, on one machine, in one run. See --help.
+"""`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
 """
@@ -19,15 +19,18 @@ import sys
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
+import collection_report
+import collection_speed
 import disk
 import footprint
+import huge
 import move
 import report
 import scale
 import snapshot
 import speed
 from clients import NotMeasured
-from systems import Etcd, Kdb, Redis, RedisCluster
+from systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VALID_SECONDS, VALID_ROUNDS = 10, 3
@@ -35,11 +38,21 @@ QUICK_SECONDS, QUICK_KEYS = 2, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 # Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
 PORTS = 70 + 20 * (max(move.GROUPS) - 1)
-REDIS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 82, 100
+REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100
+PARTS = ("speed", "footprint", "snapshot", "scale", "move", "collections", "huge")
 
 
 def say(line):
     print(line, file=sys.stderr, flush=True)
+
+
+def _at_least(least):
+    def integer(text):
+        if int(text) < least:
+            raise argparse.ArgumentTypeError(f"must be at least {least}")
+        return int(text)
+
+    return integer
 
 
 def _options():
@@ -47,14 +60,29 @@ def _options():
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release", help="CMake's build directory")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build/bench", help="data, logs and the summary")
     parser.add_argument("--port", type=int, default=23300, help=f"first of {PORTS} ports")
-    parser.add_argument("--only", choices=("speed", "footprint", "snapshot", "scale", "move"), help="one part instead of all")
+    parser.add_argument("--only", choices=PARTS, help="one part instead of all")
     parser.add_argument("--points", default="",
-                        help="only points whose title contains this; those of the move part are under_load, scale_out and groups")
+                        help="only points whose title contains this; those of the move part are under_load, scale_out and groups; "
+                             f"those of the collections part are {', '.join(collection_speed.STEPS)}")
     parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
                         help="an older build's directory: its binaries run beside this one's, and this one must not be slower")
     parser.add_argument("--check", action="store_true", help="a missed must is an error")
+    sizes = parser.add_argument_group("the parts collections and huge")
+    sizes.add_argument("--kvrocks", type=pathlib.Path, default=ROOT / "build/tools/kvrocks/bin/kvrocks",
+                       help="the Kvrocks server; if it is not there, its columns stay empty")
+    sizes.add_argument("--elements", type=_at_least(10_000),
+                       help=f"in a large collection ({collection_speed.ELEMENTS:,}); huge has {huge.FACTOR} times as many")
+    sizes.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
+    sizes.add_argument("--seconds", type=_at_least(1), help=f"for each point of collections ({collection_speed.SECONDS})")
+    sizes.add_argument("--rounds", type=_at_least(1), help=f"of its throughput points ({VALID_ROUNDS})")
     return parser.parse_args()
+
+
+def _sizes(options):
+    usual = (collection_speed.Sizes(QUICK_KEYS, QUICK_KEYS, 1, 1) if options.quick else
+             collection_speed.Sizes(collection_speed.ELEMENTS, collection_speed.POPS, collection_speed.SECONDS, VALID_ROUNDS))
+    return collection_speed.Sizes(**{name: getattr(options, name) or size for name, size in vars(usual).items()})
 
 
 def _first_line(argv):
@@ -76,6 +104,7 @@ def _about(options, file_system):
         "cpu": _cpu(), "cores": len(os.sched_getaffinity(0)), "kernel": platform.release(), "file_system": file_system,
         "redis": " ".join(_first_line(["redis-server", "--version"]).split()[:3]),
         "etcd": _first_line(["etcd", "--version"]),
+        "kvrocks": _first_line([options.kvrocks, "--version"]) if options.kvrocks.exists() else None,
         "baseline": options.baseline and _first_line(["git", "-C", str(options.baseline), "describe", "--always"]),
         "quick": options.quick,
         "rounds": 1 if options.quick else VALID_ROUNDS, "seconds": QUICK_SECONDS if options.quick else VALID_SECONDS,
@@ -89,7 +118,7 @@ def _require(options):
             raise NotMeasured(f"{program} is not installed: run `make deps`")
     binaries = [build / "bin" / name for build in (options.build, options.baseline) if build
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
-    if options.only != "move":
+    if options.only not in ("move", "collections", "huge"):
         binaries.append(options.build / "e2e/bench/grpc_put_bench")
     if options.only in (None, "move"):
         binaries.append(options.build / "e2e/bench/resp_move_bench")
@@ -174,6 +203,24 @@ def _move(options):
     return figures, failures
 
 
+def _collections(options):
+    systems = [Kdb(options.dir / "kdb-collections", options.port, options.build), Redis(options.dir / "redis", options.port + REDIS_OFFSET)]
+    if options.kvrocks.exists():
+        systems.append(Kvrocks(options.dir / "kvrocks", options.port + KVROCKS_OFFSET, options.kvrocks))
+    else:
+        say(f"{options.kvrocks} is not there: collections are measured without Kvrocks")
+    return collection_speed.measure(systems, _sizes(options), options.points, say)
+
+
+def _huge(options):
+    cluster = PatientKdb(options.dir / "kdb-huge", options.port, options.build)
+    try:
+        return huge.measure(cluster, _sizes(options).elements * huge.FACTOR, say), []
+    except (NotMeasured, OSError) as error:
+        say(f"not measured: huge: {error}")
+        return {}, [f"huge: {error}"]
+
+
 def _write(options, summary, rows):
     text = report.markdown(summary, rows)
     (options.dir / "summary.json").write_text(json.dumps(summary, indent=2) + "\n")
@@ -203,13 +250,20 @@ def _run(options):
         moved, failed = _move(options)
         single |= move.summary(moved)
         failures += failed
+    collections, huge_keys = {}, {}
+    if options.only in (None, "collections"):
+        collections, failed = _collections(options)
+        failures += failed
+    if options.only in (None, "huge"):
+        huge_keys, failed = _huge(options)
+        failures += failed
     if options.only in (None, "speed"):
         runs, failed = _speed(options, about)
         failures += failed
     rows = report.compare(runs)
-    judged = report.verdicts(rows, single)
+    judged = report.verdicts(rows, single, collection_report.targets(collections) + collection_report.huge_targets(huge_keys))
     _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "scale": scaled,
-                     "move": moved, "verdicts": judged, "not_measured": failures}, rows)
+                     "move": moved, "collections": collections, "huge": huge_keys, "verdicts": judged, "not_measured": failures}, rows)
     missed = [v["figure"] for v in judged if v["met_must"] is False]
     if missed:
         say(f"musts missed: {'; '.join(missed)}")

@@ -9,7 +9,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # redis_client
 
-from redis_client import Client, ErrorReply, command
+from redis_client import ArrayClient, Client, ErrorReply, command
 
 KEYS = 100_000
 VALUE_BYTES = 64
@@ -33,6 +33,10 @@ class RespConnection(Client):
         self.send(b"".join(command("SET", key, value) for key, value in pairs))
         for _ in pairs:
             self.reply()
+
+
+class ArrayConnection(ArrayClient, RespConnection):
+    """Also reads arrays."""
 
 
 def load_keys(port, count, chunk=500):

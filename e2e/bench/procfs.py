@@ -50,6 +50,22 @@ def peak_rss_bytes(pid):
     return int(_keyed(f"/proc/{pid}/status")["VmHWM"]) * 1024
 
 
+def anonymous_bytes(pid):
+    return int(_keyed(f"/proc/{pid}/status")["RssAnon"]) * 1024
+
+
+def written_by_thread(pid):
+    """Thread name -> bytes that the running threads of that name have passed to write calls."""
+    written = {}
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        try:
+            name, count = (task / "comm").read_text().strip(), int(_keyed(task / "io")["wchar"])
+        except (FileNotFoundError, ProcessLookupError):
+            continue
+        written[name] = written.get(name, 0) + count
+    return written
+
+
 def sample(pid):
     """Counters since the process started. Context switches leave out threads that have ended."""
     stat, io = _stat(pid), _keyed(f"/proc/{pid}/io")

@@ -1,25 +1,11 @@
 """From raw runs to ratios, verdicts and Markdown."""
 
-import dataclasses
 import statistics
 
+import collection_report
 import move
 import scale
-
-
-@dataclasses.dataclass(frozen=True)
-class Target:
-    """A figure's bounds. `most`: they are upper bounds, else lower ones."""
-
-    must: float
-    aim: float = None
-    most: bool = False
-
-    def met(self, value, bound):
-        if value is None or bound is None:
-            return None
-        return value <= bound if self.most else value >= bound
-
+from tables import Target, number, table
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
 RATIOS = {
@@ -91,14 +77,15 @@ def compare(speed):
     return rows
 
 
-def verdicts(rows, single):
-    """Every figure that has a target."""
+def verdicts(rows, single, further=()):
+    """Every figure that has a target. `further` has more of them, as (words, unit, value, Target)."""
     judged = [(f"{row['point']}, {row['judged_by']} over {row['other']}", "x",
                row["p50_ratio"] if row["judged_by"] == "p50" else row["ratio"], row["target"])
               for row in rows if row["target"]]
     judged += [(f"{row['point']}, ops/s over the older build", "x", row["baseline_ratio"], BASELINE)
                for row in rows if row["baseline"]]
     judged += [(words, unit, single.get(name), target) for name, (words, unit, target) in SINGLE.items() if name in single]
+    judged += further
     return [{"figure": words, "unit": unit, "value": value, "must": target.must, "aim": target.aim,
              "upper_bound": target.most, "met_must": target.met(value, target.must),
              "met_aim": target.met(value, target.aim)} for words, unit, value, target in judged]
@@ -108,20 +95,9 @@ def _word(met):
     return {True: "pass", False: "FAIL", None: "-"}[met]
 
 
-def _number(value):
-    if value is None:
-        return "-"
-    return f"{value:,.0f}" if value >= 1000 else f"{value:.3g}"
-
-
-def _table(header, rows):
-    lines = ["| " + " | ".join(header) + " |", "|" + " --- |" * len(header)]
-    return lines + ["| " + " | ".join(row) + " |" for row in rows] + [""]
-
-
 def _speed_table(rows):
     def cells(run):
-        return [_number(run["ops_per_s"]), f"{run['p50_ms']:.2f} / {run['p99_ms']:.2f}"] if run else ["-", "-"]
+        return [number(run["ops_per_s"]), f"{run['p50_ms']:.2f} / {run['p99_ms']:.2f}"] if run else ["-", "-"]
 
     body = []
     for row in rows:
@@ -133,8 +109,8 @@ def _speed_table(rows):
         ratio = f"{row['ratio']:.2f}x" if row["ratio"] else "-"
         p50 = f"{row['p50_ratio']:.2f}x" if row["p50_ratio"] else "-"
         body.append([row["point"], row["other"], *cells(row["theirs"]), *cells(row["ours"]), ratio, p50, must, aim])
-    return _table(["point", "against", "its ops/s", "its p50 / p99 ms", "ERaftKDB ops/s", "p50 / p99 ms", "ops/s ratio",
-                   "p50 ratio", "must", "aim"], body)
+    return table(["point", "against", "its ops/s", "its p50 / p99 ms", "ERaftKDB ops/s", "p50 / p99 ms", "ops/s ratio",
+                  "p50 ratio", "must", "aim"], body)
 
 
 def _baseline_table(rows):
@@ -142,10 +118,10 @@ def _baseline_table(rows):
     for row in rows:
         if row["baseline"]:
             ratio = row["baseline_ratio"]
-            body.append([row["point"], _number(row["baseline"]["ops_per_s"]), _number(ratio),
+            body.append([row["point"], number(row["baseline"]["ops_per_s"]), number(ratio),
                          f">= {BASELINE.must}x: {_word(BASELINE.met(ratio, BASELINE.must))}",
                          f">= {BASELINE.aim}x: {_word(BASELINE.met(ratio, BASELINE.aim))}"])
-    return _table(["point", "its ops/s", "ERaftKDB's over them, median of the rounds", "must", "aim"], body)
+    return table(["point", "its ops/s", "ERaftKDB's over them, median of the rounds", "must", "aim"], body)
 
 
 def _joined(processes, cell):
@@ -182,35 +158,34 @@ def _cost_table(rows):
                 f"{cpu / ops * 1e6:.0f}", _replica_us(costs, ops),
                 f"{sum(c['context_switches'] for c in costs.values()) / ops:.2f}",
                 f"{run['disk']['p50_ms']:.2f} / {run['disk']['p99_ms']:.2f}"])
-    return _table(["point", "system", "ops", "fdatasyncs", "entries per fdatasync", "ops per fdatasync", "CPU s",
-                   "CPU us/op", "CPU us/op of a kv", "context switches/op", "disk fdatasync p50 / p99 ms"], body)
+    return table(["point", "system", "ops", "fdatasyncs", "entries per fdatasync", "ops per fdatasync", "CPU s",
+                  "CPU us/op", "CPU us/op of a kv", "context switches/op", "disk fdatasync p50 / p99 ms"], body)
 
 
-def _single_table(verdict_rows):
-    words = {words for words, _, _ in SINGLE.values()}
-    body = [[v["figure"], f"{_number(v['value'])} {v['unit']}", f"{'<=' if v['upper_bound'] else '>='} {v['must']} {v['unit']}",
+def _single_table(verdict_rows, words):
+    body = [[v["figure"], f"{number(v['value'])} {v['unit']}", f"{'<=' if v['upper_bound'] else '>='} {v['must']} {v['unit']}",
              _word(v["met_must"])] for v in verdict_rows if v["figure"] in words]
-    return _table(["figure", "measured", "must", ""], body)
+    return table(["figure", "measured", "must", ""], body)
 
 
 def _scale_table(figures):
     def cells(runs):
         total = scale.totals(runs)
-        return [_number(total["ops_per_s"]), f"{total['cpu_us']:.1f}"]
+        return [number(total["ops_per_s"]), f"{total['cpu_us']:.1f}"]
 
     header = [f"{keys:,} keys: {what}" for keys in figures["keys"] for what in ("ops/s", "CPU us/op")]
-    return _table(["point", *header], [[title, *cells(small), *cells(large)] for title, (small, large) in figures["runs"].items()])
+    return table(["point", *header], [[title, *cells(small), *cells(large)] for title, (small, large) in figures["runs"].items()])
 
 
 def _under_load_table(points):
     body = []
     for title, point in points.items():
         still, moving = move.totals(point["still"]), move.totals(point["moving"])
-        body.append([title, _number(still["ops_per_s"]), _number(moving["ops_per_s"]), f"{move.rate_ratio(point):.2f}x",
+        body.append([title, number(still["ops_per_s"]), number(moving["ops_per_s"]), f"{move.rate_ratio(point):.2f}x",
                      str(moving["errors"]), _span([run["seconds"] for run in point["moving"]]),
-                     _number(moving["pause_p99_ms"]), _number(still["pause_p99_ms"])])
-    return _table(["point", "ops/s without a move", "ops/s during moves", "ratio", "errors", "s per move", "pause p99 ms",
-                   "the same without a move"], body)
+                     number(moving["pause_p99_ms"]), number(still["pause_p99_ms"])])
+    return table(["point", "ops/s without a move", "ops/s during moves", "ratio", "errors", "s per move", "pause p99 ms",
+                  "the same without a move"], body)
 
 
 def move_lines(figures):
@@ -218,14 +193,14 @@ def move_lines(figures):
     if "under_load" in figures:
         lines += _under_load_table(figures["under_load"])
     if out := figures.get("scale_out"):
-        lines += _table([f"1 -> 2 groups, {out['keys']:,} keys of {move.LARGE_VALUE_BYTES} bytes", "s", "errors", "longest pause ms"],
-                        [[title, f"{out[name]['seconds']:.1f}", str(out[name]["errors"]), _number(max(out[name]["longest_ms"]))]
-                         for name, title in (("redis", "Redis Cluster"), ("kdb", "ERaftKDB"))])
+        lines += table([f"1 -> 2 groups, {out['keys']:,} keys of {move.LARGE_VALUE_BYTES} bytes", "s", "errors", "longest pause ms"],
+                       [[title, f"{out[name]['seconds']:.1f}", str(out[name]["errors"]), number(max(out[name]["longest_ms"]))]
+                        for name, title in (("redis", "Redis Cluster"), ("kdb", "ERaftKDB"))])
         lines += [f"Peak RSS of a kv: {out['memory']['peak'] >> 20:,} MiB; its settings allow {out['memory']['allowed'] >> 20:,} MiB.", ""]
     if "groups" in figures:
-        lines += _table(["groups", "SET c=50 -P 16: ops/s", "CPU us/op of all servers", "of the kv servers", "idle: % of a core per group"],
-                        [[str(c["groups"]), _number(c["ops_per_s"]), f"{c['cpu_us']:.1f}", f"{c['kv_cpu_us']:.1f}",
-                          f"{100 * c['idle_cores']:.1f}"] for c in figures["groups"]])
+        lines += table(["groups", "SET c=50 -P 16: ops/s", "CPU us/op of all servers", "of the kv servers", "idle: % of a core per group"],
+                       [[str(c["groups"]), number(c["ops_per_s"]), f"{c['cpu_us']:.1f}", f"{c['kv_cpu_us']:.1f}",
+                         f"{100 * c['idle_cores']:.1f}"] for c in figures["groups"]])
     return lines
 
 
@@ -245,6 +220,7 @@ def markdown(summary, rows):
         f"{about['file_system']['type']} on {about['file_system']['device']}. All on loopback of one machine.",
         f"{about['redis']}, appendfsync always. {about['etcd']}, 3 members, puts to the leader. ERaftKDB: 3 kv, 3 meta, "
         "1 proxy (kdbctl demo), default durability.",
+        *([f"{about['kvrocks']}, every write synced."] if about.get("kvrocks") else []),
         f"{about['rounds']} rounds in turn, {about['seconds']} s and more a point; each row shows the run with the median "
         "ops/s. redis-benchmark -r 100000 -d 64, or the compiled gRPC client; 100,000 keys there beforehand.",
         f"fdatasync of 500 B on the disk, median (lowest - highest) over all runs: p50 "
@@ -254,7 +230,7 @@ def markdown(summary, rows):
     lines += _speed_table(rows)
     if about["baseline"]:
         lines += [f"## Beside an older build, {about['baseline']}", ""] + _baseline_table(rows)
-    lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows)
+    lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows, {words for words, _, _ in SINGLE.values()})
     if summary["snapshot"]:
         replaced = summary["snapshot"]
         lines += [f"The new replica voted after {replaced['seconds']} s, with {replaced['mb']:,} MB fetched under load.", ""]
@@ -262,6 +238,10 @@ def markdown(summary, rows):
         lines += ["## More keys", ""] + _scale_table(summary["scale"])
     if summary.get("move"):
         lines += move_lines(summary["move"])
+    for part, tables, targets in (("collections", collection_report.lines, collection_report.targets),
+                                  ("huge", collection_report.huge_lines, collection_report.huge_targets)):
+        if figures := summary.get(part):
+            lines += tables(figures) + _single_table(verdict_rows, {words for words, *_ in targets(figures)})
     lines += ["## What each figure cost", ""] + _cost_table(rows)
     lines += [
         "fdatasyncs: kdb counts those of the raft log (RocksDB's flushes come on top), etcd those of its WAL (its backend's "

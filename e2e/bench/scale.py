@@ -27,25 +27,21 @@ _IDLE_CORES = 0.15
 _SETTLE_TIMEOUT_S = 300
 
 
-def _cpu_s(cluster):
-    return sum(procfs.sample(pid)["cpu_s"] for pid in cluster.pids().values())
-
-
 def settle(cluster):
     """Waits for flushes and compactions: they count for the run that caused them, and do not slow the next."""
     def idle():
-        before = _cpu_s(cluster)
+        before = cluster.cpu_s()
         time.sleep(0.5)
-        return _cpu_s(cluster) - before < 0.5 * _IDLE_CORES
+        return cluster.cpu_s() - before < 0.5 * _IDLE_CORES
 
     wait_for("the servers are idle", idle, _SETTLE_TIMEOUT_S)
 
 
 def _run(cluster, keys, test, pipeline, requests):
-    before = _cpu_s(cluster)
+    before = cluster.cpu_s()
     run = RedisBenchmark(test, _CONNECTIONS, pipeline, keys).run(cluster.port, int(requests))
     settle(cluster)
-    return {**run, "cpu_s": round(_cpu_s(cluster) - before, 3)}
+    return {**run, "cpu_s": round(cluster.cpu_s() - before, 3)}
 
 
 def allowed_bytes(log):

@@ -1,6 +1,7 @@
 """The systems under test, each as processes on loopback with its data below one directory."""
 
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -58,11 +59,11 @@ class System:
         self.directory = pathlib.Path(directory)
         self._children = []
 
-    def _spawn(self, name, argv):
+    def _spawn(self, name, argv, env=None):
         with open(self.directory / f"{name}.log", "ab") as log:
             # A session of its own, so that Ctrl-C reaches the benchmark only, which then ends all in order.
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                                     start_new_session=True, preexec_fn=procfs.end_with_parent)
+                                     env=os.environ | (env or {}), start_new_session=True, preexec_fn=procfs.end_with_parent)
         self._children.append((name, child))
         return child
 
@@ -91,6 +92,10 @@ class System:
     def pids(self):
         """Process name -> pid."""
         return {name: child.pid for name, child in self._children}
+
+    def cpu_s(self):
+        """The CPU time that all servers have used."""
+        return sum(procfs.sample(pid)["cpu_s"] for pid in self.pids().values())
 
     def sample(self):
         """Everything that is counted, by process; `difference` of two gives what a run cost."""
@@ -154,6 +159,22 @@ class Redis(System):
         costs = super().difference(before, after, reply_writes)
         costs["redis"]["fdatasyncs"] = max(0, costs["redis"]["write_calls"] - reply_writes)
         return costs
+
+
+class Kvrocks(Redis):
+    """Kvrocks with default settings, except that it syncs every write, as the others do."""
+
+    name = "kvrocks"
+
+    def __init__(self, directory, port, binary):
+        super().__init__(directory, port)
+        self._binary = binary
+
+    def start(self):
+        self._fresh_directory()
+        self._spawn("kvrocks", [str(self._binary), "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(self.directory),
+                                "--log-dir", "stdout", "--rocksdb.write_options.sync", "yes"])
+        wait_for("kvrocks answers", self._answers)
 
 
 class RedisCluster(System):
@@ -257,8 +278,9 @@ class Etcd(System):
 class Kdb(System):
     """`kdbctl demo`: 3 meta, 3 kv in each group, 1 proxy, default settings. The first group begins with all slots."""
 
-    def __init__(self, directory, port, build, name="kdb", groups=1):
+    def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3):
         super().__init__(directory)
+        self._replicas = replicas
         self._groups = groups
         self.name = name
         self.port = port
@@ -266,14 +288,16 @@ class Kdb(System):
         self._data = self.directory / "cluster"
         self.healthy_ms = None
 
-    def start(self, fresh=True):
-        """Sets healthy_ms to what kdbctl measured."""
+    def start(self, fresh=True, env=None):
+        """Sets healthy_ms to the time that kdbctl measured. `env` has settings for all servers."""
         if fresh:
             self._fresh_directory()
         log = self.directory / "kdbctl.log"
         log.unlink(missing_ok=True)
         groups = ["--groups", str(self._groups)] if self._groups > 1 else []  # an older build may lack the option
-        self._spawn("kdbctl", [str(self._kdbctl), "demo", "--dir", str(self._data), "--port", str(self.port), *groups])
+        replicas = ["--replicas", str(self._replicas)] if self._replicas != 3 else []
+        self._spawn("kdbctl", [str(self._kdbctl), "demo", "--dir", str(self._data), "--port", str(self.port), *groups, *replicas],
+                    env)
         healthy = wait_for("kdbctl demo is healthy", lambda: self._said(log, r"healthy after (\d+) ms"), 90 * self._groups)
         self.healthy_ms = int(healthy[1])
         wait_for("kdbctl demo is ready", lambda: self._said(log, r"ready: "))
@@ -344,3 +368,29 @@ class Kdb(System):
                                   "fdatasync_s": values["kdb_raft_fsync_seconds_sum"],
                                   "entries": values["kdb_raft_entries_per_fsync_sum"]}
         return counters
+
+
+class PatientKdb(Kdb):
+    """A group of one member, whose clients use a proxy with a long deadline. So a slow machine causes no errors."""
+
+    DEADLINE_S = 240
+
+    def __init__(self, directory, port, build):
+        super().__init__(directory, port, build, replicas=1)
+        self._first_port = port
+
+    def start(self, fresh=True, env=None):
+        self.port = self._first_port
+        super().start(fresh, env)
+        argv = list(self.processes()["proxy-0"]["argv"])
+        for flag in ("--listen", "--kv-listen", "--admin-listen"):  # the ports that a second proxy of the demo would get
+            at = argv.index(flag) + 1
+            host, _, port = argv[at].rpartition(":")
+            argv[at] = f"{host}:{int(port) + 1}"
+        argv[argv.index("--instance") + 1] = "patient"
+        self._spawn("patient", [*argv, "--deadline", f"{self.DEADLINE_S}s"], env)
+        wait_for("the patient proxy is ready", lambda: http_get(argv[argv.index("--admin-listen") + 1], "/readyz")[0] == 200)
+        self.port += 1
+
+    def pids(self):
+        return super().pids() | {name: child.pid for name, child in self._children if name == "patient"}
