@@ -82,6 +82,10 @@ uint64_t Dictionary::RankOfHash(uint32_t hash) {
 
 size_t Dictionary::BytesAt(uint64_t rank) { return EntryBytes(0, tree_.At(rank)); }
 
+void Dictionary::Expect(uint64_t members) const {
+  work_.Expect(members * (kHashPrefixBytes + Tree::kBytesPerChangedEntry));
+}
+
 void Dictionary::ForEach(absl::FunctionRef<void(uint64_t rank)> visit) {
   const uint64_t count = size();
   if (count > kMostInOrder) {

@@ -86,6 +86,8 @@ class Dictionary : public Collection {
   // ZUNION and ZINTER take sets, whose members count as 1.
   virtual double ScoreAt(uint64_t /*rank*/) { return 1; }
 
+  // Refuses the command at once if it has no memory to add this many members.
+  void Expect(uint64_t members) const;
   // Visits each rank once.
   void ForEach(absl::FunctionRef<void(uint64_t rank)> visit);
   // Returns whether it was there.

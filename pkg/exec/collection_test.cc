@@ -132,6 +132,18 @@ TEST_F(CollectionTest, ACommandThatReachesALimitWritesNothing) {
   EXPECT_EQ(Records(), before);
 }
 
+TEST_F(CollectionTest, AHopelessCommandIsRefusedAfterAFewPages) {
+  Fill("SADD", "s", 30'000);
+  Fill("ZADD", "z", 30'000);
+  shard_.limits().max_op_bytes = 200'000;
+  for (const char* line : {"COPY s t", "SUNIONSTORE t s", "SDIFFSTORE t s none",
+                           "ZUNIONSTORE t 1 s", "ZRANGESTORE t z 0 -1"}) {
+    const uint64_t before = shard_.bytes_read();
+    EXPECT_THAT(shard_(line), HasSubstr("(op-memory)")) << line;
+    EXPECT_LT(shard_.bytes_read() - before, 30'000u) << line;
+  }
+}
+
 TEST_F(CollectionTest, AScanFindsEveryMemberThatStaysWhileOthersComeAndGo) {
   Fill("SADD", "s", 2'000);
   std::multiset<std::string> seen;

@@ -56,7 +56,9 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
       return ReplyOverLimit(call,
                             fmt::format("{} MiB (op-memory)", call.env.limits.max_op_bytes >> 20));
     case Interruption::Cause::kReply:
-      return ReplyTooLarge(call, "ask for fewer elements at once, or use HSCAN, SSCAN or ZSCAN");
+      return ReplyTooLarge(
+          call, fmt::format("the limit is {} MiB; ask for fewer elements at once, or use a scan",
+                            call.env.limits.max_reply_bytes >> 20));
     case Interruption::Cause::kLate:
       call.env.gave_up = true;
       return ReplyError(call, "ERR the command took too long");

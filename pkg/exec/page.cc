@@ -7,27 +7,6 @@
 #include "pkg/base/status.h"
 
 namespace kdb::exec {
-namespace {
-
-void AppendNumber(std::string& out, uint64_t v) {
-  for (; v >= 0x80; v >>= 7) out.push_back(static_cast<char>(v | 0x80));
-  out.push_back(static_cast<char>(v));
-}
-
-void AppendBytes(std::string& out, std::string_view bytes) {
-  AppendNumber(out, bytes.size());
-  if (!bytes.empty()) out.append(bytes);
-}
-
-}  // namespace
-
-void AppendEntry(uint8_t height, const PageEntry& entry, std::string& page) {
-  AppendBytes(page, entry.key);
-  if (height == 0) return AppendBytes(page, entry.value);
-  AppendNumber(page, entry.child);
-  AppendNumber(page, entry.count);
-}
-
 void AppendRoot(const TreeRoot& root, std::string& out) {
   for (const uint64_t v : {root.generation, root.last_page, root.last_insertion}) {
     AppendVarint(out, v);

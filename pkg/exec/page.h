@@ -1,6 +1,7 @@
 // The bytes of a tree's pages and of its root (FORMAT.md, "Collections").
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <string>
@@ -21,13 +22,31 @@ struct PageEntry {
 };
 
 // A page is its height in one byte, and then its entries. Leaves have height 0.
-void AppendEntry(uint8_t height, const PageEntry& entry, std::string& page);
-
 inline size_t EntryBytes(uint8_t height, const PageEntry& entry) {
   auto varint = [](uint64_t v) { return static_cast<size_t>(std::bit_width(v | 1) + 6) / 7; };
   const size_t key = varint(entry.key.size()) + entry.key.size();
   if (height > 0) return key + varint(entry.child) + varint(entry.count);
   return key + varint(entry.value.size()) + entry.value.size();
+}
+
+// Writes the EntryBytes of an entry at `out`, and returns their end.
+inline char* WriteEntry(uint8_t height, const PageEntry& entry, char* out) {
+  auto varint = [&out](uint64_t v) {
+    for (; v >= 0x80; v >>= 7) *out++ = static_cast<char>(v | 0x80);
+    *out++ = static_cast<char>(v);
+  };
+  auto bytes = [&](std::string_view text) {
+    varint(text.size());
+    out = std::copy(text.begin(), text.end(), out);
+  };
+  bytes(entry.key);
+  if (height == 0) {
+    bytes(entry.value);
+  } else {
+    varint(entry.child);
+    varint(entry.count);
+  }
+  return out;
 }
 
 // Entries point into the page. Unlike ByteReader it is inline: a command decodes hundreds of
@@ -58,6 +77,11 @@ class PageReader {
 
  private:
   uint64_t Varint() {
+    if (!rest_.empty() && static_cast<uint8_t>(rest_[0]) < 0x80) [[likely]] {
+      const auto value = static_cast<uint8_t>(rest_[0]);
+      rest_.remove_prefix(1);
+      return value;
+    }
     uint64_t value = 0;
     for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
       const auto byte = static_cast<uint8_t>(rest_[0]);

@@ -98,6 +98,18 @@ void Evaluate(Call& call, Formula& formula, Visit visit) {
                                          : Filter(formula, visit);
 }
 
+// The result has at least this many members.
+uint64_t LeastMembers(const Formula& formula) {
+  uint64_t largest = 0, sum = 0;
+  for (const Source& source : formula.sources) {
+    largest = std::max(largest, source.members->size());
+    sum += source.members->size();
+  }
+  if (formula.operation == Operation::kUnion) return largest;
+  const uint64_t first = formula.sources.front().members->size(), others = sum - first;
+  return formula.operation == Operation::kDifference ? first - std::min(first, others) : 0;
+}
+
 absl::Status OpenSources(Call& call, redis::ArgSpan keys, bool scored, Formula& formula) {
   constexpr size_t kBytesPerSource = 1024;
   call.keys.work().Hold(keys.size() * kBytesPerSource);
@@ -136,6 +148,7 @@ absl::Status SetStore(Call& call) {
   Formula formula{kOperation};
   KDB_RETURN_IF_ERROR(OpenSources(call, call.args.subspan(2), /*scored=*/false, formula));
   KDB_ASSIGN_OR_RETURN(const auto target, call.keys.Create<Set>(call.args[1]));
+  target->Expect(LeastMembers(formula));
   Evaluate(call, formula, [&](std::string_view member, double) { return target->Add(member); });
   call.keys.Save(*target, call.command.name);
   return call.ReplyCount(target->size());
@@ -228,6 +241,7 @@ template <Operation kOperation>
 absl::Status ScoredStore(Call& call) {
   KDB_ASSIGN_OR_RETURN(Formula formula, ParseScored(call, kOperation, Result::kStore));
   KDB_ASSIGN_OR_RETURN(const auto target, call.keys.Create<SortedSet>(call.args[1]));
+  target->Expect(LeastMembers(formula));
   Evaluate(call, formula, [&](std::string_view member, double score) {
     target->Put(member, score);
     return true;

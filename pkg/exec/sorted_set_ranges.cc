@@ -121,6 +121,7 @@ absl::Status ZRangeStore(Call& call) {
   KDB_ASSIGN_OR_RETURN(const auto source, call.keys.Open<SortedSet>(call.args[2]));
   KDB_ASSIGN_OR_RETURN(const auto target, call.keys.Create<SortedSet>(call.args[1]));
   const Ranks positions = Select(*source, query);
+  target->Expect(positions.size());
   for (uint64_t i = positions.first; i < positions.last; ++i) {
     const auto [member, score] = source->At(i);
     target->Put(member, score);

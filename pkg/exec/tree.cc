@@ -14,6 +14,20 @@ constexpr size_t kBytesPerLoadedEntry = 56;
 constexpr size_t kMostCachedByTree = 1 << 20;
 constexpr size_t kMostCachedByCommand = 8 << 20;
 
+// Estimates a tree's bytes from below, by the smallest of some elements that lie far apart.
+size_t LeastBytes(Work& work, Partition partition, std::string_view payload) {
+  constexpr uint64_t kSamples = 16;
+  constexpr uint64_t kWorthSampling = 10'000;
+  Tree tree(work);
+  tree.Open(partition, payload);
+  if (tree.size() < kWorthSampling) return 0;
+  size_t least = SIZE_MAX;
+  for (uint64_t i = 0; i <= kSamples; ++i) {
+    least = std::min(least, EntryBytes(0, tree.At((tree.size() - 1) * i / kSamples)));
+  }
+  return least * tree.size();
+}
+
 struct TreeCopy {
   void CopyChildren(std::string_view page, uint64_t number) {
     PageReader reader(page);
@@ -51,12 +65,16 @@ void Tree::Open(Partition partition, std::string_view payload) {
 }
 
 void Tree::Decode(std::string_view page, Node& node) {
-  constexpr size_t kUsualEntries = 64;
   PageReader reader(page);
   node.height = reader.height();
   node.bytes = page.size();
-  node.items.reserve(std::min(page.size() / 2, kUsualEntries));
-  for (PageEntry entry; reader.Next(&entry);) node.items.push_back({entry});
+  // The first entry's size tells how many there may be.
+  if (PageEntry first; PageReader(page).Next(&first)) {
+    node.items.reserve(std::min<size_t>(page.size() / EntryBytes(node.height, first), 512) + 2);
+  }
+  while (reader.Next(&node.items.emplace_back())) {
+  }
+  node.items.pop_back();
   if (!reader.ok() || node.items.empty()) {
     Work::Fail(BadPage(partition_, meta_.generation, node.number));
   }
@@ -163,6 +181,7 @@ std::optional<uint64_t> Tree::Find(std::string_view key) {
 std::string CopyTree(Work& work, Partition from, Partition to, std::string_view payload) {
   TreeRoot root;
   if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
+  work.Expect(LeastBytes(work, from, payload));
   TreeCopy copy{work, from, to, root.generation, ++*work.env().rev};
   copy.CopyChildren(root.page, 0);
   root.generation = copy.new_generation;

@@ -24,6 +24,10 @@ namespace kdb::exec {
 // Reading is in tree.cc, changing in tree_changes.cc.
 class Tree {
  public:
+  // An entry of a changed page counts as its bytes and this much more. Like a record, it really
+  // takes up to four times what is counted.
+  static constexpr size_t kBytesPerChangedEntry = 24;
+
   explicit Tree(Work& work) : work_(work) {}
   ~Tree() { work_.Uncache(cached_); }
   Tree(const Tree&) = delete;

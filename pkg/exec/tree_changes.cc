@@ -10,10 +10,6 @@
 namespace kdb::exec {
 namespace {
 
-// An entry of a changed page counts as its bytes and this much more. Like a record, it really takes
-// up to four times what is counted.
-constexpr size_t kBytesPerChangedEntry = 24;
-
 // The shortest prefix of `right` that is above `left`. Lists have neither.
 std::string_view Separator(std::string_view left, std::string_view right) {
   const auto common = static_cast<size_t>(std::ranges::mismatch(left, right).in2 - right.begin());
@@ -253,9 +249,15 @@ void Tree::LowerRoot() {
 }
 
 void Tree::Encode(const Node& node, std::string& page) {
-  page.reserve(page.size() + node.bytes + 16);
-  page.push_back(static_cast<char>(node.height));
-  for (const Item& item : node.items) AppendEntry(node.height, item, page);
+  constexpr size_t kMostBytesOfNumbers = 30;
+  size_t most = 1 + node.items.size() * kMostBytesOfNumbers;
+  for (const Item& item : node.items) most += item.key.size() + item.value.size();
+  const size_t begin = page.size();
+  page.resize(begin + most);
+  char* out = page.data() + begin;
+  *out++ = static_cast<char>(node.height);
+  for (const Item& item : node.items) out = WriteEntry(node.height, item, out);
+  page.resize(static_cast<size_t>(out - page.data()));
 }
 
 // New pages are inserted: one that is deleted again soon never reaches RocksDB.

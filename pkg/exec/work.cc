@@ -32,6 +32,10 @@ void Work::Hold(size_t bytes) {
   if (held_ > env_.limits.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
 }
 
+void Work::Expect(size_t bytes) const {
+  if (held_ + bytes > env_.limits.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
+}
+
 void Work::Cache(size_t bytes) {
   cached_ += bytes;
   if (cached_ > kMaxCachedBytes) throw Interruption{Interruption::Cause::kMemory};

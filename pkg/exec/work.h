@@ -37,6 +37,8 @@ class Work {
   void SpendOnPage(size_t bytes);
   // Counts memory that the command keeps until it ends. Limits::max_op_bytes bounds it.
   void Hold(size_t bytes);
+  // Refuses a command at once that would have to hold this much more.
+  void Expect(size_t bytes) const;
   // Counts pages that were only read, and can be let go.
   void Cache(size_t bytes);
   void Uncache(size_t bytes) { cached_ -= bytes; }
