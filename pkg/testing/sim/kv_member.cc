@@ -31,7 +31,8 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
                                            {.bytes = kBufferBytes,
                                             .key_bytes = kKeyBytes,
                                             .value_bytes = kValueBytes,
-                                            .key_ranges = kv::ShardState::KeyRanges()},
+                                            .key_ranges = kv::ShardState::KeyRanges(),
+                                            .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
   if (!world().scenario.moves) return engine;
   return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
