@@ -84,7 +84,7 @@ class Waiters final : public pubsub::Receiver {
     Clock::Duration emptied{};
   };
   struct Place {
-    Queue* queue;
+    Queue* queue = nullptr;
     std::list<Waiter*>::iterator at;
     uint64_t signals = 0;  // of the queue, when the last try began
   };

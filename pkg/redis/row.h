@@ -18,6 +18,14 @@ constexpr KeySpec CountedKeys(int count_at, uint16_t flags) {
 }
 
 class Row {
+  // It comes first because Clang 14 cannot evaluate a member template that is defined later.
+  template <typename T>
+  constexpr Row Set(T Command::*field, T value) const {
+    Row row = *this;
+    row.c_.*field = value;
+    return row;
+  }
+
  public:
   constexpr explicit Row(const Command& command) : c_(command) {}
 
@@ -71,13 +79,6 @@ class Row {
   }
 
  private:
-  template <typename T>
-  constexpr Row Set(T Command::*field, T value) const {
-    Row row = *this;
-    row.c_.*field = value;
-    return row;
-  }
-
   Command c_;
 };
 
