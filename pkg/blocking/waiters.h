@@ -90,9 +90,9 @@ class Waiters final : public pubsub::Receiver {
   };
   // Runs the command on its keys, in order, one shard group at a time.
   struct Try {
-    uint64_t client;
+    uint64_t client = 0;
     RequestRef request;
-    Clock::Duration began;
+    Clock::Duration began{};
     routing::ClientOrder order = {};
     size_t first = 0;  // the keys under way are [first, last)
     size_t last = 0;
@@ -102,7 +102,7 @@ class Waiters final : public pubsub::Receiver {
   using TryRef = std::shared_ptr<Try>;
   enum class Ending : uint8_t { kNotYet, kNull, kError };
   struct Waiter {
-    uint64_t client;
+    uint64_t client = 0;
     RequestRef request;
     Done done;
     std::vector<Place> places = {};

@@ -60,8 +60,8 @@ Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
 void Waiters::OnReply(const TryRef& attempt, std::string reply) {
   Waiter* waiter = WaiterOf(attempt);
   if (waiter == nullptr) {
-    if (!KDB_MUTANT(late_element_dropped)) PutBack(*attempt->request, reply);
-    return;
+    return PutBack(*attempt->request,
+                   KDB_MUTANT(late_element_dropped) ? std::string_view() : reply);
   }
   // As in Redis, a client keeps waiting for a key that has become something else meanwhile.
   const bool other_type = waiter->found_empty &&

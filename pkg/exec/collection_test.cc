@@ -227,7 +227,8 @@ TEST_F(CollectionTest, ObjectAndMemoryUsageDescribeCollections) {
     EXPECT_THAT(shard_("OBJECT ENCODING " + command), HasSubstr(large));
     const int64_t all = resp::ReadReply(shard_("MEMORY USAGE " + command + " SAMPLES 0"))->integer;
     EXPECT_GT(all, 30'000);
-    EXPECT_NEAR(resp::ReadReply(shard_("MEMORY USAGE " + command))->integer, all, all / 5);
+    const int64_t estimate = resp::ReadReply(shard_("MEMORY USAGE " + command))->integer;
+    EXPECT_LT(std::abs(estimate - all), all / 5);
   }
   shard_("SADD numbers 1 2");
   EXPECT_THAT(shard_("OBJECT ENCODING numbers"), HasSubstr("intset"));

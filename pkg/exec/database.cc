@@ -99,7 +99,8 @@ absl::StatusOr<std::vector<PartitionCounts>> FilledPartitions(const Environment&
                                                               uint8_t database) {
   std::vector<PartitionCounts> filled;
   const shard::Slot first = shard::SlotOfDatabase(database);
-  for (shard::Slot slot = first; slot < (database == 0 ? shard::kSlots : first + 1); ++slot) {
+  const shard::Slot end = database == 0 ? shard::kSlots : first + 1;
+  for (shard::Slot slot = first; slot < end; ++slot) {
     if (!env.owned[slot]) continue;
     KDB_ASSIGN_OR_RETURN(const PartitionCounts counts, CountsOf(env, {slot, database}));
     if (counts.keys > 0) filled.push_back(counts);

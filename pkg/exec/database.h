@@ -38,7 +38,7 @@ absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& en
 void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record);
 
 struct PartitionCounts {
-  Partition partition;
+  Partition partition{0};
   uint64_t keys = 0;
   uint64_t expires = 0;
 };

@@ -57,9 +57,8 @@ enum class RecordKind : uint8_t {
 
 // The records of one database in one slot. A slot alone stands for its part of database 0.
 struct Partition {
-  constexpr Partition(shard::Slot slot,
-                      uint8_t database = 0)  // NOLINT(google-explicit-constructor)
-      : slot(slot), database(database) {}
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  constexpr Partition(shard::Slot slot, uint8_t database = 0) : slot(slot), database(database) {}
 
   shard::Slot slot;
   uint8_t database;

@@ -132,7 +132,7 @@ std::string ScriptGenerator::Statement(int depth) {
                          Any(3));
     case 7: {
       in_function_ = true;
-      const std::string function =
+      std::string function =
           fmt::format("f = function(x) local y = {} return {} end", Any(2), Number(2));
       in_function_ = false;
       return function;

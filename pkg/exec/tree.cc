@@ -46,10 +46,10 @@ struct TreeCopy {
   }
 
   Work& work;
-  Partition from;
-  Partition to;
-  uint64_t old_generation;
-  uint64_t new_generation;
+  Partition from{0};
+  Partition to{0};
+  uint64_t old_generation = 0;
+  uint64_t new_generation = 0;
 };
 
 }  // namespace

@@ -57,8 +57,8 @@ struct RouterOptions {
 
 // The settings of a client's connection that its commands depend on.
 struct ClientMode {
-  ClientMode(resp::Version version, uint8_t database = 0)  // NOLINT(google-explicit-constructor)
-      : version(version), database(database) {}
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  ClientMode(resp::Version version, uint8_t database = 0) : version(version), database(database) {}
 
   resp::Version version;
   uint8_t database;
