@@ -26,9 +26,11 @@ check() {
 
 # monitored KIND CHART: there is an object of that kind, of the Prometheus operator, exactly where the API server knows it.
 monitored() {
-  local kind=$1 chart=$2
-  if "$helm" template my "$chart" "$kubernetes" --api-versions "monitoring.coreos.com/v1/$kind" | grep -q "^kind: $kind" &&
-    ! "$helm" template my "$chart" "$kubernetes" | grep -q "^kind: $kind"; then
+  local kind=$1 chart=$2 with without
+  # A pipe would fail now and then: grep stops reading at the first match, while helm still writes.
+  with=$("$helm" template my "$chart" "$kubernetes" --api-versions "monitoring.coreos.com/v1/$kind")
+  without=$("$helm" template my "$chart" "$kubernetes")
+  if grep -q "^kind: $kind" <<<"$with" && ! grep -q "^kind: $kind" <<<"$without"; then
     echo "ok      $chart, $kind"
   else
     echo "FAILED  $chart, $kind"

@@ -23,7 +23,7 @@ require_tools() {
 }
 
 exists() {
-  kind get clusters 2>/dev/null | grep -qx -- "$cluster"
+  grep -qx -- "$cluster" <<<"$(kind get clusters 2>/dev/null)"
 }
 
 create() {
