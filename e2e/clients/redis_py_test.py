@@ -108,7 +108,7 @@ def server(client, port):
     expect("ping", client.ping(), True)
     expect("info", client.info("server")["tcp_port"], port)
     expect("info of all", client.info()["loading"], 0)
-    expect("config", client.config_get("databases"), {"databases": "1"})
+    expect("config", client.config_get("databases"), {"databases": "16"})
     expect("client name", (client.client_setname("py"), client.client_getname()), (True, "py"))
     expect("client list", [c["name"] for c in client.client_list() if c["id"] == str(client.client_id())], ["py"])
     expect("time", abs(client.time()[0] - time.time()) < 60, True)

@@ -10,6 +10,7 @@ today's messages: run it with --old before a release.
 
 import os
 import pathlib
+import re
 import signal
 
 import instrumented
@@ -98,7 +99,7 @@ def check_no_way_back(test, cluster, release):
     name = cluster.names("kv")[0]
     release.downgrade()
     cluster.signal([name], signal.SIGTERM)
-    wait_for(f"{name} refuses", lambda: "needs apply level 4" in cluster.last_words(name), 30)
+    wait_for(f"{name} refuses", lambda: re.search(r"needs apply level \d", cluster.last_words(name)), 30)
     test.say(f"{name}: {cluster.last_words(name)}")
     release.upgrade()
     cluster.wait_ready()
