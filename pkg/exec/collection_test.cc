@@ -1,4 +1,4 @@
-// What the comparison with Redis cannot show: costs, limits, cursors, randomness and signals.
+// Tests costs, limits, cursors, randomness and signals. The comparison with Redis cannot show them.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

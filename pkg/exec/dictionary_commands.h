@@ -1,4 +1,4 @@
-// What the commands of hashes, sets and sorted sets have in common: scans, random members, removal.
+// Scans, random members and removal, which hashes, sets and sorted sets share.
 #pragma once
 
 #include <cstdint>

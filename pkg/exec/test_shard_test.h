@@ -47,7 +47,7 @@ class TestShard {
   // Runs the logged expiry step.
   absl::StatusOr<size_t> DeleteExpired(size_t limit, shard::Slot* slot);
 
-  // The same step for garbage. Returns whether there may be more.
+  // Runs the logged step for garbage. Returns whether there may be more.
   bool CollectGarbage(size_t pages);
   // Whether a watched key of the selected database still has this version.
   bool Unchanged(std::string_view key, uint64_t version);

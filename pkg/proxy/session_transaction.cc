@@ -115,7 +115,7 @@ void Session::Execute(const redis::Command& command) {
   NextReplyMode();
   std::vector<routing::QueuedCommand> routed = execution->Sort(transaction.TakeCommands());
   std::vector<routing::WatchedKey> watches = transaction.TakeWatches();
-  // What the proxy answers may change the connection, for the commands behind EXEC, too.
+  // Commands that the proxy answers may change the connection, also for commands after EXEC.
   held_ = !execution->locals.empty();
   if (routed.empty() && watches.empty()) return RunQueuedHere(execution, "*0\r\n");
   thread_.router().SubmitTransaction(

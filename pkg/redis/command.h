@@ -80,7 +80,7 @@ enum Category : uint32_t {
 };
 }  // namespace acl
 
-// What a command does with a key (Redis documentation, "key specifications"), in Redis's order.
+// How a command uses a key (Redis documentation, "key specifications"), in Redis's order.
 enum KeyFlag : uint16_t {
   kRO = 1u << 0,
   kRW = 1u << 1,

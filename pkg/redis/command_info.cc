@@ -226,7 +226,7 @@ bool OnlyReads(Args operations) {
   return true;
 }
 
-// What this very call does with its key number `key`. That may depend on its options.
+// Returns how this call uses its key number `key`. That may depend on its options.
 uint16_t KeyFlagsOfCall(const Command& command, Args call, size_t key) {
   constexpr uint16_t kChanges = kRW | kAccess | kUpdate;
   if (command.name == "set") return HasOption(call.subspan(3), "GET") ? kChanges : kOW | kUpdate;

@@ -1,4 +1,4 @@
-// What the producers and consumers of queues (queues.h) have in common.
+// The base of the producers and consumers of queues (queues.h).
 #pragma once
 
 #include <chrono>
