@@ -30,7 +30,9 @@ Request::Request(const redis::Command& command, redis::ArgSpan args, routing::Cl
 }
 
 std::string Request::SignalName(size_t number) const {
-  return redis::SignalName(mode_.database, key(number), PopsLists(command_));
+  return redis::SignalName(
+      mode_.database, key(number),
+      PopsLists(command_) ? redis::Awaited::kList : redis::Awaited::kSortedSet);
 }
 
 std::vector<std::string> Request::Cut(size_t first, size_t last) const {

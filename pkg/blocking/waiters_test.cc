@@ -69,7 +69,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   void Signal(std::string_view key) {
     auto message = std::make_shared<pubsubpb::Message>();
     message->set_kind(pubsubpb::SIGNAL);
-    message->set_channel(redis::SignalName(0, key, /*list=*/true));
+    message->set_channel(redis::SignalName(0, key, redis::Awaited::kList));
     Happen(pubsub::MessageRef(message));
   }
   void Pass(Clock::Duration time) {

@@ -50,6 +50,9 @@ std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where) {
     }
     case AbsoluteTime::kNone:
     case AbsoluteTime::kReply:
+    case AbsoluteTime::kFieldSeconds:
+    case AbsoluteTime::kFieldMillis:
+    case AbsoluteTime::kFieldReply:
       break;
   }
   return std::nullopt;

@@ -152,9 +152,11 @@ constexpr std::string_view kForms[] = {
 
 }  // namespace
 
-bool CollectionGenerator::Makes(std::string_view name) {
+Forms CollectionForms() { return kForms; }
+
+bool Makes(Forms forms, std::string_view name) {
   return std::ranges::any_of(
-      kForms, [name](std::string_view form) { return redis::Words(form)[0] == name; });
+      forms, [name](std::string_view form) { return redis::Words(form)[0] == name; });
 }
 
 std::string CollectionGenerator::Pick(std::string_view choices) {
@@ -176,6 +178,9 @@ std::string CollectionGenerator::Value(char kind) {
   };
   const bool odd = random_.OneIn(20);
   switch (kind) {
+    case 'G':  // geo
+    case 'P':  // HyperLogLog
+    case 'T':  // stream
     case 'H':
     case 'L':
     case 'S':
@@ -228,7 +233,7 @@ void CollectionGenerator::Expand(std::string_view word, std::vector<std::string>
 }
 
 std::vector<std::string> CollectionGenerator::Next() {
-  const std::string_view form = kForms[random_.Uniform(std::size(kForms))];
+  const std::string_view form = forms_[random_.Uniform(forms_.size())];
   std::vector<std::string> args;
   for (const std::string_view word : redis::Words(form)) Expand(word, &args);
   // A spoiled command must not give a score to $X, nor let a scan take several calls.

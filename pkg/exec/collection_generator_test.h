@@ -1,6 +1,7 @@
 // For tests: random commands of collections, mostly valid, on few keys.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,14 +10,21 @@
 
 namespace kdb::exec {
 
+// Patterns of commands. collection_generator_test.cc explains their syntax.
+using Forms = std::span<const std::string_view>;
+
+// The forms for hashes, lists, sets, sorted sets and databases.
+Forms CollectionForms();
+// Whether a form makes this command, by its name in the table.
+bool Makes(Forms forms, std::string_view name);
+
 class CollectionGenerator {
  public:
   // Hashes, sets and sorted sets get up to `members` different ones.
-  CollectionGenerator(uint64_t seed, uint64_t members) : random_(seed), members_(members) {}
+  CollectionGenerator(Forms forms, uint64_t seed, uint64_t members)
+      : forms_(forms), random_(seed), members_(members) {}
 
   std::vector<std::string> Next();
-  // Whether it makes this command, by its name in the table.
-  static bool Makes(std::string_view name);
 
  private:
   void Expand(std::string_view word, std::vector<std::string>* args);
@@ -24,6 +32,7 @@ class CollectionGenerator {
   std::string Member();
   std::string Pick(std::string_view choices);
 
+  Forms forms_;
   Random random_;
   const uint64_t members_;
 };

@@ -205,15 +205,17 @@ TEST_F(CollectionTest, OnlyANewListOrSortedSetIsSignalled) {
     return names;
   };
   using ::testing::ElementsAre;
-  EXPECT_THAT(signals("RPUSH l a b"), ElementsAre(redis::SignalName(0, "l", true)));
+  constexpr redis::Awaited kList = redis::Awaited::kList;
+  constexpr redis::Awaited kSortedSet = redis::Awaited::kSortedSet;
+  EXPECT_THAT(signals("RPUSH l a b"), ElementsAre(redis::SignalName(0, "l", kList)));
   EXPECT_THAT(signals("RPUSH l c"), ElementsAre());
   EXPECT_THAT(signals("SADD s a"), ElementsAre());
-  EXPECT_THAT(signals("LMOVE l m LEFT LEFT"), ElementsAre(redis::SignalName(0, "m", true)));
-  EXPECT_THAT(signals("RENAME m s"), ElementsAre(redis::SignalName(0, "s", true)));
-  EXPECT_THAT(signals("MOVE s 2"), ElementsAre(redis::SignalName(2, "s", true)));
-  EXPECT_THAT(signals("SWAPDB 2 3"), ElementsAre(redis::SignalName(3, "s", true)));
-  EXPECT_THAT(signals("ZADD z 1 a"), ElementsAre(redis::SignalName(0, "z", false)));
-  EXPECT_THAT(signals("ZUNIONSTORE l 1 z"), ElementsAre(redis::SignalName(0, "l", false)));
+  EXPECT_THAT(signals("LMOVE l m LEFT LEFT"), ElementsAre(redis::SignalName(0, "m", kList)));
+  EXPECT_THAT(signals("RENAME m s"), ElementsAre(redis::SignalName(0, "s", kList)));
+  EXPECT_THAT(signals("MOVE s 2"), ElementsAre(redis::SignalName(2, "s", kList)));
+  EXPECT_THAT(signals("SWAPDB 2 3"), ElementsAre(redis::SignalName(3, "s", kList)));
+  EXPECT_THAT(signals("ZADD z 1 a"), ElementsAre(redis::SignalName(0, "z", kSortedSet)));
+  EXPECT_THAT(signals("ZUNIONSTORE l 1 z"), ElementsAre(redis::SignalName(0, "l", kSortedSet)));
 }
 
 TEST_F(CollectionTest, ObjectAndMemoryUsageDescribeCollections) {

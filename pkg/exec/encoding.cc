@@ -13,7 +13,7 @@ constexpr uint8_t kHasExpiry = 0x10;
 constexpr uint8_t kHasGeneration = 0x20;
 constexpr uint8_t kVersionMask = 0xC0;
 constexpr uint8_t kVersion1 = 0x40;
-constexpr Type kNewestType = Type::kHash;
+constexpr Type kNewestType = Type::kStream;
 
 // A key's third byte has the database above the kind.
 constexpr int kKindBits = 4;
@@ -32,6 +32,8 @@ std::string_view TypeName(Type type) {
       return "zset";
     case Type::kHash:
       return "hash";
+    case Type::kStream:
+      return "stream";
   }
   return "none";
 }

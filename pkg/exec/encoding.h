@@ -16,7 +16,14 @@
 
 namespace kdb::exec {
 
-enum class Type : uint8_t { kString = 1, kList = 2, kSet = 3, kSortedSet = 4, kHash = 5 };
+enum class Type : uint8_t {
+  kString = 1,
+  kList = 2,
+  kSet = 3,
+  kSortedSet = 4,
+  kHash = 5,
+  kStream = 6
+};
 
 // As TYPE replies.
 std::string_view TypeName(Type type);

@@ -6,10 +6,13 @@
 namespace kdb::exec {
 namespace {
 
-// Clients may be blocked on a key that becomes a list or a sorted set.
+// Clients may be blocked on a key that becomes a list, a sorted set or a stream.
 void Signal(const Environment& env, Partition partition, std::string_view key, Type type) {
-  if (env.outbox == nullptr || (type != Type::kList && type != Type::kSortedSet)) return;
-  env.outbox->Signal(partition.database, key, type == Type::kList);
+  if (env.outbox == nullptr) return;
+  auto wake = [&](redis::Awaited awaited) { env.outbox->Signal(partition.database, key, awaited); };
+  if (type == Type::kList) wake(redis::Awaited::kList);
+  if (type == Type::kSortedSet) wake(redis::Awaited::kSortedSet);
+  if (type == Type::kStream) wake(redis::Awaited::kStream);
 }
 
 template <typename T>
@@ -39,6 +42,7 @@ absl::StatusOr<std::unique_ptr<Collection>> Keyspace::OpenAny(const Entry& entry
       return OpenAs<SortedSet>(*this, entry.user_key_);
     case Type::kHash:
       return OpenAs<Hash>(*this, entry.user_key_);
+    case Type::kStream:
     case Type::kString:
       break;
   }

@@ -30,9 +30,9 @@ void Outbox::Notify(redis::EventClass event_class, std::string_view event, std::
   }
 }
 
-void Outbox::Signal(uint8_t database, std::string_view key, bool list) {
+void Outbox::Signal(uint8_t database, std::string_view key, redis::Awaited type) {
   if (open_)
-    Publish({.signal = true, .channel = redis::SignalName(database, key, list), .payload = {}});
+    Publish({.signal = true, .channel = redis::SignalName(database, key, type), .payload = {}});
 }
 
 void Outbox::Rewind(size_t size) {

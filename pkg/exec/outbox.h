@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/redis/databases.h"
 #include "pkg/redis/event_classes.h"
 
 namespace kdb::exec {
@@ -47,8 +48,8 @@ class Outbox {
   // `event` as Redis names it.
   void Notify(redis::EventClass event_class, std::string_view event, std::string_view key,
               uint8_t database);
-  // Wakes the clients that are blocked on the key, which has become a list or a sorted set.
-  void Signal(uint8_t database, std::string_view key, bool list);
+  // Wakes the clients that are blocked on the key.
+  void Signal(uint8_t database, std::string_view key, redis::Awaited type);
 
   // For what is taken back: forgets all but the first `size` messages.
   size_t size() const { return messages_.size(); }

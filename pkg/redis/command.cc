@@ -153,6 +153,7 @@ void KeyPositions(const Command& command, std::span<const std::string_view> args
     for (int i = command.first_key; i <= last; i += command.key_step) positions->push_back(i);
   }
   if (command.key_count_at > 0) AddCountedKeys(command, args, positions);
+  if (command.find_keys != nullptr) command.find_keys(args, positions);
 }
 
 }  // namespace kdb::redis

@@ -54,6 +54,11 @@ enum Trait : uint32_t {
   kControlsTransaction = 1u << 13,
   kUsesCounts = 1u << 14,  // it reads or resets the proxy's counts of commands
   kSelects = 1u << 15,
+  kDerivesKeys = 1u << 16,  // it may read keys that the arguments do not name: SORT
+  kAboutFunctions = 1u << 17,
+  kCallsFunction = 1u << 18,
+  kChangesFunctions = 1u << 19,
+  kHasSecrets = 1u << 20,  // MONITOR and SLOWLOG do not show its arguments
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -68,15 +73,18 @@ enum Category : uint32_t {
   kHash = 1u << 6,
   kString = 1u << 7,
   kBitmap = 1u << 8,
-  kPubSub = 1u << 9,
-  kAdmin = 1u << 10,
-  kFast = 1u << 11,
-  kSlow = 1u << 12,
-  kBlocking = 1u << 13,
-  kDangerous = 1u << 14,
-  kConnection = 1u << 15,
-  kTransaction = 1u << 16,
-  kScripting = 1u << 17,
+  kHyperLogLog = 1u << 9,
+  kGeo = 1u << 10,
+  kStream = 1u << 11,
+  kPubSub = 1u << 12,
+  kAdmin = 1u << 13,
+  kFast = 1u << 14,
+  kSlow = 1u << 15,
+  kBlocking = 1u << 16,
+  kDangerous = 1u << 17,
+  kConnection = 1u << 18,
+  kTransaction = 1u << 19,
+  kScripting = 1u << 20,
 };
 }  // namespace acl
 
@@ -97,14 +105,32 @@ enum KeyFlag : uint16_t {
 // Some of a command's keys, which it treats alike.
 struct KeySpec {
   uint16_t flags = 0;  // 0: the command has no more keys
-  int first = 0;       // if `counted`, the argument that says how many keys follow
+  int first = 0;       // if `counted`, the argument that says how many keys follow; 0: not known
   int last = 0;        // negative: from the end
   int step = 1;
   bool counted = false;
+  // If set, the keys follow this word, which is at `first` or later. `last` counts from the first.
+  std::string_view keyword = {};
+  int limit = 0;                // 2: only half of the arguments after the keyword are keys
+  std::string_view notes = {};  // instead of the command's key_notes
 };
 
+// Appends the positions of the keys that follow a keyword. `args` has the command's arity.
+using KeyFinder = void (*)(std::span<const std::string_view> args, std::vector<int>* positions);
+
 // Where a command has a Unix time, which shard groups convert to or from log time.
-enum class AbsoluteTime : uint8_t { kNone, kSet, kGetex, kRestore, kSeconds, kMillis, kReply };
+enum class AbsoluteTime : uint8_t {
+  kNone,
+  kSet,
+  kGetex,
+  kRestore,
+  kSeconds,
+  kMillis,
+  kReply,
+  kFieldSeconds,  // the last three are for the fields of a hash
+  kFieldMillis,
+  kFieldReply,
+};
 
 // How a command's reply shows that a key was missing, for INFO's keyspace_misses.
 enum class Miss : uint8_t { kUnknown, kNull, kNulls, kMinusTwo, kNone };
@@ -121,16 +147,20 @@ enum class Reach : uint8_t {
 // How a command takes elements from the first of its keys that has any.
 enum class Pop : uint8_t {
   kNone,
-  kListHead,   // it replies with the key and one element
-  kListTail,   // the same
-  kListMany,   // LEFT or RIGHT follows the keys; it replies with the key and an array
-  kListMove,   // the element goes to another list
-  kScored,     // it replies with the key, a member and its score
-  kScoredMany  // it replies with the key and an array of pairs
+  kListHead,     // it replies with the key and one element
+  kListTail,     // the same
+  kListMany,     // LEFT or RIGHT follows the keys; it replies with the key and an array
+  kListMove,     // the element goes to another list
+  kScored,       // it replies with the key, a member and its score
+  kScoredMany,   // it replies with the key and an array of pairs
+  kStream,       // XREAD: it takes nothing, and reads all its keys at once
+  kStreamGroup,  // XREADGROUP: its entries stay pending
 };
 
 // The apply level that brings hashes, lists, sets, sorted sets and databases.
 inline constexpr uint32_t kCollectionLevel = 5;
+// The apply level that brings streams and the other commands of Redis 7.4.
+inline constexpr uint32_t kStreamLevel = 6;
 
 // Where a command runs and how the proxy treats its parts.
 enum class Route : uint8_t {
@@ -168,7 +198,7 @@ struct Command {
   Route route = Route::kProxy;
   Merge merge = Merge::kNone;
   uint32_t categories = 0;           // acl::Category
-  std::array<KeySpec, 2> keys = {};  // the three fields above and key_count_at follow from them
+  std::array<KeySpec, 3> keys = {};  // the three fields above and key_count_at follow from them
   std::string_view group = {};       // documentation: "string", "generic", ...
   std::string_view since = {};       // Redis version
   std::string_view summary = {};     // own words
@@ -196,7 +226,9 @@ struct Command {
   Reach reach = Reach::kSelected;
   Pop pop = Pop::kNone;
   int timeout_at = 0;  // the argument of a blocking command; negative: from the end
+  KeyFinder find_keys = nullptr;
 
+  bool has_keys() const { return first_key != 0 || key_count_at != 0 || find_keys != nullptr; }
   bool is(Trait trait) const { return (traits & trait) != 0; }
 };
 
@@ -205,9 +237,13 @@ inline bool Writes(const Command& command) {
   return (command.flags & kWrite) != 0 || command.may_write;
 }
 
+inline bool ReadsStreams(const Command& command) {
+  return command.pop == Pop::kStream || command.pop == Pop::kStreamGroup;
+}
+
 // Whether a proxy may try the command's keys one after the other, and so in different groups.
 inline bool PopsKeysApart(const Command& command) {
-  return command.pop != Pop::kNone && command.pop != Pop::kListMove;
+  return command.pop != Pop::kNone && command.pop != Pop::kListMove && !ReadsStreams(command);
 }
 
 // Every command, by name.

@@ -56,9 +56,9 @@ void AppendFlags(uint32_t flags, ReplyWriter& reply) {
 
 // By the numbers of their bits.
 constexpr std::string_view kCategoryNames[] = {
-    "keyspace", "read",     "write",     "set",        "sortedset",   "list",
-    "hash",     "string",   "bitmap",    "pubsub",     "admin",       "fast",
-    "slow",     "blocking", "dangerous", "connection", "transaction", "scripting"};
+    "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
+    "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
+    "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
 constexpr std::string_view kKeyFlagNames[] = {
     "RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "not_key", "variable_flags"};
 
@@ -89,46 +89,60 @@ std::span<const KeySpec> SpecsOf(const Command& command) {
 
 using Fields = std::initializer_list<std::pair<std::string_view, int>>;
 
-// Where keys begin, and how to find the others: "range" or "keynum" with its fields.
-void AppendSearch(int begin, std::string_view find, Fields fields, ReplyWriter& reply) {
-  reply.Bulk("begin_search");
+void BeginSearch(std::string_view name, std::string_view type, size_t fields, ReplyWriter& reply) {
+  reply.Bulk(name);
   reply.Map(2);
   reply.Bulk("type");
-  reply.Bulk("index");
+  reply.Bulk(type);
   reply.Bulk("spec");
-  reply.Map(1);
-  reply.Bulk("index");
-  reply.Integer(begin);
-  reply.Bulk("find_keys");
-  reply.Map(2);
-  reply.Bulk("type");
-  reply.Bulk(find);
-  reply.Bulk("spec");
-  reply.Map(fields.size());
-  for (const auto& [name, value] : fields) {
-    reply.Bulk(name);
+  reply.Map(fields);
+}
+
+void AppendSearch(std::string_view name, std::string_view type, Fields fields, ReplyWriter& reply) {
+  BeginSearch(name, type, fields.size(), reply);
+  for (const auto& [field, value] : fields) {
+    reply.Bulk(field);
     reply.Integer(value);
   }
+}
+
+// Says where the keys begin, and how to find the others.
+void AppendSearches(const KeySpec& spec, ReplyWriter& reply) {
+  if (spec.first == 0) {
+    AppendSearch("begin_search", "unknown", {}, reply);
+    return AppendSearch("find_keys", "unknown", {}, reply);
+  }
+  if (spec.keyword.empty()) {
+    AppendSearch("begin_search", "index", {{"index", spec.first}}, reply);
+  } else {
+    BeginSearch("begin_search", "keyword", 2, reply);
+    reply.Bulk("keyword");
+    reply.Bulk(spec.keyword);
+    reply.Bulk("startfrom");
+    reply.Integer(spec.first);
+  }
+  if (spec.counted) {
+    return AppendSearch("find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}},
+                        reply);
+  }
+  // The last key is relative to the first, or counts from the end.
+  const int last = spec.last < 0 || !spec.keyword.empty() ? spec.last : spec.last - spec.first;
+  AppendSearch("find_keys", "range",
+               {{"lastkey", last}, {"keystep", spec.step}, {"limit", spec.limit}}, reply);
 }
 
 void AppendKeySpecifications(const Command& command, ReplyWriter& reply) {
   reply.Set(SpecsOf(command).size());
   for (const KeySpec& spec : SpecsOf(command)) {
-    reply.Map(command.key_notes.empty() ? 3 : 4);
-    if (!command.key_notes.empty()) {
+    const std::string_view notes = spec.notes.empty() ? command.key_notes : spec.notes;
+    reply.Map(notes.empty() ? 3 : 4);
+    if (!notes.empty()) {
       reply.Bulk("notes");
-      reply.Bulk(command.key_notes);
+      reply.Bulk(notes);
     }
     reply.Bulk("flags");
     AppendKeyFlags(spec.flags, reply);
-    if (spec.counted) {
-      AppendSearch(spec.first, "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}},
-                   reply);
-    } else {  // the last key is relative to the first, or counts from the end
-      const int last = spec.last < 0 ? spec.last : spec.last - spec.first;
-      AppendSearch(spec.first, "range", {{"lastkey", last}, {"keystep", spec.step}, {"limit", 0}},
-                   reply);
-    }
+    AppendSearches(spec, reply);
   }
 }
 
@@ -232,7 +246,7 @@ uint16_t KeyFlagsOfCall(const Command& command, Args call, size_t key) {
   if (command.name == "set") return HasOption(call.subspan(3), "GET") ? kChanges : kOW | kUpdate;
   if (command.name == "bitfield") return OnlyReads(call.subspan(2)) ? kRO | kAccess : kChanges;
   const std::span<const KeySpec> specs = SpecsOf(command);
-  return specs[std::min(key, specs.size() - 1)].flags;  // only the last one has several keys
+  return (key == 0 ? specs.front() : specs.back()).flags;
 }
 
 // COMMAND GETKEYS and GETKEYSANDFLAGS; `call` is the command in question.
@@ -242,8 +256,7 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
     command = FindSubcommand(*command, call[1]);
   }
   if (command == nullptr) return reply.Error("ERR Invalid command specified");
-  const bool keyed = command->first_key != 0 || command->key_count_at != 0;
-  if (!keyed || command->keys[0].flags == kNotKey) {
+  if (!command->has_keys() || command->keys[0].flags == kNotKey) {
     return reply.Error("ERR The command has no key arguments");
   }
   if (!ArityMatches(*command, call.size())) {
@@ -251,8 +264,8 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
   }
   std::vector<int> positions;
   KeyPositions(*command, call, &positions);
-  const bool lacks_counted = positions.empty() || positions.back() < command->key_count_at;
-  if (command->key_count_at != 0 && lacks_counted && (command->flags & kNoMandatoryKeys) == 0) {
+  const bool lacks_keys = positions.empty() || positions.back() < command->key_count_at;
+  if (lacks_keys && (command->flags & kNoMandatoryKeys) == 0) {
     return reply.Error("ERR Invalid arguments specified for command");
   }
   reply.Array(positions.size());

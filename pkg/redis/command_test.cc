@@ -71,7 +71,7 @@ TEST(CommandTable, RoutesSuitTheKeys) {
     if (command->group == "transactions") continue;  // WATCH runs in the proxy
     if (command->reach == Reach::kSwap) continue;    // it names databases
     const bool keyed = command->route == Route::kSingle || command->route == Route::kSplitKeys;
-    EXPECT_EQ(command->first_key != 0 || command->key_count_at != 0, keyed) << command->name;
+    EXPECT_EQ(command->has_keys(), keyed) << command->name;
     EXPECT_EQ(command->keys[0].flags == 0, !keyed) << command->name;
     const bool merged = command->route == Route::kSplitKeys || command->route == Route::kAllGroups;
     EXPECT_EQ(command->merge != Merge::kNone, merged) << command->name;

@@ -58,9 +58,9 @@ DatabaseSet WholeDatabases(const Command& command, ArgSpan args, uint8_t selecte
   return databases;
 }
 
-std::string SignalName(uint8_t database, std::string_view key, bool list) {
+std::string SignalName(uint8_t database, std::string_view key, Awaited type) {
   std::string name;
-  AppendLittle(name, SipHash24({database, list ? 1u : 0u}, key));
+  AppendLittle(name, SipHash24({database, static_cast<uint64_t>(type)}, key));
   return name;
 }
 

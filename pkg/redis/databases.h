@@ -37,8 +37,10 @@ void ForEachKey(const Command& command, ArgSpan args, const std::vector<int>& po
 // because that is spread over all slots.
 DatabaseSet WholeDatabases(const Command& command, ArgSpan args, uint8_t selected);
 
-// A leader publishes this name when the key becomes a list or a sorted set, and proxies wake their
-// blocked clients. It is a hash: a collision only wakes a client in vain.
-std::string SignalName(uint8_t database, std::string_view key, bool list);
+enum class Awaited : uint8_t { kSortedSet, kList, kStream };
+
+// A leader publishes this name when the key becomes a list or a sorted set, or when a stream
+// changes. Proxies then wake their blocked clients. It is a hash: a collision wakes one in vain.
+std::string SignalName(uint8_t database, std::string_view key, Awaited type);
 
 }  // namespace kdb::redis

@@ -12,13 +12,14 @@ struct Letter {
 
 constexpr uint32_t kEvicted = 1u << 11;
 constexpr uint32_t kAll = kGenericEvents | kStringEvents | kExpiredEvents | kListEvents |
-                          kSetEvents | kHashEvents | kSortedSetEvents | kOtherEvents;
+                          kSetEvents | kHashEvents | kSortedSetEvents | kStreamEvents |
+                          kOtherEvents;
 
 // In the order of CONFIG GET; 'A' stands for all before it but new keys.
 constexpr Letter kEvents[] = {
     {'g', kGenericEvents}, {'$', kStringEvents},    {'l', kListEvents},    {'s', kSetEvents},
     {'h', kHashEvents},    {'z', kSortedSetEvents}, {'x', kExpiredEvents}, {'e', kEvicted},
-    {'t', 1u << 12},       {'d', 1u << 13},         {'n', kNewKeyEvents},
+    {'t', kStreamEvents},  {'d', 1u << 13},         {'n', kNewKeyEvents},
 };
 constexpr Letter kOthers[] = {
     {'K', kKeyspaceChannels}, {'E', kKeyeventChannels}, {'m', kKeyMissEvents}};

@@ -20,7 +20,8 @@ enum EventClass : uint32_t {
   kSetEvents = 1u << 8,         // s
   kHashEvents = 1u << 9,        // h
   kSortedSetEvents = 1u << 10,  // z
-  kOtherEvents = 0x7u << 11,    // e t d: nothing causes them
+  kStreamEvents = 1u << 12,     // t
+  kOtherEvents = 0x5u << 11,    // e d: nothing causes them
 };
 
 // nullopt: an unknown letter.

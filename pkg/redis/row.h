@@ -16,6 +16,14 @@ constexpr KeySpec Keys(int first, int last, uint16_t flags, int step = 1) {
 constexpr KeySpec CountedKeys(int count_at, uint16_t flags) {
   return {.flags = flags, .first = count_at, .counted = true};
 }
+// These two only describe keys. The row's KeyFinder finds them.
+constexpr KeySpec KeysAfter(std::string_view keyword, int from, uint16_t flags, int last = 0,
+                            int limit = 0) {
+  return {.flags = flags, .first = from, .last = last, .keyword = keyword, .limit = limit};
+}
+constexpr KeySpec UnknownKeys(uint16_t flags, std::string_view notes) {
+  return {.flags = flags, .notes = notes};
+}
 
 class Row {
   // It comes first because Clang 14 cannot evaluate a member template that is defined later.
@@ -61,6 +69,9 @@ class Row {
   constexpr Row Blocks(int timeout_at) const {
     return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
   }
+  constexpr Row FindsKeys(KeyFinder find) const {
+    return Flags(kMovableKeys).Set(&Command::find_keys, find);
+  }
   constexpr Row Acl(uint32_t categories) const { return OnlyAcl(c_.categories | categories); }
   // Leaves out the family's category.
   constexpr Row OnlyAcl(uint32_t categories) const { return Set(&Command::categories, categories); }
@@ -94,18 +105,20 @@ struct Family {
   constexpr Row Read(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
     return Other(name, arity, a, b).Flags(kReadonly).Routed(Route::kSingle);
   }
-  constexpr Row Write(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
-    return Other(name, arity, a, b).Flags(kWrite).Routed(Route::kSingle).Is(write_traits);
+  constexpr Row Write(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
+                      KeySpec third = {}) const {
+    return Other(name, arity, a, b, third).Flags(kWrite).Routed(Route::kSingle).Is(write_traits);
   }
   // This one runs in the proxy, unless the row says otherwise.
-  constexpr Row Other(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
+  constexpr Row Other(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
+                      KeySpec third = {}) const {
     Command c{.name = name, .arity = arity, .flags = 0};
-    c.keys = {a, b};
+    c.keys = {a, b, third};
     for (const KeySpec& spec : c.keys) {
       if (spec.counted) {
         c.key_count_at = spec.first;
         c.flags |= kMovableKeys;
-      } else if (spec.flags != 0) {
+      } else if (spec.first != 0 && spec.keyword.empty()) {
         if (c.first_key == 0) c.first_key = spec.first;
         c.last_key = spec.last;
         c.key_step = spec.step;
@@ -131,6 +144,10 @@ inline constexpr Family kLists{"list", acl::kList, kListEvents, kCollectionLevel
 inline constexpr Family kSets{"set", acl::kSet, kSetEvents, kCollectionLevel};
 inline constexpr Family kSortedSets{"sorted-set", acl::kSortedSet, kSortedSetEvents,
                                     kCollectionLevel};
+inline constexpr Family kStreams{"stream", acl::kStream, kStreamEvents, kStreamLevel};
+inline constexpr Family kHyperLogLogs{"hyperloglog", acl::kHyperLogLog, kStringEvents,
+                                      kStreamLevel};
+inline constexpr Family kGeo{"geo", acl::kGeo, kSortedSetEvents, kStreamLevel};
 inline constexpr Family kConnection{"connection", acl::kConnection};
 inline constexpr Family kServer{"server"};
 inline constexpr Family kChannels{"pubsub"};
