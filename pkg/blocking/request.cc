@@ -2,8 +2,12 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_split.h"
+#include "pkg/base/coding.h"
+#include "pkg/base/siphash.h"
 #include "pkg/redis/arguments.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/stream_read.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::blocking {
@@ -15,7 +19,17 @@ bool PopsLists(const redis::Command& command) {
   return command.pop != Pop::kScored && command.pop != Pop::kScoredMany;
 }
 
+absl::StatusOr<redis::StreamRead> ParseRead(const redis::Command& command, redis::ArgSpan args) {
+  return redis::ParseStreamRead(args, /*with_group=*/command.pop == Pop::kStreamGroup);
+}
+
 }  // namespace
+
+bool MayBlock(const redis::Command& command, redis::ArgSpan args) {
+  if (!redis::ReadsStreams(command)) return command.timeout_at != 0;
+  const absl::StatusOr<redis::StreamRead> read = ParseRead(command, args);
+  return read.ok() && read->block_ms.has_value();
+}
 
 Request::Request(const redis::Command& command, redis::ArgSpan args, routing::ClientMode mode)
     : command_(command), args_(args.begin(), args.end()), mode_(mode) {
@@ -23,20 +37,54 @@ Request::Request(const redis::Command& command, redis::ArgSpan args, routing::Cl
   redis::KeyPositions(command, args, &positions);
   if (positions.empty()) return;
   first_key_ = static_cast<size_t>(positions.front());
-  keys_ = redis::PopsKeysApart(command) ? positions.size() : 1;
+  keys_ = command.pop == Pop::kListMove ? 1 : positions.size();
+  if (redis::ReadsStreams(command)) {
+    ReadStreamOptions(args);
+    return;
+  }
   const absl::StatusOr<int64_t> timeout = redis::ParseTimeout(command, args);
   waits_ = command.timeout_at != 0 && timeout.ok();
   timeout_ms_ = timeout.value_or(0);
 }
 
-std::string Request::SignalName(size_t number) const {
-  return redis::SignalName(
-      mode_.database, key(number),
-      PopsLists(command_) ? redis::Awaited::kList : redis::Awaited::kSortedSet);
+void Request::ReadStreamOptions(redis::ArgSpan args) {
+  const absl::StatusOr<redis::StreamRead> read = ParseRead(command_, args);
+  if (!read.ok()) return;  // the try replies with that error
+  waits_ = read->block_ms.has_value();
+  timeout_ms_ = read->block_ms.value_or(0);
+  if (const std::optional<std::string_view> group = read->group) {
+    AppendLittle(group_, SipHash24({}, *group));
+  } else {
+    needs_cursors_ =
+        std::ranges::any_of(read->ids, [](std::string_view id) { return id == "$" || id == "+"; });
+  }
+}
+
+std::string Request::QueueName(size_t number) const {
+  const redis::Awaited type = redis::ReadsStreams(command_) ? redis::Awaited::kStream
+                              : PopsLists(command_)         ? redis::Awaited::kList
+                                                            : redis::Awaited::kSortedSet;
+  return redis::SignalName(mode_.database, key(number), type) + group_;
+}
+
+const redis::Command& Request::TriedCommand() const {
+  return needs_cursors_ ? redis::kKdbXread : command_;
+}
+
+std::shared_ptr<const Request> Request::WithCursors(std::string_view reply) const {
+  const std::vector<std::string> ids =
+      absl::StrSplit(std::string(reply.substr(1, reply.find('\r') - 1)), ' ');
+  std::vector<std::string_view> args(args_.begin(), args_.end() - static_cast<ptrdiff_t>(keys_));
+  args.insert(args.end(), ids.begin(), ids.end());
+  return std::make_shared<const Request>(command_, args, mode_);
 }
 
 std::vector<std::string> Request::Cut(size_t first, size_t last) const {
-  if (last - first == keys_) return args_;
+  if (last - first == keys_) {
+    std::vector<std::string> all = args_;
+    if (needs_cursors_) all[0] = redis::kKdbXread.name;
+    return all;
+  }
   auto key_at = [this](size_t n) { return args_.begin() + static_cast<ptrdiff_t>(first_key_ + n); };
   std::vector<std::string> args(args_.begin(), key_at(0));
   if (command_.key_count_at != 0) args.back() = std::to_string(last - first);
@@ -52,6 +100,7 @@ bool Request::PopsFromHead() const {
 
 // A member that somebody has added again meanwhile keeps its newer score.
 std::vector<std::string> Request::Undo(std::string_view reply) const {
+  if (redis::ReadsStreams(command_)) return {};
   const std::optional<resp::Reply> parsed = resp::ReadReply(reply);
   if (!parsed || parsed->elements.size() < 2) return {};
   const std::vector<resp::Reply>& parts = parsed->elements;

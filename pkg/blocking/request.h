@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,19 +24,28 @@ class Request {
   // The keys that it pops from, in order. A command with bad arguments may have none.
   size_t keys() const { return keys_; }
   std::string_view key(size_t number) const { return args_[first_key_ + number]; }
-  // The signal that a leader sends when that key gets elements.
-  std::string SignalName(size_t number) const;
+  // The name of the key's queue. It begins with the signal that a leader sends when that key gets
+  // elements. Each consumer group of a stream has a queue of its own.
+  std::string QueueName(size_t number) const;
   // False: it is tried once. It does not block, or its timeout is an error.
   bool waits() const { return waits_; }
   int64_t timeout_ms() const { return timeout_ms_; }  // 0: none
 
+  // The command that a try runs. The first try of XREAD also asks where the streams end.
+  const redis::Command& TriedCommand() const;
+  // Whether the reply says where the streams end, which means that they had no new entries.
+  bool IsCursors(std::string_view reply) const { return needs_cursors_ && reply.starts_with('+'); }
+  // The request for later tries, with the ids of such a reply in place of "$" and "+".
+  std::shared_ptr<const Request> WithCursors(std::string_view reply) const;
+
   // The arguments with only the keys in [first, last).
   std::vector<std::string> Cut(size_t first, size_t last) const;
   // The command that puts the elements of `reply` back. It is empty if the reply has none, or if
-  // they are safe in another list.
+  // they are safe in another list or in their stream.
   std::vector<std::string> Undo(std::string_view reply) const;
 
  private:
+  void ReadStreamOptions(redis::ArgSpan args);
   bool PopsFromHead() const;
 
   const redis::Command& command_;
@@ -45,7 +55,17 @@ class Request {
   size_t keys_ = 0;
   bool waits_ = false;
   int64_t timeout_ms_ = 0;
+  bool needs_cursors_ = false;
+  std::string group_;  // the hash of its name; empty but for XREADGROUP
 };
+
+// Whether the command may wait for elements.
+bool MayBlock(const redis::Command& command, redis::ArgSpan args);
+
+// The signal at the start of a queue's name.
+inline std::string SignalOf(const std::string& queue_name) {
+  return queue_name.substr(0, sizeof(uint64_t));
+}
 
 // Whether the reply says that all keys were empty.
 inline bool FoundNothing(std::string_view reply) {

@@ -61,8 +61,9 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
 
 void Waiters::Enter(Waiter& waiter) {
   for (size_t i = 0; i < waiter.request->keys(); ++i) {
-    const std::string name = waiter.request->SignalName(i);
-    Queue& queue = queues_.try_emplace(name, Queue{name}).first->second;
+    const std::string name = waiter.request->QueueName(i);
+    const bool wakes_all = waiter.request->command().pop == redis::Pop::kStream;
+    Queue& queue = queues_.try_emplace(name, Queue{name, wakes_all}).first->second;
     if (!queue.waiters.empty() && queue.waiters.back() == &waiter) continue;  // named twice
     waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter)});
     ++queue.asleep;
@@ -140,7 +141,7 @@ void Waiters::Register(Waiter& waiter) {
   std::vector<pubsub::Change> names;
   for (const Place& place : waiter.places) {
     if (!std::exchange(place.queue->registered, true))
-      names.push_back({pubsubpb::SIGNAL, place.queue->name});
+      names.push_back({pubsubpb::SIGNAL, SignalOf(place.queue->name)});
   }
   if (names.empty()) return;
   const auto changes = std::make_shared<const std::vector<pubsub::Change>>(std::move(names));
@@ -169,21 +170,28 @@ void Waiters::Take(const pubsub::Happening& happening) {
     if (confirmed.empty() || KDB_MUTANT(no_try_after_registering)) return;
     for (const pubsub::Change& change : *confirmed.mapped()) Signal(change.name);
   } else {  // any signal may have been lost
-    std::vector<std::string> names;
-    names.reserve(queues_.size());
-    for (const auto& [name, queue] : queues_) names.push_back(name);
-    std::ranges::sort(names);
-    for (const std::string& name : names) Signal(name);
+    for (auto& [name, queue] : queues_) Signal(queue);
   }
 }
 
 void Waiters::Signal(const std::string& name) {
-  const auto found = queues_.find(name);
-  if (found == queues_.end()) return;
-  Queue& queue = found->second;
+  for (auto at = queues_.lower_bound(name); at != queues_.end() && at->first.starts_with(name);
+       ++at) {
+    Signal(at->second);
+  }
+}
+
+// This only starts tries, so no queue or waiter goes away meanwhile.
+void Waiters::Signal(Queue& queue) {
   ++queue.signals;
-  queue.ready = true;
-  Pump(queue);
+  if (!queue.wakes_all) {
+    queue.ready = true;
+    return Pump(queue);
+  }
+  for (Waiter* waiter : queue.waiters) {
+    if (queue.asleep == 0) return;
+    if (waiter->current == nullptr) StartTry(*waiter, nullptr);
+  }
 }
 
 // While the key may have elements, the oldest clients try, in batches that double.
@@ -244,8 +252,8 @@ void Waiters::OnTime() {
     } else if (queue.emptied + kLinger > now) {
       lingering_.emplace_back(now + kLinger, &queue);
     } else {
-      unused.push_back({pubsubpb::SIGNAL, queue.name, /*more=*/false});
-      queues_.erase(unused.back().name);
+      unused.push_back({pubsubpb::SIGNAL, SignalOf(queue.name), /*more=*/false});
+      queues_.erase(std::string(queue.name));
     }
   }
   if (!unused.empty()) {

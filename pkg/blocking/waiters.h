@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <list>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -71,7 +72,8 @@ class Waiters final : public pubsub::Receiver {
   struct Waiter;
   // The clients that wait for one key, oldest first.
   struct Queue {
-    std::string name;  // of its signal
+    std::string name;        // Request::QueueName
+    bool wakes_all = false;  // its clients take nothing, and each reads from its own id
     std::list<Waiter*> waiters = {};
     size_t asleep = 0;     // waiters without a try under way
     uint64_t signals = 0;  // so far
@@ -121,6 +123,7 @@ class Waiters final : public pubsub::Receiver {
   void Register(Waiter& waiter);
   void Take(const pubsub::Happening& happening);
   void Signal(const std::string& name);
+  void Signal(Queue& queue);
   void Pump(Queue& queue);
   void Rest(Queue& queue);
   void Arm();
@@ -142,7 +145,7 @@ class Waiters final : public pubsub::Receiver {
   const std::shared_ptr<Waiters*> self_;
 
   std::unordered_map<uint64_t, Waiter> waiters_;  // by client
-  std::unordered_map<std::string, Queue> queues_;
+  std::map<std::string, Queue> queues_;           // those of one signal are neighbours
   size_t places_ = 0;
   std::atomic<size_t> blocked_ = 0;
   bool draining_ = false;

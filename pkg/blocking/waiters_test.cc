@@ -66,10 +66,10 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     for (const pubsub::Ticket& ticket : std::exchange(tickets_, {}))
       Happen(pubsub::Outcome{.ticket = ticket});
   }
-  void Signal(std::string_view key) {
+  void Signal(std::string_view key, redis::Awaited type = redis::Awaited::kList) {
     auto message = std::make_shared<pubsubpb::Message>();
     message->set_kind(pubsubpb::SIGNAL);
-    message->set_channel(redis::SignalName(0, key, redis::Awaited::kList));
+    message->set_channel(redis::SignalName(0, key, type));
     Happen(pubsub::MessageRef(message));
   }
   void Pass(Clock::Duration time) {
@@ -270,6 +270,64 @@ TEST(Request, UndoRestoresTheOrderAndTheScores) {
               ElementsAre("zadd", "z", "NX", "2", "m"));
   EXPECT_THAT(undo("blmove a b left left 0", "$1\r\nx\r\n"), IsEmpty());
   EXPECT_THAT(undo("blpop q 0", "-TIMEOUT\r\n"), IsEmpty());
+}
+
+constexpr char kEntries[] = "*1\r\n*2\r\n$1\r\ns\r\n*0\r\n";
+
+TEST_F(WaitersTest, TheEndOfAStreamIsFixedByTheFirstTry) {
+  Block(1, "xread block 0 streams s t $ 5");
+  EXPECT_THAT(Sent(), ElementsAre("kdb.xread block 0 streams s t $ 5"));
+  Answer("+7-1 5-0\r\n");
+  Confirm();
+  EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s t 7-1 5-0"));
+}
+
+TEST_F(WaitersTest, AnEntryWakesEveryReader) {
+  Sleep(1, "xread block 0 streams s 9");
+  Sleep(2, "xread block 0 streams s 1");
+  Signal("s", redis::Awaited::kStream);
+  Answer(kNull);
+  Answer(kEntries);
+  EXPECT_THAT(replies_, ElementsAre(Pair(2, kEntries)));
+  EXPECT_THAT(Sent(), IsEmpty());
+}
+
+TEST_F(WaitersTest, AReaderTriesAgainAfterASignalDuringItsTry) {
+  Sleep(1, "xread block 0 streams s 9");
+  Signal("s", redis::Awaited::kStream);
+  Signal("s", redis::Awaited::kStream);
+  Answer(kNull);
+  EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s 9"));
+}
+
+TEST_F(WaitersTest, AnEntryWakesTheOldestConsumerOfEachGroup) {
+  Sleep(1, "xreadgroup group g ann block 0 streams s >");
+  Sleep(2, "xreadgroup group g bob block 0 streams s >");
+  Sleep(3, "xreadgroup group h ann block 0 streams s >");
+  Signal("s", redis::Awaited::kStream);
+  EXPECT_THAT(Sent(),
+              ::testing::UnorderedElementsAre("xreadgroup group g ann block 0 streams s >",
+                                              "xreadgroup group h ann block 0 streams s >"));
+  for (const uint64_t client : {1, 2, 3}) waiters_.Cancel(client);
+  AnswerAll(kEntries);
+  EXPECT_THAT(Sent(), IsEmpty());
+  Pass(kLinger);
+  EXPECT_EQ(interests_, 0);
+}
+
+TEST_F(WaitersTest, StreamsOfSeveralGroupsAreNotReadApart) {
+  Block(1, "xread block 0 streams s far 0 0");
+  EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s far 0 0"));
+  Answer("-CROSSSLOT\r\n");
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, "-CROSSSLOT\r\n")));
+}
+
+TEST_F(WaitersTest, AReadersTimeoutIsInMilliseconds) {
+  Sleep(1, "xread block 1500 streams s 0");
+  Pass(seconds(1));
+  EXPECT_THAT(replies_, IsEmpty());
+  Pass(seconds(1));
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, kNull)));
 }
 
 }  // namespace

@@ -41,10 +41,11 @@ void Waiters::Send(const TryRef& attempt) {
   };
   size_t& last = attempt->last;
   last = std::min(attempt->first + 1, request.keys());
+  if (redis::ReadsStreams(request.command())) last = request.keys();
   while (!attempt->key_by_key && last < request.keys() && owner(last) == owner(attempt->first))
     ++last;
-  parts_.shards.Submit(request.command(), Views(request.Cut(attempt->first, last)), request.mode(),
-                       attempt->order,
+  parts_.shards.Submit(request.TriedCommand(), Views(request.Cut(attempt->first, last)),
+                       request.mode(), attempt->order,
                        [self = self_, &executor = parts_.executor, attempt](std::string reply) {
                          executor.Post([self, attempt, reply = std::move(reply)]() mutable {
                            if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
@@ -63,11 +64,18 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
     return PutBack(*attempt->request,
                    KDB_MUTANT(late_element_dropped) ? std::string_view() : reply);
   }
+  const Request& request = *attempt->request;
+  if (request.IsCursors(reply)) {
+    waiter->request = request.WithCursors(reply);
+    return OnEmpty(*waiter);
+  }
   // As in Redis, a client keeps waiting for a key that has become something else meanwhile.
-  const bool other_type = waiter->found_empty &&
-                          redis::PopsKeysApart(attempt->request->command()) &&
-                          reply.starts_with("-WRONGTYPE");
-  if ((other_type || reply.starts_with("-CROSSSLOT")) && attempt->last - attempt->first > 1) {
+  const bool apart = redis::PopsKeysApart(request.command());
+  const bool one_stream = request.command().pop == redis::Pop::kStream && request.keys() == 1;
+  const bool other_type =
+      waiter->found_empty && (apart || one_stream) && reply.starts_with("-WRONGTYPE");
+  if (apart && (other_type || reply.starts_with("-CROSSSLOT")) &&
+      attempt->last - attempt->first > 1) {
     attempt->key_by_key = true;
     return Send(attempt);
   }
@@ -86,12 +94,16 @@ void Waiters::OnEmpty(Waiter& waiter) {
   EndTurn(waiter);
   waiter.current = nullptr;
   waiter.found_empty = true;
+  bool missed = false;
   for (const Place& place : waiter.places) {
     ++place.queue->asleep;
-    if (place.signals == place.queue->signals) place.queue->ready = false;
+    const bool signalled = place.signals != place.queue->signals;
+    if (!signalled) place.queue->ready = false;
+    missed |= signalled && place.queue->wakes_all;
   }
   if (waiter.ending != Ending::kNotYet) return AnswerEmpty(waiter);
   Register(waiter);
+  if (missed) StartTry(waiter, nullptr);
   for (const Place& place : waiter.places) Pump(*place.queue);
 }
 

@@ -209,6 +209,18 @@ std::string CollectionGenerator::Value(char kind) {
       return Pick("|(") + (random_.OneIn(3) ? Pick("-inf|+inf") : Value('s'));
     case 'l':
       return random_.OneIn(3) ? Pick("-|+|-|+|a|+a|") : Pick("[|(") + Member();
+    case 'g':
+      return Pick("g1|g1|g2");
+    case 'u':
+      return Pick("ann|bob|");
+    case 'n':
+      return std::to_string(random_.OneIn(4) ? ++stream_ms_ : stream_ms_) + Pick("-*|-*|-*|-2|");
+    case 'd':
+      if (odd) return Pick("0|0-0|0-1|1-|-|+|a|1-1-1|1-18446744073709551615");
+      return std::to_string(stream_ms_ - random_.Uniform(std::min(stream_ms_, members_))) +
+             Pick("|-0|-1|-2");
+    case 'e':
+      return random_.OneIn(2) ? Pick("-|+") : Pick("|(") + Value('d');
     case 'p':
       return Pick("*|m*|?|*1*");
     case 't':
@@ -227,7 +239,7 @@ void CollectionGenerator::Expand(std::string_view word, std::vector<std::string>
   for (; times > 0; --times) {
     for (const std::string& choices : group) {
       const std::string choice = Pick(choices);
-      args->push_back(choice[0] == '$' ? Value(choice[1]) : choice);
+      args->push_back(choice.size() == 2 && choice[0] == '$' ? Value(choice[1]) : choice);
     }
   }
 }

@@ -35,6 +35,7 @@ class CollectionGenerator {
   Forms forms_;
   Random random_;
   const uint64_t members_;
+  uint64_t stream_ms_ = 1;  // of the newest id
 };
 
 }  // namespace kdb::exec

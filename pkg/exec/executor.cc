@@ -13,19 +13,21 @@ using Executors = absl::flat_hash_map<std::string_view, Executor>;
 
 Executors AllExecutors() {
   Executors all;
-  for (std::span<const ExecutorRow> family : {BitmapExecutors(),        BitFieldExecutors(),
-                                              BitOpExecutors(),         KeyDumpExecutors(),
-                                              KeyInspectExecutors(),    KeyTransferExecutors(),
-                                              StringCompareExecutors(), StringReadExecutors(),
-                                              StringWriteExecutors(),   StringRangeExecutors(),
-                                              StringNumberExecutors(),  GenericKeyExecutors(),
-                                              GenericExpireExecutors(), GenericKeyspaceExecutors(),
-                                              GenericScanExecutors(),   InternalExecutors(),
-                                              PublishExecutors(),       ScriptExecutors(),
-                                              HashExecutors(),          ListExecutors(),
-                                              ListPopExecutors(),       SetExecutors(),
-                                              SetAlgebraExecutors(),    SortedSetExecutors(),
-                                              SortedSetRangeExecutors()}) {
+  for (std::span<const ExecutorRow> family : {BitmapExecutors(),         BitFieldExecutors(),
+                                              BitOpExecutors(),          KeyDumpExecutors(),
+                                              KeyInspectExecutors(),     KeyTransferExecutors(),
+                                              StringCompareExecutors(),  StringReadExecutors(),
+                                              StringWriteExecutors(),    StringRangeExecutors(),
+                                              StringNumberExecutors(),   GenericKeyExecutors(),
+                                              GenericExpireExecutors(),  GenericKeyspaceExecutors(),
+                                              GenericScanExecutors(),    InternalExecutors(),
+                                              PublishExecutors(),        ScriptExecutors(),
+                                              HashExecutors(),           ListExecutors(),
+                                              ListPopExecutors(),        SetExecutors(),
+                                              SetAlgebraExecutors(),     SortedSetExecutors(),
+                                              SortedSetRangeExecutors(), StreamEntryExecutors(),
+                                              StreamGroupExecutors(),    StreamInfoExecutors(),
+                                              StreamPendingExecutors(),  StreamReadExecutors()}) {
     for (const ExecutorRow& row : family) all.emplace(row.name, row.run);
   }
   return all;
@@ -34,7 +36,8 @@ Executors AllExecutors() {
 bool IsClientError(const absl::Status& status) {
   const std::string_view text = redis::ErrorText(status);
   return absl::IsInvalidArgument(status) &&
-         (text.starts_with("ERR ") || text.starts_with("WRONGTYPE "));
+         (text.starts_with("ERR ") || text.starts_with("WRONGTYPE ") ||
+          text.starts_with("NOGROUP "));
 }
 
 // Takes the command's op back, with an error that names the limit.

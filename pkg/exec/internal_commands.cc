@@ -12,6 +12,7 @@
 #include "pkg/exec/watch.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/stream_read.h"
 
 namespace kdb::exec {
 namespace {
@@ -99,8 +100,9 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
-       {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
-        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
+       {&redis::kKdbXread, &redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch,
+        &redis::kKdbExpireTime, &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport,
+        &redis::kKdbOwn}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -210,6 +210,7 @@ void Keyspace::Erase(const Entry& entry) {
 
 // A collection's entry has no payload if its pages are gone, or belong to another key now.
 void Keyspace::DropValue(const Entry& entry) {
+  if (entry.head_.type == Type::kStream) Signal(entry, Type::kStream);  // its groups are gone
   if (entry.head_.apart()) {
     StringChunks(env_, entry.partition_, entry.head_).Delete();
   } else if (!entry.is_string() && !entry.head_.payload.empty()) {

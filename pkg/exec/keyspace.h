@@ -129,8 +129,10 @@ class Keyspace {
   // Writes the collection's changes, or deletes its key if it is empty, and publishes `event`. This
   // is the last use of the collection. It never throws, so a command can save several or none.
   void Save(Collection& collection, std::string_view event);
-  // Publishes an event that comes before the one of Save.
+  // Publishes another event than the one of Save. An empty event is none, also in Save.
   void Notify(const Collection& collection, std::string_view event);
+  // Lets the clients that are blocked on a stream try again. A new key does that by itself.
+  void Wake(const Collection& stream);
 
  private:
   absl::Status Load(std::string_view key, uint8_t database, Entry* entry) const;
@@ -142,6 +144,7 @@ class Keyspace {
   void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms);
   // Deletes the records that hold the entry's value apart from its head.
   void DropValue(const Entry& entry);
+  void Signal(const Entry& entry, Type type);
   void WriteHead(const Entry& entry, const Head& head);
   bool Expired(const Head& head) const { return exec::Expired(env_, head); }
   // Makes `value` that of `head`, which replaces the entry's: in it, or apart.

@@ -2,18 +2,10 @@
 #include "pkg/exec/collection.h"
 #include "pkg/exec/keyspace.h"
 #include "pkg/exec/outbox.h"
+#include "pkg/exec/stream.h"
 
 namespace kdb::exec {
 namespace {
-
-// Clients may be blocked on a key that becomes a list, a sorted set or a stream.
-void Signal(const Environment& env, Partition partition, std::string_view key, Type type) {
-  if (env.outbox == nullptr) return;
-  auto wake = [&](redis::Awaited awaited) { env.outbox->Signal(partition.database, key, awaited); };
-  if (type == Type::kList) wake(redis::Awaited::kList);
-  if (type == Type::kSortedSet) wake(redis::Awaited::kSortedSet);
-  if (type == Type::kStream) wake(redis::Awaited::kStream);
-}
 
 template <typename T>
 absl::StatusOr<std::unique_ptr<Collection>> OpenAs(Keyspace& keys, std::string_view key) {
@@ -21,6 +13,20 @@ absl::StatusOr<std::unique_ptr<Collection>> OpenAs(Keyspace& keys, std::string_v
 }
 
 }  // namespace
+
+// Clients may be blocked on a key that becomes a list or a sorted set, or on any change of a
+// stream.
+void Keyspace::Signal(const Entry& entry, Type type) {
+  if (env_.outbox == nullptr) return;
+  auto wake = [&](redis::Awaited awaited) {
+    env_.outbox->Signal(entry.partition_.database, entry.user_key_, awaited);
+  };
+  if (type == Type::kList) wake(redis::Awaited::kList);
+  if (type == Type::kSortedSet) wake(redis::Awaited::kSortedSet);
+  if (type == Type::kStream) wake(redis::Awaited::kStream);
+}
+
+void Keyspace::Wake(const Collection& stream) { Signal(stream.entry_, Type::kStream); }
 
 absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& collection) {
   Entry& entry = collection.entry_;
@@ -43,6 +49,7 @@ absl::StatusOr<std::unique_ptr<Collection>> Keyspace::OpenAny(const Entry& entry
     case Type::kHash:
       return OpenAs<Hash>(*this, entry.user_key_);
     case Type::kStream:
+      return OpenAs<Stream>(*this, entry.user_key_);
     case Type::kString:
       break;
   }
@@ -50,7 +57,7 @@ absl::StatusOr<std::unique_ptr<Collection>> Keyspace::OpenAny(const Entry& entry
 }
 
 void Keyspace::Notify(const Collection& collection, std::string_view event) {
-  Tell(command_->event_class, event, collection.entry_);
+  if (!event.empty()) Tell(command_->event_class, event, collection.entry_);
 }
 
 void Keyspace::Save(Collection& collection, std::string_view event) {
@@ -80,7 +87,7 @@ void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
   if (type == Type::kString) return Put(entry, payload, expire_ms);
   if (entry.found_) DropValue(entry);
   WriteHead(entry, {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload});
-  Signal(env_, entry.partition_, entry.user_key_, type);
+  Signal(entry, type);
 }
 
 absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) {

@@ -51,6 +51,8 @@ class Tree {
   // Erases the ranks in [first, last). It reads only the pages at both ends.
   void Erase(uint64_t first, uint64_t last);
   uint64_t NextInsertionNumber() { return ++meta_.last_insertion; }
+  uint64_t last_insertion() const { return meta_.last_insertion; }
+  void set_last_insertion(uint64_t number) { meta_.last_insertion = number; }
 
   // Writes the changed pages, and the head's new payload into `*payload`. Call it once.
   absl::Status Save(std::string* payload);

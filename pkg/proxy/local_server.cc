@@ -79,6 +79,8 @@ std::span<const LocalRow> ServerRows() {
       {"info", Info},
       {"memory|help", ReplyHelp},
       {"object|help", ReplyHelp},
+      {"xgroup|help", ReplyHelp},
+      {"xinfo|help", ReplyHelp},
   };
   return kRows;
 }

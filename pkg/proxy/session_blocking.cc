@@ -10,7 +10,7 @@
 namespace kdb::proxy {
 
 bool Session::NeedsWaiters(const redis::Command& command, ArgSpan args) const {
-  if (command.timeout_at != 0) return true;
+  if (blocking::MayBlock(command, args)) return true;
   if (!redis::PopsKeysApart(command)) return false;
   std::vector<int> positions;
   redis::KeyPositions(command, args, &positions);

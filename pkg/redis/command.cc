@@ -26,7 +26,7 @@ class Table {
          {BitmapCommands(), CompareCommands(), ConnectionCommands(), GenericCommands(),
           InspectCommands(), PubsubCommands(), ScriptCommands(), ServerCommands(),
           ShardgroupCommands(), StringCommands(), TransactionCommands(), TransferCommands(),
-          HashCommands(), ListCommands(), SetCommands(), SortedSetCommands()}) {
+          HashCommands(), ListCommands(), SetCommands(), SortedSetCommands(), StreamCommands()}) {
       for (const Command& command : family) rows_.push_back(&command);
     }
     std::sort(rows_.begin(), rows_.end(),

@@ -18,6 +18,7 @@ Subcommands ServerCommands();
 Subcommands SetCommands();
 Subcommands ShardgroupCommands();
 Subcommands SortedSetCommands();
+Subcommands StreamCommands();
 Subcommands StringCommands();
 Subcommands TransactionCommands();
 Subcommands TransferCommands();

@@ -1,0 +1,40 @@
+// The arguments of XREAD and XREADGROUP. Proxies need them to route and to wait, and shard groups
+// to read.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/redis/parse.h"
+#include "pkg/redis/row.h"
+
+namespace kdb::redis {
+
+struct StreamRead {
+  ArgSpan keys;
+  ArgSpan ids;                      // one for each key
+  uint64_t count = UINT64_MAX;      // of entries per key
+  std::optional<int64_t> block_ms;  // 0: without a timeout
+  std::optional<std::string_view> group;
+  std::string_view consumer;
+  bool acknowledges = true;  // false with NOACK
+};
+
+// `args` is the whole command. Errors have the text of Redis's reply.
+absl::StatusOr<StreamRead> ParseStreamRead(ArgSpan args, bool with_group);
+
+// The KeyFinder of both commands. A group or a consumer may be called STREAMS.
+void FindStreamKeys(ArgSpan args, std::vector<int>* positions);
+
+// A blocked client's first XREAD. In place of null it replies with a simple string: the id after
+// which each stream was empty, with spaces between them. So "$" keeps its meaning in later tries.
+inline constexpr Command kKdbXread =
+    kInternal.Read("kdb.xread", -4, KeysAfter("STREAMS", 1, kRO | kAccess, -1, 2))
+        .FindsKeys(FindStreamKeys)
+        .Level(kStreamLevel)
+        .Doc("", "the arguments of XREAD", "XREAD that tells where its streams end");
+
+}  // namespace kdb::redis
