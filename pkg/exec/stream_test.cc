@@ -98,8 +98,8 @@ TEST_F(StreamTest, CommandsReadAFewPagesOfALongStream) {
 }
 
 TEST_F(StreamTest, AConsumerWithoutCountGetsALargeBacklogInParts) {
-  shard_.limits().max_op_bytes = 6 << 20;
   Add(7, std::string(1 << 20, 'v'));
+  shard_.limits().max_op_bytes = 6 << 20;
   shard_("XGROUP CREATE s g 0");
   EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 4U);
   EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 3U);

@@ -1,0 +1,25 @@
+#!/usr/bin/env python3
+"""BullMQ's jobs, flows and events survive killed leaders and moving slots: node/bullmq.js."""
+
+import pathlib
+import re
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
+
+import disturbance
+import harness
+import packages
+
+APP = pathlib.Path(__file__).resolve().with_name("node") / "bullmq.js"
+
+
+def main(test):
+    disturbance.run_jobs(
+        test, database=1, producer=["node", APP], worker=["node", APP, "worker"],
+        env={"NODE_PATH": packages.node(test)["NODE_PATH"]},
+        complaint=re.compile(r".*(ERROR: |IMPORTANT!).*"))
+
+
+if __name__ == "__main__":
+    harness.run(main)
