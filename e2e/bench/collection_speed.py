@@ -1,4 +1,4 @@
-"""The collections part: hashes, lists, sets and sorted sets beside Redis and Kvrocks, one system under load at a time."""
+"""The collections part: hashes, lists, sets, sorted sets and streams beside Redis and Kvrocks, one system under load at a time."""
 
 import contextlib
 import dataclasses
@@ -51,6 +51,8 @@ def points(count):
         Point("HSET, small hashes", "small", elements.small("HSET", _SMALL_KEYS, _SMALL_SIZE)),
         Point("ZADD, small sorted sets", "small", elements.small("ZADD", _SMALL_KEYS, _SMALL_SIZE)),
         Point("RPUSH and LPOP", "small", elements.list_queue("list")),
+        Point("XADD MAXLEN ~", "small", elements.trimmed_stream("trimmed", _WAITING)),
+        Point("XADD and XREADGROUP", "small", elements.stream_queue("stream", "group")),
         Point("HSET", "scattered", elements.hset("hash", count)),
         Point("SADD", "scattered", elements.new_members("set", count), most_ops=changes),
         Point("SPOP", "scattered", elements.fixed("SPOP", "set", lines=2), on_kvrocks=False, most_ops=changes),
@@ -83,6 +85,9 @@ def _run(system, load, connections, pipeline, seconds, ops=float("inf"), writes=
 def _throughput(systems, sizes, say):
     _fill(systems, sizes.elements, HSET="hash", RPUSH="list", SADD="set", ZADD="zset")
     say(f"all systems hold four collections of {sizes.elements:,} elements")
+    for system in systems.values():
+        with ArrayConnection(system.port) as connection:
+            connection.run("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
     rows = {}
     chosen = points(sizes.elements)
     for number in range(sizes.rounds):
@@ -167,10 +172,26 @@ def _aged(system, push, pop, pops, seconds):
     return {"pops": pops, "young": young, "old": rate(2 * later)}
 
 
+def _aged_stream(system, entries, seconds):
+    """The rate of a trimmed stream before and after `entries` more. Scripts add those, to save time."""
+    key, per_script = "queue:XADD", 1000
+    script = f"for i = 1, {per_script} do redis.call('XADD', KEYS[1], 'MAXLEN', '~', {_WAITING}, '*', 'field', i) end return 1"
+
+    def rate_after(count):
+        with ArrayConnection(system.port) as connection:
+            for _ in range(count // per_script):
+                connection.run("EVAL", script, 1, key)
+        settle(system)
+        return _run(system, elements.trimmed_stream(key, _WAITING), _QUEUE_CONNECTIONS, max(PIPELINES), seconds, writes=True)
+
+    return {"pops": entries, "young": rate_after(_WAITING), "old": rate_after(entries)}
+
+
 def _queues(systems, sizes, _say):
     pops = {"kdb": sizes.pops, "kvrocks": min(sizes.pops, _KVROCKS_POPS)}
-    return {f"{push} and {pop}": {name: _aged(systems[name], push, pop, pops[name], sizes.seconds) for name in pops if name in systems}
-            for push, pop in (("RPUSH", "LPOP"), ("ZADD", "ZPOPMIN"))}
+    queues = {f"{push} and {pop}": {name: _aged(systems[name], push, pop, pops[name], sizes.seconds) for name in pops if name in systems}
+              for push, pop in (("RPUSH", "LPOP"), ("ZADD", "ZPOPMIN"))}
+    return {**queues, "XADD MAXLEN ~": {"kdb": _aged_stream(systems["kdb"], sizes.pops, sizes.seconds)}}
 
 
 STEPS = {"wakes": _wakes, "ranks": _ranks, "throughput": _throughput, "deletes": _deletes, "queues": _queues}

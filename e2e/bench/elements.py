@@ -167,3 +167,15 @@ def sorted_queue(key, first):
     template = _template("ZADD", key, "#" * 12, "@member").replace(b"#" * 12, b"%012d") + command("ZPOPMIN", key)
     numbers = itertools.count(first)
     return Load(lambda: template % ((next(numbers),) * 2), lines=6, commands=2)
+
+
+def trimmed_stream(key, length):
+    template = _template("XADD", key, "MAXLEN", "~", length, "*", "field", "@value")
+    return Load(lambda: template % random.getrandbits(64), lines=2)
+
+
+def stream_queue(key, group):
+    """XADD and XREADGROUP of one entry, sent together. The entries stay pending."""
+    template = (_template("XADD", key, "*", "field", "@value")
+                + command("XREADGROUP", "GROUP", group, "worker", "COUNT", 1, "STREAMS", key, ">"))
+    return Load(lambda: template % random.getrandbits(64), lines=15, commands=2)
