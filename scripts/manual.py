@@ -19,7 +19,8 @@ REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
 COMMAND = re.compile(r'\bk(\w+)\s*\.(?:Read|Write|Other)\(\s*"([a-z_-]+)(?:\|([a-z-]+))?"')
 # The families of pkg/redis/row.h, in the order of the manual.
 FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lists": "lists", "Sets": "sets",
-            "SortedSets": "sorted sets", "Generic": "keys", "Transactions": "transactions", "Scripting": "scripts",
+            "SortedSets": "sorted sets", "Streams": "streams", "HyperLogLogs": "HyperLogLog", "Geo": "geo",
+            "Generic": "keys", "Transactions": "transactions", "Scripting": "scripts",
             "Channels": "pub/sub", "Connection": "connection", "Server": "server", "Cluster": "cluster"}
 
 

@@ -45,10 +45,11 @@ def wake_up(cluster):
             client.check("XADD far 3 f v", b"3-0")
             client.check("""EVAL "return redis.call('xadd', KEYS[1], 4, 'f', 'v')" 1 far""", b"4-0")
             expect("a reader of a later id, after a script", waiter.reply(), entry(4))
-        client.check("XGROUP SETID far g $", OK)
-        with blocked(cluster, "XREADGROUP GROUP g ann BLOCK 0 STREAMS far >") as waiter:
-            client.check("DEL far", b":1")
-            expect("a consumer of a deleted stream", waiter.reply().split()[0], b"-NOGROUP")
+        for number, line in enumerate(("DEL far", "FLUSHDB")):
+            client.check(f"XGROUP CREATE far g{number} $ MKSTREAM", OK)
+            with blocked(cluster, f"XREADGROUP GROUP g{number} ann BLOCK 0 STREAMS far >") as waiter:
+                client.run(*line.split())
+                expect(f"a consumer after {line}", waiter.reply().split()[0], b"-NOGROUP")
         expect("BLOCK in a transaction", client.transaction("XREAD BLOCK 0 STREAMS far $"), [None])
         client.refused("XREAD BLOCK 0 STREAMS near far 0 0", b"-CROSSSLOT")
         client.refused("XREAD STREAMS near far 0", b"-ERR")

@@ -60,11 +60,19 @@ void Request::ReadStreamOptions(redis::ArgSpan args) {
   }
 }
 
-std::string Request::QueueName(size_t number) const {
+std::vector<Request::QueueId> Request::Queues() const {
   const redis::Awaited type = redis::ReadsStreams(command_) ? redis::Awaited::kStream
                               : PopsLists(command_)         ? redis::Awaited::kList
                                                             : redis::Awaited::kSortedSet;
-  return redis::SignalName(mode_.database, key(number), type) + group_;
+  std::vector<QueueId> queues;
+  queues.reserve(keys_ + 1);
+  for (size_t i = 0; i < keys_; ++i) {
+    queues.push_back(
+        {redis::SignalName(mode_.database, key(i), type) + group_, command_.pop == Pop::kStream});
+  }
+  if (!group_.empty())
+    queues.push_back({redis::SignalName(mode_.database, redis::kFlushedKey, type), true});
+  return queues;
 }
 
 const redis::Command& Request::TriedCommand() const {

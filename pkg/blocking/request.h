@@ -24,9 +24,13 @@ class Request {
   // The keys that it pops from, in order. A command with bad arguments may have none.
   size_t keys() const { return keys_; }
   std::string_view key(size_t number) const { return args_[first_key_ + number]; }
-  // The name of the key's queue. It begins with the signal that a leader sends when that key gets
-  // elements. Each consumer group of a stream has a queue of its own.
-  std::string QueueName(size_t number) const;
+  // The queues that it waits in: one for each key, and for XREADGROUP one for flushes.
+  struct QueueId {
+    // It begins with the signal that a leader sends. Each consumer group has a name of its own.
+    std::string name;
+    bool wakes_all = false;  // one client's try says nothing about the others
+  };
+  std::vector<QueueId> Queues() const;
   // False: it is tried once. It does not block, or its timeout is an error.
   bool waits() const { return waits_; }
   int64_t timeout_ms() const { return timeout_ms_; }  // 0: none

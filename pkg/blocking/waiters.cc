@@ -60,9 +60,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
 }
 
 void Waiters::Enter(Waiter& waiter) {
-  for (size_t i = 0; i < waiter.request->keys(); ++i) {
-    const std::string name = waiter.request->QueueName(i);
-    const bool wakes_all = waiter.request->command().pop == redis::Pop::kStream;
+  for (const auto& [name, wakes_all] : waiter.request->Queues()) {
     Queue& queue = queues_.try_emplace(name, Queue{name, wakes_all}).first->second;
     if (!queue.waiters.empty() && queue.waiters.back() == &waiter) continue;  // named twice
     waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter)});

@@ -72,8 +72,8 @@ class Waiters final : public pubsub::Receiver {
   struct Waiter;
   // The clients that wait for one key, oldest first.
   struct Queue {
-    std::string name;        // Request::QueueName
-    bool wakes_all = false;  // its clients take nothing, and each reads from its own id
+    std::string name;  // this and the next are as in Request::QueueId
+    bool wakes_all = false;
     std::list<Waiter*> waiters = {};
     size_t asleep = 0;     // waiters without a try under way
     uint64_t signals = 0;  // so far

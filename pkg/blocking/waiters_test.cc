@@ -6,6 +6,7 @@
 #include <map>
 
 #include "pkg/redis/databases.h"
+#include "pkg/redis/stream_read.h"
 #include "pkg/redis/words.h"
 #include "pkg/testing/manual.h"
 
@@ -313,6 +314,15 @@ TEST_F(WaitersTest, AnEntryWakesTheOldestConsumerOfEachGroup) {
   EXPECT_THAT(Sent(), IsEmpty());
   Pass(kLinger);
   EXPECT_EQ(interests_, 0);
+}
+
+TEST_F(WaitersTest, AFlushWakesEveryConsumer) {
+  Sleep(1, "xreadgroup group g ann block 0 streams s >");
+  Sleep(2, "xreadgroup group g ann block 0 streams t >");
+  Sleep(3, "xread block 0 streams s 0");
+  Signal(redis::kFlushedKey, redis::Awaited::kStream);
+  AnswerAll("-NOGROUP\r\n");
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, "-NOGROUP\r\n"), Pair(2, "-NOGROUP\r\n")));
 }
 
 TEST_F(WaitersTest, StreamsOfSeveralGroupsAreNotReadApart) {

@@ -5,9 +5,11 @@
 #include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/database.h"
+#include "pkg/exec/outbox.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/stream_read.h"
 
 namespace kdb::exec {
 namespace {
@@ -77,7 +79,10 @@ absl::Status Flush(Call& call) {
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
-    if (databases[database]) KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));
+    if (!databases[database]) continue;
+    KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));
+    if (call.env.outbox != nullptr)
+      call.env.outbox->Signal(database, redis::kFlushedKey, redis::Awaited::kStream);
   }
   return call.ReplyOk();
 }

@@ -25,6 +25,7 @@ class KeyEventsTest : public ::testing::Test {
   std::string Take() {
     std::string events;
     for (const Outbox::Message& message : outbox_.Take()) {
+      if (message.signal) continue;
       if (!events.empty()) events += ", ";
       events += message.channel.substr(message.channel.find(':') + 1) + " " + message.payload;
     }

@@ -32,6 +32,7 @@ class StreamTest : public ::testing::Test {
 
   size_t Delivered(std::string_view line) {
     const std::string reply = shard_(line);
+    EXPECT_EQ(reply[0], '*') << reply;
     return resp::ReadReply(reply)->elements.at(0).elements.at(1).elements.size();
   }
 
@@ -98,11 +99,20 @@ TEST_F(StreamTest, CommandsReadAFewPagesOfALongStream) {
 }
 
 TEST_F(StreamTest, AConsumerWithoutCountGetsALargeBacklogInParts) {
-  Add(7, std::string(1 << 20, 'v'));
-  shard_.limits().max_op_bytes = 6 << 20;
+  Add(20, std::string(1 << 20, 'v'));
+  shard_.limits().max_op_bytes = 16 << 20;
   shard_("XGROUP CREATE s g 0");
-  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 4U);
-  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 3U);
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 4U);
+}
+
+TEST_F(StreamTest, ConsumersAndGroupsKeepApartFromOthersWithSimilarNames) {
+  Add(2);
+  for (int i = 0; i < 200; ++i) shard_("XGROUP CREATE s g" + std::to_string(i) + " 0");
+  for (const std::string group : {"g1", "g12", "g127"})
+    shard_("XREADGROUP GROUP " + group + " a STREAMS s >");
+  EXPECT_EQ(Flat("XGROUP DESTROY s g1"), "1");
+  EXPECT_EQ(Flat("XGROUP DELCONSUMER s g12 a"), "2");
+  EXPECT_EQ(Flat("XPENDING s g127"), "2 5000-0 5000-1 a 2");
 }
 
 TEST_F(StreamTest, AKeyThatIsNamedTwiceDeliversOnce) {

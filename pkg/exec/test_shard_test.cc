@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "pkg/exec/budget.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/exec/garbage.h"
 #include "pkg/exec/ordered_scan.h"
@@ -76,6 +77,7 @@ std::string TestShard::Execute(const std::vector<std::string>& args, const stora
     return reply;
   }
   Environment env = Env(reader, writer);
+  BeginOp(env);
   status = exec::Execute(*command, views, env, writer_of_reply);
   return status.ok() ? reply : "STATUS " + status.ToString();
 }

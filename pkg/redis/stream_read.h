@@ -26,6 +26,10 @@ struct StreamRead {
 // `args` is the whole command. Errors have the text of Redis's reply.
 absl::StatusOr<StreamRead> ParseStreamRead(ArgSpan args, bool with_group);
 
+// A flush is signalled like a change of the stream with this name. Blocked consumers then learn
+// that their group is gone.
+inline constexpr std::string_view kFlushedKey = "kdb:flushed";
+
 // The KeyFinder of both commands. A group or a consumer may be called STREAMS.
 void FindStreamKeys(ArgSpan args, std::vector<int>* positions);
 
