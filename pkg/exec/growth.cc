@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "pkg/exec/function_store.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/script/called_commands.h"
@@ -20,11 +21,20 @@ bool ScriptMayGrow(std::string_view text) {
   });
 }
 
+bool FunctionMayGrow(std::string_view name, const storage::Reader& state) {
+  const absl::StatusOr<std::optional<StoredFunction>> found = FindFunction(state, name);
+  if (!found.ok()) return true;
+  const std::optional<StoredFunction>& function = *found;
+  return function && (function->flags & script::kNoWritesFlag) == 0 &&
+         ScriptMayGrow(function->code);
+}
+
 }  // namespace
 
 bool MayGrow(const redis::Command& command, std::span<const std::string_view> args,
              const storage::Reader& state) {
   if (!redis::RunsScript(command)) return NeedsRoom(command);
+  if (command.is(redis::kCallsFunction)) return FunctionMayGrow(args[1], state);
   if (!command.is(redis::kByDigest)) return ScriptMayGrow(args[1]);
   std::string text;
   const absl::StatusOr<bool> found = ScriptStore::Find(state, ParseDigest(args[1]), &text);

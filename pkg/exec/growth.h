@@ -10,7 +10,7 @@
 namespace kdb::exec {
 
 // True for what Redis refuses without memory (the flag denyoom), and for scripts that may call such
-// a command. `state` has the scripts that EVALSHA names; if it cannot be read, they may.
+// a command. `state` has what EVALSHA and FCALL name; if it cannot be read, they may.
 bool MayGrow(const redis::Command& command, std::span<const std::string_view> args,
              const storage::Reader& state);
 

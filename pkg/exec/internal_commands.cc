@@ -11,6 +11,7 @@
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/function_rows.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -100,7 +101,9 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
        {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
-        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
+        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn,
+        &redis::kKdbFunctionStamp, &redis::kKdbFunctions, &redis::kKdbSetFunctions,
+        }) {
     if (command->name == name) return command;
   }
   return nullptr;

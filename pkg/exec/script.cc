@@ -1,4 +1,6 @@
 // EVAL EVALSHA and their _RO forms, SCRIPT and its subcommands.
+#include "pkg/exec/script.h"
+
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -18,7 +20,6 @@ namespace kdb::exec {
 namespace {
 
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
-constexpr std::string_view kNoRunner = "ERR scripts do not run here";
 constexpr size_t kHexDigits = 40;
 
 std::string ToHex(std::string_view digest) {
@@ -30,7 +31,9 @@ std::string DigestOf(std::string_view text) {
   return {digest.begin(), digest.end()};
 }
 
-absl::StatusOr<size_t> KeyCount(std::span<const std::string_view> args) {
+}  // namespace
+
+absl::StatusOr<size_t> ScriptKeyCount(std::span<const std::string_view> args) {
   constexpr size_t kBeforeKeys = 3;
   absl::StatusOr<int64_t> count = redis::IntegerArgument(args[2]);
   if (!count.ok()) return count.status();
@@ -41,8 +44,8 @@ absl::StatusOr<size_t> KeyCount(std::span<const std::string_view> args) {
   return static_cast<size_t>(*count);
 }
 
-absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::string& digest,
-                 size_t key_count) {
+absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std::string& name,
+                       size_t key_count) {
   Environment& env = call.env;
   const bool read_only = !redis::Writes(call.command);
   if (HasBudgets(env) && read_only && script.has_shebang && !script.read_only) {
@@ -52,14 +55,16 @@ absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::stri
   const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.limits.max_op_bytes);
   const size_t outer_limit = std::exchange(env.limits.max_reply_bytes, max_reply_bytes);
   const std::span<const std::string_view> operands = call.args.subspan(3);
-  const script::Invocation invocation{.program = *script.program,
-                                      .digest = digest,
-                                      .keys = operands.first(key_count),
-                                      .arguments = operands.subspan(key_count),
-                                      .random_seed = Random(NextRandomSeed(env)).Next(),
-                                      .max_reply_bytes = max_reply_bytes,
-                                      .apply_level = env.level,
-                                      .steps_used = env.usage.steps};
+  const script::Invocation invocation{
+      .program = *script.program,
+      .digest = name,
+      .keys = operands.first(key_count),
+      .arguments = operands.subspan(key_count),
+      .random_seed = Random(NextRandomSeed(env)).Next(),
+      .max_reply_bytes = max_reply_bytes,
+      .apply_level = env.level,
+      .steps_used = env.usage.steps,
+      .function = call.command.is(redis::kCallsFunction) ? name : std::string_view()};
   ScriptHost host(env, script.read_only || read_only);
   const ScriptRunner::Lease interpreter(*env.scripts, env.limits.max_op_bytes);
   const uint8_t database = env.database;  // SELECT lasts until the script ends
@@ -72,9 +77,11 @@ absl::Status Run(Call& call, const ScriptRunner::Script& script, const std::stri
   return absl::OkStatus();
 }
 
+namespace {
+
 absl::Status Eval(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
-  KDB_ASSIGN_OR_RETURN(const size_t key_count, KeyCount(call.args));
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
   const std::string_view text = call.args[1];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
@@ -82,14 +89,14 @@ absl::Status Eval(Call& call) {
   if (call.env.writer != nullptr) {
     KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
   }
-  return Run(call, script, hex, key_count);
+  return RunScript(call, script, hex, key_count);
 }
 
 absl::Status EvalSha(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string digest = ParseDigest(call.args[1]);
   if (call.args[1].size() != kHexDigits) return ReplyError(call, kNoScript);
-  KDB_ASSIGN_OR_RETURN(const size_t key_count, KeyCount(call.args));
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
   std::string text;
   KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
   if (!found) {
@@ -99,7 +106,7 @@ absl::Status EvalSha(Call& call) {
   const std::string hex = ToHex(digest);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        call.env.scripts->Compile(hex, text, call.env.level));
-  return Run(call, script, hex, key_count);
+  return RunScript(call, script, hex, key_count);
 }
 
 absl::Status Load(Call& call) {

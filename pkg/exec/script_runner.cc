@@ -78,6 +78,19 @@ absl::StatusOr<ScriptRunner::Script> CompileText(std::string_view text, uint32_t
   return made;
 }
 
+absl::StatusOr<ScriptRunner::Script> CompileLibraryText(std::string_view code) {
+  if (code.size() > script::kMaxSourceBytes) {
+    return Refused(fmt::format("the library is longer than {} KiB", script::kMaxSourceBytes >> 10));
+  }
+  code.remove_prefix(std::min(code.find('\n'), code.size()));  // the lines keep their numbers
+  auto program = script::Compile(code, "@user_function");
+  if (!program.ok()) {
+    return Refused("Error compiling function: ",
+                   {program.status().message().data(), program.status().message().size()});
+  }
+  return ScriptRunner::Script{.program = *std::move(program), .has_shebang = true};
+}
+
 }  // namespace
 
 ScriptRunner::ScriptRunner(const script::Limits& limits) : limits_(limits) {}
@@ -87,18 +100,29 @@ absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& di
                                                            std::string_view text, uint32_t level) {
   // The cache may have what a reader compiled by the newest rules.
   if (level < redis::kBudgetLevel && text.starts_with("#!")) return CompileText(text, level);
+  return CompileOnce(digest, text.size(), [&] { return CompileText(text, level); });
+}
+
+absl::StatusOr<ScriptRunner::Script> ScriptRunner::CompileLibrary(const std::string& digest,
+                                                                  std::string_view code) {
+  return CompileOnce(digest, code.size(), [code] { return CompileLibraryText(code); });
+}
+
+absl::StatusOr<ScriptRunner::Script> ScriptRunner::CompileOnce(
+    const std::string& digest, size_t text_bytes,
+    absl::FunctionRef<absl::StatusOr<Script>()> compile) {
   {
     MutexLock lock(mu_);
     if (auto known = scripts_.find(digest); known != scripts_.end()) return known->second;
   }
-  absl::StatusOr<Script> compiled = CompileText(text, level);
+  absl::StatusOr<Script> compiled = compile();
   if (!compiled.ok()) return compiled;
   MutexLock lock(mu_);
-  if (bytes_ + text.size() > kMaxCompiledBytes) {
+  if (bytes_ + text_bytes > kMaxCompiledBytes) {
     scripts_.clear();
     bytes_ = 0;
   }
-  if (scripts_.emplace(digest, *compiled).second) bytes_ += text.size() + sizeof(Script);
+  if (scripts_.emplace(digest, *compiled).second) bytes_ += text_bytes + sizeof(Script);
   return compiled;
 }
 

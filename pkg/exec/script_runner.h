@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/mutex.h"
 #include "pkg/script/interpreter.h"
@@ -31,6 +32,8 @@ class ScriptRunner {
 
   // INVALID_ARGUMENT with the command's error. `level` is the apply level.
   absl::StatusOr<Script> Compile(const std::string& digest, std::string_view text, uint32_t level);
+  // Compiles a library of functions, whose first line was checked. `digest` is 20 bytes.
+  absl::StatusOr<Script> CompileLibrary(const std::string& digest, std::string_view code);
 
   int64_t max_steps() const { return limits_.steps; }
 
@@ -60,6 +63,10 @@ class ScriptRunner {
   };
 
  private:
+  // Scripts and libraries share the cache: the digests of scripts are in hexadecimal.
+  absl::StatusOr<Script> CompileOnce(const std::string& digest, size_t text_bytes,
+                                     absl::FunctionRef<absl::StatusOr<Script>()> compile);
+
   const script::Limits limits_;
   std::atomic<uint64_t> undeclared_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;

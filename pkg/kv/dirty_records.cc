@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/function_store.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/kv/system_records.h"
@@ -87,10 +88,10 @@ DirtySize DirtyRecords::size() const {
 
 void DirtyRecords::NoteKeyLocked(std::string_view key, size_t value_bytes) {
   const shard::Slot slot = exec::SlotOfRecord(key);
-  const bool followed =
-      slot < shard::kSlots
-          ? slots_[slot]
-          : key.starts_with(exec::ScriptStore::TextKeys().first) || key == exec::EventsKey();
+  const bool followed = slot < shard::kSlots
+                            ? slots_[slot]
+                            : key.starts_with(exec::ScriptStore::TextKeys().first) ||
+                                  key == exec::EventsKey() || key == exec::LibrarySetKey();
   if (!followed) return;
   DirtySlot& dirty = dirty_[slot];
   if (dirty.all) return;

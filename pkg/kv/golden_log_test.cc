@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <cctype>
+#include <deque>
 #include <map>
 #include <set>
 
+#include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
 #include "pkg/kv/move_step.h"
 #include "pkg/kv/replica_fixture_test.h"
@@ -213,6 +215,7 @@ class LogPlayer {
 
   wire::Op OpOf(const Line& line, std::string_view text) {
     wire::Op op = CommandOp(text, line.Number("db", uint8_t{0}));
+    if (line.Has("escaped")) Unescape(op.commands[0]);
     const redis::Command* command = nullptr;
     if (redis::Resolve(op.commands[0], &command).ok()) commands_.insert(command->name);
     op.kind = line.Number("kind", op.kind);
@@ -225,6 +228,14 @@ class LogPlayer {
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
     return op;
+  }
+
+  // With escaped=1, arguments may have the escapes of C.
+  void Unescape(wire::CommandArgs& args) {
+    for (std::string_view& arg : args) {
+      EXPECT_TRUE(absl::CUnescape({arg.data(), arg.size()}, &unescaped_.emplace_back())) << arg;
+      arg = unescaped_.back();
+    }
   }
 
   // watch=KEY:VERSION,...
@@ -249,6 +260,7 @@ class LogPlayer {
   uint64_t session_ = 0;  // the newest
   uint64_t seq_ = 0;      // its last
   std::string frozen_records_;
+  std::deque<std::string> unescaped_;
 };
 
 TEST(GoldenLogTest, ResultsAndStateStayTheSameWithinAnApplyLevel) {

@@ -8,6 +8,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/function_store.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/kv/move_step.h"
@@ -33,8 +34,8 @@ bool Accepts(const SlotRecord& record, const wire::Import& import) {
   return false;
 }
 
-// Scripts and the key events setting belong to no slot, and go along with each.
-bool IsShared(const wire::Change& change) {
+// Scripts, libraries and the key events setting belong to no slot, and go along with each.
+bool IsShared(const wire::Change& change, uint32_t level) {
   const auto [first, end] = exec::ScriptStore::TextKeys();
   switch (change.kind) {
     case wire::Change::Kind::kDeleteRange:
@@ -44,6 +45,9 @@ bool IsShared(const wire::Change& change) {
     case wire::Change::Kind::kPut:
       if (change.key == exec::EventsKey()) {
         return redis::ParseEventClasses(change.value).has_value();
+      }
+      if (change.key == exec::LibrarySetKey()) {
+        return level >= redis::kStreamLevel && exec::DecodeLibrarySet(change.value).has_value();
       }
       return exec::ScriptStore::IsText(change.key, change.value);
   }
@@ -128,7 +132,9 @@ absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
   const absl::StatusOr<std::vector<wire::Change>> changes = wire::DecodeChanges(import.changes);
   exec::SlotSet named;
   for (shard::Slot slot : import.slots) named.set(slot);
-  auto allowed = [&named](const wire::Change& c) { return IsInside(c, named) || IsShared(c); };
+  auto allowed = [&](const wire::Change& c) {
+    return IsInside(c, named) || IsShared(c, env_.level);
+  };
   if (!changes.ok() || named.none() || !std::all_of(changes->begin(), changes->end(), allowed)) {
     return false;
   }
@@ -147,7 +153,7 @@ absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
 }
 
 // A group without slots gets no SCRIPT FLUSH and no CONFIG SET, so the source's word counts there.
-// A group with slots only adds the scripts that it lacks.
+// A group with slots only adds the scripts that it lacks. Any group keeps the newer libraries.
 absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet& named) {
   const Ownership& ownership = slots_.ownership();
   const bool serves = ownership.owned.any() || ownership.frozen.any();
@@ -162,6 +168,8 @@ absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet
     if (serves) return absl::OkStatus();
     env_.writer->Put(change.key, change.value);
     env_.outbox->SetEvents(*redis::ParseEventClasses(change.value));
+  } else if (change.key == exec::LibrarySetKey()) {
+    return exec::AdoptLibraries(env_, change.value).status();
   } else if (change.kind == wire::Change::Kind::kPut) {
     return exec::ScriptStore(env_).AddCopy(change.key, change.value);
   }

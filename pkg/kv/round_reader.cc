@@ -1,6 +1,7 @@
 #include "pkg/kv/round_reader.h"
 
 #include "pkg/base/status.h"
+#include "pkg/exec/function_store.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/script_store.h"
 #include "pkg/kv/system_records.h"
@@ -33,7 +34,8 @@ absl::StatusOr<bool> RoundReader::ReadSlot(shard::Slot slot, DirtySlot& dirty) {
   for (; !dirty.keys.empty(); dirty.keys.erase(dirty.keys.begin())) {
     const std::string& key = dirty.keys.begin()->first;
     KDB_ASSIGN_OR_RETURN(const bool found, snapshot_->Get(key, &value));
-    if (!found && key == exec::EventsKey()) continue;  // it was never set
+    // These two are never deleted, so they were never set.
+    if (!found && (key == exec::EventsKey() || key == exec::LibrarySetKey())) continue;
     if (!Add(found ? wire::Change{.kind = Kind::kPut, .key = key, .value = value}
                    : wire::Change{.kind = Kind::kDelete, .key = key})) {
       return false;
@@ -59,6 +61,7 @@ absl::StatusOr<bool> RoundReader::ReadAll(shard::Slot slot, DirtySlot& dirty) {
   dirty.all = false;
   if (shared) {
     dirty.keys.emplace(exec::EventsKey(), 0);
+    dirty.keys.emplace(exec::LibrarySetKey(), 0);
   } else {
     KDB_RETURN_IF_ERROR(CheckCounts(slot));
   }

@@ -60,6 +60,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
   router_->SetFence([this](uint64_t gid, Task then) { subscribers_.Fence(gid, std::move(then)); });
   if (options.index != 0) return;
   events_keeper_.emplace(*router_);
+  function_keeper_.emplace(*router_);
   // The uplink knows them as one more receiver, after those of all threads.
   waiters_ = std::make_unique<blocking::Waiters>(
       blocking::Waiters::Parts{shards_, shared.pubsub, static_cast<size_t>(options.threads),
@@ -240,6 +241,7 @@ void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
     subscribers_.SetCatalog(table);
     router_->SetCatalog(table);
     if (events_keeper_) events_keeper_->SetCatalog(*table);
+    if (function_keeper_) function_keeper_->SetCatalog(*table);
     if (!draining_) links_.Hold();
   });
 }
@@ -261,6 +263,7 @@ void IoThread::Drain() {
     draining_ = true;
     shard_probe_.Stop();
     if (events_keeper_) events_keeper_->Stop();
+    if (function_keeper_) function_keeper_->Stop();
     if (waiters_ != nullptr) waiters_->Drain();
     for (const auto& [id, connection] : connections_) connection->Retire();
     DrainSilent(options_.last_command);
@@ -360,6 +363,7 @@ void IoThread::Tick() {
     shard_probe_.Turn(clock().Monotonic());
     shared_.cross_slots.Add(router_->TakeCrossSlots());
     if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
+    if (function_keeper_) function_keeper_->Turn(clock().Monotonic());
   }
   CutOffLargest();  // a client that reads nothing has no Turn
   WatchMemory();

@@ -22,6 +22,7 @@
 #include "pkg/proxy/connection.h"
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/events_keeper.h"
+#include "pkg/proxy/function_copies.h"
 #include "pkg/proxy/local_command.h"
 #include "pkg/proxy/shard_watch.h"
 #include "pkg/proxy/subscriber_index.h"
@@ -160,7 +161,8 @@ class IoThread {
   std::vector<char> scratch_;
   std::unique_ptr<routing::Router> router_;
   ShardProbe shard_probe_;
-  std::optional<EventsKeeper> events_keeper_;  // the first thread has it
+  std::optional<EventsKeeper> events_keeper_;      // the first thread has it
+  std::optional<FunctionKeeper> function_keeper_;  // and this one
   blocking::RouterShards shards_;
   std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;

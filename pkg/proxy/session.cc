@@ -93,6 +93,7 @@ void Session::Start(const resp::Args& args) {
     return;
   }
   if (NeedsWaiters(*command, args)) return Block(*command, args);
+  if (command->is(redis::kChangesFunctions)) return ChangeFunctions(*command, args);
   const bool local = command->route == redis::Route::kProxy ||
                      command->route == redis::Route::kCatalog ||
                      (command->flags & redis::kPubSub) != 0;
@@ -100,7 +101,8 @@ void Session::Start(const resp::Args& args) {
 }
 
 bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
-  if (NeedsWaiters(command, args)) return !replies_.empty();  // they use another router
+  if (NeedsWaiters(command, args)) return !replies_.empty();           // they use another router
+  if (command.is(redis::kChangesFunctions)) return !replies_.empty();  // FCALLs may be at any group
   if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
   if (queued_counts_ && command.name == "exec") return !replies_.empty();
   // A message from a script or a transaction must not overtake an earlier one.

@@ -96,6 +96,9 @@ class Session {
   // Returns false if the client has left.
   bool Unblock(uint64_t number, const std::string& reply, Clock::Duration since);
 
+  // --- session_functions.cc
+  void ChangeFunctions(const redis::Command& command, const resp::Args& args);
+
   // --- session_pubsub.cc
   // In RESP2 messages look like replies, so a subscriber may send only a few commands.
   bool OnlySubscribes() const;

@@ -8,6 +8,7 @@ namespace kdb::redis {
 Subcommands BitmapCommands();
 Subcommands CompareCommands();
 Subcommands ConnectionCommands();
+Subcommands FunctionCommands();
 Subcommands GenericCommands();
 Subcommands HashCommands();
 Subcommands InspectCommands();

@@ -17,7 +17,7 @@ bool HasValidKeyCount(const OwnedArgs& args) {
 // Returns the text if the command names a known script by its digest.
 ScriptTexts::Text NoteScript(ScriptTexts& texts, const redis::Command& command,
                              const OwnedArgs& args) {
-  if (!command.is(redis::kAboutScripts)) return nullptr;
+  if (!command.is(redis::kAboutScripts) || command.is(redis::kCallsFunction)) return nullptr;
   if (command.is(redis::kByDigest)) return texts.Find(args[1]);
   if (redis::IsEval(command) && HasValidKeyCount(args)) texts.Add(args[1]);
   if (command.is(redis::kLoadsScript)) texts.Add(args[2]);

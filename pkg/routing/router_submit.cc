@@ -154,8 +154,10 @@ std::string Router::Place(const redis::Command& command, ArgSpan args, uint8_t d
             [&op](std::string_view key, uint8_t in) { op.AddSlot(shard::SlotOf(key, in)); });
         AddDatabases(whole, op);
       }
-      // A script without keys, or a command with bad arguments.
-      if (positions_.empty() && whole.none()) op.AddSlot(shard::SlotOfDatabase(database));
+      // A script without keys, or a command with bad arguments. FUNCTION always runs at slot 0.
+      if (positions_.empty() && whole.none()) {
+        op.AddSlot(command.is(redis::kAboutFunctions) ? 0 : shard::SlotOfDatabase(database));
+      }
       return error;
     }
     case redis::Route::kScan:

@@ -65,6 +65,7 @@ std::string Router::PlaceTransaction(ShardOp& op) {
     std::string error = Place(*queued.command, args, queued.database, op);
     if (!error.empty()) return error;
     all_keys |= redis::WholeDatabases(*queued.command, args, queued.database)[0];
+    all_keys |= queued.command->is(redis::kChangesFunctions);  // other groups would lack the change
     if (!positions_.empty()) {
       last_key = args[static_cast<size_t>(positions_.back())];
       if (first_key.empty()) first_key = args[static_cast<size_t>(positions_.front())];

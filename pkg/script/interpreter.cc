@@ -4,24 +4,50 @@
 
 #include <string>
 
+#include "pkg/script/function_loader.h"
 #include "pkg/script/reply_values.h"
 #include "pkg/script/vm.h"
 
 namespace kdb::script {
 namespace {
 
-void SetTexts(Vm& vm, std::string_view name, std::span<const std::string_view> texts) {
+Table* TableOfTexts(Vm& vm, std::span<const std::string_view> texts) {
   Table* table = NewTable(vm.heap(), texts.size());
   for (size_t i = 0; i < texts.size(); ++i) table->array[i] = vm.heap().Intern(texts[i]);
-  vm.globals()->Set(vm.heap(), vm.heap().Intern(name), table);
+  return table;
 }
 
-void SetGlobals(Vm& vm, const Invocation& invocation) {
-  SetTexts(vm, "KEYS", invocation.keys);
-  SetTexts(vm, "ARGV", invocation.arguments);
-  vm.globals()->Set(vm.heap(), vm.heap().Intern("_G"), vm.globals());
+void SetGlobal(Vm& vm, std::string_view name, const Value& value) {
+  vm.globals()->Set(vm.heap(), vm.heap().Intern(name), value);
+}
+
+void SealGlobals(Vm& vm) {
+  SetGlobal(vm, "_G", vm.globals());
   vm.globals()->metatable = vm.shared().globals_metatable;
   vm.globals()->readonly = true;
+}
+
+void CallScript(Vm& vm, const Invocation& invocation) {
+  SetGlobal(vm, "KEYS", TableOfTexts(vm, invocation.keys));
+  SetGlobal(vm, "ARGV", TableOfTexts(vm, invocation.arguments));
+  SealGlobals(vm);
+  vm.Push(Value::Function(vm.Load(invocation.program)));
+  vm.Call(0, 1);
+}
+
+std::vector<FunctionInfo> RunTopLevel(Vm& vm, const Program& library) {
+  SetGlobal(vm, "KEYS", Value());
+  SetGlobal(vm, "ARGV", Value());
+  SealGlobals(vm);
+  return LoadFunctions(vm, library);
+}
+
+void CallFunction(Vm& vm, const Invocation& invocation) {
+  RunTopLevel(vm, invocation.program);
+  vm.Push(vm.Top().table->Get(vm.heap(), vm.heap().Intern(invocation.function)));
+  vm.Push(TableOfTexts(vm, invocation.keys));
+  vm.Push(TableOfTexts(vm, invocation.arguments));
+  vm.Call(2, 1);
 }
 
 // The error's own text. Scripts may raise any value.
@@ -43,9 +69,7 @@ bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
   const size_t begin = reply.size();
   try {
     vm.meter().Spend(CompileSteps(invocation.program.source.size()));
-    SetGlobals(vm, invocation);
-    vm.Push(Value::Function(vm.Load(invocation.program)));
-    vm.Call(0, 1);
+    invocation.function.empty() ? CallScript(vm, invocation) : CallFunction(vm, invocation);
     WriteReplyValue(vm, vm.Top(), invocation.max_reply_bytes, reply);
   } catch (const ScriptError& error) {
     reply.Rewind(begin);
@@ -58,14 +82,31 @@ bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
   return true;
 }
 
+absl::Status RegistrationError(std::string_view text) {
+  return absl::InvalidArgumentError(fmt::format("ERR Error registering functions: {}", text));
+}
+
+absl::StatusOr<std::vector<FunctionInfo>> RegisterFunctions(Vm& vm, const Program& library) {
+  try {
+    vm.meter().Spend(CompileSteps(library.source.size()));
+    return RunTopLevel(vm, library);
+  } catch (const ScriptError& error) {
+    return RegistrationError(TextOf(vm, error.value));
+  }
+}
+
 }  // namespace
 
 Interpreter::Interpreter(const Limits& limits)
     : limits_(limits), heap_(meter_, &SharedLibraries().heap, limits.memory_bytes) {}
 
-absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::ReplyWriter& reply) {
+void Interpreter::StartMeter(const Invocation& invocation) {
   meter_ = Meter(limits_.steps);
   meter_.TrySpend(static_cast<uint64_t>(invocation.steps_used));  // else the first step stops it
+}
+
+absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::ReplyWriter& reply) {
+  StartMeter(invocation);
   absl::Status status;
   try {
     Vm vm(heap_, SharedLibraries());
@@ -79,6 +120,25 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
   }
   heap_.Reset();
   return status;
+}
+
+absl::StatusOr<std::vector<FunctionInfo>> Interpreter::Register(const Invocation& invocation,
+                                                                Host& host) {
+  StartMeter(invocation);
+  absl::StatusOr<std::vector<FunctionInfo>> functions;
+  stopped_ = false;
+  try {
+    Vm vm(heap_, SharedLibraries());
+    Session session(host);
+    vm.session = &session;
+    vm.apply_level = invocation.apply_level;
+    functions = RegisterFunctions(vm, invocation.program);
+  } catch (const Stopped& stopped) {
+    stopped_ = true;
+    functions = RegistrationError(stopped.reason);
+  }
+  heap_.Reset();
+  return functions;
 }
 
 }  // namespace kdb::script

@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/script/heap.h"
 #include "pkg/script/meter.h"
@@ -32,6 +34,8 @@ struct Invocation {
   size_t max_reply_bytes = SIZE_MAX;
   uint32_t apply_level = UINT32_MAX;  // README.md lists the results that depend on it
   int64_t steps_used = 0;  // earlier in its transaction; they count towards the limit and steps()
+  // If set, the program is a library: its top level runs, and then this function of it.
+  std::string_view function = {};
 };
 
 // Not thread-safe; one run at a time.
@@ -42,12 +46,17 @@ class Interpreter {
   // Appends exactly one reply: what the script returned, or its error. A non-OK status is the
   // host's; then there is none.
   absl::Status Run(const Invocation& invocation, Host& host, resp::ReplyWriter& reply);
+  // Runs the top level of a library, and returns the functions that it registers. INVALID_ARGUMENT
+  // with the error of FUNCTION LOAD.
+  absl::StatusOr<std::vector<FunctionInfo>> Register(const Invocation& invocation, Host& host);
 
   // Of the newest run: the steps that it took, and whether a limit ended it.
   int64_t steps() const { return meter_.used(); }
   bool stopped() const { return stopped_; }
 
  private:
+  void StartMeter(const Invocation& invocation);
+
   const Limits limits_;
   Meter meter_;
   Heap heap_;

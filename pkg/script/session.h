@@ -4,9 +4,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "pkg/resp/reply_writer.h"
+#include "pkg/script/function_info.h"
 #include "pkg/script/json.h"
 #include "pkg/script/meter.h"
 
@@ -32,6 +34,7 @@ class Session {
   Host& host;
   resp::Version version = resp::Version::kResp2;  // of the replies that the script sees
   JsonSettings json;
+  std::vector<FunctionInfo>* registered = nullptr;  // set while the top level of a library runs
 };
 
 }  // namespace kdb::script
