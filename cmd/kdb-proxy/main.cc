@@ -41,6 +41,14 @@ void AddSettings(config::Settings& s, Flags* f) {
         config::IsPeerAddress);
   s.Add("cluster", &f->proxy.cluster_id,
         "Cluster id; empty: taken from the first catalog received");
+  s.AddChoice("redis-mode", &f->proxy.redis_mode,
+              "With cluster, clients of Redis Cluster see one node that owns all slots",
+              {"standalone", "cluster"});
+  s.Add("cluster-announce", &f->proxy.cluster_announce,
+        "host:port of that node; empty: the address of the client's connection",
+        [](const std::string& text) {
+          return text.empty() ? absl::OkStatus() : config::IsPeerAddress(text);
+        });
   s.Add("io-threads", &f->proxy.io_threads, "Threads that serve clients", 1, 256);
   s.Add("password-file", &f->proxy.password_file,
         "File with one password per line, reloaded when it changes; empty: no password");

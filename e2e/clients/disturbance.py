@@ -117,11 +117,12 @@ def _feeding(producer, journal):
         thread.join()
 
 
-def run_jobs(test, database, producer, worker=None, env=None, complaint=None, at_least_once=False):
+def run_jobs(test, database, producer, worker=None, env=None, complaint=None, at_least_once=False, afterwards=None):
     """Fails unless every acknowledged job runs exactly once, or `at_least_once`.
 
     `producer` and `worker` are command lines; a producer may have its workers built in. The worker must end cleanly on SIGTERM.
     `complaint` is a regular expression that the output of neither may match: workers log errors and go on.
+    `afterwards` gets the cluster when the jobs are done.
     """
     journal = Journal(test.work / "journal")
     with two_groups(test) as cluster, contextlib.ExitStack() as stack:
@@ -144,6 +145,8 @@ def run_jobs(test, database, producer, worker=None, env=None, complaint=None, at
         for program in programs:
             if complaint and (found := complaint.search(program.output())):
                 raise Failure(f"the {program.name} logged {found[0]!r}, see {program.log}")
+        if afterwards:
+            afterwards(cluster)
     _check_runs(test, journal, at_least_once)
 
 

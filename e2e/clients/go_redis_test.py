@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A session of go-redis, RESP2 and RESP3: go/main.go."""
+"""A session of go-redis, RESP2 and RESP3, also with its cluster client: go/main.go."""
 
 import pathlib
 import subprocess
@@ -7,6 +7,7 @@ import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
 
+import cluster_mode
 import go_program
 import harness
 from cluster import Cluster, Failure
@@ -14,9 +15,9 @@ from cluster import Cluster, Failure
 
 def main(test):
     client = go_program.build(test, ".")
-    with Cluster(test.build, test.work / "cluster") as cluster:
+    with Cluster(test.build, test.work / "cluster") as cluster, cluster_mode.proxy(test, cluster) as port:
         address = f"127.0.0.1:{cluster.redis_ports()[0]}"
-        result = subprocess.run([client, address], capture_output=True, text=True, timeout=150, check=False)
+        result = subprocess.run([client, address, f"127.0.0.1:{port}"], capture_output=True, text=True, timeout=150, check=False)
         if result.returncode != 0:
             raise Failure(result.stderr.strip())
 

@@ -7,6 +7,7 @@ import time
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
 
+import cluster_mode
 import harness
 from cluster import Cluster, Failure, wait_for
 
@@ -119,6 +120,21 @@ def server(client, port):
     expect("meta servers", sorted(s["role"] for s in servers), ["Follower", "Follower", "Leader"])
 
 
+def cluster_client(port):
+    client = redis.RedisCluster(host="127.0.0.1", port=port, read_from_replicas=True)
+    expect("nodes", [(node.host, node.port) for node in client.get_nodes()], [("127.0.0.1", port)])
+    expect("cluster info", client.cluster_info()["cluster_state"], "ok")
+    expect("cluster nodes", [node["slots"] for node in client.cluster_nodes().values()], [[["0", "16383"]]])
+    expect("pipeline", client.pipeline().set("near", 1).set("far", 2).rpush("{far}list", "a").execute(), [True, True, 1])
+    expect("mget", client.mget_nonatomic("near", "far"), [b"1", b"2"])
+    expect("keyslot", client.cluster_keyslot("far"), client.keyslot("far"))
+    expect("keys in a slot", client.cluster_countkeysinslot(client.keyslot("far")), 2)
+    expect("scan", sorted(client.scan_iter()), [b"far", b"near", b"{far}list"])
+    client.function_load("#!lua name=py\nredis.register_function('read', function(keys) return redis.call('get', keys[1]) end)")
+    expect("fcall", client.fcall("read", 1, "far"), b"2")
+    client.close()
+
+
 def main(test):
     if redis is None:
         raise Failure("redis-py (Debian package python3-redis) is not installed for this Python: run make deps")
@@ -130,6 +146,8 @@ def main(test):
         server(client, port)
         client.flushall()
         expect("flushall", client.dbsize(), 0)
+        with cluster_mode.proxy(test, cluster) as cluster_port:
+            cluster_client(cluster_port)
         test.say(f"redis-py {redis.__version__}")
 
 

@@ -1,11 +1,15 @@
 #!/usr/bin/env python3
-"""Spring Session's indexed repository survives killed leaders and moving slots: spring/SpringSessions.java."""
+"""Spring Session's indexed repository survives killed leaders and moving slots: spring/SpringSessions.java.
+
+Then Lettuce's cluster client uses the same two groups: spring/LettuceCluster.java.
+"""
 
 import pathlib
 import sys
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
 
+import cluster_mode
 import disturbance
 import harness
 import packages
@@ -14,8 +18,13 @@ PROGRAM = pathlib.Path(__file__).resolve().with_name("spring") / "SpringSessions
 
 
 def main(test):
-    classes = packages.java(test, "spring")
-    disturbance.run_jobs(test, database=1, producer=["java", *packages.JVM_FOR_SECONDS, "-cp", classes, PROGRAM])
+    java = ["java", *packages.JVM_FOR_SECONDS, "-cp", packages.java(test, "spring")]
+
+    def cluster_client(cluster):
+        with cluster_mode.proxy(test, cluster, announce_host="localhost") as port:
+            packages.run("Lettuce", [*java, PROGRAM.with_name("LettuceCluster.java"), str(port)], seconds=120)
+
+    disturbance.run_jobs(test, database=1, producer=[*java, PROGRAM], afterwards=cluster_client)
 
 
 if __name__ == "__main__":

@@ -359,11 +359,13 @@ spec:
                       additionalProperties: *setting
                       x-kubernetes-validations:
                         - rule: >-
-                            self.all(name, name in ['deadline', 'drain', 'io-threads', 'log-format', 'log-level', 'max-bulk',
-                            'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued', 'max-request'])
+                            self.all(name, name in ['cluster-announce', 'deadline', 'drain', 'io-threads', 'log-format', 'log-level',
+                            'max-bulk', 'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued',
+                            'max-request', 'redis-mode'])
                           message: >-
-                            only these settings of kdb-proxy can be set: deadline, drain, io-threads, log-format, log-level, max-bulk,
-                            max-clients, max-input-total, max-key, max-output, max-output-total, max-queued, max-request
+                            only these settings of kdb-proxy can be set: cluster-announce, deadline, drain, io-threads, log-format,
+                            log-level, max-bulk, max-clients, max-input-total, max-key, max-output, max-output-total, max-queued,
+                            max-request, redis-mode
                 podTemplate:
                   description: >-
                     Additions to every pod of the cluster. Whoever may set this can run any pod in the namespace, with any of its

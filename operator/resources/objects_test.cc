@@ -114,6 +114,19 @@ TEST(PodsTest, AComponentsTemplateGoesOnTopOfTheCommonOne) {
   EXPECT_EQ(kube::LabelOf(ProxyPods(cluster), "a"), "all");
 }
 
+TEST(PodsTest, ProxiesInClusterModeAnnounceTheServiceUnlessTheUserNamesAnAddress) {
+  auto announces = [](const char* settings) {
+    Cluster cluster = Clusters().at("defaults");
+    cluster.proxy_config = Json::parse(settings);
+    const Json args = ProxyPods(cluster)["spec"]["containers"][0]["args"];
+    return std::find(args.begin(), args.end(), "--cluster-announce=my-proxy.shop.svc:6379") !=
+           args.end();
+  };
+  EXPECT_TRUE(announces(R"({"redis-mode": "cluster"})"));
+  EXPECT_FALSE(announces(R"({"redis-mode": "cluster", "cluster-announce": "db.example:6379"})"));
+  EXPECT_FALSE(announces("{}"));
+}
+
 TEST(PodsTest, APlatformThatAssignsIdsGetsNone) {
   Cluster cluster = Clusters().at("defaults");
   cluster.platform.assigns_ids = true;

@@ -190,6 +190,12 @@ Json ProxyPods(const api::Cluster& cluster) {
   Json args{fmt::format("--listen=:{}", kRedisPort), fmt::format("--kv-listen=:{}", kKvApiPort),
             "--meta=" + MetaSeed(cluster), "--kv=" + KvSeed(cluster)};
   if (cluster.auth) args.push_back(fmt::format("--password-file={}/password", kPasswordDir));
+  // A pod's own address ends with the pod, so cluster clients get the Service's.
+  if (kube::TextAt(cluster.proxy_config, "/redis-mode") == "cluster" &&
+      !cluster.proxy_config.contains("cluster-announce")) {
+    args.push_back(
+        fmt::format("--cluster-announce={}.{}.svc:{}", ProxyName(cluster), cluster.ns, kRedisPort));
+  }
   Json container =
       Container(cluster, "proxy", "kdb-proxy", std::move(args), cluster.proxy.resources);
   container["ports"] = {Port("redis", kRedisPort), Port("kv", kKvApiPort),

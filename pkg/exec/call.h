@@ -53,6 +53,7 @@ struct ExecutorRow {
 std::span<const ExecutorRow> BitmapExecutors();
 std::span<const ExecutorRow> BitFieldExecutors();
 std::span<const ExecutorRow> BitOpExecutors();
+std::span<const ExecutorRow> ClusterSlotExecutors();
 std::span<const ExecutorRow> FunctionCallExecutors();
 std::span<const ExecutorRow> FunctionChangeExecutors();
 std::span<const ExecutorRow> KeyDumpExecutors();

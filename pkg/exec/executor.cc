@@ -19,6 +19,7 @@ Executors AllExecutors() {
                                               KeyDumpExecutors(),
                                               FunctionCallExecutors(),
                                               FunctionChangeExecutors(),
+                                              ClusterSlotExecutors(),
                                               KeyInspectExecutors(),
                                               KeyTransferExecutors(),
                                               StringCompareExecutors(),

@@ -60,9 +60,9 @@ class FunctionComparison : public RedisComparison {
 };
 
 TEST_F(FunctionComparison, RowsAreAsCommandInfoSays) {
-  for (const char* name : {"fcall", "fcall_ro"})
+  for (const char* name : {"fcall", "fcall_ro", "asking", "readonly", "readwrite"})
     CompareRow(name);
-  for (const char* container : {"function"}) {
+  for (const char* container : {"function", "cluster"}) {
     for (const redis::Command& row : redis::FindCommand(container)->subcommands) {
       CompareRow(row.name);
     }

@@ -10,6 +10,7 @@
 #include "pkg/exec/database.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
+#include "pkg/redis/cluster_rows.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/function_rows.h"
 #include "pkg/redis/parse.h"
@@ -103,7 +104,7 @@ const redis::Command* FindInternalCommand(std::string_view name) {
        {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
         &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn,
         &redis::kKdbFunctionStamp, &redis::kKdbFunctions, &redis::kKdbSetFunctions,
-        }) {
+        &redis::kKdbSlotKeys}) {
     if (command->name == name) return command;
   }
   return nullptr;

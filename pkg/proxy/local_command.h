@@ -78,8 +78,8 @@ class LocalCall {
   // Runs a read without arguments at every shard group. `done` is called on the connection's thread
   // within kShardsPatience (local_shards.h), also when no answer came, or dropped with the thread.
   virtual void AskShards(const redis::Command& command, ShardsDone done) = 0;
-  // Runs a write at every shard group that owns slots; `done` gets one reply, or is dropped with
-  // the connection.
+  // Runs a command at the shard groups that its row routes it to, in database 0. `done` gets one
+  // reply, or is dropped with the connection.
   virtual void TellShards(const redis::Command& command, std::vector<std::string_view> args,
                           Done done) = 0;
   // Queries meta; `done` is called as that of AskShards.
@@ -129,6 +129,7 @@ std::string CheckName(std::string_view what, std::string_view name);
 std::span<const LocalRow> ConnectionRows();   // local_connection.cc
 std::span<const LocalRow> CatalogRows();      // local_catalog.cc
 std::span<const LocalRow> ClientRows();       // local_client.cc
+std::span<const LocalRow> ClusterRows();      // local_cluster.cc
 std::span<const LocalRow> ConfigRows();       // local_config.cc
 std::span<const LocalRow> PubsubRows();       // local_pubsub.cc
 std::span<const LocalRow> ReplicationRows();  // local_replication.cc

@@ -33,7 +33,7 @@ TEST(LocalCommand, EveryLocalRowOfTheCommandTableHasAHandler) {
 
 TEST(LocalCommand, EveryHandlerIsOfALocalRow) {
   for (std::span<const LocalRow> rows :
-       {ConnectionRows(), CatalogRows(), ClientRows(), ConfigRows(), PubsubRows(),
+       {ConnectionRows(), CatalogRows(), ClientRows(), ClusterRows(), ConfigRows(), PubsubRows(),
         ReplicationRows(), ServerRows()}) {
     for (const LocalRow& row : rows) {
       const redis::Command* command = redis::FindByFullName(row.name);

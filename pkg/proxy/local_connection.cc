@@ -104,7 +104,7 @@ void DescribeServer(LocalCall& call) {
   reply.Bulk("id");
   reply.Integer(static_cast<int64_t>(call.client.id));
   reply.Bulk("mode");
-  reply.Bulk("standalone");
+  reply.Bulk(call.proxy.info.cluster_mode ? "cluster" : "standalone");
   reply.Bulk("role");
   reply.Bulk("master");
   reply.Bulk("modules");

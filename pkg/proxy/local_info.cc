@@ -43,12 +43,13 @@ std::string ServerSection(const Facts& facts) {
   const ProxyContext& proxy = facts.proxy;
   int64_t uptime = UptimeSeconds(proxy);
   return fmt::format(
-      "# Server\r\nredis_version:{}\r\neraftkdb_version:{}\r\nredis_mode:standalone\r\n"
+      "# Server\r\nredis_version:{}\r\neraftkdb_version:{}\r\nredis_mode:{}\r\n"
       "os:{}\r\narch_bits:64\r\nmultiplexing_api:epoll\r\nprocess_id:{}\r\nrun_id:{}\r\ntcp_port:{}"
       "\r\nserver_time_usec:{}\r\n"
       "uptime_in_seconds:{}\r\nuptime_in_days:{}\r\n",
-      kRedisVersion, proxy.info.version, OperatingSystem(), getpid(), proxy.info.run_id,
-      proxy.info.port, proxy.clock.WallMillis() * 1000, uptime, uptime / 86400);
+      kRedisVersion, proxy.info.version, proxy.info.cluster_mode ? "cluster" : "standalone",
+      OperatingSystem(), getpid(), proxy.info.run_id, proxy.info.port,
+      proxy.clock.WallMillis() * 1000, uptime, uptime / 86400);
 }
 
 // Nothing is tracked. The largest buffers of present clients would take a
@@ -187,7 +188,9 @@ std::string LatencystatsSection(const Facts& facts) {
   });
 }
 
-std::string ClusterSection(const Facts&) { return "# Cluster\r\ncluster_enabled:0\r\n"; }
+std::string ClusterSection(const Facts& facts) {
+  return fmt::format("# Cluster\r\ncluster_enabled:{:d}\r\n", facts.proxy.info.cluster_mode);
+}
 
 // Keyspace and Meta follow: they take questions to others.
 constexpr Section kSections[] = {

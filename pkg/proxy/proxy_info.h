@@ -20,6 +20,8 @@ struct ProxyInfo {
   std::string version;  // of ERaftKDB
   std::string run_id;   // 40 hex digits
   int port = 0;
+  bool cluster_mode = false;     // it answers clients of Redis Cluster
+  std::string cluster_announce;  // host:port; empty: the address of each client's socket
   size_t max_bulk_bytes = 0;
   Clock::Duration started{};  // monotonic
 

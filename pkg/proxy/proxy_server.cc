@@ -55,6 +55,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
               routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare)} {
   info_.version = options.version;
   info_.run_id = NewRunId(random_);
+  info_.cluster_mode = options.redis_mode == "cluster";
+  info_.cluster_announce = options.cluster_announce;
   info_.max_clients = options.max_clients;
   info_.started = clock_.Monotonic();
   reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), shared_.cross_slots,

@@ -24,7 +24,7 @@ class Table {
   Table() {
     for (const Subcommands family :
          {BitmapCommands(), CompareCommands(), ConnectionCommands(), GenericCommands(),
-          FunctionCommands(), InspectCommands(), PubsubCommands(),
+          ClusterCommands(), FunctionCommands(), InspectCommands(), PubsubCommands(),
           ScriptCommands(), ServerCommands(), ShardgroupCommands(), StringCommands(),
           TransactionCommands(), TransferCommands(), HashCommands(), ListCommands(), SetCommands(),
           SortedSetCommands()}) {

@@ -39,6 +39,22 @@ inline constexpr ReferenceException kOnlyInRedis[] = {
     {"memory|stats", "memory is no more than a cache"},
     {"config|rewrite", "the configuration file belongs to the operator"},
     {"script|debug", "no debugger"},
+    {"cluster|addslots", "kdbctl moves slots"},
+    {"cluster|addslotsrange", "kdbctl moves slots"},
+    {"cluster|delslots", "kdbctl moves slots"},
+    {"cluster|delslotsrange", "kdbctl moves slots"},
+    {"cluster|flushslots", "kdbctl moves slots"},
+    {"cluster|setslot", "kdbctl moves slots"},
+    {"cluster|failover", "kdbctl manages members"},
+    {"cluster|forget", "kdbctl manages members"},
+    {"cluster|meet", "kdbctl manages members"},
+    {"cluster|replicate", "kdbctl manages members"},
+    {"cluster|reset", "kdbctl manages members"},
+    {"cluster|bumpepoch", "meta keeps the configuration"},
+    {"cluster|saveconfig", "meta keeps the configuration"},
+    {"cluster|set-config-epoch", "meta keeps the configuration"},
+    {"cluster|count-failure-reports", "there is no cluster bus"},
+    {"cluster|links", "there is no cluster bus"},
 };
 
 }  // namespace kdb::redis

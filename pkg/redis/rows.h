@@ -6,6 +6,7 @@
 namespace kdb::redis {
 
 Subcommands BitmapCommands();
+Subcommands ClusterCommands();
 Subcommands CompareCommands();
 Subcommands ConnectionCommands();
 Subcommands FunctionCommands();

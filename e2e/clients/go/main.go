@@ -1,4 +1,5 @@
-// A session of go-redis, as an application would have it, with locks of redsync and rate limits of redis_rate. Usage: go run . ADDRESS
+// A session of go-redis, as an application would have it, with locks of redsync and rate limits of redis_rate.
+// Usage: go run . ADDRESS CLUSTER_MODE_ADDRESS
 package main
 
 import (
@@ -111,8 +112,8 @@ func (s session) server(protocol int) {
 }
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: go run . ADDRESS")
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: go run . ADDRESS CLUSTER_MODE_ADDRESS")
 		os.Exit(2)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
@@ -129,6 +130,9 @@ func main() {
 		s.scans()
 		s.server(protocol)
 		client.Close()
+	}
+	for _, protocol := range []int{2, 3} {
+		clusterSession(ctx, os.Args[2], protocol)
 	}
 	fmt.Println("ok")
 }

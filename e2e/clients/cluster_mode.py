@@ -1,0 +1,29 @@
+"""One more proxy for a running cluster, with redis-mode=cluster."""
+
+import contextlib
+import subprocess
+
+import instrumented
+from cluster import Failure, die_with_parent, free_ports, http, wait_for
+
+
+@contextlib.contextmanager
+def proxy(test, cluster, announce_host=None):
+    """Yields its Redis port. With `announce_host` it announces that name instead of its socket's address."""
+    port = free_ports(2)
+    admin = f"127.0.0.1:{port + 1}"
+    meta = ",".join(server["address"] for server in cluster.processes("meta"))
+    argv = [cluster.binaries / "kdb-proxy", f"--listen=127.0.0.1:{port}", f"--admin-listen={admin}", f"--meta={meta}",
+            "--redis-mode=cluster", *([f"--cluster-announce={announce_host}:{port}"] if announce_host else [])]
+    path = test.work / "cluster_mode_proxy.log"
+    with open(path, "ab") as log:
+        process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=cluster.env, preexec_fn=die_with_parent)
+    try:
+        wait_for(f"a proxy in cluster mode (see {path})", lambda: http(admin, "/readyz")[0] == 200, 60)
+        yield port
+        process.terminate()
+        if process.wait(instrumented.seconds(30)) != 0:
+            raise Failure(f"the proxy in cluster mode ended with {process.returncode}, see {path}")
+    finally:
+        process.kill()
+        process.wait()
