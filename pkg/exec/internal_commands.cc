@@ -10,7 +10,9 @@
 #include "pkg/exec/database.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
+#include "pkg/redis/cluster_rows.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/function_rows.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/stream_read.h"
 
@@ -100,9 +102,10 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
-       {&redis::kKdbXread, &redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch,
-        &redis::kKdbExpireTime, &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport,
-        &redis::kKdbOwn}) {
+       {&redis::kKdbXread, &redis::kKdbFunctionStamp, &redis::kKdbFunctions,
+        &redis::kKdbSetFunctions, &redis::kKdbSlotKeys, &redis::kKdbKeyspace, &redis::kKdbScan,
+        &redis::kKdbWatch, &redis::kKdbExpireTime, &redis::kKdbEvents, &redis::kKdbSetEvents,
+        &redis::kKdbImport, &redis::kKdbOwn}) {
     if (command->name == name) return command;
   }
   return nullptr;

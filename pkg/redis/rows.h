@@ -6,8 +6,10 @@
 namespace kdb::redis {
 
 Subcommands BitmapCommands();
+Subcommands ClusterCommands();
 Subcommands CompareCommands();
 Subcommands ConnectionCommands();
+Subcommands FunctionCommands();
 Subcommands GenericCommands();
 Subcommands HashCommands();
 Subcommands InspectCommands();
