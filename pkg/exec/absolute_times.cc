@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "pkg/redis/field_times.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -48,10 +49,15 @@ std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where) {
       absl::StatusOr<redis::ExpireRequest> request = redis::ParseExpire(args, "", unit, 0);
       return request.ok() ? std::optional(request->when_ms) : std::nullopt;
     }
+    case AbsoluteTime::kFieldSeconds:
+    case AbsoluteTime::kFieldMillis: {
+      const redis::ExpireUnit unit{.seconds = where == AbsoluteTime::kFieldSeconds,
+                                   .absolute = true};
+      const absl::StatusOr<int64_t> ms = redis::ParseFieldTime(args[2], "", unit, 0);
+      return ms.ok() ? std::optional(*ms) : std::nullopt;
+    }
     case AbsoluteTime::kNone:
     case AbsoluteTime::kReply:
-    case AbsoluteTime::kFieldSeconds:
-    case AbsoluteTime::kFieldMillis:
     case AbsoluteTime::kFieldReply:
       break;
   }
@@ -66,7 +72,8 @@ bool TakesValue(std::string_view option) {
 // `args` have a WallTime. An option may be there more than once.
 void SetTime(Arguments& args, AbsoluteTime where, std::string_view ms) {
   if (where != AbsoluteTime::kSet && where != AbsoluteTime::kGetex) {
-    if (where != AbsoluteTime::kRestore) args[0] = "PEXPIREAT";
+    const bool fields = where == AbsoluteTime::kFieldSeconds || where == AbsoluteTime::kFieldMillis;
+    if (where != AbsoluteTime::kRestore) args[0] = fields ? "HPEXPIREAT" : "PEXPIREAT";
     args[2] = ms;
     return;
   }

@@ -11,7 +11,7 @@
 namespace kdb::exec {
 
 // Returns whether `args` have changed: they point into
-// `*time` then, and EXPIREAT has become PEXPIREAT.
+// `*time` then, and EXPIREAT has become PEXPIREAT, or HEXPIREAT HPEXPIREAT.
 bool ConvertToLogTime(const redis::Command& command, const LogCalendar& calendar,
                       std::vector<std::string_view>& args, std::string* time);
 

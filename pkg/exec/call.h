@@ -66,6 +66,7 @@ std::span<const ExecutorRow> GenericExpireExecutors();
 std::span<const ExecutorRow> GenericKeyspaceExecutors();
 std::span<const ExecutorRow> GenericScanExecutors();
 std::span<const ExecutorRow> HashExecutors();
+std::span<const ExecutorRow> HashExpireExecutors();
 std::span<const ExecutorRow> ListExecutors();
 std::span<const ExecutorRow> ListPopExecutors();
 std::span<const ExecutorRow> SetExecutors();

@@ -23,14 +23,6 @@ void SetHashPrefix(uint32_t hash, std::string* key) {
   AppendBig(*key, hash);
 }
 
-// Values of hashes and sets begin with a varint: twice the insertion number. Its lowest bit is left
-// for the expiry of fields.
-std::string_view NumberOf(std::string_view value) {
-  ByteReader in(value);
-  in.Varint();
-  return value.substr(0, value.size() - in.rest().size());
-}
-
 }  // namespace
 
 Ranks RanksOf(int64_t start, int64_t stop, uint64_t size) {
@@ -65,6 +57,11 @@ std::string_view Dictionary::KeyOf(std::string_view member) {
   return key_.append(member);
 }
 
+std::optional<uint64_t> Dictionary::Find(std::string_view member) {
+  const std::optional<uint64_t> rank = tree_.Find(KeyOf(member));
+  return rank && !IsHidden(*rank) ? rank : std::nullopt;
+}
+
 std::string_view Dictionary::MemberOf(std::string_view order_key) {
   return order_key.substr(std::min(kHashPrefixBytes, order_key.size()));
 }
@@ -87,9 +84,10 @@ void Dictionary::Expect(uint64_t members) const {
 }
 
 void Dictionary::ForEach(absl::FunctionRef<void(uint64_t rank)> visit) {
-  const uint64_t count = size();
-  if (count > kMostInOrder) {
-    for (uint64_t rank = 0; rank < count; ++rank) visit(rank);
+  if (size() > kMostInOrder) {
+    for (uint64_t rank = 0, count = rank_count(); rank < count; ++rank) {
+      if (!IsHidden(rank)) visit(rank);
+    }
   } else {
     for (const uint64_t rank : RanksInOrder()) visit(rank);
   }
@@ -114,8 +112,11 @@ std::vector<uint64_t> Dictionary::RanksInOrder() {
 }
 
 std::vector<uint64_t> Dictionary::RanksBy(absl::FunctionRef<int64_t(uint64_t rank)> place) {
-  std::vector<std::pair<int64_t, uint64_t>> places(size());
-  for (uint64_t rank = 0; rank < places.size(); ++rank) places[rank] = {place(rank), rank};
+  std::vector<std::pair<int64_t, uint64_t>> places;
+  places.reserve(size());
+  for (uint64_t rank = 0, count = rank_count(); rank < count; ++rank) {
+    if (!IsHidden(rank)) places.emplace_back(place(rank), rank);
+  }
   work_.Spend(std::ssize(places) * kStepsPerElement);
   std::ranges::sort(places);
   std::vector<uint64_t> ranks(places.size());
@@ -124,40 +125,11 @@ std::vector<uint64_t> Dictionary::RanksBy(absl::FunctionRef<int64_t(uint64_t ran
 }
 
 bool Dictionary::FitsListpack(absl::FunctionRef<size_t(uint64_t rank)> length) {
-  if (size() > kListpackElements) return false;
-  for (uint64_t rank = 0; rank < size(); ++rank) {
+  if (rank_count() > kListpackElements) return false;
+  for (uint64_t rank = 0; rank < rank_count(); ++rank) {
     if (length(rank) > kListpackElementBytes) return false;
   }
   return true;
-}
-
-std::string_view Hash::ValueAt(uint64_t rank) {
-  const std::string_view value = tree_.At(rank).value;
-  return value.substr(NumberOf(value).size());
-}
-
-std::optional<std::string_view> Hash::Get(std::string_view field) {
-  const std::optional<uint64_t> rank = Find(field);
-  return rank ? std::optional(ValueAt(*rank)) : std::nullopt;
-}
-
-bool Hash::Set(std::string_view field, std::string_view value) {
-  const std::string_view key = KeyOf(field);
-  const std::optional<uint64_t> rank = tree_.Find(key);
-  if (rank) {
-    tree_.Replace(*rank, std::string(NumberOf(tree_.At(*rank).value)).append(value));
-  } else {
-    tree_.Insert(key, NewValue().append(value));
-  }
-  return !rank.has_value();
-}
-
-std::string_view Hash::RedisEncoding() {
-  const bool small = FitsListpack([this](uint64_t rank) {
-    const size_t field = MemberAt(rank).size();
-    return std::max(field, ValueAt(rank).size());
-  });
-  return small ? "listpack" : "hashtable";
 }
 
 bool Set::Add(std::string_view member) {

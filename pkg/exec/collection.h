@@ -45,9 +45,14 @@ class Collection {
 
   Work& work_;
   Tree tree_;
+  bool replaced_expired_ = false;  // a write has deleted an expired field
 
  private:
   friend class Keyspace;
+
+  // A hash gets the times of its fields from its head, and gives them back when it is saved.
+  virtual void OpenFields(const FieldTimes& /*times*/) {}
+  virtual FieldTimes field_times() const { return {}; }
 
   const Type type_;
   Entry entry_;
@@ -74,7 +79,13 @@ class Dictionary : public Collection {
   // Up to this size, members are listed in the order that Redis has for small collections.
   static constexpr uint64_t kMostInOrder = 512;
 
-  std::optional<uint64_t> Find(std::string_view member) { return tree_.Find(KeyOf(member)); }
+  // An expired field keeps its rank until it is deleted, but size, Find and ForEach leave it out.
+  virtual uint64_t rank_count() const { return size(); }
+  virtual bool IsHidden(uint64_t /*rank*/) { return false; }
+  // The rank of the member with this index, counting only those that are not hidden.
+  virtual uint64_t RankOfVisible(uint64_t index) { return index; }
+
+  std::optional<uint64_t> Find(std::string_view member);
   std::string_view MemberAt(uint64_t rank) { return MemberOf(OrderKeyAt(rank)); }
   // Compares as ranks do, also between keys.
   std::string_view OrderKeyAt(uint64_t rank) { return tree_.At(rank).key; }
@@ -110,16 +121,56 @@ class Dictionary : public Collection {
   std::string key_;
 };
 
+// A field with an expiry is in the tree twice: by hash, and after all of those by time. The class
+// is in hash.cc. Times are log time in milliseconds.
 class Hash final : public Dictionary {
  public:
   explicit Hash(Work& work) : Dictionary(work, Type::kHash) {}
 
+  uint64_t size() const override;
+  uint64_t rank_count() const override { return tree_.size() - times_.count; }
+  bool IsHidden(uint64_t rank) override;
+  uint64_t RankOfVisible(uint64_t index) override;
+
   std::string_view ValueAt(uint64_t rank);
   std::optional<std::string_view> Get(std::string_view field);
-  // Returns whether the field is new.
-  bool Set(std::string_view field, std::string_view value);
+  // Removes the field's expiry, and returns whether the field is new.
+  bool Set(std::string_view field, std::string_view value) { return Put(field, value, false); }
+  void SetKeepingExpiry(std::string_view field, std::string_view value) { Put(field, value, true); }
+  bool Remove(std::string_view field) override;
+
+  // Whether any field has an expiry, hidden ones included.
+  bool has_expiries() const { return times_.count > 0; }
+  std::optional<int64_t> ExpiryAt(uint64_t rank);
+  // Sets or removes the expiry of a field that is not hidden. A time that has come removes the
+  // field, which changes the ranks of others. It needs redis::kStreamLevel.
+  void SetExpiryAt(uint64_t rank, std::optional<int64_t> expire_ms);
+
+  // Counts the hidden fields.
+  uint64_t expired() const { return expired_; }
+  // Deletes the one of them that expired first.
+  void RemoveFirstExpired();
 
   std::string_view RedisEncoding() override;
+
+ private:
+  void OpenFields(const FieldTimes& times) override;
+  FieldTimes field_times() const override;
+
+  bool Put(std::string_view field, std::string_view value, bool keeps_expiry);
+  void RemoveAt(uint64_t rank);
+  // A position is a field's place by time.
+  int64_t TimeAt(uint64_t position);
+  uint64_t RankAt(uint64_t position);
+  // These add the field at `rank` to the section by time, and remove it from there.
+  void Index(uint64_t rank, int64_t expire_ms);
+  void Unindex(uint64_t rank, int64_t expire_ms);
+
+  FieldTimes times_;
+  uint64_t expired_ = 0;
+  int64_t newest_expired_ms_ = 0;
+  // For each hidden field, by rank: the visible fields before it. RankOfVisible fills it.
+  std::vector<uint64_t> visible_before_;
 };
 
 class Set final : public Dictionary {

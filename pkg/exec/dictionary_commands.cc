@@ -42,9 +42,9 @@ absl::StatusOr<ScanRequest> ParseScanOptions(redis::Arguments args, ScanValues v
 
 // Redis returns a small collection in one page, and applications rely on that.
 bool FitsOnePage(Dictionary& members) {
-  if (members.size() > Dictionary::kMostInOrder) return false;
+  if (members.rank_count() > Dictionary::kMostInOrder) return false;
   size_t bytes = 0;
-  for (uint64_t rank = 0; rank < members.size() && bytes <= kMostPageBytes; ++rank) {
+  for (uint64_t rank = 0; rank < members.rank_count() && bytes <= kMostPageBytes; ++rank) {
     bytes += members.BytesAt(rank);
   }
   return bytes <= kMostPageBytes;
@@ -62,12 +62,12 @@ uint64_t VisitPage(Dictionary& members, uint64_t cursor, uint64_t count,
   const uint64_t first = members.RankOfHash(static_cast<uint32_t>(cursor));
   size_t bytes = 0;
   uint32_t last_hash = 0;
-  for (uint64_t rank = first; rank < members.size(); ++rank) {
+  for (uint64_t rank = first; rank < members.rank_count(); ++rank) {
     const uint32_t hash = members.HashAt(rank);
     if ((rank - first >= count || bytes > kMostPageBytes) && hash != last_hash) return hash;
     last_hash = hash;
     bytes += members.BytesAt(rank);
-    visit(rank);
+    if (!members.IsHidden(rank)) visit(rank);
   }
   return 0;
 }
@@ -141,7 +141,8 @@ absl::Status ReplyRandom(Call& call, Dictionary& members, const RandomDraw& draw
   const uint64_t size = members.size();
   if (!draw.count) {
     if (size == 0) return call.ReplyNull();
-    call.Element(members.MemberAt(Random(NextRandomSeed(call.env)).Uniform(size)));
+    const uint64_t index = Random(NextRandomSeed(call.env)).Uniform(size);
+    call.Element(members.MemberAt(members.RankOfVisible(index)));
     return absl::OkStatus();
   }
   const bool repeats = *draw.count < 0 && size > 0;
@@ -156,11 +157,11 @@ absl::Status ReplyRandom(Call& call, Dictionary& members, const RandomDraw& draw
   };
   if (repeats) {
     Random random(NextRandomSeed(call.env));
-    for (uint64_t i = 0; i < count; ++i) write(random.Uniform(size));
+    for (uint64_t i = 0; i < count; ++i) write(members.RankOfVisible(random.Uniform(size)));
   } else if (count == size) {
     members.ForEach(write);
   } else {
-    for (const uint64_t rank : RandomRanks(call, size, count)) write(rank);
+    for (const uint64_t index : RandomRanks(call, size, count)) write(members.RankOfVisible(index));
   }
   return absl::OkStatus();
 }

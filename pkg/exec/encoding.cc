@@ -11,12 +11,28 @@ namespace {
 constexpr uint8_t kTypeMask = 0x0F;
 constexpr uint8_t kHasExpiry = 0x10;
 constexpr uint8_t kHasGeneration = 0x20;
+constexpr uint8_t kHasFieldTimes = 0x20;  // the same bit in the tag of a hash
 constexpr uint8_t kVersionMask = 0xC0;
 constexpr uint8_t kVersion1 = 0x40;
 constexpr Type kNewestType = Type::kStream;
 
 // A key's third byte has the database above the kind.
 constexpr int kKindBits = 4;
+
+void AppendFieldTimes(const FieldTimes& fields, std::string& out) {
+  AppendVarint(out, fields.count * 2 + (fields.all ? 1 : 0));
+  AppendVarint(out, static_cast<uint64_t>(fields.first_ms));
+  AppendVarint(out, static_cast<uint64_t>(fields.last_ms));
+}
+
+bool ReadFieldTimes(ByteReader& in, FieldTimes* fields) {
+  const uint64_t counted = in.Varint();
+  fields->count = counted / 2;
+  fields->all = counted % 2 != 0;
+  fields->first_ms = static_cast<int64_t>(in.Varint());
+  fields->last_ms = static_cast<int64_t>(in.Varint());
+  return fields->count > 0 && fields->first_ms >= 0 && fields->first_ms <= fields->last_ms;
+}
 
 }  // namespace
 
@@ -44,9 +60,11 @@ void EncodeHead(const Head& head, std::string* out) {
   uint8_t tag = kVersion1 | static_cast<uint8_t>(head.type);
   if (head.expire_ms) tag |= kHasExpiry;
   if (head.apart()) tag |= kHasGeneration;
+  if (head.fields.count > 0) tag |= kHasFieldTimes;
   AppendLittle(*out, tag);
   AppendVarint(*out, head.rev);
   if (head.expire_ms) AppendLittle(*out, *head.expire_ms);
+  if (head.fields.count > 0) AppendFieldTimes(head.fields, *out);
   if (head.apart()) {
     AppendVarint(*out, head.generation);
     AppendVarint(*out, head.bytes_apart);
@@ -64,7 +82,9 @@ bool DecodeHead(std::string_view bytes, Head* head) {
   if (head->type < Type::kString || head->type > kNewestType) return false;
   head->rev = in.Varint();
   if (tag & kHasExpiry) head->expire_ms = in.Little<int64_t>();
-  if (tag & kHasGeneration) {
+  if (head->type == Type::kHash && (tag & kHasFieldTimes) != 0) {
+    if (!ReadFieldTimes(in, &head->fields)) return false;
+  } else if (tag & kHasGeneration) {
     head->generation = in.Varint();
     head->bytes_apart = in.Varint();
     return in.done() && head->apart() && head->type == Type::kString;
@@ -146,6 +166,13 @@ void ExpiryKey(Partition partition, int64_t expire_ms, std::string_view user_key
                std::string* out) {
   RecordPrefix(partition, RecordKind::kExpiry, out);
   AppendBig(*out, static_cast<uint64_t>(expire_ms));
+  out->append(user_key);
+}
+
+void FieldExpiryKey(Partition partition, int64_t first_ms, std::string_view user_key,
+                    std::string* out) {
+  RecordPrefix(partition, RecordKind::kFieldExpiry, out);
+  AppendBig(*out, static_cast<uint64_t>(first_ms));
   out->append(user_key);
 }
 

@@ -28,6 +28,14 @@ enum class Type : uint8_t {
 // As TYPE replies.
 std::string_view TypeName(Type type);
 
+// Sums up the expiry times of a hash's fields, so that most commands need not read its pages.
+struct FieldTimes {
+  uint64_t count = 0;  // fields with an expiry; if 0, the other members are 0 too
+  int64_t first_ms = 0;
+  int64_t last_ms = 0;
+  bool all = false;  // every field has one, so the key ends at last_ms
+};
+
 struct Head {
   Type type = Type::kString;
   uint64_t rev = 0;
@@ -35,6 +43,7 @@ struct Head {
   uint64_t generation = 0;   // of the records that hold the value apart; 0: the head holds it
   size_t bytes_apart = 0;    // of a string in such records
   std::string_view payload;  // a string, or a tree's root; it points into the decoded bytes
+  FieldTimes fields = {};
 
   bool apart() const { return generation != 0; }
   // Of a string.
@@ -50,7 +59,6 @@ bool IsPlainString(char tag);
 // What those are: damage, or DATA_LOSS alone when a newer release may have written them.
 absl::Status BadHead(std::string_view bytes);
 
-// Number 6 is left for the expiry of fields.
 enum class RecordKind : uint8_t {
   kHead = 0,
   kElement = 1,
@@ -58,6 +66,7 @@ enum class RecordKind : uint8_t {
   kScan = 3,
   kPage = 4,
   kGarbage = 5,
+  kFieldExpiry = 6,
   kDeletion = 7,
   kDatabase = 8,
 };
@@ -92,6 +101,8 @@ void RecordEnd(Partition partition, RecordKind kind, std::string* out);
 void HeadKey(Partition partition, std::string_view user_key, std::string* out);
 void ChunkKey(Partition partition, uint64_t generation, uint32_t number, std::string* out);
 void ExpiryKey(Partition partition, int64_t expire_ms, std::string_view user_key, std::string* out);
+void FieldExpiryKey(Partition partition, int64_t first_ms, std::string_view user_key,
+                    std::string* out);
 void ScanKey(Partition partition, uint64_t hash48, std::string_view user_key, std::string* out);
 void PageKey(Partition partition, uint64_t generation, uint64_t number, std::string* out);
 void GarbageKey(Partition partition, uint64_t number, std::string* out);

@@ -118,6 +118,8 @@ struct Environment {
   bool undo = false;
   // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
   bool met_frozen = false;
+  // Set together with `undo` by a SORT that needed a key of another group.
+  bool met_elsewhere = false;
   // Set together with `undo` by a script that lacks its text or the subscribers; the same holds.
   bool defers = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
@@ -133,7 +135,8 @@ absl::Status Execute(const redis::Command& command, std::span<const std::string_
                      Environment& env, resp::ReplyWriter& reply);
 
 // Deletes up to `limit` keys whose time has come, by the expiry index of the owned slots, starting
-// at *slot and leaving there where to go on. The number deleted. A logged background step.
+// at *slot and leaving there where to go on. Then deletes up to as many fields of hashes.
+// Returns the sum, which is below `limit` only if nothing more is due. A logged background step.
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot* slot);
 
 }  // namespace kdb::exec

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/exec/field_expiry.h"
 #include "pkg/exec/keyspace.h"
 
 namespace kdb::exec {
@@ -53,6 +54,7 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
 }  // namespace
 
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot* slot) {
+  const shard::Slot first_slot = *slot;
   // Before the first change, which would make an iterator invalid.
   KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
   Keyspace keyspace(env);
@@ -61,7 +63,8 @@ absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot
     KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
   }
   KDB_RETURN_IF_ERROR(keyspace.status());
-  return keys.size();
+  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, first_slot));
+  return keys.size() + fields;
 }
 
 }  // namespace kdb::exec

@@ -17,12 +17,15 @@ inline constexpr int64_t kNoExpiry = INT64_MAX;
 // decide no result, and are in memory only. Not thread-safe.
 class ExpiryBounds {
  public:
-  ExpiryBounds() { times_.fill(kNoExpiry); }
+  ExpiryBounds() {
+    times_.fill(kNoExpiry);
+    field_times_.fill(kNoExpiry);
+  }
 
   int64_t of(Partition partition) const { return times_[IndexOf(partition)]; }
   // Returns when the expiry step next has work. It is slow after Found.
   int64_t earliest() {
-    if (!known_) earliest_ = *std::min_element(times_.begin(), times_.end());
+    if (!known_) earliest_ = std::min(std::ranges::min(times_), std::ranges::min(field_times_));
     known_ = true;
     return any_garbage() ? 0 : earliest_;
   }
@@ -42,6 +45,19 @@ class ExpiryBounds {
     known_ = false;
   }
 
+  // The fields of hashes have an index of their own, and so a bound of their own.
+  int64_t of_fields(Partition partition) const { return field_times_[IndexOf(partition)]; }
+  // `added` fields have got an expiry.
+  void LowerFields(Partition partition, int64_t ms, uint64_t added = 0) {
+    lowered_ += added;
+    field_times_[IndexOf(partition)] = std::min(of_fields(partition), ms);
+    earliest_ = std::min(earliest_, ms);
+  }
+  void FoundFields(Partition partition, int64_t ms) {
+    field_times_[IndexOf(partition)] = ms;
+    known_ = false;
+  }
+
   bool garbage(Partition partition) const { return garbage_[IndexOf(partition)]; }
   bool any_garbage() const { return garbage_.any(); }
   void SetGarbage(Partition partition, bool any) { garbage_[IndexOf(partition)] = any; }
@@ -54,6 +70,7 @@ class ExpiryBounds {
   }
 
   std::array<int64_t, kPartitions> times_{};
+  std::array<int64_t, kPartitions> field_times_{};
   std::bitset<kPartitions> garbage_;
   int64_t earliest_ = kNoExpiry;
   bool known_ = true;

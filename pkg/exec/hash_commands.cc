@@ -50,7 +50,7 @@ absl::Status HIncrBy(Call& call) {
   if (__builtin_add_overflow(*value, delta, &sum)) {
     return ClientError("ERR increment or decrement would overflow");
   }
-  hash->Set(call.args[2], std::to_string(sum));
+  hash->SetKeepingExpiry(call.args[2], std::to_string(sum));
   call.keys.Save(*hash, "hincrby");
   return call.ReplyInteger(sum);
 }
@@ -64,7 +64,7 @@ absl::Status HIncrByFloat(Call& call) {
   if (!std::isfinite(*value + delta))
     return ClientError("ERR increment would produce NaN or Infinity");
   const std::string sum = redis::FormatLongDouble(*value + delta);
-  hash->Set(call.args[2], sum);
+  hash->SetKeepingExpiry(call.args[2], sum);
   call.keys.Save(*hash, "hincrbyfloat");
   call.reply.Bulk(sum);
   return absl::OkStatus();

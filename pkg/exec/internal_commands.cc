@@ -1,7 +1,6 @@
 // Commands that proxies send and no client can name.
 #include "pkg/redis/internal_commands.h"
 
-#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -76,21 +75,26 @@ absl::Status KdbWatch(Call& call) {
 
 absl::Status KdbExpireTime(Call& call) {
   const redis::Command* command = redis::FindCommand(call.args[2]);
-  if (command == nullptr || command->absolute_time != redis::AbsoluteTime::kReply) {
+  const auto wrapped =
+      call.args.size() > 4 ? redis::AbsoluteTime::kFieldReply : redis::AbsoluteTime::kReply;
+  if (command == nullptr || command->absolute_time != wrapped) {
     return redis::SyntaxError();
   }
   KDB_ASSIGN_OR_RETURN(int64_t right_from_ms, redis::IntegerArgument(call.args[3]));
-  const std::array<std::string_view, 2> args{call.args[2], call.args[1]};
+  std::vector<std::string_view> args{call.args[2], call.args[1]};
+  args.insert(args.end(), call.args.begin() + 4, call.args.end());
   const LogCalendar before =
       std::exchange(call.env.calendar, LogCalendar::RightFrom(right_from_ms));
   absl::Status status = Execute(*command, args, call.env, call.reply);
   call.env.calendar = before;
+  call.keys.work().Spend(call.env.usage.work);
   return status;
 }
 
 constexpr ExecutorRow kRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
                                  {redis::kKdbScan.name, KdbScan},
                                  {redis::kKdbWatch.name, KdbWatch},
+                                 {redis::kKdbFieldExpireTime.name, KdbExpireTime},
                                  {redis::kKdbExpireTime.name, KdbExpireTime}};
 
 }  // namespace
@@ -100,7 +104,8 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
        {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
-        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
+        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn,
+        &redis::kKdbFieldExpireTime}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -35,7 +35,12 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
   if (entry->found_ && Expired(entry->head_)) {
     Rev();
     Erase(*entry, entry->head_.rev);
-    Tell(redis::kExpiredEvents, "expired", *entry);
+    if (entry->head_.expire_ms.value_or(kNoExpiry) <= env_.now_ms) {
+      Tell(redis::kExpiredEvents, "expired", *entry);
+    } else {
+      Tell(redis::kHashEvents, "hexpired", *entry);
+      Tell(redis::kGenericEvents, "del", *entry);
+    }
     entry->found_ = false;
   }
   return absl::OkStatus();
@@ -111,6 +116,21 @@ void Keyspace::MoveExpiry(const Entry& entry, std::optional<int64_t> to) {
   }
 }
 
+void Keyspace::MoveFieldExpiry(const Entry& entry, const FieldTimes& to) {
+  const FieldTimes from = entry.found_ ? entry.head_.fields : FieldTimes();
+  const bool stays = from.count > 0 && to.count > 0 && from.first_ms == to.first_ms;
+  if (from.count > 0 && !stays) {
+    FieldExpiryKey(entry.partition_, from.first_ms, entry.user_key_, &key_buffer_);
+    env_.writer->Delete(key_buffer_);
+  }
+  if (to.count == 0) return;
+  env_.expiries->LowerFields(entry.partition_, to.first_ms,
+                             to.count - std::min(from.count, to.count));
+  if (stays) return;
+  FieldExpiryKey(entry.partition_, to.first_ms, entry.user_key_, &key_buffer_);
+  env_.writer->Insert(key_buffer_, {});
+}
+
 void Keyspace::WriteScanIndex(const Entry& entry, bool present) {
   ScanKey(entry.partition_, Hash48(env_.hash_seed, entry.user_key_), entry.user_key_, &key_buffer_);
   if (present) {
@@ -168,6 +188,7 @@ void Keyspace::WriteHead(const Entry& entry, const Head& head) {
     WriteScanIndex(entry, true);
   }
   MoveExpiry(entry, head.expire_ms);
+  MoveFieldExpiry(entry, head.fields);
 }
 
 absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch) {
@@ -221,6 +242,7 @@ void Keyspace::Erase(const Entry& entry, uint64_t deleted) {
   DropValue(entry);
   env_.writer->Delete(entry.head_key_);
   MoveExpiry(entry, std::nullopt);
+  MoveFieldExpiry(entry, {});
   WriteScanIndex(entry, false);
   status_.Update(NoteKeyDeletion(env_, entry.partition_, entry.user_key_, deleted));
 }

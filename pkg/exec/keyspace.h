@@ -44,13 +44,24 @@ class Entry {
   std::string value_;  // the chunks that were read, or the payload of a copy
 };
 
-// Whether the key's time has come; notes it in `env` when it has.
-inline bool Expired(const Environment& env, const Head& head) {
-  if (!head.expire_ms || *head.expire_ms > std::min(env.now_ms, env.hide_until_ms)) return false;
+// Commands do not see keys and fields that expire at this time or earlier.
+inline int64_t HiddenUntil(const Environment& env) {
+  return std::min(env.now_ms, env.hide_until_ms);
+}
+
+// Whether this expiry time has come; notes it in `env` when it has.
+inline bool Expired(const Environment& env, int64_t expire_ms) {
+  if (expire_ms > HiddenUntil(env)) return false;
   if (env.newest_hidden_ms != nullptr) {
-    *env.newest_hidden_ms = std::max(*env.newest_hidden_ms, *head.expire_ms);
+    *env.newest_hidden_ms = std::max(*env.newest_hidden_ms, expire_ms);
   }
   return true;
+}
+
+// A key ends at its own expiry time, and a hash also with its last field.
+inline bool Expired(const Environment& env, const Head& head) {
+  return (head.expire_ms && Expired(env, *head.expire_ms)) ||
+         (head.fields.all && Expired(env, head.fields.last_ms));
 }
 
 // For one command. Errors are the engine's, DATA_LOSS for a record that cannot be read, or
@@ -132,6 +143,10 @@ class Keyspace {
   // Publishes an event that comes before the one of Save.
   void Notify(const Collection& collection, std::string_view event);
 
+  // Deletes up to `limit` expired fields of a hash for the expiry step (field_expiry.cc). Returns
+  // the part of the limit that it has used, which is all of it if expired fields are left.
+  absl::StatusOr<size_t> DeleteExpiredFields(std::string_view key, uint8_t database, size_t limit);
+
  private:
   absl::Status Load(std::string_view key, uint8_t database, Entry* entry) const;
   absl::Status Attach(std::string_view key, bool replaces, Collection& collection);
@@ -139,7 +154,8 @@ class Keyspace {
   absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
   absl::Status Transfer(Entry& from, Entry& to);
   // Replaces the entry's value, whatever its type.
-  void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms);
+  void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms,
+             const FieldTimes& fields = {});
   // Deletes the records that hold the entry's value apart from its head.
   void DropValue(const Entry& entry);
   void WriteHead(const Entry& entry, const Head& head);
@@ -147,6 +163,7 @@ class Keyspace {
   // Makes `value` that of `head`, which replaces the entry's: in it, or apart.
   void Place(const Entry& entry, std::string_view value, Head* head);
   void MoveExpiry(const Entry& entry, std::optional<int64_t> to);
+  void MoveFieldExpiry(const Entry& entry, const FieldTimes& to);
   void WriteScanIndex(const Entry& entry, bool present);
   void Put(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
   // `deleted`: the rev that those who watch absent keys compare with (watch.h).

@@ -29,6 +29,7 @@ absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& c
   if (continues && entry.head_.type != collection.type_) return WrongType();
   collection.replaces_ = replaces;
   collection.tree_.Open(entry.partition_, continues ? entry.head_.payload : std::string_view());
+  if (continues && entry.head_.fields.count > 0) collection.OpenFields(entry.head_.fields);
   return absl::OkStatus();
 }
 
@@ -57,6 +58,7 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
   Entry& entry = collection.entry_;
   std::string payload;
   status_.Update(collection.tree_.Save(&payload));
+  if (collection.replaced_expired_) Tell(redis::kHashEvents, "hexpired", entry);
   const bool continues = entry.found_ && !collection.replaces_;
   if (collection.empty()) {
     if (continues) {
@@ -68,18 +70,22 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
   }
   if (!entry.found_) Tell(redis::kNewKeyEvents, "new", entry);
   Notify(collection, event);
-  if (!continues) return Store(entry, collection.type_, payload, std::nullopt);
+  if (!continues)
+    return Store(entry, collection.type_, payload, std::nullopt, collection.field_times());
   WriteHead(entry, {.type = collection.type_,
                     .rev = Rev(),
                     .expire_ms = entry.head_.expire_ms,
-                    .payload = payload});
+                    .payload = payload,
+                    .fields = collection.field_times()});
 }
 
 void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
-                     std::optional<int64_t> expire_ms) {
+                     std::optional<int64_t> expire_ms, const FieldTimes& fields) {
   if (type == Type::kString) return Put(entry, payload, expire_ms);
   if (entry.found_) DropValue(entry);
-  WriteHead(entry, {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload});
+  WriteHead(
+      entry,
+      {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload, .fields = fields});
   Signal(env_, entry.partition_, entry.user_key_, type);
 }
 
@@ -92,7 +98,7 @@ absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) 
 absl::Status Keyspace::Copy(Entry& from, Entry& to) {
   KDB_ASSIGN_OR_RETURN(const std::string_view payload, PayloadIn(to.partition_, from));
   TellStored(to, from.head_.expire_ms);
-  Store(to, from.head_.type, payload, from.head_.expire_ms);
+  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
   return absl::OkStatus();
 }
 
@@ -103,7 +109,7 @@ absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
   } else {
     KDB_ASSIGN_OR_RETURN(payload, PayloadIn(to.partition_, from));
   }
-  Store(to, from.head_.type, payload, from.head_.expire_ms);
+  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
   Erase(from, Rev());
   return absl::OkStatus();
 }
@@ -128,8 +134,8 @@ absl::Status Keyspace::Swap(Entry& a, Entry& b) {
   if (!b.found_) return Transfer(a, b);
   KDB_ASSIGN_OR_RETURN(const std::string_view for_b, PayloadIn(b.partition_, a));
   KDB_ASSIGN_OR_RETURN(const std::string_view for_a, PayloadIn(a.partition_, b));
-  Store(b, a.head_.type, for_b, a.head_.expire_ms);
-  Store(a, b.head_.type, for_a, b.head_.expire_ms);
+  Store(b, a.head_.type, for_b, a.head_.expire_ms, a.head_.fields);
+  Store(a, b.head_.type, for_a, b.head_.expire_ms, b.head_.fields);
   return absl::OkStatus();
 }
 

@@ -27,7 +27,7 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
       if (const uint8_t other = shard::DatabaseIn(SlotOfRecord(key)); other != 0) {
         other_heads_ += DatabaseOfRecord(key) == other ? 1 : 0;
       }
-      return AddHead(DatabaseOfRecord(key), value);
+      return AddHead(key, value);
     case RecordKind::kPage:
       return AddPage(key, value);
     case RecordKind::kGarbage:
@@ -42,6 +42,9 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
       return;
     case RecordKind::kExpiry:
       ++expiry_records_;
+      return;
+    case RecordKind::kFieldExpiry:
+      field_records_ += SipHash24({}, key);
       return;
     case RecordKind::kScan:
       ++scan_records_;
@@ -76,11 +79,18 @@ void SlotAudit::AddGarbage(std::string_view key, std::string_view value) {
   }
 }
 
-void SlotAudit::AddHead(uint8_t database, std::string_view value) {
+void SlotAudit::AddHead(std::string_view key, std::string_view value) {
+  const uint8_t database = DatabaseOfRecord(key);
   ++heads_;
   Head head;
   if (DecodeHead(value, &head)) {
     bytes_apart_ += head.bytes_apart;
+    if (head.fields.count > 0) {
+      std::string record;
+      FieldExpiryKey({SlotOfRecord(key), database}, head.fields.first_ms,
+                     key.substr(kKeyPrefixBytes), &record);
+      field_owners_ += SipHash24({}, record);
+    }
     if (TreeRoot root; head.type != Type::kString && DecodeRoot(head.payload, &root)) {
       AddChildren(database, root.generation, root.page);
     }
@@ -94,6 +104,10 @@ void SlotAudit::AddHead(uint8_t database, std::string_view value) {
 absl::Status SlotAudit::Check(shard::Slot slot, uint64_t keys, uint64_t expires) const {
   if (!unknown_types_ && damaged_heads_ == 0 && pages_ != page_owners_) {
     return DamageError(fmt::format("slot {} lacks a page, or has one without an owner", slot));
+  }
+  if (!unknown_types_ && damaged_heads_ == 0 && field_records_ != field_owners_) {
+    return DamageError(
+        fmt::format("the field expiry index of slot {} does not match its hashes", slot));
   }
   if (other_heads_ != other_keys_) {
     return DamageError(fmt::format("slot {} counts {} keys in its second database, but has {}",

@@ -21,7 +21,7 @@ class SlotAudit {
   uint64_t heads() const { return heads_; }
 
  private:
-  void AddHead(uint8_t database, std::string_view value);
+  void AddHead(std::string_view key, std::string_view value);
   void AddPage(std::string_view key, std::string_view value);
   void AddGarbage(std::string_view key, std::string_view value);
   // Notes the page's children, and returns the number of elements below it.
@@ -30,6 +30,9 @@ class SlotAudit {
   uint64_t heads_ = 0;
   uint64_t scan_records_ = 0;
   uint64_t expiry_records_ = 0;
+  // Sums of hashes over the index of field expiries, and over the records that the heads call for.
+  uint64_t field_records_ = 0;
+  uint64_t field_owners_ = 0;
   uint64_t chunk_bytes_ = 0;
   uint64_t bytes_apart_ = 0;  // as the heads have it
   // Sums of hashes over all pages, and over all entries that name one. They are equal if each page

@@ -134,6 +134,7 @@ void TestShard::Recover() {
     if (kind == RecordKind::kHead) counts_.AddKeys(slot, 1);
     const Partition partition(slot, DatabaseOfRecord(it->key()));
     if (kind == RecordKind::kGarbage) expiries_.SetGarbage(partition, true);
+    if (kind == RecordKind::kFieldExpiry) expiries_.LowerFields(partition, 0);
     if (kind != RecordKind::kExpiry) continue;
     counts_.AddExpires(slot, 1);
     expiries_.Lower(partition, 0);

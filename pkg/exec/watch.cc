@@ -12,8 +12,9 @@ namespace kdb::exec {
 namespace {
 
 struct Seen {
-  bool live = false;  // its time has not come
-  uint64_t rev = 0;   // of its head, also of one whose time has come; 0: there is none
+  bool live = false;          // its time has not come
+  bool hides_fields = false;  // some have expired, and the expiry step will change its rev
+  uint64_t rev = 0;           // of its head, also of one whose time has come; 0: there is none
 };
 
 absl::StatusOr<Seen> Look(const Environment& env, std::string_view key, uint8_t database) {
@@ -23,7 +24,9 @@ absl::StatusOr<Seen> Look(const Environment& env, std::string_view key, uint8_t 
   if (!found) return Seen{};
   Head head;
   if (!DecodeHead(record, &head)) return BadHead(record);
-  return Seen{.live = !Expired(env, head), .rev = head.rev};
+  return Seen{.live = !Expired(env, head),
+              .hides_fields = head.fields.count > 0 && Expired(env, head.fields.first_ms),
+              .rev = head.rev};
 }
 
 // Readers of a snapshot have no counter of their own: it is the snapshot's.
@@ -47,7 +50,8 @@ absl::StatusOr<bool> Unchanged(const Environment& env, std::string_view key, uin
   KDB_ASSIGN_OR_RETURN(Seen seen, Look(env, key, database));
   const bool was_there = version % 2 == 0;
   const uint64_t rev = version / 2;
-  if (was_there || seen.live) return was_there && seen.live && seen.rev == rev;
+  if (was_there || seen.live)
+    return was_there && seen.live && seen.rev == rev && !seen.hides_fields;
   // It may have come and gone. One that had expired before was written before, too.
   KDB_ASSIGN_OR_RETURN(const uint64_t deleted, LastDeletion(env, PartitionOf(key, database), key));
   return std::max(seen.rev, deleted) <= rev;

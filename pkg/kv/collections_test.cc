@@ -45,6 +45,22 @@ TEST_F(CollectionsTest, GarbageIsFoundAfterARestart) {
   EXPECT_EQ(Records(), 0u);
 }
 
+TEST_F(CollectionsTest, ExpiringFieldsAreFoundAfterARestart) {
+  Run("DEL s");
+  Run("HSET h a 1");
+  Run("HPEXPIRE h 50 FIELDS 1 a");
+  log_.Add(EntryKind::kExpireKeys);
+  Apply();
+  replica_.Reopen();
+  EXPECT_FALSE(replica_.state().MayHaveExpired(kNoon + 49));
+  EXPECT_TRUE(replica_.state().MayHaveExpired(kNoon + 50));
+  log_.now_ms = kNoon + 50;
+  log_.Add(EntryKind::kExpireKeys);
+  Apply();
+  EXPECT_FALSE(replica_.state().MayHaveExpired(kNoon + 50));
+  EXPECT_EQ(Records(), 0u);
+}
+
 TEST_F(CollectionsTest, AnOpThatReachesALimitLeavesNothing) {
   const size_t before = Records();
   for (const wire::Op& op :

@@ -6,6 +6,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
+#include "pkg/exec/field_expiry.h"
 #include "pkg/exec/garbage.h"
 
 namespace kdb::kv {
@@ -136,6 +137,9 @@ absl::Status ShardState::State::LookForExpiries(const storage::Reader& reader, s
   }
   if (system.apply_level < redis::kCollectionLevel || !slots.record(slot).held())
     return absl::OkStatus();
+  if (system.apply_level >= redis::kStreamLevel && slots.Keys(slot) > 0) {
+    KDB_RETURN_IF_ERROR(exec::LookForFieldExpiries(reader, slot, expiries));
+  }
   return exec::LookForGarbage(reader, slot, expiries);
 }
 

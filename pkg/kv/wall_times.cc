@@ -23,21 +23,23 @@ class Rewriter {
       const redis::Command* command = nullptr;
       if (!exec::ResolveOnShard(args, &command).ok()) continue;
       const bool in_transaction = op.kind == wire::OpKind::kMulti;
-      const bool tells = command->absolute_time == redis::AbsoluteTime::kReply;
+      const bool fields = command->absolute_time == redis::AbsoluteTime::kFieldReply;
+      const bool tells = fields || command->absolute_time == redis::AbsoluteTime::kReply;
       if (tells && op.bounded_reply && !in_transaction) {
         op.commands.clear();
         return true;
       }
-      if (tells && in_transaction) AddCalendar(args);
+      if (tells && in_transaction)
+        AddCalendar(args, fields ? redis::kKdbFieldExpireTime : redis::kKdbExpireTime);
       changed |= tells ? in_transaction : Rewrite(args, *command);
     }
     return changed;
   }
 
  private:
-  void AddCalendar(wire::CommandArgs& args) {
-    args = {redis::kKdbExpireTime.name, args[1], args[0],
-            Own(std::to_string(calendar_.right_from_ms()))};
+  void AddCalendar(wire::CommandArgs& args, const redis::Command& wrapper) {
+    const std::string_view name = std::exchange(args[0], wrapper.name);
+    args.insert(args.begin() + 2, {name, Own(std::to_string(calendar_.right_from_ms()))});
   }
   bool Rewrite(wire::CommandArgs& args, const redis::Command& command) {
     return exec::ConvertToLogTime(command, calendar_, args, &times_.emplace_back());

@@ -83,6 +83,23 @@ TEST_F(WallTimesTest, SoAreThoseOfNewerCommands) {
   EXPECT_EQ(ReadAhead("PTTL k"), ":5000\r\n");
 }
 
+TEST_F(WallTimesTest, FieldsGiveAndTellWallTime) {
+  log_.RaiseLevel();
+  Run("HSET h a 1 b 2");
+  const int64_t at = kNoon / 1000 + 1800;
+  EXPECT_EQ(RunAhead(fmt::format("HEXPIREAT h {} NX FIELDS 1 a", at)), "*1\r\n:1\r\n");
+  EXPECT_EQ(RunAhead(fmt::format("HPEXPIREAT h {}000 FIELDS 1 b", at)), "*1\r\n:1\r\n");
+  const std::string both = fmt::format("*2\r\n:{0}\r\n:{0}\r\n", at);
+  EXPECT_EQ(ReadAhead("HEXPIRETIME h FIELDS 2 a b"), both);
+  EXPECT_EQ(ReadAhead("HTTL h FIELDS 1 a"), "*1\r\n:1799\r\n");
+  SendAhead({TransactionOp({"HEXPIRETIME h FIELDS 2 a b"})});
+  EXPECT_EQ(reply_.results[0].reply, "*1\r\n" + both);
+  wire::Op riding = CommandOp("HPEXPIRETIME h FIELDS 1 a");
+  riding.bounded_reply = true;
+  SendAhead({riding});
+  EXPECT_EQ(reply_.results[0].code, wire::ResultCode::kFailed);
+}
+
 TEST_F(WallTimesTest, APastTimeDeletes) {
   Run("SET k v");
   EXPECT_EQ(RunAhead(fmt::format("EXPIREAT k {}", kNoon / 1000 - 1)), ":1\r\n");

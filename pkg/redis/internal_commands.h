@@ -35,6 +35,14 @@ inline constexpr Command kKdbExpireTime =
         .Level(1)
         .Doc("", "key command right_from_ms", "When a key expires, in wall time");
 
+// It wraps HEXPIRETIME or HPEXPIRETIME as kdb.expiretime wraps the commands for keys.
+inline constexpr Command kKdbFieldExpireTime =
+    kInternal.Read("kdb.hexpiretime", -7, Key(1, kRO))
+        .Fast()
+        .Level(kStreamLevel)
+        .Doc("", "key command right_from_ms FIELDS numfields field [field ...]",
+             "Tells when fields expire, in wall time");
+
 // The letters of notify-keyspace-events, which each shard group keeps; Null: it was never told any.
 inline constexpr Command kKdbEvents = kInternal.Read("kdb.events", 1)
                                           .Fast()

@@ -10,6 +10,7 @@ Subcommands CompareCommands();
 Subcommands ConnectionCommands();
 Subcommands GenericCommands();
 Subcommands HashCommands();
+Subcommands HashExpireCommands();
 Subcommands InspectCommands();
 Subcommands ListCommands();
 Subcommands PubsubCommands();

@@ -1,0 +1,59 @@
+// The commands for the expiry of fields. In complexities, N is the number of fields of the hash.
+#include "pkg/redis/rows.h"
+
+namespace kdb::redis {
+namespace {
+
+constexpr std::string_view kPerField = "O(M log N) for M arguments";
+
+constexpr Row SetsFieldTime(std::string_view name, std::string_view syntax,
+                            std::string_view summary) {
+  return kHashes.Write(name, -6, Key(1, kRW | kUpdate))
+      .Level(kStreamLevel)
+      .Fast()
+      .Grows()
+      .Is(kQuick)
+      .Doc("7.4.0", syntax, summary, kPerField);
+}
+
+constexpr Row ReadsFieldTime(std::string_view name, std::string_view summary) {
+  return kHashes.Read(name, -5, Key(1, kRO | kAccess))
+      .Level(kStreamLevel)
+      .Fast()
+      .Doc("7.4.0", "key FIELDS numfields field [field ...]", summary, kPerField);
+}
+
+constexpr Command kHashExpireCommands[] = {
+    SetsFieldTime("hexpire", "key seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+                  "Lets fields expire after some seconds"),
+    SetsFieldTime("hexpireat",
+                  "key unix-time-seconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+                  "Lets fields expire at a Unix time in seconds")
+        .Time(AbsoluteTime::kFieldSeconds),
+    ReadsFieldTime("hexpiretime", "Returns the Unix times in seconds at which fields expire")
+        .Time(AbsoluteTime::kFieldReply),
+    kHashes.Write("hpersist", -5, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
+        .Fast()
+        .Is(kQuick)
+        .Doc("7.4.0", "key FIELDS numfields field [field ...]", "Removes the expiry of fields",
+             kPerField),
+    SetsFieldTime("hpexpire",
+                  "key milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+                  "Lets fields expire after some milliseconds"),
+    SetsFieldTime(
+        "hpexpireat",
+        "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]",
+        "Lets fields expire at a Unix time in milliseconds")
+        .Time(AbsoluteTime::kFieldMillis),
+    ReadsFieldTime("hpexpiretime", "Returns the Unix times in milliseconds at which fields expire")
+        .Time(AbsoluteTime::kFieldReply),
+    ReadsFieldTime("hpttl", "Returns the milliseconds until fields expire"),
+    ReadsFieldTime("httl", "Returns the seconds until fields expire"),
+};
+
+}  // namespace
+
+Subcommands HashExpireCommands() { return kHashExpireCommands; }
+
+}  // namespace kdb::redis
