@@ -13,20 +13,21 @@ using Executors = absl::flat_hash_map<std::string_view, Executor>;
 
 Executors AllExecutors() {
   Executors all;
-  for (std::span<const ExecutorRow> family :
-       {BitmapExecutors(),        BitFieldExecutors(),
-        BitOpExecutors(),         KeyDumpExecutors(),
-        KeyInspectExecutors(),    KeyTransferExecutors(),
-        StringCompareExecutors(), StringReadExecutors(),
-        StringWriteExecutors(),   StringRangeExecutors(),
-        StringNumberExecutors(),  GenericKeyExecutors(),
-        GenericExpireExecutors(), GenericKeyspaceExecutors(),
-        GenericScanExecutors(),   InternalExecutors(),
-        PublishExecutors(),       ScriptExecutors(),
-        HashExecutors(),          ListExecutors(),
-        ListPopExecutors(),       SetExecutors(),
-        HashExpireExecutors(),    SetAlgebraExecutors(),
-        SortedSetExecutors(),     SortedSetRangeExecutors()}) {
+  for (std::span<const ExecutorRow> family : {BitmapExecutors(),        BitFieldExecutors(),
+                                              BitOpExecutors(),         KeyDumpExecutors(),
+                                              KeyInspectExecutors(),    KeyTransferExecutors(),
+                                              StringCompareExecutors(), StringReadExecutors(),
+                                              StringWriteExecutors(),   StringRangeExecutors(),
+                                              StringNumberExecutors(),  GenericKeyExecutors(),
+                                              GenericExpireExecutors(), GenericKeyspaceExecutors(),
+                                              GenericScanExecutors(),   InternalExecutors(),
+                                              PublishExecutors(),       ScriptExecutors(),
+                                              HashExecutors(),          ListExecutors(),
+                                              ListPopExecutors(),       SetExecutors(),
+                                              HashExpireExecutors(),    HyperLogLogExecutors(),
+                                              GeoExecutors(),           SortExecutors(),
+                                              SetAlgebraExecutors(),    SortedSetExecutors(),
+                                              SortedSetRangeExecutors()}) {
     for (const ExecutorRow& row : family) all.emplace(row.name, row.run);
   }
   return all;

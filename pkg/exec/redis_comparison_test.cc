@@ -126,7 +126,17 @@ void RedisComparison::CompareRow(std::string_view name) {
   std::string ours;
   resp::ReplyWriter writer(resp::Version::kResp2, ours);
   redis::AppendCommandReply(*redis::FindByFullName("command|info"), args, writer);
-  EXPECT_EQ(ours, redis_->Pipeline({Args(args.begin(), args.end())})[0]);
+  // The notes on keys are in our own words.
+  auto without_notes = [](std::string row) {
+    constexpr std::string_view kNotes = "$5\r\nnotes\r\n";
+    for (size_t at = row.find(kNotes); at != row.npos; at = row.find(kNotes, at)) {
+      at += kNotes.size();
+      row.erase(at, row.find('\n', row.find('\n', at) + 1) + 1 - at);
+    }
+    return row;
+  };
+  EXPECT_EQ(without_notes(ours),
+            without_notes(redis_->Pipeline({Args(args.begin(), args.end())})[0]));
 }
 
 }  // namespace kdb::exec

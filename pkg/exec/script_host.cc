@@ -158,10 +158,16 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   env_.is_late.emplace(stop);
   absl::Status status;
   env_.metered = true;
+  env_.met_elsewhere = false;
   const int64_t outer_work = std::exchange(env_.max_work, env_.scripts->max_steps() - meter.used());
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
   env_.max_work = outer_work;
   env_.metered = false;
+  if (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere)) {
+    stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
+    env_.undo = false;  // Finish sets it
+    meter.Exhaust(kNotHere);
+  }
   // Out of steps, the meter stops the script with its own error.
   if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
     meter.Exhaust(fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",

@@ -203,6 +203,40 @@ TEST_F(MoveTest, NoLaterOpOfTheSessionPassesARefusedScript) {
   EXPECT_THAT(a_.Send({later}), ElementsAre("+OK\r\n"));
 }
 
+TEST_F(MoveTest, SortWaitsForAFrozenKeyThatItDerivesAndFailsOnceThatHasMoved) {
+  a_.Run("RPUSH s m");
+  a_.Run("SET m 7");
+  const wire::Op sort = CommandOp("SORT s BY nosort GET * STORE {s}out");
+  const wire::Op script =
+      ScriptOp("redis.call('del', '{s}out') redis.pcall('sort', 's', 'by', '*')", "s");
+  const wire::Op transaction = TransactionOp({"DEL {s}out", "SORT_RO s BY *"});
+  EXPECT_EQ(a_.Run(sort), ":1\r\n");
+  EXPECT_EQ(a_.replica.state().undeclared_scripts(), 1);
+
+  move_.Begin();
+  move_.Freeze();
+  for (const wire::Op& op : {script, transaction, sort}) EXPECT_EQ(a_.Run(op), "frozen");
+  EXPECT_THAT(a_.Send({CommandOp("SET other new")}), ElementsAre("frozen"));
+  EXPECT_EQ(a_.Read("SORT_RO s BY *"), "frozen");
+  move_.Complete();
+  for (const wire::Op& op : {script, transaction, sort}) {
+    EXPECT_THAT(a_.Run(op), ::testing::HasSubstr("another shard group; nothing was written"));
+  }
+  EXPECT_EQ(a_.Read("LRANGE {s}out 0 -1"), "*1\r\n$1\r\n7\r\n");
+}
+
+TEST_F(MoveTest, FieldsExpireInTheGroupThatGetsTheirSlot) {
+  a_.Run("HSET m a 1");
+  a_.Run("HPEXPIRE m 5000 FIELDS 1 a");
+  move_.RunAll();
+  EXPECT_EQ(b_.Read("HLEN m"), ":1\r\n");
+  b_.log.now_ms += 6000;
+  EXPECT_TRUE(b_.replica.state().MayHaveExpired(b_.log.now_ms));
+  b_.log.Add(EntryKind::kExpireKeys);
+  b_.Apply();
+  EXPECT_EQ(b_.Record(moving_).keys, 0);
+}
+
 TEST_F(MoveTest, AScanInAScriptIsRefusedOnceOtherGroupsHaveSlots) {
   a_.Run("MSET m 1 s 1");
   move_.RunAll();

@@ -36,7 +36,7 @@ bool RunsOnShards(const redis::Command& command) {
 bool HasScript(const wire::Op& op) {
   return std::any_of(op.commands.begin(), op.commands.end(), [](const wire::CommandArgs& args) {
     const redis::Command* command = redis::FindCommand(args[0]);
-    return command != nullptr && redis::RunsScript(*command);
+    return command != nullptr && redis::WritesWithUnnamedKeys(*command);
   });
 }
 
@@ -58,7 +58,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   KDB_RETURN_IF_ERROR(Judge(op, room));
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
-  // A script may use any key, so no later op may pass it.
+  // A script or a SORT may use any key, so no later op may pass it.
   if (result_.code == wire::ResultCode::kDeferred ||
       (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op))) {
     HoldSession();

@@ -23,10 +23,13 @@ class Table {
  public:
   Table() {
     for (const Subcommands family :
-         {BitmapCommands(), CompareCommands(), ConnectionCommands(), GenericCommands(),
-          HashExpireCommands(), InspectCommands(), PubsubCommands(), ScriptCommands(),
-          ServerCommands(), ShardgroupCommands(), StringCommands(), TransactionCommands(),
-          TransferCommands(), HashCommands(), ListCommands(), SetCommands(), SortedSetCommands()}) {
+         {BitmapCommands(),     CompareCommands(),    ConnectionCommands(),
+          GenericCommands(),    HashExpireCommands(), HyperLogLogCommands(),
+          GeoCommands(),        SortCommands(),       InspectCommands(),
+          PubsubCommands(),     ScriptCommands(),     ServerCommands(),
+          ShardgroupCommands(), StringCommands(),     TransactionCommands(),
+          TransferCommands(),   HashCommands(),       ListCommands(),
+          SetCommands(),        SortedSetCommands()}) {
       for (const Command& command : family) rows_.push_back(&command);
     }
     std::sort(rows_.begin(), rows_.end(),

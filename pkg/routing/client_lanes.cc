@@ -15,10 +15,11 @@ bool Touches(const Lane& lane, const ShardOp& op) {
   });
 }
 
-// Not a script: with a reply too large for the log it fails, where other reads are done again.
+// A script may not ride: with a reply too large for the log it fails, where other reads are done
+// again. Nor may SORT_RO, because a later write to a key that it derives would not wait for it.
 bool MayRide(const ShardOp& op) {
   return !op.rode && op.slots.size() == 1 && !op.walks() && op.transaction == nullptr &&
-         !op.command->is(redis::kAboutScripts);
+         !op.command->is(redis::kAboutScripts) && !op.command->is(redis::kDerivesKeys);
 }
 
 }  // namespace

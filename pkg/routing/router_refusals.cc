@@ -16,9 +16,10 @@ constexpr uint8_t kQuickRetries = 20;
 // Probes for other ops may keep a group busy for ever.
 constexpr auto kProbePatience = std::chrono::seconds(1);
 
-// A script is also refused for keys that it did not declare, and a transaction may hold one.
+// A script or a SORT is also refused for keys that it did not name, and a transaction may hold one.
 bool NamesTheCause(const ShardOp& op) {
-  return op.slots.size() == 1 && !op.command->may_write && op.transaction == nullptr;
+  return op.slots.size() == 1 && !op.command->may_write && !op.command->is(redis::kDerivesKeys) &&
+         op.transaction == nullptr;
 }
 
 }  // namespace

@@ -156,10 +156,10 @@ struct ShardOp {
     return std::any_of(transaction->commands.begin(), transaction->commands.end(),
                        [is](const QueuedCommand& queued) { return is(*queued.command); });
   }
-  // It runs a script that may write, and so may change slots that it does not name.
-  bool has_script() const { return has_command(redis::RunsScript); }
+  // It runs a script that may write, or a SORT, and so may use slots that it does not name.
+  bool has_script() const { return has_command(redis::WritesWithUnnamedKeys); }
   // It keeps its place among all ops of its client, not only among those of its slots.
-  bool is_barrier() const { return deferred || has_command(redis::IsEval); }
+  bool is_barrier() const { return deferred || has_command(redis::UsesUnnamedKeys); }
   bool for_all_groups() const { return command->route == redis::Route::kAllGroups; }
   void AddSlot(shard::Slot slot) {
     if (slots.empty() || slots.back() < slot) return slots.push_back(slot);

@@ -1,0 +1,56 @@
+// Positions on the earth as scores of a sorted set, with Redis's encoding and its spherical earth.
+// Results are the same on every machine, because they use script/exact_math.h.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/redis/geo_arguments.h"
+
+namespace kdb::exec {
+
+using redis::GeoPoint;
+using redis::GeoShape;
+
+// Interleaves 26 bits of each coordinate. The point is within the limits of geo_arguments.h.
+double GeoScore(GeoPoint point);
+// Returns the middle of the score's cell. Any score gives a valid point.
+GeoPoint GeoPointOf(double score);
+// The bits of a score, as WITHHASH shows them.
+uint64_t GeoBits(double score);
+// The standard geohash of 11 characters.
+std::string GeoHashText(GeoPoint point);
+
+double MetersBetween(GeoPoint a, GeoPoint b);
+// Has four decimals.
+std::string FormatDistance(double distance);
+
+// The scores in [first, end).
+struct GeoCell {
+  double first;
+  double end;
+};
+
+// A shape around a center.
+class GeoArea {
+ public:
+  GeoArea(GeoPoint center, const GeoShape& shape);
+
+  // Returns a few cells, in ascending order, that together cover the area.
+  std::vector<GeoCell> Cells() const;
+  // A cheap test that all points of the area pass.
+  bool MayContain(GeoPoint point) const;
+  // Returns the point's distance from the center if it is in the area.
+  std::optional<double> MetersTo(GeoPoint point) const;
+
+ private:
+  GeoPoint center_;
+  GeoShape shape_;
+  // No point of the area differs from the center by more degrees than these.
+  double latitude_reach_ = 0;
+  double longitude_reach_ = 0;
+};
+
+}  // namespace kdb::exec
