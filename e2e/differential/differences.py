@@ -7,6 +7,7 @@ import collections
 
 import dump
 import resp
+import value_args
 
 CLOCK_SECONDS = 60  # of a machine that is busy; generated times are farther apart
 
@@ -117,8 +118,10 @@ def no_dump(_, ours, theirs):
 
 
 OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup")
+OURS_ONLY += tuple(row.encode() for row in value_args.FIELD_EXPIRY)
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")
+CHANGED += (b"pfcount", b"sort", b"sort_ro")  # the notes on their keys are in our own words
 SUBCOMMANDS = 9  # of an element of COMMAND
 
 
@@ -254,6 +257,7 @@ DIFFERENCES = [
     Difference(("client|help", "command|help", "config|help", "memory|help", "object|help", "pubsub|help", "script|help"),
                "the subcommands that we have, in our words", own_help),
     Difference(("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
+    Difference(value_args.FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
     Difference(("delex",), "of Redis 8.4: golden.txt", unknown_to_redis),
     Difference(("shardgroup", "shardgroup|help", "shardgroup|join", "shardgroup|leave", "shardgroup|move", "shardgroup|query"),
                "our own: golden.txt", unknown_to_redis),

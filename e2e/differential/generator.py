@@ -10,6 +10,7 @@ import itertools
 import bitmap_args
 import collection_args
 import dump
+import value_args
 
 MAX_VALUE = 16 << 20  # bytes, of both servers
 NEWER = ("client|no-touch", "client|setinfo", "delex", "shardgroup")  # rows that Redis 7.0 does not have
@@ -494,3 +495,4 @@ ROWS = {
 }
 ROWS |= {row: Form(6 if row in ("hset", "rpush", "sadd") else 1, *makers) for row, makers in collection_args.FREE.items()}
 ROWS |= {row: fixed(8 if row == "zadd" else 1, *makers) for row, makers in collection_args.FIXED.items()}
+ROWS |= {row: fixed(1, *makers) for row, makers in value_args.FIXED.items()}

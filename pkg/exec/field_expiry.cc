@@ -15,7 +15,7 @@ namespace {
 constexpr int64_t kStepsPerExpiredField = 5'000;
 
 struct DueHash {
-  int64_t first_ms;
+  int64_t first_ms = 0;
   std::string key;
 };
 

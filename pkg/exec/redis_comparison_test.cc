@@ -47,7 +47,7 @@ void RedisComparison::SetUp() {
   // With these, Redis keeps the order of insertion for as long as we do.
   server_.emplace(Args{"--hash-max-listpack-entries", "512", "--hash-max-listpack-value", "1000",
                        "--zset-max-listpack-entries", "512", "--zset-max-listpack-value", "1000",
-                       "--notify-keyspace-events", "EAn"},
+                       "--notify-keyspace-events", "EAn", "--locale-collate", "C"},
                   std::filesystem::absolute(kRedis74));
   redis_.emplace(server_->socket_path());
   events_.emplace(server_->socket_path());
