@@ -14,6 +14,10 @@ using Executors = absl::flat_hash_map<std::string_view, Executor>;
 Executors AllExecutors() {
   Executors all;
   for (std::span<const ExecutorRow> family : {BitmapExecutors(),
+                                              HashExpireExecutors(),
+                                              HyperLogLogExecutors(),
+                                              GeoExecutors(),
+                                              SortExecutors(),
                                               FunctionCallExecutors(),
                                               FunctionChangeExecutors(),
                                               ClusterSlotExecutors(),
