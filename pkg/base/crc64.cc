@@ -39,8 +39,7 @@ uint64_t AddWord(uint64_t crc, uint64_t word) {
 
 }  // namespace
 
-uint64_t Crc64(std::string_view data) {
-  uint64_t crc = 0;
+uint64_t Crc64(std::string_view data, uint64_t crc) {
   for (; data.size() >= 8; data.remove_prefix(8)) {
     crc = AddWord(crc, LoadLittle<uint64_t>(data.data()));
   }

@@ -6,6 +6,7 @@
 
 namespace kdb {
 
-uint64_t Crc64(std::string_view data);
+// `crc` is the checksum of the bytes before `data`.
+uint64_t Crc64(std::string_view data, uint64_t crc = 0);
 
 }  // namespace kdb

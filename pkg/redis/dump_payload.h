@@ -1,5 +1,4 @@
-// What DUMP returns and RESTORE takes: a value as Redis's RDB files have it, the version of their
-// format (2 bytes), and a CRC-64 of all before it (8 bytes), both little endian. Strings only.
+// The payloads of DUMP and RESTORE for strings. pkg/rdb has those of the other types.
 #pragma once
 
 #include <cstddef>
@@ -10,11 +9,14 @@
 
 namespace kdb::redis {
 
-// As Redis 7.0 does, but not compressed.
+// Returns what Redis 7.0 returns, but not compressed.
 std::string EncodeDump(std::string_view value);
 
-// The value, or the error of RESTORE; nothing larger than `max_value_bytes` is unpacked. Takes any
-// version of the format, for all have the same strings.
+// Returns the value, or the error of RESTORE. It unpacks nothing larger than `max_value_bytes`.
+// It takes any version of the format, because all have the same strings.
 absl::StatusOr<std::string> DecodeDump(std::string_view payload, size_t max_value_bytes);
+
+absl::Status BadDumpChecksum();  // ERR DUMP payload version or checksum are wrong
+absl::Status BadDumpData();      // ERR Bad data format
 
 }  // namespace kdb::redis

@@ -1,0 +1,1 @@
+kdb_package(rdb DEPS kdb_base kdb_resp)

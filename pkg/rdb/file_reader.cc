@@ -1,0 +1,196 @@
+#include "pkg/rdb/file_reader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "pkg/base/status.h"
+
+namespace kdb::rdb {
+namespace {
+
+enum class Opcode : uint8_t {
+  kKeyMetadata = 243,  // in Valkey: a slot that is being imported
+  kSlotSizes = 244,
+  kLibrary = 245,
+  kModuleData = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kProperty = 250,
+  kDatabaseSizes = 251,
+  kExpiryMillis = 252,
+  kExpirySeconds = 253,
+  kDatabase = 254,
+  kEnd = 255,
+};
+
+constexpr size_t kFileHeaderBytes = 9;
+constexpr int kFirstVersionWithChecksum = 5;
+
+absl::Status AppendOnlyFile() {
+  return absl::InvalidArgumentError(
+      "this is an append-only file (AOF), or a part of one; start Redis on it, run SAVE, and use "
+      "the dump.rdb that it writes");
+}
+
+// Names the files that people give by mistake.
+absl::Status NotAnRdbFile(std::string_view start) {
+  struct Packer {
+    std::string_view magic;
+    std::string_view name;
+    std::string_view command;
+  };
+  constexpr std::array<Packer, 5> kPackers = {{{"\x1F\x8B", "gzip", "gunzip"},
+                                               {"\x28\xB5\x2F\xFD", "zstd", "unzstd"},
+                                               {"\xFD\x37zXZ", "xz", "unxz"},
+                                               {"BZh", "bzip2", "bunzip2"},
+                                               {"PK\x03\x04", "zip", "unzip"}}};
+  for (const Packer& packer : kPackers) {
+    if (!start.starts_with(packer.magic)) continue;
+    return absl::InvalidArgumentError(fmt::format(
+        "the file is compressed with {}; unpack it with {} first", packer.name, packer.command));
+  }
+  // An AOF begins with a command or a timestamp, and its manifest with "file".
+  if (start.starts_with('*') || start.starts_with("#TS:") || start.starts_with("file ")) {
+    return AppendOnlyFile();
+  }
+  return absl::InvalidArgumentError(
+      fmt::format("{}; get an RDB file with redis-cli --rdb dump.rdb",
+                  start.empty() ? "the file is empty" : "this is not an RDB file"));
+}
+
+void SkipLengths(Input& in, int count) {
+  for (; count > 0; --count) in.Length();
+}
+
+bool IsVersionText(std::string_view text) {
+  return text.size() < 32 && text.find_first_not_of("0123456789.") == text.npos;
+}
+
+}  // namespace
+
+void FileReader::ReadHeader() {
+  std::string header;
+  while (header.size() < kFileHeaderBytes && !in_.Peek().empty()) in_.Append(1, &header);
+  if (header.starts_with("VALKEY")) dialect_ = Dialect::kValkey;
+  const std::string_view magic = dialect_ == Dialect::kValkey ? "VALKEY" : "REDIS";
+  if (header.starts_with(magic)) {
+    in_.Append(kFileHeaderBytes - header.size(), &header);
+    const char* end = header.data() + header.size();
+    if (std::from_chars(header.data() + magic.size(), end, version_).ptr != end) version_ = 0;
+  }
+  if (version_ <= 0) in_.Fail(NotAnRdbFile(header));
+  origin_ = fmt::format("RDB version {}", version_);
+}
+
+void FileReader::ReadProperty() {
+  std::string name;
+  std::string value;
+  in_.String(&name);
+  in_.String(&value);
+  // The base of an AOF is an RDB file, but it lacks the writes that came after it.
+  if ((name == "aof-base" || name == "aof-preamble") && value == "1") in_.Fail(AppendOnlyFile());
+  if (name == "redis-ver" && IsVersionText(value)) origin_ = "Redis " + value;
+  if (name == "valkey-ver" && IsVersionText(value)) origin_ = "Valkey " + value;
+}
+
+void FileReader::ReadKey(Type type) {
+  record_.offset = in_.offset() - 1;
+  const std::optional<Kind> kind = KindOf(type, dialect_);
+  if (!kind) {
+    return in_.Fail(absl::UnimplementedError(
+        fmt::format("unknown type {} at offset {}", static_cast<int>(type), record_.offset)));
+  }
+  type_ = type;
+  record_.what = Record::What::kKey;
+  record_.kind = *kind;
+  record_.expire_ms = std::exchange(next_expire_ms_, std::nullopt);
+  record_.oversized = !in_.String(&record_.text);
+}
+
+void FileReader::ReadKeyMetadata() {
+  if (dialect_ == Dialect::kValkey) {
+    return in_.Fail(absl::InvalidArgumentError(
+        "Valkey was importing slots when it wrote the file; save again after that migration"));
+  }
+  for (uint64_t left = in_.Length(); left > 0 && in_.ok(); --left) {
+    in_.Little<uint32_t>();  // the module's class of metadata
+    SkipModuleData(in_);
+  }
+  record_.what = Record::What::kModuleData;
+  record_.text = "metadata of keys";
+}
+
+void FileReader::ReadEnd() {
+  record_.what = Record::What::kEnd;
+  const uint64_t computed = in_.Checksum();
+  const uint64_t stated = version_ >= kFirstVersionWithChecksum ? in_.Little<uint64_t>() : 0;
+  has_checksum_ = stated != 0;
+  if (has_checksum_ && stated != computed) {
+    in_.Fail(absl::DataLossError("its checksum does not match its content"));
+  }
+  const std::string_view rest = in_.Peek();
+  if (rest.starts_with('*')) in_.Fail(AppendOnlyFile());
+  in_.Require(rest.empty(), "more bytes follow the end mark");
+}
+
+bool FileReader::ReadItem() {
+  const uint8_t first = in_.Byte();
+  switch (static_cast<Opcode>(first)) {
+    case Opcode::kSlotSizes:
+      SkipLengths(in_, 3);
+      return false;
+    case Opcode::kDatabaseSizes:
+      SkipLengths(in_, 2);
+      return false;
+    case Opcode::kIdleTime:
+      in_.Length();
+      return false;
+    case Opcode::kFrequency:
+      in_.Byte();
+      return false;
+    case Opcode::kProperty:
+      ReadProperty();
+      return false;
+    case Opcode::kExpiryMillis:
+      next_expire_ms_ = in_.Little<int64_t>();
+      return false;
+    case Opcode::kExpirySeconds:
+      next_expire_ms_ = int64_t{in_.Little<int32_t>()} * 1000;
+      return false;
+    case Opcode::kDatabase:
+      record_.database = in_.Length();
+      return false;
+    case Opcode::kLibrary:
+      record_.what = Record::What::kLibrary;
+      record_.oversized = !in_.String(&record_.text);
+      return true;
+    case Opcode::kModuleData:
+      record_.what = Record::What::kModuleData;
+      record_.text = ModuleTypeName(in_.Length());
+      SkipModuleData(in_);
+      return true;
+    case Opcode::kKeyMetadata:
+      ReadKeyMetadata();
+      return true;
+    case Opcode::kEnd:
+      ReadEnd();
+      return true;
+  }
+  ReadKey(static_cast<Type>(first));
+  return true;
+}
+
+absl::StatusOr<const Record*> FileReader::Next() {
+  if (version_ == 0) ReadHeader();
+  record_.oversized = false;
+  bool complete = false;
+  while (in_.ok() && !complete) complete = ReadItem();
+  KDB_RETURN_IF_ERROR(in_.status());
+  return &record_;
+}
+
+}  // namespace kdb::rdb

@@ -1,0 +1,65 @@
+// Reads an RDB file from its header to its checksum.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/rdb/decoder.h"
+
+namespace kdb::rdb {
+
+// One thing that a file holds.
+struct Record {
+  enum class What : uint8_t { kKey, kLibrary, kModuleData, kEnd };
+
+  What what = What::kEnd;
+  // The key, the code of a function library, or the name of a module's type.
+  std::string text;
+  bool oversized = false;  // `text` passed the input's limit, and is empty
+
+  // These describe a key.
+  uint64_t offset = 0;
+  uint64_t database = 0;
+  Kind kind = Kind::kString;
+  std::optional<int64_t> expire_ms;  // Unix time
+};
+
+// Beside the errors of Input, it returns INVALID_ARGUMENT for another kind of file and
+// UNIMPLEMENTED for content that it cannot pass. Each message says what was found. Not thread-safe.
+class FileReader {
+ public:
+  explicit FileReader(Input& in) : in_(in) {}
+
+  // Returns the next record, which is valid until the next call. After a key, call ReadValue first.
+  // kEnd comes only if the checksum is right and no byte follows it.
+  absl::StatusOr<const Record*> Next();
+  absl::StatusOr<Decoded> ReadValue(Sink sink) { return DecodeValue(in_, type_, dialect_, sink); }
+
+  // Names the server that wrote the file, such as "Redis 7.4.7". Valid after the first record.
+  const std::string& origin() const { return origin_; }
+  // Valid after kEnd. Redis can be set to write no checksum.
+  bool has_checksum() const { return has_checksum_; }
+
+ private:
+  void ReadHeader();
+  // Returns whether record_ is complete.
+  bool ReadItem();
+  void ReadProperty();
+  void ReadKey(Type type);
+  void ReadKeyMetadata();
+  void ReadEnd();
+
+  Input& in_;
+  int version_ = 0;
+  Dialect dialect_ = Dialect::kRedis;
+  std::string origin_;
+  bool has_checksum_ = false;
+  Record record_;
+  Type type_ = Type::kString;
+  std::optional<int64_t> next_expire_ms_;
+};
+
+}  // namespace kdb::rdb

@@ -1,0 +1,155 @@
+#include "pkg/rdb/file_reader.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <fstream>
+#include <sstream>
+
+#include "pkg/rdb/describe_test.h"
+
+namespace kdb::rdb {
+namespace {
+
+using namespace std::string_literals;
+using ::testing::HasSubstr;
+
+std::string TestFile(const std::string& name) {
+  std::ostringstream content;
+  content << std::ifstream("testdata/" + name, std::ios::binary).rdbuf();
+  return content.str();
+}
+
+struct Content {
+  std::string origin;
+  std::string keys;  // sorted lines
+  std::vector<std::string> others;
+};
+
+// It also checks that each value survives the encoder.
+absl::Status DescribeKey(FileReader& reader, const Record& key, std::vector<std::string>& lines) {
+  Describer describer(key.kind);
+  PayloadEncoder encoder(key.kind);
+  const auto add = [&](const Element& element) {
+    encoder.Add(element);
+    return describer.Add(element);
+  };
+  KDB_ASSIGN_OR_RETURN(const Decoded decoded, reader.ReadValue(add));
+  if (decoded.elements > 0) {
+    KDB_ASSIGN_OR_RETURN(const auto again, DescribePayload(encoder.Finish()));
+    EXPECT_EQ(again, describer.lines()) << key.text;
+  }
+  const std::string prefix = fmt::format("{} {} ", key.database, key.text);
+  lines.push_back(fmt::format("{}expires {}\n", prefix, key.expire_ms.value_or(-1)));
+  if (!decoded.module_type.empty()) lines.push_back(prefix + decoded.module_type + "\n");
+  for (const std::string& line : describer.lines()) lines.push_back(prefix + line + "\n");
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Content> ReadAll(std::string_view file, size_t chunk_bytes = 1 << 20) {
+  Input in(
+      [&]() -> absl::StatusOr<std::string_view> {
+        const std::string_view chunk = file.substr(0, chunk_bytes);
+        file.remove_prefix(chunk.size());
+        return chunk;
+      },
+      {});
+  FileReader reader(in);
+  Content content;
+  std::vector<std::string> lines;
+  while (true) {
+    KDB_ASSIGN_OR_RETURN(const Record* record, reader.Next());
+    if (record->what == Record::What::kEnd) break;
+    if (record->what == Record::What::kKey) {
+      KDB_RETURN_IF_ERROR(DescribeKey(reader, *record, lines));
+    } else {
+      content.others.push_back(record->text);
+    }
+  }
+  std::ranges::sort(lines);
+  content.keys = fmt::format("{}", fmt::join(lines, ""));
+  content.origin = reader.origin();
+  return content;
+}
+
+std::string ErrorOf(std::string_view file) { return std::string(ReadAll(file).status().message()); }
+
+// Returns a file with these items and without a checksum.
+std::string FileOf(const std::string& items, const std::string& header = "REDIS0012") {
+  return header + items + "\xFF" + std::string(8, '\0');
+}
+
+TEST(FileReader, ReadsWhatEachServerSaved) {
+  for (const auto& [name, origin] : {std::pair("redis-6.2"s, "Redis 6.2"),
+                                     {"redis-7.4", "Redis 7.4"},
+                                     {"redis-8.8", "Redis 8.8"},
+                                     {"valkey-9", "Valkey 9"}}) {
+    for (const size_t chunk_bytes : {1, 1000}) {
+      const absl::StatusOr<Content> content = ReadAll(TestFile(name + ".rdb"), chunk_bytes);
+      ASSERT_TRUE(content.ok()) << name << ": " << content.status();
+      EXPECT_EQ(content->keys, TestFile(name + ".txt")) << name;
+      EXPECT_THAT(content->origin, testing::StartsWith(origin));
+      if (name == "redis-6.2") continue;
+      EXPECT_THAT(content->others, testing::ElementsAre(HasSubstr("#!lua name=greetings")));
+    }
+  }
+}
+
+TEST(FileReader, SkipsArraysAndValuesOfModules) {
+  const absl::StatusOr<Content> content = ReadAll(TestFile("foreign.rdb"));
+  ASSERT_TRUE(content.ok()) << content.status();
+  EXPECT_THAT(content->keys, HasSubstr("0 vectors vectorset\n"));
+  EXPECT_THAT(content->keys, HasSubstr("0 plain string 'value'\n"));
+  EXPECT_THAT(content->keys, HasSubstr("16 high string 'value'\n"));
+}
+
+TEST(FileReader, SkipsSlotSizesAndDataOfModules) {
+  const std::string metadata = "\xF3\1....\2\7\0"s;
+  const auto content =
+      ReadAll(FileOf(std::string("\xF4\1\2\3") + "\xFD\2\0\0\0"s + metadata + "\0\1k\1v"s +
+                     "\xF7\x81\xBD\xE7\x2D\xA2\xBB\x1E\xB4\0\2\1\3wxyz\5\1x\0"s));
+  ASSERT_TRUE(content.ok()) << content.status();
+  EXPECT_EQ(content->keys, "0 k expires 2000\n0 k string 'v'\n");
+  EXPECT_THAT(content->others, testing::ElementsAre("metadata of keys", "vectorset"));
+}
+
+TEST(FileReader, ReadsOldFilesWithoutAChecksum) {
+  EXPECT_EQ(ReadAll("REDIS0003\0\1k\1v\xFF"s).value().keys, "0 k expires -1\n0 k string 'v'\n");
+}
+
+TEST(FileReader, NoticesEveryTruncationAndEveryChangedByte) {
+  const std::string file = TestFile("foreign.rdb");
+  ASSERT_GT(file.size(), 100u);
+  for (size_t i = 0; i < file.size(); ++i) {
+    const absl::Status cut = ReadAll(file.substr(0, i)).status();
+    EXPECT_TRUE(i < 5 ? absl::IsInvalidArgument(cut) : absl::IsOutOfRange(cut)) << i << cut;
+    std::string changed = file;
+    changed[i] = static_cast<char>(changed[i] ^ 0x10);
+    EXPECT_FALSE(ReadAll(changed).ok()) << i;
+  }
+}
+
+TEST(FileReader, NamesOtherKindsOfFiles) {
+  EXPECT_THAT(ErrorOf(""), HasSubstr("the file is empty"));
+  EXPECT_THAT(ErrorOf("key,value\n"), HasSubstr("not an RDB file"));
+  EXPECT_THAT(ErrorOf("REDIS is fast"), HasSubstr("not an RDB file"));
+  EXPECT_THAT(ErrorOf("\x1F\x8B\x08\0\0\0\0\0\0\3"s), HasSubstr("gunzip"));
+  const std::string commands = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
+  for (const std::string& aof :
+       {commands, "file appendonly.aof.1.base.rdb seq 1 type b\n"s, FileOf("") + commands,
+        FileOf("\xFA\x08"s + "aof-base\xC0\1"), FileOf("\xFA\x0C"s + "aof-preamble\xC0\1")}) {
+    EXPECT_THAT(ErrorOf(aof), HasSubstr("append-only file"));
+  }
+  EXPECT_THAT(ErrorOf(FileOf("") + FileOf("")), HasSubstr("more bytes follow"));
+}
+
+TEST(FileReader, JudgesTypesAndNotTheVersion) {
+  EXPECT_TRUE(ReadAll(FileOf("\0\1k\1v"s, "REDIS0099")).ok());
+  EXPECT_EQ(ErrorOf(FileOf("\x63\1k\1v")), "unknown type 99 at offset 9");
+  EXPECT_EQ(ErrorOf(FileOf("\x17\1k\1v", "VALKEY081")), "unknown type 23 at offset 9");
+  EXPECT_THAT(ErrorOf(FileOf("\xF3", "VALKEY080")), HasSubstr("importing slots"));
+}
+
+}  // namespace
+}  // namespace kdb::rdb

@@ -1,0 +1,20 @@
+// The part of DecodeValue that reads streams.
+#pragma once
+
+#include "pkg/rdb/element.h"
+#include "pkg/rdb/format.h"
+#include "pkg/rdb/input.h"
+
+namespace kdb::rdb {
+
+// An entry with more fields counts as oversized. This bounds the decoder's memory.
+inline constexpr int64_t kMaxEntryFields = 1 << 17;
+
+// `type` is one of the five for streams. Errors go to in.status().
+//
+// Redis 8 has two things that 7.4 lacks. The ids of idempotent producers are dropped. An entry that
+// XNACK released becomes pending for the consumer with the empty name, as Redis's XPENDING shows
+// it.
+void DecodeStream(Input& in, Type type, Sink sink);
+
+}  // namespace kdb::rdb
