@@ -35,7 +35,7 @@ CMD ["kdbctl", "--help"]
 ARG VERSION
 ARG REVISION
 LABEL org.opencontainers.image.title="ERaftKDB" \
-      org.opencontainers.image.description="Strongly consistent database that speaks the Redis protocol: servers, Kubernetes operator, kdbctl" \
+      org.opencontainers.image.description="Strongly consistent database that speaks the Redis protocol: servers, Kubernetes operator, kdbctl, kdb-backup" \
       org.opencontainers.image.licenses="Apache-2.0 AND MIT AND BSD-2-Clause" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"

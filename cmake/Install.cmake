@@ -1,7 +1,7 @@
 # What `cmake --install` copies, and `make package` (CPack) makes a Debian package of.
 include(GNUInstallDirs)
 set(docs ${CMAKE_INSTALL_DATAROOTDIR}/doc/eraftkdb)
-install(TARGETS kdb-kv kdb-meta kdb-proxy kdbctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(TARGETS kdb-kv kdb-meta kdb-proxy kdbctl kdb-backup RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(FILES CONTRIBUTING.md LICENSE README.md DESTINATION ${docs} COMPONENT manual)
 # README.md leads to these.
 file(GLOB_RECURSE pages RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS docs/*.md pkg/*.md e2e/*.md pkg/obs/metrics.txt proto/kv.proto

@@ -12,7 +12,7 @@ die() {
 command -v docker >/dev/null || die "install Docker, or put another engine's client into PATH as docker"
 docker info >/dev/null 2>&1 || die "no Docker engine answers: start it, or check that you may use it (docker info)"
 
-programs=(kdb-kv kdb-meta kdb-proxy kdb-operator kdbctl)
+programs=(kdb-kv kdb-meta kdb-proxy kdb-operator kdbctl kdb-backup)
 rm -rf build/image/bin
 mkdir -p build/image/bin
 for program in "${programs[@]}"; do

@@ -65,6 +65,10 @@ await 60 "${kdbctl[@]}" bootstrap 127.0.0.1:8080
 "${kdbctl[@]}" shard move 1 0-1023
 await 60 redis-cli -e set greeting hello
 expect hello redis-cli get greeting
+# This RDB file has one string. Its version needs no checksum.
+printf 'REDIS0003\0\3old\4data\377' >/tmp/dump.rdb
+kdb-backup import /tmp/dump.rdb --to 127.0.0.1:6379 --replace
+expect data redis-cli get old
 
 for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
 for server in kdb-meta kdb-kv kdb-proxy; do start "$server"; done

@@ -111,9 +111,12 @@ def other_collection_encoding(_, ours, theirs):
     return ours.kind == theirs.kind == "$" and ours.value in names and theirs.value in names
 
 
-def no_dump(_, ours, theirs):
-    """The first byte of a dump is its type, and 0 is a string."""
-    return ours.value == b"ERR only strings can be dumped" and theirs.kind == "$" and bool(theirs.value) and theirs.value[0] != 0
+def other_dump_encoding(_, ours, theirs):
+    """The first byte of a dump is its encoding. The tests of pkg/exec compare the elements."""
+    theirs_by_ours = {b"\x01": b"\x12", b"\x02": b"\x02\x0b", b"\x04": b"\x04\x10", b"\x05": b"\x05\x11", b"\x15": b"\x13"}
+    if not (ours.kind == theirs.kind == "$" and ours.value and theirs.value):
+        return False
+    return theirs.value[0] in theirs_by_ours.get(ours.value[:1], b"") and dump.crc64(ours.value[:-8]) == ours.value[-8:]
 
 
 OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup")
@@ -241,7 +244,7 @@ DIFFERENCES = [
     Difference(("scan",), "cursors and pages are each server's own; scan_test.py covers whole walks", same_page),
     Difference(("dump",), "Redis compresses what DUMP returns", same_value),
     Difference(("object|encoding",), "an object of Redis remembers which commands made it", other_encoding),
-    Difference(("dump",), "we do not dump collections", no_dump),
+    Difference(("dump",), "we dump collections in the plain encodings", other_dump_encoding),
     Difference(("object|encoding",), "Redis 7.2 changed the encodings of small collections", other_collection_encoding),
     Difference(("object|refcount", "object|idletime"), "an object of Redis remembers which commands made and used it", any_integer),
     Difference(("memory|usage",), "each server has its own records", any_integer),

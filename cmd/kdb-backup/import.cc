@@ -1,0 +1,121 @@
+#include "cmd/kdb-backup/import.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+
+#include "pkg/backup/connection.h"
+#include "pkg/backup/file_source.h"
+#include "pkg/backup/loader.h"
+#include "pkg/backup/target.h"
+#include "pkg/base/status.h"
+#include "pkg/env/file_system.h"
+
+namespace kdb {
+namespace {
+
+using std::chrono::steady_clock;
+
+// A proxy answers every command within its deadline, 10 s by default.
+constexpr std::chrono::seconds kProxyTimeout(120);
+constexpr std::chrono::seconds kProgressInterval(2);
+
+class Importer {
+ public:
+  explicit Importer(const ImportFlags& flags) : flags_(flags) {}
+
+  absl::Status Check() {
+    KDB_RETURN_IF_ERROR(OpenFile());
+    KDB_ASSIGN_OR_RETURN(limits_, Connect());
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    rdb::Input in = Read("checking");
+    KDB_ASSIGN_OR_RETURN(survey_,
+                         backup::SurveyFile(in, limits_, now / std::chrono::milliseconds(1)));
+    fmt::print("{}", backup::Describe(survey_));
+    std::fflush(stdout);
+    if (!survey_.obstacles.empty() && !flags_.skip) {
+      return absl::FailedPreconditionError(
+          "the file has data that cannot be imported; pass --skip to import the rest");
+    }
+    // The survey can take minutes. Meanwhile, the connection may have ended or keys may have come.
+    return Connect().status();
+  }
+
+  absl::Status Load() {
+    const steady_clock::time_point start = steady_clock::now();
+    rdb::Input in = Read("importing");
+    KDB_RETURN_IF_ERROR(backup::LoadFile(
+        in, survey_, {.limits = limits_, .replaces_libraries = flags_.replace}, *target_));
+    const std::chrono::duration<double> took = steady_clock::now() - start;
+    fmt::print("imported {} keys in {:.1f} s\n", survey_.keys() - survey_.expired_keys,
+               took.count());
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status OpenFile() {
+    std::error_code unknown;  // Open reports it
+    const std::filesystem::file_status status = std::filesystem::status(flags_.path, unknown);
+    if (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status)) {
+      return absl::InvalidArgumentError(fmt::format(
+          "{} is not a regular file; give an RDB file such as dump.rdb, which is read twice",
+          flags_.path));
+    }
+    KDB_ASSIGN_OR_RETURN(file_, file_system_->Open(flags_.path, OpenMode::kReadOnly));
+    KDB_ASSIGN_OR_RETURN(file_bytes_, file_->Size());
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<backup::TargetLimits> Connect() {
+    target_.reset();
+    KDB_ASSIGN_OR_RETURN(connection_, backup::Connect(flags_.address, kProxyTimeout));
+    target_ = std::make_unique<backup::Pipeline>(*connection_);
+    KDB_ASSIGN_OR_RETURN(const auto limits, backup::GreetTarget(*target_, flags_.password));
+    if (!flags_.replace) KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_));
+    return limits;
+  }
+
+  rdb::Input Read(const char* activity) const {
+    auto show = [activity, total = std::max<uint64_t>(file_bytes_, 1),
+                 shown = steady_clock::now()](uint64_t bytes) mutable {
+      if (steady_clock::now() - shown < kProgressInterval) return;
+      shown = steady_clock::now();
+      fmt::print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
+                 total >> 20);
+    };
+    return {backup::FileSource(*file_, show), {.string_bytes = limits_.argument_bytes}};
+  }
+
+  const ImportFlags& flags_;
+  const std::unique_ptr<FileSystem> file_system_ = NewPosixFileSystem();
+  std::unique_ptr<File> file_;
+  uint64_t file_bytes_ = 0;
+  std::unique_ptr<backup::Connection> connection_;
+  std::unique_ptr<backup::Pipeline> target_;
+  backup::TargetLimits limits_;
+  backup::Survey survey_;
+};
+
+absl::Status WithOutcome(const absl::Status& status, std::string_view outcome) {
+  return {status.code(), fmt::format("{}\n{}", std::string(status.message()), outcome)};
+}
+
+}  // namespace
+
+absl::Status Import(const ImportFlags& flags) {
+  Importer importer(flags);
+  if (const absl::Status status = importer.Check(); !status.ok()) {
+    return WithOutcome(status, "Nothing was written.");
+  }
+  if (const absl::Status status = importer.Load(); !status.ok()) {
+    return WithOutcome(status,
+                       "The import is incomplete. Remove the cause, and repeat it with --replace.");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kdb

@@ -1,0 +1,22 @@
+// kdb-backup import.
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+
+namespace kdb {
+
+struct ImportFlags {
+  std::string path;
+  std::string address;
+  std::string password;
+  bool replace = false;
+  bool skip = false;
+};
+
+// Prints its findings to stdout and its progress to stderr. An error says whether keys were
+// written.
+absl::Status Import(const ImportFlags& flags);
+
+}  // namespace kdb

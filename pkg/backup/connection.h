@@ -1,0 +1,27 @@
+// A blocking connection to a proxy.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+
+namespace kdb::backup {
+
+// Not thread-safe. Errors are UNAVAILABLE.
+class Connection {
+ public:
+  virtual ~Connection() = default;
+
+  virtual absl::Status Send(std::string_view bytes) = 0;
+  // Waits for at least one byte, and appends what has arrived.
+  virtual absl::Status Receive(std::string* bytes) = 0;
+};
+
+// `address` is host:port. `timeout` bounds the attempt to connect, and each later wait.
+absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
+                                                    std::chrono::seconds timeout);
+
+}  // namespace kdb::backup

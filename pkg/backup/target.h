@@ -1,0 +1,19 @@
+// Questions to the cluster before an import writes to it.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/backup/pipeline.h"
+#include "pkg/backup/survey.h"
+
+namespace kdb::backup {
+
+// Logs in unless `password` is empty, and checks that the cluster can take an import. It changes no
+// key. Returns the proxy's limits.
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password);
+
+// Returns FAILED_PRECONDITION if a database has a key. It leaves database 0 selected.
+absl::Status RequireEmpty(Pipeline& target);
+
+}  // namespace kdb::backup
