@@ -27,7 +27,8 @@ Executors AllExecutors() {
                                               SetAlgebraExecutors(),     SortedSetExecutors(),
                                               SortedSetRangeExecutors(), StreamEntryExecutors(),
                                               StreamGroupExecutors(),    StreamInfoExecutors(),
-                                              StreamPendingExecutors(),  StreamReadExecutors()}) {
+                                              StreamPendingExecutors(),  StreamReadExecutors(),
+                                              HashExpireExecutors()}) {
     for (const ExecutorRow& row : family) all.emplace(row.name, row.run);
   }
   return all;
