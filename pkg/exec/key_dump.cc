@@ -3,6 +3,7 @@
 #include <string>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/collection_payload.h"
 #include "pkg/redis/dump_payload.h"
 #include "pkg/redis/parse.h"
 
@@ -15,7 +16,9 @@ absl::Status Dump(Call& call) {
   if (!entry.found()) {
     call.reply.Null();
   } else if (!entry.is_string()) {
-    return ClientError("ERR only strings can be dumped");
+    if (call.env.level < redis::kStreamLevel) return ClientError("ERR only strings can be dumped");
+    KDB_ASSIGN_OR_RETURN(const std::string payload, DumpCollection(call, entry.head().type));
+    call.Element(payload);
   } else {
     KDB_ASSIGN_OR_RETURN(const std::string_view value, call.keys.Value(entry));
     call.reply.Bulk(redis::EncodeDump(value));
@@ -25,6 +28,7 @@ absl::Status Dump(Call& call) {
 
 struct RestoreOptions {
   bool replaces = false;
+  bool appends = false;
   bool absolute = false;  // the time to live is a Unix time
 };
 
@@ -34,13 +38,16 @@ absl::Status CheckUsage(std::string_view text, int64_t max, const char* error) {
   return value >= 0 && value <= max ? absl::OkStatus() : absl::InvalidArgumentError(error);
 }
 
-absl::StatusOr<RestoreOptions> ParseRestoreOptions(redis::ArgSpan args) {
+absl::StatusOr<RestoreOptions> ParseRestoreOptions(redis::ArgSpan args, uint32_t level) {
   RestoreOptions options;
   bool idle_time = false, frequency = false;  // one excludes the other
   for (size_t i = 0; i < args.size(); ++i) {
     const bool has_operand = i + 1 < args.size();
-    if (redis::EqualsIgnoreCase(args[i], "REPLACE")) {
+    if (redis::EqualsIgnoreCase(args[i], "REPLACE") && !options.appends) {
       options.replaces = true;
+    } else if (redis::EqualsIgnoreCase(args[i], "APPEND") && !options.replaces &&
+               level >= redis::kStreamLevel) {
+      options.appends = true;
     } else if (redis::EqualsIgnoreCase(args[i], "ABSTTL")) {
       options.absolute = true;
     } else if (redis::EqualsIgnoreCase(args[i], "IDLETIME") && has_operand && !frequency) {
@@ -71,19 +78,33 @@ absl::StatusOr<std::optional<int64_t>> RestoredExpiry(std::string_view text, boo
 }
 
 absl::Status Restore(Call& call) {
-  KDB_ASSIGN_OR_RETURN(const RestoreOptions options, ParseRestoreOptions(call.args.subspan(4)));
+  KDB_ASSIGN_OR_RETURN(const RestoreOptions options,
+                       ParseRestoreOptions(call.args.subspan(4), call.env.level));
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  if (entry.found() && !options.replaces) {
+  if (entry.found() && !options.replaces && !options.appends) {
     return ReplyError(call, "BUSYKEY Target key name already exists.");
   }
   KDB_ASSIGN_OR_RETURN(const std::optional<int64_t> expire_ms,
                        RestoredExpiry(call.args[2], options.absolute, call.keys.now_ms()));
-  KDB_ASSIGN_OR_RETURN(const std::string value,
-                       redis::DecodeDump(call.args[3], call.env.limits.max_value_bytes));
-  call.keys.StoreString(entry, value, expire_ms);
-  call.reply.Ok();
-  return absl::OkStatus();
+  const std::string_view payload = call.args[3];
+  const bool has_all_types = call.env.level >= redis::kStreamLevel;
+  // Redis checks the payload of a key that has already expired, and then only deletes the old key.
+  const bool has_expired = has_all_types && expire_ms && *expire_ms <= call.keys.now_ms();
+  if (!has_all_types || payload.starts_with(static_cast<char>(rdb::Type::kString))) {
+    KDB_ASSIGN_OR_RETURN(const std::string value,
+                         redis::DecodeDump(payload, call.env.limits.max_value_bytes));
+    if (options.appends) return ClientError("ERR APPEND needs the payload of a collection");
+    if (!has_expired) call.keys.StoreString(entry, value, expire_ms);
+  } else {
+    const std::optional<rdb::Payload> opened = rdb::OpenPayload(payload);
+    if (!opened) return redis::BadDumpChecksum();
+    KDB_ASSIGN_OR_RETURN(const std::unique_ptr<Collection> collection,
+                         RestoreCollection(call, *opened, options.appends));
+    if (!has_expired) call.keys.SaveRestored(*collection, expire_ms);
+  }
+  if (has_expired && entry.found()) call.keys.Erase(entry);
+  return call.ReplyOk();
 }
 
 constexpr ExecutorRow kRows[] = {{"dump", Dump}, {"restore", Restore}};

@@ -135,6 +135,8 @@ class Keyspace {
     KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/true, *collection));
     return collection;
   }
+  // Like Save, for RESTORE. The key gets `expire_ms` if there is one, which is in the future.
+  void SaveRestored(Collection& collection, std::optional<int64_t> expire_ms);
   // Opens the key of an entry that was found and is no string.
   absl::StatusOr<std::unique_ptr<Collection>> OpenAny(const Entry& entry);
   // Writes the collection's changes, or deletes its key if it is empty, and publishes `event`. This

@@ -96,6 +96,20 @@ void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
   Signal(entry, type);
 }
 
+void Keyspace::SaveRestored(Collection& collection, std::optional<int64_t> expire_ms) {
+  Entry& entry = collection.entry_;
+  const bool stays = !collection.empty();
+  if (entry.found_ && collection.replaces_ && stays) Tell(redis::kNewKeyEvents, "new", entry);
+  if (entry.found_ && !collection.replaces_ && collection.type_ == Type::kStream) Wake(collection);
+  Save(collection, command_->event);
+  if (!stays || !expire_ms) return;
+  status_.Update(FindForWrite(entry.user_key_, &entry));
+  if (!status_.ok() || !entry.found_) return;
+  Head head = entry.head_;
+  head.expire_ms = expire_ms;
+  WriteHead(entry, head);
+}
+
 absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) {
   if (from.is_string()) return Value(from);
   from.value_ = CopyTree(work_, from.partition_, to, from.head_.payload);

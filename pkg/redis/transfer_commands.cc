@@ -44,8 +44,9 @@ constexpr Command kTransferCommands[] = {
         .Time(AbsoluteTime::kRestore)
         .Acl(acl::kDangerous)
         .Doc("2.6.0",
-             "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-             "Creates a key from what DUMP returned, here or in Redis; strings only",
+             "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ "
+             "frequency]",
+             "Creates a key from what DUMP returned, here or in Redis",
              "O(N) with N the length of the value"),
     kServer.Write("swapdb", 3)
         .Fast()
