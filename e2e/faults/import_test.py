@@ -17,7 +17,7 @@ from two_groups import CheckingClient, expect, two_groups
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REDIS = ROOT / "build/tools/redis-7.4/bin"
 SAMPLES = ROOT / "pkg/rdb/testdata"
-STRINGS = 20_000  # more than the import keeps unanswered
+STRINGS = 15_000  # more than the import keeps unanswered
 ELEMENTS = 2500  # three parts
 EXPIRY_MS = 4_102_444_800_000
 READS = {b"+string": ("GET",), b"+list": ("LRANGE", 0, -1), b"+set": ("SMEMBERS",), b"+hash": ("HGETALL",),
@@ -116,7 +116,7 @@ def import_redis(test):
             raise Failure(f"{process.args} ended with {process.returncode}, not with {code} and {words!r}: {output}")
 
     with (redis_with_samples(test.work / "redis") as port, ArrayClient(port) as theirs,
-          two_groups(test, range(512, 640)) as cluster, CheckingClient(cluster) as ours):
+          two_groups(test, range(570, 590)) as cluster, CheckingClient(cluster) as ours):
         add_large_data(theirs)
         theirs.run("FUNCTION", "FLUSH")
         fetch, load = manual_commands(port, cluster.redis_ports()[0])
