@@ -37,9 +37,10 @@ class CollectionTest : public ::testing::Test {
     return shard_.bytes_read() - before;
   }
 
+  // Leaves out the group's own records, such as its count of expired keys.
   std::map<std::string, std::string> Records() {
     std::map<std::string, std::string> records;
-    const auto it = shard_.engine().NewIterator("", "");
+    const auto it = shard_.engine().NewIterator("", "\xFF\xFF");
     for (it->SeekToFirst(); it->Valid(); it->Next()) records.emplace(it->key(), it->value());
     return records;
   }

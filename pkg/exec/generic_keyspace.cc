@@ -5,6 +5,7 @@
 #include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
 #include "pkg/exec/database.h"
+#include "pkg/exec/outbox.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/databases.h"
 #include "pkg/redis/parse.h"
@@ -74,6 +75,7 @@ absl::Status Flush(Call& call) {
   if (!args.Option("ASYNC")) args.Option("SYNC");
   KDB_RETURN_IF_ERROR(args.End());
   ++*call.env.rev;
+  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {

@@ -8,9 +8,11 @@
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/database.h"
+#include "pkg/exec/expired_count.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/expired_keys.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -63,6 +65,11 @@ absl::Status KdbKeyspace(Call& call) {
   return absl::OkStatus();
 }
 
+absl::Status KdbExpired(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const uint64_t count, ExpiredCount(call.env));
+  return call.ReplyCount(count);
+}
+
 absl::Status KdbWatch(Call& call) {
   std::vector<uint64_t> versions;
   for (std::string_view key : call.args.subspan(1)) {
@@ -89,6 +96,7 @@ absl::Status KdbExpireTime(Call& call) {
 }
 
 constexpr ExecutorRow kRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
+                                 {redis::kKdbExpired.name, KdbExpired},
                                  {redis::kKdbScan.name, KdbScan},
                                  {redis::kKdbWatch.name, KdbWatch},
                                  {redis::kKdbExpireTime.name, KdbExpireTime}};
@@ -100,7 +108,8 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
        {&redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime,
-        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
+        &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn,
+        &redis::kKdbExpired}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -2,11 +2,20 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/database.h"
+#include "pkg/exec/expired_count.h"
 #include "pkg/exec/garbage.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/string_chunks.h"
 
 namespace kdb::exec {
+namespace {
+
+// Every change of a key must come here, or clients keep its old value in their caches.
+void InvalidateCaches(const Environment& env, std::string_view key) {
+  if (env.outbox != nullptr) env.outbox->NoteChanged(key);
+}
+
+}  // namespace
 
 absl::Status WrongType() {
   return absl::InvalidArgumentError(
@@ -37,6 +46,7 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
     Erase(*entry, entry->head_.rev);
     Tell(redis::kExpiredEvents, "expired", *entry);
     entry->found_ = false;
+    return CountExpired(env_);
   }
   return absl::OkStatus();
 }
@@ -139,7 +149,8 @@ void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<i
   TellStored(entry, expire_ms);
   if (expire_ms && *expire_ms <= env_.now_ms) {
     Tell(redis::kExpiredEvents, "expired", entry);
-    if (entry.found_) Erase(entry, Rev());
+    // NOLOOP expects a notice for every successful SET.
+    entry.found_ ? Erase(entry, Rev()) : InvalidateCaches(env_, entry.user_key_);
     return;
   }
   Put(entry, value, expire_ms);
@@ -160,6 +171,7 @@ void Keyspace::Put(Entry& entry, std::string_view value, std::optional<int64_t> 
 }
 
 void Keyspace::WriteHead(const Entry& entry, const Head& head) {
+  InvalidateCaches(env_, entry.user_key_);
   EncodeHead(head, &value_buffer_);
   if (entry.found_) {
     env_.writer->Put(entry.head_key_, value_buffer_);
@@ -182,6 +194,7 @@ absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch
     head.bytes_apart = chunks.length();
     EncodeHead(head, &value_buffer_);
     env_.writer->Put(entry.head_key_, value_buffer_);
+    InvalidateCaches(env_, entry.user_key_);
     return absl::OkStatus();
   }
   std::string value;
@@ -218,6 +231,7 @@ void Keyspace::DropValue(const Entry& entry) {
 }
 
 void Keyspace::Erase(const Entry& entry, uint64_t deleted) {
+  InvalidateCaches(env_, entry.user_key_);
   DropValue(entry);
   env_.writer->Delete(entry.head_key_);
   MoveExpiry(entry, std::nullopt);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "pkg/redis/changed_keys.h"
 #include "pkg/redis/databases.h"
 
 namespace kdb::exec {
@@ -33,6 +34,22 @@ void Outbox::Notify(redis::EventClass event_class, std::string_view event, std::
 void Outbox::Signal(uint8_t database, std::string_view key, redis::Awaited type) {
   if (open_)
     Publish({.signal = true, .channel = redis::SignalName(database, key, type), .payload = {}});
+}
+
+void Outbox::AddChanged(std::string_view key) {
+  all_changed_ |= changed_.size() + key.size() > kMaxChangedBytes;
+  if (!all_changed_) redis::AddToKeyList(changed_, key);
+}
+
+// It bypasses Publish, because the last entry may have closed the outbox.
+void Outbox::PublishChanges() {
+  if (changed_.empty() && !all_changed_) return;
+  Message message{.signal = true,
+                  .channel = std::string(redis::kChangedKeysSignal),
+                  .payload = std::exchange(changed_, {})};
+  if (std::exchange(all_changed_, false)) message.payload = redis::kAllKeys;
+  bytes_ += Cost(message.channel, message.payload);
+  messages_.push_back(std::move(message));
 }
 
 void Outbox::Rewind(size_t size) {

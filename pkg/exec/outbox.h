@@ -19,6 +19,8 @@ class Outbox {
  public:
   // What comes beyond it before Take is dropped.
   static constexpr size_t kMaxBytes = 64 << 20;
+  // More names of changed keys are replaced by one notice that all keys have changed.
+  static constexpr size_t kMaxChangedBytes = 4 << 20;
   // Channels have no longer names, so key events of longer keys have no channel of their own.
   static constexpr size_t kMaxChannelBytes = 4 << 10;
 
@@ -51,6 +53,16 @@ class Outbox {
   // Wakes the clients that are blocked on the key.
   void Signal(uint8_t database, std::string_view key, redis::Awaited type);
 
+  // Sets whether some proxy wants the names of changed keys.
+  void SetTracking(bool tracking) { tracking_ = tracking; }
+  // Rewind does not take these back: a needless invalidation does no harm.
+  void NoteChanged(std::string_view key) {
+    if (tracking_) AddChanged(key);
+  }
+  void NoteAllChanged() { all_changed_ |= tracking_; }
+  // Publishes the changes since the last call as one redis::kChangedKeysSignal.
+  void PublishChanges();
+
   // For what is taken back: forgets all but the first `size` messages.
   size_t size() const { return messages_.size(); }
   void Rewind(size_t size);
@@ -63,6 +75,11 @@ class Outbox {
   uint64_t TakeDropped() { return std::exchange(dropped_, 0); }
 
  private:
+  void AddChanged(std::string_view key);
+
+  bool tracking_ = false;
+  bool all_changed_ = false;
+  std::string changed_;  // a key list
   bool open_ = false;
   uint32_t classes_ = 0;
   std::vector<Message> messages_;

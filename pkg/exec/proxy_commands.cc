@@ -17,14 +17,19 @@ namespace {
 struct InfoSection {
   std::string_view name;
   std::string_view text;
+  uint32_t from_level = 0;
+  uint32_t last_level = kNewestLevel;
 };
 constexpr InfoSection kInfoSections[] = {
-    {"server", "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\n"},
+    {"server", "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\n", 0,
+     redis::kStreamLevel - 1},
+    {"server", "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\n", redis::kStreamLevel},
     {"replication", "# Replication\r\nrole:master\r\n"},
     {"cluster", "# Cluster\r\ncluster_enabled:0\r\n"},
 };
 
-void AnswerInfo(std::span<const std::string_view> wanted, resp::ReplyWriter& reply) {
+void AnswerInfo(uint32_t level, std::span<const std::string_view> wanted,
+                resp::ReplyWriter& reply) {
   auto wants = [wanted](std::string_view name) {
     return std::any_of(wanted.begin(), wanted.end(), [name](std::string_view word) {
       return redis::EqualsIgnoreCase(word, name);
@@ -33,6 +38,7 @@ void AnswerInfo(std::span<const std::string_view> wanted, resp::ReplyWriter& rep
   const bool all = wanted.empty() || wants("all") || wants("default") || wants("everything");
   std::string text;
   for (const InfoSection& section : kInfoSections) {
+    if (level < section.from_level || level > section.last_level) continue;
     if (all || wants(section.name)) text.append(text.empty() ? "" : "\r\n").append(section.text);
   }
   reply.Verbatim("txt", text);
@@ -75,7 +81,7 @@ uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,
   if (command.name == "time") {
     AnswerTime(env, reply);
   } else if (command.name == "info") {
-    AnswerInfo(args.subspan(1), reply);
+    AnswerInfo(env.level, args.subspan(1), reply);
   } else if (command.name == "select") {
     Select(env, args[1], reply);
   } else if (args.size() > 1) {

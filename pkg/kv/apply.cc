@@ -90,6 +90,7 @@ absl::Status ShardState::Commit() {
 void ShardState::HandOverMessages() {
   if (message_listener_ == nullptr) return;
   messages_through_ = std::max(messages_through_, state_->system.applied_index);
+  outbox_.PublishChanges();
   const uint64_t dropped = outbox_.TakeDropped();
   if (outbox_.size() + dropped > 0) message_listener_->OnMessages(outbox_.Take(), dropped);
   message_listener_->OnTerm(state_->system.applied_term);
@@ -165,8 +166,11 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
   system.applied_index = entry.index;
   system.applied_term = entry.term;
   if (lookups_ != nullptr) lookups_->BeginEntry(entry.index, entry.term, state_->slots.keys());
-  outbox_.SetOpen(message_listener_ != nullptr && entry.index > messages_through_ &&
-                  message_listener_->Wants(entry.term));
+  const bool publishes = message_listener_ != nullptr && entry.index > messages_through_ &&
+                         message_listener_->Wants(entry.term);
+  outbox_.SetOpen(publishes);
+  // The entry is committed. If a proxy asks for changes only later, its reads see this entry.
+  outbox_.SetTracking(publishes && message_listener_->WantsChangedKeys());
   if (committed.membership != nullptr || system.membership.empty()) ApplyMembership(committed);
   if (entry.type != raft::EntryType::kNormal || entry.data.empty()) return Payload();
   auto decoded = DecodeEntry(entry.data.view());

@@ -15,6 +15,8 @@ class MessageListener {
   virtual ~MessageListener() = default;
   // Whether messages of entries of `term` are wanted.
   virtual bool Wants(raft::Term term) const = 0;
+  // Whether some proxy wants the names of changed keys.
+  virtual bool WantsChangedKeys() const { return false; }
   // Gets them in order, before the entries' results go out. `dropped` counts those that were lost
   // because there were too many.
   virtual void OnMessages(std::vector<exec::Outbox::Message> messages, uint64_t dropped) = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/pubsub/limits.h"
+#include "pkg/redis/changed_keys.h"
 #include "pkg/redis/glob.h"
 #include "pkg/redis/subscriber_counts.h"
 
@@ -119,6 +120,11 @@ void Broker::DropInterests(const Feed& feed) {
     });
   }
   CountSubscribers();
+  NoteTracking();
+}
+
+void Broker::NoteTracking() {
+  wants_changed_keys_ = topics_[pubsubpb::SIGNAL].contains(std::string(redis::kChangedKeysSignal));
 }
 
 void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
@@ -129,6 +135,7 @@ void Broker::Handle(Feed& feed, const pubsubpb::FeedFrame& frame) {
     return interest.kind() != pubsubpb::SIGNAL;
   };
   if (std::ranges::any_of(frame.interests(), of_subscriber)) CountSubscribers();
+  if (!frame.interests().empty()) NoteTracking();
   if (frame.resume()) {
     Replay(feed);
     ++feeds_resumed_;
@@ -300,6 +307,8 @@ void Broker::Hand(const pubsubpb::Message& message, Feed& feed) {
 }
 
 void Broker::Keep(const pubsubpb::Message& message) {
+  // A proxy invalidates all keys when it finds a new leader, so it needs no replay of these.
+  if (message.kind() == pubsubpb::SIGNAL && message.channel() == redis::kChangedKeysSignal) return;
   backlog_bytes_ += BytesOf(message) + kKeptMessageBytes;
   if (backlog_bytes_ > kMaxBacklogBytes) return backlog_.reset();
   backlog_->push_back(message);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,7 +22,7 @@ namespace kdb::pubsub {
 // By pubsubpb::Kind.
 inline constexpr size_t kKinds = 4;
 
-// Not thread-safe, but for subscribers().
+// Not thread-safe, but for subscribers() and wants_changed_keys().
 class Broker {
  public:
   // Must not call the broker.
@@ -55,6 +56,8 @@ class Broker {
 
   // Encoded redis::SubscriberCounts.
   std::string subscribers() const;
+  // Some feed takes redis::kChangedKeysSignal. It is true before that feed gets its confirmation.
+  bool wants_changed_keys() const { return wants_changed_keys_.load(); }
   uint64_t published() const { return published_; }
 
  private:
@@ -68,6 +71,7 @@ class Broker {
   void SetInterest(Feed& feed, const pubsubpb::Interest& interest);
   void DropInterests(const Feed& feed);
   void CountSubscribers();
+  void NoteTracking();
   template <typename Visit>
   void ForEachTopic(const pubsubpb::Message& message, Visit visit) const;
   void Keep(const pubsubpb::Message& message);
@@ -110,6 +114,7 @@ class Broker {
   uint32_t feeds_handed_over_ = 0;
   uint32_t feeds_resumed_ = 0;
 
+  std::atomic<bool> wants_changed_keys_ = false;
   mutable Mutex subscribers_mu_;
   std::string subscribers_ ABSL_GUARDED_BY(subscribers_mu_);
 };

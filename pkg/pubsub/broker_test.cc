@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "pkg/pubsub/limits.h"
+#include "pkg/redis/changed_keys.h"
 
 namespace kdb::pubsub {
 namespace {
@@ -256,6 +257,20 @@ TEST_F(BrokerTest, RequestsWaitForTheOtherProxiesOfTheLastLeader) {
   a_.Publish("c", "2");
   for (int i = 0; i < kHandOverPatience / kReassureEvery; ++i) broker_.Tick();
   EXPECT_THAT(a_.Take(), ElementsAre("1 receivers")) << "the other one may never come";
+}
+
+TEST(BrokerTracking, WantsChangedKeysOnlyWhileSomeProxyTakesThem) {
+  const std::string signal(redis::kChangedKeysSignal);
+  Broker broker;
+  LocalProxy first(broker), second(broker);
+  first.Subscribe(pubsubpb::CHANNEL, signal);
+  EXPECT_FALSE(broker.wants_changed_keys());
+  first.Subscribe(pubsubpb::SIGNAL, signal);
+  second.Subscribe(pubsubpb::SIGNAL, signal);
+  first.Subscribe(pubsubpb::SIGNAL, signal, 0);
+  EXPECT_TRUE(broker.wants_changed_keys());
+  broker.EndTerm({});
+  EXPECT_FALSE(broker.wants_changed_keys());
 }
 
 }  // namespace

@@ -19,6 +19,8 @@ class Heap {
  public:
   // `shared` outlives it and changes no more: its texts are not made again. May be null.
   Heap(Meter& meter, const Heap* shared, size_t limit);
+  // Replaces `shared`. The heap must be empty.
+  void SetShared(const Heap* shared) { shared_ = shared; }
   ~Heap();
   Heap(const Heap&) = delete;
   Heap& operator=(const Heap&) = delete;
@@ -100,7 +102,7 @@ class Heap {
   void PlanCollection();
 
   Meter& meter_;
-  const Heap* const shared_;
+  const Heap* shared_;
   const size_t limit_;
   size_t used_ = 0;
   size_t collect_above_ = 0;

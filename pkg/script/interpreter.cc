@@ -61,14 +61,16 @@ bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
 }  // namespace
 
 Interpreter::Interpreter(const Limits& limits)
-    : limits_(limits), heap_(meter_, &SharedLibraries().heap, limits.memory_bytes) {}
+    : limits_(limits), heap_(meter_, nullptr, limits.memory_bytes) {}
 
 absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::ReplyWriter& reply) {
   meter_ = Meter(limits_.steps);
   meter_.TrySpend(static_cast<uint64_t>(invocation.steps_used));  // else the first step stops it
   absl::Status status;
   try {
-    Vm vm(heap_, SharedLibraries());
+    const Shared& shared = SharedLibraries(invocation.apply_level);
+    heap_.SetShared(&shared.heap);
+    Vm vm(heap_, shared);
     Session session(host);
     vm.session = &session;
     vm.random_state = invocation.random_seed;

@@ -40,20 +40,19 @@ int UnknownGlobal(Vm& vm) {
   vm.Throw("Script attempted to access nonexistent global variable '" + name + "'");
 }
 
-void AddConstants(Heap& heap, Table* globals, Table* math, Table* redis) {
+void AddConstants(Heap& heap, Table* globals, Table* math, Table* redis, RedisVersion version) {
   constexpr double kPi = 0x1.921fb54442d18p+1;
   Add(heap, globals, "_VERSION", heap.Intern("Lua 5.1"));
   Add(heap, math, "pi", kPi);
   Add(heap, math, "huge", std::numeric_limits<double>::infinity());
   constexpr std::pair<std::string_view, double> kRedis[] = {
-      {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
-      {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
-      {"REPL_NONE", 0},  {"REPL_AOF", 1},
-      {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
-      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", 0x0007000F},
+      {"LOG_DEBUG", 0},   {"LOG_VERBOSE", 1},  {"LOG_NOTICE", 2},
+      {"LOG_WARNING", 3}, {"REPL_NONE", 0},    {"REPL_AOF", 1},
+      {"REPL_SLAVE", 2},  {"REPL_REPLICA", 2}, {"REPL_ALL", 3},
   };
   for (const auto& [name, value] : kRedis) Add(heap, redis, name, value);
-  Add(heap, redis, "REDIS_VERSION", heap.Intern("7.0.15"));
+  Add(heap, redis, "REDIS_VERSION_NUM", version.number);
+  Add(heap, redis, "REDIS_VERSION", heap.Intern(version.text));
 }
 
 void Protect(Heap& heap, Table* table) {
@@ -68,7 +67,7 @@ void Protect(Heap& heap, Table* table) {
 
 }  // namespace
 
-Shared::Shared() : heap(meter, nullptr, SIZE_MAX / 2) {
+Shared::Shared(RedisVersion version) : heap(meter, nullptr, SIZE_MAX / 2) {
   index = heap.Intern("__index");
   new_index = heap.Intern("__newindex");
   call = heap.Intern("__call");
@@ -110,7 +109,7 @@ Shared::Shared() : heap(meter, nullptr, SIZE_MAX / 2) {
   Table* const message_pack = AddLibrary(heap, globals, "cmsgpack", MessagePackLibrary());
   Add(heap, message_pack, "_NAME", heap.Intern("cmsgpack"));
   Add(heap, message_pack, "_VERSION", heap.Intern("lua-cmsgpack 0.4.0"));
-  AddConstants(heap, globals, math, AddLibrary(heap, globals, "redis", RedisLibrary()));
+  AddConstants(heap, globals, math, AddLibrary(heap, globals, "redis", RedisLibrary()), version);
 
   string_metatable = NewTable(heap);
   string_metatable->Set(heap, index, string);
@@ -123,9 +122,12 @@ Shared::Shared() : heap(meter, nullptr, SIZE_MAX / 2) {
   heap.MarkForever();
 }
 
-const Shared& SharedLibraries() {
-  static const Shared kShared;
-  return kShared;
+// Each version has a heap of its own, because the shared texts decide what a script allocates.
+const Shared& SharedLibraries(uint32_t apply_level) {
+  constexpr uint32_t kRedis74Level = 6;
+  static const Shared kRedis70({"7.0.15", 0x0007000F});
+  static const Shared kRedis74({"7.4.0", 0x00070400});
+  return apply_level >= kRedis74Level ? kRedis74 : kRedis70;
 }
 
 }  // namespace kdb::script

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
+#include <string_view>
 
 #include "pkg/script/heap.h"
 #include "pkg/script/table.h"
@@ -10,8 +12,14 @@
 
 namespace kdb::script {
 
+// The release of Redis that scripts see in redis.REDIS_VERSION and redis.REDIS_VERSION_NUM.
+struct RedisVersion {
+  std::string_view text;
+  double number;
+};
+
 struct Shared {
-  Shared();
+  explicit Shared(RedisVersion version);
 
   Meter meter;
   Heap heap;
@@ -46,6 +54,6 @@ struct Shared {
   std::array<String*, 6> arithmetic;  // from Op::kAdd on
 };
 
-const Shared& SharedLibraries();
+const Shared& SharedLibraries(uint32_t apply_level);
 
 }  // namespace kdb::script

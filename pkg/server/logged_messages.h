@@ -18,6 +18,7 @@ class LoggedMessages final : public kv::MessageListener {
   bool Wants(raft::Term term) const override {
     return broker_ != nullptr && broker_->term() == term;
   }
+  bool WantsChangedKeys() const override { return broker_->wants_changed_keys(); }
   void OnMessages(std::vector<exec::Outbox::Message> messages, uint64_t dropped) override;
   void OnTerm(raft::Term term) override {
     if (broker_ != nullptr) broker_->NoteApplied(term);
