@@ -5,7 +5,7 @@ set(system_python /usr/bin/python3)
 if(NOT EXISTS ${system_python})
   set(system_python ${Python3_EXECUTABLE})
 endif()
-foreach(client redis_py redis_py_locks django pubsub go_redis node redisson grpc_go grpc_python
+foreach(client redis_py redis_py_locks django pubsub go_redis rueidis node redisson grpc_go grpc_python
     sidekiq celery asynq laravel spring_session redis_benchmark)
   add_test(NAME process.${client}
     COMMAND ${system_python} -B ${CMAKE_CURRENT_SOURCE_DIR}/${client}_test.py --build ${CMAKE_BINARY_DIR} --name ${client})

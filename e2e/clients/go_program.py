@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -16,6 +17,13 @@ def build(test, package, module=MODULE):
     binary = test.work / "go_client"
     _fetch(module, "build", "-o", binary, package)
     return binary
+
+
+def need_version(major, minor):
+    """Skips the test if the installed Go is older."""
+    version = _go(MODULE, "env", "GOVERSION").stdout.strip()
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < (major, minor):
+        raise harness.Skip(f"this needs Go {major}.{minor} or later, not {version}")
 
 
 def unit_tests(module):

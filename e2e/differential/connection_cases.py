@@ -70,6 +70,14 @@ CASES = {
     "subscribe while replies are off": commands("CLIENT REPLY OFF", "SUBSCRIBE p:g", "PING", "RESET"),
     "subscribe while a reply is skipped": commands("CLIENT REPLY SKIP", "SUBSCRIBE p:h", "PING", "UNSUBSCRIBE"),
     "publish after a write": commands("HELLO 3", "SUBSCRIBE p:i", "SET c:p 1", "PUBLISH p:i x", "GET c:p", "PUBLISH p:i y", "PUBLISH p:i z"),
+    # --- CLIENT TRACKING, in RESP2, where no invalidation comes between the replies.
+    "tracking modes": commands("CLIENT TRACKING ON OPTIN NOLOOP", "CLIENT CACHING NO", "CLIENT CACHING YES", "CLIENT TRACKINGINFO",
+                               "GET c:none", "CLIENT TRACKINGINFO", "CLIENT GETREDIR", "CLIENT TRACKING ON OPTOUT",
+                               "CLIENT TRACKING ON BCAST", "CLIENT CACHING YES", "CLIENT TRACKING OFF", "CLIENT TRACKING ON OPTOUT",
+                               "CLIENT TRACKINGINFO", "CLIENT CACHING maybe", "RESET", "CLIENT TRACKINGINFO"),
+    "tracking prefixes": commands("CLIENT TRACKING ON BCAST PREFIX b PREFIX a", "CLIENT TRACKING ON BCAST PREFIX ab",
+                                  "CLIENT TRACKING ON BCAST PREFIX c", "CLIENT TRACKINGINFO", "CLIENT TRACKING ON",
+                                  "CLIENT TRACKING OFF", "CLIENT TRACKING ON BCAST", "CLIENT TRACKINGINFO"),
     # --- HELLO.
     "hello": commands("HELLO"),
     "hello 3 and back": commands("HELLO 3", "GET c:none", "HELLO 2", "GET c:none", "HELLO", "HELLO 3", "HELLO"),

@@ -21,7 +21,7 @@ PIPELINE = 100_000
 
 
 def converse(address, data):
-    """What comes back for `data`, and whether the server closed; ids of clients blanked."""
+    """What comes back for `data`, and whether the server closed; client ids and the version are blanked."""
     connection = resp.Connection(address, timeout=10)
     try:
         # The sender must not wait for a reader that waits for it.
@@ -32,6 +32,7 @@ def converse(address, data):
         answer, closed = connection.unread, "never answered"
     finally:
         connection.close()
+    answer = re.sub(rb"(\$7\r\nversion\r\n)\$\d+\r\n7\.\d+\.\d+", rb"\1V", answer)
     return re.sub(rb"(\$2\r\nid\r\n:)\d+", rb"\1N", answer), closed
 
 

@@ -76,6 +76,14 @@ nanoseconds LatencyHistogram::Percentile(double quantile) const {
   return nanoseconds(0);
 }
 
+uint64_t LatencyHistogram::CountUpTo(nanoseconds limit) const {
+  uint64_t count = 0;
+  for (size_t i = 0; i < counts_.size() && nanoseconds(UpperBound(i)) <= limit; ++i) {
+    count += counts_[i];
+  }
+  return count;
+}
+
 // --- Sums.
 
 void CommandUse::Add(const CommandUse& other) {

@@ -28,6 +28,9 @@ class LatencyHistogram {
   void Add(const LatencyHistogram& other);
   // Of which the part `quantile` (0 to 1) is not above; 0 without values.
   std::chrono::nanoseconds Percentile(double quantile) const;
+  // Counts the values in the buckets that end at or below `limit`.
+  uint64_t CountUpTo(std::chrono::nanoseconds limit) const;
+  uint64_t total() const { return total_; }
 
  private:
   std::vector<uint64_t> counts_;

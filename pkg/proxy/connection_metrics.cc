@@ -7,7 +7,7 @@ namespace kdb::proxy {
 namespace {
 
 constexpr std::string_view kReasonNames[kCloseReasons] = {
-    "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages"};
+    "client", "protocol_error", "slow_reader", "drain", "timeout", "missed_messages", "killed"};
 constexpr char kWaiting[] = "kdb_proxy_memory_waiting_clients";
 constexpr char kWaitingHelp[] = "Clients that wait for memory, for a request or for a reply";
 

@@ -19,8 +19,9 @@ enum class CloseReason : uint8_t {
   kDrain,
   kTimeout,         // a request, or a handshake or an answer of the KV API, made no progress
   kMissedMessages,  // a subscriber has to learn of a gap
+  kKilled,          // CLIENT KILL
 };
-inline constexpr size_t kCloseReasons = 6;
+inline constexpr size_t kCloseReasons = 7;
 
 // Command families, as the command table groups them.
 class Families {
@@ -65,6 +66,7 @@ class CommandStats {
 
   // A command's number; 0: none.
   uint16_t IndexOf(const redis::Command* command) const { return metrics_.index.Of(command); }
+  const redis::Command& CommandAt(uint16_t index) const { return *metrics_.index.At(index); }
   // Its reply at `now`, monotonic.
   void Note(uint16_t command, Clock::Duration began, Clock::Duration now, std::string_view reply) {
     uint8_t family = metrics_.families.Of(command);

@@ -16,6 +16,7 @@ namespace {
 
 constexpr size_t kScratchBytes = 64 << 10;
 constexpr auto kTickInterval = std::chrono::milliseconds(250);
+constexpr auto kPauseCheck = std::chrono::milliseconds(10);
 constexpr auto kHoldInterval = std::chrono::seconds(1);
 // Connections to members that wait for their use, of all threads: fewer than kProxyDescriptors.
 constexpr size_t kMaxHeldLinks = 384;
@@ -52,6 +53,11 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       shards_(*router_),
       subscribers_(static_cast<size_t>(options.index), shared.pubsub, executor_,
                    shared.subscribers),
+      // The uplink knows the trackers after the subscribers of all threads and the waiters.
+      tracker_({shared.pubsub, static_cast<size_t>(options.threads + 1 + options.index), executor_,
+                shared.info.tracking},
+               kMaxTrackedItems / static_cast<size_t>(options.threads), {seed, ~seed}),
+      monitors_(shared.monitors, executor_),
       work_(io_.get_executor()) {
   for (const redis::Command* command : redis::AllCommands()) {
     AddHandlers(std::span(command, 1), &handlers_);
@@ -203,6 +209,33 @@ void IoThread::ResumeBlocked() {
     connection->blocked_ = false;
     MarkDirty(*connection);
   }
+}
+
+void IoThread::NotePaused(Connection& connection, PauseScope scope) {
+  NoteBlocked(connection);
+  const PauseScope before = std::exchange(paused_, std::max(paused_, scope));
+  if (before == PauseScope::kNothing) executor_.PostAfter(kPauseCheck, [this] { WatchPause(); });
+}
+
+void IoThread::WatchPause() {
+  if (shared_.info.pause.At(clock().Monotonic()) >= paused_) {
+    return executor_.PostAfter(kPauseCheck, [this] { WatchPause(); });
+  }
+  paused_ = PauseScope::kNothing;
+  ResumeBlocked();
+}
+
+size_t IoThread::VisitClients(uint64_t id, const std::function<bool(Connection&)>& visit) {
+  std::vector<std::shared_ptr<Connection>> chosen;  // a visit may change connections_
+  if (id == 0) {
+    for (const auto& [each, connection] : connections_) chosen.push_back(connection);
+  } else if (const auto found = connections_.find(id); found != connections_.end()) {
+    chosen.push_back(found->second);
+  }
+  size_t counted = 0;
+  for (const std::shared_ptr<Connection>& connection : chosen)
+    counted += visit(*connection) ? 1 : 0;
+  return counted;
 }
 
 bool IoThread::output_over_total() const {

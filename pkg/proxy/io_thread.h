@@ -23,9 +23,11 @@
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/events_keeper.h"
 #include "pkg/proxy/local_command.h"
+#include "pkg/proxy/monitors.h"
 #include "pkg/proxy/shard_watch.h"
 #include "pkg/proxy/subscriber_index.h"
 #include "pkg/proxy/thread_packing.h"
+#include "pkg/proxy/tracker.h"
 #include "pkg/routing/frame_shard_link.h"
 #include "pkg/routing/router.h"
 
@@ -41,6 +43,7 @@ struct IoThreadOptions {
 };
 
 class IoThread;
+class Redirects;
 
 // What all threads of a proxy share. Outlives them.
 struct IoShared {
@@ -52,6 +55,7 @@ struct IoShared {
   pubsub::Uplink& pubsub;
   SubscriberMetrics& subscribers;
   ThreadPacking& packing;
+  Redirects& redirects;
   net::Intake input;     // requests of all clients
   net::Intake arriving;  // large replies of all shard groups
   routing::ReplyRoom reply_room;
@@ -59,6 +63,7 @@ struct IoShared {
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
   ShardWatch shards{};
   CrossSlotTotals cross_slots{};
+  MonitorHub monitors{};
 
   // For who waits until every thread is drained.
   Mutex drain_mu{};
@@ -110,6 +115,12 @@ class IoThread {
 
   routing::Router& router() { return *router_; }
   SubscriberIndex& subscribers() { return subscribers_; }
+  Tracker& tracker() { return tracker_; }
+  Redirects& redirects() { return shared_.redirects; }
+  Monitors& monitors() { return monitors_; }
+  // All shard groups are known to be of a release that reports changed keys.
+  bool leaders_can_track() const { return leaders_can_track_; }
+  void NoteLeadersCanTrack() { leaders_can_track_ = true; }
   const Clock& clock() const { return shared_.context.clock; }
   const ConnectionLimits& limits() const { return options_.connection; }
   const ProxyContext& context() const { return shared_.context; }
@@ -130,6 +141,10 @@ class IoThread {
   void MarkDirty(Connection& connection);
   // Its Turn comes when the router has room.
   void NoteBlocked(Connection& connection);
+  // Its Turn comes when the pause no longer has this scope.
+  void NotePaused(Connection& connection, PauseScope scope);
+  // Visits the client with this id, or all if it is 0. Returns how often `visit` returned true.
+  size_t VisitClients(uint64_t id, const std::function<bool(Connection&)>& visit);
   void Remove(Connection& connection, CloseReason reason);
   // Its client belongs to another thread: true when it has moved there, or reads nothing until it
   // can.
@@ -143,6 +158,7 @@ class IoThread {
   void DrainSilent(std::chrono::milliseconds silence);
   void TurnDirty();
   void ResumeBlocked();
+  void WatchPause();
   void Tick();
   void WatchMemory();
   void PublishCounts();
@@ -164,6 +180,10 @@ class IoThread {
   blocking::RouterShards shards_;
   std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;
+  Tracker tracker_;
+  Monitors monitors_;
+  bool leaders_can_track_ = false;
+  PauseScope paused_ = PauseScope::kNothing;  // the widest that a client here waits for
 
   // Shared with the asynchronous operations of each.
   std::unordered_map<uint64_t, std::shared_ptr<Connection>> connections_;

@@ -17,17 +17,16 @@ int64_t Seconds(Clock::Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
 }
 
-bool Subscribed(const ClientInfo& c) {
-  return std::any_of(c.subscriptions.begin(), c.subscriptions.end(),
-                     [](size_t n) { return n > 0; });
-}
-
 // As Redis 7.2 writes them.
 std::string Flags(const ClientInfo& c) {
   std::string flags;
-  if (Subscribed(c)) flags += 'P';
+  if (c.monitor) flags += 'O';
+  if (c.subscribed()) flags += 'P';
   if (c.queued >= 0) flags += 'x';
   if (c.blocked) flags += 'b';
+  if (c.tracking.on) flags += 't';
+  if (c.tracking.redirect_broken) flags += 'R';
+  if (c.tracking.broadcast) flags += 'B';
   if (c.no_evict) flags += 'e';
   if (c.no_touch) flags += 'T';
   return flags.empty() ? "N" : flags;
@@ -41,12 +40,12 @@ std::string Describe(const ClientInfo& c, Clock::Duration now) {
       "multi={} qbuf={} "
       "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r "
       "cmd={} "
-      "user=default redir=-1 resp={} lib-name={} lib-ver={}",
+      "user=default redir={} resp={} lib-name={} lib-ver={}",
       c.id, c.address, c.local_address, c.fd, c.name, Seconds(now - c.since),
       Seconds(now - c.last_command_at), Flags(c), c.database, c.subscriptions[0],
       c.subscriptions[1], c.subscriptions[2], c.queued, c.input_bytes, c.output_bytes,
-      c.input_bytes + c.output_bytes, c.last_command, static_cast<int>(c.version), c.lib_name,
-      c.lib_version);
+      c.input_bytes + c.output_bytes, c.last_command, c.tracking.shown_redirect(),
+      static_cast<int>(c.version), c.lib_name, c.lib_version);
 }
 
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.client.id)); }
@@ -91,8 +90,7 @@ std::string ParseListFilter(std::span<const std::string_view> args, ListFilter* 
   if (args.size() == 2) return {};
   if (redis::EqualsIgnoreCase(args[2], "type") && args.size() == 4) {
     std::string type = redis::ToLower(args[3]);
-    if (type != "normal" && type != "master" && type != "replica" && type != "slave" &&
-        type != "pubsub") {
+    if (!IsClientType(type)) {
       return fmt::format("ERR Unknown client type '{}'", args[3].substr(0, args[3].find('\0')));
     }
     filter->nobody = type != "normal" && type != "pubsub";
@@ -120,7 +118,8 @@ void List(LocalCall& call) {
     std::string text;
     Clock::Duration now = clock.Monotonic();
     for (const ClientInfo& c : clients) {
-      bool listed = !filter.nobody && filter.subscribed.value_or(Subscribed(c)) == Subscribed(c) &&
+      bool listed = !filter.nobody &&
+                    filter.subscribed.value_or(c.subscribed()) == c.subscribed() &&
                     (!filter.ids.has_value() ||
                      std::binary_search(filter.ids->begin(), filter.ids->end(), c.id));
       if (listed) text += Describe(c, now) + "\n";
@@ -132,11 +131,7 @@ void List(LocalCall& call) {
 }
 
 void Unblock(LocalCall& call) {
-  if (call.args.size() > 4) {
-    return call.reply.Error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.",
-        call.args[1]));
-  }
+  if (call.args.size() > 4) return ReplyBadSubcommand(call);
   const std::string reason = call.args.size() == 4 ? redis::ToLower(call.args[3]) : "timeout";
   if (reason != "timeout" && reason != "error") {
     return call.reply.Error("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");

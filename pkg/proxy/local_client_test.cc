@@ -101,6 +101,47 @@ TEST_F(LocalClientTest, ReplyModesAreRemembered) {
   EXPECT_EQ(client_.reply_mode, ReplyMode::kOff) << "SKIP is no way out of OFF";
 }
 
+TEST_F(LocalClientTest, KillNeedsAllFiltersToMatchAndSkipsTheCaller) {
+  for (uint64_t id : {3, 4, 5, 7}) {
+    clients_.clients.push_back(client_);
+    clients_.clients.back().id = id;
+  }
+  clients_.clients[0].subscriptions[0] = 1;
+  clients_.clients[1].since -= std::chrono::seconds(60);
+  EXPECT_EQ(Run({"client", "kill", "id", "4", "type", "pubsub"}), ":0\r\n");
+  EXPECT_EQ(Run({"client", "kill", "TYPE", "PubSub"}), ":1\r\n");
+  EXPECT_EQ(Run({"client", "kill", "maxage", "30"}), ":1\r\n");
+  EXPECT_EQ(Run({"client", "kill", "10.0.0.9:1"}), "-ERR No such client\r\n");
+  EXPECT_EQ(Run({"client", "kill", "user", "default", "laddr", "10.0.0.2:6379"}), ":1\r\n");
+  EXPECT_FALSE(closed_);
+  EXPECT_EQ(Run({"client", "kill", "id", "7", "skipme", "no"}), ":1\r\n");
+  EXPECT_TRUE(closed_);
+}
+
+TEST_F(LocalClientTest, APauseIsNeverShortenedOrNarrowed) {
+  using std::chrono::seconds;
+  Run({"client", "pause", "2000"});
+  Run({"client", "pause", "5000", "WRITE"});
+  Run({"client", "pause", "1"});
+  EXPECT_EQ(info_.pause.At(clock_.now + seconds(1)), PauseScope::kAll);
+  EXPECT_EQ(info_.pause.At(clock_.now + seconds(2)), PauseScope::kWrites);
+  EXPECT_EQ(info_.pause.At(clock_.now + seconds(5)), PauseScope::kNothing);
+  Run({"client", "pause", "9223372036854775807"});
+  EXPECT_EQ(info_.pause.At(clock_.now + seconds(5)), PauseScope::kAll);
+  Run({"client", "unpause"});
+  EXPECT_EQ(info_.pause.At(clock_.now), PauseScope::kNothing);
+}
+
+TEST_F(LocalClientTest, PrefixesAddUpToALimit) {
+  EXPECT_EQ(Run({"client", "tracking", "on", "bcast", "prefix", "b"}), "+OK\r\n");
+  EXPECT_EQ(Run({"client", "tracking", "on", "bcast", "prefix", "a"}), "+OK\r\n");
+  EXPECT_THAT(Run({"client", "tracking", "on", "bcast", "prefix", "ab"}), HasSubstr("overlaps"));
+  const std::string huge(kMaxTrackingPrefixBytes, 'x');
+  EXPECT_THAT(Run({"client", "tracking", "on", "bcast", "prefix", huge}), HasSubstr("too many"));
+  EXPECT_EQ(client_.tracking.prefixes, (std::vector<std::string>{"a", "b"}));
+  EXPECT_THAT(Run({"client", "info"}), HasSubstr(" flags=tB "));
+}
+
 TEST_F(LocalClientTest, IdIsTheConnections) { EXPECT_EQ(Run({"client", "id"}), ":7\r\n"); }
 
 TEST_F(LocalClientTest, UnblockSaysWhetherTheClientWasBlocked) {

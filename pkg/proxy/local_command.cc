@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <unordered_map>
 
 #include "pkg/redis/command_docs.h"
@@ -14,7 +15,7 @@ std::unordered_map<std::string_view, LocalHandler> AllRows() {
   std::unordered_map<std::string_view, LocalHandler> all;
   for (std::span<const LocalRow> rows :
        {ConnectionRows(), CatalogRows(), ClientRows(), ConfigRows(), PubsubRows(),
-        ReplicationRows(), ServerRows()}) {
+        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows()}) {
     for (const LocalRow& row : rows) all.emplace(row.name, row.handler);
   }
   return all;
@@ -30,6 +31,19 @@ LocalHandler FindLocalHandler(std::string_view name) {
 
 void ReplyHelp(LocalCall& call) {
   redis::AppendHelp(*redis::FindCommand(call.args[0]), call.reply);
+}
+
+void ReplyBadSubcommand(LocalCall& call) {
+  std::string container(call.args[0]);
+  for (char& c : container) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  call.reply.Error(
+      fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
+                  call.args[1], container));
+}
+
+bool IsClientType(std::string_view type) {
+  return type == "normal" || type == "master" || type == "replica" || type == "slave" ||
+         type == "pubsub";
 }
 
 std::string CheckName(std::string_view what, std::string_view name) {

@@ -18,6 +18,7 @@
 #include "pkg/proxy/command_usage.h"
 #include "pkg/proxy/password_file.h"
 #include "pkg/proxy/proxy_info.h"
+#include "pkg/proxy/tracking_options.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -50,6 +51,11 @@ struct ClientInfo {
   size_t input_bytes = 0;
   size_t output_bytes = 0;
   std::array<size_t, 3> subscriptions{};  // channels, patterns, shard channels
+  TrackingOptions tracking;
+  bool redirect_target = false;  // another client has named it with REDIRECT
+  bool monitor = false;
+
+  bool subscribed() const { return subscriptions[0] + subscriptions[1] + subscriptions[2] > 0; }
 };
 
 // The process, as commands see it. Thread-safe.
@@ -87,6 +93,10 @@ class LocalCall {
   // Has every I/O thread add its newest counts to the totals; `done` is called as that of
   // AskShards.
   virtual void CollectCounts(absl::AnyInvocable<void()> done) = 0;
+  // Replaces the client's tracking options. `done` gets the reply, or is dropped with the client.
+  virtual void Track(TrackingOptions options, Done done) = 0;
+  // Makes the client a monitor. Returns false in a transaction.
+  virtual bool Monitor() = 0;
   // The connection is closed after this reply.
   virtual void CloseAfterReply() = 0;
   // Appends to the same reply as `reply`, in the client's version as it is now: for commands that
@@ -119,6 +129,10 @@ LocalHandler FindLocalHandler(std::string_view name);
 
 // HELP of the command in args[0].
 void ReplyHelp(LocalCall& call);
+// Replies with the error for a subcommand that has too many arguments.
+void ReplyBadSubcommand(LocalCall& call);
+// Whether Redis has this type of client. `type` is in lower case.
+bool IsClientType(std::string_view type);
 
 // What a client may call itself and its library: each connection keeps it.
 inline constexpr size_t kMaxNameBytes = 4 << 10;
@@ -133,5 +147,9 @@ std::span<const LocalRow> ConfigRows();       // local_config.cc
 std::span<const LocalRow> PubsubRows();       // local_pubsub.cc
 std::span<const LocalRow> ReplicationRows();  // local_replication.cc
 std::span<const LocalRow> ServerRows();       // local_server.cc
+
+std::span<const LocalRow> ClientControlRows();  // local_client_control.cc
+std::span<const LocalRow> DiagnosticRows();     // local_diagnostics.cc
+std::span<const LocalRow> TrackingRows();       // local_tracking.cc
 
 }  // namespace kdb::proxy

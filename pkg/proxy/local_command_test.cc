@@ -34,7 +34,7 @@ TEST(LocalCommand, EveryLocalRowOfTheCommandTableHasAHandler) {
 TEST(LocalCommand, EveryHandlerIsOfALocalRow) {
   for (std::span<const LocalRow> rows :
        {ConnectionRows(), CatalogRows(), ClientRows(), ConfigRows(), PubsubRows(),
-        ReplicationRows(), ServerRows()}) {
+        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows()}) {
     for (const LocalRow& row : rows) {
       const redis::Command* command = redis::FindByFullName(row.name);
       ASSERT_NE(command, nullptr) << row.name;

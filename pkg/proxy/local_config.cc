@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "pkg/proxy/local_command.h"
 #include "pkg/redis/event_classes.h"
 #include "pkg/redis/internal_commands.h"
@@ -48,12 +49,44 @@ std::string MaxClients(const ProxyContext& proxy) {
 }
 std::string MaxBulk(const ProxyContext& proxy) { return std::to_string(proxy.info.max_bulk_bytes); }
 
-std::string SetMaxClients(const ProxyContext& proxy, std::string_view value) {
-  std::optional<int64_t> n = redis::ParseInteger(value);
+// Returns why the value is not an integer in this range, or passes it to `set`.
+std::string SetInteger(std::string_view value, int64_t min, int64_t max,
+                       absl::FunctionRef<void(int64_t)> set) {
+  const std::optional<int64_t> n = redis::ParseInteger(value);
   if (!n.has_value()) return "argument couldn't be parsed into an integer";
-  if (*n < 1 || *n > UINT32_MAX) return "argument must be between 1 and 4294967295 inclusive";
-  proxy.info.max_clients.store(static_cast<size_t>(*n));
+  if (*n < min || *n > max) {
+    return fmt::format("argument must be between {} and {} inclusive", min, max);
+  }
+  set(*n);
   return {};
+}
+
+std::string SetMaxClients(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 1, UINT32_MAX,
+                    [&](int64_t n) { proxy.info.max_clients = static_cast<size_t>(n); });
+}
+
+std::string SlowerThan(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.slower_than_micros.load());
+}
+std::string SetSlowerThan(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, -1, INT64_MAX,
+                    [&](int64_t n) { proxy.info.slow_log.slower_than_micros = n; });
+}
+
+std::string SlowLogLength(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.max_entries());
+}
+std::string SetSlowLogLength(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 0, kMaxSlowLogEntries,
+                    [&](int64_t n) { proxy.info.slow_log.SetMaxEntries(static_cast<size_t>(n)); });
+}
+
+std::string SpikeThreshold(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.spike_millis.load());
+}
+std::string SetSpikeThreshold(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 0, INT64_MAX, [&](int64_t n) { proxy.info.slow_log.spike_millis = n; });
 }
 
 std::string CheckEvents(const ProxyContext&, std::string_view value) {
@@ -67,11 +100,19 @@ std::string CheckEvents(const ProxyContext&, std::string_view value) {
 // By name. Values that tools expect are what ERaftKDB is like: everything is logged and synced,
 // nothing is evicted.
 constexpr Parameter kParameters[] = {
-    {"appendfsync", Fixed<kAlways>}, {"appendonly", Fixed<kYes>},
-    {"databases", Fixed<kSixteen>},  {"maxclients", MaxClients, SetMaxClients},
-    {"maxmemory", Fixed<kZero>},     {"maxmemory-policy", Fixed<kNoEviction>},
-    {kEvents, nullptr, CheckEvents}, {"port", Port},
-    {"proto-max-bulk-len", MaxBulk}, {"save", Fixed<kEmpty>},
+    {"appendfsync", Fixed<kAlways>},
+    {"appendonly", Fixed<kYes>},
+    {"databases", Fixed<kSixteen>},
+    {"latency-monitor-threshold", SpikeThreshold, SetSpikeThreshold},
+    {"maxclients", MaxClients, SetMaxClients},
+    {"maxmemory", Fixed<kZero>},
+    {"maxmemory-policy", Fixed<kNoEviction>},
+    {kEvents, nullptr, CheckEvents},
+    {"port", Port},
+    {"proto-max-bulk-len", MaxBulk},
+    {"save", Fixed<kEmpty>},
+    {"slowlog-log-slower-than", SlowerThan, SetSlowerThan},
+    {"slowlog-max-len", SlowLogLength, SetSlowLogLength},
     {"timeout", Fixed<kZero>},
 };
 

@@ -51,6 +51,10 @@ class ScriptedClients final : public ClientDirectory {
   }
   size_t blocked() override { return 0; }
   void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) override { done(clients); }
+  void Kill(std::function<bool(const ClientInfo&)> matches,
+            absl::AnyInvocable<void(size_t)> done) override {
+    done(std::erase_if(clients, matches));
+  }
   std::vector<ClientInfo> clients;
 };
 
@@ -84,6 +88,7 @@ class LocalCommandTest : public ::testing::Test {
   UsageTotals usage_;
   // What the shards say: to AskShards, at once.
   std::vector<std::string> shard_replies_{"*2\r\n:5\r\n:1\r\n", "*2\r\n:7\r\n:2\r\n"};
+  std::vector<std::string> expired_replies_{":3\r\n", ":4\r\n"};
   std::vector<std::string> told_;  // with TellShards
   std::string told_reply_ = "+OK\r\n";
   Passwords open_{"", obs::NullLogger()};
@@ -107,7 +112,7 @@ class LocalCommandTest::Call final : public LocalCall {
   }
   void AskShards(const redis::Command& asked, ShardsDone done) override {
     EXPECT_EQ(asked.route, redis::Route::kAllGroups);
-    done(test_.shard_replies_);
+    done(asked.name == "kdb.expired" ? test_.expired_replies_ : test_.shard_replies_);
   }
   void TellShards(const redis::Command&, std::vector<std::string_view> args, Done done) override {
     for (std::string_view arg : args) test_.told_.emplace_back(arg);
@@ -115,6 +120,11 @@ class LocalCommandTest::Call final : public LocalCall {
   }
   void AskMeta(CatalogAdmin::QueryDone done) override { proxy.catalog.Query(std::move(done)); }
   void CollectCounts(absl::AnyInvocable<void()> done) override { done(); }
+  void Track(TrackingOptions options, Done done) override {
+    client.tracking = std::move(options);
+    done("+OK\r\n");
+  }
+  bool Monitor() override { return client.monitor = true; }
   void CloseAfterReply() override { test_.closed_ = true; }
   resp::ReplyWriter Writer() override { return {test_.client_.version, out_}; }
 

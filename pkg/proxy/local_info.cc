@@ -19,6 +19,7 @@ struct Facts {
   const ProxyContext& proxy;
   const CommandUsage& usage;
   const Traffic& rate;
+  std::optional<int64_t> expired_keys;
 };
 
 struct Section {
@@ -51,14 +52,13 @@ std::string ServerSection(const Facts& facts) {
       proxy.info.port, proxy.clock.WallMillis() * 1000, uptime, uptime / 86400);
 }
 
-// Nothing is tracked. The largest buffers of present clients would take a
-// look at each: CLIENT LIST does that.
+// The largest buffers are left out, because they take a look at each client. CLIENT LIST has them.
 std::string ClientsSection(const Facts& facts) {
   return fmt::format(
       "# Clients\r\nconnected_clients:{}\r\ncluster_connections:0\r\nmaxclients:{}\r\n"
-      "blocked_clients:{}\r\ntracking_clients:0\r\nclients_in_timeout_table:0\r\n",
+      "blocked_clients:{}\r\ntracking_clients:{}\r\nclients_in_timeout_table:0\r\n",
       facts.proxy.info.connected.load(), facts.proxy.info.max_clients.load(),
-      facts.proxy.clients.blocked());
+      facts.proxy.clients.blocked(), facts.proxy.info.tracking.clients.load());
 }
 
 size_t ResidentBytes() {
@@ -91,7 +91,9 @@ std::string MemorySection(const Facts& facts) {
       "used_memory_rss_human:{1}\r\nused_memory_peak:{2}\r\nused_memory_peak_human:{3}\r\n"
       "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\n"
       "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\nmaxmemory:0\r\n"
-      "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n",
+      "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n"
+      "lazyfreed_objects:0\r\nactive_defrag_running:0\r\nmem_replication_backlog:0\r\nmem_clients_"
+      "slaves:0\r\n",
       resident, Human(resident), peak, Human(peak), system, Human(system),
       facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count());
 }
@@ -107,7 +109,16 @@ std::string PersistenceSection(const Facts&) {
          "module_fork_in_progress:0\r\n";
 }
 
-// Nothing is evicted or forked. Expired keys are the groups' to count.
+// expired_keys is left out while some shard group cannot report it.
+std::string ExpiryAndTrackingFields(const Facts& facts) {
+  const TrackingCounts& tracking = facts.proxy.info.tracking;
+  return (facts.expired_keys ? fmt::format("expired_keys:{}\r\n", *facts.expired_keys) : "") +
+         fmt::format(
+             "tracking_total_keys:{}\r\ntracking_total_items:{}\r\ntracking_total_prefixes:{}\r\n",
+             tracking.keys.load(), tracking.items.load(), tracking.prefixes.load());
+}
+
+// Nothing is evicted or forked.
 std::string StatsSection(const Facts& facts) {
   const ProxyInfo& info = facts.proxy.info;
   auto kilobytes = [](uint64_t bytes) { return static_cast<double>(bytes) / 1024; };
@@ -117,13 +128,13 @@ std::string StatsSection(const Facts& facts) {
       "instantaneous_input_kbps:{:.2f}\r\ninstantaneous_output_kbps:{:.2f}\r\n"
       "rejected_connections:{}\r\nsync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n"
       "evicted_keys:0\r\nkeyspace_hits:{}\r\nkeyspace_misses:{}\r\npubsub_channels:{}\r\n"
-      "pubsub_patterns:{}\r\npubsubshard_channels:{}\r\nlatest_fork_usec:0\r\ntotal_error_replies:{"
-      "}\r\n",
+      "pubsub_patterns:{}\r\npubsubshard_channels:{}\r\nlatest_fork_usec:0\r\ntotal_forks:0\r\n"
+      "total_error_replies:{}\r\n{}",
       info.connections_received.load(), info.commands_processed.load(), facts.rate.commands,
       info.input_bytes.load(), info.output_bytes.load(), kilobytes(facts.rate.received),
       kilobytes(facts.rate.sent), info.connections_rejected.load(), facts.usage.hits,
       facts.usage.misses, info.subscribed[0].load(), info.subscribed[1].load(),
-      info.subscribed[2].load(), facts.usage.error_replies);
+      info.subscribed[2].load(), facts.usage.error_replies, ExpiryAndTrackingFields(facts));
 }
 
 // Clients see one server that takes writes; its replicas are the groups' own.
@@ -242,10 +253,11 @@ bool InfoWants(const std::vector<std::string>& arguments, std::string_view secti
 }
 
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments) {
+                         const std::vector<std::string>& arguments,
+                         std::optional<int64_t> expired_keys) {
   const CommandUsage used = usage.Get();
   const Traffic rate = usage.Rate(proxy.clock.Monotonic());
-  const Facts facts{proxy, used, rate};
+  const Facts facts{proxy, used, rate, expired_keys};
   std::string text;
   for (const Section& section : kSections) {
     if (!InfoWants(arguments, section.name)) continue;
@@ -253,6 +265,16 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
     text.append(section.text(facts));
   }
   return text;
+}
+
+std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies) {
+  int64_t sum = 0;
+  for (const std::string& bytes : replies) {
+    const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
+    if (!reply || !bytes.starts_with(':')) return std::nullopt;
+    sum += reply->integer;
+  }
+  return sum;
 }
 
 std::string KeyspaceSection(const std::vector<std::string>& replies) {

@@ -1,6 +1,7 @@
 // INFO's sections.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,7 +19,10 @@ bool InfoWants(const std::vector<std::string>& arguments, std::string_view secti
 // Server\r\nname:value\r\n...", an empty line between two. Counts of commands and bytes are as of a
 // quarter of a second ago at most.
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments);
+                         const std::vector<std::string>& arguments,
+                         std::optional<int64_t> expired_keys);
+// Adds up the groups' replies to redis::kKdbExpired. Returns nothing if one of them is an error.
+std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies);
 // "# Keyspace" from each group's reply to redis::kKdbKeyspace. avg_ttl is 0, Redis's "not known".
 std::string KeyspaceSection(const std::vector<std::string>& replies);
 // "# Meta": a block per meta server, as the original demo prints them, then a field for each, since

@@ -57,11 +57,11 @@ redis_version eraftkdb_version redis_mode os arch_bits multiplexing_api process_
 # Clients
 connected_clients cluster_connections maxclients blocked_clients tracking_clients clients_in_timeout_table
 # Memory
-used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human total_system_memory total_system_memory_human used_memory_scripts number_of_cached_scripts maxmemory maxmemory_human maxmemory_policy lazyfree_pending_objects
+used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human total_system_memory total_system_memory_human used_memory_scripts number_of_cached_scripts maxmemory maxmemory_human maxmemory_policy lazyfree_pending_objects lazyfreed_objects active_defrag_running mem_replication_backlog mem_clients_slaves
 # Persistence
 loading async_loading rdb_bgsave_in_progress rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status module_fork_in_progress
 # Stats
-total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_error_replies
+total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks total_error_replies expired_keys tracking_total_keys tracking_total_items tracking_total_prefixes
 # Replication
 role connected_slaves master_failover_state repl_backlog_active
 # CPU
@@ -82,6 +82,21 @@ db0
 
 
 )";
+
+TEST_F(LocalInfoTest, ExpiredKeysAreTheSumOfAllGroupsOrLeftOut) {
+  EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_keys:7\r\n"));
+  expired_replies_ = {"-TIMEOUT no answer\r\n"};
+  EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_keys")));
+}
+
+TEST_F(LocalInfoTest, LatencyHistogramsAreCumulative) {
+  for (const int micros : {3, 3, 100}) Use("get", "$-1\r\n", micros);
+  Use("client|id", ":1\r\n");
+  EXPECT_EQ(Run({"latency", "histogram", "GET", "nosuch", "set"}),
+            "*2\r\n$3\r\nget\r\n*4\r\n$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n"
+            "*4\r\n:4\r\n:2\r\n:128\r\n:3\r\n");
+  EXPECT_THAT(Run({"latency", "histogram", "client"}), HasSubstr("*2\r\n$9\r\nclient|id\r\n"));
+}
 
 TEST_F(LocalInfoTest, Fields) {
   Use("get", "$1\r\nx\r\n");
@@ -176,7 +191,7 @@ TEST_F(LocalInfoTest, DoesNotAskMetaWhenNobodyWantsItsSection) {
 
 TEST_F(LocalInfoTest, EveryLineIsAFieldOrAHeading) {
   for (absl::string_view line : absl::StrSplit(
-           InfoSections({info_, open_, catalog_, clock_, clients_}, usage_, {"all"}), "\r\n")) {
+           InfoSections({info_, open_, catalog_, clock_, clients_}, usage_, {"all"}, 1), "\r\n")) {
     EXPECT_TRUE(line.empty() || line.substr(0, 2) == "# " || line.find(':') != line.npos) << line;
   }
 }

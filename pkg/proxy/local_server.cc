@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "pkg/proxy/local_command.h"
 #include "pkg/proxy/local_info.h"
 #include "pkg/redis/command_info.h"
+#include "pkg/redis/expired_keys.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/redis/parse.h"
 
@@ -17,23 +19,27 @@ namespace {
 
 // INFO while it waits for what others know. Shared by their answers, the last of which ends it.
 struct PendingInfo {
-  std::string text;
+  ProxyContext proxy;
+  const UsageTotals& usage;
+  std::vector<std::string> sections;
   resp::Version version;
   LocalCall::Done done;
   int awaited;
+  std::optional<int64_t> expired_keys = {};
   std::string keyspace = {};
   std::string meta = {};
 };
 
 void Arrive(PendingInfo& info) {
   if (--info.awaited > 0) return;
+  std::string text = InfoSections(info.proxy, info.usage, info.sections, info.expired_keys);
   for (const std::string* section : {&info.keyspace, &info.meta}) {
     if (section->empty()) continue;
-    if (!info.text.empty()) info.text.append("\r\n");
-    info.text.append(*section);
+    if (!text.empty()) text.append("\r\n");
+    text.append(*section);
   }
   std::string out;
-  resp::ReplyWriter(info.version, out).Verbatim("txt", info.text);
+  resp::ReplyWriter(info.version, out).Verbatim("txt", text);
   info.done(std::move(out));
 }
 
@@ -42,12 +48,17 @@ void Info(LocalCall& call) {
   for (std::string_view arg : call.args.subspan(1)) sections.push_back(redis::ToLower(arg));
   const bool wants_meta = InfoWants(sections, "meta");
   const bool wants_keyspace = InfoWants(sections, "keyspace");
+  const bool wants_stats = InfoWants(sections, "stats");
+  const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 1 : 0);
   auto info = std::make_shared<PendingInfo>(PendingInfo{
-      {}, call.client.version, call.Later(), 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0)});
-  call.CollectCounts([info, &proxy = call.proxy, &usage = call.usage, sections] {
-    info->text = InfoSections(proxy, usage, sections);
-    Arrive(*info);
-  });
+      call.proxy, call.usage, std::move(sections), call.client.version, call.Later(), awaited});
+  call.CollectCounts([info] { Arrive(*info); });
+  if (wants_stats) {
+    call.AskShards(redis::kKdbExpired, [info](const std::vector<std::string>& replies) {
+      info->expired_keys = SumOfExpired(replies);
+      Arrive(*info);
+    });
+  }
   if (wants_keyspace) {
     call.AskShards(redis::kKdbKeyspace, [info](const std::vector<std::string>& replies) {
       info->keyspace = KeyspaceSection(replies);

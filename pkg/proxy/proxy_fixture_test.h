@@ -11,6 +11,7 @@
 #include "pkg/net/connection.h"
 #include "pkg/proxy/proxy_server.h"
 #include "pkg/pubsub/broker_server.h"
+#include "pkg/redis/changed_keys.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/rpc/server.h"
 #include "pkg/wire/batch.h"
@@ -40,6 +41,7 @@ class TinyShard final : public shardpb::Admin::Service {
     auto it = data_.find(key);
     return it == data_.end() ? "" : it->second;
   }
+  void LoseMessages() { broker_.Publish({}, /*dropped=*/1); }
   void AwaitKey(const std::string& key) {
     MutexLock lock(mu_);
     while (!data_.contains(key)) changed_.Wait(mu_);
@@ -47,6 +49,7 @@ class TinyShard final : public shardpb::Admin::Service {
 
   std::atomic<int> voters = 1;       // in the catalog; all at this address
   std::atomic<bool> silent = false;  // takes requests and answers none
+  std::atomic<uint32_t> apply_level = 1;
   std::atomic<int64_t> last_not_after_ms = 0;
   std::atomic<uint64_t> last_session = 0;  // that wrote
 
@@ -86,7 +89,7 @@ class TinyShard final : public shardpb::Admin::Service {
       if (request.has_open_session()) {
         reply.mutable_session_opened()->set_request_id(request.open_session().request_id());
         reply.mutable_session_opened()->set_session(1000 + ++shard_.sessions_);
-        reply.set_apply_level(1);
+        reply.set_apply_level(shard_.apply_level);
       } else if (request.has_read_batch()) {
         reply.set_read_reply(
             shard_.Execute(request.read_batch().batch(), request.read_batch().id()));
@@ -122,6 +125,14 @@ class TinyShard final : public shardpb::Admin::Service {
     }
     return builder.Finish();
   }
+  void ReportChange(std::string_view key) {
+    if (!broker_.wants_changed_keys()) return;
+    pubsubpb::Message message;
+    message.set_kind(pubsubpb::SIGNAL);
+    message.set_channel(std::string(redis::kChangedKeysSignal));
+    redis::AddToKeyList(*message.mutable_payload(), key);
+    broker_.Publish({message});
+  }
   std::string RunTransaction(const wire::Op& op) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     for (const wire::Watch& watch : op.watches) {
       if (versions_[std::string(watch.key)] != watch.rev) return "*-1\r\n";
@@ -142,7 +153,10 @@ class TinyShard final : public shardpb::Admin::Service {
       data_[std::string(args[1])] = args[2];
       ++versions_[std::string(args[1])];
       changed_.NotifyAll();
+      ReportChange(args[1]);
       reply.Ok();
+    } else if (args[0] == "kdb.expired") {
+      reply.Integer(0);
     } else if (args[0] == "dbsize") {
       reply.Integer(static_cast<int64_t>(data_.size()));
     } else if (auto it = data_.find(std::string(args[1])); it != data_.end()) {

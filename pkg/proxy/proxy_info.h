@@ -4,18 +4,29 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
+#include "pkg/proxy/client_pause.h"
+#include "pkg/proxy/slow_log.h"
 #include "pkg/routing/script_texts.h"
 
 namespace kdb::proxy {
 
 struct ClientInfo;
 
-// Constant but for the atomics and the scripts. Thread-safe.
+// Sums over the trackers of all threads (tracker.h).
+struct TrackingCounts {
+  std::atomic<int64_t> clients{0};
+  std::atomic<int64_t> keys{0};
+  std::atomic<int64_t> items{0};  // pairs of key and client
+  std::atomic<int64_t> prefixes{0};
+};
+
+// Thread-safe. The plain fields are constant.
 struct ProxyInfo {
   std::string version;  // of ERaftKDB
   std::string run_id;   // 40 hex digits
@@ -29,6 +40,9 @@ struct ProxyInfo {
   // What clients subscribe to: channels, patterns, shard channels.
   std::array<std::atomic<size_t>, 3> subscribed{};
   routing::ScriptTexts scripts;
+  TrackingCounts tracking;
+  mutable ClientPause pause;
+  mutable SlowLog slow_log;
   // CONFIG RESETSTAT sets these to 0.
   mutable std::atomic<uint64_t> connections_received{0};
   mutable std::atomic<uint64_t> connections_rejected{0};
@@ -46,9 +60,12 @@ class ClientDirectory {
   // `done` learns whether the client was blocked. It may be called on any thread.
   virtual void Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) = 0;
   virtual size_t blocked() = 0;
+  // Closes the connections that match, and gives `done` their number. Both run on any thread.
+  virtual void Kill(std::function<bool(const ClientInfo&)> matches,
+                    absl::AnyInvocable<void(size_t)> done) = 0;
 };
 
 // The Redis version that this proxy answers as.
-inline constexpr char kRedisVersion[] = "7.0.15";
+inline constexpr char kRedisVersion[] = "7.4.0";
 
 }  // namespace kdb::proxy

@@ -42,6 +42,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       catalog_(NewMetaCatalogAdmin({.seeds = options.meta_seeds, .cluster_id = options.cluster_id},
                                    Random(random_.Next()))),
       packing_(std::max<size_t>(options.io_threads, 1)),
+      redirects_(clients_, feed_, Random(random_.Next())),
       shared_{{info_, passwords_, *catalog_, clock_, clients_},
               info_,
               metrics_,
@@ -50,6 +51,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
               feed_,
               subscribers_,
               packing_,
+              redirects_,
               net::Intake(options.max_input_total_bytes),
               net::Intake(options.max_output_total_bytes / kArrivingShare),
               routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare)} {
@@ -125,12 +127,16 @@ void ProxyServer::StartFeed() {
   std::vector<pubsub::Receiver*> receivers;
   for (const auto& thread : threads_) receivers.push_back(&thread->subscribers());
   receivers.push_back(&threads_.front()->waiters());
+  for (const auto& thread : threads_) receivers.push_back(&thread->tracker());
+  const size_t redirects_number = receivers.size();
+  receivers.push_back(&redirects_);
   pubsub::FeedOptions options;
   options.deadline = options_.deadline;
   options.on_names = [this](const std::array<size_t, 3>& names) {
     for (size_t kind = 0; kind < names.size(); ++kind) info_.subscribed[kind].store(names[kind]);
   };
   feed_.Start(options, random_.Next(), std::move(receivers));
+  redirects_.Start(redirects_number, threads_.front()->executor());
 }
 
 std::vector<IoThread*> ProxyServer::Threads() const {
@@ -141,9 +147,9 @@ std::vector<IoThread*> ProxyServer::Threads() const {
 
 absl::Status ProxyServer::Listen() {
   auto adopt = [this](size_t thread, asio::ip::tcp::socket socket) {
-    threads_[thread]->Adopt(std::move(socket), next_client_id_.fetch_add(1));
+    threads_[thread]->Adopt(std::move(socket), redirects_.NewClientId());
   };
-  auto choose = [this] { return packing_.ThreadOf(next_client_id_); };
+  auto choose = [this] { return packing_.ThreadOf(redirects_.next_client_id()); };
   for (const std::string& address : options_.listen) {
     auto acceptor = std::make_unique<Acceptor>(Threads(), shared_, kTooManyClients, choose, adopt);
     KDB_RETURN_IF_ERROR(acceptor->Listen(address));

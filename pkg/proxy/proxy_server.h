@@ -23,6 +23,7 @@
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/io_thread.h"
 #include "pkg/proxy/kv_api_server.h"
+#include "pkg/proxy/redirects.h"
 #include "pkg/pubsub/feed_thread.h"
 #include "pkg/rpc/catalog_watcher.h"
 
@@ -101,9 +102,9 @@ class ProxyServer {
   SubscriberMetrics subscribers_;
   std::unique_ptr<CatalogAdmin> catalog_;
   ThreadPacking packing_;
+  Redirects redirects_;
   IoShared shared_;
   std::optional<CrossSlotReporter> reporter_;  // ends after catalog_, which calls it back
-  std::atomic<uint64_t> next_client_id_ = 1;
   std::atomic<bool> loaded_ = false;
   std::atomic<bool> draining_ = false;
   bool stopped_ = false;

@@ -14,6 +14,7 @@ class ReplyQueue {
  public:
   struct Slot {
     std::string reply;
+    std::string request;  // for the slow log; empty: it is not logged
     std::chrono::nanoseconds began{};
     uint16_t command = 0;  // its number
     bool silent = false;   // its client wants no reply
@@ -30,6 +31,8 @@ class ReplyQueue {
     slot.ready = false;
     return next_++;
   }
+  // Leaves an empty string in `request`, whose memory the next command can use.
+  void SwapRequest(uint64_t number, std::string& request) { At(number).request.swap(request); }
   void SetBegan(uint64_t number, std::chrono::nanoseconds began) { At(number).began = began; }
   void SetSilent(uint64_t number, bool silent) { At(number).silent = silent; }
   // For the caller to look at before Complete.
@@ -39,6 +42,8 @@ class ReplyQueue {
   void Complete(uint64_t number, std::string reply, Out&& out) {
     Slot& slot = At(number);
     slot.ready = true;
+    slot.request.clear();
+    if (slot.request.capacity() > kKeptRequestBytes) slot.request.shrink_to_fit();
     if (!slot.silent) slot.reply = std::move(reply);
     held_bytes_ += slot.reply.size();
     while (first_ != next_ && At(first_).ready) {
@@ -53,12 +58,15 @@ class ReplyQueue {
   size_t pending() const { return next_ - first_; }
   // The number of the oldest one; of the next, when nothing is pending.
   uint64_t first() const { return first_; }
+  // The number that Open returns next.
+  uint64_t next() const { return next_; }
   bool empty() const { return first_ == next_; }
   // Of replies that came and wait for older ones.
   size_t held_bytes() const { return held_bytes_; }
 
  private:
   static constexpr size_t kKeptSlots = 32;
+  static constexpr size_t kKeptRequestBytes = 256;
 
   Slot& At(uint64_t number) { return slots_[number & (slots_.size() - 1)]; }
   void Grow() {

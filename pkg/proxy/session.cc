@@ -48,8 +48,8 @@ bool Session::ready() const {
 
 // A command that was answered as given up may still be on its way, and keeps its place.
 bool Session::movable() const {
-  return subscriber_ == nullptr && transaction_.idle() && !held_ &&
-         (!replies_.empty() || order_.idle());
+  return subscriber_ == nullptr && cache_ == nullptr && !info_.redirect_target && !info_.monitor &&
+         transaction_.idle() && !held_ && (!replies_.empty() || order_.idle());
 }
 
 void Session::Close() {
@@ -57,6 +57,8 @@ void Session::Close() {
   charges_.clear();
   thread_.router().Forget(order_);
   if (subscriber_ != nullptr) subscriber_->Close();
+  StopTracking();
+  StopMonitoring();
   if (!info_.blocked) return;
   thread_.WithWaiters([id = info_.id](blocking::Waiters& waiters) { waiters.Cancel(id); });
 }
@@ -83,10 +85,12 @@ void Session::Start(const resp::Args& args) {
                               "/ PING / QUIT / RESET are allowed in this context",
                               command->name));
   }
-  if (MustWait(*command, args)) {
+  if (Paused(*command)) paused_ = command;
+  if (paused_ != nullptr || MustWait(*command, args)) {
     held_ = true;
     return waiting_.assign(args.begin(), args.end());
   }
+  Announce(*command, args);
   if (Transaction::Handles(*command)) {
     RunTransaction(*command, args);
     queued_counts_ &= transaction_.open();
@@ -97,6 +101,12 @@ void Session::Start(const resp::Args& args) {
                      command->route == redis::Route::kCatalog ||
                      (command->flags & redis::kPubSub) != 0;
   local ? RunLocal(*command, args) : RunRouted(*command, args);
+}
+
+void Session::Announce(const redis::Command& command, ArgSpan args) {
+  if (thread_.context().info.slow_log.enabled()) PackRequest(command, args, logged_request_);
+  if (thread_.monitors().wanted()) ShowToMonitors(command, args);
+  if (cache_ != nullptr) TrackCommand(command, args);
 }
 
 bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
@@ -110,6 +120,11 @@ bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
 
 bool Session::RunWaiting() {
   if (waiting_.empty() || !replies_.empty()) return false;
+  if (paused_ != nullptr) {
+    if (Paused(*paused_)) return false;
+    paused_ = nullptr;
+    read_at_ = thread_.clock().Monotonic();  // a pause does not count as latency
+  }
   held_ = false;
   const std::vector<std::string> args = std::exchange(waiting_, {});
   Start(resp::Args(args.begin(), args.end()));
@@ -127,6 +142,7 @@ void Session::Reject(const redis::Command* command, std::string_view error) {
 }
 
 void Session::Refuse(const redis::Command* command, std::string_view error) {
+  if (!transaction_.open()) info_.tracking.caching = false;
   uint64_t number = OpenReply(command);
   NextReplyMode();
   Complete(number, ErrorReply(error));
@@ -135,6 +151,7 @@ void Session::Refuse(const redis::Command* command, std::string_view error) {
 uint64_t Session::OpenReply(const redis::Command* command) {
   const uint64_t number =
       replies_.Open(read_at_, thread_.stats().IndexOf(command), info_.reply_mode != ReplyMode::kOn);
+  replies_.SwapRequest(number, logged_request_);
   if (const size_t bytes = std::exchange(request_bytes_, 0); bytes > kLargeRequestBytes) {
     charges_.emplace_back(number, net::Intake::Charge(thread_.input(), bytes));
   }
@@ -172,6 +189,8 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
     transaction_ = {};
     if (subscriber_ != nullptr) subscriber_->Clear();
     info_.subscriptions = {};
+    StopTracking();
+    StopMonitoring();
   }
   const LocalHandler handler = thread_.LocalHandlerOf(command);
   if (handler == nullptr) return ErrorReply("ERR the proxy does not run this command here");
@@ -198,11 +217,15 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
 void Session::Complete(uint64_t number, std::string reply) {
   if (closed_) return;
   const ReplyQueue::Slot& slot = replies_.slot(number);
-  thread_.stats().Note(slot.command, slot.began, thread_.clock().Monotonic(), reply);
+  const Clock::Duration now = thread_.clock().Monotonic();
+  thread_.stats().Note(slot.command, slot.began, now, reply);
+  NoteDuration(slot, now);
+  if (cache_ != nullptr) cache_->OnReply(number, reply);
   if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
   replies_.Complete(number, std::move(reply),
                     [this](std::string&& out) { connection_.Send(std::move(out)); });
   std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
+  if (cache_ != nullptr) cache_->OnSent(replies_.first());
   connection_.OnReply();
   if (subscriber_ != nullptr) subscriber_->OnReply();
 }

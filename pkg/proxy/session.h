@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "pkg/net/intake.h"
+#include "pkg/proxy/client_cache.h"
 #include "pkg/proxy/local_command.h"
 #include "pkg/proxy/reply_queue.h"
 #include "pkg/proxy/subscriber.h"
@@ -63,15 +64,28 @@ class Session {
   // Requests that it keeps, and that have not started.
   size_t input_bytes() const { return transaction_.bytes() + request_bytes_; }
 
+  // Queues bytes that are no reply, or cuts the client off if it has left too many unread.
+  void Push(std::string_view bytes);
+  // Closes the connection soon, as that of a slow reader.
+  void CutOff();
+  // For a client that another one names with REDIRECT. `keys` is a key list.
+  void BecomeRedirectTarget() { info_.redirect_target = true; }
+  void PushInvalidation(std::string_view keys);
+  // The client that should get this one's invalidations is gone.
+  void BreakRedirect(uint64_t target);
+
  private:
   class Call;
   class PubsubSide;
   struct Execution;
+  struct TrackingRequest;
   using ArgSpan = std::span<const std::string_view>;
   // Takes the encoded reply, on the session's thread and while the session exists.
   using Finish = std::function<void(std::string reply)>;
 
   void Start(const resp::Args& args);
+  // Tells the slow log, the monitors and the client's cache of a command that starts now.
+  void Announce(const redis::Command& command, ArgSpan args);
   // Whether the command has to wait for replies to earlier ones before it starts.
   bool MustWait(const redis::Command& command, ArgSpan args) const;
   void RunLocal(const redis::Command& command, const resp::Args& args);
@@ -95,6 +109,27 @@ class Session {
   void Block(const redis::Command& command, ArgSpan args);
   // Returns false if the client has left.
   bool Unblock(uint64_t number, const std::string& reply, Clock::Duration since);
+
+  // --- session_diagnostics.cc
+  // Whether CLIENT PAUSE holds the command back. The connection then gets a Turn after the pause.
+  bool Paused(const redis::Command& command);
+  bool Monitor();
+  void StopMonitoring();
+  void ShowToMonitors(const redis::Command& command, ArgSpan args);
+  void NoteDuration(const ReplyQueue::Slot& slot, Clock::Duration now);
+
+  // --- session_tracking.cc
+  // Turning it on takes the steps CheckRedirect, JoinTracker and EnableTracking.
+  void Track(TrackingOptions options, LocalCall::Done done);
+  // The result may be called on any thread, with an encoded error, or with nothing to go on.
+  std::function<void(std::string)> NextTrackingStep(void (Session::*step)());
+  void CheckRedirect();
+  void JoinTracker();
+  void EnableTracking();
+  void AnswerTracking(const std::string& reply);
+  void StopTracking();
+  void TrackCommand(const redis::Command& command, ArgSpan args);
+  void SendInvalidation(std::string_view keys);
 
   // --- session_pubsub.cc
   // In RESP2 messages look like replies, so a subscriber may send only a few commands.
@@ -129,6 +164,11 @@ class Session {
   // Large requests without a reply, by the numbers of their replies.
   std::vector<std::pair<uint64_t, net::Intake::Charge>> charges_;
   ReplyQueue replies_;
+  std::string logged_request_;                         // of the command that starts now
+  std::unique_ptr<ClientCache> cache_;                 // while it tracks keys
+  std::shared_ptr<TrackingRequest> tracking_request_;  // shared, so that its type can stay private
+  const redis::Command* paused_ = nullptr;             // the command in waiting_, during a pause
+  bool cut_off_ = false;
   bool held_ = false;
   bool queued_counts_ = false;  // its transaction has a command that uses the counts
   bool served_ = false;

@@ -46,6 +46,10 @@ class Session::Call final : public LocalCall {
   void CollectCounts(absl::AnyInvocable<void()> done) override {
     session_.thread_.CollectCounts(std::move(done));
   }
+  void Track(TrackingOptions options, Done done) override {
+    session_.Track(std::move(options), std::move(done));
+  }
+  bool Monitor() override { return session_.Monitor(); }
   void CloseAfterReply() override { session_.connection_.End(CloseReason::kClient); }
   resp::ReplyWriter Writer() override { return {session_.info_.version, out_}; }
 

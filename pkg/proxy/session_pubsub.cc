@@ -22,23 +22,8 @@ class Session::PubsubSide final : public SubscriberClient {
     session_.FinishLocal(number, std::move(reply));
   }
 
-  void Push(std::string_view bytes) override {
-    if (session_.closed_ || connection_.ended() || cut_off_) return;
-    const size_t unread = connection_.untaken_bytes() + bytes.size();
-    if (unread > pubsub::kMaxUnreadBytes) return CutOff();
-    if (unread > kFairOutput && thread_.output_over_total()) return CutOff();
-    thread_.stats().NoteOutput(static_cast<int64_t>(bytes.size()));
-    connection_.Send(std::string(bytes));
-    thread_.MarkDirty(connection_);
-  }
-
-  void CutOff() override {
-    if (std::exchange(cut_off_, true)) return;
-    thread_.subscribers().metrics().cut_off.Increment();
-    thread_.executor().Post([weak = connection_.weak_from_this()] {
-      if (std::shared_ptr<Connection> self = weak.lock()) self->Close(CloseReason::kSlowReader);
-    });
-  }
+  void Push(std::string_view bytes) override { session_.Push(bytes); }
+  void CutOff() override { session_.CutOff(); }
 
   void EndAfterGap() override {
     if (connection_.ended()) return;
@@ -52,8 +37,25 @@ class Session::PubsubSide final : public SubscriberClient {
   Session& session_;
   Connection& connection_;
   IoThread& thread_;
-  bool cut_off_ = false;
 };
+
+void Session::Push(std::string_view bytes) {
+  if (closed_ || connection_.ended() || cut_off_) return;
+  const size_t unread = connection_.untaken_bytes() + bytes.size();
+  if (unread > pubsub::kMaxUnreadBytes) return CutOff();
+  if (unread > kFairOutput && thread_.output_over_total()) return CutOff();
+  thread_.stats().NoteOutput(static_cast<int64_t>(bytes.size()));
+  connection_.Send(std::string(bytes));
+  thread_.MarkDirty(connection_);
+}
+
+void Session::CutOff() {
+  if (std::exchange(cut_off_, true)) return;
+  if (subscriber_ != nullptr) thread_.subscribers().metrics().cut_off.Increment();
+  thread_.executor().Post([weak = connection_.weak_from_this()] {
+    if (std::shared_ptr<Connection> self = weak.lock()) self->Close(CloseReason::kSlowReader);
+  });
+}
 
 bool Session::OnlySubscribes() const {
   return info_.version == resp::Version::kResp2 && subscriber_ != nullptr &&

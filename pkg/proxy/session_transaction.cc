@@ -154,6 +154,7 @@ void Session::RunLocals() {
     }
   }
   execution_ = nullptr;
+  info_.tracking.caching = false;  // a queued CLIENT CACHING ends with its transaction
   held_ = false;
   Complete(execution->number, execution->Join());
 }

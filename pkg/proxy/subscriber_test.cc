@@ -47,9 +47,9 @@ class Cluster final : public pubsub::Uplink {
 };
 
 // A connection: its replies in order, and messages between them.
-class Client final : public SubscriberClient {
+class FakeClient final : public SubscriberClient {
  public:
-  Client(uint64_t id, Version version) : id_(id), version_(version) {}
+  FakeClient(uint64_t id, Version version) : id_(id), version_(version) {}
 
   uint64_t id() const override { return id_; }
   Version version() const override { return version_; }
@@ -79,11 +79,11 @@ class Client final : public SubscriberClient {
 class SubscriberTest : public ::testing::Test {
  protected:
   struct Connected {
-    Client* client;
+    FakeClient* client;
     std::unique_ptr<Subscriber> subscriber;
   };
   Connected Connect(Version version = Version::kResp2) {
-    auto client = std::make_unique<Client>(++clients_, version);
+    auto client = std::make_unique<FakeClient>(++clients_, version);
     Connected connected{client.get(), nullptr};
     connected.subscriber = std::make_unique<Subscriber>(std::move(client), index_);
     connected.client->subscriber = connected.subscriber.get();

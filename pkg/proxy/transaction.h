@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,7 @@ class Transaction {
   // A command was refused since MULTI: EXEC runs nothing.
   bool failed() const { return failed_; }
   size_t commands() const { return commands_.size(); }
+  std::span<const routing::QueuedCommand> queued() const { return commands_; }
   // Counts its commands and watched keys.
   size_t bytes() const { return bytes_; }
 

@@ -24,9 +24,9 @@ class Table {
   Table() {
     for (const Subcommands family :
          {BitmapCommands(), CompareCommands(), ConnectionCommands(), GenericCommands(),
-          InspectCommands(), PubsubCommands(), ScriptCommands(), ServerCommands(),
-          ShardgroupCommands(), StringCommands(), TransactionCommands(), TransferCommands(),
-          HashCommands(), ListCommands(), SetCommands(), SortedSetCommands()}) {
+          DiagnosticCommands(), InspectCommands(), PubsubCommands(), ScriptCommands(),
+          ServerCommands(), ShardgroupCommands(), StringCommands(), TransactionCommands(),
+          TransferCommands(), HashCommands(), ListCommands(), SetCommands(), SortedSetCommands()}) {
       for (const Command& command : family) rows_.push_back(&command);
     }
     std::sort(rows_.begin(), rows_.end(),

@@ -26,13 +26,8 @@ inline constexpr ReferenceException kNotInRedis[] = {
 
 // Subcommands of our containers that only Redis has.
 inline constexpr ReferenceException kOnlyInRedis[] = {
-    {"client|caching", "no client-side caching"},
-    {"client|getredir", "no client-side caching"},
-    {"client|tracking", "no client-side caching"},
-    {"client|trackinginfo", "no client-side caching"},
-    {"client|kill", "connections are spread over proxies"},
-    {"client|pause", "connections are spread over proxies"},
-    {"client|unpause", "connections are spread over proxies"},
+    {"latency|doctor", "its advice is about the internals of Redis"},
+    {"latency|graph", "LATENCY HISTORY has the data, and the dashboards have graphs"},
     {"memory|doctor", "memory is no more than a cache"},
     {"memory|malloc-stats", "memory is no more than a cache"},
     {"memory|purge", "memory is no more than a cache"},

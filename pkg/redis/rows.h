@@ -8,6 +8,7 @@ namespace kdb::redis {
 Subcommands BitmapCommands();
 Subcommands CompareCommands();
 Subcommands ConnectionCommands();
+Subcommands DiagnosticCommands();
 Subcommands GenericCommands();
 Subcommands HashCommands();
 Subcommands InspectCommands();

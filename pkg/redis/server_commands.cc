@@ -57,6 +57,7 @@ constexpr Command kConfigSubcommands[] = {
         .Doc("2.0.0", "", "Sets the counters of INFO to zero"),
     kServer.Other("config|set", -4)
         .Flags(kAdmin | kNoScript | kLoading | kStale)
+        .Is(kHasSecrets)
         .Tips("request_policy:all_nodes response_policy:all_succeeded")
         .Doc("2.0.0", "parameter value [parameter value ...]", "Changes settings",
              "O(N) with N the number of settings"),

@@ -1,0 +1,30 @@
+#!/usr/bin/env python3
+"""rueidis connects with its defaults, and its cache follows the writes through another proxy: rueidis/main.go."""
+
+import pathlib
+import subprocess
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
+
+import go_program
+import harness
+from cluster import Failure, wait_for
+from two_groups import OK, CheckingClient, two_groups
+
+
+def main(test):
+    go_program.need_version(1, 23)  # so it is a module of its own
+    program = go_program.build(test, ".", pathlib.Path(__file__).with_name("rueidis"))
+    with two_groups(test) as cluster:
+        for proxy in range(2):  # the groups of a new cluster need a moment to reach the newest apply level
+            with CheckingClient(cluster, proxy) as client:
+                wait_for("CLIENT TRACKING", lambda c=client: c.run("CLIENT", "TRACKING", "ON") == OK, 20)
+        addresses = [f"127.0.0.1:{port}" for port in cluster.redis_ports()]
+        result = subprocess.run([program, *addresses], capture_output=True, text=True, timeout=150, check=False)
+        if result.returncode != 0:
+            raise Failure(result.stderr.strip())
+
+
+if __name__ == "__main__":
+    harness.run(main)
