@@ -76,6 +76,7 @@ absl::Status Flush(Call& call) {
   if (!args.Option("ASYNC")) args.Option("SYNC");
   KDB_RETURN_IF_ERROR(args.End());
   ++*call.env.rev;
+  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {

@@ -7,10 +7,12 @@
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/database.h"
+#include "pkg/exec/expired_count.h"
 #include "pkg/exec/ordered_scan.h"
 #include "pkg/exec/watch.h"
 #include "pkg/redis/cluster_rows.h"
 #include "pkg/redis/databases.h"
+#include "pkg/redis/expired_keys.h"
 #include "pkg/redis/function_rows.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/stream_read.h"
@@ -65,6 +67,11 @@ absl::Status KdbKeyspace(Call& call) {
   return absl::OkStatus();
 }
 
+absl::Status KdbExpired(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const uint64_t count, ExpiredCount(call.env));
+  return call.ReplyCount(count);
+}
+
 absl::Status KdbWatch(Call& call) {
   std::vector<uint64_t> versions;
   for (std::string_view key : call.args.subspan(1)) {
@@ -95,6 +102,7 @@ absl::Status KdbExpireTime(Call& call) {
 }
 
 constexpr ExecutorRow kRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
+                                 {redis::kKdbExpired.name, KdbExpired},
                                  {redis::kKdbScan.name, KdbScan},
                                  {redis::kKdbWatch.name, KdbWatch},
                                  {redis::kKdbFieldExpireTime.name, KdbExpireTime},
@@ -106,10 +114,11 @@ std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 
 const redis::Command* FindInternalCommand(std::string_view name) {
   for (const redis::Command* command :
-       {&redis::kKdbXread, &redis::kKdbFieldExpireTime, &redis::kKdbFunctionStamp,
-        &redis::kKdbFunctions, &redis::kKdbSetFunctions, &redis::kKdbSlotKeys, &redis::kKdbKeyspace,
-        &redis::kKdbScan, &redis::kKdbWatch, &redis::kKdbExpireTime, &redis::kKdbEvents,
-        &redis::kKdbSetEvents, &redis::kKdbImport, &redis::kKdbOwn}) {
+       {&redis::kKdbXread, &redis::kKdbExpired, &redis::kKdbFieldExpireTime,
+        &redis::kKdbFunctionStamp, &redis::kKdbFunctions, &redis::kKdbSetFunctions,
+        &redis::kKdbSlotKeys, &redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch,
+        &redis::kKdbExpireTime, &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport,
+        &redis::kKdbOwn}) {
     if (command->name == name) return command;
   }
   return nullptr;

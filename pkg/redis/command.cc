@@ -23,12 +23,12 @@ class Table {
  public:
   Table() {
     for (const Subcommands family :
-         {BitmapCommands(),      HashExpireCommands(), HyperLogLogCommands(), GeoCommands(),
-          SortCommands(),        CompareCommands(),    ConnectionCommands(),  GenericCommands(),
-          InspectCommands(),     ClusterCommands(),    FunctionCommands(),    PubsubCommands(),
-          ScriptCommands(),      ServerCommands(),     ShardgroupCommands(),  StringCommands(),
-          TransactionCommands(), TransferCommands(),   HashCommands(),        ListCommands(),
-          SetCommands(),         SortedSetCommands(),  StreamCommands()}) {
+         {BitmapCommands(),  DiagnosticCommands(),  HashExpireCommands(), HyperLogLogCommands(),
+          GeoCommands(),     SortCommands(),        CompareCommands(),    ConnectionCommands(),
+          GenericCommands(), InspectCommands(),     ClusterCommands(),    FunctionCommands(),
+          PubsubCommands(),  ScriptCommands(),      ServerCommands(),     ShardgroupCommands(),
+          StringCommands(),  TransactionCommands(), TransferCommands(),   HashCommands(),
+          ListCommands(),    SetCommands(),         SortedSetCommands(),  StreamCommands()}) {
       for (const Command& command : family) rows_.push_back(&command);
     }
     std::sort(rows_.begin(), rows_.end(),

@@ -10,6 +10,7 @@ Subcommands ClusterCommands();
 Subcommands CompareCommands();
 Subcommands ConnectionCommands();
 Subcommands FunctionCommands();
+Subcommands DiagnosticCommands();
 Subcommands GenericCommands();
 Subcommands GeoCommands();
 Subcommands HashCommands();

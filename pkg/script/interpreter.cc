@@ -98,7 +98,7 @@ absl::StatusOr<std::vector<FunctionInfo>> RegisterFunctions(Vm& vm, const Progra
 }  // namespace
 
 Interpreter::Interpreter(const Limits& limits)
-    : limits_(limits), heap_(meter_, &SharedLibraries().heap, limits.memory_bytes) {}
+    : limits_(limits), heap_(meter_, nullptr, limits.memory_bytes) {}
 
 void Interpreter::StartMeter(const Invocation& invocation) {
   meter_ = Meter(limits_.steps);
@@ -109,7 +109,9 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
   StartMeter(invocation);
   absl::Status status;
   try {
-    Vm vm(heap_, SharedLibraries());
+    const Shared& shared = SharedLibraries(invocation.apply_level);
+    heap_.SetShared(&shared.heap);
+    Vm vm(heap_, shared);
     Session session(host);
     vm.session = &session;
     vm.random_state = invocation.random_seed;
@@ -128,7 +130,7 @@ absl::StatusOr<std::vector<FunctionInfo>> Interpreter::Register(const Invocation
   absl::StatusOr<std::vector<FunctionInfo>> functions;
   stopped_ = false;
   try {
-    Vm vm(heap_, SharedLibraries());
+    Vm vm(heap_, SharedLibraries(invocation.apply_level));
     Session session(host);
     vm.session = &session;
     vm.apply_level = invocation.apply_level;
