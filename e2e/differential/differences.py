@@ -120,7 +120,7 @@ def other_dump_encoding(_, ours, theirs):
     return theirs.value[0] in theirs_by_ours.get(ours.value[:1], b"") and dump.crc64(ours.value[:-8]) == ours.value[-8:]
 
 
-OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup")
+OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup", b"waitaof")
 OURS_ONLY += tuple(row.encode() for row in value_args.FIELD_EXPIRY)
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")

@@ -14,7 +14,7 @@ import differences
 import harness
 import resp
 from cluster import Cluster, Failure
-from generator import ROWS, Generator
+from generator import ELSEWHERE, ROWS, Generator
 from reference import RedisServer
 
 PROXIES = 2
@@ -48,14 +48,14 @@ class Pair:
 
 
 def table_rows(address):
-    """Full names of our command table, subcommands too."""
+    """Full names of our command table, subcommands too, without those that other tests compare."""
     def names(rows):
         for row in rows:
             yield row.value[0].value
             yield from names(row.value[differences.SUBCOMMANDS].value)
 
     connection = resp.Connection(address)
-    rows = sorted(names(connection.run("COMMAND").value))
+    rows = sorted(name for name in names(connection.run("COMMAND").value) if not name.decode().startswith(ELSEWHERE))
     connection.close()
     return rows
 

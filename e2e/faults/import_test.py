@@ -118,7 +118,6 @@ def import_redis(test):
     with (redis_with_samples(test.work / "redis") as port, ArrayClient(port) as theirs,
           two_groups(test, range(570, 590)) as cluster, CheckingClient(cluster) as ours):
         add_large_data(theirs)
-        theirs.run("FUNCTION", "FLUSH")
         fetch, load = manual_commands(port, cluster.redis_ports()[0])
         finish(start(fetch), 0, "")
         file = (test.work / "dump.rdb").read_bytes()
@@ -135,6 +134,7 @@ def import_redis(test):
         test.add(kills_during_import=int(importing.poll() is None))
         finish(importing, 0, "imported")
         test.add(keys=compare(ours, theirs))
+        ours.check("FCALL hello 0", b"hello")
 
         finish(start(load), 1, "not empty")
         finish(start([*load, "--replace"]), 0, "imported")
