@@ -1,4 +1,4 @@
-// TIME, ROLE and WAIT: what clients of a replicated Redis ask.
+// TIME, ROLE, WAIT and WAITAOF, which clients of a replicated Redis use.
 #include "pkg/proxy/local_replication.h"
 
 #include <algorithm>
@@ -27,16 +27,22 @@ void Role(LocalCall& call) {
   call.reply.Array(0);
 }
 
-// An acknowledged write is on a majority, so there is nothing to wait for: the reply says at once
-// how many replicas are certain to have it. Who asks for none gets 0, as from a Redis without
-// replicas, which is what INFO and ROLE describe.
+// An acknowledged write is synced on a majority, so there is nothing to wait for. The reply says at
+// once how many replicas are certain to have it. A client that asks for none gets 0, as from a
+// Redis without replicas, which is what INFO and ROLE describe.
+template <bool kAof>
 void Wait(LocalCall& call) {
-  std::optional<int64_t> replicas = redis::ParseInteger(call.args[1]);
-  std::optional<int64_t> timeout = redis::ParseInteger(call.args[2]);
-  if (!replicas.has_value()) return call.reply.Error("ERR value is not an integer or out of range");
+  const std::optional<int64_t> local = kAof ? redis::ParseInteger(call.args[1]) : 0;
+  const std::optional<int64_t> replicas = redis::ParseInteger(call.args[kAof ? 2 : 1]);
+  const std::optional<int64_t> timeout = redis::ParseInteger(call.args.back());
+  if (!local || !replicas) return call.reply.Error("ERR value is not an integer or out of range");
   if (!timeout.has_value())
     return call.reply.Error("ERR timeout is not an integer or out of range");
   if (*timeout < 0) return call.reply.Error("ERR timeout is negative");
+  if (kAof) {
+    call.reply.Array(2);
+    call.reply.Integer(1);  // the leader counts as the local server
+  }
   call.reply.Integer(*replicas > 0 ? call.proxy.info.certain_replicas.load() : 0);
 }
 
@@ -56,7 +62,8 @@ int64_t CertainReplicas(const catalog::Catalog& catalog) {
 }
 
 std::span<const LocalRow> ReplicationRows() {
-  static constexpr LocalRow kRows[] = {{"role", Role}, {"time", Time}, {"wait", Wait}};
+  static constexpr LocalRow kRows[] = {
+      {"role", Role}, {"time", Time}, {"wait", Wait<false>}, {"waitaof", Wait<true>}};
   return kRows;
 }
 

@@ -40,6 +40,12 @@ TEST_F(LocalReplicationTest, WaitAsksNobody) {
   EXPECT_EQ(Run({"wait", "5", "100"}), ":2\r\n");
 }
 
+TEST_F(LocalReplicationTest, WaitAofCountsTheLeaderAsLocal) {
+  info_.certain_replicas = 2;
+  EXPECT_EQ(Run({"waitaof", "1", "1", "0"}), "*2\r\n:1\r\n:2\r\n");
+  EXPECT_EQ(Run({"waitaof", "x", "1", "0"}), "-ERR value is not an integer or out of range\r\n");
+}
+
 TEST_F(LocalReplicationTest, WaitForNoReplicaFindsNone) {
   info_.certain_replicas = 2;
   EXPECT_EQ(Run({"wait", "0", "10"}), ":0\r\n");

@@ -94,6 +94,12 @@ constexpr Command kGenericCommands[] = {
         .Tips("request_policy:all_shards response_policy:agg_min")
         .Doc("3.0.0", "numreplicas timeout",
              "Returns how many replicas have this connection's writes"),
+    kGeneric.Other("waitaof", 4)
+        .Flags(kNoScript)
+        .OnlyAcl(acl::kConnection)
+        .Tips("request_policy:all_shards response_policy:agg_min")
+        .Doc("7.2.0", "numlocal numreplicas timeout",
+             "Returns how many servers have synced this connection's writes"),
 };
 
 }  // namespace

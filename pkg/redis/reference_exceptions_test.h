@@ -31,6 +31,7 @@ inline constexpr ReferenceException kNotInRedis[] = {
     {"shardgroup|leave", "our own"},
     {"shardgroup|move", "our own"},
     {"shardgroup|query", "our own"},
+    {"waitaof", "of Redis 7.2"},
 };
 
 // Subcommands of our containers that only Redis has.
