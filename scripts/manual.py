@@ -16,7 +16,8 @@ NOT_SETTINGS = {"help", "version", "config"}
 ROW = re.compile(r"^\| ([^|]+?) \| ([^|]*?) \|", re.MULTILINE)
 NO_DEFAULT = {"none", "(required)"}
 REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
-COMMAND = re.compile(r'\bk(\w+)\s*\.(?:Read|Write|Other)\(\s*"([a-z_-]+)(?:\|([a-z-]+))?"')
+# A row begins with its family, or with a function of its file that names the family.
+COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
 # The families of pkg/redis/row.h, in the order of the manual.
 FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lists": "lists", "Sets": "sets",
             "SortedSets": "sorted sets", "Streams": "streams", "HyperLogLogs": "HyperLogLog", "Geo": "geo",
@@ -64,9 +65,19 @@ def check_settings(page: str, program: pathlib.Path) -> list[str]:
                for name in sorted(real.keys() & told.keys()) if real[name] != told[name] and not told[name].endswith(" %")])
 
 
+def commands(rows: str) -> list[tuple[str, str, str]]:
+    """The family, the name and the subcommand of each row."""
+    found, family = [], ""
+    for named, name, subcommand in COMMAND.findall(rows):
+        family = named or family
+        if name:
+            found.append((family, name, subcommand))
+    return sorted(found)
+
+
 def command_table(rows: str) -> str:
     """The commands of each family. Those with subcommands come last, each with its own."""
-    found = sorted(COMMAND.findall(rows))
+    found = commands(rows)
     lines = ["| family | commands |", "| --- | --- |"]
     for family, title in FAMILIES.items():
         subcommands: dict[str, list[str]] = {name: [] for of, name, _ in found if of == family}
