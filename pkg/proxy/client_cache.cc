@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kAlwaysChange[] = {"decr",   "decrby", "hincrby", "hmset",
                                               "hset",   "incr",   "incrby",  "lpush",
                                               "psetex", "rpush",  "set",     "setex"};
-// The same holds for these, unless they reply 0.
+// These change their key unless they reply 0.
 constexpr std::string_view kChangeUnlessZero[] = {"del",     "expire",  "hdel", "hsetnx",
                                                   "persist", "pexpire", "sadd", "setnx",
                                                   "srem",    "unlink",  "zadd", "zrem"};

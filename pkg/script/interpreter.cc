@@ -130,7 +130,9 @@ absl::StatusOr<std::vector<FunctionInfo>> Interpreter::Register(const Invocation
   absl::StatusOr<std::vector<FunctionInfo>> functions;
   stopped_ = false;
   try {
-    Vm vm(heap_, SharedLibraries(invocation.apply_level));
+    const Shared& shared = SharedLibraries(invocation.apply_level);
+    heap_.SetShared(&shared.heap);
+    Vm vm(heap_, shared);
     Session session(host);
     vm.session = &session;
     vm.apply_level = invocation.apply_level;
