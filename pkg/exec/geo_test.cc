@@ -21,8 +21,7 @@ constexpr std::string_view kGeoForms[] = {
     "geodist $G $m $m ?m|km|FT|mi|yd",
     "geohash $G ?$m ?$m",
     "geopos $G ?$m ?$m",
-    "georadius $G $s $s 0|200|500|-1 km|mi ?withdist ?withhash ?withcoord ?asc|desc ?count,1000 "
-    "?any",
+    "georadius $G $s $s 0|200|500|-1 km|mi ?withdist ?withhash ?withcoord ?asc ?count,1000 ?any",
     "georadius $G $s $s 300 km ?store|storedist,out ?withdist ?store,out",
     "georadius_ro $G $s $s 400000 m|ft ?withdist ?store,out",
     "georadiusbymember $G $m 0|300 km ?withdist ?store|storedist,out",

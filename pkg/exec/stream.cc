@@ -49,7 +49,7 @@ void Stream::EraseRecord(std::string_view key) {
 
 Stream::Header& Stream::header() {
   if (header_) return *header_;
-  if (!exists()) return header_.emplace();
+  if (!exists()) return header_.emplace(Header{});
   ByteReader in(tree_.At(0).value);
   return header_.emplace(
       Header{{in.Varint(), in.Varint()}, {in.Varint(), in.Varint()}, in.Varint()});

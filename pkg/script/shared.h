@@ -51,7 +51,7 @@ struct Shared {
   String* verbatim;
   String* verbatim_string;
   String* verbatim_format;
-  std::array<String*, 6> arithmetic;  // from Op::kAdd on
+  std::array<String*, 6> arithmetic{};  // from Op::kAdd on
 };
 
 const Shared& SharedLibraries(uint32_t apply_level);
