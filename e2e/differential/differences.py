@@ -124,6 +124,7 @@ OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup", b"w
 OURS_ONLY += tuple(row.encode() for row in value_args.FIELD_EXPIRY)
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")
+CHANGED += (b"cluster|shards", b"cluster|slots")
 CHANGED += (b"pfcount", b"sort", b"sort_ro")  # the notes on their keys are in our own words
 SUBCOMMANDS = 9  # of an element of COMMAND
 

@@ -59,7 +59,8 @@ absl::Status CheckTrackingModes(const TrackingOptions& now, const TrackingOption
   if (wanted.broadcast && (wanted.opt_in || wanted.opt_out)) {
     return BadTracking("OPTIN and OPTOUT are not compatible with BCAST");
   }
-  if (wanted.opt_in && wanted.opt_out) return BadTracking("You can't use both OPTIN and OPTOUT");
+  if (wanted.opt_in && wanted.opt_out)
+    return BadTracking("You can't specify both OPTIN mode and OPTOUT mode");
   if ((wanted.opt_in && now.opt_out) || (wanted.opt_out && now.opt_in)) {
     return BadTracking(fmt::format("You can't switch OPTIN/OPTOUT mode{}", kFirstDisable));
   }
