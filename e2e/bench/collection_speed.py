@@ -51,7 +51,7 @@ def points(count):
         Point("HSET, small hashes", "small", elements.small("HSET", _SMALL_KEYS, _SMALL_SIZE)),
         Point("ZADD, small sorted sets", "small", elements.small("ZADD", _SMALL_KEYS, _SMALL_SIZE)),
         Point("RPUSH and LPOP", "small", elements.list_queue("list")),
-        Point("XADD MAXLEN ~", "small", elements.trimmed_stream("trimmed", _WAITING)),
+        Point("XADD MAXLEN ~", "small", elements.trimmed_stream("trimmed", _WAITING), on_kvrocks=False),  # it lacks ~
         Point("XADD and XREADGROUP", "small", elements.stream_queue("stream", "group")),
         Point("HSET", "scattered", elements.hset("hash", count)),
         Point("SADD", "scattered", elements.new_members("set", count), most_ops=changes),
