@@ -21,7 +21,7 @@ COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(
 # The families of pkg/redis/row.h, in the order of the manual.
 FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lists": "lists", "Sets": "sets",
             "SortedSets": "sorted sets", "Streams": "streams", "HyperLogLogs": "HyperLogLog", "Geo": "geo",
-            "Generic": "keys", "Transactions": "transactions", "Scripting": "scripts",
+            "Generic": "keys", "Sorting": "sorting", "Transactions": "transactions", "Scripting": "scripts",
             "Channels": "pub/sub", "Connection": "connection", "Server": "server", "Cluster": "cluster"}
 
 
@@ -98,7 +98,7 @@ def with_command_table(page: str, rows: str) -> str:
 
 
 def check_commands(page: str, rows: str) -> list[str]:
-    unlisted = sorted({family for family, _, _ in COMMAND.findall(rows)} - FAMILIES.keys())
+    unlisted = sorted({family for family, _, _ in commands(rows)} - FAMILIES.keys())
     errors = [f"scripts/manual.py: FAMILIES lacks {family}" for family in unlisted]
     if with_command_table(page, rows) != page:
         errors.append("docs/commands.md: its table is out of date: run scripts/manual.py --write .")

@@ -74,7 +74,7 @@ class CommandsTest(unittest.TestCase):
     def test_a_stale_table_and_a_new_family_are_found(self) -> None:
         self.assertEqual(manual.check_commands(self.PAGE, self.ROWS), [])
         self.assertIn("out of date", manual.check_commands(self.PAGE.replace("GET", "SET"), self.ROWS)[0])
-        self.assertIn("lacks Streams", manual.check_commands(self.PAGE, self.ROWS + 'kStreams.Read("xlen", 2)')[0])
+        self.assertIn("lacks Vectors", manual.check_commands(self.PAGE, self.ROWS + 'kVectors.Read("vcard", 2)')[0])
 
 
 class MetricsTest(unittest.TestCase):
