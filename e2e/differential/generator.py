@@ -2,6 +2,9 @@
 
 ROWS has a line per row, by its full name: a weight and what makes the arguments behind the name. Times lie at least
 100 s apart from one another, so that a clock some seconds off decides nothing.
+
+The generator and ROWS share this long file because each refers to the other. A new family gets a module like
+collection_args.py.
 """
 
 import hashlib

@@ -32,7 +32,7 @@ struct LibrarySet {
 std::string EncodeLibrarySet(const LibrarySet& set);
 // nullopt: the bytes are malformed.
 std::optional<LibrarySet> DecodeLibrarySet(std::string_view bytes);
-// The version and the digest of an encoded set. Of two stamps, the greater is the newer one.
+// A stamp holds the version and the digest of an encoded set. A greater stamp is newer.
 std::string_view StampOfLibrarySet(std::string_view bytes);
 
 // The SHA-1 of a text, as 20 bytes.

@@ -6,7 +6,7 @@
 
 namespace kdb::redis {
 
-// The stamp is empty if the group has never had a library. Of two stamps, the greater is newer.
+// The stamp is empty if the group has never had a library. A greater stamp is newer.
 inline constexpr Command kKdbFunctionStamp =
     kInternal.Read("kdb.functionstamp", 1)
         .Fast()
