@@ -285,7 +285,8 @@ void TestCluster::Bootstrap() {
 }
 
 catalog::Catalog TestCluster::Catalog() {
-  auto reply = client_->Query(kPatience);
+  // A follower answers Query by itself, and may be behind. Only the leader answers ListMoves.
+  auto reply = client_->ListMoves(kPatience);
   EXPECT_TRUE(reply.ok()) << reply.status();
   return reply.ok() ? reply->catalog() : catalog::Catalog();
 }

@@ -134,6 +134,7 @@ class TestCluster {
   rpc::MetaClient& client() { return *client_; }
   // Bootstraps, and waits until the group answers and has raised its apply level.
   void Bootstrap();
+  // Has every change that was acknowledged before the call.
   catalog::Catalog Catalog();
   // The server that leads, once there is one.
   size_t Leader();
