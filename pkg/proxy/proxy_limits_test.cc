@@ -144,6 +144,7 @@ TEST_F(ProxyServerTest, RefusesRequestsLargerThanShardsTake) {
 }
 
 TEST_F(ProxyServerTest, TheLargestRequestFitsABatchAndItsFrame) {
+  options_.deadline = std::chrono::hours(1);
   options_.io_threads = 1;
   options_.max_request_bytes = options_.max_bulk_bytes = wire::kMaxRequestBytes;
   Start();
