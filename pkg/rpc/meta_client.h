@@ -69,7 +69,7 @@ class MetaClient {
       const memberpb::ChangeMembersRequest& request, Timeout timeout);
   absl::StatusOr<memberpb::ListMembersReply> ListMembers(
       const memberpb::ListMembersRequest& request, Timeout timeout);
-  // From any server: the leader if it is known and answers.
+  // Any server may answer, and a follower may be behind.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout);
