@@ -46,6 +46,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void ToClient(std::function<void()> answer);
   // At the client, once: the end.
   virtual void OnBroken(const std::string& why) = 0;
+  World& world() { return world_; }
+  bool closed_at_server() const { return closed_at_server_; }
 
  private:
   void ArriveAtServer(const Call& call);

@@ -7,6 +7,8 @@
 namespace kdb::sim {
 namespace {
 
+constexpr std::chrono::milliseconds kTellLevelEvery{100};
+
 std::function<void(routing::ShardLinkHandler&)> LeaderChanged(std::string leader) {
   return [leader = std::move(leader)](routing::ShardLinkHandler& h) { h.OnLeaderChanged(leader); };
 }
@@ -76,6 +78,16 @@ void Stream::TellApplyLevel(uint32_t level) {
   ToProxy([level](routing::ShardLinkHandler& h) { h.OnApplyLevel(level); });
 }
 
+void Stream::WatchApplyLevel(SimServer& server) {
+  world().loop.After(kTellLevelEvery, [self = Self(), &server] {
+    if (self->over() || self->closed_at_server() || self->told_level_ == kv::kApplyLevel) return;
+    if (server.running() && server.kv() != nullptr && server.leads()) {
+      self->TellApplyLevel(server.kv()->replica().apply_level());
+    }
+    self->WatchApplyLevel(server);
+  });
+}
+
 void Stream::CloseSession(uint64_t session) {
   ToReplica([session](SimServer& server) { server.kv()->replica().CloseSession(session); });
 }
@@ -85,6 +97,9 @@ void Stream::Announce(const std::string& leader) { ToProxy(LeaderChanged(leader)
 void Stream::ToReplica(Call call) {
   ToServer([self = Self(), call = std::move(call)](SimServer& server) {
     if (server.kv() == nullptr) return self->CloseAtServer(true);
+    if (self->world().scenario.upgrades && !std::exchange(self->watches_level_, true)) {
+      self->WatchApplyLevel(server);
+    }
     call(server);
   });
 }

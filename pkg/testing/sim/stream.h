@@ -37,13 +37,17 @@ class Stream final : public Connection {
   // `call` is not made by a server that is no member: the stream ends.
   void ToReplica(Call call);
   void ToProxy(Answer answer);
-  // With every answer, if it is news; servers tell it by itself, too.
+  // Sends the level if it has changed. Every answer does that first.
   void TellApplyLevel(uint32_t level);
+  // Until the upgrade is done, a leader also sends its level unasked, as real servers do: a proxy
+  // that refuses all of its commands gets no answers.
+  void WatchApplyLevel(SimServer& server);
   void OnBroken(const std::string& why) override;
 
   testing::SimExecutor& executor_;
   routing::ShardLinkHandler& handler_;
   uint32_t told_level_ = 0;
+  bool watches_level_ = false;
 };
 
 }  // namespace kdb::sim
