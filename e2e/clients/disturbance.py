@@ -168,6 +168,7 @@ def _kill_leader_in_move(cluster):
     killed = cluster.kill([leader])
     move(cluster, 1, LOW)
     cluster.wait_restarted(killed)
+    cluster.leader(2)  # the move may have ended before the kill, and then nothing has waited for the election
     return "the loss of group 2's leader during a move"
 
 

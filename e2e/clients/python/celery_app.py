@@ -9,6 +9,7 @@ import sys
 import celery
 
 WAIT_S = 40
+PING_S = 4
 URL = os.environ["PRODUCER_URL" if __name__ == "__main__" else "WORKER_URL"]
 
 app = celery.Celery("celery_app", broker=URL, backend=URL)
@@ -43,6 +44,14 @@ def expect(what, got, want):
         raise SystemExit(f"{what}: {got!r}, not {want!r}")
 
 
+def ping():
+    """A ping is a pub/sub message, so a worker that reconnects after a fail-over misses it."""
+    for _ in range(WAIT_S // PING_S):
+        if answers := app.control.ping(timeout=PING_S, limit=1):
+            return answers
+    return []
+
+
 def produce():
     results = {}
     for number in map(int, sys.stdin):
@@ -52,7 +61,7 @@ def produce():
     for number, result in results.items():
         expect(f"the result of task {number}", result.get(timeout=WAIT_S), 2 * number)
     expect("a chord", celery.chord(square.s(n) for n in range(5))(add.s()).get(timeout=WAIT_S), 30)
-    expect("workers that answer a ping", len(app.control.ping(timeout=WAIT_S, limit=1)), 1)
+    expect("workers that answer a ping", len(ping()), 1)
 
 
 if __name__ == "__main__":
