@@ -12,6 +12,7 @@ find_package(nlohmann_json REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 find_package(CURL REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
 
 # Debian has Asio as headers alone, used without Boost. What is no template in them is compiled here, once, instead of in every source.
 # Version 1.22 frees with operator delete what it got by aligned_alloc.

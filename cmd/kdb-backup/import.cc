@@ -12,6 +12,7 @@
 #include "pkg/backup/file_source.h"
 #include "pkg/backup/loader.h"
 #include "pkg/backup/target.h"
+#include "pkg/base/clock.h"
 #include "pkg/base/status.h"
 #include "pkg/env/file_system.h"
 
@@ -72,7 +73,12 @@ class Importer {
 
   absl::StatusOr<backup::TargetLimits> Connect() {
     target_.reset();
-    KDB_ASSIGN_OR_RETURN(connection_, backup::Connect(flags_.address, kProxyTimeout));
+    tls::Policy tls;
+    if (flags_.tls || flags_.tls_files.any()) {
+      KDB_ASSIGN_OR_RETURN(tls,
+                           tls::LoadClient(flags_.tls_files, SystemClock().WallMillis() / 1000));
+    }
+    KDB_ASSIGN_OR_RETURN(connection_, backup::Connect(flags_.address, kProxyTimeout, tls));
     target_ = std::make_unique<backup::Pipeline>(*connection_);
     KDB_ASSIGN_OR_RETURN(const auto limits, backup::GreetTarget(*target_, flags_.password));
     if (!flags_.replace) KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_));

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "pkg/tls/files.h"
 
 namespace kdb {
 
@@ -11,6 +12,8 @@ struct ImportFlags {
   std::string path;
   std::string address;
   std::string password;
+  bool tls = false;
+  tls::ClientFiles tls_files;
   bool replace = false;
   bool skip = false;
 };

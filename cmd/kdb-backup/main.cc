@@ -19,6 +19,12 @@ int main(int argc, char** argv) {
   verb->add_option("--to", flags.address, "host:port of a proxy, as Redis clients use it")
       ->required();
   verb->add_option("--password", flags.password, "The proxy's password")->envname("KDB_PASSWORD");
+  verb->add_flag("--tls", flags.tls, "Use TLS; --cacert and --cert imply it");
+  verb->add_option("--cacert", flags.tls_files.authorities,
+                   "File with the CAs of the proxy's certificate (default: the system's)")
+      ->envname("KDB_CACERT");
+  verb->add_option("--cert", flags.tls_files.certificate, "File with a client certificate");
+  verb->add_option("--key", flags.tls_files.key, "File with its key");
   verb->add_flag(
       "--replace", flags.replace,
       "Import into a cluster that has data; overwrite keys and libraries of the same name");

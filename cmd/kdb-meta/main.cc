@@ -12,8 +12,14 @@ int main(int argc, char** argv) {
   return kdb::process::RunStorageServer(
       {.name = "kdb-meta",
        .about = "One replica of ERaftKDB's catalog.",
+       .role = kdb::tls::Role::kMeta,
        .server = options,
        .rocks = rocks,
+       .add_settings =
+           [&](kdb::config::Settings& settings) {
+             settings.Add("proxy-admin", &options.proxy_admin,
+                          "Accept SHARDGROUP JOIN, LEAVE and MOVE from proxies");
+           },
        .start = [&](const auto& env) { return kdb::meta::MetaServer::Start(options, env); }},
       argc, argv);
 }

@@ -6,6 +6,7 @@
 #include "cmd/process/process.h"
 #include "cmd/process/proxy_sizes.h"
 #include "cmd/process/settings_metric.h"
+#include "cmd/process/tls_files.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
@@ -25,6 +26,8 @@ struct Flags {
   std::string admin_listen = "127.0.0.1:9079";
   milliseconds drain{10'000};
   process::LogSettings log;
+  process::TlsSettings tls;
+  process::TlsSettings client_tls;
 };
 
 void AddSettings(config::Settings& s, Flags* f) {
@@ -52,6 +55,8 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("io-threads", &f->proxy.io_threads, "Threads that serve clients", 1, 256);
   s.Add("password-file", &f->proxy.password_file,
         "File with one password per line, reloaded when it changes; empty: no password");
+  process::AddClientTlsSettings(s, &f->client_tls);
+  process::AddTlsSettings(s, &f->tls);
   s.AddDuration("deadline", &f->proxy.deadline, "Time limit for a command", milliseconds(100),
                 milliseconds(600'000));
   s.Add("max-clients", &f->proxy.max_clients, "Maximum number of client connections", 1, 1'000'000);
@@ -106,12 +111,16 @@ absl::Status Run(int argc, char** argv) {
 
   process::BlockSignals();
   obs::Logger logger = process::NewLogger(kProgram, flags.log);
+  process::LimitGrpcLog(logger);
   process::FitToDescriptors(*logger, process::kProxyDescriptors, "max-clients",
                             &options.max_clients);
   SystemClock clock;
   obs::Registry metrics = process::NewRegistry();
   const process::MemoryWatch memory_watch(memory, metrics);
   process::ExportSettings(settings, metrics);
+  process::TlsFiles tls_files(clock, metrics, logger);
+  KDB_ASSIGN_OR_RETURN(options.tls, tls_files.ForCluster(flags.tls, tls::Role::kProxy));
+  KDB_ASSIGN_OR_RETURN(options.client_tls, tls_files.ForClients(flags.client_tls));
   proxy::ProxyServer server(options, clock, Random(SystemSeed()), metrics, logger);
   KDB_RETURN_IF_ERROR(server.Start());
   auto ready = [&] { return server.readiness(); };

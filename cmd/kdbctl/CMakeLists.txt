@@ -1,7 +1,9 @@
-add_executable(kdbctl main.cc cli.cc)
+add_executable(kdbctl main.cc cli.cc cli_tls.cc)
 target_link_libraries(kdbctl PRIVATE kdb_process kdb_ctl CLI11::CLI11)
 kdb_use_precompiled(kdbctl network)
 # CLI11 is headers alone: it takes a while, and once is enough. clang-tidy wants the sources one by one.
 if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
-  kdb_compile_together(kdbctl 2 ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/cli.cc)
+  get_target_property(sources kdbctl SOURCES)
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  kdb_compile_together(kdbctl 8 ${CMAKE_SOURCE_DIR} ${sources})
 endif()

@@ -95,7 +95,9 @@ Cli::Cli(CLI::App& app) {
                  ->check(CLI::Range(1, 3600))
                  ->transform(CountOf(std::chrono::seconds(1)))
                  ->capture_default_str();
+  AddTlsOptions(app);
   AddDemo(app);
+  AddCerts(app);
   AddShard(app);
   AddScaling(app);
   AddMembers(app);
@@ -103,6 +105,12 @@ Cli::Cli(CLI::App& app) {
   AddMaintenance(app);
   AddReport(app);
   AddKv(app);
+}
+
+absl::Status Cli::Run() {
+  // That command makes the files, or replaces expired ones.
+  if (!certs_command_->parsed()) KDB_RETURN_IF_ERROR(LoadTls());
+  return action_();
 }
 
 CLI::App* Cli::Command(CLI::App& parent, const std::string& name, const std::string& help,
@@ -380,7 +388,8 @@ ctl::ClusterOptions Cli::ClusterOptions() const {
           .cluster_id = cluster_id_,
           .timeout = timeout,
           .connect = timeout_->count() > 0 ? timeout : kUnreachable,
-          .output = output_ == "json" ? ctl::Output::kJson : ctl::Output::kText};
+          .output = output_ == "json" ? ctl::Output::kJson : ctl::Output::kText,
+          .tls = cluster_policy_};
 }
 
 ctl::MoveCommands Cli::Moves() {
@@ -396,7 +405,7 @@ absl::Status Cli::Rebalance() {
 
 ctl::KvCommands Cli::Kv() const {
   return {proxy_, password_, std::chrono::seconds(timeout_s_),
-          output_ == "json" ? ctl::Output::kJson : ctl::Output::kText};
+          output_ == "json" ? ctl::Output::kJson : ctl::Output::kText, proxy_policy_};
 }
 
 }  // namespace kdb

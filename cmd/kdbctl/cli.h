@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "pkg/ctl/certs.h"
 #include "pkg/ctl/cluster.h"
 #include "pkg/ctl/demo.h"
 #include "pkg/ctl/kv_commands.h"
@@ -15,6 +16,7 @@
 #include "pkg/ctl/move_commands.h"
 #include "pkg/ctl/report.h"
 #include "pkg/ctl/terminal.h"
+#include "pkg/tls/files.h"
 
 namespace kdb {
 
@@ -22,13 +24,15 @@ namespace kdb {
 class Cli {
  public:
   explicit Cli(CLI::App& app);
-  absl::Status Run() { return action_(); }
+  absl::Status Run();
 
  private:
   using Action = std::function<absl::Status()>;
 
   CLI::App* Command(CLI::App& parent, const std::string& name, const std::string& help,
                     Action action);
+  void AddTlsOptions(CLI::App& app);
+  void AddCerts(CLI::App& app);
   void AddDemo(CLI::App& app);
   void AddShard(CLI::App& app);
   void AddScaling(CLI::App& app);
@@ -50,6 +54,7 @@ class Cli {
   ctl::MoveCommands Moves();
   absl::Status Rebalance();
   ctl::KvCommands Kv() const;
+  absl::Status LoadTls();
 
   Action action_;
   std::vector<std::string> meta_ = {"127.0.0.1:12326", "127.0.0.1:12327", "127.0.0.1:12328"};
@@ -60,6 +65,13 @@ class Cli {
   uint64_t timeout_s_ = 10;
   CLI::Option* timeout_ = nullptr;
 
+  std::string tls_dir_;
+  bool proxy_tls_ = false;
+  tls::ClientFiles proxy_files_;
+  tls::Policy cluster_policy_, proxy_policy_;
+  CLI::App* certs_command_ = nullptr;
+
+  ctl::CertsArgs certs_;
   ctl::DemoOptions demo_;
   bool no_supervise_ = false;
   uint64_t gid_ = 0;

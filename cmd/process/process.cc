@@ -1,6 +1,7 @@
 #include "cmd/process/process.h"
 
 #include <fmt/format.h>
+#include <grpc/support/log.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/config/addresses.h"
+#include "pkg/obs/limited_log.h"
 
 namespace kdb::process {
 namespace {
@@ -40,6 +42,14 @@ obs::Logger NewLogger(const std::string& program, const LogSettings& log) {
   absl::Status status = obs::SetLogLevel(*logger, log.level);
   KDB_CHECK(status.ok(), "{}", std::string(status.message()));
   return logger;
+}
+
+void LimitGrpcLog(obs::Logger logger) {
+  // gRPC's hook takes no argument, and its threads may log while the process exits.
+  static obs::LimitedLog& log = *new obs::LimitedLog(std::move(logger));
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    log.Warn(fmt::format("gRPC: {}", line->message), std::chrono::steady_clock::now());
+  });
 }
 
 obs::Registry NewRegistry() {

@@ -24,6 +24,10 @@ struct LogSettings {
 void AddLogSettings(config::Settings& settings, LogSettings* log);
 obs::Logger NewLogger(const std::string& program, const LogSettings& log);
 
+// gRPC writes a line to stderr for every failed handshake, so strangers could fill the disk. This
+// sends its errors to `logger` at a limited rate. Call it once, before any use of gRPC.
+void LimitGrpcLog(obs::Logger logger);
+
 // The program's registry, with kdb_build_info.
 obs::Registry NewRegistry();
 

@@ -9,12 +9,14 @@
 #include "pkg/config/settings.h"
 #include "pkg/member/member_server.h"
 #include "pkg/rocks/rocks_engine.h"
+#include "pkg/tls/role.h"
 
 namespace kdb::process {
 
 struct StorageProgram {
   std::string name;
   std::string about;
+  tls::Role role = tls::Role::kKv;
   member::ServerOptions& server;  // its defaults
   rocks::Options& rocks;
   // Beside those that both programs have.

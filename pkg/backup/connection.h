@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "pkg/tls/policy.h"
 
 namespace kdb::backup {
 
@@ -20,8 +21,10 @@ class Connection {
   virtual absl::Status Receive(std::string* bytes) = 0;
 };
 
-// `address` is host:port. `timeout` bounds the attempt to connect, and each later wait.
+// `address` is host:port. `timeout` bounds the attempt to connect, and each later wait. With
+// TLS the proxy's certificate must name the host.
 absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
-                                                    std::chrono::seconds timeout);
+                                                    std::chrono::seconds timeout,
+                                                    const tls::Policy& tls = {});
 
 }  // namespace kdb::backup

@@ -14,6 +14,7 @@
 #include "pkg/rpc/leave_group.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/slot_table.h"
+#include "pkg/tls/certificate.h"
 
 namespace kdb::ctl {
 namespace {
@@ -30,7 +31,7 @@ struct MemberRow {
   std::string trouble = {};
 };
 
-std::vector<MemberRow> AskAll(const catalog::Catalog& catalog) {
+std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy& tls) {
   std::vector<MemberRow> rows;
   std::vector<std::string> addresses;
   auto add = [&](const catalog::Group& group) {
@@ -44,7 +45,7 @@ std::vector<MemberRow> AskAll(const catalog::Catalog& catalog) {
   };
   add(catalog.meta());
   for (const catalog::Group& group : catalog.groups()) add(group);
-  auto replies = rpc::AdminClient().Status(addresses, kMemberTimeout);
+  auto replies = rpc::AdminClient(tls).Status(addresses, kMemberTimeout);
   for (size_t i = 0; i < rows.size(); ++i) {
     if (!replies[i].ok()) continue;
     // Of a dead member the replacement may answer, at the same address.
@@ -89,6 +90,13 @@ nlohmann::json ToJson(const MemberRow& row) {
                {"uuid", s.uuid()},
                {"version", s.version()},
                {"trouble", row.trouble}});
+  if (s.has_tls()) {
+    const auto& cas = s.tls().ca_fingerprints();
+    json["tls"] = {{"mode", s.tls().mode()},
+                   {"fingerprint", s.tls().fingerprint()},
+                   {"ca_fingerprints", std::vector<std::string>(cas.begin(), cas.end())},
+                   {"expires", tls::FormatTime(s.tls().expires_s())}};
+  }
   return json;
 }
 
@@ -139,8 +147,8 @@ nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& gro
 
 }  // namespace
 
-StatusPages StatusOf(const catalog::Catalog& catalog) {
-  const std::vector<MemberRow> rows = AskAll(catalog);
+StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls) {
+  const std::vector<MemberRow> rows = AskAll(catalog, tls);
   nlohmann::json json{{"cluster", catalog.cluster_id()},
                       {"catalog_version", catalog.version()},
                       {"members", nlohmann::json::array()}};
@@ -152,13 +160,11 @@ StatusPages StatusOf(const catalog::Catalog& catalog) {
 }
 
 Cluster::Cluster(const ClusterOptions& options)
-    : options_(options),
-      meta_({.seeds = options.meta, .cluster_id = options.cluster_id, .connect = options.connect},
-            Random(SystemSeed())) {}
+    : options_(options), meta_(options.ForMeta(), Random(SystemSeed())) {}
 
 absl::Status Cluster::Status() {
   KDB_ASSIGN_OR_RETURN(metapb::QueryReply reply, meta_.Query(options_.timeout));
-  const StatusPages status = StatusOf(reply.catalog());
+  const StatusPages status = StatusOf(reply.catalog(), options_.tls);
   fmt::print("{}", options_.output == Output::kText ? status.text : status.json);
   return absl::OkStatus();
 }
@@ -228,7 +234,8 @@ absl::Status Cluster::SetLogLevel(const std::string& address, const std::string&
   shardpb::SetLogLevelRequest request;
   request.set_level(level);
   request.set_cluster_id(options_.cluster_id);
-  KDB_RETURN_IF_ERROR(rpc::AdminClient().SetLogLevel(address, request, options_.timeout));
+  KDB_RETURN_IF_ERROR(
+      rpc::AdminClient(options_.tls).SetLogLevel(address, request, options_.timeout));
   return Done();
 }
 

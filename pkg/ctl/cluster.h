@@ -20,6 +20,11 @@ struct ClusterOptions {
   std::chrono::milliseconds timeout{10'000};
   std::chrono::milliseconds connect{10'000};  // to any server; beyond, the address may be wrong
   Output output = Output::kText;
+  tls::Policy tls = {};
+
+  rpc::MetaClientOptions ForMeta() const {
+    return {.seeds = meta, .cluster_id = cluster_id, .connect = connect, .tls = tls};
+  }
 };
 
 struct StatusPages {
@@ -28,7 +33,7 @@ struct StatusPages {
 };
 
 // Asks all members of the catalog, and formats their answers as `kdbctl status` prints them.
-StatusPages StatusOf(const catalog::Catalog& catalog);
+StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls);
 
 // Each prints to stdout on OK. Errors are the servers'.
 class Cluster {

@@ -38,11 +38,11 @@ void AddBytes(nlohmann::json& json, const std::string& name, const std::string& 
 }
 
 KvCommands::KvCommands(const std::string& address, std::string password,
-                       std::chrono::milliseconds timeout, Output output)
+                       std::chrono::milliseconds timeout, Output output, const tls::Policy& tls)
     : password_(std::move(password)),
       timeout_(timeout),
       output_(output),
-      stub_(kv::v1::KV::NewStub(rpc::NewChannel(address, "kdbctl"))) {}
+      stub_(kv::v1::KV::NewStub(rpc::NewChannel(address, "kdbctl", tls))) {}
 
 void KvCommands::Prepare(grpc::ClientContext& context) const {
   if (!password_.empty()) {

@@ -28,7 +28,7 @@ class KvCommands {
  public:
   // `password`, if not empty, goes with every call.
   KvCommands(const std::string& address, std::string password, std::chrono::milliseconds timeout,
-             Output output);
+             Output output, const tls::Policy& tls = {});
 
   // NOT_FOUND when the key is not there.
   absl::Status Get(const std::string& key);

@@ -104,8 +104,7 @@ MemberCommands::MemberCommands(const ClusterOptions& options, const MemberArgs& 
     : options_(options),
       args_(args),
       deadline_(Clock::now() + options.timeout),
-      meta_({.seeds = options.meta, .cluster_id = options.cluster_id, .connect = options.connect},
-            Random(SystemSeed())) {}
+      meta_(options.ForMeta(), Random(SystemSeed())) {}
 
 MemberCommands::Clock::duration MemberCommands::Left() const {
   return std::max(deadline_ - Clock::now(), Clock::duration::zero());

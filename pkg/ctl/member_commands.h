@@ -58,7 +58,7 @@ class MemberCommands {
   const MemberArgs args_;
   const Clock::time_point deadline_;
   rpc::MetaClient meta_;
-  rpc::AdminClient admin_;
+  rpc::AdminClient admin_{options_.tls};
 };
 
 }  // namespace kdb::ctl

@@ -47,8 +47,7 @@ MoveCommands::MoveCommands(const ClusterOptions& options, const MoveArgs& args, 
     : options_(options),
       args_(args),
       terminal_(terminal),
-      meta_({.seeds = options.meta, .cluster_id = options.cluster_id, .connect = options.connect},
-            Random(SystemSeed())) {}
+      meta_(options.ForMeta(), Random(SystemSeed())) {}
 
 absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
   KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));

@@ -44,10 +44,7 @@ absl::StatusOr<std::string> CatalogWithoutSecrets(catalog::Catalog catalog) {
 class ReportCollector {
  public:
   ReportCollector(const ClusterOptions& options, const ReportArgs& args)
-      : options_(options),
-        args_(args),
-        meta_({.seeds = options.meta, .cluster_id = options.cluster_id, .connect = options.connect},
-              Random(SystemSeed())) {}
+      : options_(options), args_(args), meta_(options.ForMeta(), Random(SystemSeed())) {}
 
   absl::StatusOr<ReportFiles> Collect() {
     for (const std::string& address : args_.admin) PlanAllAddressesOf(address);
@@ -73,7 +70,7 @@ class ReportCollector {
  private:
   void PlanCluster(const catalog::Catalog& catalog) {
     calls_.emplace_back([this, &catalog] {
-      const StatusPages status = StatusOf(catalog);
+      const StatusPages status = StatusOf(catalog, options_.tls);
       Add("status.txt", status.text);
       Add("status.json", status.json);
       Add("catalog.json", CatalogWithoutSecrets(catalog));

@@ -25,14 +25,11 @@ void Configure(asio::ip::tcp::socket& socket) {
   auto set = [fd = socket.native_handle()](int level, int option, int value) {
     setsockopt(fd, level, option, &value, sizeof(value));
   };
-  set(IPPROTO_TCP, TCP_NODELAY, 1);
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
   set(IPPROTO_TCP, TCP_KEEPIDLE, 120);
   set(IPPROTO_TCP, TCP_KEEPINTVL, 20);
   set(IPPROTO_TCP, TCP_KEEPCNT, 3);
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60000);
-  asio::error_code ignored;
-  socket.non_blocking(true, ignored);
 }
 
 std::string PeerOf(const asio::ip::tcp::socket& socket) {
@@ -46,12 +43,13 @@ bool WouldBlock(const asio::error_code& error) {
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, Server& server, uint64_t id,
+Connection::Connection(net::Socket socket, Server& server, uint64_t id,
                        std::unique_ptr<Session> session)
     : socket_(std::move(socket)),
       server_(server),
       id_(id),
-      peer_(PeerOf(socket_)),
+      peer_(PeerOf(socket_.tcp())),
+      plain_(socket_.tls() == nullptr),
       session_(std::move(session)),
       linger_(server.deadlines_, [this] { OnLingered(); }),
       pause_(server.deadlines_, [this] { OnPaused(); }) {
@@ -65,7 +63,7 @@ Connection::Connection(asio::ip::tcp::socket socket, Server& server, uint64_t id
 }
 
 void Connection::Start() {
-  Configure(socket_);
+  Configure(socket_.tcp());
   server_.MarkDirty(*this);  // our settings go first
   WaitReadable();
 }
@@ -81,8 +79,7 @@ void Connection::Close(CloseReason reason) {
   ReportHeld(0);
   linger_.Cancel();
   pause_.Cancel();
-  asio::error_code ignored;
-  socket_.close(ignored);
+  socket_.Close();
   server_.Remove(*this, reason);
 }
 
@@ -94,8 +91,7 @@ CloseReason Connection::EndReason() const {
 
 void Connection::Linger() {
   if (std::exchange(lingering_, true)) return;
-  asio::error_code ignored;
-  socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+  socket_.ShutdownSend();
   CloseSoon();
   WaitReadable();
 }
@@ -107,7 +103,8 @@ void Connection::CloseSoon() {
 }
 
 void Connection::OnLingered() {
-  bool taking = lingering_ && net::UnacknowledgedBytes(socket_) > 0 && ++lingers_ < kMaxLingers;
+  bool taking =
+      lingering_ && net::UnacknowledgedBytes(socket_.tcp()) > 0 && ++lingers_ < kMaxLingers;
   taking ? CloseSoon() : Close(EndReason());
 }
 
@@ -133,7 +130,7 @@ void Connection::OnPaused() {
 
 // As another object: the wait for the socket that is cancelled here still comes to this one.
 void Connection::MoveTo(Server& home) {
-  absl::StatusOr<asio::ip::tcp::socket> socket = net::MoveSocket(socket_, home.io_);
+  absl::StatusOr<net::Socket> socket = socket_.MoveTo(home.io_);
   if (!socket.ok()) return Close(CloseReason::kClient);
   closed_ = true;
   pause_.Cancel();
@@ -146,11 +143,10 @@ void Connection::MoveTo(Server& home) {
 void Connection::WaitReadable() {
   if (reading_ || closed_ || session_->queued_frames() >= kMaxQueuedFrames) return;
   reading_ = true;
-  socket_.async_wait(asio::ip::tcp::socket::wait_read,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->reading_ = false;
-                       if (!error && !self->closed_) self->OnReadable();
-                     });
+  socket_.WaitReadable([self = shared_from_this()](const asio::error_code& error) {
+    self->reading_ = false;
+    if (!error && !self->closed_) self->OnReadable();
+  });
 }
 
 void Connection::OnReadable() {
@@ -164,7 +160,7 @@ void Connection::OnReadable() {
 
 bool Connection::ReadSome(size_t* bytes) {
   asio::error_code error;
-  *bytes = socket_.read_some(asio::buffer(server_.scratch_), error);
+  *bytes = socket_.ReadSome(server_.scratch_, error);
   server_.observer_.OnReceived(*bytes);
   if (!error) return true;
   if (WouldBlock(error)) {
@@ -201,8 +197,8 @@ void Connection::Write() {
 
 bool Connection::WriteOutput() {
   asio::error_code error;
-  size_t n =
-      socket_.write_some(asio::buffer(output_.data() + written_, output_.size() - written_), error);
+  const asio::const_buffer rest(output_.data() + written_, output_.size() - written_);
+  size_t n = socket_.WriteSome({&rest, 1}, 0, error);
   if (WouldBlock(error)) {
     WaitWritable();
     return false;
@@ -222,11 +218,10 @@ bool Connection::WriteOutput() {
 
 void Connection::WaitWritable() {
   writing_ = true;
-  socket_.async_wait(asio::ip::tcp::socket::wait_write,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->writing_ = false;
-                       if (!error) self->Turn();
-                     });
+  socket_.WaitWritable([self = shared_from_this()](const asio::error_code& error) {
+    self->writing_ = false;
+    if (!error) self->Turn();
+  });
 }
 
 void Connection::ReportHeld(size_t held) {

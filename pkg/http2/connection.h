@@ -1,7 +1,6 @@
 // A session on a socket.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -15,7 +14,7 @@ namespace kdb::http2 {
 class Connection final : public std::enable_shared_from_this<Connection> {
  public:
   // `session`: one that is at rest, from another server; null: a new one.
-  Connection(asio::ip::tcp::socket socket, Server& server, uint64_t id,
+  Connection(net::Socket socket, Server& server, uint64_t id,
              std::unique_ptr<Session> session = nullptr);
 
   void Start();
@@ -50,10 +49,11 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   size_t held() const { return session_->unsent() + output_.size() - written_; }
   void ReportHeld(size_t held);
 
-  asio::ip::tcp::socket socket_;
+  net::Socket socket_;
   Server& server_;
   const uint64_t id_;
   const std::string peer_;
+  const bool plain_;
   std::unique_ptr<Session> session_;  // null once it has moved
   std::string output_;
   size_t written_ = 0;   // of output_

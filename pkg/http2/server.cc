@@ -24,9 +24,10 @@ Server::Server(asio::io_context& io, SessionOptions options, Service& service, c
 
 Server::~Server() = default;
 
-void Server::Adopt(asio::ip::tcp::socket socket, uint64_t id) {
+void Server::Adopt(net::Socket socket, uint64_t id) {
   if (closed_) return;
   observer_.OnOpen();
+  if (socket.tls() == nullptr) observer_.OnPlain(1);
   Add(std::make_shared<Connection>(std::move(socket), *this, id));
 }
 
@@ -56,6 +57,7 @@ void Server::CloseAll(CloseReason reason) {
 
 void Server::Remove(Connection& connection, CloseReason reason) {
   observer_.OnClose(reason, connection.peer_);
+  if (connection.plain_) observer_.OnPlain(-1);
   Drop(connection);
 }
 

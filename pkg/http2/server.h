@@ -4,7 +4,6 @@
 
 #include <asio/buffer.hpp>
 #include <asio/io_context.hpp>
-#include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 #include <cstdint>
 #include <memory>
@@ -17,6 +16,7 @@
 #include "pkg/http2/deadlines.h"
 #include "pkg/http2/service.h"
 #include "pkg/http2/session.h"
+#include "pkg/net/socket.h"
 
 namespace kdb::http2 {
 
@@ -36,6 +36,8 @@ class Observer {
   virtual ~Observer() = default;
   virtual void OnOpen() = 0;
   virtual void OnClose(CloseReason reason, const std::string& peer) = 0;
+  // Beside OnOpen (1) and OnClose (-1), for a connection without TLS.
+  virtual void OnPlain(int /*change*/) {}
   virtual void OnReceived(size_t bytes) = 0;
   virtual void OnSent(size_t bytes) = 0;
   // Bytes that clients have not taken, as a change.
@@ -61,7 +63,7 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  void Adopt(asio::ip::tcp::socket socket, uint64_t id = 0);
+  void Adopt(net::Socket socket, uint64_t id = 0);
   // Asks clients to go elsewhere, answers the calls that they make until they know, closes; `done`
   // is called when nothing is left.
   void Drain(absl::AnyInvocable<void()> done);

@@ -77,8 +77,7 @@ class ServerTest : public ::testing::Test {
     net::RawSocket listening;
     peer_.Connect(listening.Listen());
     int fd = ::dup(listening.Accept().fd());
-    loop_.RunAndWait(
-        [&] { server_->Adopt(asio::ip::tcp::socket(loop_.io(), asio::ip::tcp::v4(), fd)); });
+    loop_.RunAndWait([&] { server_->Adopt(net::Socket({loop_.io(), asio::ip::tcp::v4(), fd})); });
   }
   void Talk() {
     client_.Settings();

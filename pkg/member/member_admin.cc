@@ -8,6 +8,7 @@
 #include "pkg/member/member_plan.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/refusals.h"
+#include "pkg/tls/credentials.h"
 
 namespace kdb::member {
 namespace {
@@ -90,14 +91,23 @@ memberpb::MemberView ToView(const catalog::Member& member, const MemberKeeper::L
   return view;
 }
 
+void FillTls(const tls::Policy& policy, shardpb::TlsStatus* status) {
+  const auto context = policy.credentials->current();
+  status->set_mode(std::string(tls::NameOf(policy.mode)));
+  status->set_fingerprint(context->own().fingerprint);
+  status->set_expires_s(context->own().not_after);
+  for (const auto& ca : context->authorities()) status->add_ca_fingerprints(ca.fingerprint);
+}
+
 }  // namespace
 
 MemberAdmin::MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-                         std::string version, obs::Logger logger)
+                         std::string version, obs::Logger logger, tls::Policy tls)
     : directory_(directory),
       host_(host),
       version_(std::move(version)),
-      logger_(std::move(logger)) {}
+      logger_(std::move(logger)),
+      tls_(std::move(tls)) {}
 
 grpc::ServerUnaryReactor* MemberAdmin::Answer(grpc::CallbackServerContext* context,
                                               const absl::Status& status) {
@@ -136,6 +146,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
                                               shardpb::StatusReply* reply) {
   FillIdentity(directory_.identity(), reply);
   reply->set_version(version_);
+  if (tls_.accepts()) FillTls(tls_, reply->mutable_tls());
   const absl::Status quarantined = directory_.Quarantined();
   reply->set_role(quarantined.ok() ? "passive" : "quarantined");
   reply->set_trouble(std::string(quarantined.message()));

@@ -12,6 +12,7 @@
 #include "pkg/member/group_member.h"
 #include "pkg/member/member_host.h"
 #include "pkg/obs/log.h"
+#include "pkg/tls/policy.h"
 #include "proto/shard.grpc.pb.h"
 
 namespace kdb::member {
@@ -44,7 +45,7 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
  protected:
   // `directory` and `host` outlive the service. `version` is the program's.
   MemberAdmin(const datadir::DataDirectory& directory, MemberHost<GroupMember>& host,
-              std::string version, obs::Logger logger);
+              std::string version, obs::Logger logger, tls::Policy tls);
 
   // Adds to `reply` what this kind of member tells beside the rest.
   virtual void FillStatus(GroupMember& /*member*/, shardpb::StatusReply* /*reply*/) const {}
@@ -65,6 +66,7 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
   MemberHost<GroupMember>& host_;
   const std::string version_;
   const obs::Logger logger_;
+  const tls::Policy tls_;
 };
 
 }  // namespace kdb::member

@@ -88,10 +88,10 @@ class MemberServer {
     return OpenEngine(d);
   };
 
-  net::Loop loop_{"raft"};
+  net::Loop loop_{"raft", options_.listen.tls};
   RaftService raft_;
   SnapshotService snapshots_;
-  rpc::AdminClient admin_client_;
+  rpc::AdminClient admin_client_{options_.listen.tls};
   AdminNewcomers newcomers_{admin_client_};
   MemberHost<GroupMember> host_;
 

@@ -13,8 +13,8 @@ class AdminService final : public member::MemberAdmin {
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
                member::MemberHost<member::GroupMember>& host, const StateHub& hub,
-               const std::string& version, const obs::Logger& logger)
-      : MemberAdmin(directory, host, version, logger), hub_(hub) {}
+               const std::string& version, const obs::Logger& logger, const tls::Policy& tls = {})
+      : MemberAdmin(directory, host, version, logger, tls), hub_(hub) {}
 
   grpc::ServerUnaryReactor* OwnSlots(grpc::CallbackServerContext* context,
                                      const shardpb::OwnSlotsRequest* request,

@@ -64,7 +64,7 @@ absl::StatusOr<std::string> Founding::Bootstrap(const std::vector<std::string>& 
 absl::StatusOr<std::string> Founding::Forward(const std::string& to,
                                               const std::vector<std::string>& addresses,
                                               SteadyTime deadline) {
-  auto stub = metapb::Meta::NewStub(rpc::NewChannel(to, "bootstrap"));
+  auto stub = metapb::Meta::NewStub(rpc::NewChannel(to, "bootstrap", admin_.tls()));
   rpc::CallContext context(
       calls_, std::max(deadline - std::chrono::steady_clock::now(), SteadyTime::duration::zero()));
   metapb::BootstrapRequest request;

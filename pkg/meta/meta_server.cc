@@ -45,10 +45,11 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
                 [this](const catalog::BirthCertificate& certificate) {
                   return host().AcceptBirth(certificate);
                 }),
-      admin_service_(directory(), host(), hub_, options.version, env.logger),
+      admin_service_(directory(), host(), hub_, options.version, env.logger, options.listen.tls),
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
-      meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_}) {}
+      meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
+                     options.proxy_admin}) {}
 
 absl::Status MetaServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());

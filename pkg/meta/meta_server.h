@@ -21,6 +21,7 @@ struct MetaOptions : member::ServerOptions {
   ReconcilerOptions reconciler;
   OperationsOptions operations;
   uint32_t known_level = kApplyLevel;  // lower: it behaves like an older release
+  bool proxy_admin = true;             // proxies may join groups, retire them and move slots
 };
 
 // Thread-safe.

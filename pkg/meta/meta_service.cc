@@ -7,6 +7,7 @@
 #include "pkg/member/member_plan.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/watch_stream.h"
+#include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/refusals.h"
 
@@ -26,6 +27,12 @@ SteadyTime DeadlineOf(const grpc::CallbackServerContext& context) {
 
 absl::Status CheckServers(const google::protobuf::RepeatedPtrField<std::string>& addresses) {
   return CheckAddresses({addresses.begin(), addresses.end()}, member::kMaxMembers);
+}
+
+absl::Status CheckProxyAdmin(bool proxy_admin, const grpc::CallbackServerContext& context) {
+  if (proxy_admin || !rpc::IsFromProxy(context)) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      "proxy-admin is off: shard groups cannot be changed through a proxy; use kdbctl");
 }
 
 }  // namespace
@@ -70,7 +77,8 @@ grpc::ServerUnaryReactor* MetaService::Register(grpc::CallbackServerContext* con
 grpc::ServerUnaryReactor* MetaService::Join(grpc::CallbackServerContext* context,
                                             const metapb::JoinRequest* request,
                                             metapb::JoinReply*) {
-  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) -> absl::Status {
+  return RunOn(parts_.long_calls, context, [this, context, request](SteadyTime deadline) {
+    KDB_RETURN_IF_ERROR(CheckProxyAdmin(parts_.proxy_admin, *context));
     KDB_RETURN_IF_ERROR(CheckServers(request->addresses()));
     return parts_.operations.Join(*request, deadline);
   });
@@ -79,7 +87,8 @@ grpc::ServerUnaryReactor* MetaService::Join(grpc::CallbackServerContext* context
 grpc::ServerUnaryReactor* MetaService::Leave(grpc::CallbackServerContext* context,
                                              const metapb::LeaveRequest* request,
                                              metapb::LeaveReply*) {
-  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+  return RunOn(parts_.long_calls, context, [this, context, request](SteadyTime deadline) {
+    KDB_RETURN_IF_ERROR(CheckProxyAdmin(parts_.proxy_admin, *context));
     return parts_.operations.Leave(*request, deadline);
   });
 }
@@ -87,7 +96,8 @@ grpc::ServerUnaryReactor* MetaService::Leave(grpc::CallbackServerContext* contex
 grpc::ServerUnaryReactor* MetaService::Move(grpc::CallbackServerContext* context,
                                             const metapb::MoveRequest* request,
                                             metapb::MoveReply*) {
-  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+  return RunOn(parts_.long_calls, context, [this, context, request](SteadyTime deadline) {
+    KDB_RETURN_IF_ERROR(CheckProxyAdmin(parts_.proxy_admin, *context));
     return parts_.operations.Move(*request, deadline);
   });
 }

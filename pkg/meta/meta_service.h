@@ -27,6 +27,7 @@ class MetaService final : public metapb::Meta::CallbackService {
     StateHub& hub;
     WorkerPool& long_calls;
     WorkerPool& short_calls;
+    bool proxy_admin = true;
   };
   explicit MetaService(const Parts& parts) : parts_(parts) {}
 

@@ -29,6 +29,12 @@ std::string FormatAddress(const tcp::endpoint& endpoint) {
                                     : fmt::format("{}:{}", host, endpoint.port());
 }
 
+std::string PeerHost(int fd) {
+  tcp::endpoint peer;
+  auto size = static_cast<socklen_t>(peer.capacity());
+  return ::getpeername(fd, peer.data(), &size) == 0 ? peer.address().to_string() : "?";
+}
+
 int UnacknowledgedBytes(tcp::socket& socket) {
   int bytes = 0;
   return ::ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;

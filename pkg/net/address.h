@@ -12,6 +12,9 @@ namespace kdb::net {
 // ParseAddress reads it back.
 std::string FormatAddress(const asio::ip::tcp::endpoint& endpoint);
 
+// Returns the IP address of a socket's peer, for logs; "?" if it is gone.
+std::string PeerHost(int fd);
+
 // What was written and the peer has not acknowledged, the end of the stream included; 0: unknown.
 int UnacknowledgedBytes(asio::ip::tcp::socket& socket);
 

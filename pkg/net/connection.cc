@@ -3,15 +3,14 @@
 #include <fmt/format.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
-#include <sys/uio.h>
 
 #include <algorithm>
 #include <array>
 #include <asio/post.hpp>
-#include <cerrno>
 #include <span>
 #include <utility>
 
+#include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/net/address.h"
 
@@ -23,14 +22,13 @@ using std::chrono::seconds;
 
 constexpr auto kLinger = seconds(1);  // for the peer to read why
 constexpr int kDeadPeerSeconds = 10;
-constexpr size_t kMaxGather = 64;
+constexpr auto kHandshakeTimeout = seconds(10);
+constexpr auto kTrustInterval = seconds(1);
 
 // Bounds on how long a dead or unreachable peer goes unnoticed; none of them can fail on a socket
 // that is open.
 void SetOptions(tcp::socket& socket) {
   asio::error_code ignored;
-  socket.non_blocking(true, ignored);
-  socket.set_option(tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
   auto set = [fd = socket.native_handle()](int name, int value) {
     ::setsockopt(fd, IPPROTO_TCP, name, &value, sizeof(value));
@@ -45,32 +43,46 @@ absl::Status Broken(std::string_view what, const std::string& peer, std::string_
   return absl::UnavailableError(fmt::format("{} {}: {}", what, peer, why));
 }
 
+// Only kv servers serve commands and pub/sub. The other streams run within a group.
+absl::Status CheckServerRole(const tls::Stream& stream, Service service) {
+  KDB_ASSIGN_OR_RETURN(const tls::Role role, stream.PeerRole());
+  const bool in_group = service == Service::kRaft || service == Service::kSnapshots;
+  const tls::Role wanted = in_group ? stream.identity().role : tls::Role::kKv;
+  if (role == wanted) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      fmt::format("the server has role {}, not {}", tls::NameOf(role), tls::NameOf(wanted)));
+}
+
 }  // namespace
 
-Connection::Connection(tcp::socket socket)
-    : loop_(socket.get_executor()), timer_(loop_), socket_(std::move(socket)) {}
+Connection::Connection(Socket socket)
+    : loop_(socket.tcp().get_executor()),
+      timer_(loop_),
+      trust_timer_(loop_),
+      socket_(std::move(socket)) {}
 
 Connection::~Connection() = default;
 
 std::shared_ptr<Connection> Connection::Dial(Dialer& dialer, const std::string& address,
                                              Service service, std::unique_ptr<Handler> handler) {
-  std::shared_ptr<Connection> connection(new Connection(tcp::socket(dialer.io())));
+  std::shared_ptr<Connection> connection(new Connection(Socket(tcp::socket(dialer.io()))));
   connection->peer_ = address;
   connection->handler_ = std::move(handler);
-  auto preface = Preface::Encode(service);
-  {
+  if (!dialer.tls().dials()) {
+    const auto preface = Preface::Encode(service);
     MutexLock lock(connection->mu_);
     connection->queue_.push_back({std::string(preface.data(), preface.size())});
     connection->queued_bytes_ = preface.size();
   }
-  asio::post(connection->loop_, [connection, &dialer] { connection->Connect(dialer); });
+  asio::post(connection->loop_,
+             [connection, &dialer, service] { connection->Connect(dialer, service); });
   return connection;
 }
 
-std::shared_ptr<Connection> Connection::Adopt(tcp::socket socket) {
+std::shared_ptr<Connection> Connection::Adopt(Socket socket) {
   std::shared_ptr<Connection> connection(new Connection(std::move(socket)));
   asio::error_code error;
-  tcp::endpoint peer = connection->socket_.remote_endpoint(error);
+  tcp::endpoint peer = connection->socket_.tcp().remote_endpoint(error);
   connection->peer_ = error ? "?" : FormatAddress(peer);
   return connection;
 }
@@ -128,15 +140,11 @@ void Connection::PostClose(absl::Status why) {
 
 void Connection::FlushLocked() {
   while (!queue_.empty()) {
-    ssize_t n = WriteSomeLocked();
-    if (n >= 0) {
-      ConsumeLocked(static_cast<size_t>(n));
-      continue;
-    }
-    if (errno == EINTR) continue;
-    if (errno != EAGAIN && errno != EWOULDBLOCK) {
-      asio::error_code error(errno, asio::error::get_system_category());
-      return PostClose(Broken("sending to", peer_, error.message()));
+    asio::error_code error;
+    ConsumeLocked(WriteSomeLocked(error));
+    if (!error) continue;
+    if (error != asio::error::would_block) {
+      return PostClose(Broken("sending to", peer_, socket_.Describe(error)));
     }
     waits_writable_ = true;
     asio::post(loop_, [self = shared_from_this()] { self->WaitWritable(); });
@@ -144,18 +152,13 @@ void Connection::FlushLocked() {
   }
 }
 
-ssize_t Connection::WriteSomeLocked() {
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the pieces that are sent are set below
-  std::array<iovec, kMaxGather> pieces;
-  size_t count = std::min(queue_.size(), pieces.size());
+size_t Connection::WriteSomeLocked(asio::error_code& error) {
+  std::array<asio::const_buffer, Socket::kMaxGather> pieces;
+  const size_t count = std::min(queue_.size(), pieces.size());
   for (size_t i = 0; i < count; ++i) {
-    const std::string_view bytes = queue_[i].bytes().substr(i == 0 ? front_sent_ : 0);
-    pieces[i] = {const_cast<char*>(bytes.data()), bytes.size()};  // sendmsg only reads it
+    pieces[i] = asio::buffer(queue_[i].bytes().substr(i == 0 ? front_sent_ : 0));
   }
-  msghdr message{};
-  message.msg_iov = pieces.data();
-  message.msg_iovlen = count;
-  return ::sendmsg(socket_.native_handle(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+  return socket_.WriteSome({pieces.data(), count}, 0, error);
 }
 
 void Connection::ConsumeLocked(size_t sent) {
@@ -175,10 +178,9 @@ void Connection::ConsumeLocked(size_t sent) {
 
 void Connection::WaitWritable() {
   if (state_ == State::kClosed) return;
-  socket_.async_wait(tcp::socket::wait_write,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       if (!error) self->OnWritable();  // else it was closed meanwhile
-                     });
+  socket_.WaitWritable([self = shared_from_this()](const asio::error_code& error) {
+    if (!error) self->OnWritable();  // else it was closed meanwhile
+  });
 }
 
 void Connection::OnWritable() {
@@ -193,11 +195,13 @@ void Connection::OnWritable() {
 
 // --- Opening.
 
-void Connection::Connect(Dialer& dialer) {
+void Connection::Connect(Dialer& dialer, Service service) {
   if (state_ == State::kClosed) return;
   // Nobody else may hold this while it dials; once it is open it holds itself.
-  auto done = [self = shared_from_this()](absl::StatusOr<tcp::socket> socket) {
-    self->OnConnected(std::move(socket));
+  auto done = [self = shared_from_this(), &dialer, service](absl::StatusOr<tcp::socket> socket) {
+    if (!socket.ok()) return self->CloseNow(socket.status());
+    if (dialer.tls().dials()) return self->ShakeHands(*std::move(socket), dialer.tls(), service);
+    self->OnConnected(Socket(*std::move(socket)));
   };
   auto moved = [weak = weak_from_this()] {
     std::shared_ptr<Connection> self = weak.lock();
@@ -206,38 +210,98 @@ void Connection::Connect(Dialer& dialer) {
   end_dial_ = dialer.Start(peer_, {.done = std::move(done), .moved = std::move(moved)});
 }
 
-void Connection::OnConnected(absl::StatusOr<tcp::socket> socket) {
-  if (!socket.ok()) return CloseNow(socket.status());
+void Connection::ShakeHands(tcp::socket tcp, const tls::Policy& policy, Service service) {
+  const auto preface = Preface::Encode(service, /*tls=*/true);
+  auto stream = tls::Stream::Connect(policy.credentials, tcp.native_handle(),
+                                     {preface.data(), preface.size()});
+  timer_.expires_after(kHandshakeTimeout);
+  timer_.async_wait([self = shared_from_this()](const asio::error_code& stopped) {
+    if (stopped || self->state_ != State::kDialing) return;
+    self->CloseNow(Broken("TLS handshake with", self->peer_, "timed out"));
+  });
+  auto done = [self = shared_from_this(), service](absl::StatusOr<Socket> socket) {
+    const absl::Status status =
+        socket.ok() ? CheckServerRole(*socket->tls(), service) : socket.status();
+    if (!status.ok())
+      return self->CloseNow(WithContext("TLS handshake with " + self->peer_, status));
+    self->timer_.cancel();
+    self->OnConnected(*std::move(socket));
+  };
+  end_handshake_ = StartHandshake(Socket(std::move(tcp), std::move(stream)), std::move(done));
+}
+
+void Connection::OnConnected(Socket socket) {
   {
     MutexLock lock(mu_);
-    socket_ = *std::move(socket);
+    socket_ = std::move(socket);
   }
   Open();
 }
 
 void Connection::Open() {
-  SetOptions(socket_);
+  SetOptions(socket_.tcp());
   {
     MutexLock lock(mu_);
     if (state_ != State::kDialing) return;
     state_ = State::kOpen;
     FlushLocked();
   }
+  if (socket_.tls() != nullptr) WatchTrust();
   Read();
+}
+
+// Removing a CA from the bundle must also end the connections that it vouched for.
+void Connection::WatchTrust() {
+  trust_timer_.expires_after(kTrustInterval);
+  trust_timer_.async_wait([self = shared_from_this()](const asio::error_code& stopped) {
+    if (stopped || self->closed()) return;
+    absl::Status trusted;
+    {
+      MutexLock lock(self->mu_);
+      trusted = self->socket_.tls()->CheckTrust();
+    }
+    if (trusted.ok()) return self->WatchTrust();
+    self->CloseNow(Broken("leaving", self->peer_, std::string(trusted.message())));
+  });
 }
 
 // --- Receiving.
 
 void Connection::Read() {
+  if (socket_.tls() != nullptr) {
+    return socket_.WaitReadable(
+        [self = shared_from_this()](const asio::error_code&) { self->OnReadable(); });
+  }
   std::span<char> space = input_.Space();
-  socket_.async_read_some(
+  socket_.tcp().async_read_some(
       asio::buffer(space.data(), space.size()),
       [self = shared_from_this()](const asio::error_code& error, size_t n) {
-        if (self->state_ == State::kClosed) return;
-        if (!error) return self->OnRead(n);
-        self->CloseNow(self->failure_.ok() ? Broken("connection with", self->peer_, error.message())
-                                           : self->failure_);
+        self->OnReadResult(error, n);
       });
+}
+
+// OpenSSL shares state between reading and writing, so reading needs the lock, too.
+void Connection::OnReadable() {
+  if (state_ == State::kClosed) return;
+  const std::span<char> space = input_.Space();
+  asio::error_code error;
+  size_t n = 0;
+  {
+    MutexLock lock(mu_);
+    n = socket_.ReadSome(space, error);
+  }
+  error == asio::error::would_block ? Read() : OnReadResult(error, n);
+}
+
+void Connection::OnReadResult(const asio::error_code& error, size_t n) {
+  if (state_ == State::kClosed) return;
+  if (!error) return OnRead(n);
+  absl::Status why = failure_;
+  if (why.ok()) {
+    MutexLock lock(mu_);
+    why = Broken("connection with", peer_, socket_.Describe(error));
+  }
+  CloseNow(why);
 }
 
 void Connection::OnRead(size_t n) {
@@ -279,8 +343,10 @@ absl::Status Connection::HandleFrames() {
 void Connection::LingerOut() {
   if (state_ == State::kClosed) return;
   if (queued_bytes() > 0) return CloseAfter(seconds(kDeadPeerSeconds));
-  asio::error_code ignored;
-  socket_.shutdown(tcp::socket::shutdown_send, ignored);
+  {
+    MutexLock lock(mu_);
+    socket_.ShutdownSend();
+  }
   CloseAfter(kLinger);
 }
 
@@ -292,16 +358,17 @@ void Connection::CloseAfter(std::chrono::milliseconds limit) {
 }
 
 void Connection::CloseNow(const absl::Status& why) {
-  asio::error_code ignored;
   {
     MutexLock lock(mu_);
     if (state_ == State::kClosed) return;
     state_ = State::kClosed;
     queue_.clear();
     queued_bytes_ = 0;
-    socket_.close(ignored);
+    socket_.Close();
   }
   timer_.cancel();
+  trust_timer_.cancel();
+  if (auto end = std::exchange(end_handshake_, nullptr)) end();
   if (auto end = std::exchange(end_dial_, nullptr)) end();
   asio::post(loop_, [handler = std::move(handler_), why] {
     if (handler != nullptr) handler->OnClosed(why);

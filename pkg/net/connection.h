@@ -19,6 +19,8 @@
 #include "pkg/net/dialer.h"
 #include "pkg/net/frame.h"
 #include "pkg/net/frame_reader.h"
+#include "pkg/net/handshake.h"
+#include "pkg/net/socket.h"
 
 namespace kdb::net {
 
@@ -44,7 +46,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
                                           Service service, std::unique_ptr<Handler> handler);
   // An accepted socket behind its preface; Start follows, both on the loop. The first frame is a
   // hello: of at most kMaxHelloBytes, there in time.
-  static std::shared_ptr<Connection> Adopt(asio::ip::tcp::socket socket);
+  static std::shared_ptr<Connection> Adopt(Socket socket);
   void Start(std::unique_ptr<Handler> handler, std::chrono::milliseconds hello_timeout);
 
   ~Connection();
@@ -82,19 +84,23 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     std::string_view bytes() const { return shared.empty() ? own : shared.view(); }
   };
 
-  explicit Connection(asio::ip::tcp::socket socket);
+  explicit Connection(Socket socket);
 
   // Any thread.
   void FlushLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  ssize_t WriteSomeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  size_t WriteSomeLocked(asio::error_code& error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ConsumeLocked(size_t sent) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PostClose(absl::Status why);
 
   // On the loop.
-  void Connect(Dialer& dialer);
-  void OnConnected(absl::StatusOr<asio::ip::tcp::socket> socket);
+  void Connect(Dialer& dialer, Service service);
+  void ShakeHands(asio::ip::tcp::socket tcp, const tls::Policy& policy, Service service);
+  void OnConnected(Socket socket);
   void Open();
+  void WatchTrust();
   void Read();
+  void OnReadable();
+  void OnReadResult(const asio::error_code& error, size_t n);
   void OnRead(size_t n);
   void ReadOn(size_t n);
   absl::Status HandleFrames();
@@ -108,7 +114,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   std::string peer_;
   // The loop's.
   Dialer::Cancel end_dial_;
-  asio::steady_timer timer_;  // the hello, lingering
+  CancelHandshake end_handshake_;
+  asio::steady_timer timer_;  // the handshake, the hello, lingering
+  asio::steady_timer trust_timer_;
   std::unique_ptr<Handler> handler_;
   FrameReader input_;
   bool greeted_ = true;   // the first frame was welcome
@@ -117,7 +125,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   // Held while the socket takes what it can at once: that is what keeps the order.
   mutable Mutex mu_;
-  asio::ip::tcp::socket socket_;  // asynchronous operations: on the loop; closed: under mu_
+  Socket socket_;  // the loop waits for it; writing, closing and all of TLS need mu_
   std::atomic<State> state_ = State::kDialing;  // changes under mu_
   std::deque<Piece> queue_ ABSL_GUARDED_BY(mu_);
   size_t front_sent_ ABSL_GUARDED_BY(mu_) = 0;  // of the first piece in queue_

@@ -24,7 +24,7 @@ class ConnectionEndTest : public ::testing::Test {
     int fd = ::dup(listening.Accept().fd());
     std::shared_ptr<Connection> connection;
     loop_.RunAndWait([&] {
-      connection = Connection::Adopt(asio::ip::tcp::socket(loop_.io(), asio::ip::tcp::v4(), fd));
+      connection = Connection::Adopt(Socket({loop_.io(), asio::ip::tcp::v4(), fd}));
       connection->Start(Recording(record_), hello_timeout);
     });
     return connection;

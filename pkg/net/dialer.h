@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/base/clock.h"
 #include "pkg/net/names.h"
+#include "pkg/tls/policy.h"
 
 namespace kdb::net {
 
@@ -24,12 +25,14 @@ class Dialer {
   static constexpr std::chrono::milliseconds kNextAfter{250};
 
   // `io` and `clock` outlive it, and it outlives its users.
-  Dialer(asio::io_context& io, const Clock& clock) : Dialer(io, clock, NewDnsClient(io)) {}
+  Dialer(asio::io_context& io, const Clock& clock, tls::Policy tls = {})
+      : io_(io), names_(NewDnsClient(io), clock), tls_(std::move(tls)) {}
   Dialer(asio::io_context& io, const Clock& clock, std::unique_ptr<NameClient> names)
       : io_(io), names_(std::move(names), clock) {}
 
-  // From any thread.
+  // These two may be called on any thread.
   asio::io_context& io() { return io_; }
+  const tls::Policy& tls() const { return tls_; }
 
   struct Events {
     // A socket, or why there is none; called once, never before Start returns.
@@ -52,6 +55,7 @@ class Dialer {
 
   asio::io_context& io_;
   Names names_;
+  const tls::Policy tls_ = {};
 };
 
 }  // namespace kdb::net

@@ -14,6 +14,7 @@ namespace {
 constexpr uint32_t kErrorBit = 1u << 31;
 constexpr std::string_view kMagic = "KDB";
 constexpr char kVersion = '1';
+constexpr char kTlsVersion = '2';  // the same frames, inside TLS
 constexpr size_t kMaxErrorText = kMaxHelloBytes - 1;
 
 // `rest` is the end of the body, if that is sent from elsewhere.
@@ -72,9 +73,12 @@ absl::Status DecodeError(std::string_view body) {
   return {static_cast<absl::StatusCode>(body[0]), {body.data() + 1, body.size() - 1}};
 }
 
-std::array<char, Preface::kBytes> Preface::Encode(Service service) {
-  return {kMagic[0], kMagic[1], kMagic[2], kVersion, static_cast<char>(service), 0, 0, 0};
+std::array<char, Preface::kBytes> Preface::Encode(Service service, bool tls) {
+  const char version = tls ? kTlsVersion : kVersion;
+  return {kMagic[0], kMagic[1], kMagic[2], version, static_cast<char>(service), 0, 0, 0};
 }
+
+bool Preface::AnnouncesTls(std::string_view bytes) { return bytes[kMagic.size()] == kTlsVersion; }
 
 bool Preface::Matches(std::string_view bytes) {
   std::string_view both = kMagic.substr(0, bytes.size());
@@ -82,9 +86,9 @@ bool Preface::Matches(std::string_view bytes) {
 }
 
 absl::StatusOr<Service> Preface::Decode(std::string_view bytes) {
-  if (bytes[kMagic.size()] != kVersion) {
-    return absl::UnimplementedError(
-        fmt::format("this server speaks version {} of the frame protocol", kVersion));
+  if (bytes[kMagic.size()] != kVersion && !AnnouncesTls(bytes)) {
+    return absl::UnimplementedError(fmt::format(
+        "this server speaks versions {} and {} of the frame protocol", kVersion, kTlsVersion));
   }
   auto service = static_cast<Service>(bytes[kMagic.size() + 1]);
   switch (service) {

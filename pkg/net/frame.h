@@ -50,9 +50,11 @@ enum class Service : char { kRaft = 'R', kCommands = 'C', kSnapshots = 'S', kPub
 struct Preface {
   static constexpr size_t kBytes = 8;
 
-  static std::array<char, kBytes> Encode(Service service);
+  static std::array<char, kBytes> Encode(Service service, bool tls = false);
   // Whether these bytes, as many as there are, begin a preface of any version.
   static bool Matches(std::string_view bytes);
+  // Whether a whole preface announces a TLS handshake.
+  static bool AnnouncesTls(std::string_view bytes);
   // UNIMPLEMENTED: another version, or a service that is not known.
   static absl::StatusOr<Service> Decode(std::string_view bytes);
 };

@@ -37,9 +37,9 @@ TEST(PrefaceTest, IsKnownByItsFirstBytes) {
 }
 
 TEST(PrefaceTest, RefusesOtherVersionsAndServices) {
-  absl::Status version = Preface::Decode("KDB2R\0\0\0"s).status();
+  absl::Status version = Preface::Decode("KDB3R\0\0\0"s).status();
   EXPECT_EQ(version.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(version.message(), "this server speaks version 1 of the frame protocol");
+  EXPECT_EQ(version.message(), "this server speaks versions 1 and 2 of the frame protocol");
   absl::Status service = Preface::Decode("KDB1X\0\0\0"s).status();
   EXPECT_EQ(service.code(), absl::StatusCode::kUnimplemented);
 }

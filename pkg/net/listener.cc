@@ -56,6 +56,7 @@ class Listener::Opening : public std::enable_shared_from_this<Listener::Opening>
   void End() {
     asio::error_code ignored;
     socket_.close(ignored);
+    if (end_handshake_) end_handshake_();
     timer_.cancel();
     if (Listener* listener = std::exchange(listener_, nullptr)) listener->Forget(this);
   }
@@ -73,16 +74,34 @@ class Listener::Opening : public std::enable_shared_from_this<Listener::Opening>
   void OnRead(size_t n) {
     have_ += n;
     std::string_view have(bytes_.data(), have_);
-    if (Preface::Matches(have) && have.size() < Preface::kBytes) return Read();
-    timer_.cancel();
-    Listener* listener = std::exchange(listener_, nullptr);
-    listener->HandOut(std::move(socket_), have);
-    listener->Forget(this);
+    if (!Preface::Matches(have)) {
+      listener_->GiveAway(std::move(socket_), have);
+      return End();
+    }
+    if (have.size() < Preface::kBytes) return Read();
+    if (Preface::AnnouncesTls(have) && listener_->options_.tls.accepts()) return ShakeHands();
+    listener_->Serve(Socket(std::move(socket_)), have);
+    End();
+  }
+
+  void ShakeHands() {
+    auto stream = tls::Stream::Accept(listener_->options_.tls.credentials, socket_.native_handle());
+    auto done = [self = shared_from_this(),
+                 host = PeerHost(socket_.native_handle())](absl::StatusOr<Socket> socket) {
+      if (socket.ok()) {
+        self->listener_->Serve(*std::move(socket), {self->bytes_.data(), self->have_});
+      } else {
+        self->listener_->options_.on_failed_handshake(host, socket.status());
+      }
+      self->End();
+    };
+    end_handshake_ = StartHandshake(Socket(std::move(socket_), std::move(stream)), std::move(done));
   }
 
   Listener* listener_;  // null: ended
   tcp::socket socket_;
   asio::steady_timer timer_;
+  CancelHandshake end_handshake_;
   std::array<char, Preface::kBytes> bytes_{};
   size_t have_ = 0;
 };
@@ -171,27 +190,35 @@ void Listener::Forget(const Opening* opening) {
   std::erase_if(openings_, [opening](const auto& o) { return o.get() == opening; });
 }
 
-void Listener::HandOut(tcp::socket socket, std::string_view preface) {
+void Listener::GiveAway(tcp::socket socket, std::string_view read) {
   asio::error_code error;
   socket.non_blocking(true, error);
-  if (!Preface::Matches(preface)) {
-    socket.set_option(tcp::no_delay(true), error);
-    if (!options_.others) return;
-    int fd = socket.release(error);
-    if (error) return;
-    handed_over_.Add(fd);
-    return options_.others(fd, preface);
-  }
+  socket.set_option(tcp::no_delay(true), error);
+  if (!options_.others) return;
+  int fd = socket.release(error);
+  if (error) return;
+  handed_over_.Add(fd);
+  options_.others(fd, read);
+}
+
+void Listener::Serve(Socket socket, std::string_view preface) {
+  const absl::StatusOr<Accept> accept = Choose(socket, preface);
   std::shared_ptr<Connection> connection = Connection::Adopt(std::move(socket));
   connections_.push_back(connection);
-  absl::StatusOr<Service> service = Preface::Decode(preface);
-  auto accept = service.ok() ? options_.services.find(*service) : options_.services.end();
-  if (accept != options_.services.end()) {
-    return connection->Start(accept->second(connection), options_.opening_timeout);
-  }
+  if (accept.ok()) return connection->Start((*accept)(connection), options_.opening_timeout);
   connection->Start(std::make_unique<Refused>(), options_.opening_timeout);
-  connection->Fail(service.ok() ? absl::UnimplementedError("this server does not offer the service")
-                                : service.status());
+  connection->Fail(accept.status());
+}
+
+absl::StatusOr<Listener::Accept> Listener::Choose(Socket& socket, std::string_view preface) const {
+  KDB_ASSIGN_OR_RETURN(const Service service, Preface::Decode(preface));
+  if (Preface::AnnouncesTls(preface) && socket.tls() == nullptr) {
+    return absl::UnimplementedError("TLS is off at this server");
+  }
+  KDB_RETURN_IF_ERROR(options_.admit(service, socket));
+  const auto accept = options_.services.find(service);
+  if (accept != options_.services.end()) return accept->second;
+  return absl::UnimplementedError("this server does not offer the service");
 }
 
 }  // namespace kdb::net

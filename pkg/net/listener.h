@@ -17,6 +17,7 @@
 #include "pkg/net/connection.h"
 #include "pkg/net/handed_over.h"
 #include "pkg/net/loop.h"
+#include "pkg/tls/policy.h"
 
 namespace kdb::net {
 
@@ -26,6 +27,8 @@ class Listener {
   using Accept = std::function<std::unique_ptr<Handler>(std::shared_ptr<Connection> connection)>;
   // Takes over a descriptor (non-blocking), of which `read` was read.
   using HandOver = std::function<void(int fd, std::string_view read)>;
+  // Decides whether the peer may use a service. An error is sent to it, and ends the connection.
+  using Admit = std::function<absl::Status(Service service, Socket& socket)>;
   enum class Event {
     kAccepted,
     kTooMany,       // max_connections are open: closed at once
@@ -36,12 +39,17 @@ class Listener {
   struct Options {
     std::string address;  // host:port; port 0: any
     std::map<Service, Accept> services;
-    HandOver others;                                    // none: they are closed
-    std::chrono::milliseconds opening_timeout{10'000};  // for the preface; again for the hello
+    HandOver others;  // none: they are closed
+    std::chrono::milliseconds opening_timeout{
+        10'000};  // preface and handshake; again for the hello
     // Of all kinds. At the limit a new connection takes the place of the one that has been silent
     // for longest; when none is, the new one is closed.
     size_t max_connections = 10'000;
     std::function<void(Event)> on_event = [](Event) {};  // on the loop
+    tls::Policy tls = {};  // only accepts() matters: `admit` refuses plain peers
+    Admit admit = [](Service, Socket&) { return absl::OkStatus(); };
+    std::function<void(const std::string& host, const absl::Status& why)> on_failed_handshake =
+        [](const std::string&, const absl::Status&) {};
   };
 
   // UNAVAILABLE names the address and the reason. `loop` outlives the listener.
@@ -63,7 +71,9 @@ class Listener {
   size_t Count() const { return openings_.size() + connections_.size() + handed_over_.size(); }
   bool MakeRoom();
   void ForgetEnded();
-  void HandOut(asio::ip::tcp::socket socket, std::string_view preface);
+  void GiveAway(asio::ip::tcp::socket socket, std::string_view read);
+  void Serve(Socket socket, std::string_view preface);
+  absl::StatusOr<Accept> Choose(Socket& socket, std::string_view preface) const;
   void Forget(const Opening* opening);
 
   Loop& loop_;

@@ -128,8 +128,8 @@ TEST_F(ListenerTest, SaysWhatItDoesNotSpeak) {
     peer.Send(ToFrame("hello"));
     return Parse(peer.Read()).error;
   };
-  EXPECT_EQ(answer("KDB2R\0\0\0"s),
-            absl::UnimplementedError("this server speaks version 1 of the frame protocol"));
+  EXPECT_EQ(answer("KDB3R\0\0\0"s),
+            absl::UnimplementedError("this server speaks versions 1 and 2 of the frame protocol"));
   EXPECT_EQ(answer("KDB1Z\0\0\0"s).code(), absl::StatusCode::kUnimplemented);
   EXPECT_EQ(answer(PrefaceOf(Service::kCommands)),
             absl::UnimplementedError("this server does not offer the service"));

@@ -15,9 +15,9 @@ constexpr auto kStuck = std::chrono::seconds(5);
 
 }  // namespace
 
-Loop::Loop(std::string name)
+Loop::Loop(std::string name, tls::Policy tls)
     : io_(1),
-      dialer_(io_, clock_),
+      dialer_(io_, clock_, std::move(tls)),
       executor_(io_),
       work_(io_.get_executor()),
       turn_timer_(io_),

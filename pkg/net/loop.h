@@ -19,8 +19,8 @@ namespace kdb::net {
 
 class Loop final : public Executor {
  public:
-  // `name` (at most 15 bytes) is the thread's name.
-  explicit Loop(std::string name);
+  // `name` (at most 15 bytes) is the thread's name. `tls` is for the connections that it dials.
+  explicit Loop(std::string name, tls::Policy tls = {});
   // Stops after the task that is running and drops the rest. Nobody may hold a connection any more.
   ~Loop() override;
   Loop(const Loop&) = delete;

@@ -68,13 +68,19 @@ void Acceptor::OnAccepted(size_t thread, const asio::error_code& error,
   if (shared_.info.connected.load() >= shared_.info.max_clients) {
     shared_.info.connections_rejected.fetch_add(1);
     shared_.metrics.rejected.Increment();
-    asio::error_code ignored;
-    socket.non_blocking(true, ignored);
-    socket.write_some(asio::buffer(refusal_), ignored);
+    Refuse(thread, std::move(socket));
   } else {
     adopt_(thread, std::move(socket));
   }
   Accept();
+}
+
+void Acceptor::Refuse(size_t thread, asio::ip::tcp::socket socket) {
+  if (refusal_.empty()) return;
+  if (shared_.client_tls.accepts()) return threads_[thread]->Refuse(std::move(socket), refusal_);
+  asio::error_code ignored;
+  socket.non_blocking(true, ignored);
+  socket.write_some(asio::buffer(refusal_), ignored);
 }
 
 }  // namespace kdb::proxy

@@ -37,6 +37,7 @@ class Acceptor {
  private:
   void Accept();
   void OnAccepted(size_t thread, const asio::error_code& error, asio::ip::tcp::socket socket);
+  void Refuse(size_t thread, asio::ip::tcp::socket socket);
 
   const std::vector<IoThread*> threads_;
   IoShared& shared_;

@@ -4,11 +4,9 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include <asio/write.hpp>
 #include <utility>
 
 #include "pkg/base/free_memory.h"
-#include "pkg/net/address.h"
 #include "pkg/proxy/io_thread.h"
 
 namespace kdb::proxy {
@@ -24,7 +22,6 @@ void ConfigureSocket(int fd) {
   auto set = [fd](int level, int option, int value) {
     setsockopt(fd, level, option, &value, sizeof(value));  // best effort
   };
-  set(IPPROTO_TCP, TCP_NODELAY, 1);
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
   set(IPPROTO_TCP, TCP_KEEPIDLE, 120);
   set(IPPROTO_TCP, TCP_KEEPINTVL, 20);
@@ -33,7 +30,7 @@ void ConfigureSocket(int fd) {
 
 }  // namespace
 
-Connection::Connection(asio::ip::tcp::socket socket, IoThread& thread, ClientInfo info)
+Connection::Connection(net::Socket socket, IoThread& thread, ClientInfo info)
     : socket_(std::move(socket)),
       thread_(thread),
       session_(*this, thread, std::move(info)),
@@ -45,9 +42,7 @@ Connection::Connection(asio::ip::tcp::socket socket, IoThread& thread, ClientInf
       }) {}
 
 void Connection::Start() {
-  ConfigureSocket(socket_.native_handle());
-  asio::error_code ignored;
-  socket_.non_blocking(true, ignored);
+  ConfigureSocket(socket_.tcp().native_handle());
   WaitReadable();
 }
 
@@ -61,7 +56,7 @@ void Connection::Resume(std::string input, bool wide) {
 
 const ClientInfo& Connection::info() {
   ClientInfo& info = session_.info();
-  info.fd = socket_.native_handle();
+  info.fd = socket_.tcp().native_handle();
   info.queued = session_.queued();
   info.input_bytes = input_.size();
   info.output_bytes = untaken_bytes();
@@ -73,11 +68,10 @@ const ClientInfo& Connection::info() {
 void Connection::WaitReadable() {
   if (reading_ || ended_ || closed_) return;
   reading_ = true;
-  socket_.async_wait(asio::ip::tcp::socket::wait_read,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->reading_ = false;
-                       if (!error && !self->closed_) self->OnReadable();
-                     });
+  socket_.WaitReadable([self = shared_from_this()](const asio::error_code& error) {
+    self->reading_ = false;
+    if (!error && !self->closed_) self->OnReadable();
+  });
 }
 
 // A blocked client's input stays unread, but its end must be noticed: it would take an element.
@@ -94,7 +88,7 @@ void Connection::WatchBlockedClient() {
 
 void Connection::CloseIfPeerLeft() {
   if (closed_) return;
-  pollfd peer{.fd = socket_.native_handle(), .events = POLLRDHUP, .revents = 0};
+  pollfd peer{.fd = socket_.tcp().native_handle(), .events = POLLRDHUP, .revents = 0};
   if (poll(&peer, 1, 0) == 1) Close(CloseReason::kClient);
 }
 
@@ -114,7 +108,7 @@ void Connection::OnReadable() {
 bool Connection::ReadSome(size_t most, std::string_view* data) {
   const asio::mutable_buffer space = asio::buffer(thread_.scratch(), most);
   asio::error_code error;
-  size_t n = socket_.read_some(space, error);
+  size_t n = socket_.ReadSome({static_cast<char*>(space.data()), space.size()}, error);
   *data = {static_cast<const char*>(space.data()), n};
   if (!input_.empty()) *data = input_.append(*data);
   thread_.stats().NoteReceived(n);
@@ -217,16 +211,16 @@ bool Connection::MayMove() {
          !retiring_;
 }
 
-asio::ip::tcp::socket Connection::HandOver(asio::io_context& loop) {
-  absl::StatusOr<asio::ip::tcp::socket> moved = net::MoveSocket(socket_, loop);
+absl::StatusOr<net::Socket> Connection::HandOver(asio::io_context& loop) {
+  absl::StatusOr<net::Socket> moved = socket_.MoveTo(loop);
   if (!moved.ok()) {
     Close(CloseReason::kClient);
-    return asio::ip::tcp::socket(loop);
+    return moved;
   }
   closed_ = true;
   StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
-  return *std::move(moved);
+  return moved;
 }
 
 bool Connection::Finished() const {
@@ -239,7 +233,8 @@ void Connection::Write() {
     output_.Fill(&gather);
     asio::error_code error;
     // The end of the stream goes with the last reply: who has that sees both, or neither.
-    size_t n = socket_.send(gather, ended_ && session_.replies().empty() ? MSG_MORE : 0, error);
+    size_t n =
+        socket_.WriteSome(gather, ended_ && session_.replies().empty() ? MSG_MORE : 0, error);
     if (error == asio::error::would_block || error == asio::error::try_again) break;
     if (error) return Close(CloseReason::kClient);
     output_.Consume(n);
@@ -249,11 +244,10 @@ void Connection::Write() {
   }
   if (output_.empty()) return;
   writing_ = true;
-  socket_.async_wait(asio::ip::tcp::socket::wait_write,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       self->writing_ = false;
-                       if (!error) self->Turn();
-                     });
+  socket_.WaitWritable([self = shared_from_this()](const asio::error_code& error) {
+    self->writing_ = false;
+    if (!error) self->Turn();
+  });
 }
 
 }  // namespace kdb::proxy

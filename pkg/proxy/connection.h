@@ -2,7 +2,6 @@
 // its I/O thread.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -10,6 +9,7 @@
 #include <utility>
 
 #include "pkg/net/intake.h"
+#include "pkg/net/socket.h"
 #include "pkg/proxy/connection_metrics.h"
 #include "pkg/proxy/output_buffer.h"
 #include "pkg/proxy/session.h"
@@ -33,7 +33,7 @@ inline constexpr size_t kFairOutput = 1 << 20;
 // Shared by its asynchronous operations. An idle one holds no buffer.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(asio::ip::tcp::socket socket, IoThread& thread, ClientInfo info);
+  Connection(net::Socket socket, IoThread& thread, ClientInfo info);
 
   void Start();
   // Instead of Start, when another thread served the client before. `input` is what that left
@@ -79,9 +79,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // It has nothing that stays on this thread but what is under way.
   bool MayMove();
   bool AwaitsReplies() const { return !session_.replies().empty() || !output_.empty(); }
-  // The socket, from now on of another thread's loop. Not open: that has no room for it, and the
-  // connection is closed.
-  asio::ip::tcp::socket HandOver(asio::io_context& loop);
+  // Moves the socket to another thread's loop. On an error the connection is closed.
+  absl::StatusOr<net::Socket> HandOver(asio::io_context& loop);
   // --- connection_memory.cc
   // How much it may read now. 0: it waits for memory, and gets a Turn when there is some.
   size_t ReadableBytes();
@@ -96,7 +95,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Linger();
   void LingerOn();
 
-  asio::ip::tcp::socket socket_;
+  net::Socket socket_;
   IoThread& thread_;
   Session session_;
   resp::RequestParser parser_;

@@ -22,16 +22,14 @@ void Connection::Close(CloseReason reason) {
   StopCounting();
   thread_.stats().NoteInput(-static_cast<int64_t>(kept_));
   thread_.stats().NoteOutput(-static_cast<int64_t>(untaken_bytes()));
-  asio::error_code ignored;
-  socket_.close(ignored);
+  socket_.Close();
   thread_.Remove(*this, reason);
 }
 
 // The client is about to have every reply that it waits for.
 bool Connection::AtRest() {
-  asio::error_code ignored;
   return session_.served() && !session_.held() && session_.replies().empty() && !output_.empty() &&
-         input_.empty() && socket_.available(ignored) == 0;
+         input_.empty() && !socket_.HasInput();
 }
 
 void Connection::End(CloseReason reason) {
@@ -45,8 +43,7 @@ void Connection::Linger() {
   lingering_ = true;
   quiet_since_ = thread_.clock().Monotonic();
   linger_until_ = quiet_since_ + kMaxLinger;
-  asio::error_code ignored;
-  socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+  socket_.ShutdownSend();
   LingerOn();
 }
 
@@ -55,11 +52,11 @@ void Connection::LingerOn() {
   if (closed_) return;
   Clock::Duration now = thread_.clock().Monotonic();
   asio::error_code error;
-  bool quiet = socket_.read_some(thread_.scratch(), error) == 0;
+  bool quiet = socket_.tcp().read_some(thread_.scratch(), error) == 0;
   bool open = !error || error == asio::error::would_block || error == asio::error::try_again;
   if (!quiet) quiet_since_ = now;
   bool silent = end_reason_ != CloseReason::kProtocolError || now - quiet_since_ >= kSilence;
-  bool done = quiet && silent && net::UnacknowledgedBytes(socket_) == 0;
+  bool done = quiet && silent && net::UnacknowledgedBytes(socket_.tcp()) == 0;
   bool late = end_reason_ != CloseReason::kDrain && now >= linger_until_;
   if (!open || done || late) return Close(end_reason_);
   auto again = [self = shared_from_this()] { self->LingerOn(); };

@@ -25,6 +25,12 @@ Families::Families(const CommandIndex& index) : names_{"none"}, by_command_(inde
 ConnectionMetrics::ConnectionMetrics(obs::Registry& registry)
     : families(index),
       connections(registry.AddGauge("kdb_proxy_connections", "Open client connections")),
+      plain_connections(
+          registry.AddGauge("kdb_proxy_plain_connections", "Open client connections without TLS")),
+      refused_plain(registry.AddCounter("kdb_proxy_plain_refused_total",
+                                        "Clients refused because they did not use TLS")),
+      failed_handshakes(registry.AddCounter("kdb_proxy_handshakes_failed_total",
+                                            "TLS handshakes of clients that failed or timed out")),
       accepted(registry.AddCounter("kdb_proxy_connections_accepted_total",
                                    "Client connections accepted")),
       rejected(registry.AddCounter("kdb_proxy_connections_rejected_total",

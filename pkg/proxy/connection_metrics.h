@@ -46,6 +46,9 @@ struct ConnectionMetrics {
   std::vector<obs::Histogram*> latency;  // by family
   std::vector<obs::Counter*> closed;     // by CloseReason
   obs::Gauge& connections;
+  obs::Gauge& plain_connections;
+  obs::Counter& refused_plain;
+  obs::Counter& failed_handshakes;
   obs::Counter& accepted;
   obs::Counter& rejected;
   obs::Counter& received_bytes;

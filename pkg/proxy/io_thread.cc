@@ -42,7 +42,7 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       shared_(shared),
       io_(1),
       executor_(io_),
-      dialer_(io_, shared.context.clock),
+      dialer_(io_, shared.context.clock, options.tls),
       links_(dialer_, fmt::format("{}/{}", options.proxy_name, options.index),
              kMaxHeldLinks / static_cast<size_t>(options.threads), &shared.arriving),
       stats_(shared.metrics),
@@ -80,6 +80,8 @@ void IoThread::Stop() {
   // This thread is the only one left. Tasks that were posted still find the router.
   draining_ = false;
   if (waiters_ != nullptr) waiters_->Stop();
+  gate_.CloseAll(Protocol::kResp);
+  gate_.CloseAll(Protocol::kHttp2);
   while (!connections_.empty()) connections_.begin()->second->Close(CloseReason::kDrain);
   io_.restart();
   io_.poll();
@@ -107,23 +109,34 @@ void IoThread::Run() {
 void IoThread::Adopt(asio::ip::tcp::socket socket, uint64_t client_id) {
   asio::post(io_, [this, client_id, socket = std::move(socket)]() mutable {
     if (stopped_) return;
-    asio::error_code error;
-    auto peer = socket.remote_endpoint(error);
-    auto local = socket.local_endpoint(error);
-    shared_.info.connected.fetch_add(1);
-    shared_.metrics.connections.Increment();
-    ClientInfo info;
-    info.id = client_id;
-    info.address = net::FormatAddress(peer);
-    info.local_address = net::FormatAddress(local);
-    info.since = clock().Monotonic();
-    info.last_command_at = info.since;
-    info.authenticated = !shared_.context.passwords.required();
-    Add(std::move(socket), std::move(info)).Start();
+    gate_.Open(std::move(socket), Protocol::kResp,
+               [this, client_id](net::Socket open) { Admit(std::move(open), client_id); });
   });
 }
 
-Connection& IoThread::Add(asio::ip::tcp::socket socket, ClientInfo info) {
+void IoThread::Refuse(asio::ip::tcp::socket socket, std::string_view reply) {
+  asio::post(io_, [this, reply, socket = std::move(socket)]() mutable {
+    if (!stopped_) gate_.Refuse(std::move(socket), reply);
+  });
+}
+
+void IoThread::Admit(net::Socket socket, uint64_t client_id) {
+  asio::error_code error;
+  ClientInfo info;
+  info.id = client_id;
+  info.address = net::FormatAddress(socket.tcp().remote_endpoint(error));
+  info.local_address = net::FormatAddress(socket.tcp().local_endpoint(error));
+  info.since = clock().Monotonic();
+  info.last_command_at = info.since;
+  info.tls = socket.tls() != nullptr;
+  info.authenticated = !shared_.context.passwords.required();
+  shared_.info.connected.fetch_add(1);
+  shared_.metrics.connections.Increment();
+  if (!info.tls) shared_.metrics.plain_connections.Increment();
+  Add(std::move(socket), std::move(info)).Start();
+}
+
+Connection& IoThread::Add(net::Socket socket, ClientInfo info) {
   const uint64_t id = info.id;
   auto connection = std::make_shared<Connection>(std::move(socket), *this, std::move(info));
   connections_.emplace(id, connection);
@@ -134,6 +147,7 @@ Connection& IoThread::Add(asio::ip::tcp::socket socket, ClientInfo info) {
 void IoThread::Remove(Connection& connection, CloseReason reason) {
   shared_.info.connected.fetch_sub(1);
   shared_.metrics.connections.Decrement();
+  if (!connection.session().info().tls) shared_.metrics.plain_connections.Decrement();
   shared_.metrics.closed[static_cast<size_t>(reason)]->Increment();
   if (reason == CloseReason::kSlowReader) {
     shared_.logger->warn("disconnected client {}: too many bytes of replies are waiting for it",
@@ -164,9 +178,9 @@ bool IoThread::Moves(Connection& connection) {
       *shared_.threads[connection.wide_ ? packing.ThreadApart(id) : packing.ThreadOf(id)];
   if (&home == this || keeps_clients_ || !connection.MayMove()) return false;
   if (connection.AwaitsReplies()) return true;  // the last one brings it here again
-  asio::ip::tcp::socket socket = connection.HandOver(home.io_);
-  if (!socket.is_open()) return true;
-  asio::post(home.io_, [&home, socket = std::move(socket), info = connection.session().info(),
+  absl::StatusOr<net::Socket> moved = connection.HandOver(home.io_);
+  if (!moved.ok()) return true;
+  asio::post(home.io_, [&home, socket = *std::move(moved), info = connection.session().info(),
                         input = std::move(connection.input_), wide = connection.wide_]() mutable {
     if (home.stopped_) return;
     home.Add(std::move(socket), std::move(info)).Resume(std::move(input), wide);
@@ -300,7 +314,10 @@ void IoThread::Drain() {
     if (waiters_ != nullptr) waiters_->Drain();
     for (const auto& [id, connection] : connections_) connection->Retire();
     DrainSilent(options_.last_command);
-    executor_.PostAfter(options_.last_command, [this] { DrainSilent({}); });
+    executor_.PostAfter(options_.last_command, [this] {
+      gate_.CloseAll(Protocol::kResp);
+      DrainSilent({});
+    });
     CheckDrained();
   });
 }
@@ -321,7 +338,7 @@ void IoThread::Release() {
 
 void IoThread::CheckDrained() {
   if (!draining_ || drained_.load()) return;
-  if (holds_ > 0 || !connections_.empty() || !router_->idle()) return;
+  if (holds_ > 0 || !gate_.empty() || !connections_.empty() || !router_->idle()) return;
   router_->CloseSessions();
   drained_.store(true);
   MutexLock lock(shared_.drain_mu);

@@ -18,7 +18,9 @@
 #include "pkg/blocking/waiters.h"
 #include "pkg/net/asio_executor.h"
 #include "pkg/net/dialer.h"
+#include "pkg/obs/limited_log.h"
 #include "pkg/obs/log.h"
+#include "pkg/proxy/client_gate.h"
 #include "pkg/proxy/connection.h"
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/events_keeper.h"
@@ -31,6 +33,7 @@
 #include "pkg/proxy/tracker.h"
 #include "pkg/routing/frame_shard_link.h"
 #include "pkg/routing/router.h"
+#include "pkg/tls/policy.h"
 
 namespace kdb::proxy {
 
@@ -41,6 +44,7 @@ struct IoThreadOptions {
   routing::RouterOptions router;
   ConnectionLimits connection;
   std::chrono::milliseconds last_command{0};  // as in ProxyOptions
+  tls::Policy tls = {};                       // for the shards
 };
 
 class IoThread;
@@ -60,6 +64,8 @@ struct IoShared {
   net::Intake input;     // requests of all clients
   net::Intake arriving;  // large replies of all shard groups
   routing::ReplyRoom reply_room;
+  const tls::Policy client_tls;
+  obs::LimitedLog refusals{logger};
   std::vector<IoThread*> threads{};      // before the first starts
   std::atomic<int64_t> output_bytes{0};  // unread replies of all clients
   ShardWatch shards{};
@@ -91,6 +97,8 @@ class IoThread {
   asio::io_context& io() { return io_; }
   Executor& executor() { return executor_; }
   void Adopt(asio::ip::tcp::socket socket, uint64_t client_id);
+  // As ClientGate::Refuse.
+  void Refuse(asio::ip::tcp::socket socket, std::string_view reply);
   void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
   // No client moves from here to another thread once `done` is called, on this thread.
   void KeepClients(Task done);
@@ -114,6 +122,7 @@ class IoThread {
   void Hold() { ++holds_; }
   void Release();
 
+  ClientGate& gate() { return gate_; }
   routing::Router& router() { return *router_; }
   SubscriberIndex& subscribers() { return subscribers_; }
   Tracker& tracker() { return tracker_; }
@@ -153,7 +162,8 @@ class IoThread {
 
  private:
   void Run();
-  Connection& Add(asio::ip::tcp::socket socket, ClientInfo info);
+  void Admit(net::Socket socket, uint64_t client_id);
+  Connection& Add(net::Socket socket, ClientInfo info);
   void Drop(Connection& connection);
   void NoteLoad();
   void DrainSilent(std::chrono::milliseconds silence);
@@ -184,6 +194,7 @@ class IoThread {
   SubscriberIndex subscribers_;
   Tracker tracker_;
   Monitors monitors_;
+  ClientGate gate_{shared_, [this] { CheckDrained(); }};
   bool leaders_can_track_ = false;
   PauseScope paused_ = PauseScope::kNothing;  // the widest that a client here waits for
 

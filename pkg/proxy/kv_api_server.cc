@@ -53,14 +53,23 @@ class KvApiServer::Share final : private http2::Observer {
 
   void Adopt(asio::ip::tcp::socket socket, uint64_t id) {
     asio::post(thread_.io(), [this, id, socket = std::move(socket)]() mutable {
-      server_.Adopt(std::move(socket), id);
+      if (!accepts_) return;
+      thread_.gate().Open(std::move(socket), Protocol::kHttp2,
+                          [this, id](net::Socket open) { server_.Adopt(std::move(open), id); });
     });
   }
   void Drain() {
-    asio::post(thread_.io(), [this] { server_.Drain([this] { thread_.Release(); }); });
+    asio::post(thread_.io(), [this] {
+      // These clients have sent no call yet, so they lose none.
+      thread_.gate().CloseAll(Protocol::kHttp2);
+      server_.Drain([this] { thread_.Release(); });
+    });
   }
   void Stop() {
-    asio::post(thread_.io(), [this] { server_.CloseAll(http2::CloseReason::kDrain); });
+    asio::post(thread_.io(), [this] {
+      accepts_ = false;
+      server_.CloseAll(http2::CloseReason::kDrain);
+    });
   }
 
  private:
@@ -76,6 +85,7 @@ class KvApiServer::Share final : private http2::Observer {
       shared_.logger->warn("disconnected KV API client {}: it does not read its responses", peer);
     }
   }
+  void OnPlain(int change) override { shared_.metrics.plain_connections.Increment(change); }
   void OnReceived(size_t bytes) override { thread_.stats().NoteReceived(bytes); }
   void OnSent(size_t bytes) override { thread_.stats().NoteSent(bytes); }
   void OnHeld(int64_t change) override {
@@ -94,6 +104,7 @@ class KvApiServer::Share final : private http2::Observer {
   IoThread& thread_;
   IoShared& shared_;
   const size_t max_output_bytes_;
+  bool accepts_ = true;
   KvApiService service_;
   http2::Server server_;
 };

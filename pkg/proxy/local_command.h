@@ -41,6 +41,7 @@ struct ClientInfo {
   std::string_view last_command = "NULL";  // of the command table
   resp::Version version = resp::Version::kResp2;
   uint8_t database = 0;
+  bool tls = false;
   bool authenticated = false;
   bool blocked = false;
   ReplyMode reply_mode = ReplyMode::kOn;

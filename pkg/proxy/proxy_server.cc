@@ -37,9 +37,12 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       logger_(std::move(logger)),
       passwords_(options.password_file, logger_),
       metrics_(metrics),
-      feed_(options.name, clock_),
+      feed_(options.name, clock_, options.tls),
       subscribers_(metrics),
-      catalog_(NewMetaCatalogAdmin({.seeds = options.meta_seeds, .cluster_id = options.cluster_id},
+      catalog_(NewMetaCatalogAdmin({.seeds = options.meta_seeds,
+                                    .cluster_id = options.cluster_id,
+                                    .tls = options.tls,
+                                    .from_proxy = true},
                                    Random(random_.Next()))),
       packing_(std::max<size_t>(options.io_threads, 1)),
       redirects_(clients_, feed_, Random(random_.Next())),
@@ -54,7 +57,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
               redirects_,
               net::Intake(options.max_input_total_bytes),
               net::Intake(options.max_output_total_bytes / kArrivingShare),
-              routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare)} {
+              routing::ReplyRoom(options.max_output_total_bytes / kReplyRoomShare),
+              options.client_tls} {
   info_.version = options.version;
   info_.run_id = NewRunId(random_);
   info_.cluster_mode = options.redis_mode == "cluster";
@@ -103,6 +107,7 @@ void ProxyServer::CreateThreads() {
   IoThreadOptions options;
   options.proxy_name = options_.name;
   options.last_command = options_.last_command;
+  options.tls = options_.tls;
   options.router.deadline = options_.deadline;
   options.router.max_queued_bytes = options_.max_queued_bytes;
   options.router.reply_room = &shared_.reply_room;
@@ -174,6 +179,7 @@ void ProxyServer::WatchCatalog() {
   options.meta_seeds = options_.meta_seeds;
   options.kv_seeds = options_.kv_seeds;
   options.cluster_id = options_.cluster_id;
+  options.tls = options_.tls;
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
       std::move(options), [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }, logger_,
       Random(random_.Next()));

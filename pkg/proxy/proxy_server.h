@@ -52,6 +52,8 @@ struct ProxyOptions {
   uint64_t max_output_bytes = 256 << 20;      // unread replies of one client
   uint64_t max_output_total_bytes = 1 << 30;  // of all; beyond, who has most of them is cut off
   uint64_t max_queued_bytes = 64 << 20;       // commands without a reply, per I/O thread
+  tls::Policy tls;                            // for meta and the shards
+  tls::Policy client_tls;                     // for both ports
 };
 
 // Start, Drain and Stop from one thread; readiness from any.

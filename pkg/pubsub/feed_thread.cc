@@ -4,8 +4,8 @@
 
 namespace kdb::pubsub {
 
-FeedThread::FeedThread(std::string client, const Clock& clock)
-    : clock_(clock), links_(loop_.dialer(), std::move(client)) {}
+FeedThread::FeedThread(std::string client, const Clock& clock, tls::Policy tls)
+    : clock_(clock), loop_("pubsub", std::move(tls)), links_(loop_.dialer(), std::move(client)) {}
 
 void FeedThread::Start(const FeedOptions& options, uint64_t seed,
                        std::vector<Receiver*> receivers) {

@@ -16,7 +16,7 @@ namespace kdb::pubsub {
 class FeedThread final : public Uplink {
  public:
   // `client` names this proxy in the servers' logs. `clock` outlives it.
-  FeedThread(std::string client, const Clock& clock);
+  FeedThread(std::string client, const Clock& clock, tls::Policy tls = {});
   ~FeedThread() override { Stop(); }
 
   // `receivers` outlive Stop.
@@ -33,7 +33,7 @@ class FeedThread final : public Uplink {
   void Post(absl::AnyInvocable<void(Feed& feed)> task);
 
   const Clock& clock_;
-  net::Loop loop_{"pubsub"};
+  net::Loop loop_;
   // The loop's.
   FrameBrokerLinks links_;
   std::unique_ptr<Feed> feed_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -16,6 +17,10 @@ namespace kdb::rpc {
 // Over gRPC.
 class AdminClient final : public AdminCalls {
  public:
+  explicit AdminClient(tls::Policy tls = {}) : tls_(std::move(tls)) {}
+
+  const tls::Policy& tls() const { return tls_; }
+
   Replies<shardpb::IdentifyReply> Identify(const std::vector<std::string>& addresses,
                                            Timeout timeout) override;
   Replies<shardpb::AcceptBirthReply> AcceptBirth(const std::vector<std::string>& addresses,
@@ -52,8 +57,9 @@ class AdminClient final : public AdminCalls {
   Replies<Reply> CallAll(const std::vector<std::string>& addresses, const Request& request,
                          Timeout timeout, Start start);
 
+  const tls::Policy tls_;
   CallGroup calls_;
-  Connections<shardpb::Admin> connections_{"admin", kMaxConnections};
+  Connections<shardpb::Admin> connections_{"admin", kMaxConnections, tls_};
 };
 
 }  // namespace kdb::rpc

@@ -29,7 +29,7 @@ TEST(AdminClientTest, CancelEndsTheCallsUnderWayAndAllLaterOnes) {
 TEST(ConnectionsTest, MakesOneAnewThatKeepsFailing) {
   net::RawSocket server;
   const std::string address = net::OnLoopback(server.Listen());
-  Connections<shardpb::Admin> connections("test", 2, /*renew_after=*/{});
+  Connections<shardpb::Admin> connections("test", 2, /*tls=*/{}, /*renew_after=*/{});
   const auto first = connections.To(address);
   EXPECT_EQ(connections.To(address), first);
   server.Close();

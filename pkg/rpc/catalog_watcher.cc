@@ -78,7 +78,7 @@ bool CatalogWatcher::Watch(const std::string& address) {
     refresh_ = false;
     running_ = &context;
   }
-  auto stub = metapb::Meta::NewStub(NewChannel(address, "watch"));
+  auto stub = metapb::Meta::NewStub(NewChannel(address, "watch", options_.tls));
   // Without a version, so that the server sends its catalog at once: another cluster's may be at
   // the address by now, with a lower version, and would say nothing for good.
   auto stream = stub->Watch(&context, {});
@@ -113,7 +113,7 @@ void CatalogWatcher::AskKvServers() {
       if (stopping_) return;
       running_ = &context;
     }
-    auto stub = shardpb::Admin::NewStub(NewChannel(address, "catalog"));
+    auto stub = shardpb::Admin::NewStub(NewChannel(address, "catalog", options_.tls));
     shardpb::QueryReply reply;
     grpc::Status status = stub->Query(&context, {}, &reply);
     {

@@ -17,6 +17,7 @@
 #include "pkg/base/random.h"
 #include "pkg/obs/limited_log.h"
 #include "pkg/obs/log.h"
+#include "pkg/tls/policy.h"
 #include "proto/catalog.pb.h"
 #include "proto/meta.grpc.pb.h"
 
@@ -29,6 +30,7 @@ struct CatalogWatcherOptions {
   std::chrono::milliseconds min_backoff{50};
   std::chrono::milliseconds max_backoff{1000};
   std::chrono::milliseconds warn_after{2000};  // without an answer of meta
+  tls::Policy tls = {};
 };
 
 // Thread-safe. Has one thread of its own, joined by the destructor.

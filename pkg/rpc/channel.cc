@@ -9,6 +9,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
+#include "pkg/rpc/credentials.h"
 #include "pkg/rpc/refusals.h"
 
 namespace kdb::rpc {
@@ -20,10 +21,20 @@ constexpr char kUnreachable[] = "kdb.unreachable";  // a payload: answers of ser
 // longer, and a lost packet costs a second.
 constexpr int kConnectTimeoutMs = 2000;
 
+// A server that refuses a peer's TLS, or its lack of TLS, can only close the connection.
+std::string WithLikelyCause(const std::string& why) {
+  if (why.find("andshake") != std::string::npos || why.find("SSL") != std::string::npos) {
+    return why + " (is TLS on there, and do both sides trust the same CA?)";
+  }
+  if (why != "Socket closed" && why != "Connection reset by peer") return why;
+  return why + " (the server may require TLS, or trust another CA)";
+}
+
 // gRPC's "failed to connect to all addresses; last error: UNKNOWN: ipv4:10.0.0.1:80: ... REASON"
 // and "DNS resolution failed for name:80: ... REASON" as Unreachable. OK: it says something else.
 absl::Status ConnectError(const std::string& message) {
-  for (std::string_view start : {"last error: UNKNOWN: ", "DNS resolution failed for "}) {
+  for (std::string_view start :
+       {"last error: UNKNOWN: ", "last error: UNAVAILABLE: ", "DNS resolution failed for "}) {
     const size_t at = message.find(start);
     if (at == std::string::npos) continue;
     const std::string text =
@@ -34,7 +45,7 @@ absl::Status ConnectError(const std::string& message) {
     const std::string why = text.substr(reason + 2);
     const bool late =
         why == "tcp handshaker shutdown" || why.starts_with("connection attempt timed out");
-    return Unreachable(text.substr(0, end), late ? "timed out" : why);
+    return Unreachable(text.substr(0, end), late ? "timed out" : WithLikelyCause(why));
   }
   return absl::OkStatus();
 }
@@ -46,7 +57,8 @@ bool IsName(const std::string& address) {
 
 }  // namespace
 
-std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std::string& purpose) {
+std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std::string& purpose,
+                                          const tls::Policy& tls) {
   grpc::ChannelArguments args;
   args.SetMaxReceiveMessageSize(kMaxMessageBytes);
   args.SetMaxSendMessageSize(kMaxMessageBytes);
@@ -65,7 +77,7 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std:
   // One name may stand for all meta servers. A repeated call must reach another of them, because
   // the first may have lost its data and wait for that very call to replace it.
   if (purpose == "meta" && IsName(address)) args.SetLoadBalancingPolicyName("round_robin");
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+  return grpc::CreateCustomChannel(address, ChannelCredentials(DialingContext(tls)), args);
 }
 
 bool AwaitAttempt(grpc::Channel& channel, std::chrono::system_clock::time_point until) {

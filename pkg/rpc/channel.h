@@ -10,14 +10,16 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "pkg/tls/policy.h"
 
 namespace kdb::rpc {
 
 inline constexpr int kMaxMessageBytes = 48 << 20;
 
 // Never fails: connecting happens in the background. `purpose` separates connections to the same
-// address: bulk never delays heartbeats.
-std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std::string& purpose);
+// address: bulk never delays heartbeats. A channel keeps the certificates that it was made with.
+std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std::string& purpose,
+                                          const tls::Policy& tls = {});
 // Waits until the channel is connected or an attempt to connect has failed: a call made then is
 // sent, or fails at once with the reason. False: it still connects at `until`, and goes on.
 bool AwaitAttempt(grpc::Channel& channel, std::chrono::system_clock::time_point until);

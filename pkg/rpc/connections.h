@@ -11,6 +11,7 @@
 
 #include "pkg/base/mutex.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/rpc/credentials.h"
 
 namespace kdb::rpc {
 
@@ -23,24 +24,32 @@ class Connections {
     const std::shared_ptr<grpc::Channel> channel;
     const std::unique_ptr<typename Service::Stub> stub;
     const std::chrono::steady_clock::time_point made;
+    const std::shared_ptr<const tls::Context> context;  // null: plain
   };
 
   // At most `limit` are kept. One that fails to connect for `renew_after` is made anew: gRPC would
   // look a name up ever more rarely, in the end every two minutes.
-  Connections(std::string purpose, size_t limit,
-              std::chrono::milliseconds renew_after = std::chrono::milliseconds(1000))
-      : purpose_(std::move(purpose)), limit_(limit), renew_after_(renew_after) {}
+  // So is one whose certificates have been replaced.
+  Connections(std::string purpose, size_t limit, tls::Policy tls = {},
+              std::chrono::milliseconds renew_after = std::chrono::seconds(1))
+      : purpose_(std::move(purpose)),
+        limit_(limit),
+        tls_(std::move(tls)),
+        renew_after_(renew_after) {}
 
   // Shared: a call goes on with it when it is gone from here.
   std::shared_ptr<const Connection> To(const std::string& address) {
     const auto now = std::chrono::steady_clock::now();
+    const auto context = DialingContext(tls_);
     MutexLock lock(mu_);
     auto it = connections_.find(address);
-    if (it != connections_.end() && !Failed(*it->second, now)) return it->second;
+    if (it != connections_.end() && it->second->context == context && !Failed(*it->second, now)) {
+      return it->second;
+    }
     if (it == connections_.end() && connections_.size() >= limit_) connections_.clear();
-    const std::shared_ptr<grpc::Channel> channel = NewChannel(address, purpose_);
+    const std::shared_ptr<grpc::Channel> channel = NewChannel(address, purpose_, tls_);
     std::shared_ptr<const Connection> connection(
-        new Connection{address, channel, Service::NewStub(channel), now});
+        new Connection{address, channel, Service::NewStub(channel), now, context});
     connections_[address] = connection;
     return connection;
   }
@@ -59,6 +68,7 @@ class Connections {
 
   const std::string purpose_;
   const size_t limit_;
+  const tls::Policy tls_;
   const std::chrono::milliseconds renew_after_;
   Mutex mu_;
   std::map<std::string, std::shared_ptr<const Connection>> connections_ ABSL_GUARDED_BY(mu_);

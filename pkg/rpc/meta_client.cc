@@ -7,6 +7,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
 
 namespace kdb::rpc {
@@ -62,7 +63,9 @@ std::vector<std::string> WithLearned(std::vector<std::string> seeds,
 }
 
 MetaClient::MetaClient(MetaClientOptions options, Random random)
-    : options_(std::move(options)), connections_("meta", kMaxConnections), random_(random) {
+    : options_(std::move(options)),
+      connections_("meta", kMaxConnections, options_.tls),
+      random_(random) {
   KDB_CHECK(!options_.seeds.empty(), "a meta client needs a seed");
   MutexLock lock(mu_);
   cluster_id_ = options_.cluster_id;
@@ -253,6 +256,7 @@ absl::Status MetaClient::Try(const Server& server,
     return Unreachable(server.address, "no answer yet");
   }
   CallContext context(calls_, left(options_.attempt));
+  if (options_.from_proxy) context.AddMetadata(kFromProxyMetadata, "1");
   grpc::Status status = (server.stub.get()->*method)(&context, request, reply);
   if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) *hint = LeaderHint(context);
   return FromGrpc(status);

@@ -34,6 +34,8 @@ struct MetaClientOptions {
   std::chrono::milliseconds connect = std::chrono::hours(24);  // to any server, at most
   std::chrono::milliseconds min_backoff{20};
   std::chrono::milliseconds max_backoff{1000};
+  tls::Policy tls = {};
+  bool from_proxy = false;  // see audit.h
 };
 
 // Thread-safe; calls block. Errors beside the service's own: DEADLINE_EXCEEDED: `timeout` passed;

@@ -16,6 +16,7 @@
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/rpc/connection_events.h"
+#include "pkg/rpc/guard.h"
 
 namespace kdb::rpc {
 
@@ -24,6 +25,7 @@ struct ServerOptions {
   uint64_t max_connections = 10'000;  // gRPC and frames together
   // For a connection's first bytes, then for gRPC's handshake or a stream's hello.
   std::chrono::milliseconds preface_timeout{10'000};
+  tls::Policy tls = {};
 };
 
 // What a server runs on; all of it outlives the server.
@@ -57,8 +59,14 @@ class Server {
 
   explicit Server(const ServerOptions& options, const ServerEnvironment& env);
 
+  absl::Status StartGrpc(const ServerOptions& options, const ServerEnvironment& env,
+                         const std::vector<grpc::Service*>& services);
+  void HandToGrpc(int fd, std::string_view read);
+
   ConnectionEvents events_;
+  Guard guard_;
   std::unique_ptr<GrpcAcceptor> acceptor_;
+  std::unique_ptr<GrpcAcceptor> tls_acceptor_;  // null: TLS is off
   std::unique_ptr<grpc::Server> grpc_;
   std::unique_ptr<net::Listener> listener_;
   int port_ = 0;

@@ -15,8 +15,8 @@ class AdminService final : public member::MemberAdmin {
   // All references outlive the service.
   AdminService(const datadir::DataDirectory& directory,
                member::MemberHost<member::GroupMember>& host, const CatalogCache& catalog,
-               const std::string& version, const obs::Logger& logger)
-      : MemberAdmin(directory, host, version, logger), catalog_(catalog) {}
+               const std::string& version, const obs::Logger& logger, const tls::Policy& tls = {})
+      : MemberAdmin(directory, host, version, logger, tls), catalog_(catalog) {}
 
   grpc::ServerUnaryReactor* AcceptBirth(grpc::CallbackServerContext*,
                                         const shardpb::AcceptBirthRequest*,

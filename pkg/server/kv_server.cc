@@ -50,12 +50,14 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
       options_(options),
       catalog_(env.fs, datadir::Paths{directory().path()}.catalog(), env.logger,
                ClusterOf(directory().identity())),
-      admin_service_(directory(), host(), catalog_, options.version, env.logger),
+      admin_service_(directory(), host(), catalog_, options.version, env.logger,
+                     options.listen.tls),
       commands_(loop(), env.clock, options.max_in_flight_bytes, env.metrics),
       pubsub_(loop(), env.metrics),
-      meta_(std::make_unique<rpc::MetaClient>(rpc::MetaClientOptions{.seeds = MetaServers()},
-                                              Random(SystemSeed()))),
-      mover_(options.mover, env, [this] {
+      meta_(std::make_unique<rpc::MetaClient>(
+          rpc::MetaClientOptions{.seeds = MetaServers(), .tls = options.listen.tls},
+          Random(SystemSeed()))),
+      mover_(options.mover, env, options.listen.tls, [this] {
         if (reporter_->Backlog() == 0) urgent_reports_.Post([this] { Report(); });
       }) {
   for (size_t i = 0; i < options.reader_threads; ++i) {
@@ -150,8 +152,10 @@ std::vector<std::string> KvServer::MetaServers() const {
 void KvServer::StartMetaClients() {
   report_ = std::make_unique<Periodic>(*reporter_, kReportEvery, [this] { Report(); });
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
-      rpc::CatalogWatcherOptions{
-          .meta_seeds = MetaServers(), .kv_seeds = {}, .cluster_id = catalog_.cluster_id()},
+      rpc::CatalogWatcherOptions{.meta_seeds = MetaServers(),
+                                 .kv_seeds = {},
+                                 .cluster_id = catalog_.cluster_id(),
+                                 .tls = options_.listen.tls},
       [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }, env().logger,
       Random(SystemSeed()));
 }

@@ -7,8 +7,8 @@
 namespace kdb::server {
 
 MoverThread::MoverThread(const MoverOptions& options, const member::Environment& env,
-                         std::function<void()> on_news)
-    : options_(options), env_(env), on_news_(std::move(on_news)) {}
+                         tls::Policy tls, std::function<void()> on_news)
+    : options_(options), env_(env), on_news_(std::move(on_news)), loop_("mover", std::move(tls)) {}
 
 void MoverThread::Attach(MoveSource& source, uint64_t gid) {
   auto on_report = [this](std::vector<metapb::MoveReport> reports, bool urgent) {

@@ -18,7 +18,7 @@ namespace kdb::server {
 class MoverThread {
  public:
   // `env` outlives it. `on_news` says that meta should get a report now; it must not block.
-  MoverThread(const MoverOptions& options, const member::Environment& env,
+  MoverThread(const MoverOptions& options, const member::Environment& env, tls::Policy tls,
               std::function<void()> on_news);
   ~MoverThread() { Detach(); }
 
@@ -42,7 +42,7 @@ class MoverThread {
   // Used on the loop, which is declared last so that it stops first.
   std::unique_ptr<routing::FrameShardLinkFactory> links_;
   std::unique_ptr<Mover> mover_;
-  net::Loop loop_{"mover"};
+  net::Loop loop_;
 };
 
 }  // namespace kdb::server

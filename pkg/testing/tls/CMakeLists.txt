@@ -1,0 +1,1 @@
+kdb_package(testing_tls DEPS kdb_tls)
