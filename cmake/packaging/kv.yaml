@@ -7,3 +7,6 @@ admin-listen: 127.0.0.1:9088
 
 # All meta servers.
 meta: [127.0.0.1:8080]
+
+# Mutual TLS between servers; set it before other machines can reach any. `kdbctl certs issue` makes the files.
+#tls-dir: /etc/eraftkdb/tls/kv

@@ -76,6 +76,19 @@ await 60 redis-cli -e get greeting
 expect hello redis-cli get greeting
 for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
 
+# TLS, as docs/tls.md sets it up.
+kdbctl certs issue /root/certs
+mkdir /etc/eraftkdb/tls
+cp -r /root/certs/{meta,kv,proxy,clients} /etc/eraftkdb/tls
+chown -R eraftkdb: /etc/eraftkdb/tls
+sed -i -E 's/^#((client-)?tls-dir:)/\1/' /etc/eraftkdb/*.yaml
+for server in kdb-meta kdb-kv kdb-proxy; do start "$server"; done
+await 60 redis-cli --tls --cacert /root/certs/ca.crt -e get greeting
+expect "ERR this port requires TLS" redis-cli get greeting
+"${kdbctl[@]}" --tls-dir /root/certs/admin status
+for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
+rm -r /etc/eraftkdb/tls
+
 dpkg --purge eraftkdb >/dev/null
 [ -d /var/lib/eraftkdb/kv ] || fail "purging the package deletes data"
 [ ! -e /etc/eraftkdb ] || fail "purging the package leaves its settings"

@@ -6,3 +6,9 @@ admin-listen: 127.0.0.1:9079
 
 # All meta servers.
 meta: [127.0.0.1:8080]
+
+# Mutual TLS between servers; set it before other machines can reach any. `kdbctl certs issue` makes the files.
+#tls-dir: /etc/eraftkdb/tls/proxy
+
+# TLS for Redis clients.
+#client-tls-dir: /etc/eraftkdb/tls/clients

@@ -131,6 +131,8 @@ void Cli::AddDemo(CLI::App& app) {
   CLI::App* demo =
       Command(app, "demo", "Run a whole cluster on this machine, in the foreground", [this] {
         demo_.supervise = !no_supervise_;
+        // Without flags its servers are plain, whatever KDB_TLS_DIR says.
+        if (!demo_.meta_flags.empty()) demo_.tls = cluster_policy_;
         return ctl::RunDemo(demo_);
       });
   demo->add_option("--dir", demo_.dir, "Directory for data, logs and demo.json")
@@ -154,6 +156,8 @@ void Cli::AddDemo(CLI::App& app) {
       ->capture_default_str();
   demo->add_option("--kv-flag", demo_.kv_flags,
                    "Extra argument for every kv server; may be repeated");
+  demo->add_option("--meta-flag", demo_.meta_flags, "The same for every meta server");
+  demo->add_option("--proxy-flag", demo_.proxy_flags, "The same for every proxy");
 }
 
 void Cli::AddShard(CLI::App& app) {

@@ -49,6 +49,8 @@ process_test(power_off_lost_early kill_test.py --rounds 5 --power-off --lose-syn
 process_test(leader_gap leader_gap_test.py --rounds 10 --limit-ms 8000)
 process_test(dns_failover dns_failover_test.py --rounds 1 --limit-ms 5000)
 process_test(transfer transfer_test.py --rounds 10 --limit-ms 2000)
+process_test(tls tls_test.py)
+process_test(client_tls client_tls_test.py)
 process_test(rolling rolling_test.py --limit-ms 2000)
 process_test(upgrade upgrade_test.py)
 process_test(sigstop sigstop_test.py --rounds 3 --limit-ms 4500)

@@ -103,6 +103,7 @@ class Cluster:
         self.kv_flags = list(kv_flags)
         self.env = dict(os.environ, **(env or {}))
         self.groups = groups
+        self.demo_flags = []
         self.port = free_ports(PORTS + GROUP_PORTS * (max(groups, group_ids) - 1))
         self.demo = None
         self.ends = collections.Counter()  # by name, since start(): those that are the test's doing
@@ -125,6 +126,7 @@ class Cluster:
             argv += ["--groups", str(self.groups)]
         for flag in self.kv_flags:
             argv += [f"--kv-flag={flag}"]
+        argv += self.demo_flags
         with open(self.log, "ab") as log:
             self.demo = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,
                                          preexec_fn=die_with_parent)

@@ -16,8 +16,11 @@ class ErrorReply(bytes):
 class Client:
     """Blocks; not thread-safe. OSError: the connection broke, or no reply came in time."""
 
-    def __init__(self, port, timeout=60):
+    def __init__(self, port, timeout=60, tls=None):
+        """`tls` is an ssl.SSLContext."""
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.reader = self.socket.makefile("rb")
 
     def __enter__(self):

@@ -124,7 +124,7 @@ class Demo {
   }
 
   absl::Status Serve(std::chrono::steady_clock::time_point start) {
-    rpc::MetaClient meta({.seeds = Addresses("meta")}, Random(SystemSeed()));
+    rpc::MetaClient meta({.seeds = Addresses("meta"), .tls = options_.tls}, Random(SystemSeed()));
     KDB_ASSIGN_OR_RETURN(const catalog::Catalog catalog, BringUpMeta(meta));
     groups_ =
         ChooseDemoGroups(catalog, options_.groups, [this](uint64_t gid) { return HasData(gid); });
@@ -233,9 +233,9 @@ class Demo {
   }
 
   // A proxy may ask any meta server, and a follower hears of the group with the next heartbeat.
-  static absl::Status AwaitGroup(const std::string& server) {
+  absl::Status AwaitGroup(const std::string& server) const {
     const auto deadline = std::chrono::steady_clock::now() + kStartTimeout;
-    rpc::MetaClient meta({.seeds = {server}}, Random(SystemSeed()));
+    rpc::MetaClient meta({.seeds = {server}, .tls = options_.tls}, Random(SystemSeed()));
     for (;;) {
       KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta.Query(kStartTimeout));
       if (reply.catalog().groups_size() > 0) return absl::OkStatus();

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/ctl/supervisor.h"
+#include "pkg/tls/policy.h"
 #include "proto/catalog.pb.h"
 
 namespace kdb::ctl {
@@ -26,6 +27,9 @@ struct DemoOptions {
   bool check = false;                 // stop after the script; an error unless it matched
   std::string binaries;               // directory of the servers' programs
   std::vector<std::string> kv_flags;  // more flags for every kv
+  std::vector<std::string> meta_flags;
+  std::vector<std::string> proxy_flags;
+  tls::Policy tls;  // for its own calls to meta
 };
 
 struct DemoProcess {

@@ -46,6 +46,7 @@ class Layout {
   DemoProcess Meta(uint64_t i) const {
     DemoProcess p = Server("meta", "meta", i, kMeta, kMetaAdmin, /*stop_rank=*/2);
     AddFlags(&p, {"--data-dir", p.dir, "--listen", p.address, "--admin-listen", p.admin});
+    AddFlags(&p, options_.meta_flags);
     return p;
   }
   DemoProcess Kv(uint64_t gid, uint64_t i) const {
@@ -67,6 +68,7 @@ class Layout {
     AddFlags(&p, {"--listen", p.address, "--admin-listen", p.admin, "--kv-listen", p.kv_api,
                   "--meta", fmt::format("{}", fmt::join(meta_, ",")), "--kv",
                   fmt::format("{}", fmt::join(kv_, ","))});
+    AddFlags(&p, options_.proxy_flags);
     return p;
   }
 

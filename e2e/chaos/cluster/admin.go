@@ -17,7 +17,7 @@ func (c *Cluster) Admin(ctx context.Context, limit time.Duration, args ...string
 	ctx, cancel := context.WithTimeout(ctx, limit+adminLimit)
 	defer cancel()
 	full := append([]string{"--meta", strings.Join(c.addresses(Meta, 0), ","), "--timeout",
-		fmt.Sprint(int(limit.Seconds()))}, args...)
+		fmt.Sprint(int(limit.Seconds())), "--tls-dir", c.certs("admin")}, args...)
 	command := exec.CommandContext(ctx, c.Ctl, full...)
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -98,6 +99,9 @@ func (c *Cluster) prepare() error {
 	if err := os.MkdirAll(filepath.Join(c.Dir, "logs"), 0o755); err != nil {
 		return err
 	}
+	if out, err := exec.Command(c.Ctl, "certs", "issue", c.certs("")).CombinedOutput(); err != nil {
+		return fmt.Errorf("kdbctl certs issue: %w: %s", err, out)
+	}
 	for _, s := range append(append([]*Server{}, c.Servers...), c.Spares...) {
 		s.argv = c.argv(s)
 		if err := os.MkdirAll(s.Dir, 0o755); err != nil {
@@ -113,9 +117,12 @@ func (c *Cluster) prepare() error {
 	return nil
 }
 
+// certs returns the directory with a role's files. All servers require mutual TLS.
+func (c *Cluster) certs(role string) string { return filepath.Join(c.Dir, "certs", role) }
+
 func (c *Cluster) argv(s *Server) []string {
 	argv := []string{filepath.Join(c.Binaries, "kdb-"+string(s.Kind)), "--instance", s.Name, "--listen", s.Address,
-		"--admin-listen", s.Admin}
+		"--admin-listen", s.Admin, "--tls-dir", c.certs(string(s.Kind))}
 	meta := strings.Join(c.addresses(Meta, 0), ",")
 	switch s.Kind {
 	case Meta:
