@@ -28,7 +28,8 @@ class Table {
           GenericCommands(), InspectCommands(),     ClusterCommands(),    FunctionCommands(),
           PubsubCommands(),  ScriptCommands(),      ServerCommands(),     ShardgroupCommands(),
           StringCommands(),  TransactionCommands(), TransferCommands(),   HashCommands(),
-          ListCommands(),    SetCommands(),         SortedSetCommands(),  StreamCommands()}) {
+          ListCommands(),    SetCommands(),         SortedSetCommands(),  StreamCommands(),
+          AclCommands()}) {
       for (const Command& command : family) rows_.push_back(&command);
     }
     std::sort(rows_.begin(), rows_.end(),

@@ -58,7 +58,10 @@ enum Trait : uint32_t {
   kAboutFunctions = 1u << 17,
   kCallsFunction = 1u << 18,
   kChangesFunctions = 1u << 19,
-  kHasSecrets = 1u << 20,  // MONITOR and SLOWLOG do not show its arguments
+  kHasSecrets = 1u << 20,     // MONITOR and SLOWLOG do not show its arguments
+  kNamesChannels = 1u << 21,  // it publishes or subscribes, so a user needs its channels
+  kNamesPatterns = 1u << 22,  // those channels are patterns
+  kChangesUsers = 1u << 23,
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -161,6 +164,8 @@ enum class Pop : uint8_t {
 inline constexpr uint32_t kCollectionLevel = 5;
 // The apply level that brings streams and the other commands of Redis 7.4.
 inline constexpr uint32_t kStreamLevel = 6;
+// The apply level from which the commands of a script are checked against its user's rules.
+inline constexpr uint32_t kUserLevel = 7;
 
 // Where a command runs and how the proxy treats its parts.
 enum class Route : uint8_t {

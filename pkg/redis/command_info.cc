@@ -240,15 +240,6 @@ bool OnlyReads(Args operations) {
   return true;
 }
 
-// Returns how this call uses its key number `key`. That may depend on its options.
-uint16_t KeyFlagsOfCall(const Command& command, Args call, size_t key) {
-  constexpr uint16_t kChanges = kRW | kAccess | kUpdate;
-  if (command.name == "set") return HasOption(call.subspan(3), "GET") ? kChanges : kOW | kUpdate;
-  if (command.name == "bitfield") return OnlyReads(call.subspan(2)) ? kRO | kAccess : kChanges;
-  const std::span<const KeySpec> specs = SpecsOf(command);
-  return (key == 0 ? specs.front() : specs.back()).flags;
-}
-
 // COMMAND GETKEYS and GETKEYSANDFLAGS; `call` is the command in question.
 void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
   const Command* command = FindCommand(call[0]);
@@ -277,6 +268,22 @@ void AppendKeys(Args call, bool with_flags, ReplyWriter& reply) {
 }
 
 }  // namespace
+
+std::span<const std::string_view> CategoryNames() { return kCategoryNames; }
+
+uint32_t FindCategory(std::string_view name) {
+  for (size_t i = 0; i < std::size(kCategoryNames); ++i) {
+    if (EqualsIgnoreCase(kCategoryNames[i], name)) return 1u << i;
+  }
+  return 0;
+}
+
+uint16_t KeyFlagsOfCall(const Command& command, Args call, size_t key) {
+  constexpr uint16_t kChanges = kRW | kAccess | kUpdate;
+  if (command.name == "set") return HasOption(call.subspan(3), "GET") ? kChanges : kOW | kUpdate;
+  if (command.name == "bitfield") return OnlyReads(call.subspan(2)) ? kRO | kAccess : kChanges;
+  return (key == 0 ? command.keys.front() : SpecsOf(command).back()).flags;
+}
 
 void AppendCommandReply(const Command& command, Args args, ReplyWriter& reply) {
   const std::string_view name = command.name;

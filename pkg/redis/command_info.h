@@ -16,4 +16,12 @@ namespace kdb::redis {
 void AppendCommandReply(const Command& command, std::span<const std::string_view> args,
                         resp::ReplyWriter& reply);
 
+// The ACL categories, by the numbers of their bits.
+std::span<const std::string_view> CategoryNames();
+// Returns the category's bit, or 0. Case does not matter.
+uint32_t FindCategory(std::string_view name);
+
+// Returns how this call uses its key number `key` (KeyFlag). That may depend on its options.
+uint16_t KeyFlagsOfCall(const Command& command, std::span<const std::string_view> call, size_t key);
+
 }  // namespace kdb::redis

@@ -32,10 +32,12 @@ constexpr Command kPubsubSubcommands[] = {
 
 constexpr Command kPubsubCommands[] = {
     kChannels.Other("psubscribe", -2)
+        .Is(kNamesChannels | kNamesPatterns)
         .Flags(kPubSub | kNoScript | kLoading | kStale)
         .Doc("2.0.0", "pattern [pattern ...]", "Subscribes to all channels that match globs",
              "O(N) with N the number of patterns"),
     kChannels.Other("publish", 3)
+        .Is(kNamesChannels)
         .Fast()
         .Flags(kPubSub | kLoading | kStale)
         .Routed(Route::kSingle)
@@ -53,6 +55,7 @@ constexpr Command kPubsubCommands[] = {
         .Doc("2.0.0", "[pattern [pattern ...]]", "Ends subscriptions to globs, by default all",
              "O(N) with N the number of patterns"),
     kChannels.Other("spublish", 3, Key(1, kNotKey))
+        .Is(kNamesChannels)
         .Fast()
         .Flags(kPubSub | kLoading | kStale)
         .Routed(Route::kSingle)
@@ -62,10 +65,12 @@ constexpr Command kPubsubCommands[] = {
              "Sends a message to the subscribers of a shard channel",
              "O(N) with N the number of subscribers"),
     kChannels.Other("ssubscribe", -2, Keys(1, -1, kNotKey))
+        .Is(kNamesChannels)
         .Flags(kPubSub | kNoScript | kLoading | kStale)
         .Doc("7.0.0", "shardchannel [shardchannel ...]", "Subscribes to shard channels",
              "O(N) with N the number of shard channels"),
     kChannels.Other("subscribe", -2)
+        .Is(kNamesChannels)
         .Flags(kPubSub | kNoScript | kLoading | kStale)
         .Doc("2.0.0", "channel [channel ...]", "Subscribes to channels",
              "O(N) with N the number of channels"),

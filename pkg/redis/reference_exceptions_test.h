@@ -36,6 +36,7 @@ inline constexpr ReferenceException kNotInRedis[] = {
 
 // Subcommands of our containers that only Redis has.
 inline constexpr ReferenceException kOnlyInRedis[] = {
+    {"acl|load", "users are in the catalog, not in a file"},
     {"latency|doctor", "its advice is about the internals of Redis"},
     {"latency|graph", "LATENCY HISTORY has the data, and the dashboards have graphs"},
     {"memory|doctor", "memory is no more than a cache"},

@@ -5,6 +5,7 @@
 
 namespace kdb::redis {
 
+Subcommands AclCommands();
 Subcommands BitmapCommands();
 Subcommands ClusterCommands();
 Subcommands CompareCommands();

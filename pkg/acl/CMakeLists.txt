@@ -1,0 +1,2 @@
+find_package(OpenSSL REQUIRED)
+kdb_package(acl DEPS kdb_redis kdb_base OpenSSL::Crypto)

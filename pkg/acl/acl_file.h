@@ -1,0 +1,22 @@
+// Redis's ACL file: lines of "user NAME RULE...".
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/acl/user.h"
+
+namespace kdb::acl {
+
+struct NamedUser {
+  std::string name;
+  User user;
+};
+
+// Returns the users in the file's order. It takes any line ends, a byte-order mark, blank lines and
+// lines that begin with '#'. INVALID_ARGUMENT names the line, and quotes nothing from the file.
+absl::StatusOr<std::vector<NamedUser>> ParseAclFile(std::string_view content);
+
+}  // namespace kdb::acl

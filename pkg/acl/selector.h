@@ -1,0 +1,94 @@
+// One set of permissions: commands, keys and channels. A user has one, and another for each pair of
+// parentheses in its rules.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "pkg/redis/command.h"
+
+namespace kdb::acl {
+
+using Args = std::span<const std::string_view>;
+
+// Another release may have written stored rules, so an unknown name in them is no error.
+enum class Source : uint8_t { kPerson, kStored };
+
+// Why a command may not run. Of several selectors' reasons, the greatest is reported.
+struct Denial {
+  enum Reason : uint8_t { kNone, kCommand, kKey, kChannel };
+
+  Reason reason = kNone;
+  int at = 0;  // the position of the key or the channel in the arguments
+
+  explicit operator bool() const { return reason != kNone; }
+  auto operator<=>(const Denial&) const = default;
+};
+
+// A value. It allows nothing at first.
+class Selector {
+ public:
+  // INVALID_ARGUMENT has Redis's reason, without the rule.
+  absl::Status Apply(std::string_view rule, Source source);
+
+  // `command` is what redis::Resolve gave for `args`.
+  Denial Check(const redis::Command& command, Args args) const;
+  bool AllowsCommand(const redis::Command& command, Args args) const;
+  // As in Redis, a subscription's pattern must equal one of the selector's.
+  bool AllowsChannel(std::string_view name, bool is_pattern) const;
+  // Whether one pattern lets it read all keys that begin with `prefix`.
+  bool ReadsAllWith(std::string_view prefix) const;
+  bool unrestricted() const;
+
+  // The fields of ACL GETUSER.
+  std::string CommandsText() const;
+  std::string KeysText() const;
+  std::string ChannelsText() const;
+  // As ACL LIST shows it.
+  std::string Text() const;
+
+ private:
+  enum Access : uint8_t { kRead = 1, kWrite = 2, kReadWrite = 3 };
+
+  struct KeyPattern {
+    std::string glob;
+    uint8_t access = 0;
+    bool is_prefix = false;  // it is "prefix*", which needs no glob matching
+  };
+  // It names a category, or a command, or nothing that this release has.
+  struct CommandRule {
+    std::string name;  // lower case, without the sign
+    bool allows = false;
+    uint32_t category = 0;
+    const redis::Command* command = nullptr;
+    std::string first_argument = {};  // empty: any
+
+    bool Covers(const redis::Command& called, Args args) const;
+  };
+
+  absl::Status AddKeys(std::string_view rule, Source source);
+  absl::Status AddChannels(std::string_view glob, Source source);
+  absl::Status AddCommands(std::string_view rule, Source source);
+  static absl::Status Resolve(CommandRule& rule);
+  bool AllowsKey(std::string_view key, uint16_t key_flags) const;
+  Denial CheckKeys(const redis::Command& command, Args args) const;
+  Denial CheckChannels(const redis::Command& command, Args args) const;
+
+  bool all_commands_ = false;          // where no rule covers a command
+  std::vector<CommandRule> commands_;  // the last one that covers a command decides
+  bool all_keys_ = false;
+  std::vector<KeyPattern> keys_;
+  bool all_channels_ = false;
+  std::vector<std::string> channels_;
+};
+
+// Names and patterns must have no white space and no zero byte: rules are separated by spaces.
+bool HasSpaces(std::string_view text);
+// Splits at white space.
+std::vector<std::string_view> SplitRules(std::string_view text);
+
+}  // namespace kdb::acl

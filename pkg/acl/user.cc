@@ -1,0 +1,261 @@
+#include "pkg/acl/user.h"
+
+#include <fmt/format.h>
+#include <openssl/crypto.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "pkg/base/check.h"
+#include "pkg/base/status.h"
+#include "pkg/redis/arguments.h"
+#include "pkg/redis/ascii.h"
+
+namespace kdb::acl {
+namespace {
+
+constexpr size_t kHashDigits = 2 * SHA256_DIGEST_LENGTH;
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+
+absl::Status RulesTooLong() {
+  return absl::InvalidArgumentError(
+      fmt::format("The rules of a user cannot have more than {} bytes", kMaxRulesBytes));
+}
+
+// A rule, or the rules from an opening to a closing parenthesis.
+struct JoinedRule {
+  std::string text;
+  size_t first = 0;  // its position among the arguments
+  bool open = false;
+};
+
+std::vector<JoinedRule> JoinSelectors(Args rules) {
+  std::vector<JoinedRule> joined;
+  for (size_t i = 0; i < rules.size(); ++i) {
+    if (joined.empty() || !joined.back().open) {
+      joined.push_back({std::string(rules[i]), i, rules[i].starts_with('(')});
+    } else {
+      joined.back().text.append(" ").append(rules[i]);
+    }
+    if (rules[i].ends_with(')')) joined.back().open = false;
+  }
+  return joined;
+}
+
+}  // namespace
+
+absl::Status CheckUserName(std::string_view name) {
+  if (HasSpaces(name)) {
+    return absl::InvalidArgumentError("Usernames can't contain spaces or null characters");
+  }
+  if (!name.empty() && name.size() <= kMaxNameBytes) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("Usernames must have 1 to {} bytes", kMaxNameBytes));
+}
+
+std::string HashPassword(std::string_view password) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
+  KDB_CHECK(SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(),
+                   digest.data()) != nullptr);
+  std::string hash;
+  hash.reserve(kHashDigits);
+  for (const unsigned char byte : digest) hash += {kHexDigits[byte >> 4], kHexDigits[byte & 15]};
+  return hash;
+}
+
+std::string RandomPassword(size_t digits) {
+  std::vector<unsigned char> bytes(digits);
+  KDB_CHECK(RAND_bytes(bytes.data(), static_cast<int>(digits)) == 1, "no source of randomness");
+  std::string password;
+  for (const unsigned char byte : bytes) password += kHexDigits[byte & 15];
+  return password;
+}
+
+absl::StatusOr<User> User::Parse(std::string_view rules, Source source) {
+  User user;
+  const std::vector<std::string_view> words = SplitRules(rules);
+  KDB_RETURN_IF_ERROR(source == Source::kPerson ? user.Apply(words)
+                                                : user.ApplyAll(words, source, nullptr));
+  return user;
+}
+
+absl::Status User::Apply(Args rules, std::string* redis_error) {
+  size_t bytes = 0;
+  for (const std::string_view rule : rules) bytes += rule.size() + 1;
+  if (bytes <= kMaxRulesBytes + 1) {
+    User changed = *this;
+    KDB_RETURN_IF_ERROR(changed.ApplyAll(rules, Source::kPerson, redis_error));
+    if (changed.Text().size() <= kMaxRulesBytes) {
+      *this = std::move(changed);
+      return absl::OkStatus();
+    }
+  }
+  if (redis_error != nullptr) *redis_error = std::string(RulesTooLong().message());
+  return RulesTooLong();
+}
+
+absl::Status User::ApplyAll(Args rules, Source source, std::string* redis_error) {
+  auto fail = [redis_error](const JoinedRule& rule, std::string_view why, std::string quoted) {
+    if (redis_error != nullptr) *redis_error = std::move(quoted);
+    return absl::InvalidArgumentError(fmt::format("rule {}: {}", rule.first + 1, why));
+  };
+  const std::vector<JoinedRule> joined = JoinSelectors(rules);
+  if (!joined.empty() && joined.back().open) {
+    return fail(joined.back(), "Unmatched parenthesis",
+                fmt::format("Unmatched parenthesis in acl selector starting at '{}'.",
+                            rules[joined.back().first]));
+  }
+  for (const JoinedRule& rule : joined) {
+    const absl::Status status = ApplyOne(rule.text, source);
+    if (status.ok()) continue;
+    const std::string why(status.message());
+    return fail(rule, why,
+                fmt::format("Error in ACL SETUSER modifier '{}': {}", rule.text.c_str(), why));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status User::ApplyOne(std::string_view rule, Source source) {
+  if (rule.empty()) return absl::OkStatus();
+  if (std::string_view("><#!").find(rule[0]) != rule.npos) return ChangePassword(rule);
+  if (rule[0] == '(') return AddSelector(rule.substr(1, rule.size() - 2), source);
+  auto is = [rule](std::string_view word) { return redis::EqualsIgnoreCase(rule, word); };
+  if (is("on") || is("off")) {
+    enabled_ = is("on");
+  } else if (is("nopass") || is("resetpass")) {
+    nopass_ = is("nopass");
+    hashes_.clear();
+  } else if (is("sanitize-payload") || is("skip-sanitize-payload")) {
+    sanitizes_ = is("sanitize-payload");
+  } else if (is("clearselectors")) {
+    selectors_.resize(1);
+  } else if (is("reset")) {
+    *this = User();
+  } else {
+    return selectors_.front().Apply(rule, source);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status User::ChangePassword(std::string_view rule) {
+  const std::string_view operand = rule.substr(1);
+  const bool hashed = rule[0] == '#' || rule[0] == '!';
+  if (hashed &&
+      (operand.size() != kHashDigits || operand.find_first_not_of(kHexDigits) != operand.npos)) {
+    return absl::InvalidArgumentError(
+        "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
+        "characters");
+  }
+  std::string hash = hashed ? std::string(operand) : HashPassword(operand);
+  const auto found = std::ranges::find(hashes_, hash);
+  if (rule[0] == '>' || rule[0] == '#') {
+    if (found == hashes_.end()) hashes_.push_back(std::move(hash));
+    nopass_ = false;
+  } else if (found != hashes_.end()) {
+    hashes_.erase(found);
+  } else {
+    return absl::InvalidArgumentError(
+        "The password you are trying to remove from the user does not exist");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status User::AddSelector(std::string_view rules, Source source) {
+  Selector selector;
+  for (const std::string_view rule : SplitRules(rules)) {
+    KDB_RETURN_IF_ERROR(selector.Apply(rule, source));
+    // Such a rule would end the selector when the canonical text is parsed.
+    if (rule.ends_with(')')) return absl::InvalidArgumentError("Syntax error");
+  }
+  selectors_.push_back(std::move(selector));
+  return absl::OkStatus();
+}
+
+std::vector<std::string_view> User::Flags() const {
+  std::vector<std::string_view> flags = {enabled_ ? "on" : "off"};
+  if (nopass_) flags.emplace_back("nopass");
+  flags.emplace_back(sanitizes_ ? "sanitize-payload" : "skip-sanitize-payload");
+  return flags;
+}
+
+std::string User::Text() const { return Describe(/*with_hashes=*/true); }
+std::string User::PublicText() const { return Describe(/*with_hashes=*/false); }
+
+std::string User::Describe(bool with_hashes) const {
+  std::string text;
+  for (const std::string_view flag : Flags()) text.append(flag).append(" ");
+  for (const std::string& hash : hashes_) text += with_hashes ? "#" + hash + " " : "#<hidden> ";
+  return text + PermissionsText();
+}
+
+std::string User::PermissionsText() const {
+  std::string text = selectors_.front().Text();
+  for (size_t i = 1; i < selectors_.size(); ++i) text += " (" + selectors_[i].Text() + ")";
+  return text;
+}
+
+bool User::Accepts(std::string_view hash) const {
+  bool found = nopass_;
+  for (const std::string& own : hashes_) {
+    found |= hash.size() == own.size() && CRYPTO_memcmp(own.data(), hash.data(), own.size()) == 0;
+  }
+  return enabled_ && found;
+}
+
+Denial User::Check(const redis::Command& command, Args args) const {
+  Denial greatest;
+  for (const Selector& selector : selectors_) {
+    const Denial denial = selector.Check(command, args);
+    if (!denial) return denial;
+    greatest = std::max(greatest, denial);
+  }
+  return greatest;
+}
+
+std::string_view User::CheckSortPatterns(const redis::Command& command, Args args) const {
+  if (!command.is(redis::kDerivesKeys)) return {};
+  for (const Selector& selector : selectors_) {
+    if (selector.ReadsAllWith("") && !selector.Check(command, args)) return {};
+  }
+  for (redis::Arguments rest(args.subspan(2)); !rest.done(); rest.Next()) {
+    if (rest.Option("GET", 1)) {
+      return "ERR GET option of SORT denied due to insufficient ACL permissions.";
+    }
+    if (rest.Option("BY", 1)) {
+      if (rest.rest().front().find('*') == std::string_view::npos) continue;
+      return "ERR BY option of SORT denied due to insufficient ACL permissions.";
+    }
+    rest.Option("STORE", 1);  // its key may look like an option
+  }
+  return {};
+}
+
+bool User::AllowsChannel(std::string_view name, bool is_pattern) const {
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    return selector.AllowsChannel(name, is_pattern);
+  });
+}
+
+bool User::MayGetAllWith(std::string_view prefix) const {
+  const std::string_view args[] = {"get", ""};
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    return selector.AllowsCommand(*redis::FindCommand("get"), args) &&
+           selector.ReadsAllWith(prefix);
+  });
+}
+
+std::string DenialText(Denial denial, std::string_view user, const redis::Command& command,
+                       Args args, bool verbose) {
+  if (denial.reason == Denial::kCommand) {
+    return fmt::format("User {} has no permissions to run the '{}' command", user, command.name);
+  }
+  const std::string_view what = denial.reason == Denial::kKey ? "key" : "channel";
+  if (!verbose) return fmt::format("No permissions to access a {}", what);
+  return fmt::format("User {} has no permissions to access the '{}' {}", user,
+                     args[static_cast<size_t>(denial.at)], what);
+}
+
+}  // namespace kdb::acl

@@ -1,0 +1,83 @@
+// A user as Redis 7.4 has it: its rules, their canonical text, and what they allow.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/acl/selector.h"
+
+namespace kdb::acl {
+
+inline constexpr char kDefaultUser[] = "default";
+inline constexpr size_t kMaxNameBytes = 256;
+// Of one user's canonical text, which travels with each of its scripts.
+inline constexpr size_t kMaxRulesBytes = 32 << 10;
+
+// INVALID_ARGUMENT: the name is empty or too long, or has white space or a zero byte.
+absl::Status CheckUserName(std::string_view name);
+// Returns the SHA-256 as 64 hex digits. The rule "#HASH" adds the password.
+std::string HashPassword(std::string_view password);
+// Returns random hex digits, for ACL GENPASS.
+std::string RandomPassword(size_t digits);
+
+// A value. A new user is off, and has no password and no permission.
+class User {
+ public:
+  // Parses rules that are separated by white space, as in "on >secret ~app:* +@read".
+  // INVALID_ARGUMENT gives the number of the bad rule but not its text, which may be a password.
+  static absl::StatusOr<User> Parse(std::string_view rules, Source source = Source::kPerson);
+
+  // Applies all rules, or none, as ACL SETUSER does. INVALID_ARGUMENT is as for Parse.
+  // `*redis_error` then gets Redis's text instead, which quotes the rule.
+  absl::Status Apply(Args rules, std::string* redis_error = nullptr);
+
+  // The canonical text, as ACL LIST shows it after the name. It has the hashes of the passwords.
+  std::string Text() const;
+  // The same with "#<hidden>" for each hash.
+  std::string PublicText() const;
+  // Only the rules about commands, keys and channels.
+  std::string PermissionsText() const;
+
+  bool enabled() const { return enabled_; }
+  bool nopass() const { return nopass_; }
+  std::vector<std::string_view> Flags() const;
+  const std::vector<std::string>& hashes() const { return hashes_; }
+  // The first one has the rules outside parentheses.
+  const std::vector<Selector>& selectors() const { return selectors_; }
+  bool unrestricted() const { return selectors_.front().unrestricted(); }
+
+  // Whether it is on, and takes the password with this HashPassword.
+  bool Accepts(std::string_view hash) const;
+  // `command` is what redis::Resolve gave for `args`.
+  Denial Check(const redis::Command& command, Args args) const;
+  // SORT's options BY and GET need the right to read all keys. Returns the error, or nothing.
+  std::string_view CheckSortPatterns(const redis::Command& command, Args args) const;
+  bool AllowsChannel(std::string_view name, bool is_pattern) const;
+  // Whether it may GET all keys that begin with `prefix`.
+  bool MayGetAllWith(std::string_view prefix) const;
+
+ private:
+  absl::Status ApplyAll(Args rules, Source source, std::string* redis_error);
+  absl::Status ApplyOne(std::string_view rule, Source source);
+  absl::Status ChangePassword(std::string_view rule);
+  absl::Status AddSelector(std::string_view rules, Source source);
+  std::string Describe(bool with_hashes) const;
+
+  bool enabled_ = false;
+  bool nopass_ = false;
+  bool sanitizes_ = true;  // only shown: RESTORE always checks its payload
+  std::vector<std::string> hashes_;
+  std::vector<Selector> selectors_{1};
+};
+
+// The reply to a denied command of a script begins so. DenialText follows.
+inline constexpr std::string_view kScriptDenial = "ERR ACL failure in script: ";
+
+// Redis's text for a denial, without a code. Only a `verbose` one names the key or the channel.
+std::string DenialText(Denial denial, std::string_view user, const redis::Command& command,
+                       Args args, bool verbose = false);
+
+}  // namespace kdb::acl
