@@ -13,6 +13,7 @@
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/move_rules.h"
 #include "pkg/meta/slot_owners.h"
+#include "pkg/meta/user_rules.h"
 
 namespace kdb::meta {
 namespace {
@@ -66,6 +67,8 @@ class Rules {
         return Changed(ApplySlotsMoved(command.slots_moved(), state_->mutable_catalog()));
       case metalog::Command::kSetGroups:
         return Changed(ApplySetGroups(command.set_groups(), state_));
+      case metalog::Command::kChangeUsers:
+        return Changed(ApplyChangeUsers(command.change_users(), index_, state_->mutable_catalog()));
       case metalog::Command::kRaiseLevel:
         return RaiseLevel(command.raise_level().level());
       // CatalogState handles these.
@@ -356,6 +359,7 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
+  if (command.has_change_users()) return kUsersLevel;
   const bool moves = command.has_plan_moves() || command.has_cancel_move() ||
                      command.has_slots_moved() || command.has_set_groups() ||
                      command.leave().if_leaving();

@@ -191,6 +191,22 @@ grpc::ServerUnaryReactor* MetaService::Report(grpc::CallbackServerContext* conte
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::ListUsers(grpc::CallbackServerContext* context,
+                                                 const metapb::ListUsersRequest* request,
+                                                 metapb::UsersReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.ListUsers(*request, deadline, reply);
+  });
+}
+
+grpc::ServerUnaryReactor* MetaService::ChangeUsers(grpc::CallbackServerContext* context,
+                                                   const metapb::ChangeUsersRequest* request,
+                                                   metapb::UsersReply* reply) {
+  return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
+    return parts_.operations.ChangeUsers(*request, deadline, reply);
+  });
+}
+
 grpc::ServerUnaryReactor* MetaService::Query(grpc::CallbackServerContext* context,
                                              const metapb::QueryRequest* request,
                                              metapb::QueryReply* reply) {

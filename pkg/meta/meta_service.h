@@ -61,6 +61,12 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ReportProxy(grpc::CallbackServerContext* context,
                                         const metapb::ReportProxyRequest* request,
                                         metapb::ReportProxyReply* reply) override;
+  grpc::ServerUnaryReactor* ListUsers(grpc::CallbackServerContext* context,
+                                      const metapb::ListUsersRequest* request,
+                                      metapb::UsersReply* reply) override;
+  grpc::ServerUnaryReactor* ChangeUsers(grpc::CallbackServerContext* context,
+                                        const metapb::ChangeUsersRequest* request,
+                                        metapb::UsersReply* reply) override;
   grpc::ServerUnaryReactor* Query(grpc::CallbackServerContext* context,
                                   const metapb::QueryRequest* request,
                                   metapb::QueryReply* reply) override;

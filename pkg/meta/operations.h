@@ -50,6 +50,11 @@ class Operations {
                              memberpb::ChangeMembersReply* reply);
   absl::Status ListMembers(const memberpb::ListMembersRequest& request, SteadyTime deadline,
                            memberpb::ListMembersReply* reply);
+  // These two are in operations_users.cc.
+  absl::Status ListUsers(const metapb::ListUsersRequest& request, SteadyTime deadline,
+                         metapb::UsersReply* reply);
+  absl::Status ChangeUsers(const metapb::ChangeUsersRequest& request, SteadyTime deadline,
+                           metapb::UsersReply* reply);
   // The catalog's version.
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request);

@@ -1,0 +1,21 @@
+// What change_users does to the catalog. It does not parse rules: their meaning depends on the
+// release, and every replica must get the same result.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "proto/meta_log.pb.h"
+
+namespace kdb::meta {
+
+// Every server gets the whole catalog with each change of it.
+inline constexpr size_t kMaxUsers = 1000;
+inline constexpr size_t kMaxUsersBytes = 512 << 10;  // of all names, rules and declared_by
+
+// Returns whether the catalog has changed. Errors are those of ChangeUsers in proto/meta.proto.
+absl::StatusOr<bool> ApplyChangeUsers(const metalog::ChangeUsers& command, uint64_t index,
+                                      catalog::Catalog* catalog);
+
+}  // namespace kdb::meta
