@@ -1,2 +1,1 @@
-find_package(OpenSSL REQUIRED)
 kdb_package(acl DEPS kdb_redis kdb_base OpenSSL::Crypto)

@@ -37,6 +37,8 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ReportProxy", kProxy},
     {"/kdb.metapb.Meta/ListMoves", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListCrossSlot", kAdmins},
+    {"/kdb.metapb.Meta/ListUsers", kAdmins | kProxy},
+    {"/kdb.metapb.Meta/ChangeUsers", kAdmins | kProxy, kAudited},
     // Meta refuses these three to proxies if proxy-admin is off.
     {"/kdb.metapb.Meta/Join", kAdmins | kProxy, kAudited},
     {"/kdb.metapb.Meta/Leave", kAdmins | kProxy, kAudited},

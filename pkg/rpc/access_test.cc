@@ -127,7 +127,7 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
             ReadsAnd({"Admin/AcceptBirth", "Meta/Report", "R", "S", "C"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
             ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/Join", "Meta/Leave", "Meta/Move",
-                      "C", "P"}));
+                      "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)), AdminCallsAnd({}));
   EXPECT_EQ(Usable(ca_.Require(Role::kMeta)), AdminCallsAnd({}));
 }

@@ -172,6 +172,15 @@ absl::StatusOr<memberpb::ListMembersReply> MetaClient::ListMembers(
                                                                        timeout);
 }
 
+absl::StatusOr<metapb::UsersReply> MetaClient::ListUsers(Timeout timeout) {
+  return Run(&Stub::ListUsers, metapb::ListUsersRequest(), timeout);
+}
+
+absl::StatusOr<metapb::UsersReply> MetaClient::ChangeUsers(
+    const metapb::ChangeUsersRequest& request, Timeout timeout) {
+  return Run(&Stub::ChangeUsers, request, timeout);
+}
+
 absl::StatusOr<metapb::QueryReply> MetaClient::Query(Timeout timeout) {
   return Run<metapb::QueryRequest, metapb::QueryReply>(&Stub::Query, {}, timeout);
 }

@@ -71,6 +71,10 @@ class MetaClient {
       const memberpb::ChangeMembersRequest& request, Timeout timeout);
   absl::StatusOr<memberpb::ListMembersReply> ListMembers(
       const memberpb::ListMembersRequest& request, Timeout timeout);
+  // These two are described in proto/meta.proto. EditUsers (edit_users.h) combines them.
+  absl::StatusOr<metapb::UsersReply> ListUsers(Timeout timeout);
+  absl::StatusOr<metapb::UsersReply> ChangeUsers(const metapb::ChangeUsersRequest& request,
+                                                 Timeout timeout);
   // Any server may answer, and a follower may be behind.
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);

@@ -1,0 +1,116 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "pkg/acl/user.h"
+#include "pkg/meta/catalog_text_test.h"
+#include "pkg/meta/test_cluster_test.h"
+#include "pkg/meta/user_rules.h"
+#include "pkg/rpc/edit_users.h"
+
+namespace kdb::meta {
+namespace {
+
+// Empty rules remove the user.
+catalog::UserChange ChangeOf(const std::string& name, const std::string& rules, uint64_t version,
+                             const std::string& declared_by = "") {
+  catalog::UserChange change;
+  change.set_name(name);
+  change.set_rules(rules);
+  change.set_remove(rules.empty());
+  change.set_version(version);
+  change.set_declared_by(declared_by);
+  return change;
+}
+
+class UserRulesTest : public ::testing::Test {
+ protected:
+  UserRulesTest() { state_.mutable_catalog()->set_apply_level(kUsersLevel); }
+
+  // The first one has index 10.
+  absl::StatusCode Apply(const rpc::UserChanges& changes) {
+    metalog::Command command;
+    command.mutable_change_users()->mutable_changes()->Assign(changes.begin(), changes.end());
+    return static_cast<absl::StatusCode>(ApplyCommand(command, ++index_, &state_).code());
+  }
+  const catalog::Catalog& catalog() const { return state_.catalog(); }
+
+  static constexpr absl::StatusCode kOk = absl::StatusCode::kOk;
+  metalog::State state_ = InitialState(MetaBirth());
+  uint64_t index_ = 9;
+};
+
+TEST_F(UserRulesTest, AChangeNeedsTheVersionUnlessItsResultIsThere) {
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), kOk);
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), kOk);
+  EXPECT_EQ(Apply({ChangeOf("b", "on", 0), ChangeOf("a", "off", 0)}),
+            absl::StatusCode::kAlreadyExists);
+  EXPECT_EQ(catalog().version(), 10u);
+  EXPECT_EQ(catalog().users_size(), 1);
+  EXPECT_EQ(Apply({ChangeOf("a", "off", 10)}), kOk);
+  EXPECT_EQ(catalog().users(0).version(), 13u);
+  EXPECT_EQ(catalog().users(0).created(), 10u);
+  EXPECT_EQ(Apply({ChangeOf("a", "", 13)}), kOk);
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), kOk);
+  EXPECT_EQ(catalog().users(0).created(), 15u);
+}
+
+TEST_F(UserRulesTest, OnlyTheOperatorChangesADeclaredUser) {
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), kOk);
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 10, "KDBUser a")}), kOk);
+  EXPECT_EQ(Apply({ChangeOf("a", "off", 11)}), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(Apply({ChangeOf("a", "", 11)}), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(Apply({ChangeOf("a", "", 11, "KDBUser a")}), kOk);
+  EXPECT_EQ(catalog().users_size(), 0);
+}
+
+TEST_F(UserRulesTest, UsersAreBounded) {
+  EXPECT_EQ(Apply({ChangeOf("a", std::string(kMaxUsersBytes, 'x'), 0)}),
+            absl::StatusCode::kInvalidArgument);
+  rpc::UserChanges all;
+  for (size_t i = 0; i < kMaxUsers; ++i) all.push_back(ChangeOf(std::to_string(i), "on", 0));
+  EXPECT_EQ(Apply(all), kOk);
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), absl::StatusCode::kInvalidArgument);
+}
+
+TEST_F(UserRulesTest, UsersNeedTheirLevel) {
+  state_.mutable_catalog()->set_apply_level(kMovesLevel);
+  EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), absl::StatusCode::kFailedPrecondition);
+}
+
+absl::StatusOr<metapb::UsersReply> SetRules(TestCluster& cluster, const std::string& rules) {
+  auto edit = [&rules](const metapb::UsersReply& now) {
+    return rpc::UserChanges{rpc::Replacement(now, "app", rules)};
+  };
+  return rpc::EditUsers(cluster.client(), edit, kPatience);
+}
+
+TEST(UserCallsTest, StoresCanonicalRulesAndRefusesBadOnes) {
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  EXPECT_EQ(SetRules(cluster, ">secret on").value().users(0).rules(),
+            "on sanitize-payload #" + acl::HashPassword("secret") + " resetchannels -@all");
+  EXPECT_EQ(SetRules(cluster, ">two words").status().message(), "user 'app': rule 2: Syntax error");
+  EXPECT_EQ(cluster.Catalog().users_size(), 1);
+}
+
+TEST(UserCallsTest, AnEditRunsAgainAfterAConflict) {
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  int runs = 0;
+  auto edit = [&](const metapb::UsersReply& now) {
+    if (++runs == 1) SetRules(cluster, "on").IgnoreError();
+    return rpc::UserChanges{rpc::Replacement(now, "app", "off")};
+  };
+  EXPECT_TRUE(rpc::EditUsers(cluster.client(), edit, kPatience).ok());
+  EXPECT_EQ(runs, 2);
+}
+
+TEST(UserCallsTest, UsersWaitForTheUpgrade) {
+  TestCluster cluster(1, kMovesLevel);
+  cluster.Bootstrap();
+  EXPECT_THAT(std::string(SetRules(cluster, "on").status().message()),
+              ::testing::HasSubstr("older release"));
+}
+
+}  // namespace
+}  // namespace kdb::meta

@@ -1,0 +1,54 @@
+#include "pkg/rpc/edit_users.h"
+
+#include <chrono>
+
+#include "pkg/base/status.h"
+
+namespace kdb::rpc {
+
+absl::StatusOr<metapb::UsersReply> EditUsers(MetaClient& meta, const UsersEdit& edit,
+                                             MetaClient::Timeout timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  auto left = [deadline] {
+    return std::chrono::ceil<MetaClient::Timeout>(deadline - std::chrono::steady_clock::now());
+  };
+  while (true) {
+    absl::StatusOr<metapb::UsersReply> users = meta.ListUsers(left());
+    if (absl::IsUnimplemented(users.status())) {
+      return absl::UnimplementedError("the meta servers run a release without users: upgrade them");
+    }
+    KDB_RETURN_IF_ERROR(users.status());
+    KDB_ASSIGN_OR_RETURN(const UserChanges changes, edit(*users));
+    if (changes.empty()) return users;
+    metapb::ChangeUsersRequest request;
+    request.mutable_changes()->Assign(changes.begin(), changes.end());
+    users = meta.ChangeUsers(request, left());
+    if (!absl::IsAlreadyExists(users.status()) || left().count() <= 0) return users;
+  }
+}
+
+const catalog::User* FindUser(const metapb::UsersReply& users, std::string_view name) {
+  for (const catalog::User& user : users.users()) {
+    if (user.name() == name) return &user;
+  }
+  return nullptr;
+}
+
+catalog::UserChange Replacement(const metapb::UsersReply& now, const std::string& name,
+                                const std::string& rules) {
+  catalog::UserChange change;
+  change.set_name(name);
+  change.set_rules(rules);
+  if (const catalog::User* user = FindUser(now, name)) change.set_version(user->version());
+  return change;
+}
+
+catalog::UserChange Removal(const catalog::User& user) {
+  catalog::UserChange change;
+  change.set_name(user.name());
+  change.set_remove(true);
+  change.set_version(user.version());
+  return change;
+}
+
+}  // namespace kdb::rpc
