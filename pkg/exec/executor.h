@@ -103,6 +103,8 @@ struct Environment {
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};
   Usage usage = {};
   uint8_t database = 0;
+  // The name and the rules of the user that scripts run as (wire::Op). Empty: it has all rights.
+  std::string_view user = {};
   int64_t max_work = INT64_MAX;  // steps that the next command may spend on collections
   // The op may be sent again in a later entry, and its proxy then adds the texts of its scripts.
   bool may_defer = false;

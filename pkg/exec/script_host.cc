@@ -30,6 +30,7 @@ constexpr size_t kMaxWrittenBytes = 128 << 20;
 constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 64 keys
 constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
 constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
+constexpr uint64_t kRuleBytesPerStep = 32;
 
 bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
@@ -53,7 +54,42 @@ void SpendWork(const redis::Command& command, std::span<const std::string_view> 
 ScriptHost::ScriptHost(Environment& env, bool read_only)
     : env_(env),
       read_only_(read_only),
-      written_before_(env.writer == nullptr ? 0 : env.writer->bytes_since_mark()) {}
+      written_before_(env.writer == nullptr ? 0 : env.writer->bytes_since_mark()) {
+  if (env.user.empty()) return;
+  user_name_ = env.user.substr(0, env.user.find(' '));
+  // Rules that cannot be parsed allow nothing.
+  user_ = acl::User::Parse(env.user.substr(user_name_.size()), acl::Source::kStored)
+              .value_or(acl::User());
+}
+
+acl::Denial ScriptHost::CheckUser(const redis::Command& command,
+                                  std::span<const std::string_view> args, script::Meter& meter) {
+  // Each argument may be a key that is matched against all patterns.
+  if (!meter.TrySpend(args.size() * env_.user.size() / kRuleBytesPerStep)) {
+    return {acl::Denial::kCommand};
+  }
+  return user_->Check(command, args);
+}
+
+std::string_view ScriptHost::JudgeUser(const redis::Command& command,
+                                       std::span<const std::string_view> args,
+                                       script::Meter& meter) {
+  if (!user_.has_value()) return {};
+  const acl::Denial denial = CheckUser(command, args, meter);
+  if (!denial) return user_->CheckSortPatterns(command, args);
+  denial_ = std::string(acl::kScriptDenial) + acl::DenialText(denial, user_name_, command, args);
+  return denial_;
+}
+
+// Keys cannot be found in a wrong number of arguments, so only the command counts then.
+bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& meter) {
+  if (!user_.has_value()) return true;
+  const redis::Command* command = nullptr;
+  if (ResolveOnShard(args, &command, env_.level).ok()) return !CheckUser(*command, args, meter);
+  return command != nullptr && std::ranges::any_of(user_->selectors(), [&](const auto& selector) {
+           return selector.AllowsCommand(*command, args);
+         });
+}
 
 ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
@@ -96,7 +132,7 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written", kNotHere));
 }
 
-std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
+std::string_view ScriptHost::Judge(std::span<const std::string_view> args, script::Meter& meter,
                                    const redis::Command** command) {
   const absl::Status resolved = ResolveOnShard(args, command, env_.level);
   if (*command == nullptr || (*command)->is(redis::kProxiesOnly)) return kUnknown;
@@ -104,6 +140,7 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args,
   const redis::Command& row = **command;
   if ((row.flags & redis::kNoScript) != 0) return kNotAllowed;
   if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
+  if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
   const Reach reach = Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
@@ -123,7 +160,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
                               script::Meter& meter, std::string* reply) {
   resp::ReplyWriter writer(version, *reply);
   const redis::Command* command = nullptr;
-  if (const std::string_view error = Judge(args, &command); !error.empty()) {
+  if (const std::string_view error = Judge(args, meter, &command); !error.empty()) {
     writer.Error(error);
     if (stopped_by_ != Reach::kHere) meter.Exhaust(kNotHere);  // pcall must not catch it
     return absl::OkStatus();

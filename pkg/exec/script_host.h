@@ -1,12 +1,14 @@
 // The shard as a script sees it: redis.call.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "pkg/acl/user.h"
 #include "pkg/exec/executor.h"
 #include "pkg/script/session.h"
 
@@ -21,6 +23,7 @@ class ScriptHost final : public script::Host {
   absl::Status Call(std::span<const std::string_view> args, resp::Version version,
                     script::Meter& meter, std::string* reply) override;
   bool Knows(std::span<const std::string_view> args) const override;
+  bool Permits(std::span<const std::string_view> args, script::Meter& meter) override;
   void Log(int, std::string_view) override {}
 
   // Call it when the script has ended. If it needed something that is not here, this replaces
@@ -33,7 +36,13 @@ class ScriptHost final : public script::Host {
   enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry };
 
   // The error of a command that a script may not call; empty: it may.
-  std::string_view Judge(std::span<const std::string_view> args, const redis::Command** command);
+  std::string_view Judge(std::span<const std::string_view> args, script::Meter& meter,
+                         const redis::Command** command);
+  // Returns the error if the user may not run the command. It is valid until the next call.
+  std::string_view JudgeUser(const redis::Command& command, std::span<const std::string_view> args,
+                             script::Meter& meter);
+  acl::Denial CheckUser(const redis::Command& command, std::span<const std::string_view> args,
+                        script::Meter& meter);
   Reach Locate(const redis::Command& command, std::span<const std::string_view> args);
   // Executes it with its absolute expiry time, if it has one, in log time.
   absl::Status ExecuteInLogTime(const redis::Command& command,
@@ -45,6 +54,9 @@ class ScriptHost final : public script::Host {
   Environment& env_;
   const bool read_only_;
   const size_t written_before_;
+  std::string_view user_name_;
+  std::optional<acl::User> user_;  // unset: it has all rights
+  std::string denial_;
   std::vector<int> positions_;
   Reach stopped_by_ = Reach::kHere;
   std::string_view stopped_at_;  // the command's name

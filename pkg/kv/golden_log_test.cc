@@ -225,9 +225,18 @@ class LogPlayer {
     op.no_room = line.Number("no_room", false);
     op.may_defer = line.Number("may_defer", false);
     op.has_script_texts = line.Number("has_texts", false);
+    op.user = UserOf(line);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
     return op;
+  }
+
+  // user=NAME,RULE,...
+  std::string_view UserOf(const Line& line) {
+    if (!line.Has("user")) return {};
+    std::string& user = unescaped_.emplace_back(line.Text("user"));
+    std::ranges::replace(user, ',', ' ');
+    return user;
   }
 
   // With escaped=1, arguments may have the escapes of C.
@@ -251,6 +260,7 @@ class LogPlayer {
     }
     wire::Op op = TransactionOp(commands, watches);
     op.resp_version = line.Number("resp", op.resp_version);
+    op.user = UserOf(line);
     return op;
   }
 

@@ -51,6 +51,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   result_ = {};
   reply_.clear();
   exec::BeginOp(env_);
+  env_.user = env_.level >= redis::kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
   const size_t published_before = env_.usage.published_bytes;

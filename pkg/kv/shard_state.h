@@ -47,7 +47,7 @@
 namespace kdb::kv {
 
 // The newest semantics of apply that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = 6;
+inline constexpr uint32_t kApplyLevel = 7;
 
 // They decide results, so they must be the same on every member of a group.
 struct ShardOptions {

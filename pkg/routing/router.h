@@ -62,6 +62,8 @@ struct ClientMode {
 
   resp::Version version;
   uint8_t database;
+  // Only for a command or a transaction with a script. It need not outlive the call that gets it.
+  const ScriptUser* user = nullptr;
 };
 
 // Exactly one RESP reply in the version asked for.

@@ -12,6 +12,8 @@ std::string What(Awaited awaited, std::string_view where) {
   switch (awaited) {
     case Awaited::kCatalog:
       return fmt::format("no catalog to find the owner of {}", where);
+    case Awaited::kUsers:
+      return "no catalog to find the users and the owners of slots";
     case Awaited::kAnyOwner:
       return "no owner for any slot";
     case Awaited::kOwner:

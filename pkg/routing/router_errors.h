@@ -17,6 +17,7 @@ namespace kdb::routing {
 // What a command still waited for when its deadline came.
 enum class Awaited : uint8_t {
   kCatalog,      // none known yet
+  kUsers,        // no catalog has told the proxy who they are
   kAnyOwner,     // of no slot: the command is for all groups, and none owns any
   kOwner,        // of its slot
   kFormerOwner,  // the slot moved; its former group has yet to answer older commands

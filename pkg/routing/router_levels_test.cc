@@ -65,6 +65,26 @@ TEST_F(RouterLevels, ALaterWriteIsRefusedUntilTheGroupHasItsLevel) {
   EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("bitop a"));
 }
 
+TEST_F(RouterLevels, ARestrictedUsersScriptNeedsAGroupThatChecksIt) {
+  ScriptedLink& link = ReadyAt0();
+  ClientMode mode(resp::Version::kResp2);
+  const ScriptUser user = std::make_shared<const std::string>("app +get");
+  mode.user = &user;
+  auto submit = [&](std::string_view name) {
+    router_->Submit(*redis::FindCommand(name), {name, "return 1", "0"}, mode, client_,
+                    [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
+    Settle();
+  };
+  link.handler.OnApplyLevel(redis::kUserLevel - 1);
+  submit("eval");
+  submit("eval_ro");
+  EXPECT_THAT(TakeReplies(), ElementsAre(StartsWith("-ERR 'eval' is not available yet"),
+                                         StartsWith("-ERR 'eval_ro' is not available yet")));
+  link.handler.OnApplyLevel(redis::kUserLevel);
+  submit("eval");
+  EXPECT_EQ(wire::DecodeBatch(link.writes.at(0))->ops.at(0).user, "app +get");
+}
+
 // The first command of a proxy: the level is not known before there is a session.
 TEST_F(RouterLevels, ALaterWriteWaitsForTheSession) {
   router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));

@@ -67,6 +67,7 @@ OpPtr Router::NewOp(const redis::Command& command, ClientMode mode, ClientRef cl
   op->command = &command;
   op->resp_version = static_cast<uint8_t>(mode.version);
   op->database = mode.database;
+  if (mode.user != nullptr) op->user = *mode.user;
   op->client = client.get();
   op->hold = std::move(client);
   op->submitted = clock_.Monotonic();

@@ -60,6 +60,9 @@ class OwnedArgs {
   absl::InlinedVector<uint32_t, 6> ends_;  // of each argument
 };
 
+// wire::Op::user; null: the user has all rights. All ops of a user share it.
+using ScriptUser = std::shared_ptr<const std::string>;
+
 // A command of a transaction, as its client sent it.
 struct QueuedCommand {
   const redis::Command* command = nullptr;
@@ -94,6 +97,7 @@ struct ShardOp {
   std::unique_ptr<Transaction> transaction;  // instead of `args`
   // For its EVALSHAs, by their places in the transaction. They are sent if the group lacks one.
   std::vector<std::pair<size_t, ScriptTexts::Text>> script_texts;
+  ScriptUser user;
   // Sorted. Empty for an op of SubmitToGroup, and for a keyless one while no slot has an owner.
   Slots slots;
   OpState state = OpState::kParked;
@@ -171,8 +175,9 @@ struct ShardOp {
   // answer.
   bool unwanted() const;  // client_lanes.cc
   size_t bytes() const {
-    if (transaction != nullptr) return transaction->bytes;
-    return args.bytes() + (for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0);
+    const size_t rules = user == nullptr ? 0 : user->size();
+    if (transaction != nullptr) return rules + transaction->bytes;
+    return rules + args.bytes() + (for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0);
   }
   size_t cost() const { return sizeof(ShardOp) + bytes(); }
 };

@@ -18,6 +18,7 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;
   scratch_.resp_version = op.resp_version;
+  scratch_.user = op.user == nullptr ? std::string_view() : *op.user;
   scratch_.resume = resume;
   scratch_.may_defer = may_defer && !op.slots.empty();
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();

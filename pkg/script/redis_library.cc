@@ -136,7 +136,7 @@ int CheckPermission(Vm& vm) {
   if (!vm.session->host.Knows(command)) {
     Fail(vm, "Invalid command passed to redis.acl_check_cmd()");
   }
-  return vm.Return(Value::Boolean(true));
+  return vm.Return(Value::Boolean(vm.session->host.Permits(command, vm.meter())));
 }
 
 // Replication and the debugger are not the script's affair here: the log has the script itself.

@@ -23,6 +23,10 @@ class Host {
   virtual absl::Status Call(std::span<const std::string_view> command, resp::Version version,
                             Meter& meter, std::string* reply) = 0;
   virtual bool Knows(std::span<const std::string_view> command) const = 0;
+  // Whether the script's user may run a command that the host knows.
+  virtual bool Permits(std::span<const std::string_view> /*command*/, Meter& /*meter*/) {
+    return true;
+  }
   // `level` is one of redis.LOG_DEBUG (0) to redis.LOG_WARNING (3).
   virtual void Log(int level, std::string_view text) = 0;
 };

@@ -44,7 +44,7 @@ struct Op {
   absl::InlinedVector<CommandArgs, 1> commands;  // none is empty
   // A database other than 0 or a user needs version 2 of the batch, and so apply level 5.
   absl::InlinedVector<uint8_t, 1> databases;  // by command; missing ones are 0
-  std::string_view user = {};                 // nobody sets or checks it yet
+  std::string_view user = {};                 // "NAME RULES" for its scripts; empty: all rights
 
   uint8_t database(size_t command) const {
     return command < databases.size() ? databases[command] : 0;
