@@ -20,6 +20,7 @@ class Request {
   Request(const redis::Command& command, redis::ArgSpan args, routing::ClientMode mode);
 
   const redis::Command& command() const { return command_; }
+  const std::vector<std::string>& args() const { return args_; }
   routing::ClientMode mode() const { return mode_; }
   // The keys that it pops from, in order. A command with bad arguments may have none.
   size_t keys() const { return keys_; }

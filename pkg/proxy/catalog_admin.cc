@@ -14,6 +14,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr auto kChangeTimeout = milliseconds(60000);
+constexpr auto kUsersTimeout = milliseconds(5000);
 constexpr size_t kMaxWaiting = 64;  // calls; more are refused
 constexpr auto kMovePoll = milliseconds(100);
 
@@ -49,6 +50,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
         move_patience_(move_patience),
         meta_(std::move(meta), random),
         queries_(NewThreadExecutor("meta-query")),
+        user_edits_(NewThreadExecutor("meta-users")),
         background_(NewThreadExecutor("meta-report")),
         changes_(NewThreadExecutor("meta-change")) {}
   // Ends the calls under way, so that the threads can be joined.
@@ -81,6 +83,12 @@ class MetaCatalogAdmin final : public CatalogAdmin {
     };
     Change(std::move(logged), [this, gid, slots = std::move(slots)] {
       return meta_.Move(gid, slots, kChangeTimeout);
+    });
+  }
+  void EditUsers(rpc::UsersEdit edit, UsersDone done) override {
+    if (user_edits_->Backlog() >= kMaxWaiting) return done(TooMany());
+    user_edits_->Post([this, edit = std::move(edit), done = std::move(done)]() mutable {
+      done(rpc::EditUsers(meta_, edit, kUsersTimeout));
     });
   }
   void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
@@ -149,6 +157,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   std::vector<QueryDone> asking_ ABSL_GUARDED_BY(mu_);
   // A change may take long; questions do not wait for it.
   std::unique_ptr<Executor> queries_;
+  std::unique_ptr<Executor> user_edits_;
   std::unique_ptr<Executor> background_;  // reports, and looks at moves
   std::unique_ptr<Executor> changes_;     // ends first: it posts to background_
 };
@@ -160,6 +169,7 @@ class NoMeta final : public CatalogAdmin {
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(Unavailable()); }
   void Leave(uint64_t, Done done) override { done(Unavailable()); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(Unavailable()); }
+  void EditUsers(rpc::UsersEdit, UsersDone done) override { done(Unavailable()); }
   void ReportProxy(metapb::ReportProxyRequest, Done done) override { done(Unavailable()); }
 
  private:

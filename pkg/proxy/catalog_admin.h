@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/executor.h"
+#include "pkg/rpc/edit_users.h"
 #include "pkg/rpc/meta_client.h"
 #include "proto/meta.pb.h"
 
@@ -21,6 +22,7 @@ class CatalogAdmin {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
   using QueryDone = absl::AnyInvocable<void(absl::StatusOr<metapb::QueryReply>)>;
+  using UsersDone = absl::AnyInvocable<void(absl::StatusOr<metapb::UsersReply>)>;
 
   virtual ~CatalogAdmin() = default;
   // Soon, or not at all: UNAVAILABLE or DEADLINE_EXCEEDED while meta does not answer.
@@ -31,6 +33,8 @@ class CatalogAdmin {
   // When the new owner serves the slots. DEADLINE_EXCEEDED: their move takes longer, and goes on.
   // ABORTED: it was cancelled.
   virtual void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) = 0;
+  // As rpc::EditUsers. `edit` runs on any thread.
+  virtual void EditUsers(rpc::UsersEdit edit, UsersDone done) = 0;
   virtual void ReportProxy(metapb::ReportProxyRequest request, Done done) = 0;
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.

@@ -129,7 +129,7 @@ void IoThread::Admit(net::Socket socket, uint64_t client_id) {
   info.since = clock().Monotonic();
   info.last_command_at = info.since;
   info.tls = socket.tls() != nullptr;
-  info.authenticated = !shared_.context.passwords.required();
+  info.authenticated = shared_.context.users.Admit(info.login);
   shared_.info.connected.fetch_add(1);
   shared_.metrics.connections.Increment();
   if (!info.tls) shared_.metrics.plain_connections.Increment();

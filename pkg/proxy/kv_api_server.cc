@@ -15,7 +15,7 @@ constexpr size_t kRequestSlack = 1 << 10;
 http2::SessionOptions OptionsOf(size_t max_key_bytes, size_t max_value_bytes) {
   http2::SessionOptions options;
   options.max_message_bytes = max_key_bytes + max_value_bytes + kRequestSlack;
-  options.metadata = {kPasswordMetadata, kPasswordBytesMetadata};
+  options.metadata = {kUserMetadata, kUserBytesMetadata, kPasswordMetadata, kPasswordBytesMetadata};
   return options;
 }
 

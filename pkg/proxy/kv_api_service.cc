@@ -13,6 +13,7 @@
 #include "pkg/proxy/kv_scan.h"
 #include "pkg/redis/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/routing/router_errors.h"
 #include "proto/kv.pb.h"
 
 namespace kdb::proxy {
@@ -145,10 +146,18 @@ class ScanCall final : public RoutedCall {
   const KvScan scan_;
 };
 
+// A call whose user is authenticated.
+struct Admitted {
+  IoThread& thread;
+  size_t max_value_bytes;
+  const KvApiCaller& caller;
+  http2::Call& call;
+  std::string_view request;
+};
+
 template <typename Request>
-absl::StatusOr<Request> Parse(const http2::Call& call) {
+absl::StatusOr<Request> Parse(std::string_view bytes) {
   Request request;
-  std::string_view bytes = call.request();
   if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return absl::InternalError("the request is not a valid message for this method");
   }
@@ -161,49 +170,52 @@ absl::Status CheckKey(const std::string& key) {
 }
 
 template <typename RunningCall>
-std::unique_ptr<http2::PendingCall> Run(IoThread& thread, http2::Call& call,
-                                        const std::vector<std::string_view>& args) {
-  auto running = std::make_unique<RunningCall>(thread, call, *redis::FindCommand(args[0]));
+PendingOrError Run(const Admitted& in, const std::vector<std::string_view>& args) {
+  const redis::Command& command = *redis::FindCommand(args[0]);
+  KDB_RETURN_IF_ERROR(in.caller.Authorize(command, args));
+  auto running = std::make_unique<RunningCall>(in.thread, in.call, command);
   running->Submit(args);
   return running;
 }
 
-PendingOrError Put(IoThread& thread, size_t max_value_bytes, http2::Call& call) {
-  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::PutRequest>(call));
+PendingOrError Put(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::PutRequest>(in.request));
   KDB_RETURN_IF_ERROR(CheckKey(request.key()));
-  if (request.value().size() > max_value_bytes) {
-    return absl::InvalidArgumentError(fmt::format("the value is over {} bytes", max_value_bytes));
+  if (request.value().size() > in.max_value_bytes) {
+    return absl::InvalidArgumentError(
+        fmt::format("the value is over {} bytes", in.max_value_bytes));
   }
   if (request.ttl_ms() < 0) return absl::InvalidArgumentError("ttl_ms is negative");
   std::vector<std::string_view> args{"set", request.key(), request.value()};
   std::string ttl = std::to_string(request.ttl_ms());
   if (request.ttl_ms() > 0) args.insert(args.end(), {"px", ttl});
-  return Run<PutCall>(thread, call, args);
+  return Run<PutCall>(in, args);
 }
 
-PendingOrError Get(IoThread& thread, size_t /*max_value_bytes*/, http2::Call& call) {
-  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::GetRequest>(call));
+PendingOrError Get(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::GetRequest>(in.request));
   KDB_RETURN_IF_ERROR(CheckKey(request.key()));
-  return Run<GetCall>(thread, call, {"get", request.key()});
+  return Run<GetCall>(in, {"get", request.key()});
 }
 
-PendingOrError Delete(IoThread& thread, size_t /*max_value_bytes*/, http2::Call& call) {
-  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::DeleteRequest>(call));
+PendingOrError Delete(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::DeleteRequest>(in.request));
   KDB_RETURN_IF_ERROR(CheckKey(request.key()));
-  return Run<DeleteCall>(thread, call, {"del", request.key()});
+  return Run<DeleteCall>(in, {"del", request.key()});
 }
 
-PendingOrError Scan(IoThread& thread, size_t /*max_value_bytes*/, http2::Call& call) {
-  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::ScanRequest>(call));
+PendingOrError Scan(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::ScanRequest>(in.request));
   KDB_ASSIGN_OR_RETURN(KvScan scan, ParseScan(request));
-  auto running = std::make_unique<ScanCall>(call, std::move(scan));
-  running->Submit(thread.router());
+  KDB_RETURN_IF_ERROR(in.caller.AuthorizeScan(CommonPrefix(scan)));
+  auto running = std::make_unique<ScanCall>(in.call, std::move(scan));
+  running->Submit(in.thread.router());
   return running;
 }
 
 struct Method {
   std::string_view path;
-  PendingOrError (*start)(IoThread& thread, size_t max_value_bytes, http2::Call& call);
+  PendingOrError (*start)(const Admitted& in);
 };
 
 constexpr Method kMethods[] = {
@@ -246,30 +258,63 @@ std::unique_ptr<http2::RequestRoom> KvApiService::NewRoom(
   return NewKvApiRoom(thread_, bytes, events);
 }
 
-absl::Status KvApiService::Admit(const http2::Call& call) const {
-  const Passwords& passwords = thread_.context().passwords;
-  if (passwords.required()) {
-    bool accepted = false;
-    // The session keeps those of passwords only.
-    for (const auto& [name, value] : call.metadata()) {
-      accepted = accepted || passwords.Accepts(value);
-    }
-    if (!accepted) {
-      return absl::UnauthenticatedError(
-          "no valid password in the metadata kdb-password or kdb-password-bin");
+// A call that came before a catalog said who the users are.
+class KvApiService::EarlyCall final : public http2::PendingCall {
+ public:
+  EarlyCall(KvApiService& service, http2::Call& call)
+      : service_(service),
+        thread_(service.thread_),
+        call_(call),
+        request_(call.request()),
+        since_(thread_.clock().Monotonic()) {
+    CheckLater();
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kInterval{20};
+
+  void CheckLater() {
+    thread_.executor().PostAfter(kInterval, [this, alive = std::weak_ptr(alive_)] {
+      if (!alive.expired()) Check();
+    });
+  }
+
+  void Check() {
+    const Clock::Duration deadline = thread_.context().info.deadline;
+    if (thread_.context().users.generation() != 0) {
+      begun_ = service_.Begin(call_, std::exchange(request_, {}));
+    } else if (thread_.clock().Monotonic() - since_ < deadline) {
+      CheckLater();
+    } else {
+      const std::string text = routing::TimeoutText(routing::Awaited::kUsers, {}, deadline);
+      call_.Finish(absl::DeadlineExceededError(text), "");
     }
   }
-  if (!thread_.router().backlogged()) return absl::OkStatus();
-  return absl::UnavailableError("the proxy is overloaded; nothing was executed");
-}
+
+  KvApiService& service_;
+  IoThread& thread_;
+  http2::Call& call_;
+  std::string request_;
+  const Clock::Duration since_;
+  std::unique_ptr<http2::PendingCall> begun_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // its timer may outlive it
+};
 
 std::unique_ptr<http2::PendingCall> KvApiService::Start(http2::Call& call) {
-  absl::Status admitted = Admit(call);
-  if (!admitted.ok()) {
-    call.Finish(admitted, "");
-    return nullptr;
-  }
-  PendingOrError pending = FindMethod(call.path())->start(thread_, max_value_bytes_, call);
+  if (thread_.context().users.generation() == 0) return std::make_unique<EarlyCall>(*this, call);
+  return Begin(call, call.request());
+}
+
+std::unique_ptr<http2::PendingCall> KvApiService::Begin(http2::Call& call,
+                                                        std::string_view request) {
+  auto start = [&]() -> PendingOrError {
+    KDB_RETURN_IF_ERROR(caller_.Authenticate(call.metadata()));
+    if (thread_.router().backlogged()) {
+      return absl::UnavailableError("the proxy is overloaded; nothing was executed");
+    }
+    return FindMethod(call.path())->start({thread_, max_value_bytes_, caller_, call, request});
+  };
+  PendingOrError pending = start();
   if (!pending.ok()) {
     call.Finish(pending.status(), "");
     return nullptr;

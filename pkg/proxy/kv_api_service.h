@@ -7,13 +7,9 @@
 #include "absl/status/status.h"
 #include "pkg/http2/service.h"
 #include "pkg/proxy/io_thread.h"
+#include "pkg/proxy/kv_api_caller.h"
 
 namespace kdb::proxy {
-
-// The metadata that a call's password comes in, if passwords are asked for: printable ASCII, or any
-// bytes.
-inline constexpr char kPasswordMetadata[] = "kdb-password";
-inline constexpr char kPasswordBytesMetadata[] = "kdb-password-bin";
 
 // What an error reply ("-CODE text") means to a caller of the KV API; proto/kv.proto lists it.
 absl::Status StatusOfError(std::string_view reply);
@@ -23,7 +19,7 @@ class KvApiService final : public http2::Service {
  public:
   // `thread` outlives the service.
   KvApiService(IoThread& thread, size_t max_value_bytes)
-      : thread_(thread), max_value_bytes_(max_value_bytes) {}
+      : thread_(thread), max_value_bytes_(max_value_bytes), caller_(thread.context()) {}
 
   bool Has(std::string_view path) const override;
   std::unique_ptr<http2::PendingCall> Start(http2::Call& call) override;
@@ -31,11 +27,14 @@ class KvApiService final : public http2::Service {
                                               const http2::RequestRoom::Events& events) override;
 
  private:
-  // Whether the call may run at all: its password, the router's load.
-  absl::Status Admit(const http2::Call& call) const;
+  class EarlyCall;
+
+  // As Start, once the users are known.
+  std::unique_ptr<http2::PendingCall> Begin(http2::Call& call, std::string_view request);
 
   IoThread& thread_;
   const size_t max_value_bytes_;
+  KvApiCaller caller_;
 };
 
 }  // namespace kdb::proxy

@@ -103,6 +103,16 @@ std::optional<SortedRun> ReadRun(const KvScan& scan, std::string_view encoded) {
 
 }  // namespace
 
+std::string_view CommonPrefix(const KvScan& scan) {
+  const std::string_view start = scan.start;
+  auto length = static_cast<size_t>(std::ranges::mismatch(start, scan.end).in1 - start.begin());
+  // The range may end exactly where a longer prefix does.
+  if (length < start.size() && PrefixEnd(scan.start.substr(0, length + 1)) == scan.end) {
+    length = start.find_first_not_of('\xff', length + 1);
+  }
+  return start.substr(0, length);
+}
+
 absl::StatusOr<KvScan> ParseScan(const kv::v1::ScanRequest& request) {
   // A shard that returns fewer than were asked for would be taken to have no more.
   if (request.limit() > redis::kMaxScanLimit) {

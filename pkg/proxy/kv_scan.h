@@ -28,6 +28,8 @@ struct KvScan {
 
 // INVALID_ARGUMENT: too large a limit, prefix beside start or end, a token of another request.
 absl::StatusOr<KvScan> ParseScan(const kv::v1::ScanRequest& request);
+// The longest prefix that all keys in the range must have. It is a view into `scan`.
+std::string_view CommonPrefix(const KvScan& scan);
 // Views into `scan` and `scratch`.
 std::vector<std::string_view> ScanArgs(const KvScan& scan, std::string* scratch);
 // `replies`: one RESP reply per group, no errors. INTERNAL when one has another shape.

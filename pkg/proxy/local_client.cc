@@ -32,22 +32,6 @@ std::string Flags(const ClientInfo& c) {
   return flags.empty() ? "N" : flags;
 }
 
-// A line of CLIENT LIST, with Redis 7.0's fields. What a proxy has no notion of is 0, as in a Redis
-// where it is unused.
-std::string Describe(const ClientInfo& c, Clock::Duration now) {
-  return fmt::format(
-      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
-      "multi={} qbuf={} "
-      "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r "
-      "cmd={} "
-      "user=default redir={} resp={} lib-name={} lib-ver={}",
-      c.id, c.address, c.local_address, c.fd, c.name, Seconds(now - c.since),
-      Seconds(now - c.last_command_at), Flags(c), c.database, c.subscriptions[0],
-      c.subscriptions[1], c.subscriptions[2], c.queued, c.input_bytes, c.output_bytes,
-      c.input_bytes + c.output_bytes, c.last_command, c.tracking.shown_redirect(),
-      static_cast<int>(c.version), c.lib_name, c.lib_version);
-}
-
 void Id(LocalCall& call) { call.reply.Integer(static_cast<int64_t>(call.client.id)); }
 
 void GetName(LocalCall& call) {
@@ -75,7 +59,7 @@ void SetInfo(LocalCall& call) {
 }
 
 void OwnInfo(LocalCall& call) {
-  std::string line = Describe(call.client, call.proxy.clock.Monotonic());
+  std::string line = DescribeClient(call.client, call.proxy.clock.Monotonic());
   call.reply.Verbatim("txt", line + "\n");
 }
 
@@ -122,7 +106,7 @@ void List(LocalCall& call) {
                     filter.subscribed.value_or(c.subscribed()) == c.subscribed() &&
                     (!filter.ids.has_value() ||
                      std::binary_search(filter.ids->begin(), filter.ids->end(), c.id));
-      if (listed) text += Describe(c, now) + "\n";
+      if (listed) text += DescribeClient(c, now) + "\n";
     }
     std::string out;
     resp::ReplyWriter(version, out).Verbatim("txt", text);
@@ -170,6 +154,23 @@ void NoEvict(LocalCall& call) { SetSwitch(call, &call.client.no_evict); }
 void NoTouch(LocalCall& call) { SetSwitch(call, &call.client.no_touch); }
 
 }  // namespace
+
+// It has Redis 7.0's fields. Those that a proxy has no notion of are 0.
+std::string DescribeClient(const ClientInfo& client, Clock::Duration now) {
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} "
+      "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl={} oll=0 omem=0 tot-mem={} events=r "
+      "cmd={} "
+      "user={} redir={} resp={} lib-name={} lib-ver={}",
+      client.id, client.address, client.local_address, client.fd, client.name,
+      Seconds(now - client.since), Seconds(now - client.last_command_at), Flags(client),
+      client.database, client.subscriptions[0], client.subscriptions[1], client.subscriptions[2],
+      client.queued, client.input_bytes, client.output_bytes,
+      client.input_bytes + client.output_bytes, client.last_command, client.login.name(),
+      client.tracking.shown_redirect(), static_cast<int>(client.version), client.lib_name,
+      client.lib_version);
+}
 
 std::span<const LocalRow> ClientRows() {
   static constexpr LocalRow kRows[] = {

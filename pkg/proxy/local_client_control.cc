@@ -23,6 +23,7 @@ struct KillFilter {
   std::optional<std::string> address;
   std::optional<std::string> local_address;
   std::optional<std::string> type;
+  std::optional<std::string> user;
   int64_t min_age_seconds = 0;
   bool skips_caller = true;
 
@@ -31,7 +32,8 @@ struct KillFilter {
     const auto age = std::chrono::duration_cast<std::chrono::seconds>(now - client.since);
     return (!id || *id == client.id) && (!address || *address == client.address) &&
            (!local_address || *local_address == client.local_address) &&
-           (!type || *type == own_type) && age.count() >= min_age_seconds;
+           (!type || *type == own_type) && (!user || *user == client.login.name()) &&
+           age.count() >= min_age_seconds;
   }
 };
 
@@ -39,7 +41,7 @@ absl::Status BadKill(std::string_view why) {
   return absl::InvalidArgumentError(fmt::format("ERR {}", why));
 }
 
-absl::Status ParseKillOption(redis::Arguments& rest, KillFilter& filter) {
+absl::Status ParseKillOption(redis::Arguments& rest, const Users& users, KillFilter& filter) {
   if (rest.Option("ID", 1)) {
     const std::optional<int64_t> id = redis::ParseInteger(rest.Next());
     if (id.value_or(0) < 1) return BadKill("client-id should be greater than 0");
@@ -59,7 +61,8 @@ absl::Status ParseKillOption(redis::Arguments& rest, KillFilter& filter) {
     filter.local_address = rest.Next();
   } else if (rest.Option("USER", 1)) {
     const std::string_view user = rest.Next();
-    if (user != "default") return BadKill(fmt::format("No such user '{}'", user));
+    if (users.Find(user) == nullptr) return BadKill(fmt::format("No such user '{}'", user));
+    filter.user = user;
   } else if (rest.Option("SKIPME", 1)) {
     filter.skips_caller = rest.Option("YES");
     if (!filter.skips_caller && !rest.Option("NO")) return redis::SyntaxError();
@@ -69,7 +72,7 @@ absl::Status ParseKillOption(redis::Arguments& rest, KillFilter& filter) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<KillFilter> ParseKill(std::span<const std::string_view> args) {
+absl::StatusOr<KillFilter> ParseKill(std::span<const std::string_view> args, const Users& users) {
   KillFilter filter;
   if (args.size() == 3) {
     filter.address = args[2];
@@ -77,13 +80,13 @@ absl::StatusOr<KillFilter> ParseKill(std::span<const std::string_view> args) {
     return filter;
   }
   for (redis::Arguments rest(args.subspan(2)); !rest.done();) {
-    KDB_RETURN_IF_ERROR(ParseKillOption(rest, filter));
+    KDB_RETURN_IF_ERROR(ParseKillOption(rest, users, filter));
   }
   return filter;
 }
 
 void ClientKill(LocalCall& call) {
-  const absl::StatusOr<KillFilter> filter = ParseKill(call.args);
+  const absl::StatusOr<KillFilter> filter = ParseKill(call.args, call.proxy.users);
   if (!filter.ok()) return call.reply.Error(redis::ErrorText(filter.status()));
   const Clock::Duration now = call.proxy.clock.Monotonic();
   const bool kills_caller = !filter->skips_caller && filter->Matches(call.client, now);

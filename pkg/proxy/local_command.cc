@@ -15,7 +15,8 @@ std::unordered_map<std::string_view, LocalHandler> AllRows() {
   std::unordered_map<std::string_view, LocalHandler> all;
   for (std::span<const LocalRow> rows :
        {ConnectionRows(), CatalogRows(), ClientRows(), ClusterRows(), ConfigRows(), PubsubRows(),
-        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows()}) {
+        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows(),
+        AclRows()}) {
     for (const LocalRow& row : rows) all.emplace(row.name, row.handler);
   }
   return all;

@@ -16,9 +16,10 @@
 #include "pkg/base/clock.h"
 #include "pkg/proxy/catalog_admin.h"
 #include "pkg/proxy/command_usage.h"
-#include "pkg/proxy/password_file.h"
+#include "pkg/proxy/denial_log.h"
 #include "pkg/proxy/proxy_info.h"
 #include "pkg/proxy/tracking_options.h"
+#include "pkg/proxy/users.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -42,6 +43,7 @@ struct ClientInfo {
   resp::Version version = resp::Version::kResp2;
   uint8_t database = 0;
   bool tls = false;
+  Login login;
   bool authenticated = false;
   bool blocked = false;
   ReplyMode reply_mode = ReplyMode::kOn;
@@ -62,7 +64,8 @@ struct ClientInfo {
 // The process, as commands see it. Thread-safe.
 struct ProxyContext {
   const ProxyInfo& info;
-  Passwords& passwords;
+  Users& users;
+  DenialLog& denials;
   CatalogAdmin& catalog;
   const Clock& clock;
   ClientDirectory& clients;
@@ -132,6 +135,8 @@ LocalHandler FindLocalHandler(std::string_view name);
 void ReplyHelp(LocalCall& call);
 // Replies with the error for a subcommand that has too many arguments.
 void ReplyBadSubcommand(LocalCall& call);
+// A line of CLIENT LIST.
+std::string DescribeClient(const ClientInfo& client, Clock::Duration now);
 // Whether Redis has this type of client. `type` is in lower case.
 bool IsClientType(std::string_view type);
 
@@ -150,6 +155,7 @@ std::span<const LocalRow> PubsubRows();       // local_pubsub.cc
 std::span<const LocalRow> ReplicationRows();  // local_replication.cc
 std::span<const LocalRow> ServerRows();       // local_server.cc
 
+std::span<const LocalRow> AclRows();            // local_acl.cc
 std::span<const LocalRow> ClientControlRows();  // local_client_control.cc
 std::span<const LocalRow> DiagnosticRows();     // local_diagnostics.cc
 std::span<const LocalRow> TrackingRows();       // local_tracking.cc

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "pkg/proxy/local_command.h"
 #include "pkg/redis/databases.h"
@@ -33,7 +34,7 @@ void Reset(LocalCall& call) {
   client.version = resp::Version::kResp2;
   client.name.clear();
   client.database = 0;
-  client.authenticated = !call.proxy.passwords.required();
+  client.authenticated = call.proxy.users.Admit(client.login);
   client.reply_mode = ReplyMode::kOn;
   client.no_evict = false;
   client.no_touch = false;
@@ -51,21 +52,31 @@ void Select(LocalCall& call) {
 }
 
 bool Authenticate(LocalCall& call, std::string_view user, std::string_view password) {
-  bool valid = user == "default" &&
-               (!call.proxy.passwords.required() || call.proxy.passwords.Accepts(password));
-  if (valid) call.client.authenticated = true;
-  return valid;
+  const Users& users = call.proxy.users;
+  ClientInfo& client = call.client;
+  AccountPtr account = users.Find(user);
+  if (account == nullptr || !users.Accepts(*account, password)) {
+    call.proxy.denials.Add({DenialLog::Reason::kAuth, "toplevel", std::string(call.args[0]),
+                            std::string(user),
+                            DescribeClient(client, call.proxy.clock.Monotonic())});
+    return false;
+  }
+  if (client.login.generation == 0) client.login.early_hash = acl::HashPassword(password);
+  client.login.account = std::move(account);
+  client.authenticated = true;
+  return true;
 }
 
 void Auth(LocalCall& call) {
   if (call.args.size() > 3) return call.reply.Error("ERR syntax error");
   bool with_user = call.args.size() == 3;
-  if (!with_user && !call.proxy.passwords.required()) {
+  const Users& users = call.proxy.users;
+  if (!with_user && users.HasNoPassword(*users.Find(acl::kDefaultUser))) {
     return call.reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are "
         "you sure your configuration is correct?");
   }
-  std::string_view user = with_user ? call.args[1] : "default";
+  std::string_view user = with_user ? call.args[1] : acl::kDefaultUser;
   if (!Authenticate(call, user, call.args.back())) return call.reply.Error(kWrongPass);
   call.reply.Ok();
 }

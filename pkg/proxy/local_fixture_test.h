@@ -32,6 +32,9 @@ class ScriptedCatalog final : public CatalogAdmin {
   void Join(uint64_t, std::vector<std::string>, Done done) override { done(status); }
   void Leave(uint64_t, Done done) override { done(status); }
   void Move(uint64_t, std::vector<uint32_t>, Done done) override { done(status); }
+  void EditUsers(rpc::UsersEdit, UsersDone done) override {
+    done(absl::UnavailableError("no meta"));
+  }
   void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
     reports.push_back(std::move(request));
     done(status);
@@ -93,6 +96,8 @@ class LocalCommandTest : public ::testing::Test {
   std::string told_reply_ = "+OK\r\n";
   Passwords open_{"", obs::NullLogger()};
   Passwords* passwords_ = &open_;
+  obs::Registry denial_metrics_;
+  DenialLog denials_{clock_, denial_metrics_, obs::NullLogger()};
 
  private:
   class Call;
@@ -143,7 +148,8 @@ inline std::string LocalCommandTest::Run(const std::vector<std::string_view>& ar
   absl::Status status = redis::Resolve(args, &command);
   if (!status.ok())
     return "refused: " + std::string(status.message().data(), status.message().size());
-  ProxyContext proxy{info_, *passwords_, catalog_, clock_, clients_};
+  Users users(*passwords_, obs::NullLogger(), [] {});
+  ProxyContext proxy{info_, users, denials_, catalog_, clock_, clients_};
   Call call(*this, *command, args, proxy);
   later_.reset();
   FindLocalHandler(command->name)(call);

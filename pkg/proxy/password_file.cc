@@ -6,6 +6,7 @@
 #include <sstream>
 #include <utility>
 
+#include "pkg/acl/user.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/text.h"
 
@@ -75,6 +76,16 @@ void Passwords::Check() {
     logger_->error("{}; keeping the current passwords", error);
   }
   logged_error_ = std::move(error);
+}
+
+std::vector<std::string> Passwords::Hashes() const {
+  std::vector<std::string> hashes;
+  MutexLock lock(mu_);
+  for (const std::string& valid : valid_) {
+    hashes.push_back(acl::HashPassword(valid));
+    if (TrimEnd(valid) != valid) hashes.push_back(acl::HashPassword(TrimEnd(valid)));
+  }
+  return hashes;
 }
 
 bool Passwords::Accepts(std::string_view password) const {

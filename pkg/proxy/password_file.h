@@ -26,6 +26,8 @@ class Passwords {
   void Check();
   bool required() const { return !path_.empty(); }
   bool Accepts(std::string_view password) const;
+  // Returns acl::HashPassword of each password that it accepts.
+  std::vector<std::string> Hashes() const;
 
  private:
   const std::string path_;

@@ -47,6 +47,17 @@ class TinyShard final : public shardpb::Admin::Service {
     while (!data_.contains(key)) changed_.Wait(mu_);
   }
 
+  // With `anew`, the user was deleted and created again.
+  void SetUser(const std::string& name, const std::string& rules, bool anew = false) {
+    MutexLock lock(mu_);
+    catalog::User& user = users_[name];
+    user.set_name(name);
+    user.set_rules(rules);
+    user.set_version(++catalog_version_);
+    if (anew || user.created() == 0) user.set_created(catalog_version_);
+  }
+
+  std::atomic<bool> serves_catalog = true;
   std::atomic<int> voters = 1;       // in the catalog; all at this address
   std::atomic<bool> silent = false;  // takes requests and answers none
   std::atomic<uint32_t> apply_level = 1;
@@ -55,9 +66,14 @@ class TinyShard final : public shardpb::Admin::Service {
 
   grpc::Status Query(grpc::ServerContext*, const shardpb::QueryRequest*,
                      shardpb::QueryReply* reply) override {
+    if (!serves_catalog) return {grpc::StatusCode::UNAVAILABLE, "no catalog"};
     catalog::Catalog& catalog = *reply->mutable_catalog();
     catalog.set_cluster_id("c");
-    catalog.set_version(1);
+    {
+      MutexLock lock(mu_);
+      catalog.set_version(catalog_version_);
+      for (const auto& [name, user] : users_) *catalog.add_users() = user;
+    }
     catalog::Group& group = *catalog.add_groups();
     group.set_gid(1);
     group.set_state(catalog::Group::JOINED);
@@ -171,6 +187,8 @@ class TinyShard final : public shardpb::Admin::Service {
   CondVar changed_;
   std::map<std::string, std::string> data_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, uint64_t> versions_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, catalog::User> users_ ABSL_GUARDED_BY(mu_);
+  uint64_t catalog_version_ ABSL_GUARDED_BY(mu_) = 1;
   std::atomic<uint64_t> sessions_ = 0;
   SystemClock clock_;
   obs::Registry metrics_;

@@ -36,6 +36,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
       registry_(metrics),
       logger_(std::move(logger)),
       passwords_(options.password_file, logger_),
+      users_(passwords_, logger_, [this] { OnUsersChanged(); }),
+      denials_(clock, metrics, logger_),
       metrics_(metrics),
       feed_(options.name, clock_, options.tls),
       subscribers_(metrics),
@@ -46,7 +48,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
                                    Random(random_.Next()))),
       packing_(std::max<size_t>(options.io_threads, 1)),
       redirects_(clients_, feed_, Random(random_.Next())),
-      shared_{{info_, passwords_, *catalog_, clock_, clients_},
+      shared_{{info_, users_, denials_, *catalog_, clock_, clients_},
               info_,
               metrics_,
               registry_,
@@ -64,6 +66,7 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.cluster_mode = options.redis_mode == "cluster";
   info_.cluster_announce = options.cluster_announce;
   info_.max_clients = options.max_clients;
+  info_.deadline = options.deadline;
   info_.started = clock_.Monotonic();
   reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), shared_.cross_slots,
                     *catalog_, logger_);
@@ -186,6 +189,7 @@ void ProxyServer::WatchCatalog() {
 }
 
 void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
+  users_.Set(catalog.users(), catalog.version());
   auto table = shard::SlotTable::Build(catalog);
   if (!table.ok()) {
     logger_->error("catalog version {} is refused: {}", catalog.version(),
@@ -199,6 +203,12 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   loaded_.store(true);
   feed_.SetCatalog(*table);  // before the threads can name a new group to it
   for (const auto& thread : threads_) thread->SetCatalog(*table);
+}
+
+// A client that is between two threads catches up with its next command.
+void ProxyServer::OnUsersChanged() {
+  clients_.VisitAll([](Connection& connection) { return connection.session().FollowUsers(); },
+                    [](size_t /*counted*/) {});
 }
 
 absl::Status ProxyServer::readiness() const {

@@ -92,6 +92,7 @@ class ProxyServer {
   std::vector<IoThread*> Threads() const;
   void WatchCatalog();
   void OnCatalog(const catalog::Catalog& catalog);
+  void OnUsersChanged();
 
   const ProxyOptions options_;
   const Clock& clock_;
@@ -100,6 +101,8 @@ class ProxyServer {
   const obs::Logger logger_;
   ProxyInfo info_;
   Passwords passwords_;
+  Users users_;
+  DenialLog denials_;
   ConnectionMetrics metrics_;
   ClientList clients_;
   pubsub::FeedThread feed_;

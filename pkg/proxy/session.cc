@@ -22,6 +22,11 @@ bool IsHttp(std::string_view name) {
 // These commands run alone, so that they see the counts of exactly the commands before them.
 bool UsesCounts(const redis::Command& command) { return command.is(redis::kUsesCounts); }
 
+// The client's next command waits for the reply to these.
+bool RunsAlone(const redis::Command& command) {
+  return UsesCounts(command) || command.is(redis::kChangesUsers);
+}
+
 std::string ErrorReply(std::string_view text) {
   std::string out;
   resp::ReplyWriter(resp::Version::kResp2, out).Error(text);
@@ -72,13 +77,19 @@ void Session::Start(const resp::Args& args) {
   }
   info_.last_command = command->name;
   info_.last_command_at = read_at_;
+  if (info_.login.generation != thread_.context().users.generation() && !FollowUsers()) return;
   if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0) {
     return Reject(command, kNoAuth);
+  }
+  if (restricted()) {
+    const std::string error = Refusal(*command, args);
+    if (!error.empty()) return Reject(command, error);
   }
   if (transaction_.open() && Transaction::Queues(*command)) {
     queued_counts_ |= UsesCounts(*command);
     return Queue(*command, args);
   }
+  if (info_.login.generation == 0 && NeedsUsers(*command, args)) return AwaitUsers(*command, args);
   if (OnlySubscribes() && !AllowsSubscribers(*command)) {
     return Refuse(command,
                   fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE "
@@ -122,6 +133,8 @@ bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
 
 bool Session::RunWaiting() {
   if (waiting_.empty() || !replies_.empty()) return false;
+  if (awaits_users_ && UsersMayCome()) return false;
+  awaits_users_ = false;
   if (paused_ != nullptr) {
     if (Paused(*paused_)) return false;
     paused_ = nullptr;
@@ -173,7 +186,7 @@ void Session::RunLocal(const redis::Command& command, const resp::Args& args) {
   // Confirmations are messages: CLIENT REPLY does not silence them.
   if (Subscribes(command)) replies_.SetSilent(number, false);
   std::optional<std::string> reply = Dispatch(command, args, number);
-  if (!reply && UsesCounts(command)) held_ = true;
+  if (!reply && RunsAlone(command)) held_ = true;
   // CLIENT REPLY counts for its own reply.
   if (reply) replies_.SetSilent(number, info_.reply_mode != ReplyMode::kOn);
   NextReplyMode();
@@ -197,7 +210,7 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
   const LocalHandler handler = thread_.LocalHandlerOf(command);
   if (handler == nullptr) return ErrorReply("ERR the proxy does not run this command here");
   connection_.info();  // for commands that describe this connection
-  const bool alone = UsesCounts(command) && execution_ == nullptr;
+  const bool alone = RunsAlone(command) && execution_ == nullptr;
   Call call(*this, command, args, [this, number, alone](std::string reply) {
     if (alone) held_ = false;
     FinishLocal(number, std::move(reply));
@@ -210,7 +223,14 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
   served_ = true;
   uint64_t number = OpenReply(&command);
   NextReplyMode();
-  // Not called once the router was told to forget order_.
+  // Neither callback is called once the router was told to forget order_.
+  if (redis::IsEval(command) && restricted()) {
+    return thread_.router().Submit(command, args, ScriptMode(), order_,
+                                   [this, number](std::string reply) {
+                                     NoteScriptReply(reply);
+                                     Complete(number, std::move(reply));
+                                   });
+  }
   thread_.router().Submit(command, args, mode(), order_, [this, number](std::string reply) {
     Complete(number, std::move(reply));
   });

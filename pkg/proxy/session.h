@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/blocking/request.h"
 #include "pkg/net/intake.h"
 #include "pkg/proxy/client_cache.h"
 #include "pkg/proxy/local_command.h"
@@ -43,6 +44,9 @@ class Session {
   bool RunWaiting();
   // The client is gone. Its writes go on, and nothing is answered any more.
   void Close();
+
+  // Catches up with changes of its user. Returns false if the user is gone: the connection ends.
+  bool FollowUsers();
 
   ClientInfo& info() { return info_; }
   // It takes another command now.
@@ -110,6 +114,25 @@ class Session {
   // Returns false if the client has left.
   bool Unblock(uint64_t number, const std::string& reply, Clock::Duration since);
 
+  // --- session_users.cc
+  bool restricted() const { return info_.login.account->restrictions != nullptr; }
+  // Ends what the client does now and its changed user may not do.
+  void ReviewPermissions();
+  // Whether the command depends on who the users are. It waits for the first catalog then.
+  bool NeedsUsers(const redis::Command& command, ArgSpan args) const;
+  void AwaitUsers(const redis::Command& command, ArgSpan args);
+  bool UsersMayCome() const;
+  // Checks a command, and logs a denial.
+  acl::Denial Authorize(const redis::Command& command, ArgSpan args, std::string_view context);
+  void LogDenial(DenialLog::Event event);
+  // These two return the error of a command that a restricted user may not run, or nothing.
+  std::string Refusal(const redis::Command& command, ArgSpan args);
+  std::string RefusalAtExec(const routing::QueuedCommand& queued);
+  // The mode with the user's rules, which the shard group checks a script's commands against.
+  routing::ClientMode ScriptMode() const;
+  // Logs a denial that a restricted user's script has returned.
+  void NoteScriptReply(std::string_view reply);
+
   // --- session_functions.cc
   void ChangeFunctions(const redis::Command& command, const resp::Args& args);
 
@@ -150,6 +173,9 @@ class Session {
   void Execute(const redis::Command& command);
   // The shard group has run its commands of a transaction. The proxy's follow.
   void RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply);
+  // Answers one of them with `refusal`, unless that is empty. Returns as Dispatch does.
+  std::optional<std::string> RunQueued(const routing::QueuedCommand& queued, std::string refusal,
+                                       uint64_t number);
   // Runs them one after the other: each may change the session for the next.
   void RunLocals();
   void OnLocalReply(std::string reply);
@@ -171,6 +197,9 @@ class Session {
   std::unique_ptr<ClientCache> cache_;                 // while it tracks keys
   std::shared_ptr<TrackingRequest> tracking_request_;  // shared, so that its type can stay private
   const redis::Command* paused_ = nullptr;             // the command in waiting_, during a pause
+  std::shared_ptr<const blocking::Request> blocked_in_;  // shared with the waiters
+  std::string blocked_denial_;                           // its reply, if it was ended for that
+  bool awaits_users_ = false;                            // the command in waiting_ does
   bool cut_off_ = false;
   bool held_ = false;
   bool queued_counts_ = false;  // its transaction has a command that uses the counts

@@ -25,6 +25,7 @@ void Session::Block(const redis::Command& command, ArgSpan args) {
   const uint64_t number = OpenReply(&command);
   NextReplyMode();
   auto request = std::make_shared<const blocking::Request>(command, args, mode());
+  blocked_in_ = request;
   auto deliver = [weak = connection_.weak_from_this(), &home = thread_, number, request](
                      const std::string& reply, Clock::Duration since) {
     const std::shared_ptr<Connection> connection = weak.lock();
@@ -45,7 +46,10 @@ bool Session::Unblock(uint64_t number, const std::string& reply, Clock::Duration
   if (closed_) return false;
   held_ = info_.blocked = false;
   replies_.SetBegan(number, since);
-  Complete(number, reply);
+  blocked_in_ = nullptr;
+  // A try that was under way when the user changed may have taken an element: the client gets it.
+  const std::string denial = std::exchange(blocked_denial_, {});
+  Complete(number, !denial.empty() && reply.starts_with("-UNBLOCKED") ? denial : reply);
   return true;
 }
 

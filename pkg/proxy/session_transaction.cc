@@ -1,9 +1,11 @@
 // MULTI, WATCH, EXEC and their like for a session. Commands of shards go to their group as one
 // step; those that the proxy answers itself run when that step is done.
+#include <algorithm>
 #include <utility>
 
 #include "pkg/proxy/session_call.h"
 #include "pkg/redis/internal_commands.h"
+#include "pkg/redis/runs_script.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::proxy {
@@ -22,7 +24,8 @@ bool IsLocal(const redis::Command& command) {
 struct Session::Execution {
   struct Local {
     routing::QueuedCommand queued;
-    size_t place;  // among all
+    size_t place;         // among all
+    std::string refusal;  // the error of a shard's command that the user may not run
   };
 
   uint64_t number = 0;
@@ -32,12 +35,16 @@ struct Session::Execution {
   std::vector<std::string> replies;
 
   // Returns those that a shard group runs.
-  std::vector<routing::QueuedCommand> Sort(std::vector<routing::QueuedCommand> commands) {
+  std::vector<routing::QueuedCommand> Sort(std::vector<routing::QueuedCommand> commands,
+                                           Session& session) {
     std::vector<routing::QueuedCommand> routed;
     replies.resize(commands.size());
     for (size_t i = 0; i < commands.size(); ++i) {
-      if (IsLocal(*commands[i].command)) {
-        locals.push_back({std::move(commands[i]), i});
+      const bool local = IsLocal(*commands[i].command);
+      std::string refusal =
+          !local && session.restricted() ? session.RefusalAtExec(commands[i]) : "";
+      if (local || !refusal.empty()) {
+        locals.push_back({std::move(commands[i]), i, std::move(refusal)});
       } else {
         routed.push_back(std::move(commands[i]));
       }
@@ -113,14 +120,19 @@ void Session::Execute(const redis::Command& command) {
   auto execution = std::make_shared<Execution>();  // by the callbacks of its commands
   execution->number = OpenReply(&command);
   NextReplyMode();
-  std::vector<routing::QueuedCommand> routed = execution->Sort(transaction.TakeCommands());
+  std::vector<routing::QueuedCommand> routed = execution->Sort(transaction.TakeCommands(), *this);
   std::vector<routing::WatchedKey> watches = transaction.TakeWatches();
   // Commands that the proxy answers may change the connection, also for commands after EXEC.
   held_ = !execution->locals.empty();
   if (routed.empty() && watches.empty()) return RunQueuedHere(execution, "*0\r\n");
-  thread_.router().SubmitTransaction(
-      std::move(routed), std::move(watches), mode(), order_,
-      [this, execution](std::string reply) { RunQueuedHere(execution, std::move(reply)); });
+  auto is_script = [](const routing::QueuedCommand& c) { return redis::IsEval(*c.command); };
+  const bool checks_scripts = restricted() && std::ranges::any_of(routed, is_script);
+  thread_.router().SubmitTransaction(std::move(routed), std::move(watches),
+                                     checks_scripts ? ScriptMode() : mode(), order_,
+                                     [this, execution, checks_scripts](std::string reply) {
+                                       if (checks_scripts) NoteScriptReply(reply);
+                                       RunQueuedHere(execution, std::move(reply));
+                                     });
 }
 
 void Session::RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply) {
@@ -136,17 +148,25 @@ void Session::RunQueuedHere(const std::shared_ptr<Execution>& execution, std::st
   RunLocals();
 }
 
+// An earlier command of the transaction may have changed the user.
+std::optional<std::string> Session::RunQueued(const routing::QueuedCommand& queued,
+                                              std::string refusal, uint64_t number) {
+  if (refusal.empty() && !FollowUsers()) refusal = "NOPERM the connection has lost its permissions";
+  if (refusal.empty() && restricted()) refusal = RefusalAtExec(queued);
+  if (!refusal.empty()) return "-" + refusal + "\r\n";
+  if (queued.command->name == "ssubscribe") return kNoShardChannels;
+  std::vector<std::string_view> args;
+  queued.args.Views(&args);
+  return Dispatch(*queued.command, args, number);
+}
+
 void Session::RunLocals() {
   const std::shared_ptr<Execution> execution = execution_;
   execution->running = true;
   while (execution->next_local < execution->locals.size()) {
     const size_t now = execution->next_local;
-    const routing::QueuedCommand& queued = execution->locals[now].queued;
-    std::vector<std::string_view> args;
-    queued.args.Views(&args);
-    std::optional<std::string> reply = queued.command->name == "ssubscribe"
-                                           ? kNoShardChannels
-                                           : Dispatch(*queued.command, args, execution->number);
+    const Execution::Local& local = execution->locals[now];
+    std::optional<std::string> reply = RunQueued(local.queued, local.refusal, execution->number);
     if (reply) OnLocalReply(*std::move(reply));
     if (execution->next_local == now) {  // its reply comes later, and goes on here
       execution->running = false;

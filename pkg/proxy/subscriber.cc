@@ -77,6 +77,20 @@ bool Subscriber::MayStart(uint64_t way) const {
   return under_way_ == 0 || (way == way_ && way != kAsking);
 }
 
+bool Subscriber::HasOnly(absl::FunctionRef<bool(std::string_view, bool)> allowed) const {
+  for (const auto& topics : topics_) {
+    for (const Topic* topic : topics) {
+      if (!allowed(topic->name, topic->kind == pubsubpb::PATTERN)) return false;
+    }
+  }
+  if (!deferred_.has_value()) return true;
+  const redis::Command& command = *redis::FindCommand(deferred_->args.front());
+  if (!command.is(redis::kNamesChannels) || command.may_write) return true;
+  return std::all_of(deferred_->args.begin() + 1, deferred_->args.end(), [&](const auto& name) {
+    return allowed(name, command.is(redis::kNamesPatterns));
+  });
+}
+
 bool Subscriber::publishing() const {
   return under_way_ > 0 && newest_->run == &Subscriber::Publish;
 }

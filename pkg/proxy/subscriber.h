@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/functional/function_ref.h"
 #include "pkg/proxy/subscriber_index.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
@@ -68,6 +69,9 @@ class Subscriber {
   // Channels and patterns, or shard channels: as the replies count them.
   size_t Count(pubsubpb::Kind kind) const;
   size_t names(pubsubpb::Kind kind) const { return topics_[kind].size(); }
+
+  // Whether `allowed` holds for all that it subscribes to, or waits to subscribe to.
+  bool HasOnly(absl::FunctionRef<bool(std::string_view name, bool is_pattern)> allowed) const;
 
   // --- For the index.
 
