@@ -80,7 +80,8 @@ class Importer {
     }
     KDB_ASSIGN_OR_RETURN(connection_, backup::Connect(flags_.address, kProxyTimeout, tls));
     target_ = std::make_unique<backup::Pipeline>(*connection_);
-    KDB_ASSIGN_OR_RETURN(const auto limits, backup::GreetTarget(*target_, flags_.password));
+    KDB_ASSIGN_OR_RETURN(const auto limits,
+                         backup::GreetTarget(*target_, flags_.password, flags_.user));
     if (!flags_.replace) KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_));
     return limits;
   }

@@ -11,6 +11,7 @@ namespace kdb {
 struct ImportFlags {
   std::string path;
   std::string address;
+  std::string user;
   std::string password;
   bool tls = false;
   tls::ClientFiles tls_files;

@@ -18,6 +18,7 @@ int main(int argc, char** argv) {
   verb->add_option("FILE", flags.path, "The RDB file, such as dump.rdb")->required();
   verb->add_option("--to", flags.address, "host:port of a proxy, as Redis clients use it")
       ->required();
+  verb->add_option("--user", flags.user, "The user to log in as")->envname("KDB_USER");
   verb->add_option("--password", flags.password, "The proxy's password")->envname("KDB_PASSWORD");
   verb->add_flag("--tls", flags.tls, "Use TLS; --cacert and --cert imply it");
   verb->add_option("--cacert", flags.tls_files.authorities,

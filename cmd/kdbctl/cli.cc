@@ -1,6 +1,8 @@
 #include "cmd/kdbctl/cli.h"
 
 #include <filesystem>
+#include <iostream>
+#include <iterator>
 
 #include "cmd/process/process.h"
 #include "pkg/base/status.h"
@@ -84,6 +86,8 @@ Cli::Cli(CLI::App& app) {
       ->transform(kAddresses)
       ->envname("KDB_PROXY")
       ->capture_default_str();
+  app.add_option("--user", user_, "User for get, put, del and scan (sent as metadata kdb-user)")
+      ->envname("KDB_USER");
   app.add_option("--password", password_,
                  "Proxy password for get, put, del and scan (sent as metadata kdb-password)")
       ->envname("KDB_PASSWORD");
@@ -104,6 +108,7 @@ Cli::Cli(CLI::App& app) {
   AddLeadership(app);
   AddMaintenance(app);
   AddReport(app);
+  AddUsers(app);
   AddKv(app);
 }
 
@@ -348,6 +353,31 @@ void Cli::AddReport(CLI::App& app) {
                      "Directory of a running kdbctl demo: report on its servers");
 }
 
+void Cli::AddUsers(CLI::App& app) {
+  CLI::App* user = app.add_subcommand("user", "Show and change users at meta, without a proxy");
+  user->require_subcommand(1);
+  user->fallthrough();
+  AddClusterOption(*user);
+  Command(*user, "list", "List users and their rules, without the hashes of passwords",
+          [this] { return ctl::UserCommands(ClusterOptions()).List(); });
+  CLI::App* set = Command(*user, "set", "Create or change a user, as ACL SETUSER does",
+                          [this] { return SetUser(); });
+  CLI::App* remove =
+      Command(*user, "delete", "Delete a user; default goes back to the proxies' password-file",
+              [this] { return ctl::UserCommands(ClusterOptions()).Delete(user_name_); });
+  for (CLI::App* command : {set, remove}) command->add_option("name", user_name_)->required();
+  set->add_option("rules", user_rules_,
+                  "Rules in one pair of quotes, as in 'on >secret ~app:* +@all -@dangerous'; "
+                  "-: read them from standard input")
+      ->required();
+}
+
+absl::Status Cli::SetUser() const {
+  std::string rules = CLI::detail::join(user_rules_, " ");
+  if (rules == "-") rules.assign(std::istreambuf_iterator<char>(std::cin), {});
+  return ctl::UserCommands(ClusterOptions()).Set(user_name_, rules);
+}
+
 void Cli::AddKv(CLI::App& app) {
   CLI::App* get = Command(app, "get", "Print a key's value", [this] { return Kv().Get(key_); });
   get->add_option("key", key_)->required();
@@ -408,8 +438,11 @@ absl::Status Cli::Rebalance() {
 }
 
 ctl::KvCommands Cli::Kv() const {
-  return {proxy_, password_, std::chrono::seconds(timeout_s_),
-          output_ == "json" ? ctl::Output::kJson : ctl::Output::kText, proxy_policy_};
+  ctl::KvCommands commands(proxy_, password_, std::chrono::seconds(timeout_s_),
+                           output_ == "json" ? ctl::Output::kJson : ctl::Output::kText,
+                           proxy_policy_);
+  commands.SetUser(user_);
+  return commands;
 }
 
 }  // namespace kdb

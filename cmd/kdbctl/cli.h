@@ -16,6 +16,7 @@
 #include "pkg/ctl/move_commands.h"
 #include "pkg/ctl/report.h"
 #include "pkg/ctl/terminal.h"
+#include "pkg/ctl/user_commands.h"
 #include "pkg/tls/files.h"
 
 namespace kdb {
@@ -44,10 +45,12 @@ class Cli {
   // All but list name their group.
   CLI::App* AddMemberCommand(CLI::App& member, const std::string& name, const std::string& help,
                              Action action);
+  void AddUsers(CLI::App& app);
   void AddKv(CLI::App& app);
   void AddClusterOption(CLI::App& command);
 
   ctl::ClusterOptions ClusterOptions() const;
+  absl::Status SetUser() const;
   absl::Status Cordon() const;
   absl::Status Uncordon() const;
   ctl::MemberCommands Members() const { return {ClusterOptions(), member_args_}; }
@@ -59,7 +62,7 @@ class Cli {
   Action action_;
   std::vector<std::string> meta_ = {"127.0.0.1:12326", "127.0.0.1:12327", "127.0.0.1:12328"};
   std::string proxy_ = "127.0.0.1:12316";
-  std::string password_;
+  std::string user_, password_;
   std::string output_ = "text";
   std::string cluster_id_;
   uint64_t timeout_s_ = 10;
@@ -85,6 +88,8 @@ class Cli {
   std::string cordon_ttl_ = "5m";
   ctl::MemberArgs member_args_;
   CLI::Option* listed_group_ = nullptr;
+  std::string user_name_;
+  std::vector<std::string> user_rules_;
   std::string key_, value_;
   uint64_t ttl_ms_ = 0;
   ctl::ScanArgs scan_;

@@ -184,6 +184,13 @@ TEST_F(Import, TakesTheLimitOfTheProxy) {
   EXPECT_EQ(proxy_.commands[0], (Words{"AUTH", "secret"}));
 }
 
+TEST_F(Import, LogsInAsAUserWithKeyPatterns) {
+  proxy_.replies = {{2, "-NOPERM No permissions to access a key\r\n"},
+                    {3, "*2\r\n$18\r\nproto-max-bulk-len\r\n$4\r\n4096\r\n"}};
+  EXPECT_TRUE(GreetTarget(target_, "secret", "app").ok());
+  EXPECT_EQ(proxy_.commands[0], (Words{"AUTH", "app", "secret"}));
+}
+
 TEST_F(Import, ExplainsATargetThatItCannotUse) {
   proxy_.replies = {{0, "-NOAUTH Authentication required.\r\n"},
                     {2, "-ERR syntax error\r\n"},

@@ -27,6 +27,8 @@ absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::str
 absl::Status RequireAppend(Pipeline& target) {
   KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call({"RESTORE", "", "0", "", "APPEND"}));
   if (reply.text.starts_with("ERR DUMP payload")) return absl::OkStatus();
+  // A user with key patterns cannot make this test.
+  if (reply.text == "NOPERM No permissions to access a key") return absl::OkStatus();
   if (reply.text != "ERR syntax error") return RefusalOf("RESTORE", reply);
   return absl::FailedPreconditionError(
       "the target cannot take an import; it is no ERaftKDB, or some of its servers need an "
@@ -35,8 +37,13 @@ absl::Status RequireAppend(Pipeline& target) {
 
 }  // namespace
 
-absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password) {
-  if (!password.empty()) KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", password}).status());
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user) {
+  if (!user.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", user, password}).status());
+  } else if (!password.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", password}).status());
+  }
   KDB_RETURN_IF_ERROR(Ask(target, {"PING"}).status());
   KDB_RETURN_IF_ERROR(RequireAppend(target));
   KDB_ASSIGN_OR_RETURN(const resp::Reply reply,

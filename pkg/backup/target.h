@@ -9,9 +9,10 @@
 
 namespace kdb::backup {
 
-// Logs in unless `password` is empty, and checks that the cluster can take an import. It changes no
-// key. Returns the proxy's limits.
-absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password);
+// Logs in if there is a user or a password, and checks that the cluster can take an import. It
+// changes no key. Returns the proxy's limits.
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user = {});
 
 // Returns FAILED_PRECONDITION if a database has a key. It leaves database 0 selected.
 absl::Status RequireEmpty(Pipeline& target);

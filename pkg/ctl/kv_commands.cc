@@ -45,6 +45,9 @@ KvCommands::KvCommands(const std::string& address, std::string password,
       stub_(kv::v1::KV::NewStub(rpc::NewChannel(address, "kdbctl", tls))) {}
 
 void KvCommands::Prepare(grpc::ClientContext& context) const {
+  if (!user_.empty()) {
+    context.AddMetadata(FitsTextMetadata(user_) ? "kdb-user" : "kdb-user-bin", user_);
+  }
   if (!password_.empty()) {
     context.AddMetadata(FitsTextMetadata(password_) ? "kdb-password" : "kdb-password-bin",
                         password_);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "pkg/ctl/cluster.h"
@@ -30,6 +31,9 @@ class KvCommands {
   KvCommands(const std::string& address, std::string password, std::chrono::milliseconds timeout,
              Output output, const tls::Policy& tls = {});
 
+  // Later calls are made as this user, instead of "default".
+  void SetUser(std::string user) { user_ = std::move(user); }
+
   // NOT_FOUND when the key is not there.
   absl::Status Get(const std::string& key);
   absl::Status Put(const std::string& key, const std::string& value, int64_t ttl_ms);
@@ -39,6 +43,7 @@ class KvCommands {
  private:
   void Prepare(grpc::ClientContext& context) const;
 
+  std::string user_;
   const std::string password_;
   const std::chrono::milliseconds timeout_;
   const Output output_;

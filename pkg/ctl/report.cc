@@ -29,6 +29,7 @@ constexpr char kProblemsFile[] = "problems.txt";
 
 absl::StatusOr<std::string> CatalogWithoutSecrets(catalog::Catalog catalog) {
   catalog.clear_hash_seed();  // with it, a client could choose keys that collide
+  for (catalog::User& user : *catalog.mutable_users()) user.clear_rules();  // they have hashes
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
   options.preserve_proto_field_names = true;

@@ -39,6 +39,7 @@ class ReportedMeta final : public metapb::Meta::Service {
     catalog.set_cluster_id("the-cluster");
     catalog.mutable_meta()->add_members()->set_address(address_);
     catalog.add_hash_seed(kSecretSeed);
+    catalog.add_users()->set_rules("secret");
     return grpc::Status::OK;
   }
   grpc::Status ListMembers(grpc::ServerContext*, const memberpb::ListMembersRequest*,
@@ -105,6 +106,7 @@ TEST_F(ReportTest, HasTheClusterAndEachServerButNotTheHashSeed) {
   EXPECT_EQ(files->at("versions.txt"), "kdbctl 9.9\n" + Admin() + " 1.2.3\n");
   for (const auto& [name, content] : *files) {
     EXPECT_EQ(content.find(std::to_string(kSecretSeed)), content.npos) << name;
+    EXPECT_EQ(content.find("c2VjcmV0"), content.npos) << name;  // the user's rules in base64
   }
 }
 
