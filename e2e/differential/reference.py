@@ -1,4 +1,4 @@
-"""Debian's redis-server, as a process of the test's own."""
+"""Debian's redis-server or Redis 7.4, as a process of the test's own."""
 
 import pathlib
 import shutil
@@ -8,6 +8,7 @@ import subprocess
 from cluster import Failure, die_with_parent, free_ports, wait_for
 
 VERSION = "7.0."
+REDIS_7_4 = pathlib.Path(__file__).resolve().parents[2] / "build/tools/redis-7.4/bin/redis-server"
 # Like our proxy, it takes values up to 16 MiB. With a high hz, short timeouts of blocking commands end on time.
 # A hash keeps the order of its fields only as a listpack.
 OPTIONS = {"save": "", "appendfsync": "always", "maxclients": "10000", "proto-max-bulk-len": "16777216", "hz": "500",
@@ -17,19 +18,21 @@ OPTIONS = {"save": "", "appendfsync": "always", "maxclients": "10000", "proto-ma
 class RedisServer:
     """Use as a context manager: leaving it ends the process."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, program="redis-server", version=VERSION):
+        self.program = program
+        self.version = version
         self.dir = pathlib.Path(directory)
         self.port = free_ports()
         self.address = ("127.0.0.1", self.port)
         self.process = None
 
     def __enter__(self):
-        program = shutil.which("redis-server")
+        program = shutil.which(self.program)
         if program is None:
             raise Failure("redis-server (Debian package redis-server) is not installed: run make deps")
         version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
-        if f"v={VERSION}" not in version:
-            raise Failure(f"the reference is redis-server {VERSION}x, not {version.strip()}")
+        if f"v={self.version}" not in version:
+            raise Failure(f"the reference is redis-server {self.version}x, not {version.strip()}")
         self.dir.mkdir(parents=True, exist_ok=True)
         argv = [program, "--bind", "127.0.0.1", "--port", str(self.port), "--dir", str(self.dir)]
         for name, value in OPTIONS.items():
