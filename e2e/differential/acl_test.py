@@ -53,6 +53,7 @@ HELLO 2 AUTH app wrong
 AUTH app secret
 ACL WHOAMI
 SET a1 1
+GET r1
 SET r1 1
 SET r1 2
 DEL a1

@@ -17,8 +17,8 @@ import value_args
 
 MAX_VALUE = 16 << 20  # bytes, of both servers
 NEWER = ("client|no-touch", "client|setinfo", "delex", "shardgroup")  # rows that Redis 7.0 does not have
-# The tests of pkg/exec compare streams and functions with Redis 7.4, and those of pkg/proxy cover the rest.
-ELSEWHERE = ("x", "function", "fcall", "cluster", "asking", "readonly", "readwrite", "waitaof")  # beginnings of names
+# The tests of pkg/exec compare streams and functions with Redis 7.4, acl_test.py does so for ACL, and those of pkg/proxy cover the rest.
+ELSEWHERE = ("acl", "x", "function", "fcall", "cluster", "asking", "readonly", "readwrite", "waitaof")  # beginnings of names
 
 
 class Generator:

@@ -34,7 +34,8 @@ TEST(LocalCommand, EveryLocalRowOfTheCommandTableHasAHandler) {
 TEST(LocalCommand, EveryHandlerIsOfALocalRow) {
   for (std::span<const LocalRow> rows :
        {ConnectionRows(), CatalogRows(), ClientRows(), ClusterRows(), ConfigRows(), PubsubRows(),
-        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows()}) {
+        ReplicationRows(), ServerRows(), ClientControlRows(), DiagnosticRows(), TrackingRows(),
+        AclRows()}) {
     for (const LocalRow& row : rows) {
       const redis::Command* command = redis::FindByFullName(row.name);
       ASSERT_NE(command, nullptr) << row.name;
