@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "pkg/proxy/kv_api_service.h"
+#include "pkg/proxy/proxy_fixture_test.h"
 #include "pkg/proxy/proxy_server.h"
 #include "pkg/testing/temporary_directory.h"
 #include "proto/kv.grpc.pb.h"
@@ -25,7 +26,7 @@ class KvApiServerTest : public ::testing::Test {
   void Start() {
     options_.listen = {"127.0.0.1:0"};
     options_.kv_listen = "127.0.0.1:0";
-    options_.kv_seeds = {"127.0.0.1:1"};
+    options_.kv_seeds = {shard_.address()};
     server_ =
         std::make_unique<ProxyServer>(options_, clock_, Random(1), metrics_, obs::NullLogger());
     ASSERT_TRUE(server_->Start().ok());
@@ -61,6 +62,7 @@ class KvApiServerTest : public ::testing::Test {
     return bytes;
   }
 
+  TinyShard shard_;
   asio::io_context io_;
   SystemClock clock_;
   obs::Registry metrics_;
@@ -102,6 +104,7 @@ TEST_F(KvApiServerTest, AsksForThePassword) {
 }
 
 TEST_F(KvApiServerTest, ACallEndsAtItsDeadline) {
+  shard_.silent = true;
   Start();
   EXPECT_EQ(Put("k", "v", "", milliseconds(50)).error_code(), grpc::StatusCode::DEADLINE_EXCEEDED);
   EXPECT_EQ(Put("", "v").error_code(), grpc::StatusCode::INVALID_ARGUMENT);
@@ -132,6 +135,7 @@ TEST_F(KvApiServerTest, DrainClosesIdleConnections) {
 }
 
 TEST_F(KvApiServerTest, StopEndsCallsUnderWay) {
+  shard_.silent = true;
   options_.deadline = milliseconds(600000);
   Start();
   std::thread call([&] { EXPECT_EQ(Put("k", "v").error_code(), grpc::StatusCode::UNAVAILABLE); });

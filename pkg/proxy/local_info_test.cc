@@ -190,8 +190,10 @@ TEST_F(LocalInfoTest, DoesNotAskMetaWhenNobodyWantsItsSection) {
 }
 
 TEST_F(LocalInfoTest, EveryLineIsAFieldOrAHeading) {
+  Users users(open_, obs::NullLogger(), [] {});
   for (absl::string_view line : absl::StrSplit(
-           InfoSections({info_, open_, catalog_, clock_, clients_}, usage_, {"all"}, 1), "\r\n")) {
+           InfoSections({info_, users, denials_, catalog_, clock_, clients_}, usage_, {"all"}, 1),
+           "\r\n")) {
     EXPECT_TRUE(line.empty() || line.substr(0, 2) == "# " || line.find(':') != line.npos) << line;
   }
 }
