@@ -54,6 +54,8 @@ auth:
   secretKey: password
   # true: no password.
   disabled: false
+  # false: clients may not run `shardgroup join`, `leave` and `move`.
+  proxyAdmin: true
 
 # Settings by flag name, for example kv: {log-level: debug}.
 config:
@@ -77,6 +79,8 @@ networkPolicy:
   # enabled: true
   # More peers, as in the `from` of a NetworkPolicy.
   allowFrom: []
+  # The peers that may reach the proxies. Empty: everybody.
+  clientsFrom: []
   # The peers that may read metrics. Empty: everybody.
   metricsFrom: []
 

@@ -18,7 +18,7 @@ proxy:
   resources: {limits: {cpu: 1.5}}
   service: {type: LoadBalancer, annotations: {example.com/internal: "true"}, nodePort: 30379, loadBalancerSourceRanges: [10.0.0.0/8]}
   podTemplate: {labels: {tier: front}}
-auth: {disabled: true}
+auth: {disabled: true, proxyAdmin: false}
 config:
   kv: {block-cache: 1GiB, disk-warn: 80}
   meta: {tick: 100ms}
@@ -32,7 +32,7 @@ podTemplate:
     volumes: [{name: scratch, emptyDir: {}}]
 commonLabels: {cost: shop}
 commonAnnotations: {example.com/owner: storage}
-networkPolicy: {enabled: false, allowFrom: [{podSelector: {}}], metricsFrom: [{namespaceSelector: {}}]}
+networkPolicy: {enabled: false, allowFrom: [{podSelector: {}}], clientsFrom: [{podSelector: {}}], metricsFrom: [{namespaceSelector: {}}]}
 replacementDelay: Never
 hibernate: true
 enabled: true

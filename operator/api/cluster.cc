@@ -47,6 +47,7 @@ NetworkPolicy ParseNetworkPolicy(const Json& spec) {
   const Json& enabled = PartAt(spec, "/enabled");
   return {.enabled = enabled.is_boolean() ? std::optional(enabled.get<bool>()) : std::nullopt,
           .allow_from = PartAt(spec, "/allowFrom"),
+          .clients_from = PartAt(spec, "/clientsFrom"),
           .metrics_from = PartAt(spec, "/metricsFrom")};
 }
 
@@ -98,6 +99,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.auth_key = cluster.auth_secret.empty()
                          ? kPasswordKey
                          : At<std::string>(spec, "/auth/secretKey", kPasswordKey);
+  cluster.proxy_admin = At<bool>(spec, "/auth/proxyAdmin", true);
   cluster.meta_config = ObjectAt(spec, "/config/meta");
   cluster.kv_config = ObjectAt(spec, "/config/kv");
   cluster.proxy_config = ObjectAt(spec, "/config/proxy");

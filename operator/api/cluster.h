@@ -47,6 +47,7 @@ struct Proxies {
 struct NetworkPolicy {
   std::optional<bool> enabled;  // nothing: as recorded when the cluster was founded
   Json allow_from;              // more peers that may reach the servers
+  Json clients_from;            // peers that may reach the proxies; none: everybody
   Json metrics_from;            // peers that may reach the admin port; none: everybody
 };
 
@@ -76,6 +77,7 @@ struct Cluster {
   bool auth = true;
   std::string auth_secret;  // the user's; empty: NAME-auth, which the operator makes
   std::string auth_key;     // of the password in that Secret
+  bool proxy_admin = true;  // clients may run `shardgroup join|leave|move`
   Json meta_config, kv_config, proxy_config;
   PodTemplate pods;  // for all pods; each component's own go on top
   Json common_labels, common_annotations;

@@ -184,6 +184,33 @@ TEST_F(OwnershipTest, ANewClusterIsClosedUnlessItsSpecSaysOtherwise) {
   EXPECT_TRUE(Has(kube::kNetworkPolicy, "my-internal"));
 }
 
+TEST_F(OwnershipTest, ProxiesHaveAPolicyOnlyWhileClientsAreListed) {
+  Start();
+  EXPECT_FALSE(Has(kube::kNetworkPolicy, "my-clients"));
+  PatchSpec(R"({"networkPolicy": {"clientsFrom": [{"podSelector": {}}]}})");
+  Pass();
+  const Json spec = Get(kube::kNetworkPolicy, "my-clients")["spec"];
+  EXPECT_EQ(spec["podSelector"]["matchLabels"]["app.kubernetes.io/component"], "proxy");
+  EXPECT_EQ(spec["ingress"][0], Json::parse(R"({"from": [{"podSelector": {}}], "ports": [
+      {"port": 6379, "protocol": "TCP"}, {"port": 6380, "protocol": "TCP"}]})"));
+  EXPECT_EQ(spec["ingress"][2], Json::parse(R"({"ports": [{"port": 9080, "protocol": "TCP"}]})"));
+  PatchSpec(R"({"networkPolicy": {"enabled": false}})");
+  Pass();
+  EXPECT_FALSE(Has(kube::kNetworkPolicy, "my-clients"));
+}
+
+TEST_F(OwnershipTest, TurningProxyAdminOffRestartsOnlyMeta) {
+  Start();
+  const auto before = PodUids();
+  PatchSpec(R"({"auth": {"proxyAdmin": false}})");
+  Converge();
+  for (const auto& [pod, uid] : PodUids()) {
+    const bool meta = pod.starts_with("my-meta-");
+    EXPECT_EQ(uid != before.at(pod), meta) << pod;
+    EXPECT_EQ(Get(kube::kPod, pod).dump().find("--proxy-admin=false") != std::string::npos, meta);
+  }
+}
+
 TEST_F(OwnershipTest, AnOlderClusterStaysOpenUntilItsSpecSaysOtherwise) {
   Start();
   Patch(kube::kConfigMap, "my-identity", {{"data", {{"networkPolicy", nullptr}}}});

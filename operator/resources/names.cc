@@ -18,6 +18,7 @@ std::string PodName(const api::Cluster& cluster, uint64_t gid, int ordinal) {
 std::string ShardsName(const api::Cluster& cluster) { return cluster.name + "-shards"; }
 std::string ProxiesName(const api::Cluster& cluster) { return cluster.name + "-proxies"; }
 std::string PolicyName(const api::Cluster& cluster) { return cluster.name + "-internal"; }
+std::string ClientPolicyName(const api::Cluster& cluster) { return cluster.name + "-clients"; }
 std::string ProxyName(const api::Cluster& cluster) { return cluster.name + "-proxy"; }
 std::string IdentityName(const api::Cluster& cluster) { return cluster.name + "-identity"; }
 

@@ -37,6 +37,7 @@ std::string ProxyName(const api::Cluster& cluster);
 // The headless Service of the proxies, by which `kdbctl report` finds them.
 std::string ProxiesName(const api::Cluster& cluster);
 std::string PolicyName(const api::Cluster& cluster);
+std::string ClientPolicyName(const api::Cluster& cluster);
 // Keeps the cluster's id for as long as its volumes are there.
 std::string IdentityName(const api::Cluster& cluster);
 

@@ -139,6 +139,35 @@ Desired ProxyService(const Cluster& cluster) {
 
 Json Matching(Json labels) { return {{"matchLabels", std::move(labels)}}; }
 
+Json PolicyPort(int port) { return {{"port", port}, {"protocol", "TCP"}}; }
+
+// The cluster's own pods, the operator and the peers of `allowFrom` may use every port.
+Json InsidersRule(const Cluster& cluster) {
+  const Json operator_namespace{
+      {"kubernetes.io/metadata.name", cluster.platform.operator_namespace}};
+  Json peers = Json::array();
+  peers.push_back({{"podSelector", Matching(Selector(cluster, ""))}});
+  peers.push_back({{"namespaceSelector", Matching(operator_namespace)},
+                   {"podSelector", Matching({{"app.kubernetes.io/name", kOperator}})}});
+  for (const Json& peer : cluster.network_policy.allow_from) peers.push_back(peer);
+  return {{"from", std::move(peers)}};
+}
+
+Json MetricsRule(const Cluster& cluster) {
+  Json rule{{"ports", Json::array({PolicyPort(kAdminPort)})}};
+  const Json& scrapers = cluster.network_policy.metrics_from;
+  if (!scrapers.empty()) rule["from"] = scrapers;
+  return rule;
+}
+
+Desired IngressPolicy(const Cluster& cluster, const std::string& name, Json pods, Json rules) {
+  return Owned(kube::kNetworkPolicy, cluster, name, Labels(cluster, ""),
+               {{"spec",
+                 {{"podSelector", std::move(pods)},
+                  {"policyTypes", Json::array({"Ingress"})},
+                  {"ingress", std::move(rules)}}}});
+}
+
 Json SecretData(const Json& texts) {
   Json data;
   for (const auto& [key, text] : texts.items()) {
@@ -164,26 +193,18 @@ std::vector<Desired> ProxyObjects(const Cluster& cluster) {
 }
 
 Desired NetworkPolicy(const Cluster& cluster) {
-  const Json operator_namespace{
-      {"kubernetes.io/metadata.name", cluster.platform.operator_namespace}};
-  Json peers = Json::array();
-  peers.push_back({{"podSelector", Matching(Selector(cluster, ""))}});
-  peers.push_back({{"namespaceSelector", Matching(operator_namespace)},
-                   {"podSelector", Matching({{"app.kubernetes.io/name", kOperator}})}});
-  for (const Json& peer : cluster.network_policy.allow_from) peers.push_back(peer);
-  const Json servers{{"from", std::move(peers)}};
-  const Json admin_port{{"port", kAdminPort}, {"protocol", "TCP"}};
-  Json metrics{{"ports", Json::array({admin_port})}};
-  const Json& scrapers = cluster.network_policy.metrics_from;
-  if (!scrapers.empty()) metrics["from"] = scrapers;
   Json pods = Matching(Selector(cluster, ""));
   pods["matchExpressions"].push_back(
       {{"key", kComponentLabel}, {"operator", "In"}, {"values", Json::array({"meta", "shard"})}});
-  return Owned(kube::kNetworkPolicy, cluster, PolicyName(cluster), Labels(cluster, ""),
-               {{"spec",
-                 {{"podSelector", std::move(pods)},
-                  {"policyTypes", Json::array({"Ingress"})},
-                  {"ingress", Json::array({servers, metrics})}}}});
+  return IngressPolicy(cluster, PolicyName(cluster), std::move(pods),
+                       Json::array({InsidersRule(cluster), MetricsRule(cluster)}));
+}
+
+Desired ClientPolicy(const Cluster& cluster) {
+  const Json clients{{"from", cluster.network_policy.clients_from},
+                     {"ports", Json::array({PolicyPort(kRedisPort), PolicyPort(kKvApiPort)})}};
+  return IngressPolicy(cluster, ClientPolicyName(cluster), Matching(Selector(cluster, "proxy")),
+                       Json::array({clients, InsidersRule(cluster), MetricsRule(cluster)}));
 }
 
 Desired ConnectionSecret(const Cluster& cluster, const std::string& password) {

@@ -20,6 +20,8 @@ std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid, in
 std::vector<Desired> ProxyObjects(const api::Cluster& cluster);
 // Admits only the cluster's own pods and the operator to meta and the shard groups.
 Desired NetworkPolicy(const api::Cluster& cluster);
+// Admits only the peers of `clientsFrom` to the client ports of the proxies.
+Desired ClientPolicy(const api::Cluster& cluster);
 // Tells applications how to connect. An empty password: they need none.
 Desired ConnectionSecret(const api::Cluster& cluster, const std::string& password);
 

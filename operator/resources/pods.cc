@@ -174,6 +174,7 @@ Json ServerPods(const api::Cluster& cluster, uint64_t gid) {
   const int port = meta ? kMetaPort : kKvPort;
   Json args{"--data-dir=/data/kdb", fmt::format("--listen=:{}", port)};
   if (!meta) args.push_back("--meta=" + MetaSeed(cluster));
+  if (meta && !cluster.proxy_admin) args.push_back("--proxy-admin=false");
   Json container = Container(cluster, ContainerName(gid), meta ? "kdb-meta" : "kdb-kv",
                              std::move(args), cluster.ServersOf(gid).resources);
   container["ports"] = {Port("grpc", port), Port("admin", kAdminPort)};
@@ -232,6 +233,7 @@ std::string PodChecksum(const api::Cluster& cluster, const std::string& componen
   if (component == "proxy" && cluster.auth) {
     add("password", cluster.PasswordSecret() + "/" + cluster.auth_key);
   }
+  if (component == "meta" && !cluster.proxy_admin) add("proxyAdmin", false);
   return fmt::format("{:08x}", Crc32c(fields.dump()));
 }
 

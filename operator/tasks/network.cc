@@ -12,6 +12,15 @@ kube::Object PolicyOf(const Scope& scope) {
                          resources::PolicyName(scope.cluster));
 }
 
+Outcome KeepPolicy(Scope& scope, const resources::Desired& policy, bool wanted) {
+  if (wanted) return ApplyAll(scope, {policy});
+  const kube::Object present =
+      scope.store.Get(policy.kind, scope.cluster.ns, kube::NameOf(policy.object));
+  if (present == nullptr || !IsOwned(scope.cluster, *present)) return Done();
+  const absl::Status status = DeleteObject(scope, policy.kind, *present);
+  return status.ok() ? Done() : ApiError(status);
+}
+
 }  // namespace
 
 bool IsClosedByDefault(const Scope& scope) {
@@ -22,13 +31,13 @@ bool IsClosedByDefault(const Scope& scope) {
 }
 
 Outcome KeepNetworkPolicy(Scope& scope) {
-  if (scope.cluster.network_policy.enabled.value_or(IsClosedByDefault(scope))) {
-    return ApplyAll(scope, {resources::NetworkPolicy(scope.cluster)});
-  }
-  const kube::Object policy = PolicyOf(scope);
-  if (policy == nullptr || !IsOwned(scope.cluster, *policy)) return Done();
-  const absl::Status status = DeleteObject(scope, kube::kNetworkPolicy, *policy);
-  return status.ok() ? Done() : ApiError(status);
+  const api::NetworkPolicy& spec = scope.cluster.network_policy;
+  Outcome worst = KeepPolicy(scope, resources::NetworkPolicy(scope.cluster),
+                             spec.enabled.value_or(IsClosedByDefault(scope)));
+  KeepWorse(KeepPolicy(scope, resources::ClientPolicy(scope.cluster),
+                       spec.enabled.value_or(true) && !spec.clients_from.empty()),
+            &worst);
+  return worst;
 }
 
 }  // namespace kdb::tasks

@@ -14,7 +14,7 @@ namespace kdb::tasks {
 Outcome AskServers(Scope& scope);
 // With deletionPolicy Delete, delays the cluster's deletion until its data is deleted.
 Outcome KeepFinalizer(Scope& scope);
-// Applies or deletes the NetworkPolicy.
+// Applies or deletes the NetworkPolicies.
 Outcome KeepNetworkPolicy(Scope& scope);
 // Applies the objects of meta and of the core groups.
 Outcome ApplyServers(Scope& scope);

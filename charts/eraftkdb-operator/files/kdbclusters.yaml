@@ -312,6 +312,12 @@ spec:
                       description: Serve everybody who can reach the proxies, without a password.
                       type: boolean
                       default: false
+                    proxyAdmin:
+                      description: >-
+                        Clients may run `shardgroup join`, `leave` and `move`. With false, only the operator and kdbctl change
+                        groups and slots. A change restarts the meta servers.
+                      type: boolean
+                      default: true
                 config:
                   description: >-
                     Settings of the servers, named like their flags without the dashes, such as `log-level`. `kdb-kv --help`
@@ -391,8 +397,8 @@ spec:
                     type: string
                 networkPolicy:
                   description: >-
-                    A NetworkPolicy that admits only the cluster's own pods and the operator to meta and the shard groups, which ask
-                    for no password. It does not restrict the proxies.
+                    A NetworkPolicy that admits only the cluster's own pods and the operator to meta and the shard groups.
+                    The proxies admit everybody, unless clientsFrom lists peers.
                   type: object
                   default: {}
                   properties:
@@ -406,6 +412,11 @@ spec:
                       items: &peer
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
+                    clientsFrom:
+                      description: The peers that may reach the proxies at ports 6379 and 6380. Empty means everybody.
+                      type: array
+                      maxItems: 64
+                      items: *peer
                     metricsFrom:
                       description: The peers that may read the servers' metrics at port 9080. Empty means everybody.
                       type: array
