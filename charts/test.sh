@@ -38,6 +38,20 @@ monitored() {
   fi
 }
 
+# certified: each of the five Certificates writes a Secret that the KDBCluster names.
+certified() {
+  local rendered role
+  rendered=$("$helm" template my eraftkdb "$kubernetes" --set certManager.clusterIssuer.name=a,certManager.clientsIssuer.name=b)
+  for role in meta kv proxy admin clients; do
+    if [ "$(grep -c ": my-tls-$role$" <<<"$rendered")" = 3 ]; then
+      echo "ok      eraftkdb, Certificate $role"
+    else
+      echo "FAILED  eraftkdb, Certificate $role"
+      failed=1
+    fi
+  done
+}
+
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb eraftkdb-operator || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb --values testdata/cluster-all.yaml || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb-operator --values testdata/operator-all.yaml || failed=1
@@ -52,4 +66,5 @@ check "cluster, all values" eraftkdb --values testdata/cluster-all.yaml
 monitored PodMonitor eraftkdb-operator
 monitored PrometheusRule eraftkdb-operator
 monitored PodMonitor eraftkdb
+certified
 exit "$failed"

@@ -39,6 +39,12 @@ CHART_VALUES: Schema = {
     "global": {"type": "object"},
     "enabled": {"type": "boolean", "description": "For the condition of a parent chart; this chart does not read it."},
     "name": {"type": "string", "maxLength": 40, "description": "Name of the KDBCluster; empty: the release's name."},
+    "certManager": {
+        "type": "object",
+        "additionalProperties": False,
+        "properties": {issuer: {"type": "object", "additionalProperties": {"type": "string"}}
+                       for issuer in ("clusterIssuer", "clientsIssuer")},
+    },
     "podMonitor": {
         "type": "object",
         "additionalProperties": False,

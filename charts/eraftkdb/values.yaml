@@ -1,4 +1,4 @@
-# All values but `name`, `enabled` and `podMonitor` are the fields of a KDBCluster's spec: `kubectl explain kdb.spec` describes them.
+# All values but `name`, `enabled`, `certManager` and `podMonitor` are the fields of a KDBCluster's spec: `kubectl explain kdb.spec` describes them.
 
 # Name of the KDBCluster, of at most 40 characters. Empty: the release's name.
 name: ""
@@ -83,6 +83,29 @@ networkPolicy:
   clientsFrom: []
   # The peers that may read metrics. Empty: everybody.
   metricsFrom: []
+
+# A new cluster has mutual TLS between its servers and optional TLS for clients. An older one has neither until you set them.
+tls:
+  # cluster: true
+  # Disabled, Optional or Required.
+  # clients: Required
+  # More names for the certificate that clients see.
+  hosts: []
+  # Raise it to replace the operator's CA. Clients have clientOverlap to pick up the new one.
+  # caGeneration: 1
+  # clientOverlap: 720h
+  # Secrets of yours instead of the operator's CA: meta, kv, proxy, admin and optionally trust.
+  clusterSecrets: {}
+  # clientsSecretName: redis-example-com
+  # Demands certificates from clients.
+  # clientCASecretName: applications-ca
+
+# Let cert-manager issue the certificates. Each value is an issuerRef, such as {kind: ClusterIssuer, name: company}.
+certManager:
+  # For the servers. It sets tls.clusterSecrets.
+  clusterIssuer: {}
+  # For the certificate that clients see. It has the names in tls.hosts, or else those of the Service. It sets tls.clientsSecretName.
+  clientsIssuer: {}
 
 # How long a node may be away before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m

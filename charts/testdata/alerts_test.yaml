@@ -471,3 +471,35 @@ tests:
               description: Remove the cause, or cancel the move.
               runbook_url: docs/alerts.md#kdbmovestuck
       - {eval_time: 25m, alertname: KdbMoveStuck}
+
+  - name: certificates
+    interval: 1m
+    input_series:
+      - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="fresh", pod="a"}', values: 9000000x90}
+      - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="old", pod="b"}', values: 2500000x90}
+      - {series: 'kdb_cluster_certificate_expiry_timestamp_seconds{cluster_namespace="shop", cluster_name="admin"}', values: 2500000x90}
+      - {series: 'kdb_tls_reload_failing{pod="a"}', values: 1x3 0x20}
+      - {series: 'kdb_tls_reload_failing{pod="b"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 50m, alertname: KdbCertificateExpires}
+      - eval_time: 70m
+        alertname: KdbCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: old}
+            exp_annotations:
+              summary: "old: a certificate expires within 30 days. Renew it."
+              description: After that, new connections fail.
+              runbook_url: docs/alerts.md#kdbcertificateexpires
+          - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: admin}
+            exp_annotations:
+              summary: "admin: a certificate expires within 30 days. Renew it."
+              description: After that, new connections fail.
+              runbook_url: docs/alerts.md#kdbcertificateexpires
+      - eval_time: 15m
+        alertname: KdbCertificateNotLoaded
+        exp_alerts:
+          - exp_labels: {severity: warning, pod: b}
+            exp_annotations:
+              summary: "b cannot load its new certificate. Its log names the file and the cause."
+              description: It goes on with the old one, but it could not start again.
+              runbook_url: docs/alerts.md#kdbcertificatenotloaded

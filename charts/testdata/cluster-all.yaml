@@ -33,6 +33,15 @@ podTemplate:
 commonLabels: {cost: shop}
 commonAnnotations: {example.com/owner: storage}
 networkPolicy: {enabled: false, allowFrom: [{podSelector: {}}], clientsFrom: [{podSelector: {}}], metricsFrom: [{namespaceSelector: {}}]}
+tls:
+  cluster: true
+  clients: Required
+  hosts: [redis.example.com]
+  caGeneration: 2
+  clientOverlap: 1h
+  clusterSecrets: {meta: a, kv: b, proxy: c, admin: d, trust: e}
+  clientsSecretName: f
+  clientCASecretName: g
 replacementDelay: Never
 hibernate: true
 enabled: true

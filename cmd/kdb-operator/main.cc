@@ -74,11 +74,10 @@ absl::Status Serve(const Flags& flags) {
       auto http, obs::AdminHttp::Start(
                      flags.admin_listen, metrics,
                      {.live = absl::OkStatus, .ready = absl::OkStatus, .started = absl::OkStatus}));
-  rpc::AdminClient admin;
   kube::HttpApi api(flags.server);
   kube::HttpApi lease_api(flags.server);  // works while the other one stops
   auto open_database = [&](const std::string& seed, const std::string& cluster_id) {
-    return std::make_unique<tasks::RpcDatabase>(admin, seed, cluster_id);
+    return std::make_unique<tasks::RpcDatabase>(clock, seed, cluster_id);
   };
   controller::OperatorOptions options = flags.options;
   options.platform.operator_namespace = flags.lease_namespace;

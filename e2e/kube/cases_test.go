@@ -47,6 +47,8 @@ var cases = []struct {
 	{"alert", alertOnLostGroup},                // with a real Prometheus
 	{"nometa", startProxiesWithoutMeta},        // they ask the kv servers
 	{"care", careForCluster},                   // passwords, volumes, hibernation, deletion
+	{"tls", switchTLSOn},                       // in a cluster of the old release
+	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)
@@ -64,7 +66,7 @@ func TestCases(t *testing.T) {
 	s := newSuite(t, name)
 	defer s.report(t)
 	defer s.awaitNamespaces(t)
-	if chosen["upgrade"] {
+	if chosen["upgrade"] || chosen["tls"] {
 		s.buildOldRelease(t)
 	}
 	for _, c := range cases {

@@ -90,14 +90,11 @@ func (e *env) address() string {
 // password in the Secret that the operator made.
 func (e *env) password() string {
 	e.Helper()
-	var secret struct {
-		Data map[string][]byte `json:"data"`
-	}
-	e.get(&secret, "secret", "my-auth")
-	if len(secret.Data["password"]) == 0 {
+	password := e.secret("my-auth")["password"]
+	if len(password) == 0 {
 		e.Fatal("the Secret my-auth has no password")
 	}
-	return string(secret.Data["password"])
+	return string(password)
 }
 
 // startTraffic works until finish.

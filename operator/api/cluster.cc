@@ -62,6 +62,30 @@ absl::Status ParseDelay(const Json& spec, Cluster* cluster) {
   return absl::OkStatus();
 }
 
+absl::Status ParseTls(const Json& spec, Tls* tls) {
+  const Json& cluster = PartAt(spec, "/cluster");
+  if (cluster.is_boolean()) tls->cluster = cluster.get<bool>();
+  const std::string clients = TextAt(spec, "/clients");
+  if (clients == "Disabled") tls->clients = ClientTls::kDisabled;
+  if (clients == "Optional") tls->clients = ClientTls::kOptional;
+  if (clients == "Required") tls->clients = ClientTls::kRequired;
+  for (const Json& host : PartAt(spec, "/hosts")) tls->hosts.push_back(TextAt(host, ""));
+  tls->ca_generation = At<int64_t>(spec, "/caGeneration", 0);
+  absl::Duration overlap;
+  if (!absl::ParseDuration(At<std::string>(spec, "/clientOverlap", "720h"), &overlap)) {
+    return absl::InvalidArgumentError("spec.tls.clientOverlap is not a duration");
+  }
+  tls->client_overlap = absl::ToChronoSeconds(overlap);
+  const Json secrets = ObjectAt(spec, "/clusterSecrets");
+  if (!secrets.empty()) {
+    for (const char* role : kTlsRoles) tls->role_secrets[role] = secrets.value(role, "");
+  }
+  tls->trust_secret = TextAt(secrets, "/trust");
+  tls->clients_secret = TextAt(spec, "/clientsSecretName");
+  tls->client_ca_secret = TextAt(spec, "/clientCASecretName");
+  return absl::OkStatus();
+}
+
 void ParseMetadata(const Json& object, Cluster* cluster) {
   cluster->name = kube::NameOf(object);
   cluster->ns = kube::NamespaceOf(object);
@@ -107,6 +131,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.common_labels = ObjectAt(spec, "/commonLabels");
   cluster.common_annotations = ObjectAt(spec, "/commonAnnotations");
   cluster.network_policy = ParseNetworkPolicy(PartAt(spec, "/networkPolicy"));
+  KDB_RETURN_IF_ERROR(ParseTls(PartAt(spec, "/tls"), &cluster.tls));
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
   cluster.hibernate = At<bool>(spec, "/hibernate", false);
   cluster.paused = At<bool>(spec, "/paused", false);

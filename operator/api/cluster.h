@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "operator/api/tls.h"
 #include "operator/kube/api.h"
 
 namespace kdb::api {
@@ -82,6 +83,7 @@ struct Cluster {
   PodTemplate pods;  // for all pods; each component's own go on top
   Json common_labels, common_annotations;
   NetworkPolicy network_policy;
+  Tls tls;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
   bool hibernate = false;
   bool paused = false;
@@ -92,6 +94,7 @@ struct Cluster {
   Json status;
 
   Platform platform;  // the caller of ParseCluster sets it
+  PodTls pod_tls;     // of the pod templates; a task sets it
 
   const Servers& ServersOf(uint64_t gid) const { return gid == 0 ? meta : shard; }
   int ProxiesWanted() const { return hibernate ? 0 : proxy.replicas; }

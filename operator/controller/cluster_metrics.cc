@@ -48,16 +48,18 @@ ClusterMetrics::ClusterMetrics(obs::Registry& registry)
       proxies_ready_(AddFamily(registry, "kdb_cluster_proxies_ready",
                                "Proxies of a KDBCluster that are ready")),
       paused_(AddFamily(registry, "kdb_cluster_paused",
-                        "1 while the operator changes nothing in a KDBCluster")) {}
+                        "1 while the operator changes nothing in a KDBCluster")),
+      expiry_(AddFamily(registry, "kdb_cluster_certificate_expiry_timestamp_seconds",
+                        "When the first certificate of a KDBCluster expires, as Unix time")) {}
 
 void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status) {
   const api::Cluster& cluster = scope.cluster;
   Series series;
-  const auto set = [&](Family& family, obs::Labels labels, int value) {
+  const auto set = [&](Family& family, obs::Labels labels, int64_t value) {
     labels["cluster_namespace"] = cluster.ns;
     labels["cluster_name"] = cluster.name;
     obs::Gauge& gauge = family.Add(labels);
-    gauge.Set(value);
+    gauge.Set(static_cast<double>(value));
     series.emplace(&family, &gauge);
   };
   for (const kube::Json& condition : kube::PartAt(status, "/conditions")) {
@@ -75,6 +77,8 @@ void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status)
   set(proxies_wanted_, {}, cluster.ProxiesWanted());
   set(proxies_ready_, {}, ReadyProxies(scope));
   set(paused_, {}, cluster.paused ? 1 : 0);
+  const int64_t expires_s = scope.memory.certificates.expires_s;
+  if (expires_s != 0 && !cluster.hibernate) set(expiry_, {}, expires_s);
   Keep({cluster.ns, cluster.name}, std::move(series));
 }
 

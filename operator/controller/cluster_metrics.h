@@ -34,6 +34,7 @@ class ClusterMetrics {
   Family& proxies_wanted_;
   Family& proxies_ready_;
   Family& paused_;
+  Family& expiry_;
 
   Mutex mu_;
   std::map<Key, Series> series_ ABSL_GUARDED_BY(mu_);

@@ -34,7 +34,8 @@ class ReconcilerFixture : public ::testing::Test, protected FakeKubernetes {
 
   void CreateCluster(const std::string& spec = "{}", const std::string& name = "my") {
     Json object{{"metadata", {{"name", name}, {"namespace", "shop"}}}, {"spec", Json::parse(spec)}};
-    object["spec"]["image"] = "eraftkdb/eraftkdb:0.1.0";
+    // This release has no TLS, which keeps most tests quick.
+    object["spec"].emplace("image", "eraftkdb/eraftkdb:0.1.0");
     ASSERT_TRUE(api_.Create(kube::kCluster, object).ok());
   }
   void Pass() {

@@ -11,7 +11,6 @@ namespace kdb::controller {
 namespace {
 
 constexpr int kClusters = 50;
-constexpr uint64_t kMostMemory = 64 << 20;
 
 uint64_t ResidentBytes() {
   uint64_t all = 0, resident = 0;
@@ -30,27 +29,36 @@ class FootprintTest : public ReconcilerFixture {
                                                                  start) /
            kClusters;
   }
+
+  void ExpectNoWriteAndAtMost(const std::string& spec, [[maybe_unused]] uint64_t most_memory) {
+    api_.tracks_fields = false;
+    for (int i = 0; i < kClusters; ++i) CreateCluster(spec, fmt::format("c{}", i));
+    for (int i = 0; i < 6; ++i) {
+      PassAll();
+      RunPods();
+    }
+    const int writes = api_.writes;
+    const auto pass = PassAll();
+    EXPECT_EQ(api_.writes, writes);
+    // The objects count twice, for the API server is in this process, too.
+    const uint64_t resident = ResidentBytes();
+    RecordProperty("pass_microseconds", std::to_string(pass.count()));
+    RecordProperty("resident_bytes", std::to_string(resident));
+    fmt::print("{} clusters: {} MiB, {} us for an unchanged one\n", kClusters, resident >> 20,
+               pass.count());
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+    EXPECT_LT(resident, most_memory);
+#endif
+  }
 };
 
 TEST_F(FootprintTest, FiftyUnchangedClustersCostNoWriteAndLittleMemory) {
-  api_.tracks_fields = false;
-  for (int i = 0; i < kClusters; ++i) CreateCluster("{}", fmt::format("c{}", i));
-  for (int i = 0; i < 6; ++i) {
-    PassAll();
-    RunPods();
-  }
-  const int writes = api_.writes;
-  const auto pass = PassAll();
-  EXPECT_EQ(api_.writes, writes);
-  // The objects count twice, for the API server is in this process, too.
-  const uint64_t resident = ResidentBytes();
-  RecordProperty("pass_microseconds", std::to_string(pass.count()));
-  RecordProperty("resident_bytes", std::to_string(resident));
-  fmt::print("{} clusters: {} MiB, {} us for an unchanged one\n", kClusters, resident >> 20,
-             pass.count());
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-  EXPECT_LT(resident, kMostMemory);
-#endif
+  ExpectNoWriteAndAtMost("{}", 64 << 20);
+}
+
+// OpenSSL, the Secrets and the pods' volumes add to it. RpcDatabaseTest measures connections.
+TEST_F(FootprintTest, SoDoFiftyWithTls) {
+  ExpectNoWriteAndAtMost(R"({"image": "eraftkdb/eraftkdb:0.3.0"})", 88 << 20);
 }
 
 }  // namespace

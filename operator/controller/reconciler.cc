@@ -58,11 +58,13 @@ int64_t AppliedGeneration(const Json& status) {
   return kube::At<int64_t>(status, "/observedGeneration", 0);
 }
 
-// The fields of `status` that differ, and null for those that are gone.
+// A merge patch: the fields of `status` that differ, and null for those that are gone.
 Json Difference(const Json& before, const Json& status) {
   Json patch = Json::object();
   for (const auto& [key, value] : status.items()) {
-    if (!before.contains(key) || before.at(key) != value) patch[key] = value;
+    const Json old = before.value(key, Json());
+    if (old == value) continue;
+    patch[key] = old.is_object() && value.is_object() ? Difference(old, value) : value;
   }
   for (const auto& [key, value] : before.items()) {
     if (!status.contains(key)) patch[key] = nullptr;
@@ -92,13 +94,9 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
   }
   wanted->platform = env_.platform;
   const std::shared_ptr<Cluster> cluster = ClusterOf(key, *wanted);
-  Scope scope{*wanted,
-              env_.api,
-              env_.store,
-              *cluster->database,
-              cluster->memory,
-              start,
-              env_.clock.WallMillis()};
+  Scope scope{*wanted,    wanted->pod_tls,        env_.api,
+              env_.store, *cluster->database,     cluster->memory,
+              start,      env_.clock.WallMillis()};
   const tasks::Pass pass = tasks::RunTasks(tasks::kTasks, scope);
   Log(key, *cluster, pass);
   bool ready = false;

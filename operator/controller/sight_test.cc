@@ -80,7 +80,7 @@ TEST_F(SightTest, AGroupWithoutPodsStillHasItsSeries) {
   EXPECT_THAT(Series("kdb_cluster_members_healthy"),
               UnorderedElementsAre("my shop meta = 3", "my shop 1 = 0"));
   EXPECT_THAT(Series("kdb_cluster_condition"),
-              AllOf(SizeIs(5), Contains("my shop NoLeader False Available = 1")));
+              AllOf(SizeIs(6), Contains("my shop NoLeader False Available = 1")));
   Delete(kube::kCluster, "my");
   Pass();
   EXPECT_THAT(Series("kdb_cluster_condition"), IsEmpty());

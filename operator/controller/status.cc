@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "operator/controller/security.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
 #include "pkg/shard/slot.h"
@@ -160,6 +161,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
         ConditionJson(scope, "Available", Available(scope, outcome), now),
         ConditionJson(scope, "Progressing", Progressing(scope, outcome, scaling, ready), now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now),
+        ConditionJson(scope, "Secure", Secure(scope, pass), now),
         ConditionJson(scope, "Stalled", stall.Check(scope, ready, scaling), now)}},
       {"storage", {{"meta", GrantedSize(scope, "meta")}, {"shards", GrantedSize(scope, "shard")}}}};
   // A new KDBCluster takes a recorded id only if it finds that cluster's volumes.
@@ -169,6 +171,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (std::string secret = SecretInUse(scope); !secret.empty()) status["passwordSecret"] = secret;
   if (std::string versions = Versions(scope); !versions.empty()) status["version"] = versions;
   if (!scaling.done()) status["scaling"] = ScalingJson(scope, scaling);
+  if (Json tls = TlsStatus(scope); !tls.is_null()) status["tls"] = std::move(tls);
   if (scope.catalog) status["groups"] = Groups(scope);
   return status;
 }

@@ -21,6 +21,8 @@ std::string PolicyName(const api::Cluster& cluster) { return cluster.name + "-in
 std::string ClientPolicyName(const api::Cluster& cluster) { return cluster.name + "-clients"; }
 std::string ProxyName(const api::Cluster& cluster) { return cluster.name + "-proxy"; }
 std::string IdentityName(const api::Cluster& cluster) { return cluster.name + "-identity"; }
+std::string AuthorityName(const api::Cluster& cluster) { return cluster.name + "-authority"; }
+std::string CertificatesName(const api::Cluster& cluster) { return cluster.name + "-certificates"; }
 
 std::string Address(const api::Cluster& cluster, uint64_t gid, int ordinal) {
   return fmt::format("{}.{}.{}.svc:{}", PodName(cluster, gid, ordinal), ServersName(cluster, gid),

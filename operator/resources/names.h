@@ -40,6 +40,10 @@ std::string PolicyName(const api::Cluster& cluster);
 std::string ClientPolicyName(const api::Cluster& cluster);
 // Keeps the cluster's id for as long as its volumes are there.
 std::string IdentityName(const api::Cluster& cluster);
+// The Secret with the operator's CA. No pod mounts it.
+std::string AuthorityName(const api::Cluster& cluster);
+// The Secret with the certificates in use. Each pod mounts only its own.
+std::string CertificatesName(const api::Cluster& cluster);
 
 // host:port of a server.
 std::string Address(const api::Cluster& cluster, uint64_t gid, int ordinal);

@@ -207,15 +207,27 @@ Desired ClientPolicy(const Cluster& cluster) {
                        Json::array({clients, InsidersRule(cluster), MetricsRule(cluster)}));
 }
 
-Desired ConnectionSecret(const Cluster& cluster, const std::string& password) {
+Desired ConnectionSecret(const Cluster& cluster, const std::string& password,
+                         const std::string& ca) {
   const std::string host = fmt::format("{}.{}.svc", ProxyName(cluster), cluster.ns);
   const std::string login = password.empty() ? "" : "default:" + kube::UrlEncoded(password) + "@";
+  const std::string place = fmt::format("://{}{}:{}", login, host, kRedisPort);
+  const bool only_tls = cluster.pod_tls.clients == api::ClientTls::kRequired;
   Json texts{{"host", host},
              {"port", std::to_string(kRedisPort)},
-             {"uri", fmt::format("redis://{}{}:{}", login, host, kRedisPort)}};
+             {"uri", (only_tls ? "rediss" : "redis") + place}};
   if (!password.empty()) texts.update({{"username", "default"}, {"password", password}});
+  if (cluster.pod_tls.ServesClients()) {
+    texts["tlsUri"] = "rediss" + place;
+    if (!ca.empty()) texts["ca.crt"] = ca;
+  }
   return Owned(kube::kSecret, cluster, cluster.name + "-connection", Labels(cluster, ""),
                {{"type", "Opaque"}, {"data", SecretData(texts)}});
+}
+
+Desired CertificatesSecret(const Cluster& cluster, const Files& files) {
+  return Owned(kube::kSecret, cluster, CertificatesName(cluster), Labels(cluster, ""),
+               {{"type", "Opaque"}, {"data", SecretData(files)}});
 }
 
 Json PasswordSecret(const Cluster& cluster, const std::string& password) {
@@ -225,15 +237,37 @@ Json PasswordSecret(const Cluster& cluster, const std::string& password) {
   return secret;
 }
 
-Json Identity(const Cluster& cluster, const std::string& cluster_id, bool closed) {
+Json AuthoritySecret(const Cluster& cluster, const Files& files) {
+  Json secret = Kept(kube::kSecret, cluster, AuthorityName(cluster), Labels(cluster, ""));
+  secret["type"] = "Opaque";
+  secret["data"] = SecretData(files);
+  return secret;
+}
+
+Json Identity(const Cluster& cluster, const std::string& cluster_id, const Defaults& defaults) {
+  const auto text = [](bool on) { return on ? "true" : "false"; };
   Json identity = Kept(kube::kConfigMap, cluster, IdentityName(cluster), Labels(cluster, ""));
   identity["immutable"] = true;
-  identity["data"] = {{"clusterID", cluster_id}, {"networkPolicy", closed ? "true" : "false"}};
+  identity["data"] = {{"clusterID", cluster_id},
+                      {"networkPolicy", text(defaults.network_policy)},
+                      {"clusterTLS", text(defaults.cluster_tls)},
+                      {"clientTLS", text(defaults.client_tls)}};
   return identity;
 }
 
-bool IsClosedByDefault(const Json& identity) {
-  return kube::TextAt(identity, "/data/networkPolicy") == "true";
+Defaults DefaultsOf(const Json& identity) {
+  return {.network_policy = kube::TextAt(identity, "/data/networkPolicy") == "true",
+          .cluster_tls = kube::TextAt(identity, "/data/clusterTLS") == "true",
+          .client_tls = kube::TextAt(identity, "/data/clientTLS") == "true"};
+}
+
+Files FilesOf(const Json& secret) {
+  Files files;
+  for (const auto& [key, encoded] : kube::PartAt(secret, "/data").items()) {
+    std::string text;
+    if (absl::Base64Unescape(kube::TextAt(encoded, ""), &text)) files[key] = std::move(text);
+  }
+  return files;
 }
 
 // With the uid, applying it never creates an object.

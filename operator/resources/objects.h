@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "operator/api/cluster.h"
+#include "operator/resources/tls.h"
 
 namespace kdb::resources {
 
@@ -22,14 +23,26 @@ std::vector<Desired> ProxyObjects(const api::Cluster& cluster);
 Desired NetworkPolicy(const api::Cluster& cluster);
 // Admits only the peers of `clientsFrom` to the client ports of the proxies.
 Desired ClientPolicy(const api::Cluster& cluster);
-// Tells applications how to connect. An empty password: they need none.
-Desired ConnectionSecret(const api::Cluster& cluster, const std::string& password);
+// Tells applications how to connect. An empty password: they need none. `ca` may be empty.
+Desired ConnectionSecret(const api::Cluster& cluster, const std::string& password,
+                         const std::string& ca = "");
+Desired CertificatesSecret(const api::Cluster& cluster, const Files& files);
 
-// These are made once and kept with the volumes. Only their metadata changes.
+// What a cluster has unless its spec says otherwise.
+struct Defaults {
+  bool network_policy = false;
+  bool cluster_tls = false;
+  bool client_tls = false;
+};
+
+// These are kept with the volumes.
 kube::Json PasswordSecret(const api::Cluster& cluster, const std::string& password);
-// `closed`: the cluster has a NetworkPolicy unless its spec says otherwise.
-kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id, bool closed);
-bool IsClosedByDefault(const kube::Json& identity);
+kube::Json AuthoritySecret(const api::Cluster& cluster, const Files& files);
+kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id,
+                    const Defaults& defaults);
+Defaults DefaultsOf(const kube::Json& identity);
+// Returns no files for a null Secret.
+Files FilesOf(const kube::Json& secret);
 // The labels and annotations for an existing claim, password or identity.
 Desired KeptMetadata(const api::Cluster& cluster, const kube::Kind& kind, const kube::Json& object);
 

@@ -83,7 +83,7 @@ TEST(ObjectsTest, AllOfThemBelongToTheCluster) {
   EXPECT_FALSE(
       PasswordSecret(Clusters().at("defaults"), "x")["metadata"].contains("ownerReferences"));
   EXPECT_FALSE(
-      Identity(Clusters().at("defaults"), "x", true)["metadata"].contains("ownerReferences"));
+      Identity(Clusters().at("defaults"), "x", {})["metadata"].contains("ownerReferences"));
 }
 
 TEST(PodsTest, RequestsAndLimitsFollowEachOther) {

@@ -7,6 +7,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
+#include "operator/resources/tls.h"
 #include "pkg/base/crc32c.h"
 
 namespace kdb::resources {
@@ -14,7 +15,8 @@ namespace {
 
 using kube::Json;
 
-// Raise it with every change of the templates below, or the new operator restarts all pods.
+// Raise it with every change of the templates that an existing spec gets, here or in tls.cc.
+// Otherwise the new operator restarts all pods.
 constexpr int kStyle = 2;
 
 constexpr int kUser = 65532;
@@ -148,6 +150,7 @@ Json PasswordVolume(const api::Cluster& cluster) {
 
 Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid, Json spec) {
   const Component component = ComponentNamed(cluster, name);
+  AddTls(cluster, name, &spec);
   spec["automountServiceAccountToken"] = false;
   spec["enableServiceLinks"] = false;
   spec["securityContext"] = SecurityContext(cluster.platform);
@@ -161,6 +164,7 @@ Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid
   }
   labels.update(Selector(cluster, name, gid));
   labels[kManagerLabel] = kOperator;
+  annotations.update(TlsAnnotations(cluster, name));
   annotations[kSettingsAnnotation] = SettingsText(component.settings);
   annotations[kStampAnnotation] = TemplateStamp(cluster, name);
   return {{"metadata", {{"labels", labels}, {"annotations", annotations}}},
@@ -234,6 +238,7 @@ std::string PodChecksum(const api::Cluster& cluster, const std::string& componen
     add("password", cluster.PasswordSecret() + "/" + cluster.auth_key);
   }
   if (component == "meta" && !cluster.proxy_admin) add("proxyAdmin", false);
+  add("tls", TlsAnnotations(cluster, component));
   return fmt::format("{:08x}", Crc32c(fields.dump()));
 }
 

@@ -1,1 +1,1 @@
-kdb_package(operator_tasks PRECOMPILED network DEPS kdb_operator_resources kdb_rpc kdb_shard)
+kdb_package(operator_tasks PRECOMPILED network DEPS kdb_operator_resources kdb_rpc kdb_shard kdb_tls)

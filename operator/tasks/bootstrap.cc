@@ -9,7 +9,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
-#include "operator/tasks/network.h"
+#include "operator/tasks/defaults.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 
@@ -24,8 +24,8 @@ kube::Object IdentityOf(const Scope& scope) {
 // Runs before anything builds on the cluster: a recorded cluster is never founded again.
 Outcome Record(Scope& scope, const std::string& id) {
   scope.cluster_id = id;
-  const resources::Desired identity{
-      kube::kConfigMap, resources::Identity(scope.cluster, id, IsClosedByDefault(scope))};
+  const resources::Desired identity{kube::kConfigMap,
+                                    resources::Identity(scope.cluster, id, DefaultsOf(scope))};
   const absl::Status status = scope.api.Create(identity.kind, identity.object).status();
   if (absl::IsAlreadyExists(status)) {
     return CheckName(scope, identity.kind, kube::NameOf(identity.object));

@@ -5,20 +5,35 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/tls/context.h"
 #include "proto/meta.pb.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::tasks {
 
-// Of one cluster. Thread-safe; calls block for seconds at most, and may be repeated.
+// The fingerprints of the certificates that a process has loaded.
+struct LoadedCertificates {
+  std::string own = {};
+  std::set<std::string> authorities = {};
+  std::string for_clients = {};
+};
+
+// Of one cluster. Not thread-safe; calls block for seconds at most, and may be repeated.
 class Database {
  public:
   virtual ~Database() = default;
+
+  // Later calls use TLS with these credentials, or plain text if they are empty. Unchanged ones
+  // cost nothing. After an error the old ones stay.
+  virtual absl::Status UseTls(const tls::Pem& credentials) = 0;
+  // Asks the admin port at this host:port.
+  virtual absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) = 0;
 
   // In the order of the addresses.
   virtual std::vector<absl::StatusOr<shardpb::StatusReply>> Status(

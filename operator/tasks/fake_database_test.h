@@ -29,7 +29,12 @@ struct FakeServers {
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
   metapb::ListCrossSlotReply cross_slot;
   std::map<uint64_t, metapb::GroupUsage> usage;
-  metapb::MoveProgress progress;  // of every move
+  metapb::MoveProgress progress;                      // of every move
+  std::map<std::string, LoadedCertificates> proxies;  // by the address of the admin port
+  // Whether the server at an address takes a call with these credentials.
+  std::function<bool(const std::string&, const tls::Pem&)> admits = [](auto&, auto&) {
+    return true;
+  };
   // Asked before every change. If it says no, the call fails and changes nothing.
   std::function<bool()> may_write = [] { return true; };
 
@@ -121,12 +126,20 @@ class FakeDatabase final : public Database {
  public:
   explicit FakeDatabase(FakeServers& servers) : servers_(servers) {}
 
+  absl::Status UseTls(const tls::Pem& credentials) override {
+    credentials_ = credentials;
+    return absl::OkStatus();
+  }
+  absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) override {
+    if (!servers_.proxies.contains(address)) return absl::UnavailableError("no answer");
+    return servers_.proxies.at(address);
+  }
   std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) override {
     std::vector<absl::StatusOr<shardpb::StatusReply>> replies;
     for (const std::string& address : addresses) {
       auto it = servers_.servers.find(address);
-      if (it == servers_.servers.end()) {
+      if (it == servers_.servers.end() || !servers_.admits(address, credentials_)) {
         replies.emplace_back(absl::UnavailableError("no answer"));
       } else {
         replies.emplace_back(it->second);
@@ -217,6 +230,7 @@ class FakeDatabase final : public Database {
 
  private:
   FakeServers& servers_;
+  tls::Pem credentials_;
 };
 
 }  // namespace kdb::tasks

@@ -1,16 +1,10 @@
-#include "operator/tasks/network.h"
-
-#include "operator/resources/names.h"
+// Decides which NetworkPolicies a cluster has.
+#include "operator/tasks/defaults.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 
 namespace kdb::tasks {
 namespace {
-
-kube::Object PolicyOf(const Scope& scope) {
-  return scope.store.Get(kube::kNetworkPolicy, scope.cluster.ns,
-                         resources::PolicyName(scope.cluster));
-}
 
 Outcome KeepPolicy(Scope& scope, const resources::Desired& policy, bool wanted) {
   if (wanted) return ApplyAll(scope, {policy});
@@ -23,17 +17,10 @@ Outcome KeepPolicy(Scope& scope, const resources::Desired& policy, bool wanted) 
 
 }  // namespace
 
-bool IsClosedByDefault(const Scope& scope) {
-  const kube::Object identity =
-      scope.store.Get(kube::kConfigMap, scope.cluster.ns, resources::IdentityName(scope.cluster));
-  if (identity != nullptr) return resources::IsClosedByDefault(*identity);
-  return scope.cluster.cluster_id.empty() || PolicyOf(scope) != nullptr;
-}
-
 Outcome KeepNetworkPolicy(Scope& scope) {
   const api::NetworkPolicy& spec = scope.cluster.network_policy;
   Outcome worst = KeepPolicy(scope, resources::NetworkPolicy(scope.cluster),
-                             spec.enabled.value_or(IsClosedByDefault(scope)));
+                             spec.enabled.value_or(DefaultsOf(scope).network_policy));
   KeepWorse(KeepPolicy(scope, resources::ClientPolicy(scope.cluster),
                        spec.enabled.value_or(true) && !spec.clients_from.empty()),
             &worst);

@@ -161,13 +161,17 @@ Outcome CheckName(Scope& scope, const kube::Kind& kind, const std::string& name)
   const api::Cluster& cluster = scope.cluster;
   const absl::StatusOr<Json> live = scope.api.Get(kind, cluster.ns, name);
   if (!live.ok()) return absl::IsNotFound(live.status()) ? Done() : ApiError(live.status());
-  const bool labelled = kube::LabelOf(*live, resources::kManagerLabel) == resources::kOperator &&
-                        kube::LabelOf(*live, resources::kInstanceLabel) == cluster.name;
-  if (labelled || IsOwned(cluster, *live)) return Done();
+  return CheckOwner(cluster, kind, *live);
+}
+
+Outcome CheckOwner(const api::Cluster& cluster, const kube::Kind& kind, const Json& object) {
+  const bool labelled = kube::LabelOf(object, resources::kManagerLabel) == resources::kOperator &&
+                        kube::LabelOf(object, resources::kInstanceLabel) == cluster.name;
+  if (labelled || IsOwned(cluster, object)) return Done();
   return Fail("NameConflict",
               fmt::format("{} {} exists and does not belong to this KDBCluster: delete it, or give "
                           "the KDBCluster another name",
-                          kind.name, name));
+                          kind.name, kube::NameOf(object)));
 }
 
 bool IsOwned(const api::Cluster& cluster, const Json& object) {

@@ -20,6 +20,8 @@ Outcome Refused(const resources::Desired& desired, const absl::Status& error);
 
 // Asks the API server, and fails if the name belongs to somebody else's object.
 Outcome CheckName(Scope& scope, const kube::Kind& kind, const std::string& name);
+// The same for an object that was read already.
+Outcome CheckOwner(const api::Cluster& cluster, const kube::Kind& kind, const kube::Json& object);
 // The KDBCluster is among the object's owners.
 bool IsOwned(const api::Cluster& cluster, const kube::Json& object);
 

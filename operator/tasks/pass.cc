@@ -27,6 +27,13 @@ Outcome Pass::Worst(Concern concern) const {
   return worst;
 }
 
+Outcome Pass::Of(std::string_view task) const {
+  for (const TaskResult& result : results) {
+    if (result.task->name == task) return result.outcome.value_or(Done());
+  }
+  return Done();
+}
+
 bool Pass::SkippedAny(Concern concern) const {
   return std::any_of(results.begin(), results.end(), [&](const TaskResult& result) {
     return result.task->concern == concern && !result.outcome;
@@ -38,7 +45,7 @@ Pass RunTasks(std::span<const Task> tasks, Scope& scope) {
   Pass pass;
   for (const Task& task : tasks) {
     const bool asleep = task.needs_pods && scope.cluster.hibernate;
-    const bool runs = paused ? pass.results.empty() : !asleep && NeedsAreDone(pass, task);
+    const bool runs = paused ? task.looks : !asleep && NeedsAreDone(pass, task);
     pass.results.push_back({&task, runs ? std::optional(task.run(scope)) : std::nullopt});
   }
   return pass;

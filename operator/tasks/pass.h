@@ -19,10 +19,11 @@ struct Pass {
 
   // The first failure among these tasks, else the first outcome that is not done, else Done.
   Outcome Worst(Concern concern) const;
+  Outcome Of(std::string_view task) const;  // Done if it was skipped
   bool SkippedAny(Concern concern) const;
 };
 
-// A paused cluster gets the first task only, which changes nothing.
+// A paused cluster gets only the tasks that look at it.
 Pass RunTasks(std::span<const Task> tasks, Scope& scope);
 
 }  // namespace kdb::tasks

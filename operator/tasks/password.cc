@@ -87,7 +87,11 @@ Outcome KeepPassword(Scope& scope) {
 
 Outcome ApplyConnection(Scope& scope) {
   if (scope.cluster.hibernate) return Done();  // the password was not read
-  return ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, scope.password)});
+  const resources::Files& files = scope.memory.certificates.files;
+  // KeepCertificates has failed and says why. Applications must not lose their CA meanwhile.
+  if (scope.pod_tls.ServesClients() && !files.contains("clients.crt")) return Done();
+  const std::string ca = FileOf(files, resources::kClientsCaFile);
+  return ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, scope.password, ca)});
 }
 
 }  // namespace kdb::tasks

@@ -1,20 +1,28 @@
 // The servers of a cluster over gRPC.
 #pragma once
 
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/tasks/database.h"
+#include "pkg/base/clock.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::tasks {
 
+// Reads the fingerprints from a process's metrics.
+LoadedCertificates ParseLoadedCertificates(std::string_view metrics);
+
 class RpcDatabase final : public Database {
  public:
-  // `admin` outlives it, and is shared by the databases of all clusters.
-  RpcDatabase(rpc::AdminClient& admin, const std::string& meta_seed, const std::string& cluster_id);
+  // `clock` outlives it.
+  RpcDatabase(const Clock& clock, std::string meta_seed, std::string cluster_id);
 
+  absl::Status UseTls(const tls::Pem& credentials) override;
+  absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) override;
   std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) override;
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override;
@@ -32,8 +40,14 @@ class RpcDatabase final : public Database {
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override;
 
  private:
-  rpc::AdminClient& admin_;
-  rpc::MetaClient meta_;
+  void Connect(const tls::Policy& policy);
+
+  const Clock& clock_;
+  const std::string meta_seed_;
+  const std::string cluster_id_;
+  tls::Pem credentials_;
+  std::unique_ptr<rpc::AdminClient> admin_;
+  std::unique_ptr<rpc::MetaClient> meta_;
 };
 
 }  // namespace kdb::tasks

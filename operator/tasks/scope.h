@@ -10,6 +10,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/kube/store.h"
+#include "operator/tasks/certificates.h"
 #include "operator/tasks/database.h"
 #include "operator/tasks/roster.h"
 
@@ -29,6 +30,15 @@ struct Memory {
   std::chrono::nanoseconds last_transfer{0};
   // The generation whose objects the previous operator had applied; 0: none.
   int64_t inherited_generation = 0;
+
+  std::optional<api::TlsStep> tls_step;  // of the last pass
+  // Checking certificates takes milliseconds, so the result stays until its inputs change.
+  Certificates certificates;
+  CertificateSource certificate_source;
+  std::string certificate_inputs;
+  int64_t next_certificate_check_s = 0;  // Unix time
+  // When the Secret was last changed, until the pods were touched to load it.
+  std::optional<std::chrono::nanoseconds> files_changed;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.
@@ -46,6 +56,7 @@ struct Server {
 
 struct Scope {
   const api::Cluster& cluster;
+  api::PodTls& pod_tls;  // that of `cluster`, for ChooseTls to set
   kube::Api& api;
   const kube::Store& store;
   Database& database;

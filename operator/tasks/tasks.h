@@ -10,10 +10,14 @@
 
 namespace kdb::tasks {
 
-// Asks all servers and meta for their state, and decides which groups the cluster should have.
-Outcome AskServers(Scope& scope);
 // With deletionPolicy Delete, delays the cluster's deletion until its data is deleted.
 Outcome KeepFinalizer(Scope& scope);
+// Issues, copies, renews and repairs certificates. It calls no server, so it cannot be locked out.
+Outcome KeepCertificates(Scope& scope);
+// Decides which TLS the pod templates get in this pass, and how the operator dials.
+Outcome ChooseTls(Scope& scope);
+// Asks all servers and meta for their state, and decides which groups the cluster should have.
+Outcome AskServers(Scope& scope);
 // Applies or deletes the NetworkPolicies.
 Outcome KeepNetworkPolicy(Scope& scope);
 // Applies the objects of meta and of the core groups.
@@ -44,6 +48,10 @@ Outcome RepairMembers(Scope& scope);
 Outcome DeleteSurplusClaims(Scope& scope);
 // Restarts servers that run an old template: one by one, leaders last.
 Outcome RestartServers(Scope& scope);
+// Is done when the templates have the last step of switching TLS on or off.
+Outcome AwaitTls(Scope& scope);
+// Makes the next step of a change of the CA, once all pods have loaded the last one.
+Outcome RotateAuthority(Scope& scope);
 // Creates and joins the groups that a higher count asks for.
 Outcome AddGroups(Scope& scope);
 // Tells meta which groups share the slots, and follows the moves.
@@ -69,11 +77,14 @@ struct Task {
   std::array<std::string_view, 3> needs = {};
   Concern concern = Concern::kHealth;
   bool needs_pods = false;  // it is skipped while the cluster hibernates
+  bool looks = false;       // it also runs while the cluster is paused, and changes nothing then
 };
 
 inline constexpr Task kTasks[] = {
-    {"servers", AskServers},
     {"finalizer", KeepFinalizer},
+    {.name = "certificates", .run = KeepCertificates, .looks = true},
+    {.name = "tls", .run = ChooseTls, .looks = true},
+    {.name = "servers", .run = AskServers, .looks = true},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
     {"password", KeepPassword, {"finalizer"}},
@@ -90,6 +101,8 @@ inline constexpr Task kTasks[] = {
     {"repair", RepairMembers, {"catalog"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
     {"restart", RestartServers, {"objects", "slots"}},
+    {"switch", AwaitTls, {"finalizer"}},
+    {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     {"add", AddGroups, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog"}, Concern::kScaling},

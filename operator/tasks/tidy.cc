@@ -43,6 +43,8 @@ Outcome TidyObjects(Scope& scope) {
     KeepWorse(ApplyMetadata(scope, resources::KeptMetadata(cluster, kind, *object)), &worst);
   };
   mark(kube::kSecret, scope.store.Get(kube::kSecret, cluster.ns, cluster.name + "-auth"));
+  mark(kube::kSecret,
+       scope.store.Get(kube::kSecret, cluster.ns, resources::AuthorityName(cluster)));
   mark(kube::kConfigMap,
        scope.store.Get(kube::kConfigMap, cluster.ns, resources::IdentityName(cluster)));
   for (const kube::Object& claim : scope.store.Of(kube::kVolumeClaim, cluster.ns, cluster.name)) {

@@ -377,6 +377,30 @@ groups:
           description: Clients that are connected are served.
           runbook_url: docs/alerts.md#kdbclientsrefused
 
+      # Open connections outlive their certificates, so nothing else shows an expiry in time. The operator also sees its own certificate.
+      - alert: KdbCertificateExpires
+        expr: |
+          min by (namespace, app_kubernetes_io_instance) (
+            kdb_tls_expiry_timestamp_seconds
+            or label_replace(label_replace(kdb_cluster_certificate_expiry_timestamp_seconds,
+              "namespace", "$1", "cluster_namespace", "(.*)"), "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          ) - time() < 30 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: a certificate expires within 30 days. Renew it."
+          description: After that, new connections fail.
+          runbook_url: docs/alerts.md#kdbcertificateexpires
+
+      - alert: KdbCertificateNotLoaded
+        expr: kdb_tls_reload_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pod }} cannot load its new certificate. Its log names the file and the cause."
+          description: It goes on with the old one, but it could not start again.
+          runbook_url: docs/alerts.md#kdbcertificatenotloaded
+
       # The second part finds pods (their targets have the label `container`) whose operator was not seen for a day, or never.
       - alert: KdbOperatorAbsent
         expr: |

@@ -422,6 +422,79 @@ spec:
                       type: array
                       maxItems: 64
                       items: *peer
+                tls:
+                  description: >-
+                    Encryption and certificates. It needs an image of 0.3.0 or later. Without Secrets of yours, the operator issues
+                    and renews all certificates.
+                  type: object
+                  default: {}
+                  properties:
+                    cluster:
+                      description: >-
+                        Mutual TLS between the servers. A change restarts them three times, one by one. If it is not set, clusters
+                        founded with 0.3.0 or later have it, and older ones do not.
+                      type: boolean
+                    clients:
+                      description: >-
+                        TLS for clients, on the usual ports. Optional also serves plain clients. If it is not set, it is Optional
+                        for clusters founded with 0.3.0 or later, and Disabled for older ones.
+                      type: string
+                      enum: [Disabled, Optional, Required]
+                    hosts:
+                      description: More DNS names or IP addresses for the certificate that the operator issues to the proxies.
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: string
+                        maxLength: 253
+                        pattern: '^((\*\.)?[a-z0-9]([-a-z0-9.]*[a-z0-9])?|[0-9a-f]*:[0-9a-f:]+)$'
+                    caGeneration:
+                      description: Raise this number to replace the operator's CA and all that it has issued. No pod restarts.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    clientOverlap:
+                      description: >-
+                        How long clients have to pick up a new CA from the connection Secret before the proxies use it, such as 0s
+                        or 24h. If it is not set, they have 720h.
+                      type: string
+                      maxLength: 24
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{1,5}[hms])+$')
+                          message: "not a duration: write it like 0s, 10m or 24h"
+                    clusterSecrets:
+                      description: >-
+                        Secrets of yours for the servers, with tls.crt and tls.key as cert-manager writes them. Each certificate has
+                        the URI kdb://NAME.NAMESPACE/ROLE, and is for both server and client authentication.
+                      type: object
+                      default: {}
+                      x-kubernetes-validations:
+                        - rule: >-
+                            has(self.meta) == has(self.kv) && has(self.kv) == has(self.proxy) && has(self.proxy) == has(self.admin) &&
+                            (has(self.admin) || !has(self.trust))
+                          message: "name a Secret for each of meta, kv, proxy and admin, or none at all"
+                      properties:
+                        meta: &roleSecret
+                          description: Name of the Secret with the certificate of this role. The operator has the role admin.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        kv: *roleSecret
+                        proxy: *roleSecret
+                        admin: *roleSecret
+                        trust:
+                          description: Name of the Secret whose ca.crt has the CAs to trust. If it is not set, the ca.crt of the four count.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                    clientsSecretName:
+                      description: Name of a Secret of yours with the tls.crt and tls.key that clients see. Its ca.crt goes into the connection Secret.
+                      type: string
+                      maxLength: 253
+                    clientCASecretName:
+                      description: Name of a Secret with a ca.crt. Clients that use TLS must then show a certificate from that CA.
+                      type: string
+                      maxLength: 253
                 replacementDelay:
                   description: >-
                     How long a node may be away before its members get new volumes on other nodes, such as 30s, 10m or 1h30m. Never
@@ -480,6 +553,23 @@ spec:
                       description: The size for the shard groups.
                       type: string
                       maxLength: 32
+                tls:
+                  description: Present while the cluster uses TLS.
+                  type: object
+                  properties:
+                    cluster:
+                      description: The step that the servers have or restart with. It is off, accept, dial or require.
+                      type: string
+                    clients:
+                      description: Disabled, Optional or Required.
+                      type: string
+                    expires:
+                      description: When the first certificate or its CA expires.
+                      type: string
+                      format: date-time
+                    rotation:
+                      description: Present while the CA changes. It is Trusting, Reissuing, Dropping or WaitingForClients.
+                      type: string
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer
@@ -555,6 +645,7 @@ spec:
                     Ready is True when every member and proxy works and runs the newest spec; scaling does not change it.
                     Available is True when clients are served. Progressing is True while the operator still has something to do.
                     FaultTolerant is True when clients are served without any one node or zone.
+                    Secure is True when servers and clients must use TLS and prove who they are.
                     Stalled is True when somebody has to act.
                     Unknown means that the operator could not find out.
                   type: array

@@ -44,7 +44,7 @@ kdb-operator{{ if .Values.namespaces }}-{{ .Release.Namespace }}{{ end }}
   verbs: *objects
 - apiGroups: [""]
   resources: [pods]
-  verbs: [list, watch, delete]
+  verbs: [list, watch, patch, delete]
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]

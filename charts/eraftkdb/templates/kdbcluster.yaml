@@ -1,9 +1,18 @@
-{{- $spec := deepCopy (omit .Values "enabled" "global" "name" "podMonitor") }}
+{{- $spec := deepCopy (omit .Values "certManager" "enabled" "global" "name" "podMonitor") }}
 {{- if not $spec.image }}
 {{- $_ := set $spec "image" (printf "eraftkdb/eraftkdb:%s" .Chart.AppVersion) }}
 {{- end }}
 {{- range $part := list $spec.meta $spec.shards $spec.proxy }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
+{{- end }}
+{{- $name := include "cluster.name" . }}
+{{- if (.Values.certManager).clusterIssuer }}
+{{- range $role := list "meta" "kv" "proxy" "admin" }}
+{{- $_ := merge $spec (dict "tls" (dict "clusterSecrets" (dict $role (printf "%s-tls-%s" $name $role)))) }}
+{{- end }}
+{{- end }}
+{{- if (.Values.certManager).clientsIssuer }}
+{{- $_ := merge $spec (dict "tls" (dict "clientsSecretName" (printf "%s-tls-clients" $name))) }}
 {{- end }}
 {{- include "cluster.prune" $spec }}
 apiVersion: kdb.eraft.io/v1alpha1

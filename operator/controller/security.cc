@@ -1,0 +1,106 @@
+#include "operator/controller/security.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <vector>
+
+#include "operator/controller/time_text.h"
+#include "operator/resources/tls.h"
+#include "operator/tasks/defaults.h"
+#include "operator/tasks/pods.h"
+
+namespace kdb::controller {
+namespace {
+
+using Gaps = std::vector<tasks::Problem>;
+
+constexpr int64_t kExpiryWarningSeconds = int64_t{30} * 24 * 3600;
+
+void FindServerGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* gaps) {
+  if (wanted.step == api::TlsStep::kOff) {
+    gaps->push_back({"ClusterTLSOff",
+                     "the servers obey anybody who reaches them: set spec.tls.cluster to true, "
+                     "with an image of 0.3.0 or later"});
+    return;
+  }
+  for (const tasks::Server& server : scope.servers) {
+    if (!server.status || server.status->tls().mode() == "require") continue;
+    gaps->push_back({"SwitchingTLS", server.pod + " still accepts plain connections"});
+    return;
+  }
+}
+
+void FindClientGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* gaps) {
+  if (wanted.clients != api::ClientTls::kRequired) {
+    gaps->push_back({wanted.ServesClients() ? "PlainClientsAllowed" : "ClientTLSOff",
+                     "clients may send passwords in plain text: set spec.tls.clients to Required "
+                     "when all use TLS"});
+  } else {
+    for (const kube::Object& pod : scope.ProxyPods()) {
+      const api::PodTls tls = resources::TlsOf(*pod);
+      if (tls.clients == wanted.clients && tls.client_certificates == wanted.client_certificates) {
+        continue;
+      }
+      gaps->push_back({"SwitchingTLS", kube::NameOf(*pod) + " has older settings for clients"});
+      break;
+    }
+  }
+  const bool by_certificate =
+      wanted.clients == api::ClientTls::kRequired && wanted.client_certificates;
+  if (!scope.cluster.auth && !by_certificate) {
+    gaps->push_back({"NoPassword", "clients need no password: remove spec.auth.disabled"});
+  }
+}
+
+Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
+  Gaps gaps;
+  const tasks::Outcome outcome = pass.Of("certificates");
+  if (!outcome.done()) gaps.push_back({outcome.reason, outcome.message});
+  const tasks::Certificates& certificates = scope.memory.certificates;
+  if (certificates.expires_s != 0 &&
+      certificates.expires_s - scope.wall_millis / 1000 < kExpiryWarningSeconds) {
+    gaps.push_back(
+        {"CertificateExpiring", fmt::format("{} expires at {}", certificates.expires_first,
+                                            Timestamp(certificates.expires_s * 1000))});
+  }
+  const api::PodTls wanted = tasks::WantedTls(scope);
+  FindServerGaps(scope, wanted, &gaps);
+  FindClientGaps(scope, wanted, &gaps);
+  return gaps;
+}
+
+Condition SecureWithoutGaps(const tasks::Scope& scope) {
+  if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no server runs"};
+  for (const tasks::Server* server : VitalServers(scope)) {
+    if (!server->status) return {"Unknown", "MembersUnavailable", server->pod + " does not answer"};
+  }
+  return {"True", "Protected", "servers and clients must use TLS"};
+}
+
+}  // namespace
+
+Condition Secure(const tasks::Scope& scope, const tasks::Pass& pass) {
+  const Gaps gaps = FindGaps(scope, pass);
+  Condition secure =
+      gaps.empty() ? SecureWithoutGaps(scope) : Condition{"False", gaps[0].reason, gaps[0].message};
+  for (size_t i = 1; i < gaps.size(); ++i) secure.message += "; " + gaps[i].message;
+  for (const std::string& note : {scope.memory.certificates.warning, pass.Of("rotation").message}) {
+    if (!note.empty()) secure.message += "; " + note;
+  }
+  return secure;
+}
+
+kube::Json TlsStatus(const tasks::Scope& scope) {
+  const api::PodTls& tls = scope.pod_tls;
+  if (tls == api::PodTls()) return nullptr;
+  constexpr const char* kClientModes[] = {"Disabled", "Optional", "Required"};
+  kube::Json status{{"cluster", resources::StepName(tls.step)},
+                    {"clients", kClientModes[static_cast<int>(tls.clients)]}};
+  const tasks::Certificates& certificates = scope.memory.certificates;
+  if (certificates.expires_s != 0) status["expires"] = Timestamp(certificates.expires_s * 1000);
+  if (!certificates.rotation.empty()) status["rotation"] = certificates.rotation;
+  return status;
+}
+
+}  // namespace kdb::controller
