@@ -7,4 +7,5 @@ kind: Kustomization
 resources:
   - namespace.yaml
   - crd/kdbclusters.yaml
+  - crd/kdbusers.yaml
   - operator.yaml

@@ -36,7 +36,10 @@ rules:
     resources: [kdbclusters]
     verbs: [get, list, watch, patch]
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters/status]
+    resources: [kdbusers]
+    verbs: [list, watch]
+  - apiGroups: [kdb.eraft.io]
+    resources: [kdbclusters/status, kdbusers/status]
     verbs: [patch]
   - apiGroups: [kdb.eraft.io]
     resources: [kdbclusters/finalizers]
@@ -69,7 +72,7 @@ rules:
     resources: [events]
     verbs: [list, create]
 ---
-# These add to the built-in roles: view may look at clusters, edit and admin may change them.
+# These add to the built-in roles: view may look at clusters and users, edit and admin may change them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -82,7 +85,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale]
+    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale, kdbusers, kdbusers/status]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -98,7 +101,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/scale]
+    resources: [kdbclusters, kdbclusters/scale, kdbusers]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

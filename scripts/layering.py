@@ -50,7 +50,7 @@ ALLOWED = {
                   "pkg/rpc", "pkg/shard", "pkg/tls", "pkg/wire", "proto"],
     "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/env", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/backup": ["pkg/base", "pkg/env", "pkg/rdb", "pkg/resp", "pkg/tls"],
-    "operator": ["pkg/base", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
+    "operator": ["pkg/acl", "pkg/base", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/testing": ["*"],
     "cmd": ["*"],
     "e2e": ["*"],

@@ -38,6 +38,8 @@ operator() {
   grep -v '^#' manifests/namespace.yaml
   echo ---
   grep -v '^#' manifests/crd/kdbclusters.yaml
+  echo ---
+  grep -v '^#' manifests/crd/kdbusers.yaml
   grep -v '^#' manifests/operator.yaml | with_image
 }
 

@@ -54,6 +54,8 @@ auth:
   secretKey: password
   # true: no password.
   disabled: false
+  # A Secret with a Redis ACL file under the key users.acl.
+  usersSecretName: ""
   # false: clients may not run `shardgroup join`, `leave` and `move`.
   proxyAdmin: true
 

@@ -18,7 +18,7 @@ proxy:
   resources: {limits: {cpu: 1.5}}
   service: {type: LoadBalancer, annotations: {example.com/internal: "true"}, nodePort: 30379, loadBalancerSourceRanges: [10.0.0.0/8]}
   podTemplate: {labels: {tier: front}}
-auth: {disabled: true, proxyAdmin: false}
+auth: {disabled: true, usersSecretName: acl, proxyAdmin: false}
 config:
   kv: {block-cache: 1GiB, disk-warn: 80}
   meta: {tick: 100ms}

@@ -49,6 +49,7 @@ var cases = []struct {
 	{"care", careForCluster},                   // passwords, volumes, hibernation, deletion
 	{"tls", switchTLSOn},                       // in a cluster of the old release
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
+	{"users", declareUsers},                    // with a KDBUser and an ACL file
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)

@@ -123,6 +123,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.auth_key = cluster.auth_secret.empty()
                          ? kPasswordKey
                          : At<std::string>(spec, "/auth/secretKey", kPasswordKey);
+  cluster.users_secret = TextAt(spec, "/auth/usersSecretName");
   cluster.proxy_admin = At<bool>(spec, "/auth/proxyAdmin", true);
   cluster.meta_config = ObjectAt(spec, "/config/meta");
   cluster.kv_config = ObjectAt(spec, "/config/kv");

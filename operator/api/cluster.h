@@ -76,9 +76,10 @@ struct Cluster {
   Servers shard;  // each of them
   Proxies proxy;
   bool auth = true;
-  std::string auth_secret;  // the user's; empty: NAME-auth, which the operator makes
-  std::string auth_key;     // of the password in that Secret
-  bool proxy_admin = true;  // clients may run `shardgroup join|leave|move`
+  std::string auth_secret;   // the user's; empty: NAME-auth, which the operator makes
+  std::string auth_key;      // of the password in that Secret
+  std::string users_secret;  // with a Redis ACL file; empty: none
+  bool proxy_admin = true;   // clients may run `shardgroup join|leave|move`
   Json meta_config, kv_config, proxy_config;
   PodTemplate pods;  // for all pods; each component's own go on top
   Json common_labels, common_annotations;

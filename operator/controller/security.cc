@@ -5,10 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "operator/controller/time_text.h"
 #include "operator/resources/tls.h"
 #include "operator/tasks/defaults.h"
 #include "operator/tasks/pods.h"
+#include "pkg/acl/user.h"
 
 namespace kdb::controller {
 namespace {
@@ -46,9 +48,23 @@ void FindClientGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* 
       break;
     }
   }
-  const bool by_certificate =
-      wanted.clients == api::ClientTls::kRequired && wanted.client_certificates;
-  if (!scope.cluster.auth && !by_certificate) {
+}
+
+// The ACL file that Redis saves usually has "user default on nopass".
+void FindOpenUsers(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* gaps) {
+  if (wanted.clients == api::ClientTls::kRequired && wanted.client_certificates) return;
+  bool open_default = !scope.cluster.auth;
+  for (int i = 0; scope.catalog && i < scope.catalog->users_size(); ++i) {
+    const catalog::User& stored = scope.catalog->users(i);
+    if (stored.name() == acl::kDefaultUser) open_default = false;
+    if (stored.rules().find("nopass") == std::string::npos) continue;
+    const auto user = acl::User::Parse(stored.rules(), acl::Source::kStored);
+    if (!user.ok() || !user->enabled() || !user->nopass()) continue;
+    gaps->push_back({"NoPassword", fmt::format("the user {} has the rule nopass",
+                                               absl::CHexEscape(stored.name()))});
+    return;
+  }
+  if (open_default) {
     gaps->push_back({"NoPassword", "clients need no password: remove spec.auth.disabled"});
   }
 }
@@ -67,6 +83,7 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   const api::PodTls wanted = tasks::WantedTls(scope);
   FindServerGaps(scope, wanted, &gaps);
   FindClientGaps(scope, wanted, &gaps);
+  FindOpenUsers(scope, wanted, &gaps);
   return gaps;
 }
 
@@ -75,6 +92,7 @@ Condition SecureWithoutGaps(const tasks::Scope& scope) {
   for (const tasks::Server* server : VitalServers(scope)) {
     if (!server->status) return {"Unknown", "MembersUnavailable", server->pod + " does not answer"};
   }
+  if (!scope.catalog) return {"Unknown", "MetaUnavailable", "the users are not known"};
   return {"True", "Protected", "servers and clients must use TLS"};
 }
 

@@ -38,13 +38,16 @@ inline constexpr Kind kSecret{"Secret", "v1", "secrets"};
 inline constexpr Kind kService{"Service", "v1", "services"};
 inline constexpr Kind kStatefulSet{"StatefulSet", "apps/v1", "statefulsets"};
 inline constexpr Kind kStorageClass{"StorageClass", "storage.k8s.io/v1", "storageclasses", false};
+inline constexpr Kind kUser{"KDBUser", "kdb.eraft.io/v1alpha1", "kdbusers"};
 inline constexpr Kind kVolume{"PersistentVolume", "v1", "persistentvolumes", false};
 inline constexpr Kind kVolumeClaim{"PersistentVolumeClaim", "v1", "persistentvolumeclaims"};
 
 // The operator watches these kinds in the namespaces of its clusters.
-inline constexpr Kind kWatchedKinds[] = {
-    kCluster, kConfigMap, kDeployment, kDisruptionBudget, kNetworkPolicy,
-    kPod,     kSecret,    kService,    kStatefulSet,      kVolumeClaim};
+inline constexpr Kind kWatchedKinds[] = {kCluster,       kConfigMap, kDeployment, kDisruptionBudget,
+                                         kNetworkPolicy, kPod,       kSecret,     kService,
+                                         kStatefulSet,   kUser,      kVolumeClaim};
+// People write these, so they lack the operator's labels.
+inline bool IsCustomResource(const Kind& kind) { return kind == kCluster || kind == kUser; }
 
 // Which objects of a kind. Empty parts select all.
 struct Selection {

@@ -126,7 +126,7 @@ class FakeApi final : public Api {
       Json ours = Json::array();
       for (const auto& [key, object] : objects_) {
         const bool managed = LabelOf(object, "app.kubernetes.io/managed-by") == "kdb-operator";
-        if (std::get<0>(key) == kind && (managed || kind == kCluster)) ours.push_back(object);
+        if (std::get<0>(key) == kind && (managed || IsCustomResource(kind))) ours.push_back(object);
       }
       store.Replace(kind, "", ours);
     }

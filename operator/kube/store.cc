@@ -37,6 +37,7 @@ std::vector<Object> Store::Replace(const Kind& kind, const std::string& ns, cons
   }
   std::vector<Object> changed;
   MutexLock lock(mu_);
+  listed_.emplace(kind, ns);
   const Objects& objects = objects_[kind];
   for (const auto& [name, object] : objects) {
     if ((ns.empty() || name.first == ns) && !found.contains(name)) changed.push_back(object);
@@ -91,6 +92,11 @@ bool Store::HasAny(const Kind& kind) const {
   MutexLock lock(mu_);
   auto objects = objects_.find(kind);
   return objects != objects_.end() && !objects->second.empty();
+}
+
+bool Store::HasListed(const Kind& kind, const std::string& ns) const {
+  MutexLock lock(mu_);
+  return listed_.contains({kind, ""}) || listed_.contains({kind, ns});
 }
 
 std::vector<Object> Store::All(const Kind& kind) const {

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,6 +32,8 @@ class Store {
   // Null: there is none.
   Object Get(const Kind& kind, const std::string& ns, const std::string& name) const;
   bool HasAny(const Kind& kind) const;
+  // Replace was called for this namespace, so a missing object does not exist.
+  bool HasListed(const Kind& kind, const std::string& ns) const;
   // By name.
   std::vector<Object> All(const Kind& kind) const;
   // Those of one cluster, by their label.
@@ -47,6 +50,7 @@ class Store {
 
   mutable Mutex mu_;
   std::map<Kind, Objects> objects_ ABSL_GUARDED_BY(mu_);
+  std::set<std::pair<Kind, std::string>> listed_ ABSL_GUARDED_BY(mu_);
   // The same objects by kind, namespace and the label of their cluster.
   std::map<std::pair<Kind, Name>, Objects> by_cluster_ ABSL_GUARDED_BY(mu_);
 };

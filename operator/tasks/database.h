@@ -59,6 +59,9 @@ class Database {
   virtual absl::Status Leave(uint64_t gid) = 0;
   virtual absl::StatusOr<metapb::ListMovesReply> ListMoves() = 0;
   virtual absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() = 0;
+  // These need meta's apply level 3.
+  virtual absl::StatusOr<metapb::UsersReply> ListUsers() = 0;
+  virtual absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) = 0;
 };
 
 // Opens the database behind a meta seed. `cluster_id`: servers of another cluster refuse calls;

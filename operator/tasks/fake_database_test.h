@@ -25,6 +25,7 @@ struct FakeServers {
   absl::Status meta_leader = absl::OkStatus();
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
+  absl::Status user_calls = absl::OkStatus();
   uint32_t meta_level = 2;
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
   metapb::ListCrossSlotReply cross_slot;
@@ -224,6 +225,33 @@ class FakeDatabase final : public Database {
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {
     KDB_RETURN_IF_ERROR(servers_.meta_leader);
     return servers_.cross_slot;
+  }
+  absl::StatusOr<metapb::UsersReply> ListUsers() override {
+    KDB_RETURN_IF_ERROR(servers_.user_calls);
+    metapb::UsersReply reply;
+    *reply.mutable_users() = servers_.catalog.users();
+    return reply;
+  }
+  absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override {
+    auto& users = *servers_.catalog.mutable_users();
+    for (const catalog::UserChange& change : changes) {
+      const auto old = std::find_if(users.begin(), users.end(),
+                                    [&](const auto& user) { return user.name() == change.name(); });
+      if (change.version() != (old == users.end() ? 0 : old->version()) ||
+          change.declared_by().empty()) {
+        return absl::AlreadyExistsError("another call has changed the user");
+      }
+      KDB_RETURN_IF_ERROR(
+          servers_.Note((change.remove() ? "deluser " : "setuser ") + change.name()));
+      if (old != users.end()) users.erase(old);
+      if (change.remove()) continue;
+      catalog::User& user = *users.Add();
+      user.set_name(change.name());
+      user.set_rules(change.rules());
+      user.set_declared_by(change.declared_by());
+      user.set_version(change.version() + 1);
+    }
+    return absl::OkStatus();
   }
 
   inline static int clusters = 0;

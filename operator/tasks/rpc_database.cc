@@ -150,4 +150,14 @@ absl::StatusOr<metapb::ListCrossSlotReply> RpcDatabase::ListCrossSlot() {
   return meta_->ListCrossSlot(kQueryTimeout);
 }
 
+absl::StatusOr<metapb::UsersReply> RpcDatabase::ListUsers() {
+  return meta_->ListUsers(kQueryTimeout);
+}
+
+absl::Status RpcDatabase::ChangeUsers(const std::vector<catalog::UserChange>& changes) {
+  metapb::ChangeUsersRequest request;
+  request.mutable_changes()->Add(changes.begin(), changes.end());
+  return meta_->ChangeUsers(request, kChangeTimeout).status();
+}
+
 }  // namespace kdb::tasks

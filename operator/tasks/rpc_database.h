@@ -38,6 +38,8 @@ class RpcDatabase final : public Database {
   absl::Status Leave(uint64_t gid) override;
   absl::StatusOr<metapb::ListMovesReply> ListMoves() override;
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override;
+  absl::StatusOr<metapb::UsersReply> ListUsers() override;
+  absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override;
 
  private:
   void Connect(const tls::Policy& policy);

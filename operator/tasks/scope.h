@@ -12,6 +12,7 @@
 #include "operator/kube/store.h"
 #include "operator/tasks/certificates.h"
 #include "operator/tasks/database.h"
+#include "operator/tasks/outcome.h"
 #include "operator/tasks/roster.h"
 
 namespace kdb::tasks {
@@ -39,6 +40,11 @@ struct Memory {
   int64_t next_certificate_check_s = 0;  // Unix time
   // When the Secret was last changed, until the pods were touched to load it.
   std::optional<std::chrono::nanoseconds> files_changed;
+
+  // Each user costs a call for its Secret, so quick passes repeat the last outcome.
+  std::string user_inputs;
+  std::chrono::nanoseconds next_user_check{0};
+  Outcome users;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.

@@ -52,6 +52,9 @@ Outcome RestartServers(Scope& scope);
 Outcome AwaitTls(Scope& scope);
 // Makes the next step of a change of the CA, once all pods have loaded the last one.
 Outcome RotateAuthority(Scope& scope);
+// Makes the catalog's declared users those of the KDBUsers and the ACL file, and writes the status
+// of each KDBUser.
+Outcome KeepUsers(Scope& scope);
 // Creates and joins the groups that a higher count asks for.
 Outcome AddGroups(Scope& scope);
 // Tells meta which groups share the slots, and follows the moves.
@@ -103,6 +106,7 @@ inline constexpr Task kTasks[] = {
     {"restart", RestartServers, {"objects", "slots"}},
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
+    {"users", KeepUsers, {"catalog"}},
     {"add", AddGroups, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog"}, Concern::kScaling},

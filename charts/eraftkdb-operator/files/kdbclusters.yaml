@@ -312,6 +312,11 @@ spec:
                       description: Serve everybody who can reach the proxies, without a password.
                       type: boolean
                       default: false
+                    usersSecretName:
+                      description: Name of a Secret whose key users.acl has more users, as in the ACL file of Redis. Empty means none.
+                      type: string
+                      maxLength: 253
+                      default: ""
                     proxyAdmin:
                       description: >-
                         Clients may run `shardgroup join`, `leave` and `move`. With false, only the operator and kdbctl change

@@ -1,3 +1,5 @@
 {{- if .Values.crd.create }}
 {{ .Files.Get "files/kdbclusters.yaml" }}
+---
+{{ .Files.Get "files/kdbusers.yaml" }}
 {{- end }}

@@ -1,0 +1,156 @@
+// KDBUsers, and the ACL file in a Secret.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/controller/tls_fixture_test.h"
+#include "pkg/acl/user.h"
+
+namespace kdb::controller {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Not;
+
+class UsersTest : public TlsFixture {
+ protected:
+  UsersTest() {
+    Install(R"({"tls": {"cluster": false, "clients": "Disabled"}})");
+    servers_.calls.clear();
+    WriteSecret("app", {{"password",
+                         "\xEF\xBB\xBF"
+                         "first one\r\n\r\nsecond\r\n"}});
+  }
+
+  void Declare(const std::string& name, const std::string& more = "{}") {
+    Json user{
+        {"metadata", {{"name", name}, {"namespace", "shop"}}},
+        {"spec", {{"cluster", "my"}, {"rules", "~app:* +get"}, {"passwordSecretName", "app"}}}};
+    user["spec"].merge_patch(Json::parse(more));
+    ASSERT_TRUE(api_.Create(kube::kUser, user).ok());
+  }
+  void UseFile(const std::string& content) {
+    WriteSecret("acl", {{"users.acl", content}});
+    PatchSpec(R"({"auth": {"usersSecretName": "acl"}})");
+  }
+  void Poll() { PassAfter(std::chrono::seconds(15)); }
+  // Empty: there is no such user.
+  std::string RulesOf(const std::string& name) {
+    for (const catalog::User& user : servers_.catalog.users()) {
+      if (user.name() == name) return user.rules();
+    }
+    return "";
+  }
+  // "Applied: ..."
+  std::string StateOf(const std::string& name) {
+    const Json user = Get(kube::kUser, name);
+    const Json& ready = kube::ConditionOf(user, "Ready");
+    return kube::TextAt(ready, "/reason") + ": " + kube::TextAt(ready, "/message");
+  }
+};
+
+TEST_F(UsersTest, AUserFollowsItsObjectAndItsSecret) {
+  Declare("app");
+  Declare("elsewhere", R"({"cluster": "other"})");
+  Pass();
+  const acl::User user = acl::User::Parse(RulesOf("app")).value();
+  EXPECT_TRUE(user.Accepts(acl::HashPassword("first one")));
+  EXPECT_TRUE(user.Accepts(acl::HashPassword("second")));
+  EXPECT_THAT(RulesOf("app"), HasSubstr("~app:*"));
+  EXPECT_THAT(StateOf("app"), HasSubstr("Applied"));
+  const int writes = api_.writes;
+  Restart();
+  Poll();
+  EXPECT_EQ(api_.writes, writes);
+  WriteSecret("app", {{"password", "third"}});
+  Poll();
+  EXPECT_THAT(acl::User::Parse(RulesOf("app"))->hashes(), ElementsAre(acl::HashPassword("third")));
+  Delete(kube::kUser, "app");
+  Restart();
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("setuser app", "setuser app", "deluser app"));
+}
+
+TEST_F(UsersTest, AMistakeKeepsTheUserAndHoldsUpNoOther) {
+  Declare("app");
+  Pass();
+  const std::string rules = RulesOf("app");
+  Patch(kube::kUser, "app", {{"spec", {{"rules", "+get hunter2"}}}});
+  Declare("lost", R"({"passwordSecretName": "none"})");
+  Declare("other", R"({"username": "Other_1"})");
+  Declare("twin", R"({"username": "app"})");
+  Pass();
+  EXPECT_EQ(RulesOf("app"), rules);
+  EXPECT_THAT(StateOf("app"), HasSubstr("UsersInvalid: spec.rules"));
+  EXPECT_THAT(StateOf("app"), Not(HasSubstr("hunter2")));
+  EXPECT_EQ(StateOf("lost"), "SecretMissing: there is no Secret none");
+  EXPECT_EQ(StateOf("twin"), "NameConflict: the user app is declared by KDBUser app");
+  EXPECT_NE(RulesOf("Other_1"), "");
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+}
+
+TEST_F(UsersTest, TheFileWorksAsPeopleSaveIt) {
+  catalog::User& by_hand = *servers_.catalog.add_users();
+  by_hand.set_name("manual");
+  by_hand.set_rules("off");
+  UseFile("\xEF\xBB\xBF# ours\r\n\r\nuser a on >hunter2 +get\r\nuser b off\r\n");
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("setuser a", "setuser b"));
+  UseFile("user a on >hunter2 +get\n\nuser c on hunter2\n");
+  Poll();
+  EXPECT_EQ(Condition("Ready"), "False UsersInvalid");
+  EXPECT_THAT(Message("Ready"), HasSubstr("line 3"));
+  EXPECT_THAT(Status().dump(), Not(HasSubstr("hunter2")));
+  Delete(kube::kSecret, "acl");
+  Poll();
+  EXPECT_EQ(Condition("Ready"), "False SecretMissing");
+  EXPECT_NE(RulesOf("b"), "");
+  PatchSpec(R"({"auth": null})");
+  Pass();
+  EXPECT_THAT(servers_.calls, ElementsAre("setuser a", "setuser b", "deluser a", "deluser b"));
+  EXPECT_EQ(RulesOf("manual"), "off");
+}
+
+TEST_F(UsersTest, SecureNamesAUserWithoutAPassword) {
+  UseFile("user default on nopass ~* &* +@all\n");
+  Pass();
+  Pass();
+  EXPECT_THAT(Message("Secure"), HasSubstr("the user default has the rule nopass"));
+}
+
+TEST_F(UsersTest, NoUserIsRemovedBeforeTheObjectsAreListed) {
+  Declare("app");
+  Pass();
+  servers_.calls.clear();
+  kube::Store partial;
+  for (const kube::Kind& kind : kube::kWatchedKinds) {
+    for (const kube::Object& object : store_.All(kind)) {
+      if (kind != kube::kUser) partial.Put(kind, *object);
+    }
+  }
+  Reconciler(
+      Environment{.api = api_,
+                  .store = partial,
+                  .open_database =
+                      [&](auto&, auto&) { return std::make_unique<tasks::FakeDatabase>(servers_); },
+                  .clock = clock_,
+                  .metrics = metrics_,
+                  .logger = obs::NullLogger(),
+                  .platform = {}})
+      .Run({"shop", "my"});
+  EXPECT_THAT(servers_.calls, IsEmpty());
+}
+
+TEST_F(UsersTest, AnOlderReleaseIsNamedAsTheCause) {
+  servers_.user_calls = absl::UnimplementedError("no such call");
+  Declare("app");
+  Pass();
+  EXPECT_THAT(StateOf("app"), HasSubstr("UpgradeNeeded"));
+  servers_.user_calls = absl::OkStatus();
+  Poll();
+  EXPECT_THAT(StateOf("app"), HasSubstr("Applied"));
+}
+
+}  // namespace
+}  // namespace kdb::controller

@@ -1,0 +1,148 @@
+// The catalog says who declared each user, so a deleted declaration needs no finalizer. Users that
+// ACL SETUSER or kdbctl made stay, unless a declaration takes their name.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "operator/tasks/declared_users.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/base/status.h"
+#include "pkg/tls/certificate.h"
+
+namespace kdb::tasks {
+namespace {
+
+constexpr std::chrono::seconds kBetweenUserChecks{10};
+
+using UsersByName = std::map<std::string, catalog::User>;
+
+// Returns the declared users that the catalog should have, and notes conflicts in `declarations`.
+UsersByName WantedUsers(const UsersByName& present, bool knows_objects,
+                        std::vector<Declaration>* declarations) {
+  std::set<std::string> unreadable;
+  for (const Declaration& declaration : *declarations) {
+    if (!declaration.outcome.done()) unreadable.insert(declaration.source);
+  }
+  UsersByName wanted;
+  for (const auto& [name, user] : present) {
+    const bool unknown = !knows_objects && user.declared_by().starts_with("KDBUser ");
+    if (unknown || unreadable.contains(user.declared_by())) wanted[name] = user;
+  }
+  for (Declaration& declaration : *declarations) {
+    for (const auto& [name, rules] : declaration.rules) {
+      const auto [entry, fresh] = wanted.try_emplace(name);
+      if (fresh) {
+        entry->second.set_rules(rules);
+        entry->second.set_declared_by(declaration.source);
+      } else {
+        declaration.outcome = Fail("NameConflict", fmt::format("the user {} is declared by {}",
+                                                               name, entry->second.declared_by()));
+      }
+    }
+  }
+  return wanted;
+}
+
+std::vector<catalog::UserChange> ChangesOf(const UsersByName& present, const UsersByName& wanted) {
+  std::vector<catalog::UserChange> changes;
+  const auto add = [&](const std::string& name, const catalog::User& user) {
+    catalog::UserChange& change = changes.emplace_back();
+    change.set_name(name);
+    change.set_declared_by(user.declared_by());
+    if (present.contains(name)) change.set_version(present.at(name).version());
+    return &change;
+  };
+  for (const auto& [name, user] : present) {
+    if (!user.declared_by().empty() && !wanted.contains(name)) add(name, user)->set_remove(true);
+  }
+  for (const auto& [name, user] : wanted) {
+    const auto old = present.find(name);
+    if (old == present.end() || old->second.rules() != user.rules() ||
+        old->second.declared_by() != user.declared_by()) {
+      add(name, user)->set_rules(user.rules());
+    }
+  }
+  return changes;
+}
+
+absl::Status DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) {
+  KDB_ASSIGN_OR_RETURN(const metapb::UsersReply reply, scope.database.ListUsers());
+  UsersByName present;
+  for (const catalog::User& user : reply.users()) present[user.name()] = user;
+  const bool knows_objects = scope.store.HasListed(kube::kUser, scope.cluster.ns);
+  const auto changes = ChangesOf(present, WantedUsers(present, knows_objects, declarations));
+  return changes.empty() ? absl::OkStatus() : scope.database.ChangeUsers(changes);
+}
+
+Outcome OutcomeOfMeta(const absl::Status& status) {
+  if (status.ok()) return Done();
+  if (absl::IsUnimplemented(status) || absl::IsFailedPrecondition(status)) {
+    return Wait("UpgradeNeeded", "users need an image of 0.3.0 or later in all meta servers: " +
+                                     std::string(status.message()));
+  }
+  if (absl::IsInvalidArgument(status)) return Fail("UsersInvalid", std::string(status.message()));
+  return Retry("MetaUnavailable", status);
+}
+
+Outcome WriteUserStatus(Scope& scope, const kube::Json& object, const Outcome& outcome) {
+  const auto generation = kube::At<int64_t>(object, "/metadata/generation", 0);
+  const kube::Json& before = kube::ConditionOf(object, "Ready");
+  kube::Json ready{{"type", "Ready"},
+                   {"status", outcome.done() ? "True" : "False"},
+                   {"reason", outcome.done() ? "Applied" : outcome.reason},
+                   {"message", outcome.done() ? "the cluster has this user" : outcome.message},
+                   {"observedGeneration", generation},
+                   {"lastTransitionTime", kube::TextAt(before, "/lastTransitionTime")}};
+  if (ready == before) return Done();
+  if (ready["status"] != kube::PartAt(before, "/status")) {
+    ready["lastTransitionTime"] = tls::FormatTime(scope.wall_millis / 1000);
+  }
+  const kube::Json patch{
+      {"status", {{"observedGeneration", generation}, {"conditions", kube::Json::array({ready})}}}};
+  const absl::Status status =
+      scope.api.PatchStatus(kube::kUser, scope.cluster.ns, kube::NameOf(object), patch).status();
+  return status.ok() || absl::IsNotFound(status) ? Done() : ApiError(status);
+}
+
+// A mistake in a KDBUser shows only there: the cluster itself is as specified.
+Outcome ApplyUsers(Scope& scope, const std::vector<kube::Object>& objects) {
+  std::vector<Declaration> declarations = ReadDeclarations(scope, objects);
+  const Outcome meta = OutcomeOfMeta(DeclareUsers(scope, &declarations));
+  Outcome worst = meta;
+  for (const Declaration& declaration : declarations) {
+    const Outcome& outcome = declaration.outcome.done() ? meta : declaration.outcome;
+    const bool in_status = declaration.object != nullptr && outcome.kind != Outcome::Kind::kRetry;
+    KeepWorse(in_status ? WriteUserStatus(scope, *declaration.object, outcome) : outcome, &worst);
+  }
+  return worst;
+}
+
+}  // namespace
+
+Outcome KeepUsers(Scope& scope) {
+  const std::vector<kube::Object> objects = UserObjects(scope);
+  const bool has_declared =
+      scope.catalog && std::any_of(scope.catalog->users().begin(), scope.catalog->users().end(),
+                                   [](const auto& user) { return !user.declared_by().empty(); });
+  if (objects.empty() && scope.cluster.users_secret.empty() && !has_declared) return Done();
+  Memory& memory = scope.memory;
+  std::string inputs = std::to_string(scope.cluster.generation);
+  for (const kube::Object& user : objects) {
+    inputs +=
+        fmt::format(" {}/{}", kube::UidOf(*user), kube::At<int>(*user, "/metadata/generation", 0));
+  }
+  if (inputs != memory.user_inputs || scope.now >= memory.next_user_check ||
+      memory.users.kind == Outcome::Kind::kRetry) {
+    memory.users = ApplyUsers(scope, objects);
+    memory.user_inputs = std::move(inputs);
+    memory.next_user_check = scope.now + kBetweenUserChecks;
+  }
+  return memory.users;
+}
+
+}  // namespace kdb::tasks
