@@ -48,6 +48,8 @@ void LimitGrpcLog(obs::Logger logger) {
   // gRPC's hook takes no argument, and its threads may log while the process exits.
   static obs::LimitedLog& log = *new obs::LimitedLog(std::move(logger));
   gpr_set_log_function([](gpr_log_func_args* line) {
+    // Every good connection causes this line, because our certificates name roles and not hosts.
+    if (std::string_view(line->message).starts_with("No match found for server name")) return;
     log.Warn(fmt::format("gRPC: {}", line->message), std::chrono::steady_clock::now());
   });
 }

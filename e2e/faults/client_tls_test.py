@@ -101,7 +101,7 @@ class Scenes:
     def plain_clients_are_told_why(self):
         with ArrayClient(self.cluster.port, instrumented.seconds(30)) as plain:
             expect("a plain client", plain.run("AUTH", "secret"), b"-ERR this port requires TLS")
-        expect("a plain call", "cannot connect" in self.ctl("--timeout", "2", "get", "k"), True)
+        expect("a plain call", "requires TLS" in self.ctl("--timeout", "2", "get", "k"), True)
 
     def tools(self):
         ca = self.cluster.ca

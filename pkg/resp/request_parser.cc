@@ -71,6 +71,9 @@ void RequestParser::StartRequest() {
 RequestParser::Outcome RequestParser::ParseInline(std::string_view input) {
   // The newline may be the byte behind the limit, as in Redis.
   const std::string_view window = input.substr(0, limits_.max_inline_bytes + 1);
+  // A TLS handshake may have no newline, and then both sides would wait for each other.
+  if (window.starts_with("\x16\x03"))
+    return FailRequest("Protocol error: unexpected TLS handshake");
   const size_t newline = window.find('\n', scanned_);
   if (newline == window.npos) {
     if (input.size() > limits_.max_inline_bytes) {

@@ -199,6 +199,12 @@ TEST(RequestParser, TakesOnlySmallRequestsBeforeAuthentication) {
   EXPECT_EQ(before_auth("*1\r\n$16385\r\n"), "ERR Protocol error: unauthenticated bulk length");
 }
 
+TEST(RequestParser, RefusesATlsHandshakeAtOnce) {
+  RequestParser parser({});
+  EXPECT_EQ(parser.Parse("\x16\x03\x01\x02"), RequestParser::Outcome::kError);
+  EXPECT_EQ(parser.error(), "ERR Protocol error: unexpected TLS handshake");
+}
+
 TEST(RequestParser, StaysFailed) {
   RequestParser parser({});
   ASSERT_EQ(parser.Parse("*x\r\n"), Outcome::kError);

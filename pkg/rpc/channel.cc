@@ -23,18 +23,20 @@ constexpr int kConnectTimeoutMs = 2000;
 
 // A server that refuses a peer's TLS, or its lack of TLS, can only close the connection.
 std::string WithLikelyCause(const std::string& why) {
-  if (why.find("andshake") != std::string::npos || why.find("SSL") != std::string::npos) {
+  auto has = [&why](const char* part) { return absl::StrContains(why, part); };
+  if (has("andshake") || has("SSL")) {
     return why + " (is TLS on there, and do both sides trust the same CA?)";
   }
-  if (why != "Socket closed" && why != "Connection reset by peer") return why;
+  if (has("http1.x")) return "the port requires TLS, or does not serve gRPC";
+  if (!has("Socket closed") && !has("reset by peer") && !has("Broken pipe")) return why;
   return why + " (the server may require TLS, or trust another CA)";
 }
 
 // gRPC's "failed to connect to all addresses; last error: UNKNOWN: ipv4:10.0.0.1:80: ... REASON"
 // and "DNS resolution failed for name:80: ... REASON" as Unreachable. OK: it says something else.
 absl::Status ConnectError(const std::string& message) {
-  for (std::string_view start :
-       {"last error: UNKNOWN: ", "last error: UNAVAILABLE: ", "DNS resolution failed for "}) {
+  for (std::string_view start : {"last error: UNKNOWN: ", "last error: UNAVAILABLE: ",
+                                 "last error: INTERNAL: ", "DNS resolution failed for "}) {
     const size_t at = message.find(start);
     if (at == std::string::npos) continue;
     const std::string text =
