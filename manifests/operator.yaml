@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [storage.k8s.io]
@@ -80,7 +80,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -95,7 +95,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -111,7 +111,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -131,7 +131,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -146,7 +146,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -165,7 +165,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.3.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
   replicas: 1
@@ -187,7 +187,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "eraftkdb/eraftkdb:0.2.0"
+          image: "eraftkdb/eraftkdb:0.3.0"
           imagePullPolicy: IfNotPresent
           command: [kdb-operator]
           args:
