@@ -12,6 +12,8 @@ from redis_client import Client
 from secure_cluster import SecureCluster
 from two_groups import expect
 
+DEADLINE_MS = 10_000  # of a proxy; Load fails on errors before it
+
 
 def expect_in(what, text, part):
     if part not in text:
@@ -101,7 +103,8 @@ def main(test):
             load.abandon()
         load.read_back()
         load.check()
-        if summary["unknown"] or summary["refused"]:
+        # Each client connects once, and once more for each restart of its proxy. Commands that it had sent then have no reply.
+        if summary["reconnects"] > 2 * (3 if test.args.off else 2) or summary["refused"] or summary["slowest_ms"] >= DEADLINE_MS:
             raise Failure(f"clients saw errors: {summary}")
 
 
