@@ -84,6 +84,8 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"ListMoves", [](auto& meta) { return meta.ListMoves(kPatience).status(); }},
       {"ListCrossSlot", [](auto& meta) { return meta.ListCrossSlot(kPatience).status(); }},
       {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience); }},
+      {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},
+      {"ChangeUsers", [](auto& meta) { return meta.ChangeUsers({}, kPatience).status(); }},
       {"Query", [](auto& meta) { return meta.Query(kPatience).status(); }},
       {"TransferLeader", [](auto& meta) { return meta.TransferLeader(0, 1, kPatience); }},
       {"Cordon",

@@ -202,7 +202,8 @@ TEST_F(CatalogStateTest, ALevelIsRaisedForEver) {
   std::vector<Payload> results;
   absl::Status halted = (*Open())->Apply({{EntryOf(1, EncodeCommand(raise))}}, &results);
   EXPECT_TRUE(absl::IsFailedPrecondition(halted)) << halted;
-  EXPECT_THAT(std::string(halted.message()), HasSubstr("needs apply level 3"));
+  EXPECT_THAT(std::string(halted.message()),
+              HasSubstr("needs apply level " + std::to_string(kApplyLevel + 1)));
   const std::vector<raftnode::CommittedEntry> log = {EntryOf(1, EncodeCommand(raise)),
                                                      EntryOf(2, EncodeCommand(lower))};
   ASSERT_TRUE((*newer)->Apply(log, &results).ok());
