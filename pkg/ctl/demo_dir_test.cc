@@ -7,13 +7,13 @@
 namespace kdb::ctl {
 namespace {
 
-using testing::AnyOf;
-using testing::Contains;
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::Not;
+using ::testing::AnyOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
 
-class DemoDirTest : public testing::Test {
+class DemoDirTest : public ::testing::Test {
  protected:
   MemoryFileSystem fs_;
 };

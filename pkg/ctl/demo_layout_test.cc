@@ -8,9 +8,9 @@
 namespace kdb::ctl {
 namespace {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::Not;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
 
 std::string Text(uint64_t proxies) {
   DemoOptions options;

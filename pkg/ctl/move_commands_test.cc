@@ -14,9 +14,9 @@
 namespace kdb::ctl {
 namespace {
 
-using testing::ElementsAre;
-using testing::EndsWith;
-using testing::HasSubstr;
+using ::testing::ElementsAre;
+using ::testing::EndsWith;
+using ::testing::HasSubstr;
 using Listing = absl::StatusOr<metapb::ListMovesReply>;
 
 // Answers ListMoves from a script, and repeats the last answer.
@@ -85,7 +85,7 @@ class ScriptedMeta final : public metapb::Meta::Service {
   std::unique_ptr<grpc::Server> server_;
 };
 
-class MoveCommandsTest : public testing::Test {
+class MoveCommandsTest : public ::testing::Test {
  protected:
   MoveCommands Commands(const MoveArgs& args = {}, Output output = Output::kText) {
     return {{.meta = {meta_.address()}, .cluster_id = "", .output = output}, args, terminal_};

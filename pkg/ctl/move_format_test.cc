@@ -9,7 +9,7 @@
 namespace kdb::ctl {
 namespace {
 
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 TEST(MoveFormat, ListsMovesWithTheirWaits) {
   metapb::ListMovesReply reply = WithMove(WithMove(TwoGroups(1024), 512, 911), 5, 5, true);
