@@ -50,6 +50,10 @@ CONVERSATION = f"""
 AUTH app wrong
 AUTH nobody secret
 HELLO 2 AUTH app wrong
+HELLO 2 AUTH app secret BOGUS
+HELLO 2 SETNAME n AUTH app wrong
+ACL WHOAMI
+CLIENT GETNAME
 AUTH app secret
 ACL WHOAMI
 SET a1 1

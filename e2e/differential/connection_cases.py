@@ -86,7 +86,6 @@ CASES = {
     "hello bad name": encode([b"HELLO", b"3", b"SETNAME", b"a b"]) + commands("CLIENT GETNAME", "GET c:none"),
     "hello auth": commands("HELLO 3 AUTH default any", "HELLO 2 AUTH nobody any", "HELLO 2 AUTH default", "GET c:none"),
     "hello auth and name": commands("HELLO 3 AUTH default x SETNAME n", "CLIENT GETNAME"),
-    "hello name, then bad auth": commands("HELLO 3 SETNAME n AUTH nobody x", "CLIENT GETNAME", "GET c:none"),
     "hello bad options": commands("HELLO 3 BOGUS", "HELLO 3 SETNAME", "HELLO 3 AUTH", "HELLO BOGUS 3"),
     "auth without a password": commands("AUTH x", "AUTH default x", "AUTH nobody x", "AUTH", "AUTH a b c"),
     # --- What is unknown.
@@ -156,7 +155,6 @@ PASSWORD_CASES = {
     "hello": commands("HELLO", "HELLO 3", "HELLO 2", "HELLO 4", "PING"),
     "hello auth": commands("HELLO 3 AUTH default one", "GET c:none"),
     "hello wrong auth": commands("HELLO 3 AUTH default three", "HELLO 3 AUTH nobody one", "PING"),
-    "hello name without auth": commands("HELLO 3 SETNAME n", "AUTH one", "CLIENT GETNAME"),
     "quit": commands("QUIT"),
     "reset": commands("AUTH one", "PING", "RESET", "PING"),
     "reset without": commands("RESET", "PING"),

@@ -76,6 +76,13 @@ def changes(cluster, admin):
         expect("the other subscriber", kept.reply(), [b"message", b"news1", b"hello"])
         expect("CLIENT KILL", other.run("CLIENT", "KILL", "USER", "app", "TYPE", "pubsub"), b":1")
         kept.close()
+    admin.check(f"ACL SETUSER own on >{PASSWORD} +@all &news*", OK)
+    with log_in(cluster, 0, "own") as own:  # valkey#3182 lost the reply
+        own.run("HELLO", "3")
+        own.run("SUBSCRIBE", "news3")
+        own.check("ACL SETUSER own resetchannels", OK)
+        expect_closed("a subscriber that revoked its own channel", own)
+    admin.check("ACL DELUSER own", b":1")
     admin.check(f"ACL SETUSER brief on >{PASSWORD} +@all", OK)
     itself, idle = log_in(cluster, 0, "brief"), log_in(cluster, 1, "brief")
     itself.check("ACL DELUSER brief", b":1")  # valkey#3181 crashed on a client that removed its own user

@@ -81,19 +81,22 @@ void Auth(LocalCall& call) {
   call.reply.Ok();
 }
 
-// The error's text, or empty. Options take effect one by one, as in Redis: an error leaves what
-// came before it.
-std::string ApplyHelloOptions(LocalCall& call) {
-  std::span<const std::string_view> args = call.args;
+struct HelloOptions {
+  std::optional<std::pair<std::string_view, std::string_view>> login;
+  std::optional<std::string_view> name;
+};
+
+// Returns the error's text, or nothing. Of a repeated option the last one counts.
+std::string ParseHelloOptions(std::span<const std::string_view> args, HelloOptions* options) {
   for (size_t i = 2; i < args.size(); ++i) {
     size_t more = args.size() - 1 - i;
     if (redis::EqualsIgnoreCase(args[i], "AUTH") && more >= 2) {
-      if (!Authenticate(call, args[i + 1], args[i + 2])) return kWrongPass;
+      options->login = {args[i + 1], args[i + 2]};
       i += 2;
     } else if (redis::EqualsIgnoreCase(args[i], "SETNAME") && more >= 1) {
       std::string error = CheckName("Client names", args[++i]);
       if (!error.empty()) return error;
-      call.client.name = args[i];
+      options->name = args[i];
     } else {
       // As Redis prints it, a C string.
       return fmt::format("ERR Syntax error in HELLO option '{}'",
@@ -132,13 +135,21 @@ void Hello(LocalCall& call) {
       return call.reply.Error("NOPROTO unsupported protocol version");
     version = *number == 2 ? resp::Version::kResp2 : resp::Version::kResp3;
   }
-  if (std::string error = ApplyHelloOptions(call); !error.empty()) return call.reply.Error(error);
+  // A HELLO that fails changes nothing, as in Redis 7.2 and later.
+  HelloOptions options;
+  if (std::string error = ParseHelloOptions(call.args, &options); !error.empty()) {
+    return call.reply.Error(error);
+  }
+  if (options.login && !Authenticate(call, options.login->first, options.login->second)) {
+    return call.reply.Error(kWrongPass);
+  }
   if (!call.client.authenticated) {
     return call.reply.Error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH <user> <pass> option can be used to authenticate the client and select the "
         "RESP protocol version at the same time");
   }
+  if (options.name) call.client.name = *options.name;
   call.client.version = version;
   DescribeServer(call);
 }

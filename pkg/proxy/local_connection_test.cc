@@ -72,14 +72,14 @@ TEST_F(LocalConnectionTest, HelloRefusesOtherVersions) {
   EXPECT_EQ(client_.version, resp::Version::kResp2);
 }
 
-TEST_F(LocalConnectionTest, HellosOptionsTakeEffectOneByOne) {
+TEST_F(LocalConnectionTest, AHelloThatFailsChangesNothing) {
   EXPECT_EQ(Run({"hello", "3", std::string("a\0b", 3)}),
             "-ERR Syntax error in HELLO option 'a'\r\n");
   EXPECT_EQ(Run({"hello", "3", "setname", "a", "bogus"}),
             "-ERR Syntax error in HELLO option 'bogus'\r\n");
-  EXPECT_EQ(client_.name, "a");
+  EXPECT_EQ(Run({"hello", "3", "setname", "a", "auth", "nobody", "x"}), kWrongPass);
+  EXPECT_EQ(client_.name, "");
   EXPECT_EQ(client_.version, resp::Version::kResp2);
-  EXPECT_EQ(Run({"hello", "3", "auth", "nobody", "x", "bogus"}), kWrongPass);
 }
 
 TEST_F(LocalConnectionTest, AuthNeedsAPasswordToBeSet) {

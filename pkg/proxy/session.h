@@ -116,8 +116,8 @@ class Session {
 
   // --- session_users.cc
   bool restricted() const { return info_.login.account->restrictions != nullptr; }
-  // Ends what the client does now and its changed user may not do.
-  void ReviewPermissions();
+  // Ends what the client does now and its changed user may not do. False if that ends the client.
+  bool ReviewPermissions();
   // Whether the command depends on who the users are. It waits for the first catalog then.
   bool NeedsUsers(const redis::Command& command, ArgSpan args) const;
   void AwaitUsers(const redis::Command& command, ArgSpan args);

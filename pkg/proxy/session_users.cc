@@ -52,25 +52,28 @@ bool Session::FollowUsers() {
   }
   info_.authenticated |= users.IsOpen(*account);
   login.account = std::move(account);
-  if (restricted()) ReviewPermissions();
-  return !closed_;
+  return (!restricted() || ReviewPermissions()) && !closed_;
 }
 
-void Session::ReviewPermissions() {
+bool Session::ReviewPermissions() {
   const acl::User& user = info_.login.account->user;
   auto allowed = [&user](std::string_view name, bool is_pattern) {
     return user.AllowsChannel(name, is_pattern);
   };
   if (subscriber_ != nullptr && !subscriber_->HasOnly(allowed)) {
-    return connection_.Close(CloseReason::kKilled);
+    // A client that has revoked its own channel still gets the reply, but no more messages.
+    subscriber_->Clear();
+    info_.blocked ? connection_.Close(CloseReason::kKilled) : connection_.End(CloseReason::kKilled);
+    return false;
   }
-  if (blocked_in_ == nullptr || !blocked_denial_.empty()) return;
+  if (blocked_in_ == nullptr || !blocked_denial_.empty()) return true;
   const std::vector<std::string_view> args(blocked_in_->args().begin(), blocked_in_->args().end());
   const std::string error = Refusal(blocked_in_->command(), args);
-  if (error.empty()) return;
+  if (error.empty()) return true;
   resp::ReplyWriter(info_.version, blocked_denial_).Error(error);
   thread_.WithWaiters(
       [id = info_.id](blocking::Waiters& waiters) { waiters.Unblock(id, /*with_error=*/true); });
+  return true;
 }
 
 // The others show nothing of the cluster, so probes and handshakes work without a catalog.
