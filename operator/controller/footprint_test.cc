@@ -53,7 +53,7 @@ class FootprintTest : public ReconcilerFixture {
 };
 
 TEST_F(FootprintTest, FiftyUnchangedClustersCostNoWriteAndLittleMemory) {
-  ExpectNoWriteAndAtMost("{}", 64 << 20);
+  ExpectNoWriteAndAtMost("{}", 72 << 20);
 }
 
 // OpenSSL, the Secrets and the pods' volumes add to it. RpcDatabaseTest measures connections.

@@ -105,7 +105,7 @@ class AccessTest : public ::testing::Test {
     return log_.str();
   }
 
-  const testing::TestAuthority ca_;
+  testing::TestAuthority ca_;
   SystemClock clock_;
   obs::Registry metrics_;
   std::ostringstream log_;

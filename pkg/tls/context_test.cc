@@ -20,7 +20,7 @@ class ContextTest : public ::testing::Test {
     return std::string(Context::Load(pem, expected, now).status().message());
   }
 
-  const TestAuthority ca_;
+  TestAuthority ca_;
   Pem pem_ = ca_.Issue(Role::kKv);
 };
 

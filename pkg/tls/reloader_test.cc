@@ -23,8 +23,9 @@ class ReloaderTest : public ::testing::Test {
   std::string Open(Use use = Use::kCluster) {
     auto opened =
         Reloader::Open(dir_.path(), {.use = use}, clock_, metrics_, obs::StreamLogger(log_));
-    if (opened.ok()) reloader_ = *std::move(opened);
-    return opened.ok() ? "" : std::string(opened.status().message());
+    if (!opened.ok()) return std::string(opened.status().message());
+    reloader_ = *std::move(opened);
+    return "";
   }
   Pem InUse() { return reloader_->credentials()->current()->pem(); }
   double Failing() {
@@ -37,7 +38,7 @@ class ReloaderTest : public ::testing::Test {
     return 0;
   }
 
-  const testing::TestAuthority ca_;
+  testing::TestAuthority ca_;
   const Pem first_ = ca_.Issue(Role::kKv), second_ = ca_.Issue(Role::kKv);
   testing::TemporaryDirectory dir_;
   SystemClock clock_;
