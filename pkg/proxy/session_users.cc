@@ -63,6 +63,7 @@ bool Session::ReviewPermissions() {
   if (subscriber_ != nullptr && !subscriber_->HasOnly(allowed)) {
     // A client that has revoked its own channel still gets the reply, but no more messages.
     subscriber_->Clear();
+    info_.subscriptions = {};
     info_.blocked ? connection_.Close(CloseReason::kKilled) : connection_.End(CloseReason::kKilled);
     return false;
   }
