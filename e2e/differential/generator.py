@@ -245,7 +245,10 @@ class Generator:
         if self.one_in(8):
             return []
         args = [self.pick(b"2", b"3", b"3", b"1", b"4", b"x", b"", b"99999999999999999999")]
-        while self.one_in(3):
+        # Redis 7.0 applies the options before a bad one, and we apply none, as 7.2 does. acl_test.py covers that.
+        if self.one_in(4):
+            args += [b"auth", b"default", b"any"]
+        if self.one_in(3):
             args += self.pick([self.any_case(b"auth"), b"default", b"any"], [self.any_case(b"auth"), b"nobody", b"x"],
                               [self.any_case(b"setname")] + self.client_name(), [b"auth"], [b"setname"], [b"bogus", b"1"])
         return args
@@ -428,7 +431,7 @@ ROWS = {
     "getex": Form(5, G.key, G.getex_options),
     "getrange": Form(4, G.key, G.position, G.position),
     "getset": Form(3, G.key, G.value),
-    "hello": Form(2, G.hello_args),
+    "hello": fixed(2, G.hello_args),
     "incr": Form(3, G.key),
     "incrby": Form(4, G.key, G.integer),
     "incrbyfloat": Form(5, G.key, G.float),
