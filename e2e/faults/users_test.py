@@ -78,10 +78,9 @@ def changes(cluster, admin):
         kept.close()
     admin.check(f"ACL SETUSER own on >{PASSWORD} +@all &news*", OK)
     with log_in(cluster, 0, "own") as own:  # valkey#3182 lost the reply
-        own.run("HELLO", "3")
-        own.run("SUBSCRIBE", "news3")
-        own.check("ACL SETUSER own resetchannels", OK)
-        expect_closed("a subscriber that revoked its own channel", own)
+        own.send(b"HELLO 3\r\nSUBSCRIBE news3\r\nACL SETUSER own resetchannels\r\n")
+        last = b"news3\r\n:1\r\n+OK\r\n"
+        expect("all that a subscriber gets that revokes its own channel", own.reader.read()[-len(last):], last)
     admin.check("ACL DELUSER own", b":1")
     admin.check(f"ACL SETUSER brief on >{PASSWORD} +@all", OK)
     itself, idle = log_in(cluster, 0, "brief"), log_in(cluster, 1, "brief")
