@@ -155,6 +155,18 @@ void Driver::Cordon(Clock::Duration ttl) {
   });
 }
 
+void Driver::ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done) {
+  catch_up_role_.Post([this, lo, hi, max_bytes, done = std::move(done)]() mutable {
+    absl::StatusOr<std::vector<raft::Entry>> entries = log_->Read(lo, hi, max_bytes);
+    if (absl::IsDataLoss(entries.status())) OnFailed(entries.status());
+    done(std::move(entries));
+  });
+}
+
+void Driver::KeepLog(uint64_t reader, std::optional<raft::Index> after) {
+  PostEvent([this, reader, after] { maintenance_.Keep(reader, after, clock_.Monotonic()); });
+}
+
 void Driver::OnTrouble(Trouble trouble, std::string why) {
   PostEvent([this, trouble, why = std::move(why)] {
     SetTrouble(trouble, why);

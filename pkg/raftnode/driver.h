@@ -59,6 +59,8 @@ class Driver final : private RoleEvents {
   Admission& admission() { return admission_; }
   const NodeMetrics& metrics() const { return metrics_; }
   void Cordon(Clock::Duration ttl);
+  void ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done);
+  void KeepLog(uint64_t reader, std::optional<raft::Index> after);
   void TellStateHash(const raft::StateHash& hash) { sender_.SetStateHash(hash); }
   raft::RaftStatus Status() const;
 

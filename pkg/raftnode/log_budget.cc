@@ -62,6 +62,20 @@ void LogBudget::Follow(const std::vector<raft::ProgressStatus>& members, Clock::
     held_behind_ = std::min(held_behind_, member.match);
   }
   heard_ = std::move(heard);
+  std::erase_if(readers_,
+                [now](const auto& each) { return now - each.second.heard >= kGoneAfter; });
+  for (const auto& [id, reader] : readers_) held_behind_ = std::min(held_behind_, reader.after);
+}
+
+void LogBudget::Keep(uint64_t reader, std::optional<raft::Index> after, Clock::Duration now) {
+  readers_.erase(reader);
+  if (!after) return;
+  if (readers_.size() >= kMostReaders) {
+    readers_.erase(
+        std::ranges::min_element(readers_, {}, [](const auto& each) { return each.second.heard; }));
+  }
+  readers_[reader] = {*after, now};
+  held_behind_ = std::min(held_behind_, *after);
 }
 
 bool LogBudget::MayCut(const Point& point) const {

@@ -7,6 +7,7 @@
 #include <deque>
 #include <limits>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "pkg/base/clock.h"
@@ -23,6 +24,7 @@ class LogBudget {
   static constexpr std::chrono::minutes kGoneAfter{5};
   // Held for members that lack them: the log's index has 24 bytes of memory for each.
   static constexpr uint64_t kMostEntriesHeld = 8 << 20;
+  static constexpr size_t kMostReaders = 16;
   // A restart applies again what was not flushed, and on cold caches. In time of a processor: who
   // waits for one would flush ever more often, and wait the longer.
   static constexpr std::chrono::seconds kMostReplay{3};
@@ -53,6 +55,9 @@ class LogBudget {
   // What one of them lacks is kept, up to hold_bytes, so that it need not fetch a snapshot, or
   // finds the log behind the one that it fetched.
   void Follow(const std::vector<raft::ProgressStatus>& members, Clock::Duration now);
+  // Keeps the entries after `after` for a reader outside the group, as for a member that lacks
+  // them. The reader is forgotten after kGoneAfter, with nullopt, or to make room for a newer one.
+  void Keep(uint64_t reader, std::optional<raft::Index> after, Clock::Duration now);
   // False: the disk fills up, and nothing is kept for others beyond keep_bytes.
   void SetRoom(bool room) { room_ = room; }
   // The state machine restarts from `persisted`. Returns up to where the log may be cut now; 0:
@@ -66,6 +71,11 @@ class LogBudget {
   struct Point {
     raft::Index index;
     uint64_t bytes;
+  };
+
+  struct Reader {
+    raft::Index after;
+    Clock::Duration heard;
   };
 
   bool MayCut(const Point& point) const;
@@ -86,6 +96,7 @@ class LogBudget {
   static constexpr raft::Index kNothing = std::numeric_limits<raft::Index>::max();
   raft::Index held_behind_ = kNothing;
   std::map<raft::NodeId, Clock::Duration> heard_;  // of the members, and when last
+  std::map<uint64_t, Reader> readers_;
   bool room_ = true;
 };
 

@@ -88,6 +88,24 @@ TEST_F(HeldLog, WhatAMemberLacksIsKeptUpToABound) {
   EXPECT_EQ(budget_.CutAfterFlush(12), 8);
 }
 
+TEST_F(HeldLog, AFollowerKeepsWhatReadersLackUntilTheyAreDoneOrGone) {
+  budget_.Keep(7, 2, seconds(0));
+  budget_.Keep(8, 4, seconds(10));
+  budget_.Follow({}, seconds(20));
+  EXPECT_EQ(budget_.CutAfterFlush(10), 2);
+  budget_.Follow({}, LogBudget::kGoneAfter);
+  EXPECT_EQ(budget_.CutAfterFlush(10), 4);
+  budget_.Keep(8, std::nullopt, LogBudget::kGoneAfter);
+  budget_.Follow({}, LogBudget::kGoneAfter);
+  EXPECT_EQ(budget_.CutAfterFlush(10), 6);
+}
+
+TEST_F(HeldLog, AReaderHoldsNothingOnAShortDisk) {
+  budget_.Keep(7, 2, seconds(0));
+  budget_.SetRoom(false);
+  EXPECT_EQ(budget_.CutAfterFlush(10), 6);
+}
+
 // It fetches a snapshot, verifies it, is away for a moment to install it, and comes back.
 TEST_F(HeldLog, StaysFromTheFirstWordOfASnapshotUntilItIsInstalled) {
   Follow({.id = 2, .match = 3, .state = raft::ProgressState::kSnapshot, .recent_active = true},

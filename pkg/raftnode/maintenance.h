@@ -32,6 +32,9 @@ class Maintenance {
   void Follow(const std::vector<raft::ProgressStatus>& members, Clock::Duration now) {
     budget_.Follow(members, now);
   }
+  void Keep(uint64_t reader, std::optional<raft::Index> after, Clock::Duration now) {
+    budget_.Keep(reader, after, now);
+  }
   // False: the log's disk fills up.
   void SetRoom(bool room) { room_ = room; }
   // Starts what is due. Returns up to where the log may be cut; 0: nowhere. `applying`: as

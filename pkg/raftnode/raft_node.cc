@@ -97,6 +97,13 @@ class DrivenRaftNode final : public RaftNode {
 
   void Cordon(Clock::Duration ttl) override { driver_.Cordon(ttl); }
 
+  void ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done) override {
+    driver_.ReadLog(lo, hi, max_bytes, std::move(done));
+  }
+  void KeepLog(uint64_t reader, std::optional<raft::Index> after) override {
+    driver_.KeepLog(reader, after);
+  }
+
   raft::RaftStatus Status() const override { return driver_.Status(); }
 
  private:

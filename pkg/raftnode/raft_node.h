@@ -114,6 +114,9 @@ bool IsDiskFull(const absl::Status& status);
 // or the raft role, errors on the raft role; must not block.
 using ReadDone = absl::AnyInvocable<void(absl::Status)>;
 
+// Runs on the catch-up role, or is dropped if the node stops first.
+using EntriesDone = absl::AnyInvocable<void(absl::StatusOr<std::vector<raft::Entry>>)>;
+
 // A change of members, and what it was judged by: it is logged by the leader of that term while
 // those are the members, or not at all.
 struct ConfProposal {
@@ -167,6 +170,12 @@ class RaftNode {
   // This member shall not lead for so long, as raft::Raft::SetCordoned says. The last call counts;
   // 0: it may.
   virtual void Cordon(Clock::Duration ttl) = 0;
+
+  // For readers outside the group, such as backups. Reads entries of [lo, hi), which the state
+  // machine has applied, with the limit and the errors of wal::Wal::Read.
+  virtual void ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done) = 0;
+  // As LogBudget::Keep.
+  virtual void KeepLog(uint64_t reader, std::optional<raft::Index> after) = 0;
 
   // A copy, at most one tick old.
   virtual raft::RaftStatus Status() const = 0;

@@ -20,6 +20,8 @@ class IdleRaftNode : public raftnode::RaftNode {
   void ReportUnreachable(raft::NodeId) override {}
   void TellStateHash(const raft::StateHash&) override {}
   void Cordon(Clock::Duration) override {}
+  void ReadLog(raft::Index, raft::Index, size_t, raftnode::EntriesDone) override {}
+  void KeepLog(uint64_t, std::optional<raft::Index>) override {}
   raft::RaftStatus Status() const override { return {}; }
 };
 
