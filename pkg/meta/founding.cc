@@ -19,6 +19,17 @@ namespace {
 
 constexpr std::chrono::milliseconds kFounderTimeout{2000};
 
+absl::Status CheckHeritage(const metapb::BootstrapRequest& request) {
+  const std::string& id = request.new_cluster_id();
+  if (!id.empty() && (id.size() != 36 || id.find_first_not_of("0123456789abcdef-") != id.npos)) {
+    return absl::InvalidArgumentError("a cluster id is a UUID in lower case");
+  }
+  if (!request.hash_seed().empty() && request.hash_seed_size() != 2) {
+    return absl::InvalidArgumentError("a hash seed has two words");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 Founding::Founding(datadir::DataDirectory& directory, rpc::AdminClient& admin, Random random,
@@ -35,8 +46,10 @@ absl::StatusOr<catalog::BirthCertificate> Founding::Decide(
   return *self.birth;
 }
 
-absl::StatusOr<std::string> Founding::Bootstrap(const std::vector<std::string>& addresses,
+absl::StatusOr<std::string> Founding::Bootstrap(const metapb::BootstrapRequest& request,
                                                 SteadyTime deadline) {
+  const std::vector<std::string> addresses(request.addresses().begin(), request.addresses().end());
+  KDB_RETURN_IF_ERROR(CheckHeritage(request));
   if (addresses.empty()) return absl::InvalidArgumentError("list the servers of the meta group");
   KDB_RETURN_IF_ERROR(CheckAddresses(addresses, member::kMaxMembers));
   datadir::Identity self = directory_.identity();
@@ -48,8 +61,8 @@ absl::StatusOr<std::string> Founding::Bootstrap(const std::vector<std::string>& 
     if (reply[0]->cluster_id().empty()) {
       KDB_RETURN_IF_ERROR(member::CheckPassive("", 0, decider, {.program = reply[0]->program()}));
     }
-    if (reply[0]->uuid() != self.uuid) return Forward(decider, addresses, deadline);
-    const absl::StatusOr<catalog::BirthCertificate> proposal = Propose(addresses);
+    if (reply[0]->uuid() != self.uuid) return Forward(decider, request, deadline);
+    const absl::StatusOr<catalog::BirthCertificate> proposal = Propose(request);
     // Else another call was first, and its servers are born.
     if (!directory_.identity().birth) {
       KDB_RETURN_IF_ERROR(proposal.status());
@@ -62,20 +75,19 @@ absl::StatusOr<std::string> Founding::Bootstrap(const std::vector<std::string>& 
 }
 
 absl::StatusOr<std::string> Founding::Forward(const std::string& to,
-                                              const std::vector<std::string>& addresses,
+                                              const metapb::BootstrapRequest& request,
                                               SteadyTime deadline) {
   auto stub = metapb::Meta::NewStub(rpc::NewChannel(to, "bootstrap", admin_.tls()));
   rpc::CallContext context(
       calls_, std::max(deadline - std::chrono::steady_clock::now(), SteadyTime::duration::zero()));
-  metapb::BootstrapRequest request;
-  request.mutable_addresses()->Assign(addresses.begin(), addresses.end());
   metapb::BootstrapReply reply;
   KDB_RETURN_IF_ERROR(rpc::FromGrpc(stub->Bootstrap(&context, request, &reply)));
   return reply.cluster_id();
 }
 
 absl::StatusOr<catalog::BirthCertificate> Founding::Propose(
-    const std::vector<std::string>& addresses) {
+    const metapb::BootstrapRequest& request) {
+  const std::vector<std::string> addresses(request.addresses().begin(), request.addresses().end());
   catalog::BirthCertificate birth;
   {
     MutexLock lock(mu_);
@@ -83,6 +95,8 @@ absl::StatusOr<catalog::BirthCertificate> Founding::Propose(
     birth.add_hash_seed(random_.Next());
     birth.add_hash_seed(random_.Next());
   }
+  if (!request.new_cluster_id().empty()) birth.set_cluster_id(request.new_cluster_id());
+  if (!request.hash_seed().empty()) *birth.mutable_hash_seed() = request.hash_seed();
   KDB_ASSIGN_OR_RETURN(const std::vector<catalog::Member> members,
                        IdentifyFounders(admin_, 0, addresses, kFounderTimeout));
   birth.mutable_members()->Assign(members.begin(), members.end());

@@ -16,6 +16,7 @@
 #include "pkg/meta/state_hub.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/call_group.h"
+#include "proto/meta.pb.h"
 
 namespace kdb::meta {
 
@@ -30,20 +31,19 @@ class Founding {
   // Meta.Bootstrap: the cluster's id once a majority of `addresses` holds the certificate.
   // UNAVAILABLE: servers did not answer; repeat the call. FAILED_PRECONDITION: a directory was born
   // elsewhere.
-  absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses,
+  absl::StatusOr<std::string> Bootstrap(const metapb::BootstrapRequest& request,
                                         SteadyTime deadline);
   // Ends calls that are passed on, now and later.
   void Cancel() { calls_.Cancel(); }
 
  private:
   // Identities of the servers that a first call names: each must answer and be passive.
-  absl::StatusOr<catalog::BirthCertificate> Propose(const std::vector<std::string>& addresses);
+  absl::StatusOr<catalog::BirthCertificate> Propose(const metapb::BootstrapRequest& request);
   absl::Status CheckSameServers(const catalog::BirthCertificate& birth,
                                 const std::vector<std::string>& addresses) const;
   absl::StatusOr<std::string> Deliver(const catalog::BirthCertificate& birth);
   absl::StatusOr<std::string> Forward(const std::string& to,
-                                      const std::vector<std::string>& addresses,
-                                      SteadyTime deadline);
+                                      const metapb::BootstrapRequest& request, SteadyTime deadline);
   // The certificate of this directory: `proposal` unless it has one already.
   absl::StatusOr<catalog::BirthCertificate> Decide(const catalog::BirthCertificate& proposal);
 

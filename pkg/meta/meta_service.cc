@@ -58,8 +58,7 @@ grpc::ServerUnaryReactor* MetaService::Bootstrap(grpc::CallbackServerContext* co
                                                  const metapb::BootstrapRequest* request,
                                                  metapb::BootstrapReply* reply) {
   return RunOn(parts_.long_calls, context, [this, request, reply](SteadyTime deadline) {
-    auto cluster = parts_.founding.Bootstrap(
-        {request->addresses().begin(), request->addresses().end()}, deadline);
+    auto cluster = parts_.founding.Bootstrap(*request, deadline);
     if (cluster.ok()) reply->set_cluster_id(*cluster);
     return cluster.status();
   });

@@ -79,6 +79,11 @@ absl::StatusOr<std::string> MetaClient::Bootstrap(const std::vector<std::string>
                                                   Timeout timeout) {
   metapb::BootstrapRequest request;
   request.mutable_addresses()->Assign(addresses.begin(), addresses.end());
+  return Bootstrap(request, timeout);
+}
+
+absl::StatusOr<std::string> MetaClient::Bootstrap(const metapb::BootstrapRequest& request,
+                                                  Timeout timeout) {
   KDB_ASSIGN_OR_RETURN(auto reply, (Run<metapb::BootstrapRequest, metapb::BootstrapReply>(
                                        &Stub::Bootstrap, request, timeout)));
   return reply.cluster_id();

@@ -50,6 +50,7 @@ class MetaClient {
 
   // Any server may be asked: the first of `addresses` decides. Returns the cluster id.
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses, Timeout timeout);
+  absl::StatusOr<std::string> Bootstrap(const metapb::BootstrapRequest& request, Timeout timeout);
   absl::Status Register(uint64_t gid, const std::vector<std::string>& addresses, Timeout timeout);
   // Returns when the group has a leader.
   absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses, Timeout timeout);
