@@ -2,7 +2,7 @@
 //
 //   DIR/authority/ca.pem           certificate and key of the CA that signs
 //   DIR/ca.crt                     all CAs that are trusted
-//   DIR/kv, meta, proxy, admin     for tls-dir
+//   DIR/ROLE                       for tls-dir: kv, meta, proxy, admin and backup
 //   DIR/clients                    for client-tls-dir
 #pragma once
 

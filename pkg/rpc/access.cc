@@ -13,9 +13,11 @@ constexpr uint8_t Bit(tls::Role role) { return uint8_t{1} << static_cast<int>(ro
 
 constexpr uint8_t kKv = Bit(tls::Role::kKv);
 constexpr uint8_t kProxy = Bit(tls::Role::kProxy);
+constexpr uint8_t kAdmin = Bit(tls::Role::kAdmin);
+constexpr uint8_t kBackups = Bit(tls::Role::kBackup) | kAdmin;
 // Meta servers count as administrators, so that kdbctl works with their files.
-constexpr uint8_t kAdmins = Bit(tls::Role::kAdmin) | Bit(tls::Role::kMeta);
-constexpr uint8_t kEveryone = kKv | kProxy | kAdmins;
+constexpr uint8_t kAdmins = kAdmin | Bit(tls::Role::kMeta);
+constexpr uint8_t kEveryone = kKv | kProxy | kAdmins | kBackups;
 constexpr uint8_t kPeers = 0x80;  // callers with the server's own role
 constexpr bool kAudited = true;
 
@@ -29,6 +31,13 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/ChangeMembers", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/OwnSlots", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/SetLogLevel", kAdmins, kAudited},
+
+    {"/kdb.backuppb.Source/Mark", kBackups},
+    {"/kdb.backuppb.Source/Release", kBackups},
+    {"/kdb.backuppb.Source/KeepLog", kBackups},
+    {"/kdb.backuppb.Source/ReadLog", kBackups},
+    {"/kdb.backuppb.Source/OpenCheckpoint", kBackups, kAudited},
+    {"/kdb.backuppb.Source/ReadCheckpoint", kBackups},
 
     {"/kdb.metapb.Meta/Query", kEveryone},
     {"/kdb.metapb.Meta/Watch", kEveryone},
@@ -55,7 +64,8 @@ constexpr Rule kMethods[] = {
 
 constexpr Rule kRaftStream{"the Raft stream", kPeers};
 constexpr Rule kSnapshotStream{"the snapshot stream", kPeers};
-constexpr Rule kCommandStream{"the command stream", kProxy | kKv};  // moves send commands
+// Moves and restores send commands, too.
+constexpr Rule kCommandStream{"the command stream", kProxy | kKv | kAdmin};
 constexpr Rule kPubsubStream{"the pub/sub stream", kProxy};
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/server.h"
 #include "pkg/testing/tls/test_authority.h"
+#include "proto/backup.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/shard.grpc.pb.h"
 
@@ -27,7 +28,8 @@ constexpr std::array kAllStreams{net::Service::kRaft, net::Service::kSnapshots,
 std::vector<std::string> AllMethods() {
   std::vector<std::string> paths;
   for (const auto* file :
-       {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file()}) {
+       {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file(),
+        backuppb::MarkRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       const auto& service = *file->service(s);
       for (int m = 0; m < service.method_count(); ++m) {
@@ -53,8 +55,8 @@ class AccessTest : public ::testing::Test {
       streams[service] = [](const auto&) { return std::make_unique<Admitted>(); };
     }
     server_ = Server::Start({.address = "127.0.0.1:0", .tls = tls},
-                            {loop_, clock_, metrics_, obs::StreamLogger(log_)}, {&admin_, &meta_},
-                            std::move(streams))
+                            {loop_, clock_, metrics_, obs::StreamLogger(log_)},
+                            {&admin_, &meta_, &source_}, std::move(streams))
                   .value();
   }
   std::shared_ptr<grpc::Channel> Channel(const tls::Policy& tls) {
@@ -94,8 +96,15 @@ class AccessTest : public ::testing::Test {
                  "Meta/Watch", "Meta/ListMembers"});
     return more;
   }
+  static std::set<std::string> BackupCallsAnd(std::set<std::string> more) {
+    more.insert({"Source/Mark", "Source/Release", "Source/KeepLog", "Source/ReadLog",
+                 "Source/OpenCheckpoint", "Source/ReadCheckpoint"});
+    return more;
+  }
   static std::set<std::string> AdminCallsAnd(std::set<std::string> more) {
-    for (const std::string& path : AllMethods()) more.insert(path.substr(path.rfind('.') + 1));
+    for (const std::string& path : AllMethods()) {
+      if (!path.starts_with("/kdb.backuppb.")) more.insert(path.substr(path.rfind('.') + 1));
+    }
     more.erase("Meta/Report");
     more.erase("Meta/ReportProxy");
     return more;
@@ -112,6 +121,7 @@ class AccessTest : public ::testing::Test {
   net::Loop loop_{"server"};
   shardpb::Admin::Service admin_;
   metapb::Meta::Service meta_;
+  backuppb::Source::Service source_;
   std::unique_ptr<Server> server_;
 };
 
@@ -128,7 +138,8 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
   EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
             ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/Join", "Meta/Leave", "Meta/Move",
                       "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
-  EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)), AdminCallsAnd({}));
+  EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)), AdminCallsAnd(BackupCallsAnd({"C"})));
+  EXPECT_EQ(Usable(ca_.Require(Role::kBackup)), ReadsAnd(BackupCallsAnd({})));
   EXPECT_EQ(Usable(ca_.Require(Role::kMeta)), AdminCallsAnd({}));
 }
 
@@ -177,9 +188,9 @@ TEST_F(AccessTest, RefusalsNameTheirCause) {
             absl::PermissionDeniedError(
                 "role proxy may not use /kdb.shardpb.Admin/OwnSlots at a server of role kv"));
   EXPECT_TRUE(absl::IsPermissionDenied(Call(*Channel(proxy), "/kdb.shardpb.Admin/New")));
-  EXPECT_EQ(Open(net::Service::kCommands, ca_.Require(Role::kAdmin)),
+  EXPECT_EQ(Open(net::Service::kCommands, ca_.Require(Role::kBackup)),
             absl::PermissionDeniedError(
-                "role admin may not use the command stream at a server of role kv"));
+                "role backup may not use the command stream at a server of role kv"));
   EXPECT_EQ(Open(net::Service::kCommands, {}),
             absl::UnauthenticatedError("this port requires TLS"));
 }

@@ -15,7 +15,8 @@ constexpr size_t kMaxDomainBytes = 253;
 }  // namespace
 
 std::string_view NameOf(Role role) {
-  constexpr std::array<std::string_view, kRoles.size()> kNames{"kv", "meta", "proxy", "admin"};
+  constexpr std::array<std::string_view, kRoles.size()> kNames{"kv", "meta", "proxy", "admin",
+                                                               "backup"};
   return kNames[static_cast<size_t>(role)];
 }
 
@@ -48,7 +49,7 @@ absl::StatusOr<Identity> IdentityOf(const std::vector<std::string>& uris) {
   }
   return absl::PermissionDeniedError(
       "the certificate's URI is not kdb://DOMAIN/ROLE with a domain in lower case and the role "
-      "kv, meta, proxy or admin");
+      "kv, meta, proxy, admin or backup");
 }
 
 }  // namespace kdb::tls

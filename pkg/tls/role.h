@@ -12,10 +12,11 @@
 
 namespace kdb::tls {
 
-enum class Role : uint8_t { kKv, kMeta, kProxy, kAdmin };
-inline constexpr std::array kRoles{Role::kKv, Role::kMeta, Role::kProxy, Role::kAdmin};
+enum class Role : uint8_t { kKv, kMeta, kProxy, kAdmin, kBackup };
+inline constexpr std::array kRoles{Role::kKv, Role::kMeta, Role::kProxy, Role::kAdmin,
+                                   Role::kBackup};
 
-// Returns "kv", "meta", "proxy" or "admin".
+// Returns "kv", "meta", "proxy", "admin" or "backup".
 std::string_view NameOf(Role role);
 
 struct Identity {
