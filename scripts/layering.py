@@ -49,7 +49,7 @@ ALLOWED = {
     "pkg/proxy": ["pkg/acl", "pkg/base", "pkg/blocking", "pkg/http2", "pkg/net", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing",
                   "pkg/rpc", "pkg/shard", "pkg/tls", "pkg/wire", "proto"],
     "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/env", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
-    "pkg/backup": ["pkg/base", "pkg/env", "pkg/rdb", "pkg/resp", "pkg/tls"],
+    "pkg/backup": ["pkg/base", "pkg/env", "pkg/obs", "pkg/rdb", "pkg/resp", "pkg/tls"],
     "operator": ["pkg/acl", "pkg/base", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/testing": ["*"],
     "cmd": ["*"],
