@@ -74,6 +74,7 @@ class Rules {
       // CatalogState handles these.
       case metalog::Command::kCheckHash:
       case metalog::Command::kHashVerdict:
+      case metalog::Command::kRecover:
       case metalog::Command::KIND_NOT_SET:
         break;
     }

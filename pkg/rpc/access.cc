@@ -32,7 +32,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/OwnSlots", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/SetLogLevel", kAdmins, kAudited},
 
-    {"/kdb.backuppb.Source/Mark", kBackups},
+    {"/kdb.backuppb.Source/Mark", kBackups | kAdmins},
     {"/kdb.backuppb.Source/Release", kBackups},
     {"/kdb.backuppb.Source/KeepLog", kBackups},
     {"/kdb.backuppb.Source/ReadLog", kBackups},
@@ -60,6 +60,8 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/Cordon", kAdmins, kAudited},
     {"/kdb.metapb.Meta/Uncordon", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ChangeMembers", kAdmins, kAudited},
+
+    {"/kdb.recoverypb.Recovery/Recover", kAdmins, kAudited},
 };
 
 constexpr Rule kRaftStream{"the Raft stream", kPeers};
