@@ -13,6 +13,12 @@ find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 find_package(CURL REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
+find_package(pugixml REQUIRED)
+# A RocksDB that was built with zstd has defined the target already.
+if(NOT TARGET zstd::zstd)
+  find_package(zstd CONFIG REQUIRED)
+  add_library(zstd::zstd ALIAS zstd::libzstd_shared)
+endif()
 
 # Debian has Asio as headers alone, used without Boost. What is no template in them is compiled here, once, instead of in every source.
 # Version 1.22 frees with operator delete what it got by aligned_alloc.
