@@ -1,0 +1,1 @@
+kdb_package(testing_store DEPS kdb_store)
