@@ -1,0 +1,61 @@
+// The HTTP requests of the S3 store, behind an interface so that tests need no server.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace kdb::store {
+
+struct Credentials {
+  std::string key_id = {};
+  std::string secret = {};
+  std::string session_token = {};  // may be empty
+
+  friend bool operator==(const Credentials&, const Credentials&) = default;
+};
+
+struct HttpRequest {
+  std::string method = {};
+  // Signatures cover the URL as it is, so it must be encoded and its query sorted.
+  std::string url = {};
+  std::vector<std::string> headers = {};
+  std::string_view body = {};
+  std::string ca_file = {};     // empty: the system's CAs
+  size_t max_answer_bytes = 0;  // for the body of a successful answer
+
+  // If set, the request is signed for S3 in `region`.
+  const Credentials* credentials = nullptr;
+  std::string region = {};
+};
+
+struct HttpAnswer {
+  long code = 0;
+  std::string body = {};  // an error's body may be cut off
+
+  bool ok() const { return code / 100 == 2; }
+};
+
+// Thread-safe.
+class Transport {
+ public:
+  virtual ~Transport() = default;
+
+  // Makes one attempt, and follows no redirect. Errors:
+  //   UNAVAILABLE          no connection, or it broke or stalled
+  //   DATA_LOSS            the answer is larger than `max_answer_bytes`
+  //   FAILED_PRECONDITION  the server's certificate is not trusted, or the URL is malformed
+  virtual absl::StatusOr<HttpAnswer> Send(const HttpRequest& request) = 0;
+};
+
+// Uses libcurl, and keeps connections open between requests.
+absl::StatusOr<std::unique_ptr<Transport>> NewCurlTransport();
+
+// Encodes all but RFC 3986's unreserved characters and those in `keep`, as signatures require.
+std::string PercentEncoded(std::string_view text, std::string_view keep = "");
+
+}  // namespace kdb::store
