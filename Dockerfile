@@ -1,5 +1,5 @@
 # All programs of ERaftKDB, and nothing else that could run. `make image` builds this image: it puts the programs into
-# build/image/bin and names the Debian packages whose shared libraries they load.
+# build/image/bin and names the Debian packages whose shared libraries they load, and the one with the public CAs.
 #
 # BASE provides these packages, so that a new image has Debian's security fixes. The image gets only the libraries' files:
 # that takes a third of the space of an image on top of BASE. With them come their licences and what scanners read.
@@ -21,6 +21,7 @@ RUN set -e \
       dpkg-query --status "$package" >"var/lib/dpkg/status.d/$package"; \
       cp --dereference --parents "/usr/share/doc/$package/copyright" .; \
     done \
+ && cp --parents /etc/ssl/certs/ca-certificates.crt . \
  && cp --dereference /etc/os-release /etc/debian_version etc/ \
  && echo 'hosts: files dns' >etc/nsswitch.conf \
  && echo 'kdb:x:65532:65532::/:/none' >etc/passwd \

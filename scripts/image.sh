@@ -35,7 +35,8 @@ packages() {
   done < <(libraries) | sort -u
 }
 
-needed=$(packages | paste -sd ' ')
+# kdb-backup needs the public CAs to reach S3 by HTTPS.
+needed="$(packages | paste -sd ' ') ca-certificates"
 # The classic builder prints all it does; a plain engine has no other.
 DOCKER_BUILDKIT=0 docker build --tag "$image" ${BASE:+--build-arg "BASE=$BASE"} \
   --build-arg "LIBRARIES=$needed" --build-arg "VERSION=${image##*:}" \
