@@ -9,6 +9,7 @@
 #include "cmd/process/process.h"
 #include "cmd/storage/storage_server.h"
 #include "pkg/config/addresses.h"
+#include "pkg/rocks/checkpoint_checksums.h"
 #include "pkg/server/kv_server.h"
 
 namespace kdb {
@@ -80,6 +81,7 @@ int main(int argc, char** argv) {
   kdb::server::KvOptions options;
   options.listen.address = "127.0.0.1:8088";
   options.admin_listen = "127.0.0.1:9088";
+  options.file_checksums = kdb::rocks::ReadCheckpointChecksums;
   kdb::rocks::Options rocks;
   const absl::StatusOr<kdb::process::Memory> memory = kdb::process::ProcessMemory();
   if (!memory.ok()) return kdb::process::Fail("kdb-kv", memory.status());

@@ -75,6 +75,7 @@ class MemberServer {
   const Environment& env() const { return env_; }
   datadir::DataDirectory& directory() const { return *directory_; }
   net::Loop& loop() { return loop_; }
+  SnapshotService& snapshots() { return snapshots_; }
   rpc::AdminClient& admin_client() { return admin_client_; }
   MemberHost<GroupMember>& host() { return host_; }
 

@@ -16,6 +16,7 @@
 #include "pkg/redis/internal_commands.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/subscriber_counts.h"
+#include "pkg/server/backup_source.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::server {
@@ -99,6 +100,8 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   levels_ = std::make_unique<member::LevelWatch>(ForLevels());
   KDB_RETURN_IF_ERROR(StartNode(options_.raft, birth, *state_));
   proposer_.SetNode(&node(), state_.get());
+  backups_ = std::make_unique<BackupSource>(BackupSource::Parts{
+      birth.gid(), node(), *state_, proposer_, env_.executors, env_.clock, env_.metrics});
   expiry_->Start();
   look_at_levels_ = std::make_unique<Periodic>(
       env_.executors.background, member::LevelWatch::kLookEvery, [this] { levels_->Look(); });
@@ -131,6 +134,7 @@ void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
 }
 
 KvReplica::~KvReplica() {
+  if (backups_ != nullptr) backups_->Close();
   if (expiry_ != nullptr) expiry_->Stop();
   if (look_at_levels_ != nullptr) {
     look_at_levels_.reset();

@@ -31,6 +31,8 @@
 
 namespace kdb::server {
 
+class BackupSource;
+
 struct KvReplicaOptions {
   raftnode::Options raft;
   kv::ShardOptions shard;
@@ -72,6 +74,8 @@ class KvReplica final : public member::Replica, public MoveSource {
   void CloseSession(uint64_t session);
 
   void OwnSlots(const kv::OwnSlots& own, absl::AnyInvocable<void(absl::Status)> done);
+
+  BackupSource& backups() { return *backups_; }
 
   // What it says of this member's cordon is in force from now on.
   void FollowCatalog(const catalog::Catalog& catalog) { cordon_.Follow(catalog); }
@@ -150,6 +154,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<member::LevelWatch> levels_;
   std::unique_ptr<Periodic> look_at_levels_;
+  std::unique_ptr<BackupSource> backups_;
 
   std::atomic<raft::Term> leads_in_ = 0;  // a term; 0: in none
   LoggedMessages messages_{options_.broker};

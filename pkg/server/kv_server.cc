@@ -52,6 +52,8 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
                ClusterOf(directory().identity())),
       admin_service_(directory(), host(), catalog_, options.version, env.logger,
                      options.listen.tls),
+      backup_service_(host(), snapshots(), datadir::Paths{directory().path()}.copies(),
+                      options.file_checksums),
       commands_(loop(), env.clock, options.max_in_flight_bytes, env.metrics),
       pubsub_(loop(), env.metrics),
       meta_(std::make_unique<rpc::MetaClient>(
@@ -69,8 +71,9 @@ absl::Status KvServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());
   auto commands = [this](auto connection) { return commands_.Open(std::move(connection)); };
   auto pubsub = [this](auto connection) { return pubsub_.Open(std::move(connection)); };
-  KDB_RETURN_IF_ERROR(Listen(
-      {&admin_service_}, {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
+  KDB_RETURN_IF_ERROR(
+      Listen({&admin_service_, &backup_service_},
+             {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
   KDB_RETURN_IF_ERROR(StartIfBorn());
   StartMetaClients();
   return absl::OkStatus();

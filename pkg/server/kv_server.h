@@ -14,6 +14,7 @@
 #include "pkg/rpc/catalog_watcher.h"
 #include "pkg/rpc/meta_client.h"
 #include "pkg/server/admin_service.h"
+#include "pkg/server/backup_service.h"
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/command_stream.h"
 #include "pkg/server/kv_replica.h"
@@ -30,6 +31,7 @@ struct KvOptions : member::ServerOptions {
   size_t max_in_flight_bytes = 256 << 20;  // of large requests, and again of large replies
   kv::ShardOptions shard;
   MoverOptions mover;
+  FileChecksums file_checksums;  // without them, every backup fetches all files
 };
 
 // Thread-safe.
@@ -64,6 +66,7 @@ class KvServer final : public member::MemberServer {
   const KvOptions options_;
   CatalogCache catalog_;
   AdminService admin_service_;
+  BackupService backup_service_;
   CommandService commands_;
   pubsub::BrokerServer pubsub_;
   std::vector<std::unique_ptr<Executor>> readers_;

@@ -6,6 +6,7 @@ namespace kdb::server {
 
 void Proposer::SetNode(raftnode::RaftNode* node, const kv::ShardState* state) {
   MutexLock lock(mu_);
+  EndHoldLocked();
   node_ = node;
   state_ = state;
 }
@@ -19,14 +20,48 @@ void Proposer::Propose(kv::EntryKind kind, std::string_view body, std::string_vi
     const bool leads = leads_in_ != 0;
     if (leads && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
     if (node_ != nullptr && (!leads || log_clock_.Synced())) {
-      // Raft may lead already: an entry without a stamp would have the time of the one before, and
-      // proxies would reckon deadlines from that. The node refuses it, and knows why.
-      const int64_t stamp = leads ? log_clock_.Now() : 0;
-      return node_->ProposeInTerm(leads_in_, Payload(kv::EncodeEntry(kind, stamp, body, rest)),
-                                  std::move(done));
+      const size_t bytes = body.size() + rest.size();
+      if (held_.size() >= kMaxHeldProposals || held_bytes_ + bytes > kMaxHeldBytes) EndHoldLocked();
+      if (hold_ == 0) return ProposeLocked(kind, body, rest, std::move(done));
+      held_bytes_ += bytes;
+      return held_.push_back({kind, std::string(body).append(rest), std::move(done)});
     }
   }
   done(absl::UnavailableError("stopping, or this leader does not know the members' clocks yet"));
+}
+
+// Raft may lead already: an entry without a stamp would have the time of the one before, and
+// proxies would reckon deadlines from that. The node refuses it, and knows why.
+void Proposer::ProposeLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
+                             raftnode::ProposeDone done) {
+  const int64_t stamp = leads_in_ != 0 ? log_clock_.Now() : 0;
+  node_->ProposeInTerm(leads_in_, Payload(kv::EncodeEntry(kind, stamp, body, rest)),
+                       std::move(done));
+}
+
+absl::StatusOr<uint64_t> Proposer::Hold(raftnode::ProposeDone done) {
+  MutexLock lock(mu_);
+  if (node_ == nullptr || leads_in_ == 0 || !log_clock_.Synced()) {
+    return absl::UnavailableError("this member does not lead, or has only just been elected");
+  }
+  if (hold_ != 0) return absl::UnavailableError("another backup is taking its mark");
+  ProposeLocked(kv::EntryKind::kTick, {}, {}, std::move(done));
+  // The term keeps the number apart from those of an earlier start.
+  return hold_ = leads_in_ << 32 | ++holds_;
+}
+
+bool Proposer::Release(uint64_t hold) {
+  MutexLock lock(mu_);
+  if (hold_ == 0 || hold != hold_) return false;
+  EndHoldLocked();
+  return true;
+}
+
+void Proposer::EndHoldLocked() {
+  hold_ = 0;
+  held_bytes_ = 0;
+  for (Held& held : held_) ProposeLocked(held.kind, held.body, {}, std::move(held.done));
+  held_.clear();
 }
 
 void Proposer::SetVoters(const std::vector<raft::NodeId>& voters) {
@@ -44,6 +79,7 @@ void Proposer::StartLeading(raft::Term term, int64_t applied_ms) {
 
 void Proposer::StopLeading() {
   MutexLock lock(mu_);
+  EndHoldLocked();
   leads_in_ = 0;
 }
 

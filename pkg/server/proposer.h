@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -32,6 +33,13 @@ class Proposer {
   void Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
                raftnode::ProposeDone done);
 
+  // Proposes a tick, and queues all later proposals until Release. Returns the hold's number.
+  // UNAVAILABLE, without a call of `done`: this member does not lead, or another hold is in force.
+  absl::StatusOr<uint64_t> Hold(raftnode::ProposeDone done);
+  // Proposes what has queued. False: the hold had ended before, with the leadership, by an earlier
+  // call, or because too much had queued.
+  bool Release(uint64_t hold);
+
   // Whose clocks make log time, from now on.
   void SetVoters(const std::vector<raft::NodeId>& voters);
   // This node became leader in `term` of a group whose state stands at `applied_ms`.
@@ -48,12 +56,29 @@ class Proposer {
   int64_t SkewMs();
 
  private:
+  static constexpr size_t kMaxHeldProposals = 1024;
+  static constexpr size_t kMaxHeldBytes = 16 << 20;
+
+  struct Held {
+    kv::EntryKind kind;
+    std::string body;
+    raftnode::ProposeDone done;
+  };
+
+  void ProposeLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
+                     raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void EndHoldLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
   Mutex mu_;
   kv::LogClock log_clock_ ABSL_GUARDED_BY(mu_);
   raftnode::RaftNode* node_ ABSL_GUARDED_BY(mu_) = nullptr;
   const kv::ShardState* state_ ABSL_GUARDED_BY(mu_) = nullptr;  // tells the group's log time
   std::vector<raft::NodeId> voters_ ABSL_GUARDED_BY(mu_);
   raft::Term leads_in_ ABSL_GUARDED_BY(mu_) = 0;  // a term; 0, which has no leader: in none
+  uint64_t hold_ ABSL_GUARDED_BY(mu_) = 0;        // 0: none is in force
+  uint32_t holds_ ABSL_GUARDED_BY(mu_) = 0;       // counts them
+  std::vector<Held> held_ ABSL_GUARDED_BY(mu_);
+  size_t held_bytes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace kdb::server

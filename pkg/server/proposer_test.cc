@@ -37,5 +37,51 @@ TEST(ProposerTest, ProposesOnlyForTheTermThatItIsToldToLead) {
   EXPECT_THAT(node.terms, ElementsAre(0, 3, 0));
 }
 
+class HoldTest : public ::testing::Test {
+ protected:
+  HoldTest() {
+    proposer_.SetNode(&node_, nullptr);
+    proposer_.SetVoters({1});
+    proposer_.StartLeading(3, 7);
+  }
+  static void Ignore(const absl::StatusOr<Payload>&) {}
+  void Propose(std::string_view body = {}) {
+    proposer_.Propose(kv::EntryKind::kBatch, body, Ignore);
+  }
+
+  SystemClock clock_;
+  RecordingNode node_;
+  Proposer proposer_{clock_};
+};
+
+TEST_F(HoldTest, NothingFollowsTheTickUntilTheRelease) {
+  const uint64_t hold = proposer_.Hold(Ignore).value();
+  Propose();
+  Propose();
+  EXPECT_TRUE(absl::IsUnavailable(proposer_.Hold(Ignore).status()));
+  EXPECT_FALSE(proposer_.Release(hold + 1));
+  EXPECT_THAT(node_.terms, ElementsAre(3));
+  EXPECT_TRUE(proposer_.Release(hold));
+  EXPECT_THAT(node_.terms, ElementsAre(3, 3, 3));
+  EXPECT_FALSE(proposer_.Release(hold));
+}
+
+TEST_F(HoldTest, EndsWithTheLeadershipAndKeepsTheTermOfWhatQueued) {
+  const uint64_t hold = proposer_.Hold(Ignore).value();
+  Propose();
+  proposer_.StopLeading();
+  EXPECT_TRUE(absl::IsUnavailable(proposer_.Hold(Ignore).status()));
+  proposer_.StartLeading(5, 7);
+  EXPECT_FALSE(proposer_.Release(hold));
+  EXPECT_THAT(node_.terms, ElementsAre(3, 3));
+}
+
+TEST_F(HoldTest, EndsWhenTooMuchHasQueued) {
+  const uint64_t hold = proposer_.Hold(Ignore).value();
+  Propose(std::string(17 << 20, 'x'));
+  EXPECT_THAT(node_.terms, ElementsAre(3, 3));
+  EXPECT_FALSE(proposer_.Release(hold));
+}
+
 }  // namespace
 }  // namespace kdb::server

@@ -1,0 +1,135 @@
+#include "pkg/server/backup_service.h"
+
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/rpc/channel.h"
+#include "pkg/server/backup_source.h"
+#include "pkg/server/kv_replica.h"
+
+namespace kdb::server {
+namespace {
+
+// Finishes a call exactly once: also when a member that stops drops the callback.
+template <typename Reply>
+class UnaryAnswer {
+ public:
+  UnaryAnswer(grpc::CallbackServerContext* context, Reply* reply)
+      : context_(context), reactor_(context->DefaultReactor()), reply_(reply) {}
+  UnaryAnswer(UnaryAnswer&& other) noexcept
+      : context_(other.context_),
+        reactor_(std::exchange(other.reactor_, nullptr)),
+        reply_(other.reply_) {}
+  ~UnaryAnswer() {
+    if (reactor_ != nullptr) (*this)(absl::UnavailableError("the member is stopping"));
+  }
+
+  grpc::ServerUnaryReactor* reactor() const { return reactor_; }
+  void operator()(absl::StatusOr<Reply> result) {
+    const absl::Status status = result.status();
+    if (status.ok()) *reply_ = *std::move(result);
+    rpc::Finish(std::exchange(reactor_, nullptr), *context_, status);
+  }
+
+ private:
+  grpc::CallbackServerContext* context_;
+  grpc::ServerUnaryReactor* reactor_;
+  Reply* reply_;
+};
+
+}  // namespace
+
+template <typename Reply, typename Serve>
+BackupService::Reactor* BackupService::WithMember(Context* context, const backuppb::Addressee& to,
+                                                  Reply* reply, Serve serve) {
+  UnaryAnswer<Reply> answer(context, reply);
+  Reactor* reactor = answer.reactor();
+  const std::shared_ptr<member::GroupMember> member = host_.Use();
+  const absl::Status addressed = member == nullptr
+                                     ? absl::UnavailableError("no member runs on this server")
+                                     : member->keeper().CheckGroup(to.cluster_id(), to.gid());
+  if (addressed.ok()) {
+    serve(*member, std::move(answer));
+  } else {
+    answer(absl::UnavailableError(addressed.message()));
+  }
+  return reactor;
+}
+
+BackupService::Reactor* BackupService::Mark(Context* context, const backuppb::MarkRequest* request,
+                                            backuppb::MarkReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember& member, auto answer) {
+    if (absl::Status leads = member.keeper().CheckLeader(); !leads.ok()) return answer(leads);
+    ReplicaOf(member).backups().Mark(*request, std::move(answer));
+  });
+}
+
+BackupService::Reactor* BackupService::Release(Context* context,
+                                               const backuppb::ReleaseRequest* request,
+                                               backuppb::ReleaseReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember& member, auto answer) {
+    ReplicaOf(member).backups().Release(*request, std::move(answer));
+  });
+}
+
+BackupService::Reactor* BackupService::KeepLog(Context* context,
+                                               const backuppb::KeepLogRequest* request,
+                                               backuppb::KeepLogReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember& member, auto answer) {
+    ReplicaOf(member).backups().KeepLog(*request);
+    answer(backuppb::KeepLogReply());
+  });
+}
+
+BackupService::Reactor* BackupService::ReadLog(Context* context,
+                                               const backuppb::ReadLogRequest* request,
+                                               backuppb::ReadLogReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember& member, auto answer) {
+    ReplicaOf(member).backups().ReadLog(*request, std::move(answer));
+  });
+}
+
+// Where Ask refuses, it drops the answer, which then says UNAVAILABLE.
+BackupService::Reactor* BackupService::OpenCheckpoint(
+    Context* context, const backuppb::OpenCheckpointRequest* request,
+    backuppb::OpenCheckpointReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember&, auto answer) {
+    raftpb::SnapshotRequest question;
+    question.mutable_open()->set_min_index(request->min_index());
+    auto describe = [this, answer = std::move(answer)](
+                        const absl::StatusOr<raftpb::SnapshotReply>& opened) mutable {
+      answer(Describe(opened));
+    };
+    snapshots_.Ask(std::move(question), std::move(describe)).IgnoreError();
+  });
+}
+
+absl::StatusOr<backuppb::OpenCheckpointReply> BackupService::Describe(
+    const absl::StatusOr<raftpb::SnapshotReply>& opened) const {
+  KDB_RETURN_IF_ERROR(opened.status());
+  backuppb::OpenCheckpointReply reply;
+  *reply.mutable_manifest() = opened->manifest();
+  if (checksums_ == nullptr) return reply;
+  KDB_ASSIGN_OR_RETURN(const auto checksums, checksums_(copies_ + "/" + opened->manifest().id()));
+  for (const auto& [name, crc] : checksums) (*reply.mutable_checksums())[name] = crc;
+  return reply;
+}
+
+BackupService::Reactor* BackupService::ReadCheckpoint(
+    Context* context, const backuppb::ReadCheckpointRequest* request,
+    backuppb::ReadCheckpointReply* reply) {
+  return WithMember(context, request->to(), reply, [&](member::GroupMember&, auto answer) {
+    raftpb::SnapshotRequest question;
+    *question.mutable_part() = request->part();
+    auto forward =
+        [answer = std::move(answer)](const absl::StatusOr<raftpb::SnapshotReply>& read) mutable {
+          if (!read.ok()) return answer(read.status());
+          backuppb::ReadCheckpointReply part;
+          part.set_content(read->data().content());
+          answer(std::move(part));
+        };
+    snapshots_.Ask(std::move(question), std::move(forward)).IgnoreError();
+  });
+}
+
+}  // namespace kdb::server

@@ -1,0 +1,60 @@
+// The gRPC service by which kdb-backup reads a kv server (proto/backup.proto).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "pkg/member/group_member.h"
+#include "pkg/member/member_host.h"
+#include "pkg/member/snapshot_service.h"
+#include "proto/backup.grpc.pb.h"
+
+namespace kdb::server {
+
+// Returns the CRC-32C of those files of a checkpoint that never change, by name. May block.
+using FileChecksums =
+    std::function<absl::StatusOr<std::map<std::string, uint32_t>>(const std::string& dir)>;
+
+// Thread-safe. Calls complete in callbacks.
+class BackupService final : public backuppb::Source::CallbackService {
+ public:
+  // The references outlive the service. `copies` is the directory of the member's checkpoints.
+  BackupService(member::MemberHost<member::GroupMember>& host, member::SnapshotService& snapshots,
+                std::string copies, FileChecksums checksums)
+      : host_(host),
+        snapshots_(snapshots),
+        copies_(std::move(copies)),
+        checksums_(std::move(checksums)) {}
+
+  using Reactor = grpc::ServerUnaryReactor;
+  using Context = grpc::CallbackServerContext;
+  Reactor* Mark(Context* context, const backuppb::MarkRequest* request,
+                backuppb::MarkReply* reply) override;
+  Reactor* Release(Context* context, const backuppb::ReleaseRequest* request,
+                   backuppb::ReleaseReply* reply) override;
+  Reactor* KeepLog(Context* context, const backuppb::KeepLogRequest* request,
+                   backuppb::KeepLogReply* reply) override;
+  Reactor* ReadLog(Context* context, const backuppb::ReadLogRequest* request,
+                   backuppb::ReadLogReply* reply) override;
+  Reactor* OpenCheckpoint(Context* context, const backuppb::OpenCheckpointRequest* request,
+                          backuppb::OpenCheckpointReply* reply) override;
+  Reactor* ReadCheckpoint(Context* context, const backuppb::ReadCheckpointRequest* request,
+                          backuppb::ReadCheckpointReply* reply) override;
+
+ private:
+  // Runs `serve(member, answer)` if the addressed member runs here.
+  template <typename Reply, typename Serve>
+  Reactor* WithMember(Context* context, const backuppb::Addressee& to, Reply* reply, Serve serve);
+  absl::StatusOr<backuppb::OpenCheckpointReply> Describe(
+      const absl::StatusOr<raftpb::SnapshotReply>& opened) const;
+
+  member::MemberHost<member::GroupMember>& host_;
+  member::SnapshotService& snapshots_;
+  const std::string copies_;
+  const FileChecksums checksums_;
+};
+
+}  // namespace kdb::server
