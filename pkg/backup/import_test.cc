@@ -53,7 +53,7 @@ std::string FileWith(const std::string& items) {
   return "REDIS0012" + items + "\xFF" + std::string(8, '\0');
 }
 
-class Import : public testing::Test {
+class Import : public ::testing::Test {
  protected:
   // Returns what the user sees after the first pass.
   std::string Check(const std::string& file) {
@@ -147,7 +147,7 @@ TEST_F(Import, KeepsEveryElementWhenEachIsAPart) {
   int found = 0;
   for (std::string line; std::getline(expected, line);) {
     if (!line.starts_with("0 stream ") || line.starts_with("0 stream expires")) continue;
-    EXPECT_THAT(sent, testing::Contains(line));
+    EXPECT_THAT(sent, ::testing::Contains(line));
     ++found;
   }
   EXPECT_GT(found, 20);

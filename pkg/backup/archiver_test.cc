@@ -1,0 +1,286 @@
+#include "pkg/backup/archiver.h"
+
+#include <gmock/gmock.h>
+
+#include "pkg/backup/fake_cluster_test.h"
+#include "pkg/backup/find.h"
+#include "pkg/backup/prune.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/backup/verify.h"
+
+namespace kdb::backup {
+namespace {
+
+class ArchiveTest : public BackupFixture {
+ protected:
+  ArchiveTest() { Restart(); }
+
+  void Restart() {
+    archiver_ = std::make_unique<Archiver>(
+        Archiver::Parts{cluster_, repository_, clock_, metrics_, obs::NullLogger()}, Random(2));
+  }
+  // Each second has writes and a mark, and each third an upload.
+  void Pass(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      clock_.Advance(std::chrono::seconds(1));
+      for (const char* key : {"a", "b", "c"}) cluster_.Run(std::string("INCR ") + key);
+      last_error_ = archiver_->TakeMark();
+      states_[clock_.WallMillis()] = cluster_.Served();
+      if (i % 3 == 2 || i + 1 == seconds) last_error_.Update(archiver_->Upload());
+    }
+  }
+  // Returns why it took one.
+  std::string BackUpIfNeeded() {
+    std::string why = archiver_->WhyBackUp().value();
+    if (!why.empty()) BackUp();
+    return why;
+  }
+  void BackUp() { states_[Create().value().mark().time_ms()] = cluster_.Served(); }
+  int64_t Begin() {
+    Pass(1);
+    EXPECT_EQ(BackUpIfNeeded(), "the archive needs one to start from");
+    return clock_.WallMillis();
+  }
+  std::vector<Window> Windows() { return WindowsOf(ReadInventory(repository_).value()); }
+  // Restores the end of every `step`th second in a window.
+  void ExpectWindowsRestore(int step = 1) {
+    int seen = 0;
+    for (const Window& window : Windows()) {
+      for (auto it = states_.lower_bound(window.from_ms); it != states_.upper_bound(window.to_ms);
+           ++it) {
+        if (seen++ % step != 0 && it->first != window.to_ms) continue;
+        const absl::StatusOr<Records> restored =
+            Restored({.at_ms = std::min(it->first + 50, window.to_ms)}, 1);
+        ASSERT_TRUE(restored.ok()) << restored.status();
+        EXPECT_EQ(*restored, it->second) << FormatTime(it->first);
+      }
+    }
+    EXPECT_GT(seen, 0);
+    EXPECT_THAT(VerifyObjects(repository_, ReadInventory(repository_).value()).value(),
+                ::testing::IsEmpty());
+  }
+  std::vector<Finding> Search(const std::string& command, const std::string& argument = "") {
+    return FindCommands(repository_, ReadInventory(repository_).value(), {command, argument})
+        .value();
+  }
+
+  obs::Registry registry_;
+  ArchiveMetrics metrics_{registry_};
+  std::unique_ptr<Archiver> archiver_;
+  std::map<int64_t, Records> states_;
+  absl::Status last_error_;
+};
+
+TEST_F(ArchiveTest, EverySecondSinceTheBackupCanBeRestored) {
+  const int64_t from = Begin();
+  Pass(7);
+  EXPECT_EQ(BackUpIfNeeded(), "");
+  EXPECT_THAT(Windows(), ::testing::ElementsAre(Window{from, clock_.WallMillis()}));
+  EXPECT_EQ(metrics_.window_start.Value(), static_cast<double>(from) / 1000);
+  EXPECT_EQ(metrics_.window_end.Value(), static_cast<double>(clock_.WallMillis()) / 1000);
+  EXPECT_GT(cluster_.group(1).kept, 0);
+  ExpectWindowsRestore();
+  for (const int64_t outside : {from - 1, clock_.WallMillis() + 1}) {
+    EXPECT_THAT(std::string(Find({.at_ms = outside}).status().message()),
+                ::testing::HasSubstr(FormatTime(from) + " to "));
+  }
+}
+
+TEST_F(ArchiveTest, GoesOnAfterARestartAndAfterTheStoreWasAway) {
+  Begin();
+  Pass(3);
+  store_.before = [](std::string_view op, std::string_view name) {
+    return op == "put" && name.find("/marks/") != name.npos ? absl::UnavailableError("away")
+                                                            : absl::OkStatus();
+  };
+  Pass(3);
+  Restart();
+  Pass(4);
+  EXPECT_EQ(last_error_, absl::UnavailableError("away"));
+  std::erase_if(states_, [&](const auto& each) {
+    return each.first > Windows()[0].to_ms && each.first < clock_.WallMillis() - 3500;
+  });
+  store_.before = nullptr;
+  Pass(2);
+  EXPECT_EQ(BackUpIfNeeded(), "");
+  EXPECT_EQ(Windows().size(), 1);
+  ExpectWindowsRestore();
+}
+
+TEST_F(ArchiveTest, LogThatWasCutIsAGapUntilTheNextBackup) {
+  Begin();
+  Pass(3);
+  const Window first = Windows().at(0);
+  cluster_.Run("SET k1 lost");
+  for (const uint64_t gid : {1, 2}) cluster_.group(gid).cut = cluster_.group(gid).log.size();
+  Pass(6);
+  EXPECT_EQ(metrics_.gaps.Value(), 1);
+  EXPECT_THAT(Windows(), ::testing::ElementsAre(first));
+  EXPECT_NE(BackUpIfNeeded(), "");
+  Pass(2);
+  EXPECT_EQ(Windows().size(), 2);
+  ExpectWindowsRestore();
+}
+
+TEST_F(ArchiveTest, ANewGroupIsReplayedFromItsFirstEntry) {
+  Begin();
+  cluster_.AddGroup();
+  Pass(1);
+  const shard::Slot slot = shard::SlotOf("a");
+  cluster_.Move(slot, slot < shard::kSlots / 2 ? 1 : 2, 3);
+  Pass(3);
+  ExpectWindowsRestore();
+  EXPECT_EQ(BackUpIfNeeded(), "group 3 is new");
+  EXPECT_EQ(BackUpIfNeeded(), "");
+}
+
+TEST_F(ArchiveTest, ASilentGroupKeepsItsLastStateOnlyOnRequest) {
+  Begin();
+  Pass(3);
+  const Window before = Windows().at(0);
+  Pass(1);
+  cluster_.Run("INCR a");
+  ASSERT_TRUE(archiver_->TakeMark().ok());
+  cluster_.down = {"2.0", "2.1", "2.2"};
+  Pass(36);
+  EXPECT_EQ(Windows().at(0).to_ms, before.to_ms + 1000);
+  const Point point = Find({.allow_stale = true}).value();
+  EXPECT_GT(point.mark.time_ms(), before.to_ms + 30'000);
+  EXPECT_FALSE(point.groups.at(0).mark.stale());
+  EXPECT_TRUE(point.groups.at(1).mark.stale());
+  EXPECT_TRUE(Restored({.allow_stale = true}).ok());
+  cluster_.down.clear();
+  Pass(2);
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(ArchiveTest, UsersAreThoseOfTheChosenTime) {
+  cluster_.catalog.add_users()->set_name("first");
+  Begin();
+  Pass(2);
+  const int64_t with_one = clock_.WallMillis();
+  cluster_.catalog.add_users()->set_name("second");
+  Pass(2);
+  EXPECT_EQ(Find({.at_ms = with_one})->catalog.users_size(), 1);
+  EXPECT_EQ(Find()->catalog.users_size(), 2);
+}
+
+TEST_F(ArchiveTest, FindNamesTheLastMomentBeforeACommand) {
+  Begin();
+  std::vector<int64_t> before;
+  for (int i = 0; i < 2; ++i) {
+    Pass(4);
+    before.push_back(clock_.WallMillis());
+    cluster_.Run("FLUSHALL");
+  }
+  cluster_.Run("DEL one\n");
+  Pass(2);
+  const std::vector<Finding> found = Search("FlushAll");
+  ASSERT_EQ(found.size(), 2);
+  for (size_t i = 0; i < 2; ++i) {
+    EXPECT_EQ(found[i].text, "FLUSHALL");
+    EXPECT_THAT(found[i].groups, ::testing::ElementsAre(1, 2));
+    EXPECT_EQ(found[i].before_ms, before[i]);
+  }
+  EXPECT_EQ(Search("del", "on*").at(0).text, "DEL one\\n");
+  EXPECT_TRUE(Search("del", "two").empty());
+  EXPECT_EQ(Search("incr").size(), 20);
+}
+
+TEST_F(ArchiveTest, VerifyFindsAHoleInTheLog) {
+  Begin();
+  Pass(9);
+  ASSERT_TRUE(store_.Delete(Objects("log/1").at(1).name).ok());
+  EXPECT_THAT(VerifyObjects(repository_, ReadInventory(repository_).value()).value(),
+              ::testing::ElementsAre(::testing::HasSubstr("/log/1 lacks entry")));
+}
+
+class PruneTest : public ArchiveTest {
+ protected:
+  // Four backups, six seconds apart.
+  PruneTest() {
+    Begin();
+    for (int i = 0; i < 4; ++i) {
+      Pass(6);
+      if (i < 3) BackUp();
+    }
+  }
+  absl::StatusOr<Pruned> Keep(int seconds, bool dry_run = false) {
+    return Prune(repository_, clock_.WallMillis(),
+                 {.keep = std::chrono::seconds(seconds), .dry_run = dry_run});
+  }
+};
+
+TEST_F(PruneTest, KeepsAllOfTheWindowAndFreesTheRestADayLater) {
+  const size_t pieces = Objects("pieces").size();
+  const size_t all = Objects("").size();
+  EXPECT_EQ(Keep(9, /*dry_run=*/true)->backups.size(), 2);
+  EXPECT_EQ(Objects("").size(), all);
+  EXPECT_EQ(Keep(9)->kept_backups, 2);
+  EXPECT_LE(Windows().at(0).from_ms, clock_.WallMillis() - 9000);
+  EXPECT_LT(Objects("").size(), all);
+  EXPECT_EQ(Objects("pieces").size(), pieces);
+  ExpectWindowsRestore(4);
+  clock_.Advance(kPruneGrace + std::chrono::seconds(1));
+  EXPECT_EQ(Keep(9)->kept_backups, 1);
+  EXPECT_LT(Objects("pieces").size(), pieces);
+  EXPECT_EQ(Objects("expired").size(), 1);
+  ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, IsSafeWhenKilledAtAnyCall) {
+  clock_.Advance(2 * kPruneGrace);
+  for (int calls = 0;; ++calls) {
+    store_.before = [left = calls](std::string_view, std::string_view) mutable {
+      return left-- <= 0 ? absl::CancelledError("killed") : absl::OkStatus();
+    };
+    const bool done = Keep(0).ok();
+    store_.before = nullptr;
+    ASSERT_THAT(VerifyObjects(repository_, ReadInventory(repository_).value()).value(),
+                ::testing::IsEmpty());
+    if (done) break;
+  }
+  ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, SparesWhatABackupUnderWayUses) {
+  BackUp();
+  clock_.Advance(2 * kPruneGrace);
+  // This backup uses the last one's pieces. Meanwhile a full one is taken, and two prunes run.
+  bool inside = false;
+  store_.before = [&](std::string_view op, std::string_view name) {
+    if (op == "put" && name.find("/backups/") != name.npos && !std::exchange(inside, true)) {
+      EXPECT_TRUE(Create(/*full=*/true).ok() && Keep(0).ok() && Keep(0).ok());
+    }
+    return absl::OkStatus();
+  };
+  const backuppb::Manifest slow = Create().value();
+  EXPECT_EQ(slow.uploaded_bytes(), 0);
+  EXPECT_EQ(Restored({.backup = slow.id()}).value(), cluster_.Served());
+}
+
+TEST_F(PruneTest, IsSafeWithAnotherPruneBeforeEachOfItsCalls) {
+  clock_.Advance(2 * kPruneGrace);
+  bool inside = false;
+  int calls = 0;
+  store_.before = [&](std::string_view, std::string_view) {
+    if (++calls > 2 && !std::exchange(inside, true)) {
+      EXPECT_TRUE(Keep(0).ok());
+      inside = false;
+    }
+    return absl::OkStatus();
+  };
+  EXPECT_TRUE(Keep(0).ok());
+  store_.before = nullptr;
+  ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, DeletesNothingWhileAManifestIsDamaged) {
+  const std::string name = Damage("backups");
+  const size_t all = Objects("").size();
+  EXPECT_THAT(std::string(Keep(0).status().message()), ::testing::HasSubstr(name));
+  EXPECT_EQ(Objects("").size(), all);
+}
+
+}  // namespace
+}  // namespace kdb::backup

@@ -1,0 +1,58 @@
+// Copies the files of members' checkpoints into the store, but for those that it has already.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "pkg/backup/progress.h"
+#include "pkg/backup/repository.h"
+#include "pkg/backup/servers.h"
+#include "pkg/base/clock.h"
+
+namespace kdb::backup {
+
+// Not thread-safe.
+class CheckpointUpload {
+ public:
+  // All outlive the upload.
+  struct Parts {
+    Servers& servers;
+    Repository& repository;
+    const Clock& clock;
+    const Progress& progress;
+    const std::string& backup_id;
+    size_t piece_bytes;
+  };
+  explicit CheckpointUpload(const Parts& parts) : parts_(parts) {}
+
+  // Opens a checkpoint at `min_index` or later on the first of `members` that can make one.
+  absl::Status Open(uint64_t gid, const std::vector<catalog::Member>& members, uint64_t min_index);
+  // Returns the index of the group's checkpoint.
+  uint64_t index(uint64_t gid) const { return open_.at(gid).reply.manifest().meta().index(); }
+  // Keeps the open checkpoints from expiring. It is cheap if it was called lately.
+  void KeepAlive();
+  // Fills in the group's member, checkpoint and files. `before` is its part of an earlier backup,
+  // with only those files that the store has whole. ABORTED: another member may do better.
+  absl::Status Upload(const backuppb::GroupBackup& before, backuppb::GroupBackup* group);
+
+ private:
+  struct Checkpoint {
+    catalog::Member member;
+    backuppb::OpenCheckpointReply reply;
+  };
+
+  absl::StatusOr<std::string> ReadPart(const Checkpoint& checkpoint, int file, uint64_t offset,
+                                       uint64_t bytes);
+  absl::Status UploadFile(const Checkpoint& checkpoint, int number, backuppb::CheckpointFile* file);
+  void Advance(uint64_t bytes);
+
+  const Parts parts_;
+  std::map<uint64_t, Checkpoint> open_;  // by group
+  Clock::Duration kept_alive_ = parts_.clock.Monotonic();
+  uint64_t total_bytes_ = 0;
+  uint64_t done_bytes_ = 0;
+};
+
+}  // namespace kdb::backup

@@ -1,0 +1,159 @@
+#include "pkg/backup/find.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "pkg/backup/marks.h"
+#include "pkg/base/status.h"
+#include "pkg/kv/entry.h"
+#include "pkg/redis/ascii.h"
+#include "pkg/redis/glob.h"
+#include "pkg/wire/batch.h"
+
+namespace kdb::backup {
+namespace {
+
+// A proxy's deadline: the parts of one command reach their groups within it.
+constexpr int64_t kOneCommandMs = 10'000;
+constexpr size_t kShownBytes = 60;
+
+struct Hit {
+  uint64_t gid = 0;
+  uint64_t index = 0;
+  int64_t time_ms = 0;
+  std::string text;
+};
+using Hits = std::vector<Hit>;  // of one command, oldest first
+
+// Returns the text of the entry's first command that matches.
+std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindOptions& options) {
+  std::string_view body = entry.body;
+  const bool stamped = entry.kind == kv::EntryKind::kStampedBatch && kv::TakeBatchStamp(&body).ok();
+  if (!stamped && entry.kind != kv::EntryKind::kBatch) return std::nullopt;
+  const absl::StatusOr<wire::Batch> batch = wire::DecodeBatch(body);
+  if (!batch.ok()) return std::nullopt;  // no replica has executed it
+  auto matches = [&](std::string_view argument) {
+    return redis::GlobMatch(options.argument, argument);
+  };
+  for (const wire::Op& op : batch->ops) {
+    for (const wire::CommandArgs& args : op.commands) {
+      if (!redis::EqualsIgnoreCase(args[0], options.command)) continue;
+      const auto shown = options.argument.empty()
+                             ? args.begin() + 1
+                             : std::find_if(args.begin() + 1, args.end(), matches);
+      const std::string name = absl::CHexEscape(absl::AsciiStrToUpper(options.command));
+      if (shown != args.end())
+        return name + " " + absl::CHexEscape(std::string(shown->substr(0, kShownBytes)));
+      if (options.argument.empty()) return name;
+    }
+  }
+  return std::nullopt;
+}
+
+absl::Status SearchSegment(Repository& repository, uint64_t gid, const LogSpan& span,
+                           const FindOptions& options, std::deque<Hit>& hits) {
+  backuppb::Segment segment;
+  const absl::Status read = repository.Read(Repository::NameOf(gid, span), &segment);
+  if (!read.ok()) return absl::IsNotFound(read) ? absl::OkStatus() : read;  // pruned just now
+  for (const raftpb::Entry& entry : segment.entries()) {
+    if (entry.type() != 0 || (!hits.empty() && entry.index() <= hits.back().index)) continue;
+    const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+    if (!decoded.ok() || decoded->leader_time_ms < options.since_ms) continue;
+    if (std::optional<std::string> text = MatchEntry(*decoded, options)) {
+      hits.push_back({gid, entry.index(), decoded->leader_time_ms, *std::move(text)});
+      if (hits.size() > options.limit) hits.pop_front();
+    }
+  }
+  return absl::OkStatus();
+}
+
+std::vector<Hits> JoinHits(Hits hits) {
+  std::ranges::stable_sort(hits, {}, &Hit::time_ms);
+  std::vector<Hits> commands;
+  for (Hit& hit : hits) {
+    const auto same = std::ranges::find_if(commands, [&](const Hits& parts) {
+      return parts[0].text == hit.text && hit.time_ms - parts[0].time_ms <= kOneCommandMs &&
+             std::ranges::find(parts, hit.gid, &Hit::gid) == parts.end();
+    });
+    (same == commands.end() ? commands.emplace_back() : *same).push_back(std::move(hit));
+  }
+  return commands;
+}
+
+bool IsBefore(const backuppb::Mark& mark, const Hits& parts) {
+  return std::ranges::all_of(parts, [&](const Hit& hit) {
+    const backuppb::GroupMark* group = FindMark(mark, hit.gid);
+    return group != nullptr ? group->index() < hit.index : mark.time_ms() < hit.time_ms;
+  });
+}
+
+absl::StatusOr<std::optional<int64_t>> LastTimeBefore(Repository& repository,
+                                                      const Inventory& inventory,
+                                                      const Hits& parts) {
+  std::vector<MarkSpan> spans = inventory.marks;
+  std::erase_if(spans, [](const MarkSpan& span) { return span.stale; });
+  std::optional<int64_t> last;
+  for (size_t low = 0, high = spans.size(); low < high;) {
+    const size_t middle = (low + high) / 2;
+    backuppb::Marks marks;
+    KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(spans[middle]), &marks));
+    const auto after = std::ranges::find_if_not(
+        marks.marks(), [&](const auto& mark) { return IsBefore(mark, parts); });
+    if (after == marks.marks().begin()) {
+      high = middle;
+    } else {
+      last = std::prev(after)->time_ms();
+      low = middle + 1;
+    }
+  }
+  auto has = [&](const Window& window) { return window.from_ms <= last && last <= window.to_ms; };
+  if (std::ranges::none_of(WindowsOf(inventory), has)) last.reset();
+  for (const backuppb::Manifest& backup : inventory.backups) {
+    if (backup.mark().time_ms() > last && IsBefore(backup.mark(), parts))
+      last = backup.mark().time_ms();
+  }
+  return last;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
+                                                  const Inventory& inventory,
+                                                  const FindOptions& options) {
+  KDB_ASSIGN_OR_RETURN(auto logs, repository.ListLog());
+  uint64_t total = 0;
+  for (auto& [gid, spans] : logs) {
+    std::erase_if(spans, [&](const LogSpan& span) {
+      return span.modified_ms + kOneCommandMs < options.since_ms;
+    });
+    total += spans.size();
+  }
+  Hits all;
+  uint64_t done = 0;
+  for (const auto& [gid, spans] : logs) {
+    std::deque<Hit> hits;
+    for (const LogSpan& span : spans) {
+      KDB_RETURN_IF_ERROR(SearchSegment(repository, gid, span, options, hits));
+      options.progress("searching the log", ++done, total);
+    }
+    all.insert(all.end(), hits.begin(), hits.end());
+  }
+  const std::vector<Hits> commands = JoinHits(std::move(all));
+  std::vector<Finding> findings;
+  for (const Hits& parts : std::span(commands).last(std::min(commands.size(), options.limit))) {
+    Finding& finding = findings.emplace_back();
+    finding.time_ms = parts[0].time_ms;
+    finding.text = parts[0].text;
+    for (const Hit& hit : parts) finding.groups.push_back(hit.gid);
+    std::ranges::sort(finding.groups);
+    KDB_ASSIGN_OR_RETURN(finding.before_ms, LastTimeBefore(repository, inventory, parts));
+  }
+  return findings;
+}
+
+}  // namespace kdb::backup

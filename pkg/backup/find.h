@@ -1,0 +1,35 @@
+// Searches the archived log for a command, and names the last moment before it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/backup/inventory.h"
+#include "pkg/backup/progress.h"
+
+namespace kdb::backup {
+
+struct FindOptions {
+  std::string command;   // in any case
+  std::string argument;  // a glob that one of its arguments must match; empty: none must
+  int64_t since_ms = 0;
+  size_t limit = 20;  // the newest ones are returned
+  Progress progress = NoProgress;
+};
+
+// One command of a client. It may have run in several groups.
+struct Finding {
+  int64_t time_ms = 0;  // log time
+  std::string text;     // its name and first argument, escaped
+  std::vector<uint64_t> groups;
+  std::optional<int64_t> before_ms;  // the last restorable time that has none of its effects
+};
+
+// Oldest first. Commands in transactions are found; those that a script runs are not in the log.
+absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
+                                                  const Inventory& inventory,
+                                                  const FindOptions& options);
+
+}  // namespace kdb::backup

@@ -1,0 +1,113 @@
+#include "pkg/backup/inventory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/backup/time_text.h"
+#include "pkg/base/status.h"
+
+namespace kdb::backup {
+namespace {
+
+int64_t TimeOfBackup(const backuppb::Manifest& manifest) { return manifest.mark().time_ms(); }
+
+// Joins the objects of one chain that follow each other closely.
+std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale) {
+  std::vector<MarkSpan> runs;
+  std::map<int64_t, size_t> newest;  // by chain: two archives may write at once
+  for (const MarkSpan& span : spans) {
+    if (span.stale && !with_stale) continue;
+    const auto run = newest.find(span.chain_ms);
+    if (run != newest.end() &&
+        span.first_ms - runs[run->second].last_ms <= kLongestMarkGap.count()) {
+      runs[run->second].last_ms = std::max(runs[run->second].last_ms, span.last_ms);
+    } else {
+      newest[span.chain_ms] = runs.size();
+      runs.push_back(span);
+    }
+  }
+  return runs;
+}
+
+}  // namespace
+
+absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
+  Inventory inventory;
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> ids, repository.ListBackups());
+  for (const std::string& id : ids) {
+    backuppb::Manifest manifest;
+    const absl::Status read = repository.Read(Repository::BackupName(id), &manifest);
+    if (read.ok()) {
+      manifest.set_id(id);
+      inventory.backups.push_back(std::move(manifest));
+    } else if (absl::IsDataLoss(read) || absl::IsUnimplemented(read)) {
+      inventory.damaged.push_back(read);
+    } else if (!absl::IsNotFound(read)) {  // else it was pruned just now
+      return read;
+    }
+  }
+  std::ranges::stable_sort(inventory.backups, {}, TimeOfBackup);
+  KDB_ASSIGN_OR_RETURN(inventory.marks, repository.ListMarks());
+  return inventory;
+}
+
+std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale) {
+  std::vector<Window> all;
+  for (const backuppb::Manifest& backup : inventory.backups) {
+    all.push_back({TimeOfBackup(backup), TimeOfBackup(backup)});
+  }
+  for (const MarkSpan& run : RunsOf(inventory.marks, with_stale)) {
+    const auto base = std::ranges::lower_bound(inventory.backups, run.chain_ms, {}, TimeOfBackup);
+    if (base == inventory.backups.end() || TimeOfBackup(*base) > run.last_ms) continue;
+    const bool close = run.first_ms - TimeOfBackup(*base) <= kLongestMarkGap.count();
+    all.push_back({close ? TimeOfBackup(*base) : run.first_ms, run.last_ms});
+  }
+  std::ranges::sort(all, {}, &Window::from_ms);
+  std::vector<Window> windows;
+  for (const Window& window : all) {
+    if (windows.empty() || window.from_ms > windows.back().to_ms) windows.push_back(window);
+    windows.back().to_ms = std::max(windows.back().to_ms, window.to_ms);
+  }
+  return windows;
+}
+
+std::string DescribeWindows(const std::vector<Window>& windows) {
+  constexpr size_t kMostLines = 20;
+  const size_t skipped = windows.size() - std::min(windows.size(), kMostLines);
+  std::string text = skipped > 0 ? fmt::format("  ({} earlier ones)\n", skipped) : "";
+  for (size_t i = skipped; i < windows.size(); ++i) {
+    text += "  " + FormatTime(windows[i].from_ms);
+    if (windows[i].to_ms != windows[i].from_ms) text += " to " + FormatTime(windows[i].to_ms);
+    text += '\n';
+  }
+  return windows.empty() ? "  none\n" : text;
+}
+
+void ForEachPiece(const backuppb::Manifest& manifest,
+                  absl::FunctionRef<void(const backuppb::Piece&)> visit) {
+  for (const backuppb::GroupBackup& group : manifest.groups()) {
+    for (const backuppb::Piece& piece : group.log()) visit(piece);
+    for (const backuppb::CheckpointFile& file : group.files()) {
+      for (const backuppb::Piece& piece : file.pieces()) visit(piece);
+    }
+  }
+}
+
+uint64_t BytesOf(const backuppb::Manifest& manifest) {
+  uint64_t bytes = 0;
+  ForEachPiece(manifest, [&](const backuppb::Piece& piece) { bytes += piece.bytes(); });
+  return bytes;
+}
+
+absl::Status CheckPiece(const backuppb::Piece& piece, const PieceSizes& sizes) {
+  const std::string name = Repository::NameOf(piece);
+  const auto size = sizes.find(name);
+  if (size == sizes.end()) return absl::DataLossError(name + " is missing");
+  if (size->second == piece.bytes()) return absl::OkStatus();
+  return absl::DataLossError(
+      fmt::format("{} has {} bytes, not {}", name, size->second, piece.bytes()));
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,48 @@
+// What a store has of one cluster, and which times can be restored from it.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "pkg/backup/repository.h"
+
+namespace kdb::backup {
+
+// A longer time without a mark ends a window.
+inline constexpr std::chrono::milliseconds kLongestMarkGap{30'000};
+
+// Any time from one to the other can be restored. A backup without an archive is a single moment.
+struct Window {
+  int64_t from_ms = 0;
+  int64_t to_ms = 0;
+
+  friend bool operator==(const Window&, const Window&) = default;
+};
+
+struct Inventory {
+  std::vector<backuppb::Manifest> backups;  // by the time of their marks
+  std::vector<absl::Status> damaged;        // manifests that cannot be decoded
+  std::vector<MarkSpan> marks;
+};
+
+absl::StatusOr<Inventory> ReadInventory(Repository& repository);
+
+// Oldest first. Stale marks count only if `with_stale`.
+std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale = false);
+// Returns a line for each window, the newest 20 at most.
+std::string DescribeWindows(const std::vector<Window>& windows);
+
+void ForEachPiece(const backuppb::Manifest& manifest,
+                  absl::FunctionRef<void(const backuppb::Piece&)> visit);
+// Adds up the pieces, also those that earlier backups have uploaded.
+uint64_t BytesOf(const backuppb::Manifest& manifest);
+
+using PieceSizes = std::map<std::string, uint64_t>;
+// DATA_LOSS: the piece is missing, or has another size.
+absl::Status CheckPiece(const backuppb::Piece& piece, const PieceSizes& sizes);
+
+}  // namespace kdb::backup

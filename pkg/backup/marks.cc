@@ -1,0 +1,78 @@
+#include "pkg/backup/marks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+#include "pkg/base/status.h"
+
+namespace kdb::backup {
+
+const backuppb::GroupMark* FindMark(const backuppb::Mark& mark, uint64_t gid) {
+  const auto found = std::ranges::find(mark.groups(), gid, &backuppb::GroupMark::gid);
+  return found == mark.groups().end() ? nullptr : &*found;
+}
+
+uint64_t IndexOf(const backuppb::Mark& mark, uint64_t gid) {
+  const backuppb::GroupMark* group = FindMark(mark, gid);
+  return group == nullptr ? 0 : group->index();
+}
+
+bool IsStale(const backuppb::Mark& mark) {
+  return std::ranges::any_of(mark.groups(), &backuppb::GroupMark::stale);
+}
+
+bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark) {
+  return base.time_ms() <= mark.time_ms() &&
+         std::ranges::all_of(mark.groups(), [&](const backuppb::GroupMark& group) {
+           return IndexOf(base, group.gid()) <= group.index();
+         });
+}
+
+bool HasSlots(const backuppb::GroupMark& mark) {
+  return std::ranges::any_of(mark.claims(), [](const backuppb::SlotClaim& claim) {
+    return claim.kind() != backuppb::SlotClaim::GONE;
+  });
+}
+
+absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark) {
+  using Claim = backuppb::SlotClaim;
+  auto rank = [](const Claim& claim) { return std::tuple(claim.epoch(), claim.kind()); };
+  shard::SlotGroups suppliers{};
+  std::array<const Claim*, shard::kSlots> best{};
+  for (const backuppb::GroupMark& group : mark.groups()) {
+    for (const Claim& claim : group.claims()) {
+      if (claim.last() >= shard::kSlots) return absl::DataLossError("a mark has a bad slot");
+      for (uint32_t slot = claim.first(); slot <= claim.last(); ++slot) {
+        if (best[slot] != nullptr && rank(*best[slot]) >= rank(claim)) continue;
+        best[slot] = &claim;
+        suppliers[slot] = group.gid();
+      }
+    }
+  }
+  for (size_t slot = 0; slot < best.size(); ++slot) {
+    const Claim* claim = best[slot];
+    if (claim == nullptr || claim->kind() == Claim::HELD) continue;
+    // The peer has shown that it does not serve the slot yet, so the old copy lacks no write.
+    if (claim->kind() == Claim::MOVED && FindMark(mark, claim->peer()) != nullptr) continue;
+    return absl::AbortedError(fmt::format(
+        "slot {} has left group {} for one that did not report it", slot, suppliers[slot]));
+  }
+  return suppliers;
+}
+
+absl::Status CheckSupplies(const backuppb::Mark& mark, const catalog::Catalog& catalog) {
+  KDB_ASSIGN_OR_RETURN(const shard::SlotGroups suppliers, SuppliersOf(mark));
+  if (catalog.slots().empty()) return absl::AbortedError("the cluster has no slots yet");
+  for (const catalog::SlotRange& range : catalog.slots()) {
+    for (uint32_t slot = range.first(); slot <= range.last() && slot < shard::kSlots; ++slot) {
+      if (suppliers[slot] != 0) continue;
+      return absl::AbortedError(fmt::format("group {} did not report slot {}", range.gid(), slot));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace kdb::backup

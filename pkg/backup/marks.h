@@ -1,0 +1,30 @@
+// What a mark says about slots. These are pure functions.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/shard/rebalance.h"
+#include "proto/backup_format.pb.h"
+
+namespace kdb::backup {
+
+// nullptr: the mark does not have this group.
+const backuppb::GroupMark* FindMark(const backuppb::Mark& mark, uint64_t gid);
+// Returns 0 for a group that the mark does not have.
+uint64_t IndexOf(const backuppb::Mark& mark, uint64_t gid);
+bool IsStale(const backuppb::Mark& mark);
+// Compares the indexes as well as the times, because the clocks of two machines differ.
+bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark);
+
+// Returns the group whose state supplies each slot, or 0 if no group ever had it. The highest epoch
+// wins, and at equal epochs a held slot beats a moved one.
+// ABORTED: a slot was between two groups when they answered, or with a group that did not.
+absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark);
+// Checks the same, and that each slot of the catalog has a supplier.
+absl::Status CheckSupplies(const backuppb::Mark& mark, const catalog::Catalog& catalog);
+// Whether the group has the records of any slot there.
+bool HasSlots(const backuppb::GroupMark& mark);
+
+}  // namespace kdb::backup

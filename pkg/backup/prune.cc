@@ -1,0 +1,144 @@
+#include "pkg/backup/prune.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <span>
+
+#include "pkg/backup/inventory.h"
+#include "pkg/backup/marks.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+
+namespace kdb::backup {
+namespace {
+
+using Backups = std::span<const backuppb::Manifest>;
+
+// Returns how many of the oldest backups can go.
+size_t CountExpired(const Inventory& inventory, int64_t cutoff_ms) {
+  const auto before = static_cast<size_t>(std::ranges::count_if(
+      inventory.backups, [&](const auto& backup) { return backup.mark().time_ms() < cutoff_ms; }));
+  const bool archived = std::ranges::any_of(
+      inventory.marks, [&](const MarkSpan& span) { return span.last_ms >= cutoff_ms; });
+  // With an archive, the last backup before the cutoff restores the first times after it.
+  const bool keeps_one = archived || before == inventory.backups.size();
+  return before > 0 && keeps_one ? before - 1 : before;
+}
+
+// No kept backup needs the group's log up to this index.
+uint64_t UnneededLog(Backups kept, uint64_t gid) {
+  uint64_t index = UINT64_MAX;
+  for (const backuppb::Manifest& backup : kept) {
+    const auto& retired = backup.catalog().retired();
+    if (std::ranges::find(retired, gid) != retired.end()) continue;
+    index = std::min(index, IndexOf(backup.mark(), gid));
+  }
+  return index;
+}
+
+class Pruner {
+ public:
+  Pruner(Repository& repository, int64_t now_ms, const PruneOptions& options)
+      : repository_(repository), now_ms_(now_ms), options_(options) {}
+
+  absl::StatusOr<Pruned> Run() {
+    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(repository_));
+    if (!inventory.damaged.empty()) {
+      return WithContext("nothing was deleted; repair or delete this manifest first",
+                         inventory.damaged[0]);
+    }
+    const Backups all(inventory.backups);
+    const size_t expired = CountExpired(inventory, Before(options_.keep));
+    for (const backuppb::Manifest& backup : all.first(expired)) {
+      KDB_RETURN_IF_ERROR(Expire(backup));
+    }
+    const Backups kept = all.subspan(expired);
+    pruned_.kept_backups = kept.size();
+    if (!kept.empty()) KDB_RETURN_IF_ERROR(PruneArchive(kept, inventory.marks));
+    for (const backuppb::Manifest& backup : options_.dry_run ? all : kept) Need(backup);
+    KDB_RETURN_IF_ERROR(PruneExpired());
+    KDB_RETURN_IF_ERROR(PrunePieces());
+    return pruned_;
+  }
+
+ private:
+  int64_t Before(std::chrono::milliseconds time) const { return now_ms_ - time.count(); }
+
+  absl::Status Delete(const std::string& name) {
+    ++pruned_.objects;
+    return options_.dry_run ? absl::OkStatus() : repository_.Delete(name);
+  }
+
+  // The copy protects the pieces for the grace period: a backup under way may be using them.
+  absl::Status Expire(const backuppb::Manifest& backup) {
+    pruned_.backups.push_back(backup.id());
+    if (options_.dry_run) return absl::OkStatus();
+    KDB_RETURN_IF_ERROR(repository_.Write(Repository::ExpiredName(backup.id()), backup));
+    return repository_.Delete(Repository::BackupName(backup.id()));
+  }
+
+  // Marks go before the log that they need.
+  absl::Status PruneArchive(Backups kept, const std::vector<MarkSpan>& marks) {
+    const int64_t oldest_ms = kept.front().mark().time_ms();
+    for (const MarkSpan& span : marks) {
+      if (span.last_ms < oldest_ms) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(span)));
+    }
+    KDB_ASSIGN_OR_RETURN(const auto logs, repository_.ListLog());
+    for (const auto& [gid, spans] : logs) {
+      const uint64_t unneeded = UnneededLog(kept, gid);
+      for (const LogSpan& span : spans) {
+        if (span.last <= unneeded) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(gid, span)));
+      }
+    }
+    KDB_ASSIGN_OR_RETURN(const std::vector<int64_t> users, repository_.ListUsers());
+    for (const int64_t time_ms : users) {
+      if (time_ms < oldest_ms) KDB_RETURN_IF_ERROR(Delete(Repository::UsersName(time_ms)));
+    }
+    return absl::OkStatus();
+  }
+
+  void Need(const backuppb::Manifest& backup) {
+    ForEachPiece(backup, [this](const backuppb::Piece& piece) {
+      needed_.insert(Repository::NameOf(piece));
+    });
+  }
+
+  absl::Status PruneExpired() {
+    return repository_.List(Repository::kExpired, [this](const store::Object& object) {
+      const std::string name = Repository::ExpiredName(object.name);
+      if (IsOld(object)) return Delete(name);
+      backuppb::Manifest backup;
+      const absl::Status read = repository_.Read(name, &backup);
+      if (read.ok()) Need(backup);
+      return absl::IsNotFound(read) ? absl::OkStatus() : read;
+    });
+  }
+
+  absl::Status PrunePieces() {
+    return repository_.List(Repository::kPieces, [this](const store::Object& object) {
+      const std::string name = fmt::format("{}/{}", Repository::kPieces, object.name);
+      return IsOld(object) && !needed_.contains(name) ? Delete(name) : absl::OkStatus();
+    });
+  }
+
+  // An object that was written since prune began is never old.
+  bool IsOld(const store::Object& object) const {
+    return object.modified_ms < Before(options_.grace);
+  }
+
+  Repository& repository_;
+  const int64_t now_ms_;
+  const PruneOptions& options_;
+  std::set<std::string> needed_;  // pieces
+  Pruned pruned_;
+};
+
+}  // namespace
+
+absl::StatusOr<Pruned> Prune(Repository& repository, int64_t now_ms, const PruneOptions& options) {
+  return Pruner(repository, now_ms, options).Run();
+}
+
+}  // namespace kdb::backup

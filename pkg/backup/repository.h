@@ -1,0 +1,83 @@
+// One cluster's objects in a store: their names and their contents (FORMAT.md).
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/store/store.h"
+#include "proto/backup_format.pb.h"
+
+namespace kdb::backup {
+
+// An archived part of a group's log.
+struct LogSpan {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  int64_t modified_ms = 0;
+};
+
+// An object of marks. The log is archived without a hole from the time `chain_ms` up to them.
+struct MarkSpan {
+  int64_t first_ms = 0;
+  int64_t last_ms = 0;
+  int64_t chain_ms = 0;
+  bool stale = false;  // in each of its marks, a group did not answer
+};
+
+// Thread-safe. Names are relative to the cluster's folder, and errors name their object.
+class Repository {
+ public:
+  static constexpr std::string_view kBackups = "backups";
+  static constexpr std::string_view kExpired = "expired";
+  static constexpr std::string_view kPieces = "pieces";
+
+  // `store` outlives it.
+  Repository(store::Store& store, std::string cluster_id)
+      : store_(store), cluster_id_(std::move(cluster_id)) {}
+
+  const std::string& cluster_id() const { return cluster_id_; }
+  uint64_t uploaded_bytes() const { return uploaded_; }
+
+  static std::string BackupName(std::string_view id);
+  static std::string ExpiredName(std::string_view id);
+  static std::string UsersName(int64_t time_ms);
+  static std::string NameOf(const backuppb::Piece& piece);
+  static std::string NameOf(uint64_t gid, const LogSpan& span);
+  static std::string NameOf(const MarkSpan& span);
+
+  absl::Status Write(const std::string& name, const google::protobuf::MessageLite& message);
+  absl::Status Read(const std::string& name, google::protobuf::MessageLite* message);
+  absl::Status Delete(const std::string& name) { return store_.Delete(Path(name)); }
+
+  absl::StatusOr<backuppb::Piece> WritePiece(const std::string& backup, std::string_view content);
+  // DATA_LOSS: the content does not have its hash.
+  absl::StatusOr<std::string> ReadPiece(const backuppb::Piece& piece);
+
+  // The objects' names are relative to `folder`. The lists below skip names of another form.
+  absl::Status List(std::string_view folder, store::Store::Visitor visit);
+  // Returns the sizes by name.
+  absl::StatusOr<std::map<std::string, uint64_t>> ListPieces();
+  // These are in ascending order.
+  absl::StatusOr<std::vector<std::string>> ListBackups();
+  absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> ListLog();
+  absl::StatusOr<std::vector<MarkSpan>> ListMarks();
+  absl::StatusOr<std::vector<int64_t>> ListUsers();
+
+ private:
+  std::string Path(std::string_view name) const { return cluster_id_ + "/" + std::string(name); }
+  absl::Status Put(const std::string& name, std::string_view bytes);
+
+  store::Store& store_;
+  const std::string cluster_id_;
+  std::atomic<uint64_t> uploaded_ = 0;
+};
+
+// Returns the ids of the clusters that have a folder in the store.
+absl::StatusOr<std::vector<std::string>> ListClusters(store::Store& store);
+
+}  // namespace kdb::backup
