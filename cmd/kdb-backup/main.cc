@@ -1,18 +1,21 @@
-// kdb-backup: moves data into a cluster.
+// kdb-backup: backs a cluster up, restores it, and moves data in and out as RDB files.
 
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdio>
 #include <string>
 
 #include "cmd/kdb-backup/import.h"
+#include "cmd/kdb-backup/verbs.h"
 
-int main(int argc, char** argv) {
-  CLI::App app("Moves data into an ERaftKDB cluster.", "kdb-backup");
-  app.set_version_flag("--version", "kdb-backup " KDB_VERSION);
-  app.require_subcommand(1);
+namespace kdb {
+namespace {
 
-  kdb::ImportFlags flags;
+using Verb = absl::Status (*)(Invocation&);
+
+CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
   CLI::App* verb =
       app.add_subcommand("import", "Check an RDB file of Redis or Valkey, and load it");
   verb->add_option("FILE", flags.path, "The RDB file, such as dump.rdb")->required();
@@ -30,9 +33,149 @@ int main(int argc, char** argv) {
       "--replace", flags.replace,
       "Import into a cluster that has data; overwrite keys and libraries of the same name");
   verb->add_flag("--skip", flags.skip, "Leave out the keys that cannot be imported");
+  return verb;
+}
+
+class Verbs {
+ public:
+  explicit Verbs(CLI::App& app) : app_(app) {
+    AddTaking();
+    AddInspecting();
+    AddRestoring();
+  }
+
+  absl::Status Run() {
+    Invocation run(flags_);
+    absl::Status status = chosen_(run);
+    status.Update(run.WriteReport(status));
+    return status;
+  }
+
+ private:
+  CLI::App& Add(const char* name, const char* help, Verb verb) {
+    CLI::App& app = *app_.add_subcommand(name, help)->callback([this, verb] { chosen_ = verb; });
+    store::Options& store = flags_.store;
+    app.add_option("--store", store.location, "A directory, or s3://BUCKET/PREFIX")
+        ->envname("KDB_STORE")
+        ->required();
+    app.add_option("--s3-endpoint", store.s3_endpoint, "URL of the S3 server (default: AWS)");
+    app.add_option("--s3-region", store.s3_region,
+                   "The bucket's region (default: AWS_REGION, or us-east-1)");
+    app.add_option("--s3-cacert", store.s3_cacert,
+                   "File with the CAs of the S3 server (default: the system's)");
+    app.add_option("--s3-credentials", store.s3_credentials,
+                   "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (default: "
+                   "the environment)");
+    app.add_option("--cluster", flags_.cluster,
+                   "Id of the backed-up cluster, if the store has several");
+    app.add_option("--report", flags_.report, "File that gets the result as a line of JSON");
+    return app;
+  }
+
+  void AddServers(CLI::App& app, const std::string& role) {
+    app.add_option("--meta", flags_.meta, "host:port of the meta servers, comma-separated")
+        ->envname("KDB_META")
+        ->required();
+    app.add_option(
+           "--tls-dir", flags_.tls_dir,
+           "Directory with tls.crt, tls.key and ca.crt of the role " + role + "; empty: plain text")
+        ->envname("KDB_TLS_DIR");
+  }
+
+  void AddPoint(CLI::App& app) {
+    CLI::Option* backup =
+        app.add_option("--backup", flags_.backup, "Id of a backup (default: the newest moment)");
+    app.add_option("--at", flags_.at, "A time with a zone, such as 2026-12-27T14:05:00Z")
+        ->excludes(backup);
+    app.add_flag("--allow-stale", flags_.allow_stale,
+                 "Accept an older state of groups that did not answer at that time");
+    flags_.scratch = "/var/tmp";
+    app.add_option("--scratch", flags_.scratch, "Directory with room for the largest group")
+        ->envname("TMPDIR")
+        ->capture_default_str();
+    app.add_flag("--any-architecture", flags_.any_architecture,
+                 "Replay on another kind of processor than the servers had");
+  }
+
+  void AddTaking() {
+    CLI::App& create = Add("create", "Take a backup of a running cluster", CreateVerb);
+    AddServers(create, "backup or admin");
+    create.add_option("--keep", flags_.keep, "Prune afterwards, and keep this long, such as 14d");
+    create.add_flag("--full", flags_.full, "Upload all files, also those that the store has");
+
+    CLI::App& archive =
+        Add("archive", "Keep uploading the log, so that any second can be restored", ArchiveVerb);
+    AddServers(archive, "backup or admin");
+    archive.add_option("--keep", flags_.keep, "Prune every hour, and keep this long, such as 14d");
+    archive.add_option("--interval", flags_.interval, "Time between uploads")
+        ->capture_default_str();
+    archive.add_option("--http", flags_.http, "host:port for /metrics and /livez");
+
+    CLI::App& prune = Add("prune", "Delete what is no longer needed", PruneVerb);
+    prune
+        .add_option("--keep", flags_.keep,
+                    "Keep what restores this long, such as 14d, and the newest backup")
+        ->required();
+    prune
+        .add_option("--grace", flags_.grace,
+                    "How long unused pieces stay; less is safe only while no backup is being taken")
+        ->capture_default_str();
+    prune.add_flag("--dry-run", flags_.dry_run, "Only print what would be deleted");
+  }
+
+  void AddInspecting() {
+    Add("list", "Show the backups, and the times that can be restored", ListVerb);
+
+    CLI::App& find =
+        Add("find", "Find a command in the archived log, and the last moment before it", FindVerb);
+    find.add_option("COMMAND", flags_.command, "Such as flushall or del")->required();
+    find.add_option("PATTERN", flags_.match, "One of its arguments must match this, as in KEYS");
+    find.add_option("--since", flags_.since, "Search only this far back, such as 2h");
+
+    CLI::App& verify = Add("verify", "Check that all objects are there", VerifyVerb);
+    verify.add_flag("--deep", flags_.deep,
+                    "Also download and replay one moment, and read all of its keys");
+    AddPoint(verify);
+  }
+
+  void AddRestoring() {
+    CLI::App& restore =
+        Add("restore", "Found a cluster on empty servers, and fill it from a backup", RestoreVerb);
+    AddServers(restore, "admin");
+    restore
+        .add_option(
+            "--group", flags_.groups,
+            "A new group and its servers, such as 1=a:8088,b:8088,c:8088; once for each group")
+        ->required();
+    AddPoint(restore);
+
+    CLI::App& rdb = Add("export", "Write a backup as an RDB file for Redis or Valkey", ExportVerb);
+    rdb.add_option("FILE", flags_.file, "The file to write, such as dump.rdb")->required();
+    rdb.add_option("--match", flags_.match, "Only the keys that match this, as in KEYS");
+    AddPoint(rdb);
+  }
+
+  CLI::App& app_;
+  BackupFlags flags_;
+  Verb chosen_ = nullptr;
+};
+
+}  // namespace
+}  // namespace kdb
+
+int main(int argc, char** argv) {
+  std::signal(SIGPIPE, SIG_IGN);
+  CLI::App app("Backs up and restores an ERaftKDB cluster, and moves data in and out as RDB files.",
+               "kdb-backup");
+  app.set_version_flag("--version", "kdb-backup " KDB_VERSION);
+  app.require_subcommand(1);
+  kdb::Verbs verbs(app);
+  kdb::ImportFlags import_flags;
+  const CLI::App* import_verb = kdb::AddImport(app, import_flags);
   CLI11_PARSE(app, argc, argv);
 
-  const absl::Status status = kdb::Import(flags);
+  const absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
+  std::fflush(stdout);
   if (!status.ok()) fmt::print(stderr, "kdb-backup: {}\n", std::string(status.message()));
   return status.ok() ? 0 : 1;
 }

@@ -1,0 +1,122 @@
+// The verbs that only read a store: list, find and verify.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cmd/kdb-backup/scratch.h"
+#include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/find.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/backup/verify.h"
+#include "pkg/base/status.h"
+
+namespace kdb {
+namespace {
+
+absl::Status ListCluster(backup::Repository& repository) {
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
+  constexpr const char* kRow = "{:<20}  {:<24}  {:>6}  {:>12}  {:>12}  {:>12}\n";
+  fmt::print("cluster {}\n", repository.cluster_id());
+  fmt::print(kRow, "BACKUP", "TIME", "GROUPS", "KEYS", "SIZE", "UPLOADED");
+  for (const backuppb::Manifest& each : inventory.backups) {
+    uint64_t keys = 0;
+    for (const backuppb::GroupMark& group : each.mark().groups()) keys += group.keys();
+    fmt::print(kRow, each.id(), backup::FormatTime(each.mark().time_ms()), each.groups_size(), keys,
+               Mebibytes(backup::BytesOf(each)), Mebibytes(each.uploaded_bytes()));
+  }
+  for (const absl::Status& damage : inventory.damaged)
+    fmt::print("{}\n", std::string(damage.message()));
+  const std::vector<backup::Window> windows = backup::WindowsOf(inventory);
+  fmt::print("restorable:\n{}", backup::DescribeWindows(windows));
+  if (const auto with_stale = backup::WindowsOf(inventory, true); with_stale != windows) {
+    fmt::print("with --allow-stale, which takes an older state of groups that did not answer:\n{}",
+               backup::DescribeWindows(with_stale));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
+                          const backup::Inventory& inventory) {
+  KDB_ASSIGN_OR_RETURN(const backup::Choice choice, run.Choice());
+  KDB_ASSIGN_OR_RETURN(const backup::Point point,
+                       backup::PointFinder(repository, inventory).Find(choice));
+  run.NotePoint(point);
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  KDB_ASSIGN_OR_RETURN(const backup::Verified verified,
+                       backup::VerifyPoint(repository, point, scratch->options()));
+  fmt::print(
+      "replayed backup {} to {}: {} keys match their counts; {} hashes match the replicas'\n",
+      point.backup_id, backup::FormatTime(point.mark.time_ms()), verified.keys,
+      verified.hashes_compared);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ListVerb(Invocation& run) {
+  if (!run.flags().cluster.empty()) {
+    KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+    return ListCluster(*repository);
+  }
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
+  if (clusters.empty()) fmt::print("the store has no backups\n");
+  for (const std::string& cluster : clusters) {
+    if (cluster != clusters.front()) fmt::print("\n");
+    backup::Repository repository(*store, cluster);
+    KDB_RETURN_IF_ERROR(ListCluster(repository));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FindVerb(Invocation& run) {
+  backup::FindOptions options{
+      .command = run.flags().command, .argument = run.flags().match, .progress = PrintedProgress()};
+  if (!run.flags().since.empty()) {
+    KDB_ASSIGN_OR_RETURN(const std::chrono::milliseconds since,
+                         backup::ParseDuration(run.flags().since));
+    options.since_ms = run.clock().WallMillis() - since.count();
+  }
+  KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(*repository));
+  if (inventory.marks.empty())
+    return absl::NotFoundError("the store has no archived log; kdb-backup archive writes it");
+  KDB_ASSIGN_OR_RETURN(const auto findings, backup::FindCommands(*repository, inventory, options));
+  for (const backup::Finding& finding : findings) {
+    fmt::print("{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
+               fmt::join(finding.groups, ", "),
+               finding.before_ms ? "before it: --at " + backup::FormatTime(*finding.before_ms)
+                                 : "nothing before it can be restored");
+  }
+  if (!findings.empty()) return absl::OkStatus();
+  return absl::NotFoundError(
+      fmt::format("no such command in the log up to {}. The commands of a script are not in it: "
+                  "find EVAL, EVALSHA or FCALL",
+                  backup::FormatTime(inventory.marks.back().last_ms)));
+}
+
+absl::Status VerifyVerb(Invocation& run) {
+  constexpr size_t kMostLines = 50;
+  const bool chosen = !run.flags().backup.empty() || !run.flags().at.empty();
+  if (chosen && !run.flags().deep)
+    return absl::InvalidArgumentError(
+        "--backup and --at choose what --deep replays; without it, all backups are checked");
+  KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(*repository));
+  run.NoteWindow(inventory);
+  if (chosen) return VerifyDeeply(run, *repository, inventory);
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> problems,
+                       backup::VerifyObjects(*repository, inventory));
+  for (size_t i = 0; i < std::min(problems.size(), kMostLines); ++i)
+    fmt::print("{}\n", problems[i]);
+  if (!problems.empty())
+    return absl::DataLossError(
+        fmt::format("{} problems; the first: {}", problems.size(), problems[0]));
+  if (inventory.backups.empty())
+    return absl::NotFoundError(fmt::format("cluster {} has no backup", repository->cluster_id()));
+  fmt::print("{} backups have all their objects, and the log has no holes\n",
+             inventory.backups.size());
+  return run.flags().deep ? VerifyDeeply(run, *repository, inventory) : absl::OkStatus();
+}
+
+}  // namespace kdb

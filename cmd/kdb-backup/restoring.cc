@@ -1,0 +1,138 @@
+// The verbs that bring data out of a store: restore and export.
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <set>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "cmd/kdb-backup/scratch.h"
+#include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/rdb_export.h"
+#include "pkg/backup/restore.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/base/status.h"
+
+namespace kdb {
+namespace {
+
+absl::Status ParseShape(const BackupFlags& flags, backup::RestoreOptions& options) {
+  KDB_ASSIGN_OR_RETURN(options.meta, ParseServers("--meta", flags.meta));
+  std::set<std::string> all(options.meta.begin(), options.meta.end());
+  for (const std::string& group : flags.groups) {
+    const size_t equals = group.find('=');
+    uint64_t gid = 0;
+    if (equals == std::string::npos || !absl::SimpleAtoi(group.substr(0, equals), &gid) ||
+        gid == 0 || options.groups.contains(gid)) {
+      return absl::InvalidArgumentError(
+          "each --group is ID=HOST:PORT,HOST:PORT,... with an ID of its own, from 1 on");
+    }
+    KDB_ASSIGN_OR_RETURN(options.groups[gid], ParseServers("--group", group.substr(equals + 1)));
+    for (const std::string& server : options.groups[gid]) {
+      if (!all.insert(server).second) return absl::InvalidArgumentError(server + " is named twice");
+    }
+  }
+  if (options.groups.size() <= shard::kSlots) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format("a cluster has at most {} groups", shard::kSlots));
+}
+
+// A time that cannot be read is refused like one outside the windows.
+absl::StatusOr<backup::Choice> ChoiceOrWindows(Invocation& run, backup::Repository& repository) {
+  absl::StatusOr<backup::Choice> choice = run.Choice();
+  if (choice.ok()) return choice;
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
+  return backup::PointFinder(repository, inventory).WithWindows(choice.status());
+}
+
+void WarnOfStaleGroups(Invocation& run, const backup::Point& point) {
+  for (const backup::GroupPoint& group : point.groups) {
+    if (!group.mark.stale()) continue;
+    run.logger()->warn(
+        "group {} did not answer at that time: its {} slots have an older state than the others",
+        group.mark.gid(), group.slots.size());
+  }
+}
+
+absl::StatusOr<uint64_t> WriteRdb(backup::Repository& repository, const backup::Point& point,
+                                  const backup::ReplayOptions& replay, const std::string& match,
+                                  File& file) {
+  uint64_t offset = 0;
+  uint64_t total = 0;
+  for (const backup::GroupPoint& group : point.groups) total += group.mark.keys();
+  const backup::RdbExport* writer = nullptr;
+  auto sink = [&](std::string_view bytes) {
+    if (writer != nullptr) replay.progress("writing keys", writer->keys(), total);
+    return file.WriteAt(std::exchange(offset, offset + bytes.size()), bytes);
+  };
+  backup::RdbExport rdb(sink, {.now_ms = point.mark.time_ms(), .match = match});
+  writer = &rdb;
+  for (const backup::GroupPoint& group : point.groups) {
+    KDB_ASSIGN_OR_RETURN(const auto replayed,
+                         backup::ReplayedGroup::Replay(repository, point, group, replay));
+    KDB_RETURN_IF_ERROR(rdb.AddSlots(replayed->engine(), group.slots));
+  }
+  KDB_RETURN_IF_ERROR(rdb.Finish());
+  KDB_RETURN_IF_ERROR(file.Sync());
+  return rdb.keys();
+}
+
+}  // namespace
+
+absl::Status RestoreVerb(Invocation& run) {
+  const Clock::Duration began = run.clock().Monotonic();
+  backup::RestoreOptions options{
+      .choice = {}, .meta = {}, .groups = {}, .tls = {}, .logger = run.logger()};
+  KDB_RETURN_IF_ERROR(ParseShape(run.flags(), options));
+  KDB_ASSIGN_OR_RETURN(options.tls, run.Tls());
+  KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+  KDB_ASSIGN_OR_RETURN(options.choice, ChoiceOrWindows(run, *repository));
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  KDB_ASSIGN_OR_RETURN(const backup::Restored restored,
+                       backup::Restore(*repository, options, scratch->options()));
+  run.NotePoint(restored.point);
+  WarnOfStaleGroups(run, restored.point);
+  const std::string time = backup::FormatTime(restored.point.mark.time_ms());
+  if (restored.was_done) {
+    fmt::print("cluster {} was already restored to {}; nothing was changed\n", restored.cluster_id,
+               time);
+  } else {
+    fmt::print("restored {} as cluster {}, in {:.1f} s\n", time, restored.cluster_id,
+               Seconds(run.clock().Monotonic() - began));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ExportVerb(Invocation& run) {
+  const std::string& path = run.flags().file;
+  std::error_code unknown;  // Open reports it
+  if (const auto status = std::filesystem::status(path, unknown);
+      std::filesystem::exists(status) && !std::filesystem::is_regular_file(status)) {
+    return absl::InvalidArgumentError(path +
+                                      " is not a regular file; give a name such as dump.rdb");
+  }
+  KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+  KDB_ASSIGN_OR_RETURN(const backup::Choice choice, ChoiceOrWindows(run, *repository));
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(*repository));
+  KDB_ASSIGN_OR_RETURN(const backup::Point point,
+                       backup::PointFinder(*repository, inventory).Find(choice));
+  run.NotePoint(point);
+  WarnOfStaleGroups(run, point);
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  KDB_RETURN_IF_ERROR(backup::CheckReplayable(point, scratch->options()));
+  FileSystem& fs = scratch->options().fs;
+  const std::string part = path + ".part";
+  KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(part, OpenMode::kCreateOrTruncate));
+  const absl::StatusOr<uint64_t> keys =
+      WriteRdb(*repository, point, scratch->options(), run.flags().match, *file);
+  if (!keys.ok()) {
+    fs.Remove(part).IgnoreError();  // its name says that it is not whole
+    return keys.status();
+  }
+  KDB_RETURN_IF_ERROR(fs.Rename(part, path));
+  KDB_RETURN_IF_ERROR(fs.SyncDir(ParentOf(path)));
+  fmt::print("exported {} keys as of {} to {}\n", *keys, backup::FormatTime(point.mark.time_ms()),
+             path);
+  return absl::OkStatus();
+}
+
+}  // namespace kdb

@@ -1,0 +1,73 @@
+#include "cmd/kdb-backup/scratch.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+#include <vector>
+
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/rocks/rocks_engine.h"
+#include "pkg/storage/write_buffer.h"
+
+namespace kdb {
+namespace {
+
+constexpr std::string_view kPrefix = "kdb-backup-scratch-";
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags) {
+  std::unique_ptr<Scratch> scratch(new Scratch());
+  KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, flags.scratch));
+  KDB_RETURN_IF_ERROR(scratch->RemoveLeftovers(flags.scratch));
+  std::string dir = flags.scratch + "/" + std::string(kPrefix) + "XXXXXX";
+  if (::mkdtemp(dir.data()) == nullptr) {
+    return absl::FailedPreconditionError("cannot write in " + flags.scratch + ": " +
+                                         std::generic_category().message(errno) +
+                                         "; choose another --scratch");
+  }
+  scratch->dir_ = dir;
+  KDB_ASSIGN_OR_RETURN(scratch->lock_, scratch->fs_->Lock(dir + "/lock"));
+  scratch->options_.dir = dir + "/state";
+  scratch->options_.open_engine = [self = scratch.get()](const std::string& state) {
+    return self->OpenEngine(state);
+  };
+  scratch->options_.any_architecture = flags.any_architecture;
+  scratch->options_.progress = PrintedProgress();
+  return scratch;
+}
+
+// What cannot be removed now is a leftover for the next run.
+Scratch::~Scratch() {
+  if (!dir_.empty()) RemoveTree(*fs_, dir_).IgnoreError();
+}
+
+// A run takes its lock before it has a state, and holds it until it ends.
+absl::Status Scratch::RemoveLeftovers(const std::string& parent) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(parent));
+  for (const std::string& name : names) {
+    const std::string dir = fmt::format("{}/{}", parent, name);
+    struct stat info {};
+    const bool ours = name.starts_with(kPrefix) && ::lstat(dir.c_str(), &info) == 0 &&
+                      S_ISDIR(info.st_mode) && info.st_uid == ::geteuid();
+    if (!ours || !fs_->Exists(dir + "/state").value_or(false)) continue;
+    if (const auto lock = fs_->Lock(dir + "/lock"); lock.ok())
+      KDB_RETURN_IF_ERROR(RemoveTree(*fs_, dir));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<storage::Engine>> Scratch::OpenEngine(const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(auto engine,
+                       rocks::OpenRocksEngine(
+                           *fs_, dir, {.block_cache_bytes = 32 << 20, .memtable_bytes = 16 << 20}));
+  return storage::NewBufferedEngine(std::move(engine), {.bytes = 48 << 20, .seed = SystemSeed()},
+                                    *writer_);
+}
+
+}  // namespace kdb

@@ -1,0 +1,33 @@
+// The directory in which groups are replayed, and the engine that opens them there.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "cmd/kdb-backup/invocation.h"
+#include "pkg/backup/replay.h"
+#include "pkg/base/executor.h"
+
+namespace kdb {
+
+class Scratch {
+ public:
+  // Makes a private directory below --scratch, and removes those that killed runs have left there.
+  static absl::StatusOr<std::unique_ptr<Scratch>> Open(const BackupFlags& flags);
+  ~Scratch();
+
+  const backup::ReplayOptions& options() const { return options_; }
+
+ private:
+  Scratch() = default;
+  absl::Status RemoveLeftovers(const std::string& parent);
+  absl::StatusOr<std::unique_ptr<storage::Engine>> OpenEngine(const std::string& dir);
+
+  const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
+  const std::unique_ptr<Executor> writer_ = NewThreadExecutor("write-buffer");
+  std::string dir_;
+  std::unique_ptr<FileLock> lock_;
+  backup::ReplayOptions options_{.fs = *fs_, .dir = {}, .open_engine = {}};
+};
+
+}  // namespace kdb

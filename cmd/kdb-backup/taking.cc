@@ -1,0 +1,199 @@
+// The verbs that change a store: create, archive and prune.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <optional>
+
+#include "cmd/kdb-backup/verbs.h"
+#include "cmd/process/process.h"
+#include "pkg/backup/archiver.h"
+#include "pkg/backup/create.h"
+#include "pkg/backup/prune.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/obs/admin_http.h"
+
+namespace kdb {
+namespace {
+
+using std::chrono::seconds;
+
+absl::StatusOr<std::optional<backup::PruneOptions>> RetentionOf(const BackupFlags& flags) {
+  if (flags.keep.empty()) return std::nullopt;
+  backup::PruneOptions options{.dry_run = flags.dry_run};
+  KDB_ASSIGN_OR_RETURN(options.keep, backup::ParseDuration(flags.keep));
+  KDB_ASSIGN_OR_RETURN(options.grace, backup::ParseDuration(flags.grace));
+  return options;
+}
+
+absl::Status PruneAndTell(Invocation& run, backup::Repository& repository,
+                          const backup::PruneOptions& options) {
+  KDB_ASSIGN_OR_RETURN(const backup::Pruned pruned,
+                       backup::Prune(repository, run.clock().WallMillis(), options));
+  const char* deleted = options.dry_run ? "would delete" : "deleted";
+  for (const std::string& id : pruned.backups) fmt::print("{} backup {}\n", deleted, id);
+  fmt::print("kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
+             pruned.objects);
+  std::fflush(stdout);
+  return absl::OkStatus();
+}
+
+absl::Status CreateAndTell(Invocation& run, backup::Servers& servers,
+                           backup::Repository& repository, backuppb::Manifest* manifest) {
+  const Clock::Duration began = run.clock().Monotonic();
+  const backup::CreateOptions options{
+      .full = run.flags().full, .progress = PrintedProgress(), .logger = run.logger()};
+  KDB_ASSIGN_OR_RETURN(*manifest, backup::CreateBackup(servers, repository, run.clock(),
+                                                       Random(SystemSeed()), options));
+  uint64_t keys = 0;
+  for (const backuppb::GroupMark& group : manifest->mark().groups()) keys += group.keys();
+  fmt::print("backup {} of cluster {}: {} keys as of {}, {}; uploaded {} in {:.1f} s\n",
+             manifest->id(), repository.cluster_id(), keys,
+             backup::FormatTime(manifest->mark().time_ms()), Mebibytes(backup::BytesOf(*manifest)),
+             Mebibytes(manifest->uploaded_bytes()), Seconds(run.clock().Monotonic() - began));
+  std::fflush(stdout);
+  return absl::OkStatus();
+}
+
+// Runs the archiver's steps, each on a thread of its own.
+class ArchiveThreads {
+ public:
+  ArchiveThreads(Invocation& run, backup::RpcServers& servers, backup::Repository& repository,
+                 seconds interval, std::optional<backup::PruneOptions> retention)
+      : run_(run),
+        servers_(servers),
+        repository_(repository),
+        interval_(interval),
+        retention_(retention) {
+    MarkStep();
+    UploadStep();
+    marks_.emplace(*mark_thread_, seconds(1), [this] { MarkStep(); });
+    uploads_.emplace(*upload_thread_, interval, [this] { UploadStep(); });
+    backups_.emplace(*backup_thread_, seconds(1), [this] { BackupStep(); });
+  }
+
+  // Archives all that was written so far.
+  absl::Status Stop() {
+    marks_.reset();
+    uploads_.reset();
+    MarkStep();
+    absl::Status uploaded = archiver_.Upload();
+    servers_.Cancel();
+    backups_.reset();
+    return uploaded;
+  }
+
+ private:
+  static constexpr seconds kLongestBackoff{3600};
+  static constexpr seconds kPruneEvery{3600};
+  static constexpr seconds kRepeatWarningAfter{30};
+
+  void Complain(const char* step, const absl::Status& status, Clock::Duration& quiet_until) {
+    if (status.ok() || absl::IsCancelled(status)) return;
+    metrics_.errors.Increment();
+    if (run_.clock().Monotonic() < quiet_until) return;
+    quiet_until = run_.clock().Monotonic() + kRepeatWarningAfter;
+    run_.logger()->warn("cannot {}: {}", step, std::string(status.message()));
+  }
+  void MarkStep() { Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_); }
+  void UploadStep() { Complain("archive the log", archiver_.Upload(), uploads_quiet_until_); }
+
+  void BackupStep() {
+    if (run_.clock().Monotonic() < next_look_) return;
+    const absl::Status status = BackUpIfNeeded();
+    Complain("take a backup", status, backups_quiet_until_);
+    next_look_ = run_.clock().Monotonic() + backoff_;
+    if (!retention_ || !status.ok() || run_.clock().Monotonic() < next_prune_) return;
+    next_prune_ = run_.clock().Monotonic() + kPruneEvery;
+    Complain("prune", PruneAndTell(run_, repository_, *retention_), backups_quiet_until_);
+  }
+
+  // Each failed backup leaves pieces in the store for a day, so the next one waits longer.
+  absl::Status BackUpIfNeeded() {
+    KDB_ASSIGN_OR_RETURN(const std::string why, archiver_.WhyBackUp());
+    if (why.empty()) return absl::OkStatus();
+    run_.logger()->info("taking a backup: {}", why);
+    backoff_ = std::min(2 * backoff_, kLongestBackoff);
+    backuppb::Manifest manifest;
+    KDB_RETURN_IF_ERROR(CreateAndTell(run_, servers_, repository_, &manifest));
+    backoff_ = interval_;
+    return archiver_.WhyBackUp().status();  // the metrics show the new backup at once
+  }
+
+  Invocation& run_;
+  backup::RpcServers& servers_;
+  backup::Repository& repository_;
+  const seconds interval_;
+  const std::optional<backup::PruneOptions> retention_;
+  backup::ArchiveMetrics metrics_{run_.metrics()};
+  backup::Archiver archiver_{{servers_, repository_, run_.clock(), metrics_, run_.logger()},
+                             Random(SystemSeed())};
+  Clock::Duration marks_quiet_until_{0};
+  Clock::Duration uploads_quiet_until_{0};
+  Clock::Duration backups_quiet_until_{0};
+  seconds backoff_ = interval_;
+  Clock::Duration next_look_{0};
+  Clock::Duration next_prune_{0};
+
+  const std::unique_ptr<Executor> mark_thread_ = NewThreadExecutor("marks");
+  const std::unique_ptr<Executor> upload_thread_ = NewThreadExecutor("uploads");
+  const std::unique_ptr<Executor> backup_thread_ = NewThreadExecutor("backups");
+  std::optional<Periodic> marks_;
+  std::optional<Periodic> uploads_;
+  std::optional<Periodic> backups_;
+};
+
+}  // namespace
+
+absl::Status CreateVerb(Invocation& run) {
+  KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore(/*writes=*/true));
+  KDB_ASSIGN_OR_RETURN(const auto servers, run.Connect());
+  backup::Repository repository(*store, servers->Catalog().cluster_id());
+  backuppb::Manifest manifest;
+  KDB_RETURN_IF_ERROR(CreateAndTell(run, *servers, repository, &manifest));
+  run.Note("backup", manifest.id());
+  run.Note("time", backup::FormatTime(manifest.mark().time_ms()));
+  run.Note("bytes", backup::BytesOf(manifest));
+  run.Note("uploaded", manifest.uploaded_bytes());
+  if (retention) {
+    const absl::Status pruned = PruneAndTell(run, repository, *retention);
+    if (!pruned.ok()) return WithContext("the backup is complete, but prune failed", pruned);
+  }
+  if (run.flags().report.empty()) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
+  run.NoteWindow(inventory);
+  return absl::OkStatus();
+}
+
+absl::Status ArchiveVerb(Invocation& run) {
+  process::BlockSignals();
+  KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
+  KDB_ASSIGN_OR_RETURN(const seconds interval, backup::ParseDuration(run.flags().interval));
+  if (interval < seconds(1) || interval > seconds(120))
+    return absl::InvalidArgumentError("--interval is 1s to 2m");
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore(/*writes=*/true));
+  std::unique_ptr<obs::AdminHttp> http;
+  if (!run.flags().http.empty()) {
+    auto fine = [] { return absl::OkStatus(); };
+    KDB_ASSIGN_OR_RETURN(
+        http, obs::AdminHttp::Start(run.flags().http, run.metrics(), {fine, fine, fine}));
+  }
+  KDB_ASSIGN_OR_RETURN(const auto servers, run.Connect());
+  backup::Repository repository(*store, servers->Catalog().cluster_id());
+  ArchiveThreads threads(run, *servers, repository, interval, retention);
+  process::WaitForSignal(*run.logger());
+  return threads.Stop();
+}
+
+absl::Status PruneVerb(Invocation& run) {
+  KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
+  if (!retention) return absl::InvalidArgumentError("--keep needs a duration such as 14d");
+  KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
+  return PruneAndTell(run, *repository, *retention);
+}
+
+}  // namespace kdb
