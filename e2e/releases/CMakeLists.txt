@@ -5,3 +5,4 @@ add_test(NAME process.releases
 set_tests_properties(process.releases PROPERTIES LABELS process RUN_SERIAL ON)
 process_test_time(releases)
 process_test(upgrade_move upgrade_move_test.py)
+process_test(kept_backups backup_test.py)

@@ -1,0 +1,72 @@
+#!/usr/bin/env python3
+"""Verifies and restores each kept backup with today's programs. With --add NAME it writes a new one instead."""
+
+import hashlib
+import json
+import pathlib
+import sys
+import tarfile
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "faults"))  # harness, cluster
+
+from backups import EmptyServers, Tool, fill, keys_of, rest_of, run_all
+from cluster import Failure, wait_for
+from harness import run
+from two_groups import CheckingClient, expect, two_groups
+
+
+def contents(client):
+    digests = {f"{database} {key!r}": hashlib.sha256(repr(value).encode()).hexdigest() for (database, key), value in keys_of(client).items()}
+    return {"keys": digests, "rest": repr(rest_of(client)[:3]), "login": repr(client.run("AUTH", "app", "secret"))}
+
+
+def anonymous(info):
+    info.uid, info.gid, info.uname, info.gname = 0, 0, "", ""
+    return info
+
+
+def add(test):
+    with two_groups(test, range(0, 1024, 3)) as cluster:
+        tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
+        with CheckingClient(cluster) as client:
+            fill(client, elements=300)
+            expected = {"backup": contents(client)}
+        archive = tool.start("archive", "--interval", "1s")
+        wait_for("a backup", lambda: tool.objects("backups"), 60)
+        with CheckingClient(cluster) as client:
+            client.check("FLUSHALL", b"+OK")
+            fill(client, elements=200)
+            cluster.ctl_until_done("shard", "move", "2", "0-511")
+            run_all(client, [("MULTI",), ("INCR", "far"), ("INCR", "far"), ("EXEC",), ("EVAL", "redis.call('set', KEYS[1], 1)", 1, "near")])
+            expected["newest"] = contents(client)
+        archive.terminate()
+        tool.finish(archive)
+    (tool.store / "expected.json").write_text(json.dumps(expected, indent=1))
+    with tarfile.open(HERE / "backups" / f"{test.args.add}.tar.xz", "x:xz") as kept:
+        kept.add(tool.store, "store", filter=anonymous)
+
+
+def restore_all(test):
+    if test.args.add:
+        return add(test)
+    archives = sorted(HERE.glob("backups/*.tar.xz"))
+    if not archives:
+        raise Failure("no backup is kept")
+    for archive in archives:
+        with tarfile.open(archive) as kept:
+            kept.extractall(test.work / archive.name)
+        tool = Tool(test, test.work / archive.name / "store")
+        expected = json.loads((tool.store / "expected.json").read_text())
+        tool.run("verify", "--deep", "--any-architecture")
+        for point, choice in (("backup", ["--backup", tool.objects("backups")[0].name]), ("newest", [])):
+            with EmptyServers(test, f"{archive.name}-{point}", (1, 1, 1)) as target:
+                tool.run("restore", *target.flags, *choice, "--any-architecture")
+                with target.client() as client:
+                    found = contents(client)
+            expect(f"{archive.name}, {point}: keys that differ", set(found["keys"].items()) ^ set(expected[point]["keys"].items()), set())
+            expect(f"{archive.name}, {point}", found, expected[point])
+    return test.add(backups=len(archives))
+
+
+run(restore_all, lambda parser: parser.add_argument("--add", metavar="NAME", help="keep a backup of this build under that name"))
