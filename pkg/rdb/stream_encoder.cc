@@ -2,27 +2,10 @@
 
 #include <algorithm>
 
-#include "pkg/rdb/format.h"
+#include "pkg/base/coding.h"
 #include "pkg/rdb/output.h"
 
 namespace kdb::rdb {
-namespace {
-
-// Redis's default bounds for a node.
-constexpr int64_t kNodeEntries = 100;
-constexpr size_t kNodeBytes = 4096;
-
-void AppendRawId(std::string& out, StreamId id) {
-  AppendBig(out, id.ms);
-  AppendBig(out, id.seq);
-}
-
-void AppendLengthId(std::string& out, StreamId id) {
-  AppendLength(out, id.ms);
-  AppendLength(out, id.seq);
-}
-
-}  // namespace
 
 void StreamEncoder::Add(const Element& element) {
   if (const auto* entry = std::get_if<StreamEntry>(&element)) {
@@ -53,51 +36,17 @@ size_t StreamEncoder::bytes() const {
          pending_.size() * sizeof(Pending);
 }
 
-bool StreamEncoder::HasNodeFields(const StreamEntry& entry) const {
-  if (entry.fields.size() != 2 * node_fields_.size()) return false;
-  for (size_t i = 0; i < node_fields_.size(); ++i) {
-    if (entry.fields[2 * i] != node_fields_[i]) return false;
-  }
-  return true;
-}
-
 void StreamEncoder::AddEntry(const StreamEntry& entry) {
-  if (node_entries_ == kNodeEntries || node_.bytes() + EncodedBytes(entry) > kNodeBytes) EndNode();
-  if (node_entries_++ == 0) {
-    node_id_ = entry.id;
-    for (size_t i = 0; i < entry.fields.size(); i += 2) node_fields_.emplace_back(entry.fields[i]);
-  }
+  if (!node_.HasRoomFor(entry)) EndNode();
+  node_.Add(entry);
   if (length_++ == 0) first_id_ = entry.id;
   top_id_ = entry.id;
-
-  const bool shares = HasNodeFields(entry);
-  const int64_t fields = std::ssize(entry.fields) / 2;
-  node_.AddInteger(shares ? kEntryHasNodeFields : 0);
-  node_.AddInteger(static_cast<int64_t>(entry.id.ms - node_id_.ms));
-  node_.AddInteger(static_cast<int64_t>(entry.id.seq - node_id_.seq));
-  if (!shares) node_.AddInteger(fields);
-  for (size_t i = 0; i < entry.fields.size(); ++i) {
-    if (!shares || i % 2 == 1) node_.Add(entry.fields[i]);
-  }
-  node_.AddInteger(shares ? fields + 3 : 2 * fields + 4);
 }
 
 void StreamEncoder::EndNode() {
-  if (node_entries_ == 0) return;
-  ListpackWriter listpack;
-  listpack.AddInteger(node_entries_);
-  listpack.AddInteger(0);  // deleted entries
-  listpack.AddInteger(std::ssize(node_fields_));
-  for (const std::string& name : node_fields_) listpack.Add(name);
-  listpack.AddInteger(0);
-  listpack.AddAll(node_);
-  AppendLength(nodes_, 2 * sizeof(uint64_t));
-  AppendRawId(nodes_, node_id_);
-  AppendString(nodes_, listpack.Finish());
+  if (node_.empty()) return;
+  node_.Finish(nodes_);
   ++node_count_;
-  node_ = {};
-  node_fields_.clear();
-  node_entries_ = 0;
 }
 
 void StreamEncoder::EndConsumer() {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "pkg/rdb/element.h"
-#include "pkg/rdb/packed.h"
+#include "pkg/rdb/stream_node.h"
 
 namespace kdb::rdb {
 
@@ -20,7 +20,6 @@ class StreamEncoder {
 
  private:
   void AddEntry(const StreamEntry& entry);
-  bool HasNodeFields(const StreamEntry& entry) const;
   void EndNode();
   void EndConsumer();
   void EndGroup();
@@ -32,11 +31,7 @@ class StreamEncoder {
   StreamId first_id_;
   StreamId top_id_;
   std::optional<StreamInfo> info_;
-
-  StreamId node_id_;
-  std::vector<std::string> node_fields_;
-  ListpackWriter node_;
-  int64_t node_entries_ = 0;
+  StreamNode node_;
 
   std::string groups_;
   uint64_t group_count_ = 0;
