@@ -8,24 +8,10 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/rdb/opcode.h"
 
 namespace kdb::rdb {
 namespace {
-
-enum class Opcode : uint8_t {
-  kKeyMetadata = 243,  // in Valkey: a slot that is being imported
-  kSlotSizes = 244,
-  kLibrary = 245,
-  kModuleData = 247,
-  kIdleTime = 248,
-  kFrequency = 249,
-  kProperty = 250,
-  kDatabaseSizes = 251,
-  kExpiryMillis = 252,
-  kExpirySeconds = 253,
-  kDatabase = 254,
-  kEnd = 255,
-};
 
 constexpr size_t kFileHeaderBytes = 9;
 constexpr int kFirstVersionWithChecksum = 5;
