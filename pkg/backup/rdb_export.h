@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -14,6 +15,9 @@
 
 namespace kdb::backup {
 
+// The file has version 10, which Redis 7.0 and Valkey load. If a hash has fields that expire, it
+// has version 12, which needs Redis 7.4.
+//
 // Memory does not grow with the number of keys or the size of a collection. After an error the
 // file is useless. Not thread-safe.
 class RdbExport {
@@ -21,8 +25,14 @@ class RdbExport {
   // Takes the file's next bytes.
   using Sink = absl::AnyInvocable<absl::Status(std::string_view)>;
   struct Options {
-    int64_t now_ms = 0;      // keys and fields that have expired by then are left out
-    std::string match = {};  // a pattern as in KEYS; empty: all keys
+    int64_t now_ms = 0;  // keys and fields that have expired by then are left out
+    // A pattern as in KEYS; empty: all keys. With a pattern the file has no function libraries.
+    std::string match = {};
+    // Writes the fields of hashes without their expiry, and so keeps the file at version 10.
+    bool drop_field_expiry = false;
+    // Overwrites the file's first bytes, to raise its version. Without it, a field's expiry that is
+    // not dropped is FAILED_PRECONDITION.
+    std::function<absl::Status(std::string_view)> rewrite_start = nullptr;
   };
 
   RdbExport(Sink sink, Options options);
@@ -36,6 +46,8 @@ class RdbExport {
 
   // How many keys have been written.
   uint64_t keys() const;
+  // How many of the written fields of hashes have an expiry, dropped or not.
+  uint64_t expiring_fields() const;
 
  private:
   class Impl;

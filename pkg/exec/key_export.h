@@ -1,0 +1,41 @@
+// Writes keys to an RDB file. DUMP builds a whole value in memory; this holds one element at a
+// time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/exec/executor.h"
+#include "pkg/rdb/file_writer.h"
+#include "pkg/storage/engine.h"
+
+namespace kdb::exec {
+
+// Not thread-safe.
+class KeyExport {
+ public:
+  struct Options {
+    int64_t now_ms = 0;              // keys and fields that have expired by then are left out
+    bool drop_field_expiry = false;  // the other fields are written without their expiry
+  };
+
+  // `state` and `file` outlive this.
+  KeyExport(const storage::Reader& state, rdb::FileWriter& file, Options options);
+
+  // Takes the record of a head in `state`. Returns false if the key has expired.
+  absl::StatusOr<bool> Add(std::string_view record_key, std::string_view record_value);
+
+  // Counts the written fields that have an expiry in `state`.
+  uint64_t expiring_fields() const { return expiring_fields_; }
+
+ private:
+  rdb::FileWriter& file_;
+  const bool drop_field_expiry_;
+  const std::unique_ptr<KeyCounts> counts_;
+  Environment env_;
+  uint64_t expiring_fields_ = 0;
+};
+
+}  // namespace kdb::exec
