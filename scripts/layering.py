@@ -60,6 +60,9 @@ ALLOWED = {
     "scripts": [],
 }
 
+# What only a folder's tests may include. The fake cluster of pkg/backup marks its groups with the servers' own code.
+ALLOWED_IN_TESTS = {"pkg/backup": ["pkg/server"]}
+
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.
 CONFINED = {
     "rocksdb/": ["pkg/rocks", "pkg/testing"],
@@ -116,7 +119,9 @@ def find_cycle(table):
 
 def may_use(layer, target, is_test):
     allowed = ALLOWED[layer]
-    return target == layer or "*" in allowed or target in allowed or (is_test and target == "pkg/testing")
+    if is_test:
+        allowed = [*allowed, "pkg/testing", *ALLOWED_IN_TESTS.get(layer, [])]
+    return target == layer or "*" in allowed or target in allowed
 
 
 def check_include(name, quote, included):
