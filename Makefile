@@ -30,9 +30,10 @@ build-deps:  ## install the missing Debian packages that the build and the demo 
 deps: build-deps  ## also those of tests, lint and benchmarks; servers among them are left disabled
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/dev_packages.txt; fi
 
-test-deps: deps  ## also those that only tests need: pip, npm, Maven, Sidekiq, PHP, and with micromamba Redis 7.4
+test-deps: deps  ## also those that only tests need: pip, npm, Maven, Sidekiq, PHP, and with micromamba Redis 7.4 and SeaweedFS
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
 
 # What a preset's build directory takes its name from: build/release, build/asan, ...
 define build_preset
