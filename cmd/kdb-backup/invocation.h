@@ -44,6 +44,7 @@ struct BackupFlags {
   std::string file;
   std::vector<std::string> groups;
   bool full = false;
+  bool drop_field_expiry = false;
   bool deep = false;
   bool dry_run = false;
 };

@@ -152,6 +152,8 @@ class Verbs {
     CLI::App& rdb = Add("export", "Write a backup as an RDB file for Redis or Valkey", ExportVerb);
     rdb.add_option("FILE", flags_.file, "The file to write, such as dump.rdb")->required();
     rdb.add_option("--match", flags_.match, "Only the keys that match this, as in KEYS");
+    rdb.add_flag("--drop-field-expiry", flags_.drop_field_expiry,
+                 "Leave out the expiry of hash fields, which needs Redis 7.4 to load");
     AddPoint(rdb);
   }
 

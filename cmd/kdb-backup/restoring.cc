@@ -53,8 +53,8 @@ void WarnOfStaleGroups(Invocation& run, const backup::Point& point) {
   }
 }
 
-absl::StatusOr<uint64_t> WriteRdb(backup::Repository& repository, const backup::Point& point,
-                                  const backup::ReplayOptions& replay, const std::string& match,
+absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repository,
+                                  const backup::Point& point, const backup::ReplayOptions& replay,
                                   File& file) {
   uint64_t offset = 0;
   uint64_t total = 0;
@@ -64,7 +64,12 @@ absl::StatusOr<uint64_t> WriteRdb(backup::Repository& repository, const backup::
     if (writer != nullptr) replay.progress("writing keys", writer->keys(), total);
     return file.WriteAt(std::exchange(offset, offset + bytes.size()), bytes);
   };
-  backup::RdbExport rdb(sink, {.now_ms = point.mark.time_ms(), .match = match});
+  const bool drop = run.flags().drop_field_expiry;
+  backup::RdbExport rdb(
+      sink, {.now_ms = point.mark.time_ms(),
+             .match = run.flags().match,
+             .drop_field_expiry = drop,
+             .rewrite_start = [&](std::string_view bytes) { return file.WriteAt(0, bytes); }});
   writer = &rdb;
   for (const backup::GroupPoint& group : point.groups) {
     KDB_ASSIGN_OR_RETURN(const auto replayed,
@@ -73,6 +78,12 @@ absl::StatusOr<uint64_t> WriteRdb(backup::Repository& repository, const backup::
   }
   KDB_RETURN_IF_ERROR(rdb.Finish());
   KDB_RETURN_IF_ERROR(file.Sync());
+  if (rdb.expiring_fields() > 0) {
+    run.logger()->warn("{} fields of hashes expire{}", rdb.expiring_fields(),
+                       drop ? ", but not in the file"
+                            : ", so the file needs Redis 7.4 or later. For an older one or for "
+                              "Valkey, pass --drop-field-expiry");
+  }
   return rdb.keys();
 }
 
@@ -123,7 +134,7 @@ absl::Status ExportVerb(Invocation& run) {
   const std::string part = path + ".part";
   KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(part, OpenMode::kCreateOrTruncate));
   const absl::StatusOr<uint64_t> keys =
-      WriteRdb(*repository, point, scratch->options(), run.flags().match, *file);
+      WriteRdb(run, *repository, point, scratch->options(), *file);
   if (!keys.ok()) {
     fs.Remove(part).IgnoreError();  // its name says that it is not whole
     return keys.status();
