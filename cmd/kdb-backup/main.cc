@@ -53,7 +53,10 @@ class Verbs {
 
  private:
   CLI::App& Add(const char* name, const char* help, Verb verb) {
-    CLI::App& app = *app_.add_subcommand(name, help)->callback([this, verb] { chosen_ = verb; });
+    // With a plain callback, CLI11 also reads the environment for the verbs that were not chosen.
+    // All verbs share flags_, so a variable would overwrite the command line.
+    CLI::App& app = *app_.add_subcommand(name, help);
+    app.parse_complete_callback([this, verb] { chosen_ = verb; });
     store::Options& store = flags_.store;
     app.add_option("--store", store.location, "A directory, or s3://BUCKET/PREFIX")
         ->envname("KDB_STORE")
