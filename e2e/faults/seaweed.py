@@ -3,8 +3,8 @@
 import json
 import os
 import pathlib
-import signal
 import subprocess
+import urllib.parse
 import xml.etree.ElementTree as xml
 
 from cluster import Failure, die_with_parent, free_ports, wait_for
@@ -42,7 +42,8 @@ class Seaweed:
         self.plain_endpoint = f"http://127.0.0.1:{self.ports['s3.port']}"
         self.endpoint = f"https://127.0.0.1:{self.ports['s3.port.https']}" if https else self.plain_endpoint
         self.flags = ["--s3-endpoint", self.endpoint, *(["--s3-cacert", str(self.ca)] if https else [])]
-        self.env = dict(plain_environment(), AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET)
+        # The endpoint is also here, so that a call without the flags does not go to AWS.
+        self.env = dict(plain_environment(), AWS_ACCESS_KEY_ID=KEY_ID, AWS_SECRET_ACCESS_KEY=SECRET, AWS_ENDPOINT_URL=self.endpoint)
         self.process: subprocess.Popen | None = None
 
     def __enter__(self) -> "Seaweed":
@@ -58,13 +59,6 @@ class Seaweed:
 
     def url(self, prefix: str = "") -> str:
         return f"s3://{BUCKET}/{prefix}"
-
-    def pause(self) -> None:
-        """From now on the server accepts connections and answers none."""
-        self.process.send_signal(signal.SIGSTOP)
-
-    def resume(self) -> None:
-        self.process.send_signal(signal.SIGCONT)
 
     def stop(self) -> None:
         """Kills the server, because a clean end can take half a minute."""
@@ -85,9 +79,21 @@ class Seaweed:
             argv += ["--header", "Content-Type: application/octet-stream", "--data-binary", body]
         return subprocess.run(argv, env=plain_environment(), capture_output=True, text=True, check=False)
 
+    def await_writes(self) -> None:
+        """After its first write, a new server holds all writes until it has run for 15 s. Reads work before that."""
+        self.put_many("probe", 2)
+        if self.request("DELETE", "/probe[1-2]").returncode != 0:
+            raise Failure("SeaweedFS does not delete")
+
+    def put_many(self, start: str, count: int) -> None:
+        """Writes small objects, whose keys are `start` and a number."""
+        result = self.request("PUT", f"/{urllib.parse.quote(start)}[1-{count}]", "x")
+        if result.returncode != 0:
+            raise Failure(f"writing {count} objects: {result.stderr}")
+
     def keys(self) -> list[str]:
         """Returns the bucket's first 1,000 keys."""
-        return [key.text for key in xml.fromstring(self.request("GET", "/?list-type=2").stdout).findall("{*}Contents/{*}Key")]
+        return [key.text or "" for key in xml.fromstring(self.request("GET", "/?list-type=2").stdout).findall("{*}Contents/{*}Key")]
 
     def _start(self) -> None:
         (self.dir / "data").mkdir(parents=True)
@@ -102,14 +108,13 @@ class Seaweed:
         if self.https:
             self._make_certificates()
             argv += ["-s3.cert.file=server.pem", "-s3.key.file=server.key"]
-        # A new server makes its first volume at once, but holds all writes for 15 s if it wants more.
-        env = dict(plain_environment(), WEED_MASTER_VOLUME_GROWTH_COPY_1="1")
+        env = dict(plain_environment(), WEED_MASTER_VOLUME_GROWTH_COPY_1="1")  # one volume is enough
         with open(self.dir / "weed.log", "wb") as log:
             self.process = subprocess.Popen(argv, cwd=self.dir, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             preexec_fn=die_with_parent)
 
         def accepts(method: str, path: str, body: str = "") -> bool:
-            if self.process.poll() is not None:
+            if self.process is None or self.process.poll() is not None:
                 raise Failure(f"SeaweedFS ended: see {self.dir / 'weed.log'}")
             return self.request(method, path, body).returncode == 0
 
