@@ -101,7 +101,7 @@ class Seaweed:
         (self.dir / "s3.json").write_text(json.dumps({"identities": [
             {"name": name, "credentials": [{"accessKey": key, "secretKey": secret}], "actions": actions}
             for name, key, secret, actions in users]}))
-        argv = [WEED, "server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-s3",
+        argv = [str(WEED), "server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-s3",
                 "-s3.config=s3.json", "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=1024", "-volume.max=32",
                 "-volume.minFreeSpace=0", *(f"-{flag}={port}" for flag, port in self.ports.items()),
                 "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"]
