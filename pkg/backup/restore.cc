@@ -27,6 +27,7 @@ constexpr size_t kTimeDigits = 12;  // the last part of a UUID
 constexpr std::chrono::minutes kServersPatience{5};
 constexpr std::chrono::seconds kAskTimeout{3};
 constexpr std::chrono::seconds kChangeTimeout{60};
+constexpr int kLeaderTries = 10;
 
 class Restorer {
  public:
@@ -172,21 +173,40 @@ class Restorer {
     for (const shard::PlannedMove& share : shard::PlanRebalance({}, gids)) {
       for (const shard::Slot slot : share.slots) plan.owners[slot] = share.to;
     }
-    for (const auto& [gid, servers] : options_.groups) {
-      // After this empty op, the leader has applied all that an earlier run logged.
-      absl::Status ready = target.Send(gid, {.move = 1, .attempt = plan.attempt});
-      ready.Update(target.Drain());
-      if (!ready.ok())
-        return WithContext(
-            fmt::format("group {} takes no data (restore needs the role admin)", gid), ready);
-      for (const auto& status : admin_.Status(servers, kAskTimeout)) {
-        for (int i = 0; status.ok() && i < status->slots_size(); ++i) {
-          plan.owners.at(status->slots(i)) = gid;
-          plan.done.set(status->slots(i));
-        }
+    for (const uint64_t gid : gids) {
+      KDB_ASSIGN_OR_RETURN(const shardpb::StatusReply leader,
+                           SettledLeader(target, gid, plan.attempt));
+      for (const uint32_t slot : leader.slots()) {
+        plan.owners.at(slot) = gid;
+        plan.done.set(slot);
       }
     }
     return plan;
+  }
+
+  // Returns the status of a leader that has applied all that an earlier run logged. That holds if
+  // it led in the same term before and after an empty op.
+  absl::StatusOr<shardpb::StatusReply> SettledLeader(ImportTarget& target, uint64_t gid,
+                                                     uint64_t attempt) {
+    uint64_t term = 0;
+    for (int tries = 0; tries < kLeaderTries; ++tries) {
+      shardpb::StatusReply leader;
+      uint64_t newest = 0;
+      for (const auto& status : admin_.Status(options_.groups.at(gid), kAskTimeout)) {
+        if (!status.ok()) continue;
+        newest = std::max(newest, status->term());
+        if (status->role() == "leader" && status->term() > leader.term()) leader = *status;
+      }
+      if (leader.term() != 0 && leader.term() == newest && leader.term() == term) return leader;
+      term = leader.term();
+      absl::Status ready = target.Send(gid, {.move = 1, .attempt = attempt});
+      ready.Update(target.Drain());
+      if (!ready.ok()) {
+        return WithContext(
+            fmt::format("group {} takes no data (restore needs the role admin)", gid), ready);
+      }
+    }
+    return absl::UnavailableError(fmt::format("the leader of group {} keeps changing", gid));
   }
 
   absl::Status Assign(const shard::SlotGroups& owners, const std::bitset<shard::kSlots>& missing) {
