@@ -1,5 +1,6 @@
 #include "pkg/meta/admin_service.h"
 
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/channel.h"
 
 namespace kdb::meta {
@@ -18,7 +19,7 @@ grpc::ServerUnaryReactor* AdminService::Query(grpc::CallbackServerContext* conte
     return Answer(context, absl::UnavailableError("this meta server is not bootstrapped"));
   }
   *reply->mutable_catalog() = state->catalog();
-  return Answer(context, absl::OkStatus());
+  return Answer(context, CheckHasCatalog(*state));
 }
 
 }  // namespace kdb::meta

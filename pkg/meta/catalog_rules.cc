@@ -12,6 +12,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/move_rules.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/user_rules.h"
 
@@ -69,12 +70,13 @@ class Rules {
         return Changed(ApplySetGroups(command.set_groups(), state_));
       case metalog::Command::kChangeUsers:
         return Changed(ApplyChangeUsers(command.change_users(), index_, state_->mutable_catalog()));
+      case metalog::Command::kRecover:
+        return Changed(ApplyRecover(command.recover(), state_));
       case metalog::Command::kRaiseLevel:
         return RaiseLevel(command.raise_level().level());
       // CatalogState handles these.
       case metalog::Command::kCheckHash:
       case metalog::Command::kHashVerdict:
-      case metalog::Command::kRecover:
       case metalog::Command::KIND_NOT_SET:
         break;
     }
@@ -337,7 +339,7 @@ metalog::State InitialState(const catalog::BirthCertificate& birth) {
   catalog::Catalog* catalog = state.mutable_catalog();
   catalog->set_cluster_id(birth.cluster_id());
   catalog->mutable_hash_seed()->CopyFrom(birth.hash_seed());
-  catalog->set_version(kBirthVersion);
+  catalog->set_version(SucceedsLostGroup(birth) ? 0 : kBirthVersion);
   catalog->mutable_meta()->set_state(catalog::Group::JOINED);
   for (const catalog::Member& member : birth.members()) {
     // A later member's certificate names that one, too: the log says when it came.
@@ -346,11 +348,16 @@ metalog::State InitialState(const catalog::BirthCertificate& birth) {
   return state;
 }
 
+void SetVersion(uint64_t index, metalog::State* state) {
+  if (AwaitsRecovery(*state)) return;
+  state->mutable_catalog()->set_version(state->index_base() + index);
+}
+
 metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
                              metalog::State* state) {
-  Rules rules(index, state);
+  Rules rules(state->index_base() + index, state);
   absl::Status status = rules.Execute(command);
-  if (rules.catalog_changed()) state->mutable_catalog()->set_version(index);
+  if (rules.catalog_changed()) SetVersion(index, state);
   metalog::Result result;
   result.set_code(static_cast<int32_t>(status.code()));
   result.set_message(std::string(status.message()));
@@ -361,6 +368,7 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
   if (command.has_change_users()) return kUsersLevel;
+  if (command.has_recover()) return kRecoveryLevel;
   const bool moves = command.has_plan_moves() || command.has_cancel_move() ||
                      command.has_slots_moved() || command.has_set_groups() ||
                      command.leave().if_leaving();

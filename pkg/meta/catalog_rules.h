@@ -18,6 +18,8 @@ inline constexpr uint32_t kBirthLevel = 1;
 inline constexpr uint32_t kMovesLevel = 2;
 // The level that brings users.
 inline constexpr uint32_t kUsersLevel = 3;
+// The level that brings `recover`.
+inline constexpr uint32_t kRecoveryLevel = 3;
 // Leave retires no id that was never registered once the list is this long.
 inline constexpr int kMaxRetired = 10'000;
 // Of a catalog that was not changed since its birth: log index 1 is a leader's no-op, so changes
@@ -27,8 +29,12 @@ inline constexpr uint64_t kBirthVersion = 1;
 // The state of a cluster at its birth.
 metalog::State InitialState(const catalog::BirthCertificate& birth);
 
+// Notes that the entry at `index` has changed the catalog. Its version is that index plus the
+// state's index base, or stays 0 while the group awaits recovery.
+void SetVersion(uint64_t index, metalog::State* state);
+
 // Executes `command`, logged at `index`. Every refusal is a result; the state is changed by nothing
-// but successes, and the catalog's version becomes `index` exactly when the catalog changes.
+// but successes, and the catalog's version is set exactly when the catalog changes.
 // Repeating a command changes nothing, but for a cordon: that is another lease.
 metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
                              metalog::State* state);

@@ -131,9 +131,8 @@ void CatalogState::Follow(const raftnode::Membership& membership, raft::Index in
                           Staged* staged) const {
   MakeCopy(staged);
   staged->applied.membership = membership;
-  catalog::Catalog* catalog = staged->state->mutable_catalog();
-  catalog->set_version(index);
-  catalog::Group* meta = catalog->mutable_meta();
+  SetVersion(index, staged->state.get());
+  catalog::Group* meta = staged->state->mutable_catalog()->mutable_meta();
   meta->set_members_index(membership.index);
   meta->clear_members();
   for (const auto& [_, member] : membership.members) *meta->add_members() = member;

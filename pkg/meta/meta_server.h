@@ -12,6 +12,7 @@
 #include "pkg/meta/operations.h"
 #include "pkg/meta/peer_probe.h"
 #include "pkg/meta/reconciler.h"
+#include "pkg/meta/recovery_service.h"
 #include "pkg/meta/state_hub.h"
 #include "pkg/meta/worker_pool.h"
 
@@ -61,6 +62,7 @@ class MetaServer final : public member::MemberServer {
   AdminService admin_service_;
   WorkerPool long_calls_, short_calls_;  // their threads use all of the above
   MetaService meta_service_;
+  RecoveryService recovery_service_{operations_, long_calls_};
 };
 
 }  // namespace kdb::meta

@@ -6,6 +6,7 @@
 #include "pkg/base/status.h"
 #include "pkg/member/member_plan.h"
 #include "pkg/meta/catalog_checks.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/meta/watch_stream.h"
 #include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
@@ -226,6 +227,7 @@ absl::Status MetaService::FillQuery(const metapb::QueryRequest& request, SteadyT
   StatePtr state = parts_.hub.Latest();
   if (state == nullptr) return absl::UnavailableError("this meta server is not bootstrapped");
   KDB_RETURN_IF_ERROR(rpc::CheckCluster(state->catalog().cluster_id(), request.cluster_id()));
+  KDB_RETURN_IF_ERROR(CheckHasCatalog(*state));
   const CatalogLog::Leadership leadership = parts_.log.leadership();
   *reply->mutable_catalog() = state->catalog();
   catalog::Group* meta = reply->mutable_catalog()->mutable_meta();

@@ -91,11 +91,12 @@ class MetaService final : public metapb::Meta::CallbackService {
                                    const metapb::ReportRequest* request,
                                    metapb::ReportReply* reply) override;
 
- private:
+  // Answers a call with the result of `body`, which runs on a thread of `pool`.
   using Body = absl::AnyInvocable<absl::Status(SteadyTime deadline)>;
-
   static grpc::ServerUnaryReactor* RunOn(WorkerPool& pool, grpc::CallbackServerContext* context,
                                          Body body);
+
+ private:
   absl::Status FillQuery(const metapb::QueryRequest& request, SteadyTime deadline,
                          metapb::QueryReply* reply);
 

@@ -11,6 +11,7 @@
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/founders.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/shard/group_name.h"
@@ -230,9 +231,31 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
   return log_.Propose(command, deadline);
 }
 
+absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, uint64_t index_base,
+                                             SteadyTime deadline) {
+  if (catalog.cluster_id().empty()) return absl::InvalidArgumentError("the call has no catalog");
+  KDB_RETURN_IF_ERROR(log_.CheckLeader());
+  KDB_RETURN_IF_ERROR(
+      rpc::CheckCluster(hub_.Latest()->catalog().cluster_id(), catalog.cluster_id()));
+  KDB_RETURN_IF_ERROR(log_.AwaitRaise(deadline));
+  if (LevelOf(hub_.Latest()->catalog()) < kRecoveryLevel) {
+    return absl::UnavailableError(
+        "not every meta server has told the leader that it supports recovery: check that all of "
+        "them are up, reach each other, and run this release");
+  }
+  metalog::Command command;
+  *command.mutable_recover()->mutable_catalog() = catalog;
+  command.mutable_recover()->set_index_base(index_base);
+  absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
+  reconciler_.Kick();
+  return version;
+}
+
 absl::Status Operations::Admit(const std::string& cluster_id) const {
   KDB_RETURN_IF_ERROR(log_.CheckLeader());
-  return rpc::CheckCluster(hub_.Latest()->catalog().cluster_id(), cluster_id);
+  const StatePtr state = hub_.Latest();
+  KDB_RETURN_IF_ERROR(rpc::CheckCluster(state->catalog().cluster_id(), cluster_id));
+  return CheckHasCatalog(*state);
 }
 
 absl::StatusOr<StatePtr> Operations::Fresh(const std::string& cluster_id, SteadyTime deadline) {

@@ -58,9 +58,13 @@ class Operations {
   // The catalog's version.
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request);
+  // Returns the catalog's version. Errors as proto/recovery.proto says.
+  absl::StatusOr<uint64_t> Recover(const catalog::Catalog& catalog, uint64_t index_base,
+                                   SteadyTime deadline);
 
  private:
-  // How every call begins: this server leads, and the cluster that is meant (empty: any).
+  // How every call begins: this server leads the cluster that is meant (empty: any), and has a
+  // catalog.
   absl::Status Admit(const std::string& cluster_id) const;
   // Admits the call; the state has all that was decided before it.
   absl::StatusOr<StatePtr> Fresh(const std::string& cluster_id, SteadyTime deadline);

@@ -170,8 +170,10 @@ void Reconciler::ShowMoves(const metalog::State* state) {
 }
 
 absl::Status Reconciler::ReconcileGroup(const metalog::State& state, const catalog::Group& group) {
+  if (group.state() == catalog::Group::REGISTERED) return absl::OkStatus();
+  // A recovery loses the certificate of a group whose members have changed.
   const catalog::BirthCertificate* birth = FindBirth(state, group.gid());
-  if (birth == nullptr) return absl::OkStatus();  // registered only
+  if (birth == nullptr) birth = &catalog::BirthCertificate::default_instance();
   absl::Status delivered = DeliverBirth(*birth, group);
   auto has_it = std::count_if(told_.begin(), told_.end(),
                               [&](const auto& told) { return told.first == group.gid(); });

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/channel.h"
 
 namespace kdb::meta {
@@ -20,6 +21,7 @@ absl::Status WatchStream::EndLocked(const StatePtr& latest) const {
   if (cancelled_) return absl::CancelledError("the watch was cancelled");
   KDB_RETURN_IF_ERROR(hub_.stopped());
   if (latest == nullptr) return absl::UnavailableError("this meta server is not bootstrapped");
+  KDB_RETURN_IF_ERROR(CheckHasCatalog(*latest));
   return latest->catalog().version() > sent_ ? absl::OkStatus() : hub_.behind();
 }
 

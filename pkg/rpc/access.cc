@@ -32,6 +32,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/OwnSlots", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/SetLogLevel", kAdmins, kAudited},
 
+    // kdbctl recover reads the slots from a mark.
     {"/kdb.backuppb.Source/Mark", kBackups | kAdmins},
     {"/kdb.backuppb.Source/Release", kBackups},
     {"/kdb.backuppb.Source/KeepLog", kBackups},

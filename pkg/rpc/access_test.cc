@@ -15,6 +15,7 @@
 #include "pkg/testing/tls/test_authority.h"
 #include "proto/backup.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
+#include "proto/recovery.grpc.pb.h"
 #include "proto/shard.grpc.pb.h"
 
 namespace kdb::rpc {
@@ -29,7 +30,8 @@ std::vector<std::string> AllMethods() {
   std::vector<std::string> paths;
   for (const auto* file :
        {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file(),
-        backuppb::MarkRequest::descriptor()->file()}) {
+        backuppb::MarkRequest::descriptor()->file(),
+        recoverypb::RecoverRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       const auto& service = *file->service(s);
       for (int m = 0; m < service.method_count(); ++m) {
@@ -56,7 +58,7 @@ class AccessTest : public ::testing::Test {
     }
     server_ = Server::Start({.address = "127.0.0.1:0", .tls = tls},
                             {loop_, clock_, metrics_, obs::StreamLogger(log_)},
-                            {&admin_, &meta_, &source_}, std::move(streams))
+                            {&admin_, &meta_, &source_, &recovery_}, std::move(streams))
                   .value();
   }
   std::shared_ptr<grpc::Channel> Channel(const tls::Policy& tls) {
@@ -105,6 +107,7 @@ class AccessTest : public ::testing::Test {
     for (const std::string& path : AllMethods()) {
       if (!path.starts_with("/kdb.backuppb.")) more.insert(path.substr(path.rfind('.') + 1));
     }
+    more.insert("Source/Mark");
     more.erase("Meta/Report");
     more.erase("Meta/ReportProxy");
     return more;
@@ -122,6 +125,7 @@ class AccessTest : public ::testing::Test {
   shardpb::Admin::Service admin_;
   metapb::Meta::Service meta_;
   backuppb::Source::Service source_;
+  recoverypb::Recovery::Service recovery_;
   std::unique_ptr<Server> server_;
 };
 
