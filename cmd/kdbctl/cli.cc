@@ -9,6 +9,7 @@
 #include "pkg/config/addresses.h"
 #include "pkg/config/values.h"
 #include "pkg/ctl/rebalance_plan.h"
+#include "pkg/ctl/recover.h"
 
 namespace kdb {
 namespace {
@@ -107,6 +108,7 @@ Cli::Cli(CLI::App& app) {
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
+  AddRecover(app);
   AddReport(app);
   AddUsers(app);
   AddKv(app);
@@ -329,6 +331,28 @@ void Cli::AddMaintenance(CLI::App& app) {
   level->add_option("level", level_, "Log level")
       ->required()
       ->transform(CLI::IsMember({"trace", "debug", "info", "warn", "error"}, CLI::ignore_case));
+}
+
+void Cli::AddRecover(CLI::App& app) {
+  CLI::App* recover = Command(
+      app, "recover", "Form a lost meta group again, from what the kv servers know", [this] {
+        return ctl::Recover(ClusterOptions(), {.meta = config::SplitList(servers_),
+                                               .kv = config::SplitList(kv_servers_),
+                                               .accept_data_loss = accept_data_loss_});
+      });
+  AddClusterOption(*recover);
+  // KDB_META does not count here: it may be one name for several servers.
+  recover
+      ->add_option("--meta", servers_,
+                   "host:port of all new meta servers, which run on empty directories")
+      ->required()
+      ->transform(kAddresses);
+  recover->add_option("--kv", kv_servers_, "host:port of some kv servers; they name the others")
+      ->required()
+      ->transform(kAddresses);
+  recover->add_flag("--accept-data-loss", accept_data_loss_,
+                    "Carry out the plan. Changes of users and groups that no kv server has heard "
+                    "of are lost; keys are not");
 }
 
 void Cli::AddReport(CLI::App& app) {

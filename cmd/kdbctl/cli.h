@@ -39,6 +39,7 @@ class Cli {
   void AddScaling(CLI::App& app);
   void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
+  void AddRecover(CLI::App& app);
   void AddReport(CLI::App& app);
   void AddLeadership(CLI::App& app);
   void AddMembers(CLI::App& app);
@@ -95,6 +96,8 @@ class Cli {
   ctl::ScanArgs scan_;
   ctl::ReportArgs report_;
   std::string admin_;
+  std::string kv_servers_;
+  bool accept_data_loss_ = false;
 };
 
 }  // namespace kdb
