@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"eraftkdb/e2e/kube/kind"
 )
 
 const deletionLimit = 120 * time.Second
@@ -122,7 +124,7 @@ func (e *env) killOperatorPod() {
 	})
 }
 
-// loseMeta: the catalog is gone for good, and a new one must not take its place.
+// loseMeta: the catalog is gone for good, and the operator makes no new one. The command in its message brings it back.
 func loseMeta(e *env) {
 	e.create(nil)
 	t := e.startTraffic()
@@ -142,6 +144,16 @@ func loseMeta(e *env) {
 	if out, err := e.cluster.Run(e.ctx, "", "kubectl", "--namespace="+e.namespace, "exec", "my-meta-0", "--", "kdbctl", "--timeout=5",
 		"status"); err == nil {
 		e.Errorf("there is a new catalog: %s", out)
+	}
+	message := kind.ConditionOf(e.kdb("my").Status.Conditions, "Ready").Message
+	parts := strings.Split(message, "`")
+	if len(parts) != 3 {
+		e.Fatalf("the message has no command: %s", message)
+	}
+	e.Log(e.run(strings.Fields(parts[1])...))
+	e.awaitReady("my", recovery)
+	if got := e.kdb("my").Status.ClusterID; got != id {
+		e.Errorf("after the recovery the cluster id is %s, not %s", got, id)
 	}
 	t.boundGap("all of meta lost", at, lostLeaderGap)
 	t.finish()

@@ -100,8 +100,34 @@ TEST_F(IdentityTest, NeverFoundsASecondClusterOnEmptiedMetaVolumes) {
   Settle();
   EXPECT_THAT(servers_.calls, ElementsAre("bootstrap", "join 1", "move 1 0-1023"));
   EXPECT_EQ(Condition("Ready"), "False MetaLost");
-  EXPECT_THAT(Message("Ready"), HasSubstr("restore"));
+  EXPECT_THAT(Message("Ready"),
+              HasSubstr("`kubectl -n shop exec my-meta-0 -- kdbctl --timeout=60 recover "
+                        "--cluster " +
+                        id.get<std::string>() +
+                        " --meta my-meta-0.my-meta.shop.svc:8080,my-meta-1.my-meta.shop.svc:8080,"
+                        "my-meta-2.my-meta.shop.svc:8080 --kv my-shards.shop.svc:8088 "
+                        "--accept-data-loss`"));
   EXPECT_EQ(Status()["clusterID"], id);
+}
+
+TEST_F(IdentityTest, GoesOnAfterMetaWasRecovered) {
+  CreateCluster();
+  Settle();
+  EmptyMetaVolumes();
+  Settle();
+  for (catalog::Member& member : *servers_.catalog.mutable_meta()->mutable_members()) {
+    member.set_id(member.id() + 3);
+    member.set_uuid(servers_.servers.at(member.address()).uuid());
+    servers_.Accept(0, member);
+  }
+  servers_.ChangeMembers(0, 0, "");  // elects a leader
+  servers_.meta = absl::UnavailableError("repeat kdbctl recover");
+  Pass();
+  EXPECT_THAT(Message("Ready"), HasSubstr("repeat kdbctl recover"));
+  servers_.meta = absl::OkStatus();
+  Settle();
+  EXPECT_EQ(Condition("Ready"), "True Healthy") << Message("Ready");
+  EXPECT_THAT(servers_.calls, ElementsAre("bootstrap", "join 1", "move 1 0-1023"));
 }
 
 TEST_F(IdentityTest, GoesOnWithAFoundingThatReachedOneServer) {

@@ -43,20 +43,31 @@ Outcome Foreign(const Server& server, const std::string& cluster_id) {
                           server.pod));
 }
 
+// Afterwards the meta servers have the recorded id again, and Bootstrap is done.
+std::string RecoverCommand(const Scope& scope) {
+  std::vector<std::string> meta;
+  for (const Server* server : scope.Group(0)) meta.push_back(server->address);
+  return fmt::format(
+      "kubectl -n {} exec {} -- kdbctl --timeout=60 recover --cluster {} --meta {} --kv {} "
+      "--accept-data-loss",
+      scope.cluster.ns, resources::PodName(scope.cluster, 0, 0), scope.cluster_id,
+      fmt::join(meta, ","), resources::KvSeed(scope.cluster));
+}
+
 Outcome MetaLost(const Scope& scope, bool shards_are_empty) {
   const std::string lost =
       fmt::format("all volumes of {} are empty, but the ConfigMap {} says that this is cluster {}",
                   resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
                   scope.cluster_id);
-  return Fail(
-      "MetaLost",
-      fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
-                  "and all its claims, and create it again",
-                  lost,
-                  shards_are_empty
-                      ? "The shard groups have no data either: restore all volumes from one backup"
-                      : "The shard groups' volumes are still there: restore most of meta's from "
-                        "one backup"));
+  return Fail("MetaLost",
+              fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
+                          "and all its claims, and create it again",
+                          lost,
+                          shards_are_empty
+                              ? "The shard groups have no data either: restore a backup"
+                              : fmt::format("The shard groups' volumes are still there. If meta's "
+                                            "are gone for good, run `{}`",
+                                            RecoverCommand(scope))));
 }
 
 // A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.

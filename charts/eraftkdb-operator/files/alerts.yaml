@@ -157,7 +157,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.app_kubernetes_io_instance }}: all volumes of the meta group are lost. Do not restart the proxies."
-          description: Running proxies still serve the data. Restore the volumes from a backup.
+          description: Running proxies still serve the data. The KDBCluster's message has the command that recovers meta.
           runbook_url: docs/alerts.md#kdbmetalost
 
       # A roll takes one member after another, and added members need time to catch up. Neither is a fault.
