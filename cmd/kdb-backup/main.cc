@@ -61,16 +61,21 @@ class Verbs {
     app.add_option("--store", store.location, "A directory, or s3://BUCKET/PREFIX")
         ->envname("KDB_STORE")
         ->required();
-    app.add_option("--s3-endpoint", store.s3_endpoint, "URL of the S3 server (default: AWS)");
+    app.add_option("--s3-endpoint", store.s3_endpoint, "URL of the S3 server (default: AWS)")
+        ->envname("KDB_S3_ENDPOINT");
     app.add_option("--s3-region", store.s3_region,
-                   "The bucket's region (default: AWS_REGION, or us-east-1)");
+                   "The bucket's region (default: AWS_REGION, or us-east-1)")
+        ->envname("KDB_S3_REGION");
     app.add_option("--s3-cacert", store.s3_cacert,
-                   "File with the CAs of the S3 server (default: the system's)");
+                   "File with the CAs of the S3 server (default: the system's)")
+        ->envname("KDB_S3_CACERT");
     app.add_option("--s3-credentials", store.s3_credentials,
                    "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (default: "
-                   "the environment)");
+                   "the environment)")
+        ->envname("KDB_S3_CREDENTIALS");
     app.add_option("--cluster", flags_.cluster,
-                   "Id of the backed-up cluster, if the store has several");
+                   "Id of the backed-up cluster, if the store has several")
+        ->envname("KDB_CLUSTER");
     app.add_option("--report", flags_.report, "File that gets the result as a line of JSON");
     return app;
   }
