@@ -38,11 +38,11 @@ monitored() {
   fi
 }
 
-# certified: each of the five Certificates writes a Secret that the KDBCluster names.
+# certified: each of the six Certificates writes a Secret that the KDBCluster names.
 certified() {
   local rendered role
   rendered=$("$helm" template my eraftkdb "$kubernetes" --set certManager.clusterIssuer.name=a,certManager.clientsIssuer.name=b)
-  for role in meta kv proxy admin clients; do
+  for role in meta kv proxy admin backup clients; do
     if [ "$(grep -c ": my-tls-$role$" <<<"$rendered")" = 3 ]; then
       echo "ok      eraftkdb, Certificate $role"
     else

@@ -36,10 +36,10 @@ rules:
     resources: [kdbclusters]
     verbs: [get, list, watch, patch]
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbusers]
+    resources: [kdbusers, kdbbackups]
     verbs: [list, watch]
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters/status, kdbusers/status]
+    resources: [kdbclusters/status, kdbusers/status, kdbbackups/status]
     verbs: [patch]
   - apiGroups: [kdb.eraft.io]
     resources: [kdbclusters/finalizers]
@@ -49,7 +49,13 @@ rules:
     verbs: &objects [get, list, watch, create, patch, delete]
   - apiGroups: [apps]
     resources: [deployments]
-    verbs: [get, list, watch, create, patch]
+    verbs: *objects
+  - apiGroups: [batch]
+    resources: [cronjobs]
+    verbs: *objects
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, list, watch, create, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: *objects
@@ -67,12 +73,12 @@ rules:
     verbs: [create]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [list, watch, patch, delete]
+    verbs: [get, list, watch, patch, delete]
   - apiGroups: [""]
     resources: [events]
     verbs: [list, create]
 ---
-# These add to the built-in roles: view may look at clusters and users, edit and admin may change them.
+# These add to the built-in roles: view may look at clusters, users and backups, edit and admin may change them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -85,7 +91,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale, kdbusers, kdbusers/status]
+    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale, kdbusers, kdbusers/status, kdbbackups, kdbbackups/status]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -101,7 +107,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/scale, kdbusers]
+    resources: [kdbclusters, kdbclusters/scale, kdbusers, kdbbackups]
     verbs: [create, update, patch, delete, deletecollection]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

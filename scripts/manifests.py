@@ -5,6 +5,7 @@ the version in CMakeLists.txt  -> the files of VERSIONED                        
 manifests/crd/kdbclusters.yaml -> charts/eraftkdb-operator/files/kdbclusters.yaml   the same file
                                -> charts/eraftkdb/values.schema.json                values are the fields of spec
 manifests/crd/kdbusers.yaml    -> charts/eraftkdb-operator/files/kdbusers.yaml      the same file
+manifests/crd/kdbbackups.yaml  -> charts/eraftkdb-operator/files/kdbbackups.yaml    the same file
 charts/eraftkdb-operator       -> manifests/operator.yaml                           as `helm template` renders it
 
 --check writes nothing: it fails if a file differs from what would be written, or if charts/eraftkdb/values.yaml lacks a
@@ -25,7 +26,7 @@ import yaml  # type: ignore[import]  # Debian has no stubs for it
 
 CRD = pathlib.Path("manifests/crd/kdbclusters.yaml")
 CRD_COPY = pathlib.Path("charts/eraftkdb-operator/files/kdbclusters.yaml")
-USER_CRD = CRD.with_name("kdbusers.yaml")
+OTHER_CRDS = [CRD.with_name("kdbusers.yaml"), CRD.with_name("kdbbackups.yaml")]
 CLUSTER_CHART = pathlib.Path("charts/eraftkdb")
 OPERATOR_CHART = pathlib.Path("charts/eraftkdb-operator")
 OPERATOR = pathlib.Path("manifests/operator.yaml")
@@ -146,7 +147,7 @@ def main() -> int:
     crd = CRD.read_text()
     spec = yaml.safe_load(crd)["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     files = {CRD_COPY: crd, CLUSTER_CHART / "values.schema.json": values_schema(spec)}
-    files[CRD_COPY.with_name(USER_CRD.name)] = USER_CRD.read_text()
+    files.update((CRD_COPY.with_name(path.name), path.read_text()) for path in OTHER_CRDS)
     files.update((path, with_version(path, project_version())) for path in VERSIONED)
     problems = update(files, check)
     # Helm reads the charts, so they come first.

@@ -40,6 +40,8 @@ operator() {
   grep -v '^#' manifests/crd/kdbclusters.yaml
   echo ---
   grep -v '^#' manifests/crd/kdbusers.yaml
+  echo ---
+  grep -v '^#' manifests/crd/kdbbackups.yaml
   grep -v '^#' manifests/operator.yaml | with_image
 }
 

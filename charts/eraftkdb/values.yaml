@@ -96,7 +96,7 @@ tls:
   # Raise it to replace the operator's CA. Clients have clientOverlap to pick up the new one.
   # caGeneration: 1
   # clientOverlap: 720h
-  # Secrets of yours instead of the operator's CA: meta, kv, proxy, admin and optionally trust.
+  # Secrets of yours instead of the operator's CA: meta, kv, proxy, admin, optionally trust, and for backups backup.
   clusterSecrets: {}
   # clientsSecretName: redis-example-com
   # Demands certificates from clients.
@@ -108,6 +108,45 @@ certManager:
   clusterIssuer: {}
   # For the certificate that clients see. It has the names in tls.hosts, or else those of the Service. It sets tls.clientsSecretName.
   clientsIssuer: {}
+
+# Backups while the cluster serves. They are on if `store` has a url or a claimName.
+backup:
+  store: {}
+  #   url: s3://backups/shop
+  #   endpoint: https://s3.example.com
+  #   region: eu-west-1
+  #   credentialsSecretName: s3    # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  #   caSecretName: s3-ca          # with ca.crt
+  #   serviceAccountName: backups  # for a web identity instead of credentials
+  #   claimName: backups           # a claim of yours instead of S3
+  # Full backups, in UTC. Empty: none.
+  schedule: "0 2 * * *"
+  # How far back a restore can go.
+  keep: 14d
+  # Upload the log all the time, so that any second can be restored.
+  archive: true
+  # When a backup is downloaded and replayed to check it, such as "0 4 * * 0". Empty: never.
+  verifySchedule: ""
+  # The newest backup and the last verification are overdue at these ages.
+  maxAge: 26h
+  maxVerifyAge: 8d
+  # Room for the largest shard group, while it is verified. An empty size: the node's disk.
+  scratch: {size: "", className: ""}
+  resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
+
+# Fills a new cluster from a backup. It is on if `store` has a url or a claimName, and only `helm install` can turn it on.
+restore:
+  # As backup.store.
+  store: {}
+  # Of the cluster that made the backup. It may be empty if the store has only one.
+  clusterID: ""
+  # The id of a full backup, or a time such as "2026-12-27T20:45:00Z". Neither: the newest point.
+  backup: ""
+  time: ""
+  scratch: {size: "", className: ""}
+  resources: {}
+  podTemplate: {labels: {}, annotations: {}, spec: {}}
 
 # How long a node may be away before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m

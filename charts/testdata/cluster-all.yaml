@@ -39,9 +39,27 @@ tls:
   hosts: [redis.example.com]
   caGeneration: 2
   clientOverlap: 1h
-  clusterSecrets: {meta: a, kv: b, proxy: c, admin: d, trust: e}
+  clusterSecrets: {meta: a, kv: b, proxy: c, admin: d, trust: e, backup: h}
   clientsSecretName: f
   clientCASecretName: g
+backup:
+  store: {url: s3://backups/shop, endpoint: "https://s3.example.com", region: eu-west-1, credentialsSecretName: s3, caSecretName: s3-ca}
+  schedule: "@hourly"
+  keep: 36h
+  archive: false
+  verifySchedule: 0 4 * * 0
+  maxAge: 90m
+  maxVerifyAge: 15d
+  scratch: {size: 100Gi, className: fast}
+  resources: {requests: {cpu: 0.5}}
+  podTemplate: {labels: {tier: batch}}
+restore:
+  store: {claimName: backups, serviceAccountName: backups}
+  clusterID: 0a1b2c
+  time: 2026-12-27T20:45:00Z
+  scratch: {size: 100Gi, className: fast}
+  resources: {limits: {cpu: 1.5}}
+  podTemplate: {labels: {tier: batch}}
 replacementDelay: Never
 hibernate: true
 enabled: true

@@ -66,6 +66,11 @@ spec:
                 !quantity(self.spec.shards.storage.size).isLessThan(quantity(oldSelf.status.storage.shards))
               fieldPath: .spec.shards.storage.size
               message: "volumes cannot shrink: keep at least status.storage.shards, or create a new cluster with smaller volumes and copy the data"
+            - rule: >-
+                has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName) ||
+                !(has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) || has(oldSelf.status.clusterID)
+              fieldPath: .spec.restore
+              message: "the restore has not finished: keep it, or delete this KDBCluster and its claims"
           properties:
             apiVersion:
               type: string
@@ -84,7 +89,7 @@ spec:
                 image:
                   description: >-
                     Container image of all servers, such as eraftkdb/eraftkdb:0.1.0. It has the programs kdb-kv, kdb-meta,
-                    kdb-proxy and kdbctl.
+                    kdb-proxy, kdbctl and kdb-backup.
                   type: string
                   minLength: 1
                   maxLength: 512
@@ -476,7 +481,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: >-
                             has(self.meta) == has(self.kv) && has(self.kv) == has(self.proxy) && has(self.proxy) == has(self.admin) &&
-                            (has(self.admin) || !has(self.trust))
+                            (has(self.admin) || !has(self.trust) && !has(self.backup))
                           message: "name a Secret for each of meta, kv, proxy and admin, or none at all"
                       properties:
                         meta: &roleSecret
@@ -487,6 +492,11 @@ spec:
                         kv: *roleSecret
                         proxy: *roleSecret
                         admin: *roleSecret
+                        backup:
+                          description: Name of the Secret with the certificate of the role backup. Only spec.backup needs it.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
                         trust:
                           description: Name of the Secret whose ca.crt has the CAs to trust. If it is not set, the ca.crt of the four count.
                           type: string
@@ -500,6 +510,166 @@ spec:
                       description: Name of a Secret with a ca.crt. Clients that use TLS must then show a certificate from that CA.
                       type: string
                       maxLength: 253
+                backup:
+                  description: Backups while the cluster serves. They are on if `store` has a url or a claimName. No change here restarts a server.
+                  type: object
+                  default: {}
+                  properties:
+                    store: &store
+                      description: Where the backups lie, in S3 or on a volume. Clusters may share a store.
+                      type: object
+                      default: {}
+                      x-kubernetes-validations:
+                        - rule: "!(has(self.url) && has(self.claimName))"
+                          message: "url and claimName exclude each other: name one store"
+                        - rule: >-
+                            has(self.url) || !(has(self.endpoint) || has(self.region) || has(self.credentialsSecretName) ||
+                            has(self.caSecretName))
+                          message: "endpoint, region and the Secrets are for S3: set url, such as s3://bucket/prefix"
+                      properties:
+                        url:
+                          description: The bucket and an optional prefix, such as s3://backups/shop.
+                          type: string
+                          maxLength: 1024
+                          x-kubernetes-validations:
+                            - rule: self.matches('^s3://[^/@:]+(/.*)?$')
+                              message: "not a place in S3: write it like s3://bucket/prefix"
+                        endpoint:
+                          description: Address of a store other than Amazon's, such as https://s3.example.com.
+                          type: string
+                          maxLength: 512
+                          x-kubernetes-validations:
+                            - rule: self.matches('^https?://[^@]+$')
+                              message: "not an endpoint: write it like https://s3.example.com, without a password"
+                        region:
+                          description: The bucket's region, such as eu-west-1.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                        credentialsSecretName:
+                          description: Name of a Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        caSecretName:
+                          description: Name of a Secret whose ca.crt has the endpoint's CA. If it is not set, the public CAs count.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        serviceAccountName:
+                          description: The service account of the pods, for a platform that gives them a web identity instead of credentials.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                        claimName:
+                          description: Name of a PersistentVolumeClaim of yours, instead of S3. The operator never deletes it.
+                          type: string
+                          minLength: 1
+                          maxLength: 253
+                    schedule:
+                      description: When a full backup starts, as in a CronJob, in UTC. Empty means never.
+                      type: string
+                      maxLength: 128
+                      default: 0 2 * * *
+                    keep:
+                      description: How far back a restore can go, such as 36h or 14d. The newest backup always stays.
+                      type: string
+                      maxLength: 8
+                      default: 14d
+                      x-kubernetes-validations: &age
+                        - rule: self.matches('^[1-9][0-9]{0,4}[dhms]$')
+                          message: "not a duration: write it like 90m, 36h or 14d"
+                    archive:
+                      description: Upload the log all the time, so that any second can be restored.
+                      type: boolean
+                      default: true
+                    verifySchedule:
+                      description: When a Job downloads and replays a backup to check it, as in a CronJob, in UTC. Empty means never.
+                      type: string
+                      maxLength: 128
+                      default: ""
+                    maxAge:
+                      description: BackupHealthy is False if the newest full backup is older. Make it longer than the schedule's longest pause.
+                      type: string
+                      maxLength: 8
+                      default: 26h
+                      x-kubernetes-validations: *age
+                    maxVerifyAge:
+                      description: The same for the last verification, if there is a verifySchedule.
+                      type: string
+                      maxLength: 8
+                      default: 8d
+                      x-kubernetes-validations: *age
+                    scratch: &scratch
+                      description: Room for the data of the largest shard group, while it is verified or restored.
+                      type: object
+                      default: {}
+                      properties:
+                        size:
+                          description: Size of a volume for each pod, such as 100Gi. Empty means the node's disk.
+                          type: string
+                          maxLength: 32
+                          default: ""
+                          x-kubernetes-validations:
+                            - rule: self == '' || isQuantity(self)
+                              message: "not a size: write it like 10Gi"
+                        className:
+                          description: Name of that volume's StorageClass. Empty means the default class of Kubernetes.
+                          type: string
+                          maxLength: 253
+                          default: ""
+                    resources: &backupResources
+                      description: CPU and memory of each pod, as for the servers. A missing memory limit is the request, and at least 1Gi.
+                      type: object
+                      default: {}
+                      x-kubernetes-preserve-unknown-fields: true
+                      properties:
+                        requests: *quantities
+                        limits: *quantities
+                    podTemplate: &backupPods
+                      description: Additions to these pods, on top of spec.podTemplate without its containers. The container's name is backup.
+                      type: object
+                      default: {}
+                      properties: *podTemplate
+                restore:
+                  description: >-
+                    Fills a new cluster from a backup before its proxies start. It is on if `store` has a url or a claimName. It can be set
+                    only at creation, and may stay or go once the cluster is Ready.
+                  type: object
+                  # The API server checks the rules against this default, without the defaults of the fields.
+                  default: {store: {}, clusterID: "", backup: "", time: ""}
+                  x-kubernetes-validations:
+                    - rule: has(self.store.url) || has(self.store.claimName) || self.clusterID == '' && self.backup == '' && self.time == ''
+                      message: "a restore needs a store: set store.url or store.claimName"
+                    - rule: self.backup == '' || self.time == ''
+                      message: "backup and time exclude each other: name one, or neither for the newest point"
+                    - rule: >-
+                        !(has(self.store.url) || has(self.store.claimName)) || (has(oldSelf.store.url) || has(oldSelf.store.claimName)) &&
+                        self.clusterID == oldSelf.clusterID && self.backup == oldSelf.backup && self.time == oldSelf.time
+                      message: "a restore is chosen when the cluster is created: create another KDBCluster for it"
+                  properties:
+                    store: *store
+                    clusterID:
+                      description: The status.clusterID of the cluster that made the backup. It may be empty if the store has only one.
+                      type: string
+                      maxLength: 64
+                      default: ""
+                    backup:
+                      description: Id of a full backup, such as 20261227-204500-3fa9. Without it and `time`, the newest point is restored.
+                      type: string
+                      maxLength: 64
+                      default: ""
+                    time:
+                      description: The time to restore, with its zone, such as 2026-12-27T20:45:00Z.
+                      type: string
+                      maxLength: 40
+                      default: ""
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2}))?$')
+                          message: "not a time with a zone: write it like 2026-12-27T20:45:00Z"
+                    scratch: *scratch
+                    resources: *backupResources
+                    podTemplate: *backupPods
                 replacementDelay:
                   description: >-
                     How long a node may be away before its members get new volumes on other nodes, such as 30s, 10m or 1h30m. Never
@@ -575,6 +745,52 @@ spec:
                     rotation:
                       description: Present while the CA changes. It is Trusting, Reissuing, Dropping or WaitingForClients.
                       type: string
+                backup:
+                  description: Present while the cluster makes backups.
+                  type: object
+                  properties:
+                    location:
+                      description: The cluster's id and its store. All other fields are about this location.
+                      type: string
+                    restorableFrom:
+                      description: Start of the newest window that can be restored.
+                      type: string
+                      format: date-time
+                    restorableTo:
+                      description: Its end. It moves once a minute; the archive itself is a few seconds old.
+                      type: string
+                      format: date-time
+                    newest:
+                      description: Time of the newest full backup.
+                      type: string
+                      format: date-time
+                    verified:
+                      description: When a verification last succeeded.
+                      type: string
+                      format: date-time
+                    backupFailure: &failure
+                      description: The last Job of this kind that failed, until a later one succeeds.
+                      type: object
+                      properties:
+                        time:
+                          description: When it failed.
+                          type: string
+                          format: date-time
+                        message:
+                          description: Why it failed.
+                          type: string
+                    verifyFailure: *failure
+                restored:
+                  description: What spec.restore has restored.
+                  type: object
+                  properties:
+                    backup:
+                      description: Id of the full backup.
+                      type: string
+                    time:
+                      description: The time that the data is from.
+                      type: string
+                      format: date-time
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer
@@ -651,6 +867,7 @@ spec:
                     Available is True when clients are served. Progressing is True while the operator still has something to do.
                     FaultTolerant is True when clients are served without any one node or zone.
                     Secure is True when servers and clients must use TLS and prove who they are.
+                    BackupHealthy is True when backups are recent and the last ones did not fail; only with spec.backup.
                     Stalled is True when somebody has to act.
                     Unknown means that the operator could not find out.
                   type: array

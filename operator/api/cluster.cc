@@ -80,6 +80,7 @@ absl::Status ParseTls(const Json& spec, Tls* tls) {
   if (!secrets.empty()) {
     for (const char* role : kTlsRoles) tls->role_secrets[role] = secrets.value(role, "");
   }
+  tls->backup_secret = TextAt(secrets, "/backup");
   tls->trust_secret = TextAt(secrets, "/trust");
   tls->clients_secret = TextAt(spec, "/clientsSecretName");
   tls->client_ca_secret = TextAt(spec, "/clientCASecretName");
@@ -133,6 +134,8 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.common_annotations = ObjectAt(spec, "/commonAnnotations");
   cluster.network_policy = ParseNetworkPolicy(PartAt(spec, "/networkPolicy"));
   KDB_RETURN_IF_ERROR(ParseTls(PartAt(spec, "/tls"), &cluster.tls));
+  KDB_ASSIGN_OR_RETURN(cluster.backup, ParseBackup(PartAt(spec, "/backup")));
+  cluster.restore = ParseRestore(PartAt(spec, "/restore"));
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
   cluster.hibernate = At<bool>(spec, "/hibernate", false);
   cluster.paused = At<bool>(spec, "/paused", false);

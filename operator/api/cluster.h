@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "operator/api/backup.h"
 #include "operator/api/tls.h"
 #include "operator/kube/api.h"
 
@@ -85,6 +86,8 @@ struct Cluster {
   Json common_labels, common_annotations;
   NetworkPolicy network_policy;
   Tls tls;
+  std::optional<Backup> backup;
+  std::optional<Restore> restore;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
   bool hibernate = false;
   bool paused = false;

@@ -16,6 +16,8 @@ enum class ClientTls { kDisabled, kOptional, kRequired };
 
 // The roles that have a certificate. The operator uses "admin".
 inline constexpr const char* kTlsRoles[] = {"meta", "kv", "proxy", "admin"};
+// Only a cluster with spec.backup has this one, and its servers work without it.
+inline constexpr char kBackupRole[] = "backup";
 
 struct Tls {
   std::optional<bool> cluster;       // nothing: as recorded when the cluster was founded
@@ -27,6 +29,7 @@ struct Tls {
   // The user's Secrets. Without them, the operator's CA issues the certificates.
   std::map<std::string, std::string> role_secrets;  // for all roles or none
   std::string trust_secret;                         // empty: the ca.crt of the roles' Secrets
+  std::string backup_secret;
   std::string clients_secret;
   std::string client_ca_secret;  // empty: clients need no certificate
 };

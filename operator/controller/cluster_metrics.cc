@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "operator/controller/backup_health.h"
 #include "operator/controller/conditions.h"
 
 namespace kdb::controller {
@@ -50,7 +51,16 @@ ClusterMetrics::ClusterMetrics(obs::Registry& registry)
       paused_(AddFamily(registry, "kdb_cluster_paused",
                         "1 while the operator changes nothing in a KDBCluster")),
       expiry_(AddFamily(registry, "kdb_cluster_certificate_expiry_timestamp_seconds",
-                        "When the first certificate of a KDBCluster expires, as Unix time")) {}
+                        "When the first certificate of a KDBCluster expires, as Unix time")),
+      backup_time_(
+          AddFamily(registry, "kdb_cluster_backup_timestamp_seconds",
+                    "Time of the newest backup, archived second or verification; 0: none")),
+      backup_max_age_(AddFamily(registry, "kdb_cluster_backup_max_age_seconds",
+                                "Age at which a backup, the archive or a verification is overdue")),
+      window_start_(AddFamily(registry, "kdb_cluster_backup_window_start_timestamp_seconds",
+                              "Start of a KDBCluster's newest window that can be restored")),
+      archive_gaps_(AddFamily(registry, "kdb_cluster_backup_archive_gaps",
+                              "Gaps in a KDBCluster's archive since its pod started")) {}
 
 void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status) {
   const api::Cluster& cluster = scope.cluster;
@@ -79,6 +89,12 @@ void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status)
   set(paused_, {}, cluster.paused ? 1 : 0);
   const int64_t expires_s = scope.memory.certificates.expires_s;
   if (expires_s != 0 && !cluster.hibernate) set(expiry_, {}, expires_s);
+  for (const BackupAge& age : BackupAges(scope)) {
+    set(backup_time_, {{"of", age.of}}, age.time_s);
+    if (age.limit_s != 0) set(backup_max_age_, {{"of", age.of}}, age.limit_s);
+  }
+  if (scope.backups.from_s != 0) set(window_start_, {}, scope.backups.from_s);
+  if (scope.backups.archive_gaps) set(archive_gaps_, {}, *scope.backups.archive_gaps);
   Keep({cluster.ns, cluster.name}, std::move(series));
 }
 

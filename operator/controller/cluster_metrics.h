@@ -35,6 +35,10 @@ class ClusterMetrics {
   Family& proxies_ready_;
   Family& paused_;
   Family& expiry_;
+  Family& backup_time_;
+  Family& backup_max_age_;
+  Family& window_start_;
+  Family& archive_gaps_;
 
   Mutex mu_;
   std::map<Key, Series> series_ ABSL_GUARDED_BY(mu_);

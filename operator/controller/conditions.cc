@@ -147,7 +147,8 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
   } else if (outcome.done()) {
     ready = {"False", trouble->reason, trouble->message};
   }
-  if (!scope.cluster.paused && !CopiesData(scope)) ready.patience = kLongestPatience;
+  const bool may_last = CopiesData(scope) || ready.reason == "Restoring";
+  if (!scope.cluster.paused && !may_last) ready.patience = kLongestPatience;
   return ready;
 }
 

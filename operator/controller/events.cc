@@ -33,13 +33,25 @@ std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outc
   return Event{false, "Scaled", count + ", and the cluster has that many groups"};
 }
 
+std::optional<Event> BackupEvent(const api::Cluster& cluster, const kube::Json& status) {
+  const kube::Json& healthy = ConditionIn(status, "BackupHealthy");
+  const kube::Json& before = ConditionIn(cluster.status, "BackupHealthy");
+  const std::string reason = TextAt(healthy, "/reason");
+  if (healthy.is_null() || reason == TextAt(before, "/reason")) return std::nullopt;
+  // A new cluster has no backup at first, and Ready tells of its creation and hibernation.
+  const bool worse = TextAt(before, "/status") == "True" && TextAt(healthy, "/status") == "False";
+  if (!worse && !reason.ends_with("Failed")) return std::nullopt;
+  return Event{true, reason, TextAt(healthy, "/message")};
+}
+
 }  // namespace
 
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
                             const kube::Json& status) {
   std::vector<Event> events;
   for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
-                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status)}) {
+                            ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
+                            BackupEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   return events;

@@ -108,6 +108,11 @@ class FakeKubernetes {
   }
 
   bool IsWanted(const std::string& pod) {
+    const Json object = Get(kube::kPod, pod);
+    if (const std::string job = kube::TextAt(object, "/metadata/ownerReferences/0/name");
+        !job.empty()) {
+      return Has(kube::kJob, job);
+    }
     const size_t dash = pod.rfind('-');
     const std::string owner = pod.substr(0, dash);
     for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment}) {

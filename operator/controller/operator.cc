@@ -17,10 +17,10 @@ constexpr std::chrono::milliseconds kGather{50};
 }  // namespace
 
 // A pass that saw only a part would take the rest for missing. It can do without the nodes, and
-// without KDBUsers, whose API may not be installed.
+// without KDBUsers and KDBBackups, whose APIs may not be installed.
 bool IsSynced(const Watchers& watchers, const std::string& ns) {
   return std::all_of(watchers.begin(), watchers.end(), [&](const auto& watcher) {
-    const bool needed = watcher->kind().namespaced && watcher->kind() != kube::kUser &&
+    const bool needed = watcher->kind().namespaced && !kube::NamesCluster(watcher->kind()) &&
                         (watcher->ns().empty() || watcher->ns() == ns);
     return !needed || watcher->synced();
   });
@@ -67,8 +67,9 @@ Operator::~Operator() {
 // A node that fails changes its pods, so it needs no pass of its own.
 void Operator::OnChange(const kube::Kind& kind, const kube::Json& object) {
   const std::string name = kind == kube::kCluster ? kube::NameOf(object)
-                           : kind == kube::kUser  ? kube::TextAt(object, "/spec/cluster")
-                                                 : kube::LabelOf(object, resources::kInstanceLabel);
+                           : kube::NamesCluster(kind)
+                               ? kube::TextAt(object, "/spec/cluster")
+                               : kube::LabelOf(object, resources::kInstanceLabel);
   if (kind.namespaced && !name.empty()) {
     queue_.Add({kube::NamespaceOf(object), name}, std::chrono::steady_clock::now() + kGather);
   }

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "operator/controller/backup_health.h"
 #include "operator/controller/security.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
@@ -138,6 +139,17 @@ std::string ProxySelector(const api::Cluster& cluster) {
   return selector;
 }
 
+void AddBackups(const Scope& scope, const tasks::Pass& pass, const std::string& now, Json* status) {
+  const Json& restored =
+      scope.restored.is_null() ? kube::PartAt(scope.cluster.status, "/restored") : scope.restored;
+  if (!restored.is_null()) (*status)["restored"] = restored;
+  if (!scope.cluster.backup) return;
+  const Condition healthy = BackupHealthy(scope, pass.Worst(tasks::Concern::kBackups));
+  (*status)["conditions"].push_back(ConditionJson(scope, "BackupHealthy", healthy, now));
+  Json backup = tasks::BackupStatus(scope.backups);
+  if (!backup.is_null()) (*status)["backup"] = std::move(backup);
+}
+
 }  // namespace
 
 Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& now,
@@ -173,6 +185,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (!scaling.done()) status["scaling"] = ScalingJson(scope, scaling);
   if (Json tls = TlsStatus(scope); !tls.is_null()) status["tls"] = std::move(tls);
   if (scope.catalog) status["groups"] = Groups(scope);
+  AddBackups(scope, pass, now, &status);
   return status;
 }
 

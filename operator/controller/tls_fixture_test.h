@@ -12,6 +12,7 @@
 
 #include "absl/strings/escaping.h"
 #include "operator/controller/bad_days_fixture_test.h"
+#include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 #include "operator/tasks/certificates.h"
 
@@ -160,6 +161,7 @@ class TlsFixture : public BadDaysFixture {
     std::erase_if(processes_, [&](const auto& entry) { return !Has(kube::kPod, entry.first); });
     for (const std::string& name : api_.NamesOf(kube::kPod)) {
       const Json pod = Get(kube::kPod, name);
+      if (resources::IsOfBackups(pod)) continue;
       Process& process = processes_[name];
       const Process before = process;
       if (process.uid != kube::UidOf(pod)) {

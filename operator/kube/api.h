@@ -25,10 +25,13 @@ struct Kind {
   friend bool operator<(const Kind& a, const Kind& b) { return a.plural < b.plural; }
 };
 
+inline constexpr Kind kBackup{"KDBBackup", "kdb.eraft.io/v1alpha1", "kdbbackups"};
 inline constexpr Kind kCluster{"KDBCluster", "kdb.eraft.io/v1alpha1", "kdbclusters"};
 inline constexpr Kind kConfigMap{"ConfigMap", "v1", "configmaps"};
+inline constexpr Kind kCronJob{"CronJob", "batch/v1", "cronjobs"};
 inline constexpr Kind kDeployment{"Deployment", "apps/v1", "deployments"};
 inline constexpr Kind kEvent{"Event", "v1", "events"};
+inline constexpr Kind kJob{"Job", "batch/v1", "jobs"};
 inline constexpr Kind kLease{"Lease", "coordination.k8s.io/v1", "leases"};
 inline constexpr Kind kNetworkPolicy{"NetworkPolicy", "networking.k8s.io/v1", "networkpolicies"};
 inline constexpr Kind kNode{"Node", "v1", "nodes", false};
@@ -43,11 +46,14 @@ inline constexpr Kind kVolume{"PersistentVolume", "v1", "persistentvolumes", fal
 inline constexpr Kind kVolumeClaim{"PersistentVolumeClaim", "v1", "persistentvolumeclaims"};
 
 // The operator watches these kinds in the namespaces of its clusters.
-inline constexpr Kind kWatchedKinds[] = {kCluster,       kConfigMap, kDeployment, kDisruptionBudget,
-                                         kNetworkPolicy, kPod,       kSecret,     kService,
-                                         kStatefulSet,   kUser,      kVolumeClaim};
+inline constexpr Kind kWatchedKinds[] = {kBackup,     kCluster,          kConfigMap, kCronJob,
+                                         kDeployment, kDisruptionBudget, kJob,       kNetworkPolicy,
+                                         kPod,        kSecret,           kService,   kStatefulSet,
+                                         kUser,       kVolumeClaim};
+// These name their cluster in spec.cluster.
+inline bool NamesCluster(const Kind& kind) { return kind == kBackup || kind == kUser; }
 // People write these, so they lack the operator's labels.
-inline bool IsCustomResource(const Kind& kind) { return kind == kCluster || kind == kUser; }
+inline bool IsCustomResource(const Kind& kind) { return kind == kCluster || NamesCluster(kind); }
 
 // Which objects of a kind. Empty parts select all.
 struct Selection {

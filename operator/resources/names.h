@@ -16,6 +16,8 @@ inline constexpr char kComponentLabel[] = "app.kubernetes.io/component";
 inline constexpr char kManagerLabel[] = "app.kubernetes.io/managed-by";
 inline constexpr char kZoneLabel[] = "topology.kubernetes.io/zone";
 inline constexpr char kOperator[] = "kdb-operator";
+// The component of all that runs kdb-backup.
+inline constexpr char kBackupComponent[] = "backup";
 
 inline constexpr int kMetaPort = 8080;
 inline constexpr int kKvPort = 8088;
@@ -56,7 +58,12 @@ std::string MetaSeed(const api::Cluster& cluster);
 // The same for all kv servers.
 std::string KvSeed(const api::Cluster& cluster);
 
-// component: meta, shard or proxy; empty: of the whole cluster.
+// Such objects are no part of the database: its health, roll-outs and TLS steps leave them out.
+inline bool IsOfBackups(const kube::Json& object) {
+  return kube::LabelOf(object, kComponentLabel) == kBackupComponent;
+}
+
+// component: meta, shard, proxy or backup; empty: of the whole cluster.
 kube::Json Labels(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);
 // Those labels that never change: a selector cannot.
 kube::Json Selector(const api::Cluster& cluster, const std::string& component, uint64_t gid = 0);

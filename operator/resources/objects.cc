@@ -22,6 +22,8 @@ Json Object(const kube::Kind& kind, const Cluster& cluster, const std::string& n
   return {{"apiVersion", kind.version}, {"kind", kind.name}, {"metadata", std::move(metadata)}};
 }
 
+}  // namespace
+
 // An object without an owner has the label by which Argo CD tracks an application of the same name.
 // Argo CD would prune it, since it is not in the repository.
 Json Kept(const kube::Kind& kind, const Cluster& cluster, const std::string& name, Json labels) {
@@ -32,7 +34,6 @@ Json Kept(const kube::Kind& kind, const Cluster& cluster, const std::string& nam
   return object;
 }
 
-// Kubernetes deletes it with the cluster.
 Desired Owned(const kube::Kind& kind, const Cluster& cluster, const std::string& name, Json labels,
               const Json& content) {
   Json object = Object(kind, cluster, name, std::move(labels));
@@ -45,6 +46,8 @@ Desired Owned(const kube::Kind& kind, const Cluster& cluster, const std::string&
   object.update(content, /*merge_objects=*/true);
   return {kind, std::move(object)};
 }
+
+namespace {
 
 Desired Budget(const Cluster& cluster, const std::string& name, const std::string& component,
                uint64_t gid) {
@@ -194,8 +197,11 @@ std::vector<Desired> ProxyObjects(const Cluster& cluster) {
 
 Desired NetworkPolicy(const Cluster& cluster) {
   Json pods = Matching(Selector(cluster, ""));
+  Json components = Json::array({"meta", "shard"});
+  // The operator reads the archive's metrics, also in a namespace that denies all by default.
+  if (cluster.backup) components.push_back(kBackupComponent);
   pods["matchExpressions"].push_back(
-      {{"key", kComponentLabel}, {"operator", "In"}, {"values", Json::array({"meta", "shard"})}});
+      {{"key", kComponentLabel}, {"operator", "In"}, {"values", std::move(components)}});
   return IngressPolicy(cluster, PolicyName(cluster), std::move(pods),
                        Json::array({InsidersRule(cluster), MetricsRule(cluster)}));
 }
@@ -252,6 +258,7 @@ Json Identity(const Cluster& cluster, const std::string& cluster_id, const Defau
                       {"networkPolicy", text(defaults.network_policy)},
                       {"clusterTLS", text(defaults.cluster_tls)},
                       {"clientTLS", text(defaults.client_tls)}};
+  if (cluster.restore) identity["data"]["restoredFrom"] = cluster.restore->Source();
   return identity;
 }
 

@@ -15,6 +15,13 @@ struct Desired {
   kube::Json object;
 };
 
+// An object with the fields of `content`, which Kubernetes deletes with the cluster.
+Desired Owned(const kube::Kind& kind, const api::Cluster& cluster, const std::string& name,
+              kube::Json labels, const kube::Json& content);
+// An empty object that outlives the cluster.
+kube::Json Kept(const kube::Kind& kind, const api::Cluster& cluster, const std::string& name,
+                kube::Json labels);
+
 // These follow the spec and are deleted with the cluster. Each list is in the order of creation.
 // No object depends on the number of shard groups, so scaling restarts no pod.
 std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid, int pods);  // 0: meta

@@ -51,21 +51,6 @@ Component ComponentNamed(const api::Cluster& cluster, const std::string& name) {
   return {cluster.meta.resources, cluster.meta_config, cluster.meta.pods};
 }
 
-// A missing request follows the limit. Memory always has a limit, because the servers size their
-// caches by it: a missing one follows the request, but is never below the default.
-Json Resources(const Json& users) {
-  Json resources{{"requests", {{"cpu", "100m"}, {"memory", kDefaultMemoryRequest}}},
-                 {"limits", {{"memory", kDefaultMemoryLimit}}}};
-  const Json& request = kube::PartAt(users, "/requests/memory");
-  if (BytesOf(request) > ParseQuantity(kDefaultMemoryLimit))
-    resources["limits"]["memory"] = request;
-  for (const auto& [name, limit] : kube::PartAt(users, "/limits").items()) {
-    resources["requests"][name] = limit;
-  }
-  resources.merge_patch(users);
-  return resources;
-}
-
 Json Container(const api::Cluster& cluster, const std::string& name, const std::string& program,
                Json args, const Json& resources) {
   args.push_back(fmt::format("--config={}/{}", kSettingsDir, kSettingsFile));
@@ -81,11 +66,8 @@ Json Container(const api::Cluster& cluster, const std::string& name, const std::
         {{"name", "KDB_META"}, {"value", MetaSeed(cluster)}},
         {{"name", "KDB_ADMIN"},
          {"value", fmt::format("{}.{}.svc:{}", ProxiesName(cluster), cluster.ns, kAdminPort)}}}},
-      {"resources", Resources(resources)},
-      {"securityContext",
-       {{"allowPrivilegeEscalation", false},
-        {"readOnlyRootFilesystem", true},
-        {"capabilities", {{"drop", {"ALL"}}}}}},
+      {"resources", ContainerResources(resources, kDefaultMemoryLimit)},
+      {"securityContext", ContainerSecurity()},
       // The last lines of a server that cannot start say why: the cluster's condition shows them.
       {"terminationMessagePolicy", "FallbackToLogsOnError"},
       {"startupProbe", Probe("/startupz", 1, kStartupProbes)},
@@ -117,16 +99,6 @@ Json OneArchitecture(const Json& selector) {
                {"labelSelector", {{"matchLabels", selector}}}}}}}}};
 }
 
-Json SecurityContext(const api::Platform& platform) {
-  Json context{{"runAsNonRoot", true},
-               {"fsGroupChangePolicy", "OnRootMismatch"},
-               {"seccompProfile", {{"type", "RuntimeDefault"}}}};
-  if (!platform.assigns_ids) {
-    context.update({{"runAsUser", kUser}, {"runAsGroup", kUser}, {"fsGroup", kUser}});
-  }
-  return context;
-}
-
 std::string SettingsText(const Json& settings) {
   std::string text;
   for (const auto& [key, value] : settings.items()) {
@@ -153,7 +125,7 @@ Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid
   AddTls(cluster, name, &spec);
   spec["automountServiceAccountToken"] = false;
   spec["enableServiceLinks"] = false;
-  spec["securityContext"] = SecurityContext(cluster.platform);
+  spec["securityContext"] = PodSecurity(cluster.platform);
   spec["affinity"]["podAntiAffinity"] = Apart(Selector(cluster, name, gid), name == "proxy");
   Json labels = cluster.common_labels;
   Json annotations = cluster.common_annotations;
@@ -172,6 +144,34 @@ Json Template(const api::Cluster& cluster, const std::string& name, uint64_t gid
 }
 
 }  // namespace
+
+Json ContainerResources(const Json& users, const char* default_limit) {
+  Json resources{{"requests", {{"cpu", "100m"}, {"memory", kDefaultMemoryRequest}}},
+                 {"limits", {{"memory", default_limit}}}};
+  const Json& request = kube::PartAt(users, "/requests/memory");
+  if (BytesOf(request) > ParseQuantity(default_limit)) resources["limits"]["memory"] = request;
+  for (const auto& [name, limit] : kube::PartAt(users, "/limits").items()) {
+    resources["requests"][name] = limit;
+  }
+  resources.merge_patch(users);
+  return resources;
+}
+
+Json ContainerSecurity() {
+  return {{"allowPrivilegeEscalation", false},
+          {"readOnlyRootFilesystem", true},
+          {"capabilities", {{"drop", {"ALL"}}}}};
+}
+
+Json PodSecurity(const api::Platform& platform) {
+  Json context{{"runAsNonRoot", true},
+               {"fsGroupChangePolicy", "OnRootMismatch"},
+               {"seccompProfile", {{"type", "RuntimeDefault"}}}};
+  if (!platform.assigns_ids) {
+    context.update({{"runAsUser", kUser}, {"runAsGroup", kUser}, {"fsGroup", kUser}});
+  }
+  return context;
+}
 
 Json ServerPods(const api::Cluster& cluster, uint64_t gid) {
   const bool meta = gid == 0;

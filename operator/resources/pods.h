@@ -15,6 +15,13 @@ inline constexpr char kStampAnnotation[] = "kdb.eraft.io/template";
 kube::Json ServerPods(const api::Cluster& cluster, uint64_t gid);
 kube::Json ProxyPods(const api::Cluster& cluster);
 
+// A missing request follows the limit. Memory always has a limit, because the servers size their
+// caches by it: a missing one follows the request, but is never below the default.
+kube::Json ContainerResources(const kube::Json& users, const char* default_limit);
+// The security contexts that the restricted Pod Security Standard asks for.
+kube::Json ContainerSecurity();
+kube::Json PodSecurity(const api::Platform& platform);
+
 // A checksum of the fields of the spec that shape a component's pods (meta, shard or proxy). It
 // must stay the same in all releases, so a field that is not set must not count.
 std::string PodChecksum(const api::Cluster& cluster, const std::string& component);

@@ -86,6 +86,15 @@ void AddTls(const api::Cluster& cluster, const std::string& component, Json* spe
   }
 }
 
+// With the annotation, the operator touches the pod when its files change.
+void AddCallerTls(const api::Cluster& cluster, const std::string& role, Json* pod) {
+  if (!cluster.pod_tls.Dials()) return;
+  Json& spec = (*pod)["spec"];
+  spec["containers"][0]["env"].push_back({{"name", "KDB_TLS_DIR"}, {"value", kTlsDir}});
+  MountCertificate(cluster, role, kTrustFile, kTlsDir, &spec);
+  (*pod)["metadata"]["annotations"][kStepAnnotation] = StepName(TlsStep::kRequire);
+}
+
 Json TlsAnnotations(const api::Cluster& cluster, const std::string& component) {
   const api::PodTls tls = PartOf(cluster.pod_tls, component);
   Json annotations = Json::object();

@@ -30,6 +30,8 @@ const char* StepName(api::TlsStep step);
 
 // Adds the flags, volumes and variables of `cluster.pod_tls` to a pod's spec.
 void AddTls(const api::Cluster& cluster, const std::string& component, kube::Json* spec);
+// Lets a pod that only calls servers dial them in this role, if the cluster's pods use TLS.
+void AddCallerTls(const api::Cluster& cluster, const std::string& role, kube::Json* pod);
 // Annotations that tell a component's part of `cluster.pod_tls`. A pod without TLS has none.
 kube::Json TlsAnnotations(const api::Cluster& cluster, const std::string& component);
 // Reads them from a pod or a template. A proxy only dials, so its step is kOff or kRequire.

@@ -106,6 +106,17 @@ Outcome ReadGiven(const Scope& scope, const Secrets& secrets, const std::string&
   return Done();
 }
 
+// Only backups need it, so a problem must not stop the renewal of the others.
+std::string ReadGivenBackupRole(const Scope& scope, const Secrets& secrets,
+                                CertificateSource* source) {
+  const std::string& name = scope.cluster.tls.backup_secret;
+  if (!name.empty()) return ReadGiven(scope, secrets, name, api::kBackupRole, source).message;
+  return fmt::format(
+      "backups need a certificate with the URI kdb://{}/backup: name its Secret in "
+      "spec.tls.clusterSecrets.backup",
+      resources::TlsDomain(scope.cluster));
+}
+
 Outcome ReadGivenRoles(const Scope& scope, const Secrets& secrets, CertificateSource* source) {
   const api::Tls& spec = scope.cluster.tls;
   Outcome worst;
@@ -120,6 +131,7 @@ Outcome ReadGivenRoles(const Scope& scope, const Secrets& secrets, CertificateSo
   for (const auto& [role, name] : spec.role_secrets) {
     KeepWorse(ReadGiven(scope, secrets, name, role, source), &worst);
   }
+  if (scope.cluster.backup) source->backup_problem = ReadGivenBackupRole(scope, secrets, source);
   return worst;
 }
 
@@ -132,6 +144,7 @@ std::vector<std::string> SourceSecrets(const api::Cluster& cluster, const api::P
   if (in_use.step != api::TlsStep::kOff) {
     for (const auto& [role, name] : spec.role_secrets) names.push_back(name);
     names.push_back(spec.trust_secret);
+    if (cluster.backup) names.push_back(spec.backup_secret);
   }
   if (in_use.ServesClients())
     names.insert(names.end(), {spec.clients_secret, spec.client_ca_secret});

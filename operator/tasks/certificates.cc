@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
@@ -87,6 +88,12 @@ absl::Status Replace(const api::Cluster& cluster, const CertificateSource& sourc
   return absl::OkStatus();
 }
 
+std::vector<std::string> RolesWith(bool backup) {
+  std::vector<std::string> roles(std::begin(api::kTlsRoles), std::end(api::kTlsRoles));
+  if (backup) roles.emplace_back(api::kBackupRole);
+  return roles;
+}
+
 absl::Status UpdateServers(const api::Cluster& cluster, const CertificateSource& source,
                            int64_t now_s, bool loaded, Files* files) {
   const std::string wanted = Bundle(source.trust);
@@ -99,7 +106,7 @@ absl::Status UpdateServers(const api::Cluster& cluster, const CertificateSource&
   }
   // A certificate that does not work is replaced at once: waiting could not help its pods.
   const bool hold = step == kTrusting && !loaded;
-  for (const char* role : api::kTlsRoles) {
+  for (const std::string& role : RolesWith(cluster.backup && source.backup_problem.empty())) {
     if (IsCurrent(cluster, source, *files, role, now_s)) continue;
     if (hold && tls::Context::Load(PemOf(*files, role), ExpectationOf(cluster, role), now_s).ok()) {
       continue;
@@ -171,7 +178,7 @@ std::string NoteCertificate(const std::string& owner, Certificates* certificates
 void DescribeServers(const api::Cluster& cluster, int64_t now_s, Certificates* certificates) {
   const Files& files = certificates->files;
   const std::set<std::string> authorities = FingerprintsIn(FileOf(files, kTrustFile));
-  for (const std::string role : api::kTlsRoles) {
+  for (const std::string& role : RolesWith(cluster.backup.has_value())) {
     certificates->expected[role] = {NoteCertificate(role, certificates), authorities};
     const auto context =
         tls::Context::Load(PemOf(files, role), ExpectationOf(cluster, role), now_s);

@@ -34,6 +34,7 @@ struct CertificateSource {
   std::string trust = {};                      // the CAs that servers should trust in the end
   std::map<std::string, tls::Pem> given = {};  // the user's, by role, or "clients"
   std::optional<std::string> clients_trust = {};
+  std::string backup_problem = {};  // why the user's Secrets give no certificate for backups
 };
 
 // The content of the Secret, and what follows from it.

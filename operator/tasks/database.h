@@ -34,6 +34,8 @@ class Database {
   virtual absl::Status UseTls(const tls::Pem& credentials) = 0;
   // Asks the admin port at this host:port.
   virtual absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) = 0;
+  // Returns the text of /metrics at this host:port.
+  virtual absl::StatusOr<std::string> Metrics(const std::string& address) = 0;
 
   // In the order of the addresses.
   virtual std::vector<absl::StatusOr<shardpb::StatusReply>> Status(

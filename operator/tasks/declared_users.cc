@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "operator/resources/objects.h"
@@ -82,19 +81,6 @@ Outcome ReadUserObject(Scope& scope, Declaration* declaration) {
 }
 
 }  // namespace
-
-std::vector<kube::Object> UserObjects(const Scope& scope) {
-  std::vector<kube::Object> objects = scope.store.All(kube::kUser);
-  std::erase_if(objects, [&](const kube::Object& user) {
-    return kube::NamespaceOf(*user) != scope.cluster.ns || kube::IsDeleting(*user) ||
-           kube::TextAt(*user, "/spec/cluster") != scope.cluster.name;
-  });
-  std::stable_sort(objects.begin(), objects.end(), [](const auto& a, const auto& b) {
-    return kube::TextAt(*a, "/metadata/creationTimestamp") <
-           kube::TextAt(*b, "/metadata/creationTimestamp");
-  });
-  return objects;
-}
 
 std::vector<Declaration> ReadDeclarations(Scope& scope, const std::vector<kube::Object>& objects) {
   std::vector<Declaration> declarations;

@@ -19,9 +19,6 @@ struct Declaration {
   std::map<std::string, std::string> rules = {};  // in canonical form, by user name
 };
 
-// The cluster's KDBUsers, the oldest first.
-std::vector<kube::Object> UserObjects(const Scope& scope);
-
 // The file comes first. If two declare a name, the earlier one has it.
 std::vector<Declaration> ReadDeclarations(Scope& scope, const std::vector<kube::Object>& objects);
 

@@ -32,6 +32,7 @@ struct FakeServers {
   std::map<uint64_t, metapb::GroupUsage> usage;
   metapb::MoveProgress progress;                      // of every move
   std::map<std::string, LoadedCertificates> proxies;  // by the address of the admin port
+  std::map<std::string, std::string> metrics;         // the same
   // Whether the server at an address takes a call with these credentials.
   std::function<bool(const std::string&, const tls::Pem&)> admits = [](auto&, auto&) {
     return true;
@@ -134,6 +135,10 @@ class FakeDatabase final : public Database {
   absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) override {
     if (!servers_.proxies.contains(address)) return absl::UnavailableError("no answer");
     return servers_.proxies.at(address);
+  }
+  absl::StatusOr<std::string> Metrics(const std::string& address) override {
+    if (!servers_.metrics.contains(address)) return absl::UnavailableError("no answer");
+    return servers_.metrics.at(address);
   }
   std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) override {

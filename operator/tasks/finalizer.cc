@@ -20,8 +20,21 @@ absl::Status SetFinalizers(Scope& scope, const std::vector<std::string>& finaliz
   return scope.api.Patch(kube::kCluster, scope.cluster.ns, scope.cluster.name, patch).status();
 }
 
+// A claim with backups stays, even if somebody gave it the cluster's labels.
+std::vector<kube::Object> DoomedObjects(const Scope& scope, const kube::Kind& kind) {
+  const api::Cluster& cluster = scope.cluster;
+  std::vector<kube::Object> objects = scope.store.Of(kind, cluster.ns, cluster.name);
+  std::erase_if(objects, [&](const kube::Object& object) {
+    const std::string name = kube::NameOf(*object);
+    return kind == kube::kVolumeClaim &&
+           ((cluster.backup && name == cluster.backup->pods.store.claim) ||
+            (cluster.restore && name == cluster.restore->pods.store.claim));
+  });
+  return objects;
+}
+
 absl::Status DeleteAll(Scope& scope, const kube::Kind& kind) {
-  for (const kube::Object& object : scope.store.Of(kind, scope.cluster.ns, scope.cluster.name)) {
+  for (const kube::Object& object : DoomedObjects(scope, kind)) {
     KDB_RETURN_IF_ERROR(DeleteObject(scope, kind, *object));
   }
   return absl::OkStatus();
@@ -51,7 +64,7 @@ Outcome DeleteData(Scope& scope) {
   for (const kube::Kind& kind : {kube::kVolumeClaim, kube::kSecret, kube::kConfigMap}) {
     if (absl::Status s = DeleteAll(scope, kind); !s.ok()) return Retry("Deleting", s);
   }
-  const size_t volumes = scope.store.Of(kube::kVolumeClaim, cluster.ns, cluster.name).size();
+  const size_t volumes = DoomedObjects(scope, kube::kVolumeClaim).size();
   if (volumes == 0) return Done();
   return Wait("Deleting", fmt::format("waiting for {} volumes to go", volumes));
 }

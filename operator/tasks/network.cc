@@ -8,11 +8,7 @@ namespace {
 
 Outcome KeepPolicy(Scope& scope, const resources::Desired& policy, bool wanted) {
   if (wanted) return ApplyAll(scope, {policy});
-  const kube::Object present =
-      scope.store.Get(policy.kind, scope.cluster.ns, kube::NameOf(policy.object));
-  if (present == nullptr || !IsOwned(scope.cluster, *present)) return Done();
-  const absl::Status status = DeleteObject(scope, policy.kind, *present);
-  return status.ok() ? Done() : ApiError(status);
+  return DeleteOwned(scope, policy.kind, kube::NameOf(policy.object));
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ void KeepRestartMark(const Scope& scope, const kube::Object& present, Json* set)
 void KeepPresentParts(const Scope& scope, const Json& present, resources::Desired* desired) {
   if (desired->kind == kube::kStatefulSet) {
     KeepClaimTemplates(present, &desired->object);
-  } else if (desired->kind != kube::kDeployment) {
+  } else if (desired->kind != kube::kDeployment || resources::IsOfBackups(present)) {
     return;
   }
   if (const auto stamp = StampOfKeptTemplate(scope, present)) {
@@ -140,6 +140,13 @@ Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects) {
     if (Outcome outcome = ApplyOne(scope, std::move(desired)); !outcome.done()) return outcome;
   }
   return Done();
+}
+
+Outcome DeleteOwned(Scope& scope, const kube::Kind& kind, const std::string& name) {
+  const kube::Object present = scope.store.Get(kind, scope.cluster.ns, name);
+  if (present == nullptr || !IsOwned(scope.cluster, *present)) return Done();
+  const absl::Status status = DeleteObject(scope, kind, *present);
+  return status.ok() ? Done() : ApiError(status);
 }
 
 Outcome Refused(const resources::Desired& desired, const absl::Status& error) {
@@ -225,6 +232,9 @@ Outcome ApplyServers(Scope& scope) {
 }
 
 Outcome ApplyProxies(Scope& scope) {
+  if (scope.awaits_restore && !scope.cluster.hibernate) {
+    return Wait("Restoring", "the proxies start when the data is restored");
+  }
   return ApplyAll(scope, resources::ProxyObjects(scope.cluster));
 }
 

@@ -13,6 +13,8 @@ namespace kdb::tasks {
 // Applies them in order, up to the first that is refused or whose name belongs to somebody else's
 // object. An unchanged object costs no call.
 Outcome ApplyAll(Scope& scope, std::vector<resources::Desired> objects);
+// Deletes the object, if it exists and the KDBCluster owns it.
+Outcome DeleteOwned(Scope& scope, const kube::Kind& kind, const std::string& name);
 // Applies labels and annotations to an object that the operator does not own.
 Outcome ApplyMetadata(Scope& scope, const resources::Desired& desired);
 // Turns the error of a write into an outcome that quotes it.

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "operator/resources/names.h"
+
 namespace kdb::tasks {
 namespace {
 
@@ -73,6 +75,11 @@ bool ContainerRuns(const Json& pod, const std::string& name) {
 bool ContainerIsReady(const Json& pod, const std::string& name) {
   const Json* container = ContainerNamed(pod, name);
   return container != nullptr && kube::At<bool>(*container, "/ready", false);
+}
+
+std::string AdminAddress(const Json& pod) {
+  const std::string ip = TextAt(pod, "/status/podIP");
+  return fmt::format("{}:{}", ip.find(':') == ip.npos ? ip : "[" + ip + "]", resources::kAdminPort);
 }
 
 std::optional<Problem> ProblemOf(const Json& pod) {

@@ -16,6 +16,9 @@ bool HasEnded(const kube::Json& pod);
 bool ContainerRuns(const kube::Json& pod, const std::string& name);
 bool ContainerIsReady(const kube::Json& pod, const std::string& name);
 
+// host:port of its admin port.
+std::string AdminAddress(const kube::Json& pod);
+
 struct Problem {
   std::string reason;   // as of a cluster's condition
   std::string message;  // with the pod's name

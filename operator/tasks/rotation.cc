@@ -10,6 +10,7 @@
 #include "operator/tasks/certificate_source.h"
 #include "operator/tasks/defaults.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 #include "operator/tasks/tls_steps.h"
 #include "pkg/base/crc32c.h"
@@ -117,9 +118,7 @@ std::optional<std::string> FindLaggingProxy(Scope& scope) {
   const LoadedCertificates expected = ExpectedOf(scope, "proxy");
   for (const kube::Object& pod : scope.ProxyPods()) {
     if (!RunsWithTls(*pod)) continue;
-    const std::string ip = kube::TextAt(*pod, "/status/podIP");
-    const auto loaded = scope.database.CertificatesOfProxy(
-        fmt::format("{}:{}", ip.find(':') == ip.npos ? ip : "[" + ip + "]", resources::kAdminPort));
+    const auto loaded = scope.database.CertificatesOfProxy(AdminAddress(*pod));
     if (!loaded.ok()) {
       return fmt::format("{}: {}", kube::NameOf(*pod), std::string(loaded.status().message()));
     }

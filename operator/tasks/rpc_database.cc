@@ -72,11 +72,16 @@ absl::Status RpcDatabase::UseTls(const tls::Pem& credentials) {
 }
 
 absl::StatusOr<LoadedCertificates> RpcDatabase::CertificatesOfProxy(const std::string& address) {
+  KDB_ASSIGN_OR_RETURN(const std::string metrics, Metrics(address));
+  return ParseLoadedCertificates(metrics);
+}
+
+absl::StatusOr<std::string> RpcDatabase::Metrics(const std::string& address) {
   const std::atomic<bool> stopping = false;
   KDB_ASSIGN_OR_RETURN(const kube::HttpAnswer answer,
                        kube::HttpConnection(stopping).Send(
                            {.url = "http://" + address + "/metrics", .timeout = kStatusTimeout}));
-  if (answer.code == 200) return ParseLoadedCertificates(answer.body);
+  if (answer.code == 200) return answer.body;
   return absl::UnavailableError(fmt::format("{} answers with status {}", address, answer.code));
 }
 

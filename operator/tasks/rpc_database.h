@@ -23,6 +23,7 @@ class RpcDatabase final : public Database {
 
   absl::Status UseTls(const tls::Pem& credentials) override;
   absl::StatusOr<LoadedCertificates> CertificatesOfProxy(const std::string& address) override;
+  absl::StatusOr<std::string> Metrics(const std::string& address) override;
   std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) override;
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override;

@@ -90,7 +90,22 @@ size_t Scope::SlotsLeft() const {
 
 std::vector<kube::Object> Scope::ObjectsOf(const kube::Kind& kind, const Gids& gids) const {
   std::vector<kube::Object> objects = store.Of(kind, cluster.ns, cluster.name);
-  std::erase_if(objects, [&](const kube::Object& o) { return !gids.contains(GroupOfObject(*o)); });
+  std::erase_if(objects, [&](const kube::Object& o) {
+    return !gids.contains(GroupOfObject(*o)) || resources::IsOfBackups(*o);
+  });
+  return objects;
+}
+
+std::vector<kube::Object> Scope::ObjectsNamingCluster(const kube::Kind& kind) const {
+  std::vector<kube::Object> objects = store.All(kind);
+  std::erase_if(objects, [&](const kube::Object& object) {
+    return kube::NamespaceOf(*object) != cluster.ns || kube::IsDeleting(*object) ||
+           kube::TextAt(*object, "/spec/cluster") != cluster.name;
+  });
+  std::stable_sort(objects.begin(), objects.end(), [](const auto& a, const auto& b) {
+    return kube::TextAt(*a, "/metadata/creationTimestamp") <
+           kube::TextAt(*b, "/metadata/creationTimestamp");
+  });
   return objects;
 }
 

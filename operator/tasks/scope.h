@@ -10,6 +10,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/kube/store.h"
+#include "operator/tasks/backup_record.h"
 #include "operator/tasks/certificates.h"
 #include "operator/tasks/database.h"
 #include "operator/tasks/outcome.h"
@@ -84,6 +85,12 @@ struct Scope {
   // This pass gave meta a new list of groups, which `catalog` does not show yet.
   bool list_changed = false;
 
+  // RestoreData sets these.
+  bool awaits_restore = false;  // no client may be served yet
+  kube::Json restored = {};     // for status.restored, in the pass that finds the Job finished
+  // ReadBackups sets it.
+  BackupRecord backups = {};
+
   // A meta server answers that it belongs to a cluster.
   bool IsFounded() const;
   // By ordinal. A group keeps more servers than the spec asks for until they are no members.
@@ -103,6 +110,8 @@ struct Scope {
 
   // Returns the objects of these groups; 0 stands for meta and the proxies.
   std::vector<kube::Object> ObjectsOf(const kube::Kind& kind, const Gids& gids) const;
+  // The cluster's KDBUsers or KDBBackups, the oldest first.
+  std::vector<kube::Object> ObjectsNamingCluster(const kube::Kind& kind) const;
   kube::Object PodOf(const Server& server) const;  // null: there is none
   kube::Object ClaimOf(const Server& server) const;
   // Its claim is being deleted, and only its pod keeps the volume.

@@ -22,6 +22,8 @@ Outcome AskServers(Scope& scope);
 Outcome KeepNetworkPolicy(Scope& scope);
 // Applies the objects of meta and of the core groups.
 Outcome ApplyServers(Scope& scope);
+// Runs the Job of spec.restore. Is done when Bootstrap may record or found the cluster.
+Outcome RestoreData(Scope& scope);
 // Generates the password once, and reads it.
 Outcome KeepPassword(Scope& scope);
 Outcome ApplyProxies(Scope& scope);
@@ -55,6 +57,12 @@ Outcome RotateAuthority(Scope& scope);
 // Makes the catalog's declared users those of the KDBUsers and the ACL file, and writes the status
 // of each KDBUser.
 Outcome KeepUsers(Scope& scope);
+// Applies or deletes the CronJobs and the archive of spec.backup.
+Outcome KeepBackups(Scope& scope);
+// Runs the Job of one KDBBackup at a time, and writes the status of each.
+Outcome RunRequestedBackups(Scope& scope);
+// Finds out from the Jobs and the archive what can be restored.
+Outcome ReadBackups(Scope& scope);
 // Creates and joins the groups that a higher count asks for.
 Outcome AddGroups(Scope& scope);
 // Tells meta which groups share the slots, and follows the moves.
@@ -70,6 +78,7 @@ Outcome TidyObjects(Scope& scope);
 enum class Concern {
   kHealth,   // in the conditions Ready and Progressing
   kScaling,  // in Progressing only: the cluster serves as before
+  kBackups,  // in BackupHealthy only
   kTuning,   // in the log only
 };
 
@@ -90,6 +99,7 @@ inline constexpr Task kTasks[] = {
     {.name = "servers", .run = AskServers, .looks = true},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
+    {"restore", RestoreData, {"finalizer"}},
     {"password", KeepPassword, {"finalizer"}},
     {"proxies", ApplyProxies, {"password"}},
     {"connection", ApplyConnection, {"password"}},
@@ -97,7 +107,7 @@ inline constexpr Task kTasks[] = {
     {"hibernate", Hibernate, {"finalizer"}},
     {"stuck", RenewStuckPods, {"finalizer"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
-    {"bootstrap", Bootstrap, {"finalizer"}, Concern::kHealth, true},
+    {"bootstrap", Bootstrap, {"finalizer", "restore"}, Concern::kHealth, true},
     {"catalog", RequireCatalog, {"bootstrap"}},
     {"slots", AssignSlots, {"catalog"}},
     {"members", KeepMembers, {"catalog"}},
@@ -107,6 +117,9 @@ inline constexpr Task kTasks[] = {
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     {"users", KeepUsers, {"catalog"}},
+    {"backups", KeepBackups, {"finalizer"}, Concern::kBackups},
+    {"requests", RunRequestedBackups, {"finalizer"}, Concern::kTuning},
+    {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
     {"add", AddGroups, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog"}, Concern::kScaling},

@@ -35,6 +35,7 @@ std::vector<TlsUser> TlsUsers(const Scope& scope) {
   std::vector<TlsUser> users;
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment, kube::kPod}) {
     for (const kube::Object& object : scope.store.Of(kind, scope.cluster.ns, scope.cluster.name)) {
+      if (resources::IsOfBackups(*object)) continue;
       const bool pod = kind == kube::kPod;
       if (pod ? HasEnded(*object) : kube::At<int>(*object, "/spec/replicas", 0) == 0) continue;
       users.push_back(
@@ -78,6 +79,7 @@ bool NoServerStarts(const std::vector<TlsUser>& users) {
 bool TemplatesAreCurrent(const Scope& scope) {
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment}) {
     for (const kube::Object& owner : scope.store.Of(kind, scope.cluster.ns, scope.cluster.name)) {
+      if (resources::IsOfBackups(*owner)) continue;
       if (Observed(scope, kind, kube::NameOf(*owner)) == nullptr) return false;
     }
   }

@@ -125,7 +125,7 @@ Outcome ApplyUsers(Scope& scope, const std::vector<kube::Object>& objects) {
 }  // namespace
 
 Outcome KeepUsers(Scope& scope) {
-  const std::vector<kube::Object> objects = UserObjects(scope);
+  const std::vector<kube::Object> objects = scope.ObjectsNamingCluster(kube::kUser);
   const bool has_declared =
       scope.catalog && std::any_of(scope.catalog->users().begin(), scope.catalog->users().end(),
                                    [](const auto& user) { return !user.declared_by().empty(); });

@@ -2,4 +2,6 @@
 {{ .Files.Get "files/kdbclusters.yaml" }}
 ---
 {{ .Files.Get "files/kdbusers.yaml" }}
+---
+{{ .Files.Get "files/kdbbackups.yaml" }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- if .Values.userRoles }}
-# These add to the built-in roles: view may look at clusters and users, edit and admin may change them.
+# These add to the built-in roles: view may look at clusters, users and backups, edit and admin may change them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,7 +9,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale, kdbusers, kdbusers/status]
+    resources: [kdbclusters, kdbclusters/status, kdbclusters/scale, kdbusers, kdbusers/status, kdbbackups, kdbbackups/status]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -22,6 +22,6 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [kdb.eraft.io]
-    resources: [kdbclusters, kdbclusters/scale, kdbusers]
+    resources: [kdbclusters, kdbclusters/scale, kdbusers, kdbbackups]
     verbs: [create, update, patch, delete, deletecollection]
 {{- end }}

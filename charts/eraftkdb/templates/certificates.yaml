@@ -1,5 +1,5 @@
 {{- $name := include "cluster.name" . }}
-{{- range $role := list "meta" "kv" "proxy" "admin" "clients" }}
+{{- range $role := list "meta" "kv" "proxy" "admin" "backup" "clients" }}
 {{- $issuer := get ($.Values.certManager | default dict) (eq $role "clients" | ternary "clientsIssuer" "clusterIssuer") }}
 {{- if $issuer }}
 ---

@@ -5,9 +5,14 @@
 {{- range $part := list $spec.meta $spec.shards $spec.proxy }}
 {{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
 {{- end }}
+{{- range $part := list $spec.backup $spec.restore }}
+{{- if ($part).resources }}
+{{- $_ := set $part "resources" (include "cluster.resources" $part.resources | fromYaml) }}
+{{- end }}
+{{- end }}
 {{- $name := include "cluster.name" . }}
 {{- if (.Values.certManager).clusterIssuer }}
-{{- range $role := list "meta" "kv" "proxy" "admin" }}
+{{- range $role := list "meta" "kv" "proxy" "admin" "backup" }}
 {{- $_ := merge $spec (dict "tls" (dict "clusterSecrets" (dict $role (printf "%s-tls-%s" $name $role)))) }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,7 @@
+# not an endpoint
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.3.0
+  backup: {store: {url: s3://a, endpoint: "https://me:word@s3.example.com"}}

@@ -1,0 +1,7 @@
+# url and claimName exclude each other
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.3.0
+  backup: {store: {url: s3://a, claimName: b}}

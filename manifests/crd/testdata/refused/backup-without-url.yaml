@@ -1,0 +1,7 @@
+# endpoint, region and the Secrets are for S3
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.3.0
+  backup: {store: {credentialsSecretName: s3}}

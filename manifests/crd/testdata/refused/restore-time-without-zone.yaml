@@ -1,0 +1,7 @@
+# not a time with a zone
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.3.0
+  restore: {store: {url: s3://a}, time: "2026-12-27T20:45:00"}

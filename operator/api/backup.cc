@@ -1,0 +1,68 @@
+#include "operator/api/backup.h"
+
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "pkg/base/status.h"
+
+namespace kdb::api {
+namespace {
+
+BackupPods ParseBackupPods(const kube::Json& spec) {
+  using kube::TextAt;
+  const auto object = [&](const char* pointer) {
+    const kube::Json& part = kube::PartAt(spec, pointer);
+    return part.is_object() ? part : kube::Json::object();
+  };
+  return {.store = {.url = TextAt(spec, "/store/url"),
+                    .endpoint = TextAt(spec, "/store/endpoint"),
+                    .region = TextAt(spec, "/store/region"),
+                    .credentials_secret = TextAt(spec, "/store/credentialsSecretName"),
+                    .ca_secret = TextAt(spec, "/store/caSecretName"),
+                    .service_account = TextAt(spec, "/store/serviceAccountName"),
+                    .claim = TextAt(spec, "/store/claimName")},
+          .resources = object("/resources"),
+          .pod_template = object("/podTemplate"),
+          .scratch_size = TextAt(spec, "/scratch/size"),
+          .scratch_class = TextAt(spec, "/scratch/className")};
+}
+
+// A number and one unit, as kdb-backup reads them.
+absl::StatusOr<std::chrono::seconds> ParseAge(const std::string& text) {
+  const std::map<char, int64_t> units{{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86'400}};
+  uint32_t number = 0;
+  if (text.empty() || !units.contains(text.back()) ||
+      !absl::SimpleAtoi(text.substr(0, text.size() - 1), &number)) {
+    return absl::InvalidArgumentError("spec.backup has an age that is not a duration");
+  }
+  return std::chrono::seconds(number * units.at(text.back()));
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<Backup>> ParseBackup(const kube::Json& spec) {
+  Backup backup;
+  backup.pods = ParseBackupPods(spec);
+  if (!backup.pods.store.IsSet()) return std::optional<Backup>();
+  backup.schedule = kube::At<std::string>(spec, "/schedule", "0 2 * * *");
+  backup.verify_schedule = kube::TextAt(spec, "/verifySchedule");
+  backup.keep = kube::At<std::string>(spec, "/keep", "14d");
+  backup.archive = kube::At<bool>(spec, "/archive", true);
+  KDB_ASSIGN_OR_RETURN(backup.max_age, ParseAge(kube::At<std::string>(spec, "/maxAge", "26h")));
+  KDB_ASSIGN_OR_RETURN(backup.max_verify_age,
+                       ParseAge(kube::At<std::string>(spec, "/maxVerifyAge", "8d")));
+  return std::optional(std::move(backup));
+}
+
+std::optional<Restore> ParseRestore(const kube::Json& spec) {
+  Restore restore{.pods = ParseBackupPods(spec),
+                  .cluster_id = kube::TextAt(spec, "/clusterID"),
+                  .backup = kube::TextAt(spec, "/backup"),
+                  .time = kube::TextAt(spec, "/time")};
+  if (!restore.pods.store.IsSet()) return std::nullopt;
+  return restore;
+}
+
+}  // namespace kdb::api

@@ -1,0 +1,59 @@
+// spec.backup and spec.restore of a KDBCluster.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "operator/kube/api.h"
+
+namespace kdb::api {
+
+// Where backups lie: in S3, or on a claim of the user's. Empty fields are not set.
+struct BackupStore {
+  std::string url;  // s3://BUCKET/PREFIX
+  std::string endpoint;
+  std::string region;
+  std::string credentials_secret;
+  std::string ca_secret;
+  std::string service_account;
+  std::string claim;
+
+  bool IsSet() const { return !url.empty() || !claim.empty(); }
+};
+
+// What shapes a pod that runs kdb-backup.
+struct BackupPods {
+  BackupStore store;
+  kube::Json resources = kube::Json::object();
+  kube::Json pod_template = kube::Json::object();
+  std::string scratch_size;  // empty: the node's disk
+  std::string scratch_class;
+};
+
+struct Backup {
+  BackupPods pods;
+  std::string schedule;  // empty: none
+  std::string verify_schedule;
+  std::string keep;
+  bool archive = true;
+  std::chrono::seconds max_age{0};
+  std::chrono::seconds max_verify_age{0};
+};
+
+struct Restore {
+  BackupPods pods;
+  std::string cluster_id;  // empty: the store's only cluster
+  std::string backup;      // if this and `time` are empty: the newest point
+  std::string time;
+
+  // Tells this restore from others. The identity of a restored cluster keeps it.
+  std::string Source() const { return cluster_id + "/" + backup + "/" + time; }
+};
+
+// These take the field of the spec, and return nothing if it names no store.
+absl::StatusOr<std::optional<Backup>> ParseBackup(const kube::Json& spec);
+std::optional<Restore> ParseRestore(const kube::Json& spec);
+
+}  // namespace kdb::api

@@ -1,0 +1,229 @@
+// spec.restore: its Job founds the cluster, once.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/controller/backup_fixture_test.h"
+
+namespace kdb::controller {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::IsSupersetOf;
+
+class RestoreTest : public BackupFixture {
+ protected:
+  static constexpr char kJob[] = "my-restore";
+
+  static std::string RestoreSpec(const std::string& time = "2026-12-27T20:45:00Z") {
+    return WithStore("restore", Json{{"clusterID", "old"}, {"time", time}}.dump());
+  }
+  void Begin() {
+    CreateCluster(RestoreSpec());
+    Rounds(3);
+    ASSERT_TRUE(Has(kube::kJob, kJob)) << Message("Ready");
+  }
+  static std::vector<std::string> ServersOf(const std::string& set) {
+    return {AddressOf(set + "-0"), AddressOf(set + "-1"), AddressOf(set + "-2")};
+  }
+  // These do what kdb-backup would.
+  void FoundAndJoin() {
+    tasks::FakeDatabase database(servers_);
+    ASSERT_TRUE(database.Bootstrap(ServersOf("my-meta")).ok());
+    ASSERT_TRUE(database.Join(1, ServersOf("my-shard-1")).ok());
+    servers_.calls.clear();
+  }
+  void GiveSlots() {
+    std::vector<uint32_t> slots;
+    for (uint32_t slot = 0; slot < 1024; ++slot) slots.push_back(slot);
+    ASSERT_TRUE(tasks::FakeDatabase(servers_).Move(1, slots).ok());
+    servers_.calls.clear();
+  }
+  void Complete() {
+    FoundAndJoin();
+    GiveSlots();
+    Succeed(kJob);
+    Converge();
+  }
+  // As with deletionPolicy Retain.
+  void Uninstall() {
+    Delete(kube::kCluster, "my");
+    for (const kube::Kind& kind : {kube::kStatefulSet, kube::kDeployment, kube::kJob}) {
+      for (const std::string& name : api_.NamesOf(kind)) Delete(kind, name);
+    }
+    RunPods();
+  }
+  void DeleteClaims() {
+    for (const auto& name : api_.NamesOf(kube::kVolumeClaim)) Delete(kube::kVolumeClaim, name);
+    servers_.servers.clear();
+    servers_.catalog.Clear();
+  }
+  void ExpectNothingServed() {
+    EXPECT_THAT(servers_.calls, IsEmpty());
+    EXPECT_FALSE(Has(kube::kDeployment, "my-proxy"));
+    EXPECT_FALSE(Has(kube::kConfigMap, "my-identity"));
+    EXPECT_EQ(Condition("Available"), "False Creating");
+  }
+};
+
+TEST_F(RestoreTest, TheOperatorWaitsForTheJobAndThenRecordsTheCluster) {
+  Begin();
+  EXPECT_THAT(Arguments(kube::kJob, kJob), IsSupersetOf({"restore", "--at=2026-12-27T20:45:00Z"}));
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_CLUSTER"), "old");
+  StartJobPod(kJob);
+  Rounds(2);
+  EXPECT_EQ(Message("Ready"), "the Job my-restore founds the cluster");
+  FoundAndJoin();
+  servers_.SetUsage(1, 600 << 20, 1 << 30);
+  Rounds(2);
+  EXPECT_THAT(Message("Progressing"), HasSubstr("which have 512 MiB"));
+  GiveSlots();
+  PassAfter(std::chrono::hours(3));
+  EXPECT_EQ(Condition("Ready"), "False Restoring");
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  ExpectNothingServed();
+  Succeed(kJob);
+  Converge();
+  EXPECT_THAT(servers_.calls, IsEmpty());
+  EXPECT_EQ(Condition("Available"), "True Serving");
+  EXPECT_EQ(StatusText("/clusterID"), servers_.catalog.cluster_id());
+  EXPECT_EQ(StatusText("/restored/backup"), "b1");
+  EXPECT_THAT(api_.NamesOf(kube::kConfigMap), ElementsAre("my-identity"));
+}
+
+TEST_F(RestoreTest, OnlyItsJobHasTheRoleAdmin) {
+  Json spec = Json::parse(RestoreSpec());
+  spec.merge_patch(Json::parse(kNewImage));
+  CreateCluster(spec.dump());
+  for (int i = 0; i < 3; ++i) Round();
+  EXPECT_THAT(PodTemplate(kube::kJob, kJob).dump(), HasSubstr("admin.key"));
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_TLS_DIR"), "/etc/eraftkdb-tls");
+}
+
+TEST_F(RestoreTest, ACatalogFromBeforeTheJobsEndGetsNoSlotsAssigned) {
+  Begin();
+  FoundAndJoin();
+  Succeed(kJob);
+  Rounds(2);
+  ExpectNothingServed();
+}
+
+TEST_F(RestoreTest, ItNeverRunsAgain) {
+  Begin();
+  Complete();
+  Delete(kube::kJob, kJob);
+  Restart();
+  Rounds(2);
+  Delete(kube::kConfigMap, "my-identity");
+  Rounds(2);
+  EXPECT_THAT(api_.NamesOf(kube::kJob), IsEmpty());
+  Uninstall();
+  Start(RestoreSpec());
+  EXPECT_THAT(api_.NamesOf(kube::kJob), IsEmpty());
+  PatchSpec(R"({"restore": null})");
+  Converge();
+  EXPECT_EQ(Condition("Available"), "True Serving");
+}
+
+// tidb-operator#5295: a restore fails for good when its pod is deleted.
+TEST_F(RestoreTest, ItGoesOnAfterItsPodItsJobAndTheOperatorAreLost) {
+  Begin();
+  EXPECT_EQ(Get(kube::kJob, kJob)["spec"]["podFailurePolicy"]["rules"][0]["action"], "Ignore");
+  EndJobPod(StartJobPod(kJob), false, "terminated");
+  StartJobPod(kJob);
+  FoundAndJoin();
+  Pass();
+  EXPECT_EQ(Condition("Ready"), "False Restoring");
+  Delete(kube::kJob, kJob);
+  Restart();
+  Pass();
+  EXPECT_FALSE(Has(kube::kJob, kJob)) << "its pod still runs";
+  Rounds(2);
+  ExpectNothingServed();
+  GiveSlots();
+  Succeed(kJob);
+  Converge();
+}
+
+TEST_F(RestoreTest, AFailureShowsItsCauseAndACorrectedStoreIsTriedAtOnce) {
+  Begin();
+  FailWith(kJob, R"({"error": "NoSuchBucket"})");
+  Rounds(2);
+  EXPECT_EQ(Condition("Stalled"), "True RestoreFailed");
+  EXPECT_THAT(Message("Ready"), HasSubstr("NoSuchBucket"));
+  ExpectNothingServed();
+  PatchSpec(R"({"restore": {"store": {"url": "s3://right"}}})");
+  Rounds(2);
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_STORE"), "s3://right");
+  Complete();
+}
+
+TEST_F(RestoreTest, AMissingKeyIsNamedBeforeTheJobIsMade) {
+  Patch(kube::kSecret, "s3", {{"data", {{"AWS_ACCESS_KEY_ID", nullptr}}}});
+  CreateCluster(RestoreSpec());
+  Rounds(3);
+  EXPECT_EQ(Message("Ready"), "spec.restore.store: the Secret s3 has no key AWS_ACCESS_KEY_ID");
+  ExpectNothingServed();
+}
+
+TEST_F(RestoreTest, KeptVolumesAreNotPassedOffAsTheRestoredData) {
+  Start();
+  Uninstall();
+  CreateCluster(RestoreSpec());
+  Rounds(4);
+  EXPECT_EQ(Condition("Stalled"), "True RestoreRefused");
+  EXPECT_FALSE(Has(kube::kDeployment, "my-proxy"));
+  EXPECT_FALSE(Has(kube::kJob, kJob));
+  Uninstall();
+  DeleteClaims();
+  CreateCluster(RestoreSpec());
+  Rounds(6);
+  ExpectNothingServed();
+  Complete();
+}
+
+TEST_F(RestoreTest, HalfRestoredVolumesAreServedByNoLaterCluster) {
+  Begin();
+  FoundAndJoin();
+  for (const std::string& spec : {std::string("{}"), RestoreSpec("2026-01-01T00:00:00Z")}) {
+    Uninstall();
+    CreateCluster(spec);
+    Rounds(4);
+    EXPECT_EQ(Condition("Ready"), "False RestoreRefused");
+    ExpectNothingServed();
+  }
+  Uninstall();
+  DeleteClaims();
+  Start();
+  EXPECT_EQ(Condition("Available"), "True Serving");
+}
+
+TEST_F(RestoreTest, HibernationStopsTheJobAndWakingStartsIt) {
+  Begin();
+  StartJobPod(kJob);
+  FoundAndJoin();
+  PatchSpec(R"({"hibernate": true})");
+  Converge();
+  EXPECT_THAT(api_.NamesOf(kube::kPod), IsEmpty());
+  PatchSpec(R"({"hibernate": false})");
+  Rounds(3);
+  EXPECT_TRUE(Has(kube::kJob, kJob));
+  EXPECT_FALSE(Has(kube::kPod, "my-proxy-0"));
+  EXPECT_THAT(servers_.calls, IsEmpty());
+}
+
+TEST_F(RestoreTest, DeclaredUsersFollowTheNewNamespaceBeforeAProxyStarts) {
+  Begin();
+  FoundAndJoin();
+  GiveSlots();
+  for (const char* name : {"declared", "default"}) servers_.catalog.add_users()->set_name(name);
+  servers_.catalog.mutable_users(0)->set_declared_by("KDBUser declared");
+  Succeed(kJob);
+  EXPECT_THAT(servers_.calls, ElementsAre("deluser declared"));
+  EXPECT_FALSE(Has(kube::kDeployment, "my-proxy"));
+}
+
+}  // namespace
+}  // namespace kdb::controller

@@ -1,0 +1,307 @@
+#include "operator/resources/backup.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_replace.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pods.h"
+#include "operator/resources/tls.h"
+#include "pkg/base/crc32c.h"
+
+namespace kdb::resources {
+namespace {
+
+using kube::Json;
+
+constexpr char kBackupMemoryLimit[] = "1Gi";
+constexpr char kStoreDir[] = "/store";
+constexpr char kScratchDir[] = "/scratch";
+constexpr char kCredentialsDir[] = "/etc/eraftkdb-store";
+constexpr char kStoreCaDir[] = "/etc/eraftkdb-store-ca";
+// Without it, the cluster autoscaler never removes the node of a pod that has an emptyDir.
+constexpr char kEvictableAnnotation[] =
+    "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+// A finished pod keeps its log, but also its scratch volume.
+constexpr int kKeepJobSeconds = 24 * 3600;
+constexpr int kJobRetries = 2;
+constexpr std::chrono::seconds kShortestDeadline{3600};
+
+// One run of kdb-backup.
+struct Invocation {
+  std::string verb;
+  std::vector<std::string> flags;
+  std::string role = {};        // empty: it calls no server
+  std::string cluster_id = {};  // of the backups; empty: the store's only cluster
+  std::string location = {};
+};
+
+// Kubernetes replaces $(NAME) in arguments and variables, and $$ by $.
+std::string Unexpanded(const std::string& text) { return absl::StrReplaceAll(text, {{"$", "$$"}}); }
+
+// Variables name the store and meta, so that `kubectl exec` can run other verbs without flags.
+void AddVariable(const char* name, const std::string& value, Json* spec) {
+  if (value.empty()) return;
+  (*spec)["containers"][0]["env"].push_back({{"name", name}, {"value", Unexpanded(value)}});
+}
+
+void AddVolume(const std::string& name, const char* dir, bool read_only, Json volume, Json* spec) {
+  volume["name"] = name;
+  (*spec)["volumes"].push_back(std::move(volume));
+  (*spec)["containers"][0]["volumeMounts"].push_back(
+      {{"name", name}, {"mountPath", dir}, {"readOnly", read_only}});
+}
+
+// Most claims can be mounted on only one node at a time.
+void AddClaimStore(const api::Cluster& cluster, const std::string& claim, Json* spec) {
+  AddVariable("KDB_STORE", kStoreDir, spec);
+  AddVolume("kdb-store", kStoreDir, false, {{"persistentVolumeClaim", {{"claimName", claim}}}},
+            spec);
+  const Json together{{"topologyKey", "kubernetes.io/hostname"},
+                      {"labelSelector", {{"matchLabels", Selector(cluster, kBackupComponent)}}}};
+  (*spec)["affinity"]["podAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].push_back(
+      together);
+}
+
+void AddS3Store(const api::BackupStore& store, Json* spec) {
+  AddVariable("KDB_STORE", store.url, spec);
+  AddVariable("KDB_S3_ENDPOINT", store.endpoint, spec);
+  AddVariable("KDB_S3_REGION", store.region, spec);
+  if (!store.credentials_secret.empty()) {
+    AddVariable("KDB_S3_CREDENTIALS", kCredentialsDir, spec);
+    AddVolume("kdb-store", kCredentialsDir, true,
+              {{"secret", {{"secretName", store.credentials_secret}}}}, spec);
+  }
+  if (!store.ca_secret.empty()) {
+    // The Secret may have the CA's key, too.
+    const Json file{{"key", "ca.crt"}, {"path", "ca.crt"}};
+    AddVariable("KDB_S3_CACERT", fmt::format("{}/ca.crt", kStoreCaDir), spec);
+    AddVolume("kdb-store-ca", kStoreCaDir, true,
+              {{"secret", {{"secretName", store.ca_secret}, {"items", Json::array({file})}}}},
+              spec);
+  }
+}
+
+// The archive itself needs no room, so it gets no claim. Its directory is for an export by hand.
+void AddScratch(const api::BackupPods& pods, const std::string& verb, Json* spec) {
+  if (verb == "create") return;
+  Json volume;
+  if (pods.scratch_size.empty() || verb == "archive") {
+    volume["emptyDir"] = Json::object();
+  } else {
+    Json& claim = volume["ephemeral"]["volumeClaimTemplate"]["spec"];
+    claim["accessModes"] = Json::array({"ReadWriteOnce"});
+    claim["resources"]["requests"]["storage"] = pods.scratch_size;
+    if (!pods.scratch_class.empty()) claim["storageClassName"] = pods.scratch_class;
+  }
+  AddVariable("TMPDIR", kScratchDir, spec);
+  AddVolume("kdb-scratch", kScratchDir, false, std::move(volume), spec);
+}
+
+Json BackupContainer(const api::Cluster& cluster, const api::BackupPods& pods,
+                     const std::string& verb) {
+  Json container{{"name", kBackupContainer},
+                 {"image", cluster.image},
+                 {"command", Json::array({"kdb-backup"})},
+                 {"args", Json::array({verb, "--report=/dev/termination-log"})},
+                 {"resources", ContainerResources(pods.resources, kBackupMemoryLimit)},
+                 {"securityContext", ContainerSecurity()},
+                 {"terminationMessagePolicy", "FallbackToLogsOnError"}};
+  if (!cluster.pull_policy.empty()) container["imagePullPolicy"] = cluster.pull_policy;
+  if (verb != "archive") return container;
+  // Prometheus scrapes ports with the name "admin", and takes their pods for servers.
+  container["ports"].push_back({{"name", "http"}, {"containerPort", kAdminPort}});
+  container["livenessProbe"] = {{"httpGet", {{"path", "/livez"}, {"port", "http"}}},
+                                {"periodSeconds", 10},
+                                {"timeoutSeconds", 5},
+                                {"failureThreshold", 6}};
+  return container;
+}
+
+// The containers of spec.podTemplate are left out: a sidecar would keep a Job from ending.
+void AddUsersParts(const api::Cluster& cluster, const api::BackupPods& pods, Json* pod) {
+  Json common{
+      {"metadata", {{"labels", cluster.pods.labels}, {"annotations", cluster.pods.annotations}}},
+      {"spec", cluster.pods.spec}};
+  common["spec"].erase("containers");
+  Overlay(common, pod);
+  for (const auto& [key, part] : pods.pod_template.items()) {
+    if (part.is_object()) Overlay(part, key == "spec" ? &(*pod)[key] : &(*pod)["metadata"][key]);
+  }
+}
+
+Json VerbSelector(const api::Cluster& cluster, const std::string& verb) {
+  Json labels = Selector(cluster, kBackupComponent);
+  labels[kVerbLabel] = verb;
+  return labels;
+}
+
+Json VerbLabels(const api::Cluster& cluster, const std::string& verb) {
+  Json labels = Labels(cluster, kBackupComponent);
+  labels[kVerbLabel] = verb;
+  return labels;
+}
+
+Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const Invocation& run) {
+  Json spec{{"containers", Json::array({BackupContainer(cluster, pods, run.verb)})},
+            {"automountServiceAccountToken", false},
+            {"enableServiceLinks", false},
+            {"securityContext", PodSecurity(cluster.platform)}};
+  for (const std::string& flag : run.flags) {
+    spec["containers"][0]["args"].push_back(Unexpanded(flag));
+  }
+  if (run.role == api::kBackupRole) AddVariable("KDB_META", MetaSeed(cluster), &spec);
+  AddVariable("KDB_CLUSTER", run.cluster_id, &spec);
+  if (pods.store.claim.empty()) {
+    AddS3Store(pods.store, &spec);
+  } else {
+    AddClaimStore(cluster, pods.store.claim, &spec);
+  }
+  AddScratch(pods, run.verb, &spec);
+  Json pod{{"metadata",
+            {{"labels", cluster.common_labels}, {"annotations", cluster.common_annotations}}},
+           {"spec", std::move(spec)}};
+  if (run.verb == "archive") pod["metadata"]["annotations"][kEvictableAnnotation] = "kdb-scratch";
+  if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
+  AddUsersParts(cluster, pods, &pod);
+  if (!pods.store.service_account.empty()) {
+    pod["spec"]["serviceAccountName"] = pods.store.service_account;
+  }
+  pod["spec"]["restartPolicy"] = run.verb == "archive" ? "Always" : "Never";
+  pod["metadata"]["labels"].update(VerbSelector(cluster, run.verb));
+  pod["metadata"]["labels"][kManagerLabel] = kOperator;
+  if (!run.location.empty()) pod["metadata"]["annotations"][kLocationAnnotation] = run.location;
+  return pod;
+}
+
+// A pod that a drain takes does not count as a failure.
+Json JobTemplate(const api::Cluster& cluster, const api::BackupPods& pods, const Invocation& run) {
+  Json pod = BackupPod(cluster, pods, run);
+  Json annotations = cluster.common_annotations;
+  annotations[kJobStampAnnotation] = fmt::format("{:08x}", Crc32c(pod.dump()));
+  if (!run.location.empty()) annotations[kLocationAnnotation] = run.location;
+  const Json disrupted{{"type", "DisruptionTarget"}, {"status", "True"}};
+  const Json rule{{"action", "Ignore"}, {"onPodConditions", Json::array({disrupted})}};
+  return {{"metadata", {{"labels", VerbLabels(cluster, run.verb)}, {"annotations", annotations}}},
+          {"spec",
+           {{"backoffLimit", kJobRetries},
+            {"ttlSecondsAfterFinished", kKeepJobSeconds},
+            {"podFailurePolicy", {{"rules", Json::array({rule})}}},
+            {"template", std::move(pod)}}}};
+}
+
+// A Job that hangs would keep all later ones from starting.
+Json WithDeadline(Json job, std::chrono::seconds max_age) {
+  job["spec"]["activeDeadlineSeconds"] = std::max(max_age, kShortestDeadline).count();
+  return job;
+}
+
+Json CreateTemplate(const api::Cluster& cluster, const api::Backup& backup,
+                    const std::string& cluster_id) {
+  const Invocation run{.verb = "create",
+                       .flags = {"--keep=" + backup.keep},
+                       .role = api::kBackupRole,
+                       .cluster_id = cluster_id,
+                       .location = BackupLocation(backup, cluster_id)};
+  return WithDeadline(JobTemplate(cluster, backup.pods, run), backup.max_age);
+}
+
+Desired Scheduled(const api::Cluster& cluster, const std::string& name, const std::string& schedule,
+                  const Json& job) {
+  return Owned(kube::kCronJob, cluster, name, job["metadata"]["labels"],
+               {{"spec",
+                 {{"schedule", schedule},
+                  {"timeZone", "Etc/UTC"},
+                  {"suspend", cluster.hibernate},
+                  {"concurrencyPolicy", "Forbid"},
+                  {"successfulJobsHistoryLimit", 1},
+                  {"failedJobsHistoryLimit", 1},
+                  {"jobTemplate", job}}}});
+}
+
+}  // namespace
+
+std::string BackupLocation(const api::Backup& backup, const std::string& cluster_id) {
+  const api::BackupStore& store = backup.pods.store;
+  if (!store.claim.empty()) return fmt::format("{} on the claim {}", cluster_id, store.claim);
+  return fmt::format("{} in {}{}{}", cluster_id, store.url, store.endpoint.empty() ? "" : " at ",
+                     store.endpoint);
+}
+
+Desired BackupSchedule(const api::Cluster& cluster, const api::Backup& backup,
+                       const std::string& cluster_id) {
+  return Scheduled(cluster, ScheduleName(cluster), backup.schedule,
+                   CreateTemplate(cluster, backup, cluster_id));
+}
+
+Desired VerifySchedule(const api::Cluster& cluster, const api::Backup& backup,
+                       const std::string& cluster_id) {
+  const Invocation run{.verb = "verify",
+                       .flags = {"--deep"},
+                       .cluster_id = cluster_id,
+                       .location = BackupLocation(backup, cluster_id)};
+  return Scheduled(cluster, VerifyName(cluster), backup.verify_schedule,
+                   WithDeadline(JobTemplate(cluster, backup.pods, run), backup.max_verify_age));
+}
+
+// Only one process may write the archive, so the old pod ends before the new one starts.
+Desired ArchiveDeployment(const api::Cluster& cluster, const api::Backup& backup,
+                          const std::string& cluster_id) {
+  const Invocation run{.verb = "archive",
+                       .flags = {"--keep=" + backup.keep, fmt::format("--http=:{}", kAdminPort)},
+                       .role = api::kBackupRole,
+                       .cluster_id = cluster_id,
+                       .location = BackupLocation(backup, cluster_id)};
+  return Owned(kube::kDeployment, cluster, ArchiveName(cluster), VerbLabels(cluster, run.verb),
+               {{"spec",
+                 {{"replicas", cluster.hibernate ? 0 : 1},
+                  {"revisionHistoryLimit", 1},
+                  {"strategy", {{"type", "Recreate"}}},
+                  {"selector", {{"matchLabels", VerbSelector(cluster, run.verb)}}},
+                  {"template", BackupPod(cluster, backup.pods, run)}}}});
+}
+
+// The name of a KDBBackup may be too long for a Job, and may be used again.
+Desired RequestedBackup(const api::Cluster& cluster, const api::Backup& backup,
+                        const std::string& cluster_id, const Json& request) {
+  const std::string uid = kube::UidOf(request);
+  Desired job = Owned(kube::kJob, cluster, fmt::format("{}-once-{:08x}", cluster.name, Crc32c(uid)),
+                      Json::object(), CreateTemplate(cluster, backup, cluster_id));
+  const Json owner{{"apiVersion", kube::kBackup.version},
+                   {"kind", kube::kBackup.name},
+                   {"name", kube::NameOf(request)},
+                   {"uid", uid},
+                   {"controller", true}};
+  job.object["metadata"]["ownerReferences"] = Json::array({owner});
+  return job;
+}
+
+Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
+                   const std::set<uint64_t>& gids) {
+  const auto servers = [&](uint64_t gid) {
+    return fmt::format("{}", fmt::join(Addresses(cluster, gid), ","));
+  };
+  Invocation run{.verb = "restore",
+                 .flags = {"--meta=" + servers(0)},
+                 .role = "admin",
+                 .cluster_id = restore.cluster_id};
+  for (const uint64_t gid : gids) {
+    run.flags.push_back(fmt::format("--group={}={}", gid, servers(gid)));
+  }
+  if (!restore.backup.empty()) run.flags.push_back("--backup=" + restore.backup);
+  if (!restore.time.empty()) run.flags.push_back("--at=" + restore.time);
+  return Owned(kube::kJob, cluster, RestoreName(cluster), Json::object(),
+               JobTemplate(cluster, restore.pods, run));
+}
+
+Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore) {
+  Json mark = Kept(kube::kConfigMap, cluster, RestoreName(cluster), Labels(cluster, ""));
+  mark["data"]["restoredFrom"] = restore.Source();
+  return {kube::kConfigMap, std::move(mark)};
+}
+
+}  // namespace kdb::resources

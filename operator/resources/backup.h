@@ -1,0 +1,50 @@
+// The objects that run kdb-backup, as pure functions of the spec.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "operator/api/backup.h"
+#include "operator/api/cluster.h"
+#include "operator/resources/objects.h"
+
+namespace kdb::resources {
+
+// The label of Jobs and pods that has the verb of kdb-backup: create, verify, archive or restore.
+inline constexpr char kVerbLabel[] = "kdb.eraft.io/verb";
+// The annotation of Jobs and pods that has their BackupLocation.
+inline constexpr char kLocationAnnotation[] = "kdb.eraft.io/location";
+// The annotation of Jobs that has a checksum of their pod template.
+inline constexpr char kJobStampAnnotation[] = "kdb.eraft.io/job-template";
+inline constexpr char kBackupContainer[] = "backup";
+
+// A cluster's name has at most 40 characters, and a CronJob's may have 52.
+inline std::string ScheduleName(const api::Cluster& cluster) { return cluster.name + "-backup"; }
+inline std::string VerifyName(const api::Cluster& cluster) { return cluster.name + "-verify"; }
+inline std::string ArchiveName(const api::Cluster& cluster) { return cluster.name + "-archive"; }
+// The Job, and the ConfigMap that marks the volumes as half restored.
+inline std::string RestoreName(const api::Cluster& cluster) { return cluster.name + "-restore"; }
+
+// Where the backups of the cluster with this id lie. Results from another location say nothing
+// about them.
+std::string BackupLocation(const api::Backup& backup, const std::string& cluster_id);
+
+// `backup` is the cluster's, and `cluster_id` its recorded id.
+Desired BackupSchedule(const api::Cluster& cluster, const api::Backup& backup,
+                       const std::string& cluster_id);
+Desired VerifySchedule(const api::Cluster& cluster, const api::Backup& backup,
+                       const std::string& cluster_id);
+Desired ArchiveDeployment(const api::Cluster& cluster, const api::Backup& backup,
+                          const std::string& cluster_id);
+// The Job of a KDBBackup, which owns it.
+Desired RequestedBackup(const api::Cluster& cluster, const api::Backup& backup,
+                        const std::string& cluster_id, const kube::Json& request);
+
+// Fills the shard groups with these ids.
+Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
+                   const std::set<uint64_t>& gids);
+// It is kept with the volumes.
+Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore);
+
+}  // namespace kdb::resources

@@ -1,0 +1,127 @@
+#include "operator/resources/backup.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/resources/names.h"
+
+namespace kdb::resources {
+namespace {
+
+class BackupObjectsTest : public ::testing::Test {
+ protected:
+  void Parse(const std::string& spec, const std::string& name = "my") {
+    kube::Json object{{"metadata", {{"name", name}, {"namespace", "shop"}}},
+                      {"spec", kube::Json::parse(spec)}};
+    object["spec"]["image"] = "image";
+    cluster_ = api::ParseCluster(object).value();
+    backup_ = cluster_.backup.value_or(api::Backup());
+  }
+  kube::Json VerifyPod() const {
+    return VerifySchedule(cluster_, backup_, "id")
+        .object["spec"]["jobTemplate"]["spec"]["template"];
+  }
+  static std::vector<std::string> ArgumentsOf(const kube::Json& pod) {
+    return pod["spec"]["containers"][0]["args"].get<std::vector<std::string>>();
+  }
+  static std::vector<std::string> VariablesOf(const kube::Json& pod) {
+    std::vector<std::string> variables;
+    for (const kube::Json& each : pod["spec"]["containers"][0]["env"]) {
+      variables.push_back(kube::TextAt(each, "/name") + "=" + kube::TextAt(each, "/value"));
+    }
+    return variables;
+  }
+  static bool Selects(const kube::Json& selector, const kube::Json& pod) {
+    kube::Json labels = pod["metadata"]["labels"];
+    labels.update(selector);
+    return labels == pod["metadata"]["labels"];
+  }
+
+  api::Cluster cluster_;
+  api::Backup backup_;
+};
+
+TEST_F(BackupObjectsTest, VariablesNameTheStoreAsTheUserWroteIt) {
+  Parse(R"json({"backup": {"store": {"url": "s3://b/$(HOME); x --y", "region": "r",
+      "endpoint": "https://e", "credentialsSecretName": "s", "caSecretName": "ca"}}})json");
+  EXPECT_THAT(ArgumentsOf(VerifyPod()),
+              ::testing::ElementsAre("verify", "--report=/dev/termination-log", "--deep"));
+  EXPECT_THAT(VariablesOf(VerifyPod()),
+              ::testing::ElementsAre(
+                  "KDB_CLUSTER=id", "KDB_STORE=s3://b/$$(HOME); x --y", "KDB_S3_ENDPOINT=https://e",
+                  "KDB_S3_REGION=r", "KDB_S3_CREDENTIALS=/etc/eraftkdb-store",
+                  "KDB_S3_CACERT=/etc/eraftkdb-store-ca/ca.crt", "TMPDIR=/scratch"));
+}
+
+TEST_F(BackupObjectsTest, TheArchivesPodCanExportButHoldsNoScratchClaim) {
+  Parse(R"({"backup": {"store": {"url": "s3://b"}, "scratch": {"size": "5Gi"}}})");
+  kube::Json pod = ArchiveDeployment(cluster_, backup_, "id").object["spec"]["template"];
+  EXPECT_THAT(VariablesOf(pod), ::testing::IsSupersetOf(VariablesOf(VerifyPod())));
+  EXPECT_THAT(VariablesOf(pod), ::testing::Contains("KDB_META=" + MetaSeed(cluster_)));
+  EXPECT_TRUE(pod["spec"]["volumes"][0].contains("emptyDir"));
+}
+
+TEST_F(BackupObjectsTest, OnlyTheNetworkPolicySelectsThePods) {
+  Parse(R"({"backup": {"store": {"url": "s3://b"}}})");
+  const kube::Json pod = ArchiveDeployment(cluster_, backup_, "id").object["spec"]["template"];
+  for (const char* component : {"meta", "shard", "proxy"}) {
+    EXPECT_FALSE(Selects(Selector(cluster_, component), pod)) << component;
+  }
+  kube::Json policy = NetworkPolicy(cluster_).object["spec"];
+  EXPECT_TRUE(Selects(policy["ingress"][0]["from"][0]["podSelector"]["matchLabels"], pod));
+  EXPECT_EQ(policy["podSelector"]["matchExpressions"][0]["values"].back(), "backup");
+  kube::Json archives = ArchiveDeployment(cluster_, backup_, "id").object["spec"]["selector"];
+  EXPECT_FALSE(Selects(archives["matchLabels"], VerifyPod()));
+}
+
+TEST_F(BackupObjectsTest, JobsGetTheUsersTemplateWithoutItsSidecars) {
+  Parse(R"({"podTemplate": {"labels": {"a": "1"}, "spec": {"priorityClassName": "high",
+        "restartPolicy": "Always", "containers": [{"name": "sidecar"}]}},
+      "backup": {"store": {"url": "s3://b", "serviceAccountName": "s3"},
+        "podTemplate": {"labels": {"b": "2"}, "spec": {"priorityClassName": "low"}}}})");
+  kube::Json pod = VerifyPod();
+  EXPECT_TRUE(Selects({{"a", "1"}, {"b", "2"}}, pod));
+  kube::Json& spec = pod["spec"];
+  EXPECT_EQ(spec["containers"].size(), 1);
+  EXPECT_EQ(spec["priorityClassName"], "low");
+  EXPECT_EQ(spec["restartPolicy"], "Never");
+  EXPECT_EQ(spec["serviceAccountName"], "s3");
+  EXPECT_EQ(spec["securityContext"]["runAsNonRoot"], true);
+  EXPECT_EQ(spec["containers"][0]["securityContext"]["allowPrivilegeEscalation"], false);
+}
+
+TEST_F(BackupObjectsTest, PodsThatShareAClaimShareANode) {
+  Parse(R"({"backup": {"store": {"claimName": "vault"}, "scratch": {"size": "5Gi"}}})");
+  kube::Json spec = VerifyPod()["spec"];
+  EXPECT_EQ(spec["volumes"][0]["persistentVolumeClaim"]["claimName"], "vault");
+  EXPECT_EQ(kube::TextAt(spec["volumes"][1],
+                         "/ephemeral/volumeClaimTemplate/spec/resources/requests/storage"),
+            "5Gi");
+  EXPECT_THAT(spec["affinity"]["podAffinity"].dump(), ::testing::HasSubstr("hostname"));
+}
+
+TEST_F(BackupObjectsTest, TheRestoreNamesEveryServer) {
+  Parse(R"({"meta": {"replicas": 1}, "shards": {"replicas": 1},
+      "restore": {"store": {"claimName": "vault"}, "backup": "b1"}})");
+  const Desired job = RestoreJob(cluster_, cluster_.restore.value_or(api::Restore()), {1, 2});
+  EXPECT_THAT(
+      ArgumentsOf(job.object["spec"]["template"]),
+      ::testing::ElementsAre("restore", "--report=/dev/termination-log",
+                             "--meta=my-meta-0.my-meta.shop.svc:8080",
+                             "--group=1=my-shard-1-0.my-shard-1.shop.svc:8088",
+                             "--group=2=my-shard-2-0.my-shard-2.shop.svc:8088", "--backup=b1"));
+  EXPECT_THAT(VariablesOf(job.object["spec"]["template"]),
+              ::testing::ElementsAre("KDB_STORE=/store", "TMPDIR=/scratch"));
+}
+
+// zalando/postgres-operator#1470 and mariadb-operator#1507: a long name stops all backups.
+TEST_F(BackupObjectsTest, TheLongestNamesFit) {
+  Parse(R"({"backup": {"store": {"url": "s3://b"}}})", std::string(40, 'a'));
+  EXPECT_LE(ScheduleName(cluster_).size(), 52);
+  EXPECT_LE(VerifyName(cluster_).size(), 52);
+  const kube::Json request{{"metadata", {{"name", std::string(253, 'b')}, {"uid", "u"}}}};
+  EXPECT_LE(kube::NameOf(RequestedBackup(cluster_, backup_, "id", request).object).size(), 63);
+}
+
+}  // namespace
+}  // namespace kdb::resources

@@ -1,0 +1,172 @@
+// Keeps the objects of spec.backup, and runs KDBBackups. Nothing here touches a server or a store.
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+
+#include "operator/resources/backup.h"
+#include "operator/tasks/jobs.h"
+#include "operator/tasks/objects.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/tls/certificate.h"
+
+namespace kdb::tasks {
+namespace {
+
+// A cluster that is being founded or restored has nothing to back up.
+bool HasData(const Scope& scope) {
+  return !scope.cluster_id.empty() && !scope.roster.founding && !scope.awaits_restore;
+}
+
+Outcome CheckBackupCertificate(const Scope& scope) {
+  if (!scope.pod_tls.Dials()) return Done();
+  const std::string& problem = scope.memory.certificate_source.backup_problem;
+  if (!problem.empty()) return Fail("CertificateInvalid", problem);
+  if (scope.memory.certificates.files.contains("backup.crt")) return Done();
+  return Fail("CertificateInvalid", "there is no certificate for backups: see the condition Ready");
+}
+
+Outcome CheckBackupInputs(Scope& scope, const api::Backup& backup) {
+  Outcome worst = CheckBackupCertificate(scope);
+  KeepWorse(CheckStore(scope, backup.pods.store, "spec.backup.store"), &worst);
+  return worst;
+}
+
+// A Job of an older spec may never get a pod that runs, and keeps its successors from starting.
+// `wanted` is null if no Job of this verb may go on.
+Outcome DeleteStaleJobs(Scope& scope, const std::string& verb, const kube::Json& wanted) {
+  Outcome worst;
+  for (const kube::Object& job : BackupObjects(scope, kube::kJob, verb)) {
+    const JobState state = StateOfJob(scope, *job);
+    const bool stale =
+        wanted.is_null() ? !state.Finished()
+                         : state.phase == JobState::Phase::kPending && IsOutdatedJob(*job, wanted);
+    if (stale) KeepWorse(DeleteJob(scope, *job), &worst);
+  }
+  return worst;
+}
+
+Outcome KeepIf(Scope& scope, bool wanted, const resources::Desired& desired) {
+  return wanted ? ApplyAll(scope, {desired})
+                : DeleteOwned(scope, desired.kind, kube::NameOf(desired.object));
+}
+
+Outcome KeepSchedule(Scope& scope, const std::string& verb, const resources::Desired& cron) {
+  Outcome worst = KeepIf(scope, !kube::TextAt(cron.object, "/spec/schedule").empty(), cron);
+  const kube::Json job =
+      scope.cluster.hibernate ? kube::Json() : kube::PartAt(cron.object, "/spec/jobTemplate");
+  KeepWorse(DeleteStaleJobs(scope, verb, job), &worst);
+  return worst;
+}
+
+Outcome DeleteBackupObjects(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  Outcome worst = DeleteOwned(scope, kube::kCronJob, resources::ScheduleName(cluster));
+  KeepWorse(DeleteOwned(scope, kube::kCronJob, resources::VerifyName(cluster)), &worst);
+  KeepWorse(DeleteOwned(scope, kube::kDeployment, resources::ArchiveName(cluster)), &worst);
+  KeepWorse(DeleteStaleJobs(scope, "create", kube::Json()), &worst);
+  return worst;
+}
+
+// The status of a KDBBackup. `reason` is Pending, Running, Succeeded or Failed.
+struct RequestState {
+  std::string reason;
+  std::string message;
+  kube::Json fields = kube::Json::object();
+};
+
+bool IsFinalReason(const std::string& reason) {
+  return reason == "Succeeded" || reason == "Failed";
+}
+
+RequestState StateOfRequest(const Scope& scope, const kube::Json& job) {
+  const JobState state = StateOfJob(scope, job);
+  const std::string name = kube::NameOf(job);
+  kube::Json fields{{"job", name},
+                    {"location", kube::AnnotationOf(job, resources::kLocationAnnotation)}};
+  if (state.phase == JobState::Phase::kFailed) return {"Failed", state.trouble, fields};
+  if (!state.Finished()) {
+    const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
+    return {"Running", fmt::format("waiting for the Job {}{}", name, trouble), fields};
+  }
+  if (const int64_t time_s = SecondsAt(state.report, "/time"); time_s != 0) {
+    fields.update({{"backup", kube::TextAt(state.report, "/backup")},
+                   {"time", tls::FormatTime(time_s)},
+                   {"bytes", kube::At<int64_t>(state.report, "/bytes", 0)},
+                   {"uploadedBytes", kube::At<int64_t>(state.report, "/uploaded", 0)}});
+  }
+  return {"Succeeded", "the backup is in the store", fields};
+}
+
+// A Job that was deleted before its end starts again: a second backup does no harm.
+RequestState AdvanceRequest(Scope& scope, const kube::Json& request) {
+  const api::Cluster& cluster = scope.cluster;
+  if (!cluster.backup) return {"Pending", "the KDBCluster has no spec.backup.store"};
+  const resources::Desired wanted =
+      resources::RequestedBackup(cluster, *cluster.backup, scope.cluster_id, request);
+  const std::string name = kube::NameOf(wanted.object);
+  if (const kube::Object job = scope.store.Get(kube::kJob, cluster.ns, name)) {
+    return StateOfRequest(scope, *job);
+  }
+  if (cluster.hibernate) return {"Pending", "the cluster hibernates"};
+  if (!HasData(scope)) return {"Pending", "the cluster is being created"};
+  Outcome outcome = CheckBackupInputs(scope, *cluster.backup);
+  if (outcome.done()) outcome = CreateOnce(scope, wanted);
+  return outcome.done() ? StateOfRequest(scope, wanted.object)
+                        : RequestState{"Pending", outcome.message};
+}
+
+Outcome WriteRequestStatus(Scope& scope, const kube::Json& request, const RequestState& state) {
+  const auto generation = kube::At<int64_t>(request, "/metadata/generation", 0);
+  const kube::Json& before = kube::ConditionOf(request, "Ready");
+  kube::Json ready{{"type", "Ready"},
+                   {"status", state.reason == "Succeeded" ? "True" : "False"},
+                   {"reason", state.reason},
+                   {"message", state.message},
+                   {"observedGeneration", generation},
+                   {"lastTransitionTime", kube::TextAt(before, "/lastTransitionTime")}};
+  if (ready == before) return Done();
+  if (ready["status"] != kube::PartAt(before, "/status")) {
+    ready["lastTransitionTime"] = tls::FormatTime(scope.wall_millis / 1000);
+  }
+  kube::Json patch;
+  patch["status"] = state.fields;
+  patch["status"]["observedGeneration"] = generation;
+  patch["status"]["conditions"] = kube::Json::array({ready});
+  const absl::Status status =
+      scope.api.PatchStatus(kube::kBackup, scope.cluster.ns, kube::NameOf(request), patch).status();
+  return status.ok() || absl::IsNotFound(status) ? Done() : ApiError(status);
+}
+
+}  // namespace
+
+// The objects are applied also while an input is missing, so that they start as soon as it comes.
+Outcome KeepBackups(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  if (!cluster.backup) return DeleteBackupObjects(scope);
+  if (!HasData(scope)) return Done();
+  const api::Backup& backup = *cluster.backup;
+  const std::string& id = scope.cluster_id;
+  Outcome worst = cluster.hibernate ? Done() : CheckBackupInputs(scope, backup);
+  KeepWorse(KeepSchedule(scope, "create", resources::BackupSchedule(cluster, backup, id)), &worst);
+  KeepWorse(KeepSchedule(scope, "verify", resources::VerifySchedule(cluster, backup, id)), &worst);
+  KeepWorse(KeepIf(scope, backup.archive, resources::ArchiveDeployment(cluster, backup, id)),
+            &worst);
+  return worst;
+}
+
+Outcome RunRequestedBackups(Scope& scope) {
+  Outcome worst;
+  std::optional<std::string> unfinished;
+  for (const kube::Object& request : scope.ObjectsNamingCluster(kube::kBackup)) {
+    if (IsFinalReason(kube::TextAt(kube::ConditionOf(*request, "Ready"), "/reason"))) continue;
+    const RequestState state =
+        unfinished ? RequestState{"Pending", "waiting for the KDBBackup " + *unfinished}
+                   : AdvanceRequest(scope, *request);
+    if (!unfinished && !IsFinalReason(state.reason)) unfinished = kube::NameOf(*request);
+    KeepWorse(WriteRequestStatus(scope, *request, state), &worst);
+  }
+  return worst;
+}
+
+}  // namespace kdb::tasks

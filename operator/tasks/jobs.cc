@@ -1,0 +1,167 @@
+#include "operator/tasks/jobs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/time/time.h"
+#include "operator/resources/backup.h"
+#include "operator/tasks/objects.h"
+#include "operator/tasks/pods.h"
+
+namespace kdb::tasks {
+namespace {
+
+constexpr size_t kLongestJobError = 1000;
+// The store may hear of a Job's end before it hears of its pod's.
+constexpr int64_t kReportPatienceSeconds = 10;
+
+// The oldest first.
+std::vector<kube::Object> PodsOfJob(const Scope& scope, const kube::Json& job) {
+  auto pods = BackupObjects(scope, kube::kPod, kube::LabelOf(job, resources::kVerbLabel));
+  std::erase_if(pods, [&](const kube::Object& pod) {
+    return kube::TextAt(*pod, "/metadata/ownerReferences/0/uid") != kube::UidOf(job);
+  });
+  std::stable_sort(pods.begin(), pods.end(), [](const auto& a, const auto& b) {
+    return SecondsAt(*a, "/metadata/creationTimestamp") <
+           SecondsAt(*b, "/metadata/creationTimestamp");
+  });
+  return pods;
+}
+
+// Null while the container has not ended.
+kube::Json EndOfContainer(const kube::Json& pod) {
+  for (const kube::Json& container : kube::PartAt(pod, "/status/containerStatuses")) {
+    if (kube::TextAt(container, "/name") != resources::kBackupContainer) continue;
+    return kube::PartAt(container, "/state/terminated");
+  }
+  return {};
+}
+
+kube::Json ReportIn(const kube::Json& end) {
+  kube::Json report =
+      kube::Json::parse(kube::TextAt(end, "/message"), nullptr, /*allow_exceptions=*/false);
+  return report.is_object() ? report : kube::Json::object();
+}
+
+// Keeps the end of a long text, in whole UTF-8 characters.
+std::string Shortened(std::string text) {
+  absl::StripTrailingAsciiWhitespace(&text);
+  if (text.size() <= kLongestJobError) return text;
+  size_t start = text.size() - kLongestJobError;
+  while (start < text.size() && (static_cast<unsigned char>(text[start]) & 0xC0) == 0x80) ++start;
+  return "..." + text.substr(start);
+}
+
+// A process that wrote no report leaves the end of its log.
+std::string ErrorOfPod(const kube::Json& pod) {
+  const kube::Json end = EndOfContainer(pod);
+  if (kube::TextAt(end, "/reason") == "OOMKilled") return "it ran out of memory (OOMKilled)";
+  for (const std::string& text :
+       {kube::TextAt(pod, "/status/message"), kube::TextAt(ReportIn(end), "/error"),
+        kube::TextAt(end, "/message")}) {
+    if (!text.empty()) return Shortened(text);
+  }
+  return fmt::format("it ended with code {}", kube::At<int>(end, "/exitCode", -1));
+}
+
+JobState StateOfPods(const std::vector<kube::Object>& pods) {
+  JobState state;
+  for (const kube::Object& pod : pods) {
+    const std::string phase = kube::TextAt(*pod, "/status/phase");
+    if (phase == "Succeeded") state.report = ReportIn(EndOfContainer(*pod));
+    if (phase == "Running" || phase == "Succeeded") state.phase = JobState::Phase::kRunning;
+    if (phase == "Failed") {
+      state.trouble = fmt::format("pod {}: {}", kube::NameOf(*pod), ErrorOfPod(*pod));
+    } else if (const auto problem = ProblemOf(*pod)) {
+      state.trouble = problem->message;
+    }
+  }
+  return state;
+}
+
+Outcome CheckStoreSecret(Scope& scope, const std::string& name, const std::string& field,
+                         const std::vector<std::string>& keys) {
+  if (name.empty()) return Done();
+  const auto secret = scope.api.Get(kube::kSecret, scope.cluster.ns, name);
+  if (absl::IsNotFound(secret.status())) {
+    return Fail("SecretMissing", fmt::format("{}: there is no Secret {}", field, name));
+  }
+  if (!secret.ok()) return ApiError(secret.status());
+  for (const std::string& key : keys) {
+    if (kube::PartAt(*secret, "/data").contains(key)) continue;
+    return Fail("SecretMissing", fmt::format("{}: the Secret {} has no key {}", field, name, key));
+  }
+  return Done();
+}
+
+}  // namespace
+
+JobState StateOfJob(const Scope& scope, const kube::Json& job) {
+  JobState state = StateOfPods(PodsOfJob(scope, job));
+  const kube::Json& failed = kube::ConditionOf(job, "Failed");
+  const bool has_failed = kube::TextAt(failed, "/status") == "True";
+  const kube::Json& end = has_failed ? failed : kube::ConditionOf(job, "Complete");
+  if (kube::TextAt(end, "/status") != "True") return state;
+  state.finished_s = SecondsAt(end, "/lastTransitionTime");
+  const bool explained = has_failed ? !state.trouble.empty() : !state.report.is_null();
+  if (!explained && scope.wall_millis / 1000 < state.finished_s + kReportPatienceSeconds) {
+    state.phase = JobState::Phase::kRunning;
+    return state;
+  }
+  state.phase = has_failed ? JobState::Phase::kFailed : JobState::Phase::kSucceeded;
+  if (has_failed && (!explained || kube::TextAt(end, "/reason") == "DeadlineExceeded")) {
+    state.trouble = fmt::format("Job {}: {}", kube::NameOf(job), kube::TextAt(end, "/message"));
+  }
+  return state;
+}
+
+std::vector<kube::Object> BackupObjects(const Scope& scope, const kube::Kind& kind,
+                                        const std::string& verb) {
+  std::vector<kube::Object> objects = scope.store.Of(kind, scope.cluster.ns, scope.cluster.name);
+  std::erase_if(objects, [&](const kube::Object& object) {
+    return kube::LabelOf(*object, resources::kVerbLabel) != verb;
+  });
+  return objects;
+}
+
+Outcome CreateOnce(Scope& scope, const resources::Desired& desired) {
+  const absl::Status status = scope.api.Create(desired.kind, desired.object).status();
+  if (absl::IsAlreadyExists(status)) {
+    return CheckName(scope, desired.kind, kube::NameOf(desired.object));
+  }
+  return status.ok() ? Done() : Refused(desired, status);
+}
+
+bool IsOutdatedJob(const kube::Json& job, const kube::Json& wanted) {
+  return kube::AnnotationOf(job, resources::kJobStampAnnotation) !=
+         kube::AnnotationOf(wanted, resources::kJobStampAnnotation);
+}
+
+Outcome DeleteJob(Scope& scope, const kube::Json& job) {
+  const absl::Status status = DeleteObject(scope, kube::kJob, job);
+  return status.ok() ? Done() : ApiError(status);
+}
+
+Outcome CheckStore(Scope& scope, const api::BackupStore& store, const std::string& field) {
+  Outcome worst = CheckStoreSecret(scope, store.credentials_secret, field,
+                                   {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"});
+  KeepWorse(CheckStoreSecret(scope, store.ca_secret, field, {"ca.crt"}), &worst);
+  if (!worst.done() || store.claim.empty()) return worst;
+  const absl::Status status =
+      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, store.claim).status();
+  if (!absl::IsNotFound(status)) return status.ok() ? Done() : ApiError(status);
+  return Fail("ClaimMissing", fmt::format("{}: there is no claim {}", field, store.claim));
+}
+
+int64_t SecondsAt(const kube::Json& object, const char* pointer) {
+  absl::Time time;
+  const bool parsed =
+      absl::ParseTime(absl::RFC3339_full, kube::TextAt(object, pointer), &time, nullptr);
+  const bool finite = time > absl::UnixEpoch() && time < absl::InfiniteFuture();
+  return parsed && finite ? absl::ToUnixSeconds(time) : 0;
+}
+
+}  // namespace kdb::tasks
