@@ -503,3 +503,48 @@ tests:
               summary: "b cannot load its new certificate. Its log names the file and the cause."
               description: It goes on with the old one, but it could not start again.
               runbook_url: docs/alerts.md#kdbcertificatenotloaded
+
+  - name: backups, the archive and verifications alert by age, also if there never was one
+    interval: 1m
+    input_series:
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="good", of="backup"}', values: 0+60x130}
+      - {series: 'kdb_cluster_backup_max_age_seconds{namespace="op", cluster_namespace="a", cluster_name="good", of="backup"}', values: 1800x130}
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="good", of="archive"}', values: 0+60x130}
+      - {series: 'kdb_cluster_backup_max_age_seconds{namespace="op", cluster_namespace="a", cluster_name="good", of="archive"}', values: 300x130}
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="good", of="verification"}', values: 0x130}
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="backup"}', values: 60x130}
+      - {series: 'kdb_cluster_backup_max_age_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="backup"}', values: 1800x130}
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="archive"}', values: 0+60x10 600x119}
+      - {series: 'kdb_cluster_backup_max_age_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="archive"}', values: 300x130}
+      - {series: 'kdb_cluster_backup_timestamp_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="verification"}', values: 0x130}
+      - {series: 'kdb_cluster_backup_max_age_seconds{namespace="op", cluster_namespace="a", cluster_name="old", of="verification"}', values: 1800x130}
+    promql_expr_test:
+      - {eval_time: 24m, expr: *firing}
+      - eval_time: 27m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbArchiveBehind", severity="warning", namespace="a", app_kubernetes_io_instance="old", of="archive"}'}
+      - eval_time: 95m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbArchiveBehind", severity="warning", namespace="a", app_kubernetes_io_instance="old", of="archive"}'}
+          - {value: 1, labels: '{alertname="KdbBackupTooOld", severity="warning", namespace="a", app_kubernetes_io_instance="old", of="backup"}'}
+          - {value: 1, labels: '{alertname="KdbBackupNotVerified", severity="warning", namespace="a", app_kubernetes_io_instance="old", of="verification"}'}
+
+  - name: a failed backup alerts until one succeeds, and a gap for an hour
+    interval: 1m
+    input_series:
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="my", type="BackupHealthy", status="False", reason="BackupFailed"}', values: 1x20 stale}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="new", type="BackupHealthy", status="False", reason="NoBackup"}', values: 1x80}
+      - {series: 'kdb_cluster_condition{namespace="op", cluster_namespace="a", cluster_name="asleep", type="BackupHealthy", status="Unknown", reason="Hibernated"}', values: 1x80}
+      - {series: 'kdb_cluster_backup_archive_gaps{namespace="op", cluster_namespace="a", cluster_name="my"}', values: 0x9 1x70}
+    promql_expr_test:
+      - eval_time: 8m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbBackupFails", severity="warning", namespace="a", app_kubernetes_io_instance="my", reason="BackupFailed"}'}
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {value: 1, labels: '{alertname="KdbArchiveGap", severity="warning", namespace="a", app_kubernetes_io_instance="my"}'}
+      - {eval_time: 75m, expr: *firing}

@@ -50,6 +50,15 @@ groups:
               "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
           )
 
+      # 1 for a backup, archive or verification that is older than its limit. One that never happened has the time 0.
+      - record: kdb:backup_overdue
+        expr: |
+          group by (namespace, app_kubernetes_io_instance, of) (
+            label_replace(label_replace(time() - kdb_cluster_backup_timestamp_seconds > kdb_cluster_backup_max_age_seconds,
+              "namespace", "$1", "cluster_namespace", "(.*)"),
+              "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+
       # A working operator reports this cluster, or it did until the cluster was deleted.
       - record: kdb:managed
         expr: |
@@ -400,6 +409,58 @@ groups:
           summary: "{{ $labels.pod }} cannot load its new certificate. Its log names the file and the cause."
           description: It goes on with the old one, but it could not start again.
           runbook_url: docs/alerts.md#kdbcertificatenotloaded
+
+      - alert: KdbBackupTooOld
+        expr: kdb:backup_overdue{of="backup"}
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: there is no full backup within spec.backup.maxAge."
+          description: The message of the condition BackupHealthy says why.
+          runbook_url: docs/alerts.md#kdbbackuptooold
+
+      - alert: KdbArchiveBehind
+        expr: kdb:backup_overdue{of="archive"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the archive is more than five minutes behind."
+          description: Newer writes cannot be restored.
+          runbook_url: docs/alerts.md#kdbarchivebehind
+
+      - alert: KdbBackupNotVerified
+        expr: kdb:backup_overdue{of="verification"}
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: no backup was verified within spec.backup.maxVerifyAge."
+          description: The message of the condition BackupHealthy says why.
+          runbook_url: docs/alerts.md#kdbbackupnotverified
+
+      - alert: KdbBackupFails
+        expr: |
+          group by (namespace, app_kubernetes_io_instance, reason) (
+            kdb:condition{type="BackupHealthy", status="False", reason!~"Creating|NoBackup|BackupTooOld|ArchiveBehind|NotVerified"}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: backups do not work ({{ $labels.reason }})."
+          description: The message of the condition BackupHealthy has the error.
+          runbook_url: docs/alerts.md#kdbbackupfails
+
+      - alert: KdbArchiveGap
+        expr: |
+          group by (namespace, app_kubernetes_io_instance) (
+            label_replace(label_replace(kdb_cluster_backup_archive_gaps > 0 unless kdb_cluster_backup_archive_gaps <= kdb_cluster_backup_archive_gaps offset 1h,
+              "namespace", "$1", "cluster_namespace", "(.*)"), "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
+          )
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the archive has a gap."
+          description: The times in the gap cannot be restored. The archive takes a new full backup by itself.
+          runbook_url: docs/alerts.md#kdbarchivegap
 
       # The second part finds pods (their targets have the label `container`) whose operator was not seen for a day, or never.
       - alert: KdbOperatorAbsent
