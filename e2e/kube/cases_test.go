@@ -50,6 +50,7 @@ var cases = []struct {
 	{"tls", switchTLSOn},                       // in a cluster of the old release
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
+	{"backup", backUpAndRestore},               // by the manual
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)

@@ -10,7 +10,7 @@ import (
 const keepLimit = 2 * time.Minute
 
 // Secrets are left out.
-const kinds = "kdb,kdbusers,statefulsets,deployments,replicasets,pods,services,endpointslices,configmaps,poddisruptionbudgets,persistentvolumeclaims"
+const kinds = "kdb,kdbusers,kdbbackups,cronjobs,jobs,statefulsets,deployments,replicasets,pods,services,endpointslices,configmaps,poddisruptionbudgets,persistentvolumeclaims"
 
 // keep saves what explains a failure: logs of all pods, events, objects.
 func (e *env) keep() {

@@ -1,0 +1,143 @@
+package kube
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"eraftkdb/e2e/chaos/cluster"
+)
+
+const (
+	// The manual says that a lost cluster loses its last 11 s, and the time of one upload.
+	archiveLag = 15 * time.Second
+	// The archive marks every second.
+	markPause = 2 * time.Second
+
+	oneReplica = "meta.replicas=1,shards.replicas=1,proxy.replicas=1"
+)
+
+// backUpAndRestore follows docs/kubernetes-backup.md. Only the endpoint, the schedule, the time limits and the Services differ,
+// and the clusters beside `my` have one replica.
+func backUpAndRestore(e *env) {
+	const chart = " charts/eraftkdb --set proxy.service.type=NodePort"
+	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "0 2 * * *", "* * * * *",
+		"--timeout=1h", "--timeout="+recovery.String(), "my charts/eraftkdb", "my"+chart, " charts/eraftkdb", chart+","+oneReplica)
+	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
+	r.run("helm install my charts/eraftkdb --set shards.count=2")
+	e.awaitReady("my", recovery)
+	e.fill("my", "first", 200)
+	e.awaitReply(e.password(), "OK", "acl", "setuser", "app", "on", ">secret", "~*", "+@all")
+
+	r.backUpUnderLoad()
+	r.restoreLostNamespace()
+	r.undoFlush()
+	r.useVolume()
+}
+
+func (r *reader) backUpUnderLoad() {
+	e := r.e
+	servers := e.serverUIDs()
+	t := e.startTraffic()
+	r.follow("Turn backups on", 0)
+	e.awaitField("cronjob/my-backup", ".status.lastSuccessfulTime")
+	r.follow("Take one now", 0)
+	r.follow("Take one now", 1)
+	id := e.awaitField("kdbbackup/before-upgrade", ".status.backup")
+	e.awaitField("kdb/my", ".status.backup.verified")
+	if out := r.follow("See what can be restored", 0); !strings.Contains(out, id) || !strings.Contains(out, "restorableTo") {
+		e.Errorf("the window or the backup %s is missing", id)
+	}
+	t.finish()
+	t.noErrors()
+	if now := e.serverUIDs(); now != servers {
+		e.Errorf("servers were replaced: %s, and then %s", servers, now)
+	}
+}
+
+// awaitField returns a field of an object once it is set.
+func (e *env) awaitField(object, path string) (value string) {
+	e.Helper()
+	e.until(recovery, object+" has "+path, func() string {
+		if value = e.kubectl("get", object, "--output=jsonpath={"+path+"}"); value == "" {
+			return "it is not set"
+		}
+		return ""
+	})
+	return value
+}
+
+func (e *env) serverUIDs() string {
+	e.Helper()
+	return e.kubectl("get", "pods", "--selector="+ofMy+",app.kubernetes.io/component in (meta,shard)",
+		"--output=jsonpath={.items[*].metadata.uid}")
+}
+
+// restoreLostNamespace goes on in another namespace.
+func (r *reader) restoreLostNamespace() {
+	e := r.e
+	e.fill("my", "late", 50)
+	written := time.Now()
+	keys := e.readKeys("my")
+	e.sleep(time.Until(written.Add(cluster.Scaled(archiveLag))))
+	e.removeNamespace()
+
+	e.namespace += "-new"
+	e.makeNamespace()
+	secret, _, _ := strings.Cut(r.block("Turn backups on", 0), "cat >")
+	r.run(secret)
+	if out := r.follow("Restore a lost cluster", 0); !strings.Contains(out, `"time":`) {
+		e.Error("the status does not say what was restored")
+	}
+	e.expectKeys("my", keys)
+	e.awaitUser("app", "secret", "PONG", "ping")
+	if groups := e.groups(); len(groups) != 3 || groups[2].size() == 0 {
+		e.Errorf("three groups should have slots: %+v", groups)
+	}
+	e.kubectl("wait", "kdb/my", "--for=condition=BackupHealthy", "--timeout="+recovery.String())
+}
+
+// undoFlush works on the restored cluster, so its store has two clusters.
+func (r *reader) undoFlush() {
+	e := r.e
+	e.fill("my", "new", 50)
+	keys := e.readKeys("my")
+	e.sleep(cluster.Scaled(markPause))
+	e.awaitReply(e.password(), "OK", "flushall")
+	e.expectKeys("my", keySet{})
+	var found []string
+	e.until(recovery, "the archive has the FLUSHALL", func() string {
+		out, err := r.try(r.block("Undo a FLUSHALL", 0))
+		if found = regexp.MustCompile(`FLUSHALL .* --at (\S+)`).FindStringSubmatch(out); found == nil {
+			return fmt.Sprintf("%q, %v", out, err)
+		}
+		return ""
+	})
+	e.Log(found[0])
+	r.variables = append(r.variables, "TIME="+found[1])
+	r.follow("Undo a FLUSHALL", 1)
+	e.expectKeys("my", keys)
+	e.fill("my", "after", 5)
+	r.follow("Undo a FLUSHALL", 2)
+	e.expectKeys("before", keys)
+	r.run("helm uninstall my before")
+}
+
+// useVolume restores a KDBBackup from a claim, after its cluster was deleted with all of its data.
+func (r *reader) useVolume() {
+	e := r.e
+	r.follow("A volume instead of S3", 0)
+	e.awaitReady("small", recovery)
+	e.fill("small", "kept", 50)
+	keys := e.readKeys("small")
+	r.run(strings.Replace(r.block("Take one now", 0), "cluster: my", "cluster: small", 1))
+	id := e.awaitField("kdbbackup/before-upgrade", ".status.backup")
+	e.fill("small", "later", 5)
+	r.run("helm upgrade small charts/eraftkdb --reuse-values --set deletionPolicy=Delete")
+	e.awaitReady("small", recovery)
+	r.run("helm uninstall small --wait")
+	r.run("helm install again charts/eraftkdb --set-string restore.store.claimName=backups,restore.backup=" + id)
+	e.awaitReady("again", recovery)
+	e.expectKeys("again", keys)
+}

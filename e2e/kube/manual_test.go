@@ -1,0 +1,92 @@
+package kube
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// reader runs the commands of a page of the manual, in a directory that has the charts.
+type reader struct {
+	e         *env
+	page      string
+	dir       string
+	changes   *strings.Replacer // of the commands' text
+	variables []string          // NAME=value
+}
+
+// read opens a page. The changes are pairs of old and new text.
+func (e *env) read(name string, changes ...string) *reader {
+	e.Helper()
+	page, err := os.ReadFile(filepath.Join(e.root, "docs", name))
+	if err != nil {
+		e.Fatal(err)
+	}
+	r := &reader{e: e, page: string(page), dir: e.TempDir(), changes: strings.NewReplacer(changes...)}
+	if err := os.Symlink(filepath.Join(e.root, "charts"), filepath.Join(r.dir, "charts")); err != nil {
+		e.Fatal(err)
+	}
+	return r
+}
+
+// codeBlocks returns those of the section with this heading.
+func codeBlocks(page, heading string) []string {
+	_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var blocks []string
+	for i, part := range strings.Split(section, "```\n") {
+		if i%2 == 1 {
+			blocks = append(blocks, part)
+		}
+	}
+	return blocks
+}
+
+// block counts from 0 within its section.
+func (r *reader) block(heading string, index int) string {
+	r.e.Helper()
+	blocks := codeBlocks(r.page, heading)
+	if index >= len(blocks) {
+		r.e.Fatalf("the section %q has only %d code blocks", heading, len(blocks))
+	}
+	return blocks[index]
+}
+
+// try runs commands in the case's namespace, and stops at the first one that fails.
+func (r *reader) try(commands string) (string, error) {
+	script := fmt.Sprintf(`cd %[1]q
+kubectl() { command kubectl --namespace=%[2]s "$@"; }
+helm() { command %[3]q --namespace=%[2]s "$@"; }
+%[4]s`, r.dir, r.e.namespace, r.e.helm, r.changes.Replace(commands))
+	argv := append(append([]string{"env"}, r.variables...), "bash", "-euo", "pipefail", "-c", script)
+	return r.e.cluster.Run(r.e.ctx, "", argv...)
+}
+
+func (r *reader) run(commands string) string {
+	r.e.Helper()
+	out, err := r.try(commands)
+	r.e.Log(out)
+	if err != nil {
+		r.e.Fatal(err)
+	}
+	return out
+}
+
+// follow runs a code block and returns what it prints.
+func (r *reader) follow(heading string, index int) string {
+	r.e.Helper()
+	r.e.Logf("following %q, block %d", heading, index)
+	return r.run(r.block(heading, index))
+}
+
+func TestCodeBlocks(t *testing.T) {
+	const page = "# Title\n\n## One\n\n```\na\nb\n```\n\ntext\n\n```\nc\n```\n\n## Two\n\n```\nd\n```\n"
+	for heading, want := range map[string][]string{"One": {"a\nb\n", "c\n"}, "Two": {"d\n"}, "Three": nil} {
+		if got := codeBlocks(page, heading); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: %q", heading, got)
+		}
+	}
+}
