@@ -34,7 +34,7 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
                                             .key_ranges = kv::ShardState::KeyRanges(),
                                             .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
-  if (!world().scenario.moves) return engine;
+  if (!world().scenario.moves && !world().scenario.backups) return engine;
   return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
 }
 
@@ -42,6 +42,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
     const raftnode::Options& raft, const member::ReplicaEnvironment& env) {
   server::KvReplicaOptions options = world().scenario.replica;
   options.raft = raft;
+  // These options decide results, and a restore replays the log with those of real servers.
+  if (world().scenario.backups) options.shard = {.max_dirty_bytes = options.shard.max_dirty_bytes};
   options.shard.known_apply_level = services_.apply_level;
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));

@@ -103,7 +103,8 @@ struct Scenario {
   std::chrono::milliseconds move_gap{500};  // mean, between calls to meta
   server::MoverOptions mover;
 
-  bool queues = false;  // more clients push, and pop with blocking commands (queues.h)
+  bool queues = false;   // more clients push, and pop with blocking commands (queues.h)
+  bool backups = false;  // they are taken, and restored at the end (backups.h); no seed draws it
 
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog

@@ -65,6 +65,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("batch-budget", s.replica.shard.batch_budget_bytes);
   visit("queues", s.queues);
   visit("page-bytes", s.replica.shard.limits.page_bytes);
+  visit("backups", s.backups);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }

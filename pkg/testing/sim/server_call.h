@@ -16,19 +16,20 @@ template <typename Reply>
 using Answer = std::function<void(Reply)>;
 
 // `serve` runs where the server is, and answers then or later; `answer` runs where the caller is,
-// or never. Now and then an answer is lost although the call took effect.
+// or never. One answer in `calls_per_loss` is lost although the call took effect.
 template <typename Reply>
 void CallServer(World& world, testing::EndpointId caller, const std::string& address,
-                std::function<void(SimServer&, Answer<Reply>)> serve, Answer<Reply> answer) {
+                std::function<void(SimServer&, Answer<Reply>)> serve, Answer<Reply> answer,
+                uint64_t calls_per_loss = 8) {
   SimServer* server = world.HostAt(address);
   if (server == nullptr) return answer(absl::UnavailableError("no such host"));
   auto send = [&world, caller, server, answer = std::move(answer)](Reply reply) {
     world.network.SendReliably(server->endpoint(), caller,
                                [answer, reply = std::move(reply)] { answer(reply); });
   };
-  auto respond = [&world, server, send](Reply reply) {
+  auto respond = [&world, server, send, calls_per_loss](Reply reply) {
     if (!server->running()) return;  // it is ending: a dead process answers nothing
-    const bool lost = world.loop.random().OneIn(8);
+    const bool lost = world.loop.random().OneIn(calls_per_loss);
     send(lost ? Reply(absl::UnavailableError("connection reset")) : std::move(reply));
   };
   world.network.SendReliably(caller, server->endpoint(),

@@ -35,7 +35,7 @@ rpc::AdminCalls::Replies<Reply> SimAdmin::AskAll(const std::vector<std::string>&
                                                  Timeout timeout, const Serve& serve) {
   using Result = absl::StatusOr<Reply>;
   if (cancelled_) return Replies<Reply>(addresses.size(), absl::CancelledError("stopping"));
-  std::vector<Outcome<Result>> outcomes;
+  std::vector<kdb::Outcome<Result>> outcomes;
   for (const std::string& address : addresses) {
     CallServer<Result>(
         world_, endpoint_, address, serve,
@@ -43,7 +43,7 @@ rpc::AdminCalls::Replies<Reply> SimAdmin::AskAll(const std::vector<std::string>&
   }
   const SteadyTime deadline = clock_.Now() + timeout;
   Replies<Reply> replies;
-  for (const Outcome<Result>& outcome : outcomes) {
+  for (const kdb::Outcome<Result>& outcome : outcomes) {
     replies.push_back(
         outcome.WaitUntil(deadline).value_or(absl::DeadlineExceededError("no answer")));
   }

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 
 #include "pkg/base/settled_clock.h"
 #include "pkg/hashcheck/state_hasher.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/pubsub/limits.h"
+#include "pkg/testing/sim/backups.h"
 #include "pkg/testing/sim/checks.h"
 #include "pkg/testing/sim/client.h"
 #include "pkg/testing/sim/clock_watch.h"
@@ -88,6 +90,7 @@ class Simulation {
   Scaler scaler_;
   Messages messages_;
   Queues queues_;
+  std::optional<Backups> backups_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
 };
@@ -125,14 +128,17 @@ Report Simulation::Run() {
       Require(DrainClients(), "calls without an answer") && queues_.NoneSleeps() &&
       Require(EndChanges(), "a change of the members did not end") &&
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
-      Require(LevelIsRaised(), "the apply level was not raised") && queues_.Finish(log_.calls()) &&
-      UseAll() && ScaleWithoutFaults()) {
+      Require(LevelIsRaised(), "the apply level was not raised") &&
+      Require(!backups_ || backups_->Finish(), "no backup of a healthy cluster") &&
+      queues_.Finish(log_.calls()) && UseAll() && ScaleWithoutFaults()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
     clocks_.CheckWentOn(kPause);
   }
-  CheckCalls(log_.calls(), world_);
+  std::vector<Call> calls = log_.calls();
+  if (backups_) std::ranges::move(backups_->CheckRestores(), std::back_inserter(calls));
+  CheckCalls(calls, world_);
   CheckKeyspaceCalls(log_.calls(), world_);
   CheckLateWrites(
       log_.calls(), [this](int64_t call) { return clocks_.DecidedAt(call); }, world_);
@@ -149,6 +155,8 @@ void Simulation::RunFaults() {
     scaler_.Start();
     messages_.Start();
   }
+  // Partitions treat them as they treat this proxy.
+  if (scenario.backups) backups_.emplace(world_, cluster_.proxies().front()->endpoint());
   world_.loop.RunFor(scenario.fault_time);
   world_.loop.RunUntil([&] { return log_.done() >= scenario.calls; },
                        scenario.max_fault_time() - scenario.fault_time);
@@ -421,6 +429,8 @@ Report Simulation::MakeReport() const {
   report.moved_slots = moved_in_faults_;
   report.elements = world_.elements.deliveries();
   report.put_backs = world_.put_backs;
+  report.restored_backups = world_.restored_backups;
+  report.restored_times = world_.restored_times;
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   for (const Call& call : log_.calls()) {

@@ -27,6 +27,8 @@ struct Report {
   uint64_t retired = 0;      // groups
   uint64_t elements = 0;     // popped from queues
   uint64_t put_backs = 0;
+  uint64_t restored_backups = 0;
+  uint64_t restored_times = 0;  // from the archive
   double simulated_seconds = 0;
 };
 

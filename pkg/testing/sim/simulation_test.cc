@@ -41,6 +41,17 @@ TEST(SimulationDeterminismTest, SameTraceWithQueues) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithBackups) {
+  const Scenario scenario = *Scenario::FromSeed(1).With(
+      "backups=1 moves=1 shards=2 upgrades=0 faults=transfer log-hold=1073741824 time=4s "
+      "calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.restored_backups, 1u);
+  EXPECT_GT(report.restored_times, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
   const absl::StatusOr<std::string> table = MeasureTraffic(4);
   ASSERT_TRUE(table.ok()) << table.status();

@@ -104,6 +104,11 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
   return seen;
 }
 
+absl::StatusOr<uint64_t> SlotWatch::DigestOf(const storage::Reader& state, shard::Slot slot) {
+  KDB_ASSIGN_OR_RETURN(const Seen seen, Read(state, slot));
+  return seen.digest;
+}
+
 absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
                                 const exec::SlotSet& slots) {
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(state));
@@ -117,6 +122,7 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
+    if (now.record.held() && on_held_) on_held_(slot, now.digest);
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
     group.slots[slot] = now;

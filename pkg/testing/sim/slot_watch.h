@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -25,8 +26,15 @@ namespace kdb::sim {
 // the process (KDB_CHECK). Not thread-safe.
 class SlotWatch {
  public:
+  // Gets the digest of a slot that the group which holds it has written.
+  using OnHeld = std::function<void(shard::Slot, uint64_t digest)>;
+
   // `catalog`, always the newest one, outlives it.
-  explicit SlotWatch(const catalog::Catalog& catalog) : catalog_(catalog) {}
+  explicit SlotWatch(const catalog::Catalog& catalog, OnHeld on_held = {})
+      : catalog_(catalog), on_held_(std::move(on_held)) {}
+
+  // It covers every byte of the slot's records.
+  static absl::StatusOr<uint64_t> DigestOf(const storage::Reader& state, shard::Slot slot);
 
   // A replica of the group has written these slots. Errors are those of reading its state.
   absl::Status Written(uint64_t gid, const storage::Reader& state, const exec::SlotSet& slots);
@@ -68,6 +76,7 @@ class SlotWatch {
   uint64_t EpochInCatalog(shard::Slot slot) const;
 
   const catalog::Catalog& catalog_;
+  const OnHeld on_held_;
   std::map<uint64_t, Group> groups_;
   std::array<Holder, shard::kSlots> holders_{};
   uint64_t moved_ = 0;

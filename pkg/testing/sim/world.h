@@ -10,6 +10,7 @@
 #include "pkg/testing/sim/element_ledger.h"
 #include "pkg/testing/sim/group_watch.h"
 #include "pkg/testing/sim/scenario.h"
+#include "pkg/testing/sim/slot_history.h"
 #include "pkg/testing/sim/slot_watch.h"
 #include "pkg/testing/sim/trace.h"
 #include "pkg/testing/sim_loop.h"
@@ -57,7 +58,10 @@ struct World {
   std::vector<std::string> kv_seeds;
   std::vector<std::string> problems;
   catalog::Catalog catalog;  // the newest that any process has had
-  SlotWatch slots{catalog};
+  SlotHistory history;
+  SlotWatch slots{catalog, [this](shard::Slot slot, uint64_t digest) {
+                    history.Note(slot, loop.Now(), digest);
+                  }};
   ElementLedger elements;
   uint64_t put_backs = 0;  // of elements whose consumers had left
   Volume catalogs;         // each version once
@@ -66,6 +70,8 @@ struct World {
   uint64_t changes = 0;    // of members
   uint64_t transfers = 0;  // of leadership
   uint64_t snapshots = 0;  // fetched, and started from
+  uint64_t restored_backups = 0;
+  uint64_t restored_times = 0;  // from the archive
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
   // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.

@@ -25,6 +25,8 @@ inline constexpr std::string_view kBusyMoves =
 inline constexpr std::string_view kAmbushedMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 gap=150ms faults=ambush";
 inline constexpr std::string_view kQueues = "queues=1 quiet=0";
+inline constexpr std::string_view kBusyBackups =
+    "backups=1 moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
 
 inline constexpr Mutant kMutants[] = {
     // Votes and terms.
@@ -149,6 +151,12 @@ inline constexpr Mutant kMutants[] = {
      100, "sleeps beside an element", kQueues},
     {"late_element_dropped", "an element that was popped for a client that has left is lost",
      Finder::kCluster, 50, "elements were lost", kQueues},
+
+    // Backups.
+    {"mark_without_hold", "a backup has a write, but lacks an earlier one of another group",
+     Finder::kCluster, 50, "slots are of different moments", kBusyBackups},
+    {"old_owner_supplies", "a restore takes a moved slot from the group that has handed it over",
+     Finder::kCluster, 50, "never had during the mark", kBusyBackups},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,

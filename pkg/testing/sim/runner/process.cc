@@ -44,6 +44,8 @@ std::string ToJson(const Report& report) {
                       {"retired", report.retired},
                       {"elements", report.elements},
                       {"put_backs", report.put_backs},
+                      {"restored_backups", report.restored_backups},
+                      {"restored_times", report.restored_times},
                       {"simulated_seconds", report.simulated_seconds}};
   // Values in problems may be any bytes.
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -67,6 +69,8 @@ Report FromJson(const std::string& text) {
           .retired = json["retired"],
           .elements = json["elements"],
           .put_backs = json["put_backs"],
+          .restored_backups = json["restored_backups"],
+          .restored_times = json["restored_times"],
           .simulated_seconds = json["simulated_seconds"]};
 }
 

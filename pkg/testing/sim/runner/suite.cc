@@ -57,7 +57,7 @@ class Suite {
   uint64_t in_faults_ = 0;   // of these
   uint64_t unknown_ = 0;
   uint64_t timeouts_ = 0;
-  uint64_t changes_ = 0;  // these eight: as in Report
+  uint64_t changes_ = 0;  // these ten: as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
   uint64_t moved_slots_ = 0;
@@ -65,6 +65,8 @@ class Suite {
   uint64_t retired_ = 0;
   uint64_t elements_ = 0;
   uint64_t put_backs_ = 0;
+  uint64_t restored_backups_ = 0;
+  uint64_t restored_times_ = 0;
   double simulated_seconds_ = 0;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
@@ -130,6 +132,8 @@ void Suite::Count(uint64_t number, Result result) {
   retired_ += report.retired;
   elements_ += report.elements;
   put_backs_ += report.put_backs;
+  restored_backups_ += report.restored_backups;
+  restored_times_ += report.restored_times;
   simulated_seconds_ += report.simulated_seconds;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
@@ -154,6 +158,8 @@ void Suite::PrintSummary() const {
   fmt::print("operations: {} answered, {} of them under faults; {} timed out, {} unknown\n",
              operations_, in_faults_, timeouts_, unknown_);
   fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
+  fmt::print("restored: {} backups, {} times from the archive\n", restored_backups_,
+             restored_times_);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");

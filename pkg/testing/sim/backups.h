@@ -1,0 +1,60 @@
+// Takes backups and archives the log while faults go on, with the code of kdb-backup. At the end it
+// restores them, and compares each with what the cluster held at its mark.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "pkg/backup/point.h"
+#include "pkg/testing/fake_clock.h"
+#include "pkg/testing/lockstep_executor.h"
+#include "pkg/testing/sim/backup_servers.h"
+#include "pkg/testing/sim/op_log.h"
+#include "pkg/testing/sim/restored_cluster.h"
+#include "pkg/testing/store/memory_store.h"
+
+namespace kdb::sim {
+
+// Not thread-safe.
+class Backups {
+ public:
+  // Starts at once, in a cluster that has booted. Calls come from `endpoint`. `world` outlives it.
+  Backups(World& world, testing::EndpointId endpoint);
+  ~Backups() { Stop(); }
+  Backups(const Backups&) = delete;
+  Backups& operator=(const Backups&) = delete;
+
+  // Runs until one more backup is complete, and stops. False: there was none in time.
+  bool Finish();
+  // Restores every backup, and some times of the archive's windows. Returns the restored values as
+  // reads that lasted as long as their marks: CheckCalls judges them with the clients' calls.
+  std::vector<Call> CheckRestores();
+
+ private:
+  using Time = testing::SimLoop::Duration;
+
+  // Each runs on a thread of its own, until Stop.
+  void KeepCreating();
+  void KeepArchiving();
+  void Stop();
+
+  absl::Status CheckRestore(const backup::Inventory& inventory, const backup::Choice& choice);
+  Time BeginOf(const backuppb::Mark& mark, bool exact) const;
+  absl::Status ReadKeys(RestoredCluster& restored, const Call& pattern);
+
+  World& world_;
+  Random random_;
+  testing::FakeClock clock_;
+  BackupServers servers_;
+  testing::MemoryStore store_{clock_};
+  backup::Repository repository_{store_, world_.catalog.cluster_id()};
+  std::map<int64_t, Time> holds_;  // when each backup's mark began, by the mark's time
+  std::vector<Time> asked_;        // when the archive's marks began
+  std::vector<Call> reads_;
+  const std::unique_ptr<testing::SimExecutor> turns_ = world_.loop.NewExecutor("backup");
+  testing::LockstepExecutor creating_{*turns_, clock_};
+  testing::LockstepExecutor archiving_{*turns_, clock_};
+};
+
+}  // namespace kdb::sim

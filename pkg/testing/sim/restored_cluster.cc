@@ -1,0 +1,102 @@
+#include "pkg/testing/sim/restored_cluster.h"
+
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/resp/reply_reader.h"
+#include "pkg/testing/rocks/stepped_engine.h"
+#include "pkg/testing/sim/slot_watch.h"
+
+namespace kdb::sim {
+
+absl::StatusOr<std::unique_ptr<RestoredCluster>> RestoredCluster::Restore(
+    backup::Repository& repository, const backup::Point& point, size_t groups, EngineKind engine,
+    const Clock& clock) {
+  std::unique_ptr<RestoredCluster> cluster(new RestoredCluster());
+  for (size_t i = 0; i < groups; ++i) KDB_RETURN_IF_ERROR(cluster->AddGroup(point.catalog));
+  for (size_t slot = 0; slot < shard::kSlots; ++slot) {
+    cluster->plan_.owners[slot] = 1 + slot * groups / shard::kSlots;
+  }
+  MemoryFileSystem scratch;
+  auto open = [&](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
+    if (engine == EngineKind::kRocks) return rocks::OpenSteppedEngine(scratch, dir, clock);
+    return storage::OpenMemoryEngine(scratch, dir);
+  };
+  const backup::ReplayOptions options{
+      .fs = scratch, .dir = "/scratch", .open_engine = open, .compare_hashes = true};
+  KDB_RETURN_IF_ERROR(backup::Fill(repository, point, options, *cluster, cluster->plan_));
+  if (!cluster->plan_.done.all()) return absl::DataLossError("some slots have no supplier");
+  return cluster;
+}
+
+absl::Status RestoredCluster::AddGroup(const catalog::Catalog& old) {
+  Group& group = groups_.emplace_back();
+  catalog::BirthCertificate birth;
+  birth.set_cluster_id("restored");
+  birth.set_gid(groups_.size());
+  *birth.mutable_hash_seed() = old.hash_seed();
+  birth.add_members()->set_id(1);
+  group.engine = storage::NewMemoryEngine();
+  KDB_ASSIGN_OR_RETURN(group.state, kv::ShardState::Open({}, birth, *group.engine, group.metrics));
+  KDB_RETURN_IF_ERROR(
+      Log(group, kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel)).status());
+  KDB_ASSIGN_OR_RETURN(const std::string opened, Log(group, kv::EntryKind::kOpenSession, {}));
+  group.session = kv::DecodeOpenedSession(opened).value().session;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> RestoredCluster::Log(Group& group, kv::EntryKind kind,
+                                                 std::string_view body) {
+  const raftnode::CommittedEntry committed{{.index = group.state->applied_index() + 1,
+                                            .term = 1,
+                                            .data = Payload(kv::EncodeEntry(kind, 0, body))},
+                                           nullptr};
+  std::vector<Payload> results;
+  KDB_RETURN_IF_ERROR(group.state->Apply({&committed, 1}, &results));
+  KDB_RETURN_IF_ERROR(group.state->Commit());
+  return std::string(results.at(0).view());
+}
+
+absl::StatusOr<std::string> RestoredCluster::Execute(uint64_t gid, const wire::Op& op) {
+  Group& group = groups_.at(gid - 1);
+  wire::BatchBuilder batch;
+  batch.AddOp(op);
+  const uint64_t seq = ++group.seq;
+  KDB_ASSIGN_OR_RETURN(const std::string reply,
+                       Log(group, kv::EntryKind::kBatch, batch.Finish({group.session, seq, seq})));
+  return std::string(wire::DecodeBatchReply(reply).value().results.at(0).reply);
+}
+
+absl::Status RestoredCluster::Send(uint64_t gid, const wire::Import& import) {
+  const std::string argument = wire::EncodeImport(import);
+  wire::Op op;
+  op.commands.push_back(
+      {import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import", argument});
+  KDB_ASSIGN_OR_RETURN(const std::string reply, Execute(gid, op));
+  return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
+}
+
+absl::StatusOr<SlotDigests> RestoredCluster::Digests() const {
+  SlotDigests digests{};
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    KDB_ASSIGN_OR_RETURN(digests[slot],
+                         SlotWatch::DigestOf(*groups_[plan_.owners[slot] - 1].engine, slot));
+  }
+  return digests;
+}
+
+absl::StatusOr<std::optional<std::string>> RestoredCluster::Get(const std::string& key) {
+  wire::Op op;
+  op.commands.push_back({"get", key});
+  op.slots.push_back(shard::SlotOf(key));
+  KDB_ASSIGN_OR_RETURN(const std::string bytes, Execute(plan_.owners[op.slots[0]], op));
+  const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
+  if (!reply.has_value() || reply->type == resp::Reply::Type::kError) {
+    return absl::InternalError("GET " + key + " got " + bytes);
+  }
+  if (reply->type == resp::Reply::Type::kNull) return std::optional<std::string>();
+  return std::optional<std::string>(reply->text);
+}
+
+}  // namespace kdb::sim

@@ -1,0 +1,54 @@
+// The groups that a restore fills: the real state machine, without Raft or a network.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "pkg/backup/fill.h"
+#include "pkg/kv/shard_state.h"
+#include "pkg/testing/sim/sim_disk.h"
+#include "pkg/testing/sim/slot_history.h"
+
+namespace kdb::sim {
+
+// Not thread-safe.
+class RestoredCluster final : private backup::ImportTarget {
+ public:
+  // Fills `groups` new groups with the point, whose checkpoints are of `engine`.
+  static absl::StatusOr<std::unique_ptr<RestoredCluster>> Restore(backup::Repository& repository,
+                                                                  const backup::Point& point,
+                                                                  size_t groups, EngineKind engine,
+                                                                  const Clock& clock);
+
+  absl::StatusOr<SlotDigests> Digests() const;
+  // Runs GET. Returns nullopt for nil.
+  absl::StatusOr<std::optional<std::string>> Get(const std::string& key);
+
+ private:
+  struct Group {
+    std::unique_ptr<storage::Engine> engine;
+    obs::Registry metrics;
+    std::unique_ptr<kv::ShardState> state;
+    uint64_t session = 0;
+    uint64_t seq = 0;
+  };
+
+  RestoredCluster() = default;
+
+  absl::Status AddGroup(const catalog::Catalog& old);
+  // These return the result of the entry, and the reply to the op.
+  static absl::StatusOr<std::string> Log(Group& group, kv::EntryKind kind, std::string_view body);
+  absl::StatusOr<std::string> Execute(uint64_t gid, const wire::Op& op);
+
+  absl::Status Send(uint64_t gid, const wire::Import& import) override;
+  absl::Status Drain() override { return absl::OkStatus(); }
+
+  std::deque<Group> groups_;  // from gid 1 on
+  backup::FillPlan plan_;
+};
+
+}  // namespace kdb::sim

@@ -1,0 +1,44 @@
+#include "pkg/testing/sim/slot_history.h"
+
+#include <gtest/gtest.h>
+
+namespace kdb::sim {
+namespace {
+
+class SlotHistoryTest : public ::testing::Test {
+ protected:
+  using Time = SlotHistory::Time;
+
+  SlotHistoryTest() {
+    history_.Note(3, Time(10), 31);
+    history_.Note(3, Time(20), 32);
+    history_.Note(7, Time(30), 71);
+  }
+
+  std::string Compare(uint64_t slot3, uint64_t slot7, int from, int to) const {
+    SlotDigests state{};
+    state[3] = slot3;
+    state[7] = slot7;
+    return history_.Compare(state, Time(from), Time(to));
+  }
+
+  SlotHistory history_;
+};
+
+TEST_F(SlotHistoryTest, AnyMomentOfTheMarkFits) {
+  EXPECT_EQ(Compare(31, 0, 15, 35), "");
+  EXPECT_EQ(Compare(32, 0, 15, 35), "");
+  EXPECT_EQ(Compare(32, 71, 15, 35), "");
+}
+
+TEST_F(SlotHistoryTest, AnEarlierOrALaterStateDoesNot) {
+  EXPECT_EQ(Compare(31, 0, 20, 25), "slot 3 has records that it never had during the mark");
+  EXPECT_EQ(Compare(32, 71, 20, 25), "slot 7 has records that it never had during the mark");
+}
+
+TEST_F(SlotHistoryTest, AWriteWithoutAnEarlierOneIsNoCut) {
+  EXPECT_EQ(Compare(31, 71, 15, 35), "its slots are of different moments");
+}
+
+}  // namespace
+}  // namespace kdb::sim
