@@ -79,6 +79,8 @@ std::optional<MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& at
         .kind = MoveStep::Kind::kExport, .move = some.move, .peer = some.to, .slots = some.slots};
   }
   some = FirstGroup(facts, [&](shard::Slot slot, const SlotRecord& record) {
+    // A restore imports slots that have no owner yet, and meta knows no move for them.
+    if (facts.table.owner(slot).gid == 0) return false;
     // The catalog can show the slot as this group's before reads see that `own` is applied.
     return record.state == SlotState::kImporting && HasLeftMove(facts, slot, record.move) &&
            facts.table.owner(slot).epoch != record.move;
