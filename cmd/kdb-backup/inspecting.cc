@@ -18,11 +18,11 @@ absl::Status ListCluster(backup::Repository& repository) {
   constexpr const char* kRow = "{:<20}  {:<24}  {:>6}  {:>12}  {:>12}  {:>12}\n";
   fmt::print("cluster {}\n", repository.cluster_id());
   fmt::print(kRow, "BACKUP", "TIME", "GROUPS", "KEYS", "SIZE", "UPLOADED");
-  for (const backuppb::Manifest& each : inventory.backups) {
+  for (const backup::BackupSummary& each : inventory.backups) {
     uint64_t keys = 0;
-    for (const backuppb::GroupMark& group : each.mark().groups()) keys += group.keys();
-    fmt::print(kRow, each.id(), backup::FormatTime(each.mark().time_ms()), each.groups_size(), keys,
-               Mebibytes(backup::BytesOf(each)), Mebibytes(each.uploaded_bytes()));
+    for (const backuppb::GroupMark& group : each.mark.groups()) keys += group.keys();
+    fmt::print(kRow, each.id, backup::FormatTime(each.mark.time_ms()), each.mark.groups_size(),
+               keys, Mebibytes(each.bytes), Mebibytes(each.uploaded_bytes));
   }
   for (const absl::Status& damage : inventory.damaged)
     fmt::print("{}\n", std::string(damage.message()));
@@ -42,12 +42,18 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
                        backup::PointFinder(repository, inventory).Find(choice));
   run.NotePoint(point);
   KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
-  KDB_ASSIGN_OR_RETURN(const backup::Verified verified,
-                       backup::VerifyPoint(repository, point, scratch->options()));
+  const absl::StatusOr<backup::Verified> verified =
+      backup::VerifyPoint(repository, point, scratch->options());
+  if (absl::IsDataLoss(verified.status())) {
+    return absl::DataLossError(
+        fmt::format("{}. Run kdb-backup create --full: other backups use this one's files again",
+                    std::string(verified.status().message())));
+  }
+  KDB_RETURN_IF_ERROR(verified.status());
   fmt::print(
       "replayed backup {} to {}: {} keys match their counts; {} hashes match the replicas'\n",
-      point.backup_id, backup::FormatTime(point.mark.time_ms()), verified.keys,
-      verified.hashes_compared);
+      point.backup_id, backup::FormatTime(point.mark.time_ms()), verified->keys,
+      verified->hashes_compared);
   return absl::OkStatus();
 }
 

@@ -30,6 +30,10 @@ void AddStaleGroups(const backuppb::Mark& before, const catalog::Catalog& catalo
   }
 }
 
+bool IsListed(const catalog::Catalog& catalog, uint64_t gid) {
+  return std::ranges::find(catalog.groups(), gid, &catalog::Group::gid) != catalog.groups().end();
+}
+
 }  // namespace
 
 Archiver::Archiver(Parts parts, Random random)
@@ -53,14 +57,13 @@ absl::Status Archiver::TakeMark() {
     AddStaleGroups(previous_, catalog, mark);
     if (!CheckSupplies(mark, catalog).ok()) return whole;
   }
-  // Names and windows need times that grow, also if the clock is set back.
-  mark.set_time_ms(std::max(mark.time_ms(), previous_.time_ms() + 1));
   previous_ = mark;
   Waiting waiting{std::move(mark), backuppb::Users()};
   *waiting.users->mutable_users() = catalog.users();
   const std::string users = waiting.users->SerializeAsString();
   if (std::exchange(users_, users) == users) waiting.users.reset();
   MutexLock lock(mu_);
+  KeepOrderLocked(waiting.mark);
   if (waiting_.size() >= kMaxWaitingMarks) {
     if (!waiting_[1].users) waiting_[1].users = std::move(waiting_[0].users);
     waiting_.pop_front();
@@ -68,6 +71,12 @@ absl::Status Archiver::TakeMark() {
   newest_mark_ = waiting.mark;
   waiting_.push_back(std::move(waiting));
   return absl::OkStatus();
+}
+
+// Names and windows need times that grow, also if the clock is set back.
+void Archiver::KeepOrderLocked(backuppb::Mark& mark) {
+  latest_ms_ = std::max(mark.time_ms(), latest_ms_ + 1);
+  mark.set_time_ms(latest_ms_);
 }
 
 uint64_t Archiver::Uploaded(uint64_t gid) {
@@ -91,6 +100,9 @@ absl::Status Archiver::Resume() {
   last_uploaded_ = *marks.marks().rbegin();
   MutexLock lock(mu_);
   chain_ms_ = spans.back().chain_ms;
+  // The last archive may have run on a machine whose clock is ahead.
+  latest_ms_ = last_uploaded_.time_ms();
+  for (Waiting& each : waiting_) KeepOrderLocked(each.mark);
   for (const backuppb::GroupMark& group : last_uploaded_.groups()) {
     // The log of a group without slots may have been left out.
     const auto log = logs.find(group.gid());
@@ -135,30 +147,41 @@ absl::Status Archiver::Upload() {
         parts_.repository.Write(Repository::UsersName(each.mark.time_ms()), *each.users));
   }
   const absl::Status logs = UploadLogs(batch);
-  if (absl::IsOutOfRange(logs)) {
-    parts_.metrics.gaps.Increment();
-    parts_.logger->error("the archive has a gap, and needs a new backup: {}",
-                         std::string(logs.message()));
-    batch.erase(batch.begin(), batch.end() - 1);
-    StartChain(batch.back().mark);
-  } else if (absl::IsAborted(logs) &&
-             through_ms - batch.front().mark.time_ms() >= kLogPatience.count()) {
+  const Waiting newest = batch.back();
+  if (absl::IsAborted(logs) && through_ms - batch.front().mark.time_ms() >= kLogPatience.count()) {
     std::vector<Waiting> fitted;
     for (Waiting& each : batch) {
       if (FitToLog(each.mark)) fitted.push_back(std::move(each));
     }
     batch = std::move(fitted);
-  } else if (!logs.ok()) {
+  } else if (logs.ok() || absl::IsOutOfRange(logs)) {
+    std::erase_if(batch, [this](const Waiting& each) { return !HasLog(each.mark); });
+  } else {
     return logs;
   }
   KDB_RETURN_IF_ERROR(UploadMarks(batch));
+  if (absl::IsOutOfRange(logs)) {
+    parts_.metrics.gaps.Increment();
+    parts_.logger->error("the archive has a gap, and needs a new backup: {}",
+                         std::string(logs.message()));
+    StartChain(newest.mark);
+    {
+      // The older marks must not become part of the new chain if this upload fails.
+      MutexLock lock(mu_);
+      std::erase_if(waiting_,
+                    [&](const Waiting& each) { return each.mark.time_ms() < through_ms; });
+    }
+    KDB_RETURN_IF_ERROR(UploadMarks({newest}));
+  }
   MutexLock lock(mu_);
   std::erase_if(waiting_, [&](const Waiting& each) { return each.mark.time_ms() <= through_ms; });
   PublishLocked();
   return absl::IsAborted(logs) ? logs : absl::OkStatus();
 }
 
-// OUT_OF_RANGE: needed log is gone. ABORTED: a group does not answer, and the others are uploaded.
+// OUT_OF_RANGE: needed log is gone. ABORTED: a group does not answer. In both cases the logs of the
+// other groups are uploaded. A group that has left the cluster is no error: its slots are in the
+// others' logs, so only its own last marks cannot be restored.
 absl::Status Archiver::UploadLogs(const std::vector<Waiting>& batch) {
   std::map<uint64_t, uint64_t> newest;
   std::map<uint64_t, uint64_t> needed;  // a group without slots may be gone before its log is read
@@ -168,15 +191,16 @@ absl::Status Archiver::UploadLogs(const std::vector<Waiting>& batch) {
       if (HasSlots(group)) needed[group.gid()] = std::max(needed[group.gid()], group.index());
     }
   }
+  absl::Status cut;
   absl::Status silence;
   for (const auto& [gid, last] : newest) {
     const absl::Status status = UploadLog(gid, last);
-    const bool of_servers = absl::IsAborted(status) || absl::IsOutOfRange(status);
-    if (status.ok() || (of_servers && Uploaded(gid) >= needed[gid])) continue;
-    if (!absl::IsAborted(status)) return status;
-    silence.Update(status);
+    if (status.ok()) continue;
+    if (!absl::IsAborted(status) && !absl::IsOutOfRange(status)) return status;
+    if (Uploaded(gid) >= needed[gid] || !IsListed(parts_.servers.Catalog(), gid)) continue;
+    (absl::IsAborted(status) ? silence : cut).Update(status);
   }
-  return silence;
+  return cut.ok() ? silence : cut;
 }
 
 absl::Status Archiver::UploadLog(uint64_t gid, uint64_t last) {
@@ -192,6 +216,12 @@ absl::Status Archiver::UploadLog(uint64_t gid, uint64_t last) {
     log_bytes_ += segment->GetCachedSize();
   }
   return absl::OkStatus();
+}
+
+bool Archiver::HasLog(const backuppb::Mark& mark) {
+  return std::ranges::all_of(mark.groups(), [this](const backuppb::GroupMark& group) {
+    return !HasSlots(group) || group.index() <= Uploaded(group.gid());
+  });
 }
 
 // Puts groups whose log is missing back to their last uploaded mark. False: slots are missing then.
@@ -267,7 +297,7 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
   if (log_bytes_ > std::max(newest.bytes, kLeastLogForBackup))
     return "the log has outgrown the last one";
   for (const backuppb::GroupMark& group : newest_mark_.groups()) {
-    if (HasSlots(group) && FindMark(newest.mark, group.gid()) == nullptr) {
+    if (FindMark(newest.mark, group.gid()) == nullptr) {
       return fmt::format("group {} is new", group.gid());
     }
   }
@@ -277,9 +307,9 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
 void Archiver::PublishLocked() {
   Inventory inventory;
   for (const auto& [id, backup] : backups_) {
-    inventory.backups.emplace_back().mutable_mark()->set_time_ms(backup.mark.time_ms());
+    inventory.backups.emplace_back().mark.set_time_ms(backup.mark.time_ms());
   }
-  std::ranges::sort(inventory.backups, {}, [](const auto& each) { return each.mark().time_ms(); });
+  std::ranges::sort(inventory.backups, {}, [](const auto& each) { return each.mark.time_ms(); });
   if (run_) inventory.marks.push_back(*run_);
   std::vector<Window> windows = WindowsOf(inventory);
   // A backup that is seconds ahead of the marks is about to be part of their window.
@@ -293,7 +323,7 @@ void Archiver::PublishLocked() {
   parts_.metrics.window_start.Set(seconds(newest.from_ms));
   parts_.metrics.window_end.Set(seconds(newest.to_ms));
   parts_.metrics.newest_backup.Set(
-      backups_.empty() ? 0 : seconds(inventory.backups.back().mark().time_ms()));
+      backups_.empty() ? 0 : seconds(inventory.backups.back().mark.time_ms()));
   const uint64_t bytes = parts_.repository.uploaded_bytes();
   parts_.metrics.uploaded.Increment(
       static_cast<double>(bytes - std::exchange(counted_bytes_, bytes)));

@@ -61,9 +61,11 @@ class Archiver {
   absl::Status UploadLogs(const std::vector<Waiting>& batch);
   absl::Status UploadLog(uint64_t gid, uint64_t last);
   absl::Status UploadMarks(const std::vector<Waiting>& batch);
+  bool HasLog(const backuppb::Mark& mark);
   bool FitToLog(backuppb::Mark& mark);
   uint64_t Uploaded(uint64_t gid);
   absl::Status RefreshBackups();
+  void KeepOrderLocked(backuppb::Mark& mark) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Parts parts_;
@@ -83,6 +85,8 @@ class Archiver {
   Mutex mu_;
   std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mu_);
   backuppb::Mark newest_mark_ ABSL_GUARDED_BY(mu_);
+  int64_t latest_ms_ ABSL_GUARDED_BY(mu_) =
+      0;  // no mark of this archive or an earlier one is later
   std::map<uint64_t, uint64_t> uploaded_ ABSL_GUARDED_BY(mu_);  // by group: the chain's last entry
   std::optional<MarkSpan> run_ ABSL_GUARDED_BY(mu_);            // the newest marks without a gap
   std::optional<int64_t> chain_ms_ ABSL_GUARDED_BY(mu_);

@@ -122,6 +122,70 @@ TEST_F(ArchiveTest, LogThatWasCutIsAGapUntilTheNextBackup) {
   ExpectWindowsRestore();
 }
 
+TEST_F(ArchiveTest, AGapKeepsTheMarksWhoseLogWasUploaded) {
+  Begin();
+  clock_.Advance(std::chrono::seconds(1));
+  cluster_.Run("INCR a");
+  ASSERT_TRUE(archiver_->TakeMark().ok());
+  const int64_t last_whole = clock_.WallMillis();
+  const Records state = cluster_.Served();
+  store_.before = [](std::string_view op, std::string_view name) {
+    return op == "put" && name.find("/marks/") != name.npos ? absl::UnavailableError("away")
+                                                            : absl::OkStatus();
+  };
+  EXPECT_FALSE(archiver_->Upload().ok());
+  store_.before = nullptr;
+  cluster_.Run("SET k1 lost");
+  for (const uint64_t gid : {1, 2}) cluster_.group(gid).cut = cluster_.group(gid).log.size();
+  Pass(1);
+  EXPECT_EQ(metrics_.gaps.Value(), 1);
+  EXPECT_EQ(Windows().at(0).to_ms, last_whole);
+  EXPECT_EQ(Restored().value(), state);
+}
+
+TEST_F(ArchiveTest, AGroupThatLeavesBeforeItsLogIsUploadedMakesNoGap) {
+  const int64_t from = Begin();
+  clock_.Advance(std::chrono::seconds(1));
+  for (int i = 0; i < 20; ++i) cluster_.Run("APPEND k" + std::to_string(i) + " x");
+  ASSERT_TRUE(archiver_->TakeMark().ok());
+  for (shard::Slot slot = shard::kSlots / 2; slot < shard::kSlots; ++slot)
+    cluster_.Move(slot, 2, 1);
+  cluster_.catalog.mutable_groups()->RemoveLast();
+  cluster_.catalog.mutable_slots(1)->set_gid(1);
+  Pass(3);
+  EXPECT_EQ(metrics_.gaps.Value(), 0);
+  EXPECT_THAT(Windows(), ::testing::ElementsAre(Window{from, clock_.WallMillis()}));
+  ExpectWindowsRestore();
+}
+
+TEST_F(ArchiveTest, MarksStayInOrderAfterARestartWithAnEarlierClock) {
+  Begin();
+  Pass(6);
+  const int64_t before = clock_.WallMillis();
+  const Records state = cluster_.Served();
+  clock_.Advance(-std::chrono::seconds(4));
+  Restart();
+  cluster_.Run("FLUSHALL");
+  Pass(2);
+  EXPECT_EQ(Restored({.at_ms = before}).value(), state);
+  EXPECT_EQ(Search("flushall").at(0).before_ms, before);
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(ArchiveTest, AGroupThatTheNewestBackupLacksComesFromAnOlderOne) {
+  cluster_.AddGroup();
+  Begin();
+  cluster_.down = {"3.0"};
+  BackUp();
+  cluster_.down.clear();
+  Pass(1);
+  const shard::Slot slot = shard::SlotOf("a");
+  cluster_.Move(slot, slot < shard::kSlots / 2 ? 1 : 2, 3);
+  Pass(3);
+  ExpectWindowsRestore();
+  EXPECT_EQ(BackUpIfNeeded(), "group 3 is new");
+}
+
 TEST_F(ArchiveTest, ANewGroupIsReplayedFromItsFirstEntry) {
   Begin();
   cluster_.AddGroup();
@@ -273,6 +337,17 @@ TEST_F(PruneTest, IsSafeWithAnotherPruneBeforeEachOfItsCalls) {
   EXPECT_TRUE(Keep(0).ok());
   store_.before = nullptr;
   ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, KeepsOldBackupsWhileNoNewerOneIsWhole) {
+  const backuppb::Manifest newest = Create(/*full=*/true).value();
+  ASSERT_TRUE(repository_.Delete(Repository::NameOf(newest.groups(0).files(0).pieces(0))).ok());
+  clock_.Advance(2 * kPruneGrace);
+  const size_t all = Objects("").size();
+  EXPECT_THAT(std::string(Keep(0).status().message()), ::testing::HasSubstr("is missing"));
+  EXPECT_EQ(Objects("").size(), all);
+  BackUp();
+  EXPECT_EQ(Keep(0)->kept_backups, 1);
 }
 
 TEST_F(PruneTest, DeletesNothingWhileAManifestIsDamaged) {

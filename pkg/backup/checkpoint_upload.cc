@@ -18,6 +18,8 @@ constexpr std::chrono::seconds kKeepAliveEvery{10};
 // A follower learns of the newest commit with the next heartbeat.
 constexpr int kOpenTries = 3;
 constexpr std::chrono::milliseconds kOpenPause{150};
+constexpr int kReadTries = 4;
+constexpr std::chrono::milliseconds kReadPause{500};
 
 absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
   if (IsFinal(error)) return error;
@@ -58,6 +60,20 @@ void CheckpointUpload::KeepAlive() {
   kept_alive_ = parts_.clock.Monotonic();
 }
 
+// Outlasts a connection that is reset.
+absl::StatusOr<std::string> CheckpointUpload::ReadPatiently(const Checkpoint& checkpoint, int file,
+                                                            uint64_t offset, uint64_t bytes) {
+  for (int tries = 1;; ++tries) {
+    absl::StatusOr<std::string> part = ReadPart(checkpoint, file, offset, bytes);
+    if (part.ok()) return part;
+    if (!absl::IsUnavailable(part.status()) || tries == kReadTries) {
+      expired_ = absl::IsNotFound(part.status());
+      return AbortedUnlessFinal(checkpoint.reply.manifest().gid(), part.status());
+    }
+    KDB_RETURN_IF_ERROR(parts_.servers.Pause(kReadPause));
+  }
+}
+
 absl::StatusOr<std::string> CheckpointUpload::ReadPart(const Checkpoint& checkpoint, int file,
                                                        uint64_t offset, uint64_t bytes) {
   const snapshot::Manifest& manifest = checkpoint.reply.manifest();
@@ -69,7 +85,7 @@ absl::StatusOr<std::string> CheckpointUpload::ReadPart(const Checkpoint& checkpo
   part.set_offset(offset);
   part.set_bytes(static_cast<uint32_t>(bytes));
   absl::StatusOr<backuppb::ReadCheckpointReply> reply = parts_.servers.ReadCheckpoint(call);
-  if (!reply.ok()) return AbortedUnlessFinal(manifest.gid(), reply.status());
+  if (!reply.ok()) return reply.status();
   if (reply->content().size() != bytes) return absl::InternalError("a server sent a short part");
   return std::move(*reply->mutable_content());
 }
@@ -86,7 +102,7 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
     for (const backuppb::CheckpointFile& file : before.files()) known[file.name()] = &file;
   }
   for (int number = 0; number < manifest.files_size(); ++number) {
-    backuppb::CheckpointFile& file = *group->add_files();
+    backuppb::CheckpointFile file;
     file.set_name(manifest.files(number).name());
     file.set_bytes(manifest.files(number).bytes());
     const auto checksum = checkpoint.reply.checksums().find(file.name());
@@ -100,6 +116,7 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
     } else {
       KDB_RETURN_IF_ERROR(UploadFile(checkpoint, number, &file));
     }
+    *group->add_files() = std::move(file);
   }
   open_.erase(group->gid());
   return absl::OkStatus();
@@ -112,7 +129,7 @@ absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int numb
   for (uint64_t offset = 0; offset < file->bytes();) {
     const uint64_t bytes =
         std::min<uint64_t>({kPartBytes, parts_.piece_bytes, file->bytes() - offset});
-    KDB_ASSIGN_OR_RETURN(const std::string part, ReadPart(checkpoint, number, offset, bytes));
+    KDB_ASSIGN_OR_RETURN(const std::string part, ReadPatiently(checkpoint, number, offset, bytes));
     crc = ExtendCrc32c(crc, part);
     piece += part;
     offset += bytes;

@@ -34,8 +34,11 @@ class CheckpointUpload {
   // Keeps the open checkpoints from expiring. It is cheap if it was called lately.
   void KeepAlive();
   // Fills in the group's member, checkpoint and files. `before` is its part of an earlier backup,
-  // with only those files that the store has whole. ABORTED: another member may do better.
+  // with only those files that the store has whole. ABORTED: another attempt may do better; `group`
+  // then has the files that are complete.
   absl::Status Upload(const backuppb::GroupBackup& before, backuppb::GroupBackup* group);
+  // Whether an upload has failed because its checkpoint was gone. That is not the member's fault.
+  bool expired() const { return expired_; }
 
  private:
   struct Checkpoint {
@@ -43,6 +46,8 @@ class CheckpointUpload {
     backuppb::OpenCheckpointReply reply;
   };
 
+  absl::StatusOr<std::string> ReadPatiently(const Checkpoint& checkpoint, int file, uint64_t offset,
+                                            uint64_t bytes);
   absl::StatusOr<std::string> ReadPart(const Checkpoint& checkpoint, int file, uint64_t offset,
                                        uint64_t bytes);
   absl::Status UploadFile(const Checkpoint& checkpoint, int number, backuppb::CheckpointFile* file);
@@ -53,6 +58,7 @@ class CheckpointUpload {
   Clock::Duration kept_alive_ = parts_.clock.Monotonic();
   uint64_t total_bytes_ = 0;
   uint64_t done_bytes_ = 0;
+  bool expired_ = false;
 };
 
 }  // namespace kdb::backup

@@ -27,6 +27,7 @@ using std::chrono::milliseconds;
 
 constexpr int kBackupAttempts = 4;
 constexpr std::chrono::seconds kMarkPatience{20};
+constexpr std::chrono::seconds kEmptyGroupPatience{10};
 constexpr milliseconds kFirstHold{100};
 constexpr milliseconds kLongestHold{1600};
 constexpr std::chrono::seconds kKeepLogEvery{30};
@@ -64,7 +65,8 @@ class Creator {
       return absl::DeadlineExceededError(
           "the backup took over 20 hours, so prune may have deleted a part of it");
     }
-    KDB_RETURN_IF_ERROR(CheckPieces(*manifest));
+    KDB_ASSIGN_OR_RETURN(const PieceSizes sizes, repository_.ListPieces());
+    KDB_RETURN_IF_ERROR(CheckPieces(*manifest, sizes));
     KDB_RETURN_IF_ERROR(repository_.Write(Repository::BackupName(id_), *manifest));
     return manifest;
   }
@@ -102,6 +104,7 @@ class Creator {
     log_.Keep(kept_);
     for (const auto& [gid, index] : kept_) {
       KDB_RETURN_IF_ERROR(files.Open(gid, Candidates(gid), index));
+      RenewKeep();
     }
     backuppb::Manifest manifest;
     manifest.set_id(id_);
@@ -116,7 +119,9 @@ class Creator {
     log_.KeepNoMore(std::exchange(kept_, {}));
     for (backuppb::GroupBackup& group : *manifest.mutable_groups()) {
       const absl::Status uploaded = files.Upload(before_[group.gid()], &group);
-      if (absl::IsAborted(uploaded)) failed_members_.insert(group.member_uuid());
+      Remember(group);
+      if (absl::IsAborted(uploaded) && !files.expired())
+        failed_members_.insert(group.member_uuid());
       KDB_RETURN_IF_ERROR(uploaded);
     }
     ForEachPiece(manifest, [&](const backuppb::Piece& piece) {
@@ -128,9 +133,12 @@ class Creator {
 
   // Outlasts an election, and a slot that is between two groups.
   absl::StatusOr<backuppb::Mark> AwaitMark(bool exact) {
-    const Clock::Duration deadline = clock_.Monotonic() + kMarkPatience;
+    const Clock::Duration began = clock_.Monotonic();
+    const Clock::Duration deadline = began + kMarkPatience;
     for (milliseconds hold = kFirstHold;; hold = std::min(2 * hold, kLongestHold)) {
-      absl::StatusOr<backuppb::Mark> mark = TryMark(exact, hold);
+      // A group without slots may get some later, and the archive then needs it in the backup.
+      const bool all_groups = clock_.Monotonic() < began + kEmptyGroupPatience;
+      absl::StatusOr<backuppb::Mark> mark = TryMark(exact, all_groups, hold);
       if (!absl::IsAborted(mark.status())) return mark;
       if (clock_.Monotonic() >= deadline) return absl::UnavailableError(mark.status().message());
       // The pause is random, so that two backups do not keep each other out.
@@ -138,10 +146,12 @@ class Creator {
     }
   }
 
-  absl::StatusOr<backuppb::Mark> TryMark(bool exact, milliseconds hold) {
+  absl::StatusOr<backuppb::Mark> TryMark(bool exact, bool all_groups, milliseconds hold) {
     const catalog::Catalog catalog = servers_.Catalog();
     KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
     KDB_RETURN_IF_ERROR(marker_.Explain(CheckSupplies(mark, catalog)));
+    if (all_groups && !marker_.reached_all())
+      return marker_.Explain(absl::AbortedError("a group does not answer"));
     if (!exact) return mark;
     KDB_ASSIGN_OR_RETURN(mark, marker_.TakeExact(catalog.cluster_id(), hold));
     KDB_RETURN_IF_ERROR(CheckSupplies(mark, catalog));
@@ -173,20 +183,23 @@ class Creator {
       options_.progress(fmt::format("copying the log of group {}", group.gid()), done - checkpoint,
                         last - checkpoint);
       files.KeepAlive();
-      if (clock_.Monotonic() - kept_at_ >= kKeepLogEvery) {
-        log_.Keep(kept_);
-        kept_at_ = clock_.Monotonic();
-      }
+      RenewKeep();
     }
     return absl::OkStatus();
   }
 
-  absl::Status CheckPieces(const backuppb::Manifest& manifest) {
-    KDB_ASSIGN_OR_RETURN(const PieceSizes sizes, repository_.ListPieces());
-    absl::Status status;
-    ForEachPiece(manifest,
-                 [&](const backuppb::Piece& piece) { status.Update(CheckPiece(piece, sizes)); });
-    return status;
+  void RenewKeep() {
+    if (clock_.Monotonic() - kept_at_ < kKeepLogEvery) return;
+    log_.Keep(kept_);
+    kept_at_ = clock_.Monotonic();
+  }
+
+  // Notes the files that an attempt has uploaded, so that the next one can use them.
+  void Remember(const backuppb::GroupBackup& group) {
+    backuppb::GroupBackup& before = before_[group.gid()];
+    if (before.member_uuid() != group.member_uuid()) before.Clear();
+    before.set_member_uuid(group.member_uuid());
+    before.mutable_files()->MergeFrom(group.files());
   }
 
   Servers& servers_;

@@ -89,11 +89,54 @@ TEST_F(CreateTest, SharesNoFileBetweenMembers) {
 }
 
 TEST_F(CreateTest, TakesAnotherMemberIfOneFailsOrIsDamaged) {
-  for (const absl::Status& error : {absl::UnavailableError("gone"), absl::DataLossError("flip")}) {
-    Once("ReadCheckpoint", [&] { return error; });
-    EXPECT_EQ(Create(/*full=*/true)->groups(0).member_uuid(), "uuid-1.2");
-    EXPECT_EQ(Restored().value(), cluster_.Served());
-  }
+  Once("ReadCheckpoint", [] { return absl::DataLossError("flip"); });
+  EXPECT_EQ(Create(/*full=*/true)->groups(0).member_uuid(), "uuid-1.2");
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+  Once("ReadCheckpoint", [this] {
+    cluster_.down = {"1.1"};
+    return absl::OkStatus();
+  });
+  EXPECT_EQ(Create(/*full=*/true)->groups(0).member_uuid(), "uuid-1.2");
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(CreateTest, ReadsAgainAfterAResetConnection) {
+  int reads = 0;
+  int opened = 0;
+  cluster_.before = [&](std::string_view method) {
+    opened += method == "OpenCheckpoint" ? 1 : 0;
+    return method == "ReadCheckpoint" && ++reads % 2 == 1 ? absl::UnavailableError("reset")
+                                                          : absl::OkStatus();
+  };
+  ASSERT_TRUE(Create().ok());
+  EXPECT_EQ(opened, 2);
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(CreateTest, AnExpiredCheckpointCostsNoFileThatIsUploaded) {
+  int reads = 0;
+  int expired_at = 0;
+  cluster_.before = [&](std::string_view method) {
+    return method == "ReadCheckpoint" && ++reads == expired_at ? absl::NotFoundError("expired")
+                                                               : absl::OkStatus();
+  };
+  ASSERT_TRUE(Create().ok());
+  expired_at = std::exchange(reads, 0);
+  const backuppb::Manifest manifest = Create(/*full=*/true).value();
+  EXPECT_EQ(manifest.groups(1).member_uuid(), "uuid-2.1");
+  EXPECT_LT(reads, 2 * expired_at) << "group 1 was read again";
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(CreateTest, WaitsForAnEmptyGroupThatElectsALeader) {
+  cluster_.AddGroup();
+  cluster_.down = {"3.0"};
+  const Clock::Duration elected = clock_.Monotonic() + std::chrono::seconds(3);
+  cluster_.before = [&](std::string_view) {
+    if (clock_.Monotonic() >= elected) cluster_.down.clear();
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(Create()->groups_size(), 3);
 }
 
 TEST_F(CreateTest, NeedsEveryGroupThatHasSlotsAndNoOther) {

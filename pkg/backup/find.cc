@@ -113,9 +113,8 @@ absl::StatusOr<std::optional<int64_t>> LastTimeBefore(Repository& repository,
   }
   auto has = [&](const Window& window) { return window.from_ms <= last && last <= window.to_ms; };
   if (std::ranges::none_of(WindowsOf(inventory), has)) last.reset();
-  for (const backuppb::Manifest& backup : inventory.backups) {
-    if (backup.mark().time_ms() > last && IsBefore(backup.mark(), parts))
-      last = backup.mark().time_ms();
+  for (const BackupSummary& backup : inventory.backups) {
+    if (backup.mark.time_ms() > last && IsBefore(backup.mark, parts)) last = backup.mark.time_ms();
   }
   return last;
 }

@@ -11,7 +11,7 @@
 namespace kdb::backup {
 namespace {
 
-int64_t TimeOfBackup(const backuppb::Manifest& manifest) { return manifest.mark().time_ms(); }
+int64_t TimeOfBackup(const BackupSummary& backup) { return backup.mark.time_ms(); }
 
 // Joins the objects of one chain that follow each other closely.
 std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale) {
@@ -33,15 +33,26 @@ std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale
 
 }  // namespace
 
+absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const std::string& id) {
+  backuppb::Manifest manifest;
+  KDB_RETURN_IF_ERROR(repository.Read(Repository::BackupName(id), &manifest));
+  manifest.set_id(id);
+  return manifest;
+}
+
 absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
   Inventory inventory;
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> ids, repository.ListBackups());
   for (const std::string& id : ids) {
-    backuppb::Manifest manifest;
-    const absl::Status read = repository.Read(Repository::BackupName(id), &manifest);
+    const absl::StatusOr<backuppb::Manifest> manifest = ReadManifest(repository, id);
+    const absl::Status& read = manifest.status();
     if (read.ok()) {
-      manifest.set_id(id);
-      inventory.backups.push_back(std::move(manifest));
+      const auto& retired = manifest->catalog().retired();
+      inventory.backups.push_back({.id = id,
+                                   .mark = manifest->mark(),
+                                   .retired = {retired.begin(), retired.end()},
+                                   .bytes = BytesOf(*manifest),
+                                   .uploaded_bytes = manifest->uploaded_bytes()});
     } else if (absl::IsDataLoss(read) || absl::IsUnimplemented(read)) {
       inventory.damaged.push_back(read);
     } else if (!absl::IsNotFound(read)) {  // else it was pruned just now
@@ -55,7 +66,7 @@ absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
 
 std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale) {
   std::vector<Window> all;
-  for (const backuppb::Manifest& backup : inventory.backups) {
+  for (const BackupSummary& backup : inventory.backups) {
     all.push_back({TimeOfBackup(backup), TimeOfBackup(backup)});
   }
   for (const MarkSpan& run : RunsOf(inventory.marks, with_stale)) {
@@ -108,6 +119,13 @@ absl::Status CheckPiece(const backuppb::Piece& piece, const PieceSizes& sizes) {
   if (size->second == piece.bytes()) return absl::OkStatus();
   return absl::DataLossError(
       fmt::format("{} has {} bytes, not {}", name, size->second, piece.bytes()));
+}
+
+absl::Status CheckPieces(const backuppb::Manifest& manifest, const PieceSizes& sizes) {
+  absl::Status status;
+  ForEachPiece(manifest,
+               [&](const backuppb::Piece& piece) { status.Update(CheckPiece(piece, sizes)); });
+  return status;
 }
 
 }  // namespace kdb::backup

@@ -23,12 +23,23 @@ struct Window {
   friend bool operator==(const Window&, const Window&) = default;
 };
 
+// A manifest without its files, whose list grows with the data.
+struct BackupSummary {
+  std::string id;
+  backuppb::Mark mark;
+  std::vector<uint64_t> retired;  // groups that had left the cluster
+  uint64_t bytes = 0;
+  uint64_t uploaded_bytes = 0;
+};
+
 struct Inventory {
-  std::vector<backuppb::Manifest> backups;  // by the time of their marks
-  std::vector<absl::Status> damaged;        // manifests that cannot be decoded
+  std::vector<BackupSummary> backups;  // by the time of their marks
+  std::vector<absl::Status> damaged;   // manifests that cannot be decoded
   std::vector<MarkSpan> marks;
 };
 
+// NOT_FOUND: the backup was pruned.
+absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const std::string& id);
 absl::StatusOr<Inventory> ReadInventory(Repository& repository);
 
 // Oldest first. Stale marks count only if `with_stale`.
@@ -44,5 +55,7 @@ uint64_t BytesOf(const backuppb::Manifest& manifest);
 using PieceSizes = std::map<std::string, uint64_t>;
 // DATA_LOSS: the piece is missing, or has another size.
 absl::Status CheckPiece(const backuppb::Piece& piece, const PieceSizes& sizes);
+// Returns the error of the first piece that fails that check.
+absl::Status CheckPieces(const backuppb::Manifest& manifest, const PieceSizes& sizes);
 
 }  // namespace kdb::backup

@@ -22,9 +22,8 @@ absl::Status PointFinder::WithWindows(const absl::Status& error, bool with_stale
 
 absl::StatusOr<Point> PointFinder::Find(const Choice& choice) {
   if (!choice.backup.empty()) {
-    const auto backup =
-        std::ranges::find(inventory_.backups, choice.backup, &backuppb::Manifest::id);
-    if (backup != inventory_.backups.end()) return Plan(*backup, backup->mark());
+    const auto backup = std::ranges::find(inventory_.backups, choice.backup, &BackupSummary::id);
+    if (backup != inventory_.backups.end()) return Plan(*backup, backup->mark);
     if (!inventory_.damaged.empty()) return inventory_.damaged.back();
     return absl::NotFoundError(
         fmt::format("cluster {} has no backup \"{}\"; kdb-backup list shows its backups",
@@ -50,18 +49,27 @@ absl::StatusOr<Point> PointFinder::Find(const Choice& choice) {
 absl::StatusOr<Point> PointFinder::At(int64_t time_ms, bool allow_stale) {
   const auto& backups = inventory_.backups;
   const auto newest = std::find_if(backups.rbegin(), backups.rend(), [&](const auto& backup) {
-    return backup.mark().time_ms() <= time_ms;
+    return backup.mark.time_ms() <= time_ms;
   });
   if (newest == backups.rend()) return absl::NotFoundError("no backup is that old");
-  if (newest->mark().time_ms() == time_ms) return Plan(*newest, newest->mark());
+  if (newest->mark.time_ms() == time_ms) return Plan(*newest, newest->mark);
   KDB_ASSIGN_OR_RETURN(const backuppb::Mark mark, LastMark(time_ms, allow_stale));
   const auto base = std::find_if(newest, backups.rend(),
-                                 [&](const auto& backup) { return Precedes(backup.mark(), mark); });
+                                 [&](const auto& backup) { return Precedes(backup.mark, mark); });
   // The mark may have begun before the newest backup's, although it ended later.
-  const bool close = mark.time_ms() - newest->mark().time_ms() <= kLongestMarkGap.count();
-  if (base != newest && close && !IsStale(mark)) return Plan(*newest, newest->mark());
+  const bool close = mark.time_ms() - newest->mark.time_ms() <= kLongestMarkGap.count();
+  if (base != newest && close && !IsStale(mark)) return Plan(*newest, newest->mark);
   if (base == backups.rend()) return absl::NotFoundError("no backup is older than that mark");
-  return Plan(*base, mark);
+  absl::StatusOr<Point> point = Plan(*base, mark);
+  if (!absl::IsDataLoss(point.status())) return point;
+  // A backup lacks a group that had no slots and did not answer. An older one may have it.
+  const auto whole = std::find_if(base, backups.rend(), [&](const auto& backup) {
+    return Precedes(backup.mark, mark) &&
+           std::ranges::all_of(mark.groups(), [&](const backuppb::GroupMark& group) {
+             return !HasSlots(group) || FindMark(backup.mark, group.gid()) != nullptr;
+           });
+  });
+  return whole == base || whole == backups.rend() ? point : Plan(*whole, mark);
 }
 
 // Returns an empty mark if there is none.
@@ -82,8 +90,8 @@ absl::StatusOr<backuppb::Mark> PointFinder::LastMark(int64_t time_ms, bool allow
   return last;
 }
 
-absl::StatusOr<Point> PointFinder::Plan(const backuppb::Manifest& base,
-                                        const backuppb::Mark& mark) {
+absl::StatusOr<Point> PointFinder::Plan(const BackupSummary& summary, const backuppb::Mark& mark) {
+  KDB_ASSIGN_OR_RETURN(const backuppb::Manifest base, ReadManifest(repository_, summary.id));
   Point point{.backup_id = base.id(), .mark = mark, .catalog = base.catalog(), .groups = {}};
   KDB_ASSIGN_OR_RETURN(const shard::SlotGroups suppliers, SuppliersOf(mark));
   for (const backuppb::GroupMark& group_mark : mark.groups()) {

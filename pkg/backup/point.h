@@ -51,7 +51,7 @@ class PointFinder {
  private:
   absl::StatusOr<Point> At(int64_t time_ms, bool allow_stale);
   absl::StatusOr<backuppb::Mark> LastMark(int64_t time_ms, bool allow_stale);
-  absl::StatusOr<Point> Plan(const backuppb::Manifest& base, const backuppb::Mark& mark);
+  absl::StatusOr<Point> Plan(const BackupSummary& summary, const backuppb::Mark& mark);
   absl::StatusOr<std::vector<LogSpan>> Cover(uint64_t gid, uint64_t after, uint64_t last);
   absl::Status UpdateUsers(int64_t since_ms, Point& point);
 

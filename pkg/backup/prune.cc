@@ -14,12 +14,12 @@
 namespace kdb::backup {
 namespace {
 
-using Backups = std::span<const backuppb::Manifest>;
+using Backups = std::span<const BackupSummary>;
 
 // Returns how many of the oldest backups can go.
 size_t CountExpired(const Inventory& inventory, int64_t cutoff_ms) {
   const auto before = static_cast<size_t>(std::ranges::count_if(
-      inventory.backups, [&](const auto& backup) { return backup.mark().time_ms() < cutoff_ms; }));
+      inventory.backups, [&](const auto& backup) { return backup.mark.time_ms() < cutoff_ms; }));
   const bool archived = std::ranges::any_of(
       inventory.marks, [&](const MarkSpan& span) { return span.last_ms >= cutoff_ms; });
   // With an archive, the last backup before the cutoff restores the first times after it.
@@ -30,10 +30,9 @@ size_t CountExpired(const Inventory& inventory, int64_t cutoff_ms) {
 // No kept backup needs the group's log up to this index.
 uint64_t UnneededLog(Backups kept, uint64_t gid) {
   uint64_t index = UINT64_MAX;
-  for (const backuppb::Manifest& backup : kept) {
-    const auto& retired = backup.catalog().retired();
-    if (std::ranges::find(retired, gid) != retired.end()) continue;
-    index = std::min(index, IndexOf(backup.mark(), gid));
+  for (const BackupSummary& backup : kept) {
+    if (std::ranges::find(backup.retired, gid) != backup.retired.end()) continue;
+    index = std::min(index, IndexOf(backup.mark, gid));
   }
   return index;
 }
@@ -51,13 +50,14 @@ class Pruner {
     }
     const Backups all(inventory.backups);
     const size_t expired = CountExpired(inventory, Before(options_.keep));
-    for (const backuppb::Manifest& backup : all.first(expired)) {
-      KDB_RETURN_IF_ERROR(Expire(backup));
-    }
     const Backups kept = all.subspan(expired);
+    if (expired > 0) KDB_RETURN_IF_ERROR(CheckOneIsWhole(kept));
+    for (const BackupSummary& backup : all.first(expired)) KDB_RETURN_IF_ERROR(Expire(backup.id));
     pruned_.kept_backups = kept.size();
     if (!kept.empty()) KDB_RETURN_IF_ERROR(PruneArchive(kept, inventory.marks));
-    for (const backuppb::Manifest& backup : options_.dry_run ? all : kept) Need(backup);
+    for (const BackupSummary& backup : options_.dry_run ? all : kept) {
+      KDB_RETURN_IF_ERROR(NeedPiecesOf(Repository::BackupName(backup.id)));
+    }
     KDB_RETURN_IF_ERROR(PruneExpired());
     KDB_RETURN_IF_ERROR(PrunePieces());
     return pruned_;
@@ -71,17 +71,34 @@ class Pruner {
     return options_.dry_run ? absl::OkStatus() : repository_.Delete(name);
   }
 
+  // Else the backups that have expired may be the last ones that can be restored.
+  absl::Status CheckOneIsWhole(Backups kept) {
+    KDB_ASSIGN_OR_RETURN(const PieceSizes sizes, repository_.ListPieces());
+    absl::Status whole;
+    for (const BackupSummary& backup : kept) {
+      const absl::StatusOr<backuppb::Manifest> manifest = ReadManifest(repository_, backup.id);
+      if (!manifest.ok() && !absl::IsNotFound(manifest.status())) return manifest.status();
+      whole = manifest.ok() ? CheckPieces(*manifest, sizes) : manifest.status();
+      if (whole.ok()) return whole;
+    }
+    return WithContext("nothing was deleted, because no newer backup is whole; take a backup",
+                       whole);
+  }
+
   // The copy protects the pieces for the grace period: a backup under way may be using them.
-  absl::Status Expire(const backuppb::Manifest& backup) {
-    pruned_.backups.push_back(backup.id());
+  absl::Status Expire(const std::string& id) {
+    pruned_.backups.push_back(id);
     if (options_.dry_run) return absl::OkStatus();
-    KDB_RETURN_IF_ERROR(repository_.Write(Repository::ExpiredName(backup.id()), backup));
-    return repository_.Delete(Repository::BackupName(backup.id()));
+    const absl::StatusOr<backuppb::Manifest> backup = ReadManifest(repository_, id);
+    if (absl::IsNotFound(backup.status())) return absl::OkStatus();  // another prune was faster
+    KDB_RETURN_IF_ERROR(backup.status());
+    KDB_RETURN_IF_ERROR(repository_.Write(Repository::ExpiredName(id), *backup));
+    return repository_.Delete(Repository::BackupName(id));
   }
 
   // Marks go before the log that they need.
   absl::Status PruneArchive(Backups kept, const std::vector<MarkSpan>& marks) {
-    const int64_t oldest_ms = kept.front().mark().time_ms();
+    const int64_t oldest_ms = kept.front().mark.time_ms();
     for (const MarkSpan& span : marks) {
       if (span.last_ms < oldest_ms) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(span)));
     }
@@ -99,20 +116,21 @@ class Pruner {
     return absl::OkStatus();
   }
 
-  void Need(const backuppb::Manifest& backup) {
+  // If another prune has just expired a manifest, PruneExpired finds its copy.
+  absl::Status NeedPiecesOf(const std::string& name) {
+    backuppb::Manifest backup;
+    const absl::Status read = repository_.Read(name, &backup);
+    if (!read.ok()) return absl::IsNotFound(read) ? absl::OkStatus() : read;
     ForEachPiece(backup, [this](const backuppb::Piece& piece) {
       needed_.insert(Repository::NameOf(piece));
     });
+    return absl::OkStatus();
   }
 
   absl::Status PruneExpired() {
     return repository_.List(Repository::kExpired, [this](const store::Object& object) {
       const std::string name = Repository::ExpiredName(object.name);
-      if (IsOld(object)) return Delete(name);
-      backuppb::Manifest backup;
-      const absl::Status read = repository_.Read(name, &backup);
-      if (read.ok()) Need(backup);
-      return absl::IsNotFound(read) ? absl::OkStatus() : read;
+      return IsOld(object) ? Delete(name) : NeedPiecesOf(name);
     });
   }
 

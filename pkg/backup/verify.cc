@@ -17,8 +17,8 @@ std::set<int64_t> FurthestTimes(const Inventory& inventory) {
   std::set<int64_t> times;
   for (const Window& window : WindowsOf(inventory)) {
     times.insert(window.to_ms);
-    for (const backuppb::Manifest& backup : inventory.backups) {
-      const int64_t time_ms = backup.mark().time_ms();
+    for (const BackupSummary& backup : inventory.backups) {
+      const int64_t time_ms = backup.mark.time_ms();
       if (window.from_ms < time_ms && time_ms <= window.to_ms) times.insert(time_ms - 1);
     }
   }
@@ -48,11 +48,14 @@ absl::StatusOr<std::vector<std::string>> VerifyObjects(Repository& repository,
   std::vector<std::string> problems;
   for (const absl::Status& damage : inventory.damaged) problems.emplace_back(damage.message());
   KDB_ASSIGN_OR_RETURN(const PieceSizes sizes, repository.ListPieces());
-  for (const backuppb::Manifest& backup : inventory.backups) {
-    ForEachPiece(backup, [&](const backuppb::Piece& piece) {
+  for (const BackupSummary& backup : inventory.backups) {
+    const absl::StatusOr<backuppb::Manifest> manifest = ReadManifest(repository, backup.id);
+    if (absl::IsNotFound(manifest.status())) continue;
+    KDB_RETURN_IF_ERROR(manifest.status());
+    ForEachPiece(*manifest, [&](const backuppb::Piece& piece) {
       const absl::Status there = CheckPiece(piece, sizes);
       if (!there.ok())
-        problems.push_back(fmt::format("backup {}: {}", backup.id(), std::string(there.message())));
+        problems.push_back(fmt::format("backup {}: {}", backup.id, std::string(there.message())));
     });
   }
   PointFinder finder(repository, inventory);

@@ -89,7 +89,8 @@ std::vector<Call> Backups::CheckRestores() {
   Stop();
   const backup::Inventory inventory = backup::ReadInventory(repository_).value();
   std::vector<backup::Choice> choices;
-  for (const backuppb::Manifest& each : inventory.backups) choices.push_back({.backup = each.id()});
+  for (const backup::BackupSummary& each : inventory.backups)
+    choices.push_back({.backup = each.id});
   std::vector<backup::Window> windows = backup::WindowsOf(inventory);
   std::erase_if(windows, [](const auto& window) { return window.from_ms == window.to_ms; });
   for (int i = 0; i < kRestoredTimes && !windows.empty(); ++i) {
