@@ -63,6 +63,7 @@ def throughput(test: Test, plain: SecureCluster, secure: SecureCluster) -> None:
 def flood(port: int, folder: str, seconds: float) -> int:
     context = ssl.create_default_context(cafile=f"{folder}/ca.crt")
     context.check_hostname = False
+    context.set_ecdh_curve("X25519")  # as our servers do; a system may prefer P-384, which costs over three times as much
     context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
     count, end = 0, time.monotonic() + seconds
     while time.monotonic() < end:
