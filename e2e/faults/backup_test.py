@@ -201,7 +201,7 @@ def backups(test):
                 expect("scripts, functions, settings and users", rest_of(client), rest)
                 run_all(client, [("RPUSH", "list1500", "new"), ("RPOP", "list1500"), ("SET", "mine", 1)])
                 tool.finish(tool.start("restore", *target.flags), 0, "nothing was changed")
-                target.ctl("rebalance", "--groups", "2")
+                target.ctl("shard", "move", "2", "0-1023")
                 expect_keys("after a move", keys_of(client), {**keys, (0, b"mine"): (b"+string", b":-1", b"1")})
         refusals(test, cluster, tool, taken[0][0])
 
