@@ -51,7 +51,7 @@ absl::Status Archiver::TakeMark() {
     keeper_.Keep(after);
     kept_at_ = parts_.clock.Monotonic();
   }
-  if (const absl::Status whole = marker_.Explain(CheckSupplies(mark, catalog)); !whole.ok()) {
+  if (absl::Status whole = marker_.Explain(CheckSupplies(mark, catalog)); !whole.ok()) {
     if (mark.groups().empty() || catalog.slots().empty()) return whole;
     if (marker_.reached_all()) return absl::OkStatus();  // a slot was moving; the next mark has it
     AddStaleGroups(previous_, catalog, mark);
@@ -146,7 +146,7 @@ absl::Status Archiver::Upload() {
     KDB_RETURN_IF_ERROR(
         parts_.repository.Write(Repository::UsersName(each.mark.time_ms()), *each.users));
   }
-  const absl::Status logs = UploadLogs(batch);
+  absl::Status logs = UploadLogs(batch);
   const Waiting newest = batch.back();
   if (absl::IsAborted(logs) && through_ms - batch.front().mark.time_ms() >= kLogPatience.count()) {
     std::vector<Waiting> fitted;
@@ -194,7 +194,7 @@ absl::Status Archiver::UploadLogs(const std::vector<Waiting>& batch) {
   absl::Status cut;
   absl::Status silence;
   for (const auto& [gid, last] : newest) {
-    const absl::Status status = UploadLog(gid, last);
+    absl::Status status = UploadLog(gid, last);
     if (status.ok()) continue;
     if (!absl::IsAborted(status) && !absl::IsOutOfRange(status)) return status;
     if (Uploaded(gid) >= needed[gid] || !IsListed(parts_.servers.Catalog(), gid)) continue;

@@ -1,9 +1,10 @@
 #include "pkg/backup/rdb_export.h"
 
+#include <fmt/format.h>
+
 #include <optional>
 #include <utility>
 
-#include "fmt/format.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
 #include "pkg/exec/function_store.h"

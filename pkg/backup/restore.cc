@@ -137,7 +137,7 @@ class Restorer {
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     FrameTarget target(table, options_.tls);
     KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
-    const absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
+    absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
     if (!filled.ok() && !absl::IsDataLoss(filled)) return filled;
     std::bitset<shard::kSlots> missing;
     for (const GroupPoint& group : result_.point.groups) {

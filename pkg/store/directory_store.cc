@@ -109,7 +109,7 @@ absl::Status DirectoryStore::Delete(std::string_view name) {
   const std::string path = PathOf(name);
   KDB_ASSIGN_OR_RETURN(const FileFacts facts, FactsOf(path));
   if (!facts.is_file) return HasRoot(/*may_be_missing=*/false).status();
-  const absl::Status removed = fs_->Remove(path);
+  absl::Status removed = fs_->Remove(path);
   if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
   // A deleted manifest must not come back after the objects that it names are gone.
   return AsDirectoryError(fs_->SyncDir(ParentOf(path)));
@@ -120,7 +120,7 @@ absl::Status DirectoryStore::RemoveIfAbandoned(const std::string& path) {
   if (!facts.is_file || clock_->WallMillis() - facts.modified_ms < kAbandonedAfter.count()) {
     return absl::OkStatus();
   }
-  const absl::Status removed = fs_->Remove(path);
+  absl::Status removed = fs_->Remove(path);
   // Another process may be faster, and a restore needs no permission to write.
   return absl::IsNotFound(removed) || absl::IsPermissionDenied(removed) ? absl::OkStatus()
                                                                         : removed;

@@ -28,7 +28,7 @@ void PreferMovedSlots(backuppb::GroupMark& mark) {
 
 // `fill` turns the snapshot source's reply into the backup's.
 template <typename Reply, typename Fill>
-void AskForCopy(SimServer& server, raftpb::SnapshotRequest question,
+void AskForCopy(SimServer& server, const raftpb::SnapshotRequest& question,
                 const Answer<absl::StatusOr<Reply>>& answer, Fill fill) {
   auto forward = [answer, fill](const absl::StatusOr<raftpb::SnapshotReply>& copied) {
     if (!copied.ok()) return answer(copied.status());
@@ -36,7 +36,7 @@ void AskForCopy(SimServer& server, raftpb::SnapshotRequest question,
     fill(*copied, reply);
     answer(std::move(reply));
   };
-  const absl::Status asked = server.snapshots().Ask(std::move(question), std::move(forward));
+  const absl::Status asked = server.snapshots().Ask(question, std::move(forward));
   if (!asked.ok()) answer(asked);
 }
 
@@ -136,7 +136,7 @@ absl::StatusOr<backuppb::OpenCheckpointReply> BackupServers::OpenCheckpoint(
   auto serve = [](SimServer& server, const auto& request, const auto& answer) {
     raftpb::SnapshotRequest question;
     question.mutable_open()->set_min_index(request.min_index());
-    AskForCopy(server, std::move(question), answer, [](const auto& opened, auto& reply) {
+    AskForCopy(server, question, answer, [](const auto& opened, auto& reply) {
       *reply.mutable_manifest() = opened.manifest();
     });
   };
@@ -148,7 +148,7 @@ absl::StatusOr<backuppb::ReadCheckpointReply> BackupServers::ReadCheckpoint(
   auto serve = [](SimServer& server, const auto& request, const auto& answer) {
     raftpb::SnapshotRequest question;
     *question.mutable_part() = request.part();
-    AskForCopy(server, std::move(question), answer,
+    AskForCopy(server, question, answer,
                [](const auto& read, auto& reply) { reply.set_content(read.data().content()); });
   };
   return CallAll<backuppb::ReadCheckpointReply>(std::vector{call}, serve)[0];
