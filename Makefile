@@ -89,7 +89,7 @@ sanitize: test-deps  ## all tests under ASan and UBSan
 
 # There TSan ignores what libraries do that are not instrumented, else it reports what gRPC and RocksDB do among
 # themselves. It then misses what the standard library's compiled part does with our strings: all other tests run without.
-LIBRARY_TESTS := ^(ctl|member|meta|proxy|rocks|rpc|server|testing_rocks)\.
+LIBRARY_TESTS := ^(ctl|member|meta|operator_tasks|proxy|rocks|rpc|server|testing_rocks)\.
 tsan: deps  ## unit and simulation tests under TSan
 	$(call build_preset,tsan)
 	@$(CTEST) --test-dir build/tsan -j $(JOBS) -L 'unit|sim' -E '$(LIBRARY_TESTS)'
