@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -14,9 +15,11 @@ namespace kdb::store {
 namespace {
 
 constexpr std::string_view kTemporaryPrefix = ".kdb-tmp-";
+constexpr int kPutTries = 5;
 
 // All members are zero for a missing file.
 struct FileFacts {
+  bool exists = false;
   bool is_file = false;
   bool is_directory = false;
   uint64_t bytes = 0;
@@ -29,7 +32,8 @@ absl::StatusOr<FileFacts> FactsOf(const std::string& path) {
     if (errno == ENOENT || errno == ENOTDIR) return FileFacts{};
     return ErrnoStatus(errno, "stat", path);
   }
-  return FileFacts{.is_file = S_ISREG(facts.st_mode),
+  return FileFacts{.exists = true,
+                   .is_file = S_ISREG(facts.st_mode),
                    .is_directory = S_ISDIR(facts.st_mode),
                    .bytes = static_cast<uint64_t>(facts.st_size),
                    .modified_ms = facts.st_mtim.tv_sec * 1000 + facts.st_mtim.tv_nsec / 1'000'000};
@@ -50,16 +54,24 @@ std::string DirectoryStore::PathOf(std::string_view name) const {
   return fmt::format("{}{}{}", root_, root_.ends_with('/') ? "" : "/", name);
 }
 
-absl::StatusOr<bool> DirectoryStore::HasRoot(bool may_be_missing) const {
+absl::StatusOr<bool> DirectoryStore::HasRoot(bool may_be_missing) {
+  // This is read first, because another thread may be making the root.
+  const bool had_root = had_root_;
   KDB_ASSIGN_OR_RETURN(const FileFacts root, FactsOf(root_));
-  if (root.is_directory) return true;
-  if (may_be_missing && !root.is_file) return false;
-  return absl::FailedPreconditionError(fmt::format(
-      "the store {} {}", root_, root.is_file ? "is a file, not a directory" : "does not exist"));
+  if (root.is_directory) {
+    had_root_ = true;
+    return true;
+  }
+  if (may_be_missing && !had_root && !root.exists) return false;
+  const char* problem = had_root ? "is gone; mount it or create it again" : "does not exist";
+  return absl::FailedPreconditionError(
+      fmt::format("the store {} {}", root_, root.exists ? "is a file, not a directory" : problem));
 }
 
 absl::Status DirectoryStore::WriteAndRename(const std::string& temporary, const std::string& path,
                                             std::string_view content) {
+  KDB_RETURN_IF_ERROR(CreateDirs(*fs_, ParentOf(path)));
+  had_root_ = true;
   KDB_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                        fs_->Open(temporary, OpenMode::kCreateNew));
   KDB_RETURN_IF_ERROR(file->WriteAt(0, content));
@@ -70,18 +82,28 @@ absl::Status DirectoryStore::WriteAndRename(const std::string& temporary, const 
 
 absl::Status DirectoryStore::Put(std::string_view name, std::string_view content) {
   KDB_RETURN_IF_ERROR(CheckName(name));
-  KDB_RETURN_IF_ERROR(HasRoot(/*may_be_missing=*/true).status());
   const std::string path = PathOf(name);
   const std::string folder = ParentOf(path);
-  KDB_RETURN_IF_ERROR(AsDirectoryError(CreateDirs(*fs_, folder)));
   const std::string temporary = fmt::format("{}/{}{:016x}", folder, kTemporaryPrefix, SystemSeed());
-  if (const absl::Status written = WriteAndRename(temporary, path, content); !written.ok()) {
+  absl::Status written;
+  for (int tries = 0; tries < kPutTries; ++tries) {
+    KDB_RETURN_IF_ERROR(HasRoot(/*may_be_missing=*/true).status());
+    written = WriteAndRename(temporary, path, content);
+    if (!absl::IsNotFound(written)) break;  // else a Delete has just removed the empty folder
+  }
+  if (!written.ok()) {
     // A full disk needs the space back. If this fails too, a later List removes the file.
     fs_->Remove(temporary).IgnoreError();
     const absl::Status error = AsDirectoryError(written);
     return {error.code(), fmt::format("cannot write {}: {}", path, std::string(error.message()))};
   }
-  return AsDirectoryError(fs_->SyncDir(folder));
+  return SyncFolder(folder);
+}
+
+// A Delete may have removed the folder, and its parent then has the change.
+absl::Status DirectoryStore::SyncFolder(const std::string& folder) {
+  absl::Status synced = fs_->SyncDir(folder);
+  return absl::IsNotFound(synced) ? AsDirectoryError(fs_->SyncDir(ParentOf(folder))) : synced;
 }
 
 absl::StatusOr<std::string> DirectoryStore::Get(std::string_view name, size_t max_bytes) {
@@ -112,7 +134,10 @@ absl::Status DirectoryStore::Delete(std::string_view name) {
   absl::Status removed = fs_->Remove(path);
   if (!removed.ok() && !absl::IsNotFound(removed)) return removed;
   // A deleted manifest must not come back after the objects that it names are gone.
-  return AsDirectoryError(fs_->SyncDir(ParentOf(path)));
+  KDB_RETURN_IF_ERROR(SyncFolder(ParentOf(path)));
+  // This fails unless the folder is empty. The root and the folders in it always stay.
+  if (std::ranges::count(name, '/') > 1) fs_->RemoveDir(ParentOf(path)).IgnoreError();
+  return absl::OkStatus();
 }
 
 absl::Status DirectoryStore::RemoveIfAbandoned(const std::string& path) {
@@ -128,7 +153,8 @@ absl::Status DirectoryStore::RemoveIfAbandoned(const std::string& path) {
 
 absl::StatusOr<bool> DirectoryStore::Walk(const std::string& folder, Step step) {
   const absl::StatusOr<std::vector<std::string>> parts = fs_->List(PathOf(folder));
-  if (!parts.ok()) return AsDirectoryError(parts.status());
+  if (absl::IsNotFound(parts.status())) return HasRoot(/*may_be_missing=*/false);  // just emptied
+  KDB_RETURN_IF_ERROR(parts.status());
   for (const std::string& part : *parts) {
     const std::string name = fmt::format("{}/{}", folder, part);
     if (part.starts_with(kTemporaryPrefix)) KDB_RETURN_IF_ERROR(RemoveIfAbandoned(PathOf(name)));
@@ -165,8 +191,10 @@ absl::StatusOr<std::vector<std::string>> DirectoryStore::Folders() {
     if (!CheckName(name).ok()) continue;
     KDB_ASSIGN_OR_RETURN(const FileFacts facts, FactsOf(PathOf(name)));
     if (!facts.is_directory) continue;
-    KDB_ASSIGN_OR_RETURN(const bool is_empty, Walk(name, stop));
-    if (!is_empty) folders.push_back(name);
+    // The folder may be another user's. If it is a cluster's, listing it reports the error.
+    const absl::StatusOr<bool> is_empty = Walk(name, stop);
+    if (!is_empty.ok() && !absl::IsPermissionDenied(is_empty.status())) return is_empty.status();
+    if (!is_empty.value_or(false)) folders.push_back(name);
   }
   return folders;
 }

@@ -1,6 +1,7 @@
 // A store whose objects are the files below a directory.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -12,7 +13,8 @@
 namespace kdb::store {
 
 // Put writes a temporary file beside the object and renames it. Several processes may share the
-// directory. Files whose names fail CheckName are no objects.
+// directory. Files whose names fail CheckName are no objects. A root that disappears is not made
+// again, because its disk may be unmounted.
 class DirectoryStore final : public Store {
  public:
   // List deletes the temporary files that a killed process left, once they are this old.
@@ -33,8 +35,9 @@ class DirectoryStore final : public Store {
   using Step = absl::FunctionRef<absl::StatusOr<bool>(const Object&)>;
 
   std::string PathOf(std::string_view name) const;
-  // False if the root is missing and `may_be_missing` is set.
-  absl::StatusOr<bool> HasRoot(bool may_be_missing) const;
+  // False if `may_be_missing` is set and this object has never seen the root.
+  absl::StatusOr<bool> HasRoot(bool may_be_missing);
+  absl::Status SyncFolder(const std::string& folder);
   absl::Status WriteAndRename(const std::string& temporary, const std::string& path,
                               std::string_view content);
   // False if `step` has ended the walk.
@@ -45,6 +48,7 @@ class DirectoryStore final : public Store {
   const std::unique_ptr<Clock> clock_;
   const std::string root_;
   const bool create_;
+  std::atomic<bool> had_root_ = false;
 };
 
 }  // namespace kdb::store

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <utility>
 
 #include "pkg/store/fixture_test.h"
 #include "pkg/testing/disk/fault_file_system.h"
@@ -89,6 +90,61 @@ TEST_F(DirectoryStoreTest, HidesTemporaryFilesAndRemovesOldOnes) {
   EXPECT_EQ(Files().size(), 2);
   EXPECT_THAT(NamesIn(later, "a"), IsEmpty());
   EXPECT_THAT(Files(), ElementsAre(".foreign"));
+}
+
+// NethServer/dev#5720.
+TEST_F(DirectoryStoreTest, DoesNotMakeARootAgainThatWasUnmounted) {
+  DirectoryStore store = Make(/*create=*/true);
+  ASSERT_EQ(store.Put("a/1", "x"), absl::OkStatus());
+  std::filesystem::rename(root_, directory_ / "away");
+  for (const absl::Status& status : {store.Put("a/2", "x"), ListStatus(store, "a")}) {
+    EXPECT_TRUE(Fails(status, StatusCode::kFailedPrecondition, "is gone"));
+  }
+  std::filesystem::rename(directory_ / "away", root_);
+  EXPECT_EQ(store.Put("a/2", "x"), absl::OkStatus());
+  EXPECT_THAT(Files(), ElementsAre("1", "2"));
+}
+
+// velero#8918.
+TEST_F(DirectoryStoreTest, AnotherUsersFolderDoesNotHideTheOthers) {
+  DirectoryStore store = Make(/*create=*/true);
+  for (const char* name : {"a/1", "other/1"}) ASSERT_EQ(store.Put(name, "x"), absl::OkStatus());
+  faults_.Fail(FsOp::kList, root_ + "/other", 0, absl::PermissionDeniedError("not yours"), 2);
+  EXPECT_THAT(store.Folders().value(), ElementsAre("a", "other"));
+  EXPECT_TRUE(Fails(ListStatus(store, "other"), StatusCode::kPermissionDenied, "not yours"));
+}
+
+// wal-g#1774.
+TEST_F(DirectoryStoreTest, AFolderGoesWithItsLastObject) {
+  DirectoryStore store = Make(/*create=*/true);
+  for (const char* name : {"a/b/1", "a/b/2"}) ASSERT_EQ(store.Put(name, "x"), absl::OkStatus());
+  ASSERT_EQ(store.Delete("a/b/1"), absl::OkStatus());
+  EXPECT_THAT(Files(), ElementsAre("b"));
+  ASSERT_EQ(store.Delete("a/b/2"), absl::OkStatus());
+  EXPECT_THAT(Files(), IsEmpty());
+}
+
+TEST_F(DirectoryStoreTest, AnotherProcessMayRemoveAFolderAtAnyTime) {
+  DirectoryStore store = Make(/*create=*/true);
+  const std::string folder = root_ + "/a/b";
+  bool done = false;
+  const auto remove_before = [&](FsOp next) {
+    done = false;
+    faults_.SetHook([&, next](FsOp op, const std::string& path) {
+      if (op == next && path.starts_with(folder) && !std::exchange(done, true)) {
+        std::filesystem::remove_all(folder);
+      }
+      return absl::OkStatus();
+    });
+  };
+  remove_before(FsOp::kOpen);
+  ASSERT_EQ(store.Put("a/b/1", "x"), absl::OkStatus());
+  remove_before(FsOp::kSyncDir);
+  EXPECT_EQ(store.Delete("a/b/1"), absl::OkStatus());
+  faults_.Clear();
+  ASSERT_EQ(store.Put("a/b/1", "x"), absl::OkStatus());
+  remove_before(FsOp::kList);
+  EXPECT_THAT(NamesIn(store, "a"), IsEmpty());
 }
 
 }  // namespace
