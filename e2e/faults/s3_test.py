@@ -15,7 +15,7 @@ from backups import EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run
 from cluster import Failure, free_ports, http, metric, wait_for
 from harness import run
 from s3_relay import Fault, Relay
-from seaweed import KEY_ID, SECRET, Seaweed
+from seaweed import BUCKET, KEY_ID, SECRET, Seaweed
 from two_groups import OK, CheckingClient, expect, slot_of, two_groups
 
 PREFIX = "site a/prüf+1"  # signatures and listings must encode it
@@ -60,6 +60,7 @@ def wrong_settings(test, tool, weed):
     cases = (("SignatureDoesNotMatch", *weed.flags, credentials(test, "wrong-secret", KEY_ID, SECRET + "x")),
              ("InvalidAccessKeyId", *weed.flags, credentials(test, "wrong-id", "NOBODY", SECRET)),
              ("NoSuchBucket", *weed.flags, "--store", "s3://mistyped/prefix"),
+             ("must not name the bucket", "--s3-endpoint", f"{weed.plain_endpoint}/{BUCKET}"),  # tidb#46946
              ("--s3-cacert names a private CA", "--s3-endpoint", weed.endpoint),
              # The certificate is for 127.0.0.1 only.
              ("subject name", "--s3-endpoint", weed.endpoint.replace("127.0.0.1", "localhost"), "--s3-cacert", weed.ca))

@@ -1,9 +1,11 @@
 #include "pkg/store/open.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <thread>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "fmt/format.h"
 #include "pkg/base/random.h"
@@ -57,6 +59,10 @@ absl::Status CheckDirectory(const Options& options) {
   if (location.starts_with("file://")) return refuse("; write a directory without file://");
   if (location.find("://") != location.npos || absl::StartsWithIgnoreCase(location, "s3:")) {
     return refuse(", not another kind of URL");
+  }
+  if (location.starts_with("~/")) return refuse("; only a shell expands ~, so write the full path");
+  if (std::ranges::any_of(location, absl::ascii_iscntrl)) {
+    return refuse(", without control characters such as a newline");
   }
   if (!options.s3_endpoint.empty() || !options.s3_region.empty() || !options.s3_cacert.empty() ||
       !options.s3_credentials.empty()) {

@@ -16,6 +16,9 @@ TEST(Open, SaysWhatIsWrongWithALocation) {
       {{"s3:/b"}, "another kind of URL"},
       {{"S3://b"}, "another kind of URL"},
       {{"b/p", "http://127.0.0.1:1"}, "is a directory, but an --s3 flag is set"},
+      {{"~/backups"}, "full path"},
+      {{"/backups\n"}, "control characters"},
+      {{"s3://b/p?secret-access-key=hunter2"}, "takes no query"},  // as in tidb#34821
       {{"s3://"}, "names no bucket"},
       {{"s3:///p"}, "names no bucket"},
       {{"s3://id:hunter2@b/p"}, "invalid name"},

@@ -36,6 +36,11 @@ absl::StatusOr<std::string> KeyPrefixOf(std::string_view path) {
         "the store's prefix must be UTF-8 without control characters, of at most {} bytes",
         kMaxPrefixBytes));
   }
+  // Other tools take keys in a query. Here they would become part of every object's name.
+  if (path.find('=', path.find('?')) != path.npos) {
+    return absl::InvalidArgumentError(
+        "the store's URL takes no query: use --s3-endpoint, --s3-region and --s3-credentials");
+  }
   std::string prefix;
   for (size_t begin = 0; begin < path.size();) {
     const std::string_view part = path.substr(begin, path.find('/', begin) - begin);

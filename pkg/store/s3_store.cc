@@ -142,7 +142,11 @@ absl::Status S3Store::ForEachPage(std::string_view start, bool only_top,
   std::string token;
   for (int pages = 0; pages < kMaxPages; ++pages) {
     absl::StatusOr<ListingPage> page = FetchPage(start, only_top, token);
-    if (!page.ok()) return Failed("list", start, WithoutNotFound(page.status()));
+    if (absl::IsNotFound(page.status())) {  // the server took the request for an object's
+      page = absl::FailedPreconditionError(fmt::format(
+          "{} (--s3-endpoint must not name the bucket)", std::string(page.status().message())));
+    }
+    if (!page.ok()) return Failed("list", start, page.status());
     KDB_RETURN_IF_ERROR(take(*page));
     if (page->next_token.empty()) return absl::OkStatus();
     token = std::move(page->next_token);
