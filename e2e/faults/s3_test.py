@@ -135,7 +135,8 @@ def outages(test, tool, weed, relay, source):
     catch_up()
     # The store stays as it is until the writes are done, so a write that waited for it would time out.
     relay.set(lambda method, path: Fault.HELD)
-    wait_for("an upload that hangs", lambda: write("hanging") and any(method == "PUT" for method, _, _ in relay.seen), 60, step=0.2)
+    wait_for("an upload that hangs", lambda: write("hanging") and any(method == "PUT" or "/marks/" in path for method, path, _ in relay.seen),
+             60, step=0.2)
     write("hung")
     errors = archive_metric("archive_errors_total")
     relay.set(lambda method, path: Fault.CLOSED)

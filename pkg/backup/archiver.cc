@@ -98,6 +98,7 @@ absl::Status Archiver::Resume() {
   KDB_RETURN_IF_ERROR(read);
   KDB_ASSIGN_OR_RETURN(const auto logs, parts_.repository.ListLog());
   last_uploaded_ = *marks.marks().rbegin();
+  last_span_ = spans.back();
   MutexLock lock(mu_);
   chain_ms_ = spans.back().chain_ms;
   // The last archive may have run on a machine whose clock is ahead.
@@ -120,6 +121,7 @@ absl::Status Archiver::Resume() {
 void Archiver::StartChain(const backuppb::Mark& first) {
   parts_.logger->info("archiving from {} on", FormatTime(first.time_ms()));
   last_uploaded_ = first;
+  last_span_.reset();
   MutexLock lock(mu_);
   chain_ms_ = first.time_ms();
   chain_start_ = first;
@@ -147,7 +149,13 @@ absl::Status Archiver::Upload() {
         parts_.repository.Write(Repository::UsersName(each.mark.time_ms()), *each.users));
   }
   absl::Status logs = UploadLogs(batch);
+  if (!logs.ok() && !absl::IsAborted(logs) && !absl::IsOutOfRange(logs)) return logs;
   const Waiting newest = batch.back();
+  KDB_ASSIGN_OR_RETURN(const bool has_last_marks, StoreHasLastMarks());
+  if (!has_last_marks) {
+    logs = absl::OutOfRangeError("the store has lost the marks that were written last");
+    batch.clear();
+  }
   if (absl::IsAborted(logs) && through_ms - batch.front().mark.time_ms() >= kLogPatience.count()) {
     std::vector<Waiting> fitted;
     for (Waiting& each : batch) {
@@ -177,6 +185,18 @@ absl::Status Archiver::Upload() {
   std::erase_if(waiting_, [&](const Waiting& each) { return each.mark.time_ms() <= through_ms; });
   PublishLocked();
   return absl::IsAborted(logs) ? logs : absl::OkStatus();
+}
+
+// A store that was emptied, or mounted over, has lost the log that went with those marks.
+absl::StatusOr<bool> Archiver::StoreHasLastMarks() {
+  if (!last_span_) return true;
+  backuppb::Marks marks;
+  absl::Status read = parts_.repository.Read(Repository::NameOf(*last_span_), &marks);
+  if (read.ok() || absl::IsDataLoss(read)) return true;  // `verify` reports damage
+  if (!absl::IsNotFound(read)) return read;
+  // No backup needs what is older than all of them, and prune deletes it.
+  KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(parts_.repository));
+  return !inventory.backups.empty() && last_span_->last_ms < inventory.backups[0].mark.time_ms();
 }
 
 // OUT_OF_RANGE: needed log is gone. ABORTED: a group does not answer. In both cases the logs of the
@@ -250,6 +270,7 @@ absl::Status Archiver::UploadMarks(const std::vector<Waiting>& batch) {
       span.chain_ms = chain_ms_.value_or(0);
     }
     KDB_RETURN_IF_ERROR(parts_.repository.Write(Repository::NameOf(span), marks));
+    last_span_ = span;
     if (last.time_ms() > last_uploaded_.time_ms()) last_uploaded_ = last;
     if (span.stale) continue;
     MutexLock lock(mu_);

@@ -61,6 +61,7 @@ class Archiver {
   absl::Status UploadLogs(const std::vector<Waiting>& batch);
   absl::Status UploadLog(uint64_t gid, uint64_t last);
   absl::Status UploadMarks(const std::vector<Waiting>& batch);
+  absl::StatusOr<bool> StoreHasLastMarks();
   bool HasLog(const backuppb::Mark& mark);
   bool FitToLog(backuppb::Mark& mark);
   uint64_t Uploaded(uint64_t gid);
@@ -81,6 +82,7 @@ class Archiver {
   LogFetcher fetcher_;
   bool resumed_ = false;
   backuppb::Mark last_uploaded_;
+  std::optional<MarkSpan> last_span_;  // the marks that were written last
 
   Mutex mu_;
   std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mu_);

@@ -229,6 +229,24 @@ TEST_F(ArchiveTest, UsersAreThoseOfTheChosenTime) {
   EXPECT_EQ(Find()->catalog.users_size(), 2);
 }
 
+// NethServer/dev#5720: while the disk is not mounted, objects go to the disk below it.
+TEST_F(ArchiveTest, ObjectsThatTheStoreHasLostAreAGap) {
+  Begin();
+  Pass(3);
+  const int64_t unmounted_ms = clock_.WallMillis();
+  Pass(3);
+  for (const store::Object& object : Objects("")) {
+    if (object.modified_ms > unmounted_ms) store_.Delete(object.name).IgnoreError();
+  }
+  Pass(6);
+  EXPECT_EQ(metrics_.gaps.Value(), 1);
+  EXPECT_EQ(Windows().at(0).to_ms, unmounted_ms);
+  EXPECT_NE(BackUpIfNeeded(), "");
+  Pass(2);
+  EXPECT_EQ(Windows().size(), 2);
+  ExpectWindowsRestore();
+}
+
 TEST_F(ArchiveTest, FindNamesTheLastMomentBeforeACommand) {
   Begin();
   std::vector<int64_t> before;
@@ -348,6 +366,15 @@ TEST_F(PruneTest, KeepsOldBackupsWhileNoNewerOneIsWhole) {
   EXPECT_EQ(Objects("").size(), all);
   BackUp();
   EXPECT_EQ(Keep(0)->kept_backups, 1);
+}
+
+TEST_F(PruneTest, TheArchiveGoesOnAfterItsLastMarksWerePruned) {
+  BackUp();
+  ASSERT_TRUE(Keep(0).ok());
+  ASSERT_THAT(Objects("marks"), ::testing::IsEmpty());
+  Pass(3);
+  EXPECT_EQ(metrics_.gaps.Value(), 0);
+  ExpectWindowsRestore();
 }
 
 TEST_F(PruneTest, DeletesNothingWhileAManifestIsDamaged) {
