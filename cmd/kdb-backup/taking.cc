@@ -106,7 +106,8 @@ class ArchiveThreads {
     const absl::Status status = BackUpIfNeeded();
     Complain("take a backup", status, backups_quiet_until_);
     next_look_ = run_.clock().Monotonic() + backoff_;
-    if (!retention_ || !status.ok() || run_.clock().Monotonic() < next_prune_) return;
+    const bool may_prune = status.ok() || absl::IsResourceExhausted(status);
+    if (!retention_ || !may_prune || run_.clock().Monotonic() < next_prune_) return;
     next_prune_ = run_.clock().Monotonic() + kPruneEvery;
     Complain("prune", PruneAndTell(run_, repository_, *retention_), backups_quiet_until_);
   }
@@ -154,7 +155,12 @@ absl::Status CreateVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto servers, run.Connect());
   backup::Repository repository(*store, servers->Catalog().cluster_id());
   backuppb::Manifest manifest;
-  KDB_RETURN_IF_ERROR(CreateAndTell(run, *servers, repository, &manifest));
+  const absl::Status created = CreateAndTell(run, *servers, repository, &manifest);
+  if (retention && absl::IsResourceExhausted(created)) {  // else the store would stay full
+    const absl::Status pruned = PruneAndTell(run, repository, *retention);
+    if (!pruned.ok()) return WithContext("there is no new backup, and prune failed", pruned);
+  }
+  KDB_RETURN_IF_ERROR(created);
   run.Note("backup", manifest.id());
   run.Note("time", backup::FormatTime(manifest.mark().time_ms()));
   run.Note("bytes", backup::BytesOf(manifest));

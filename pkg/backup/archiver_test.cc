@@ -377,6 +377,28 @@ TEST_F(PruneTest, TheArchiveGoesOnAfterItsLastMarksWerePruned) {
   ExpectWindowsRestore();
 }
 
+// restic#3289 and borg#239.
+TEST_F(PruneTest, MakesRoomInAFullStore) {
+  ASSERT_TRUE(repository_.WritePiece("0", "of a backup that failed").ok());
+  clock_.Advance(2 * kPruneGrace);
+  store_.before = [](std::string_view op, std::string_view) {
+    return op == "put" ? absl::ResourceExhaustedError("full") : absl::OkStatus();
+  };
+  EXPECT_THAT(std::string(Keep(0).status().message()), ::testing::HasSubstr("--grace 0s"));
+  EXPECT_THAT(Objects("pieces/0/"), ::testing::IsEmpty());
+  EXPECT_EQ(Objects("backups").size(), 4);
+  ExpectWindowsRestore(4);
+  const size_t pieces = Objects("pieces").size();
+  EXPECT_EQ(Prune(repository_, clock_.WallMillis(), {.grace = {}}).value().kept_backups, 1);
+  EXPECT_LT(Objects("pieces").size(), pieces);
+  ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, IgnoresAForeignFileAmongTheExpired) {
+  ASSERT_TRUE(store_.Put(repository_.cluster_id() + "/expired/Thumbs.db", "x").ok());
+  EXPECT_EQ(Keep(0).status(), absl::OkStatus());
+}
+
 TEST_F(PruneTest, DeletesNothingWhileAManifestIsDamaged) {
   const std::string name = Damage("backups");
   const size_t all = Objects("").size();

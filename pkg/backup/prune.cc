@@ -50,9 +50,11 @@ class Pruner {
     }
     const Backups all(inventory.backups);
     const size_t expired = CountExpired(inventory, Before(options_.keep));
-    const Backups kept = all.subspan(expired);
-    if (expired > 0) KDB_RETURN_IF_ERROR(CheckOneIsWhole(kept));
-    for (const BackupSummary& backup : all.first(expired)) KDB_RETURN_IF_ERROR(Expire(backup.id));
+    if (expired > 0) KDB_RETURN_IF_ERROR(CheckOneIsWhole(all.subspan(expired)));
+    // A full store keeps its backups for now. What is deleted below makes room for the next prune.
+    absl::Status expiry = ExpireAll(all.first(expired));
+    if (!expiry.ok() && !absl::IsResourceExhausted(expiry)) return expiry;
+    const Backups kept = all.subspan(pruned_.backups.size());
     pruned_.kept_backups = kept.size();
     if (!kept.empty()) KDB_RETURN_IF_ERROR(PruneArchive(kept, inventory.marks));
     for (const BackupSummary& backup : options_.dry_run ? all : kept) {
@@ -60,7 +62,9 @@ class Pruner {
     }
     KDB_RETURN_IF_ERROR(PruneExpired());
     KDB_RETURN_IF_ERROR(PrunePieces());
-    return pruned_;
+    if (expiry.ok()) return pruned_;
+    return WithContext("the store is full; while no backup is being taken, prune with --grace 0s",
+                       expiry);
   }
 
  private:
@@ -85,10 +89,18 @@ class Pruner {
                        whole);
   }
 
+  absl::Status ExpireAll(Backups backups) {
+    for (const BackupSummary& backup : backups) {
+      KDB_RETURN_IF_ERROR(Expire(backup.id));
+      pruned_.backups.push_back(backup.id);
+    }
+    return absl::OkStatus();
+  }
+
   // The copy protects the pieces for the grace period: a backup under way may be using them.
   absl::Status Expire(const std::string& id) {
-    pruned_.backups.push_back(id);
     if (options_.dry_run) return absl::OkStatus();
+    if (options_.grace.count() == 0) return repository_.Delete(Repository::BackupName(id));
     const absl::StatusOr<backuppb::Manifest> backup = ReadManifest(repository_, id);
     if (absl::IsNotFound(backup.status())) return absl::OkStatus();  // another prune was faster
     KDB_RETURN_IF_ERROR(backup.status());
@@ -129,6 +141,7 @@ class Pruner {
 
   absl::Status PruneExpired() {
     return repository_.List(Repository::kExpired, [this](const store::Object& object) {
+      if (!Repository::IsBackupId(object.name)) return absl::OkStatus();
       const std::string name = Repository::ExpiredName(object.name);
       return IsOld(object) ? Delete(name) : NeedPiecesOf(name);
     });

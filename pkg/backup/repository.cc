@@ -38,6 +38,10 @@ std::optional<std::array<Number, N>> NumbersOf(std::string_view name) {
 
 }  // namespace
 
+bool Repository::IsBackupId(std::string_view name) {
+  return name.find_first_not_of("0123456789abcdef-") == std::string_view::npos;
+}
+
 std::string Repository::BackupName(std::string_view id) {
   return fmt::format("{}/{}", kBackups, id);
 }
@@ -118,9 +122,7 @@ absl::StatusOr<std::map<std::string, uint64_t>> Repository::ListPieces() {
 absl::StatusOr<std::vector<std::string>> Repository::ListBackups() {
   std::vector<std::string> ids;
   KDB_RETURN_IF_ERROR(List(kBackups, [&](const store::Object& object) {
-    if (object.name.find_first_not_of("0123456789abcdef-") == std::string::npos) {
-      ids.push_back(object.name);
-    }
+    if (IsBackupId(object.name)) ids.push_back(object.name);
     return absl::OkStatus();
   }));
   std::ranges::sort(ids);

@@ -43,6 +43,7 @@ class Repository {
   const std::string& cluster_id() const { return cluster_id_; }
   uint64_t uploaded_bytes() const { return uploaded_; }
 
+  static bool IsBackupId(std::string_view name);
   static std::string BackupName(std::string_view id);
   static std::string ExpiredName(std::string_view id);
   static std::string UsersName(int64_t time_ms);
