@@ -66,7 +66,8 @@ absl::Status ListVerb(Invocation& run) {
   }
   KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
-  if (clusters.empty()) fmt::print("the store has no backups\n");
+  if (clusters.empty())
+    fmt::print("the store has no backups; --store names the place above the clusters' folders\n");
   for (const std::string& cluster : clusters) {
     if (cluster != clusters.front()) fmt::print("\n");
     backup::Repository repository(*store, cluster);

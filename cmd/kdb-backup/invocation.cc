@@ -66,7 +66,7 @@ absl::StatusOr<std::unique_ptr<backup::RpcServers>> Invocation::Connect() {
   KDB_ASSIGN_OR_RETURN(const tls::Policy tls, Tls());
   KDB_ASSIGN_OR_RETURN(auto servers, backup::RpcServers::Connect(meta, tls, logger_));
   const std::string id = servers->Catalog().cluster_id();
-  if (!flags_.cluster.empty() && flags_.cluster != id) {
+  if (!flags_.cluster.empty() && absl::AsciiStrToLower(std::string(Trim(flags_.cluster))) != id) {
     return absl::FailedPreconditionError(
         fmt::format("the servers belong to cluster {}, not to that of --cluster", id));
   }

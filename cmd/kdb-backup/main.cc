@@ -9,11 +9,17 @@
 
 #include "cmd/kdb-backup/import.h"
 #include "cmd/kdb-backup/verbs.h"
+#include "pkg/base/text.h"
 
 namespace kdb {
 namespace {
 
 using Verb = absl::Status (*)(Invocation&);
+
+// An unset shell variable must not choose the newest moment, or all keys.
+std::string RefuseBlank(const std::string& value) {
+  return Trim(value).empty() ? "the value is empty" : "";
+}
 
 CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
   CLI::App* verb =
@@ -92,8 +98,10 @@ class Verbs {
 
   void AddPoint(CLI::App& app) {
     CLI::Option* backup =
-        app.add_option("--backup", flags_.backup, "Id of a backup (default: the newest moment)");
+        app.add_option("--backup", flags_.backup, "Id of a backup (default: the newest moment)")
+            ->check(RefuseBlank);
     app.add_option("--at", flags_.at, "A time with a zone, such as 2026-12-27T14:05:00Z")
+        ->check(RefuseBlank)
         ->excludes(backup);
     app.add_flag("--allow-stale", flags_.allow_stale,
                  "Accept an older state of groups that did not answer at that time");
@@ -159,7 +167,8 @@ class Verbs {
 
     CLI::App& rdb = Add("export", "Write a backup as an RDB file for Redis or Valkey", ExportVerb);
     rdb.add_option("FILE", flags_.file, "The file to write, such as dump.rdb")->required();
-    rdb.add_option("--match", flags_.match, "Only the keys that match this, as in KEYS");
+    rdb.add_option("--match", flags_.match, "Only the keys that match this, as in KEYS")
+        ->check(RefuseBlank);
     rdb.add_flag("--drop-field-expiry", flags_.drop_field_expiry,
                  "Leave out the expiry of hash fields, which needs Redis 7.4 to load");
     AddPoint(rdb);

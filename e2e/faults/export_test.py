@@ -79,6 +79,9 @@ def refusals(test, tool):
     before = (test.work / "all.rdb").read_bytes()
     tool.refused("not a regular file", "export", test.work)
     tool.refused("no-folder", "export", "no-folder/dump.rdb")
+    for flag in ("--at", "--backup", "--match"):  # pgbackrest#919 took the newest backup for a time that it could not read
+        process = tool.start("export", "all.rdb", flag, "")
+        expect(f"an empty {flag}", ("the value is empty" in process.communicate()[0], process.returncode != 0), (True, True))
     for piece in tool.objects("pieces"):
         content = piece.read_bytes()
         piece.write_bytes(bytes([content[0] ^ 1]) + content[1:])

@@ -269,6 +269,15 @@ TEST_F(ArchiveTest, FindNamesTheLastMomentBeforeACommand) {
   EXPECT_EQ(Search("incr").size(), 20);
 }
 
+TEST_F(ArchiveTest, FindIgnoresTheCaseOfASubcommandButNotOfAKey) {
+  Begin();
+  cluster_.Run("SCRIPT FLUSH");
+  cluster_.Run("DEL FLUSH");
+  Pass(2);
+  EXPECT_EQ(Search("script", "flush").size(), 1);
+  EXPECT_EQ(Search("del", "flush").size(), 0);
+}
+
 TEST_F(ArchiveTest, VerifyFindsAHoleInTheLog) {
   Begin();
   Pass(9);

@@ -30,6 +30,12 @@ struct Hit {
 };
 using Hits = std::vector<Hit>;  // of one command, oldest first
 
+bool IsSubcommand(const wire::CommandArgs& args, std::string_view word) {
+  auto is_command = [&](std::string_view name) { return redis::EqualsIgnoreCase(args[0], name); };
+  return args.size() > 1 && redis::EqualsIgnoreCase(args[1], word) &&
+         (is_command("function") || is_command("script") || is_command("xgroup"));
+}
+
 // Returns the text of the entry's first command that matches.
 std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindOptions& options) {
   std::string_view body = entry.body;
@@ -43,7 +49,7 @@ std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindO
   for (const wire::Op& op : batch->ops) {
     for (const wire::CommandArgs& args : op.commands) {
       if (!redis::EqualsIgnoreCase(args[0], options.command)) continue;
-      const auto shown = options.argument.empty()
+      const auto shown = options.argument.empty() || IsSubcommand(args, options.argument)
                              ? args.begin() + 1
                              : std::find_if(args.begin() + 1, args.end(), matches);
       const std::string name = absl::CHexEscape(absl::AsciiStrToUpper(options.command));

@@ -28,10 +28,12 @@ TEST(EnvelopeTest, NoticesEveryFlippedBitAndEveryCut) {
   EXPECT_EQ(read.id(), manifest.id());
 }
 
+// pgbackrest#919 and pgbackrest#1496.
 TEST(TimeTextTest, TakesTimesAsPeopleTypeThem) {
   for (const char* text : {"2026-12-27T14:05:00Z", "2026-12-27 14:05:00 UTC", " 2026-12-27t14:05z ",
                            "2026-12-27T15:05:00+01:00", "2026-12-27 09:05:00.000 -0500",
-                           "2026-12-27 14:05:00.000999+00"}) {
+                           "2026-12-27 14:05:00.000999+00", "2026-12-27T19:35:00,000999+05:30",
+                           "2026-12-27 14:05:00 +0000 UTC"}) {
     EXPECT_EQ(FormatTime(ParseTime(text).value_or(0)), "2026-12-27T14:05:00.000Z") << text;
   }
   for (const char* text : {"2026-12-27T14:05:00", "2026-12-27", "2026-02-30T00:00:00Z", "yesterday",

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "absl/strings/ascii.h"
@@ -21,6 +22,8 @@ absl::StatusOr<int64_t> ParseTime(std::string_view text) {
   absl::AsciiStrToUpper(&rfc);
   if (rfc.size() > kDateBytes && rfc[kDateBytes] == ' ') rfc[kDateBytes] = 'T';
   std::erase(rfc, ' ');
+  std::ranges::replace(rfc, ',', '.');
+  if (rfc.ends_with("+0000UTC")) rfc.resize(rfc.size() - 3);  // as Go prints it
   if (rfc.ends_with("UTC")) rfc.replace(rfc.size() - 3, 3, "Z");
   for (const char* format : {"%Y-%m-%d%ET%H:%M:%E*S%Ez", "%Y-%m-%d%ET%H:%M%Ez"}) {
     absl::Time time;
