@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "cmd/kdb-backup/print.h"
 #include "pkg/backup/connection.h"
 #include "pkg/backup/file_source.h"
 #include "pkg/backup/loader.h"
@@ -36,8 +37,7 @@ class Importer {
     rdb::Input in = Read("checking");
     KDB_ASSIGN_OR_RETURN(survey_,
                          backup::SurveyFile(in, limits_, now / std::chrono::milliseconds(1)));
-    fmt::print("{}", backup::Describe(survey_));
-    std::fflush(stdout);
+    Print(stdout, "{}", backup::Describe(survey_));
     if (!survey_.obstacles.empty() && !flags_.skip) {
       return absl::FailedPreconditionError(
           "the file has data that cannot be imported; pass --skip to import the rest");
@@ -52,8 +52,8 @@ class Importer {
     KDB_RETURN_IF_ERROR(backup::LoadFile(
         in, survey_, {.limits = limits_, .replaces_libraries = flags_.replace}, *target_));
     const std::chrono::duration<double> took = steady_clock::now() - start;
-    fmt::print("imported {} keys in {:.1f} s\n", survey_.keys() - survey_.expired_keys,
-               took.count());
+    Print(stdout, "imported {} keys in {:.1f} s\n", survey_.keys() - survey_.expired_keys,
+          took.count());
     return absl::OkStatus();
   }
 
@@ -91,8 +91,8 @@ class Importer {
                  shown = steady_clock::now()](uint64_t bytes) mutable {
       if (steady_clock::now() - shown < kProgressInterval) return;
       shown = steady_clock::now();
-      fmt::print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
-                 total >> 20);
+      Print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
+            total >> 20);
     };
     return {backup::FileSource(*file_, show), {.string_bytes = limits_.argument_bytes}};
   }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/backup/find.h"
@@ -16,21 +17,22 @@ namespace {
 absl::Status ListCluster(backup::Repository& repository) {
   KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
   constexpr const char* kRow = "{:<20}  {:<24}  {:>6}  {:>12}  {:>12}  {:>12}\n";
-  fmt::print("cluster {}\n", repository.cluster_id());
-  fmt::print(kRow, "BACKUP", "TIME", "GROUPS", "KEYS", "SIZE", "UPLOADED");
+  Print(stdout, "cluster {}\n", repository.cluster_id());
+  Print(stdout, kRow, "BACKUP", "TIME", "GROUPS", "KEYS", "SIZE", "UPLOADED");
   for (const backup::BackupSummary& each : inventory.backups) {
     uint64_t keys = 0;
     for (const backuppb::GroupMark& group : each.mark.groups()) keys += group.keys();
-    fmt::print(kRow, each.id, backup::FormatTime(each.mark.time_ms()), each.mark.groups_size(),
-               keys, Mebibytes(each.bytes), Mebibytes(each.uploaded_bytes));
+    Print(stdout, kRow, each.id, backup::FormatTime(each.mark.time_ms()), each.mark.groups_size(),
+          keys, Mebibytes(each.bytes), Mebibytes(each.uploaded_bytes));
   }
   for (const absl::Status& damage : inventory.damaged)
-    fmt::print("{}\n", std::string(damage.message()));
+    Print(stdout, "{}\n", std::string(damage.message()));
   const std::vector<backup::Window> windows = backup::WindowsOf(inventory);
-  fmt::print("restorable:\n{}", backup::DescribeWindows(windows));
+  Print(stdout, "restorable:\n{}", backup::DescribeWindows(windows));
   if (const auto with_stale = backup::WindowsOf(inventory, true); with_stale != windows) {
-    fmt::print("with --allow-stale, which takes an older state of groups that did not answer:\n{}",
-               backup::DescribeWindows(with_stale));
+    Print(stdout,
+          "with --allow-stale, which takes an older state of groups that did not answer:\n{}",
+          backup::DescribeWindows(with_stale));
   }
   return absl::OkStatus();
 }
@@ -50,10 +52,10 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
                     std::string(verified.status().message())));
   }
   KDB_RETURN_IF_ERROR(verified.status());
-  fmt::print(
-      "replayed backup {} to {}: {} keys match their counts; {} hashes match the replicas'\n",
-      point.backup_id, backup::FormatTime(point.mark.time_ms()), verified->keys,
-      verified->hashes_compared);
+  Print(stdout,
+        "replayed backup {} to {}: {} keys match their counts; {} hashes match the replicas'\n",
+        point.backup_id, backup::FormatTime(point.mark.time_ms()), verified->keys,
+        verified->hashes_compared);
   return absl::OkStatus();
 }
 
@@ -67,9 +69,10 @@ absl::Status ListVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
   if (clusters.empty())
-    fmt::print("the store has no backups; --store names the place above the clusters' folders\n");
+    Print(stdout,
+          "the store has no backups; --store names the place above the clusters' folders\n");
   for (const std::string& cluster : clusters) {
-    if (cluster != clusters.front()) fmt::print("\n");
+    if (cluster != clusters.front()) Print(stdout, "\n");
     backup::Repository repository(*store, cluster);
     KDB_RETURN_IF_ERROR(ListCluster(repository));
   }
@@ -90,10 +93,10 @@ absl::Status FindVerb(Invocation& run) {
     return absl::NotFoundError("the store has no archived log; kdb-backup archive writes it");
   KDB_ASSIGN_OR_RETURN(const auto findings, backup::FindCommands(*repository, inventory, options));
   for (const backup::Finding& finding : findings) {
-    fmt::print("{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
-               fmt::join(finding.groups, ", "),
-               finding.before_ms ? "before it: --at " + backup::FormatTime(*finding.before_ms)
-                                 : "nothing before it can be restored");
+    Print(stdout, "{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
+          fmt::join(finding.groups, ", "),
+          finding.before_ms ? "before it: --at " + backup::FormatTime(*finding.before_ms)
+                            : "nothing before it can be restored");
   }
   if (!findings.empty()) return absl::OkStatus();
   return absl::NotFoundError(
@@ -115,14 +118,14 @@ absl::Status VerifyVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> problems,
                        backup::VerifyObjects(*repository, inventory));
   for (size_t i = 0; i < std::min(problems.size(), kMostLines); ++i)
-    fmt::print("{}\n", problems[i]);
+    Print(stdout, "{}\n", problems[i]);
   if (!problems.empty())
     return absl::DataLossError(
         fmt::format("{} problems; the first: {}", problems.size(), problems[0]));
   if (inventory.backups.empty())
     return absl::NotFoundError(fmt::format("cluster {} has no backup", repository->cluster_id()));
-  fmt::print("{} backups have all their objects, and the log has no holes\n",
-             inventory.backups.size());
+  Print(stdout, "{} backups have all their objects, and the log has no holes\n",
+        inventory.backups.size());
   return run.flags().deep ? VerifyDeeply(run, *repository, inventory) : absl::OkStatus();
 }
 

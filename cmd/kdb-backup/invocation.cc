@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "cmd/kdb-backup/print.h"
 #include "cmd/process/process.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/damage.h"
@@ -114,8 +115,8 @@ backup::Progress PrintedProgress() {
                                                     uint64_t total) mutable {
     if (std::chrono::steady_clock::now() - shown < std::chrono::seconds(2)) return;
     shown = std::chrono::steady_clock::now();
-    fmt::print(stderr, "{}: {}%\n", activity,
-               std::min<uint64_t>(100, done * 100 / std::max<uint64_t>(total, 1)));
+    Print(stderr, "{}: {}%\n", activity,
+          std::min<uint64_t>(100, done * 100 / std::max<uint64_t>(total, 1)));
   };
 }
 

@@ -1,6 +1,7 @@
 // kdb-backup: backs a cluster up, restores it, and moves data in and out as RDB files.
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include <CLI/CLI.hpp>
 #include <csignal>
@@ -8,6 +9,7 @@
 #include <string>
 
 #include "cmd/kdb-backup/import.h"
+#include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/base/text.h"
 
@@ -184,6 +186,7 @@ class Verbs {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
+  ::umask(::umask(0) | S_IRWXO);  // backups and exports hold all data
   CLI::App app("Backs up and restores an ERaftKDB cluster, and moves data in and out as RDB files.",
                "kdb-backup");
   app.set_version_flag("--version", "kdb-backup " KDB_VERSION);
@@ -193,8 +196,10 @@ int main(int argc, char** argv) {
   const CLI::App* import_verb = kdb::AddImport(app, import_flags);
   CLI11_PARSE(app, argc, argv);
 
-  const absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
-  std::fflush(stdout);
-  if (!status.ok()) fmt::print(stderr, "kdb-backup: {}\n", std::string(status.message()));
+  absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
+  if (std::ferror(stdout) != 0) {
+    status.Update(absl::UnknownError("the work is done, but standard output could not be written"));
+  }
+  if (!status.ok()) kdb::Print(stderr, "kdb-backup: {}\n", std::string(status.message()));
   return status.ok() ? 0 : 1;
 }

@@ -6,11 +6,14 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "cmd/kdb-backup/print.h"
+#include "cmd/kdb-backup/removed_on_signal.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/backup/rdb_export.h"
 #include "pkg/backup/restore.h"
 #include "pkg/backup/time_text.h"
+#include "pkg/base/random.h"
 #include "pkg/base/status.h"
 
 namespace kdb {
@@ -104,11 +107,11 @@ absl::Status RestoreVerb(Invocation& run) {
   WarnOfStaleGroups(run, restored.point);
   const std::string time = backup::FormatTime(restored.point.mark.time_ms());
   if (restored.was_done) {
-    fmt::print("cluster {} was already restored to {}; nothing was changed\n", restored.cluster_id,
-               time);
+    Print(stdout, "cluster {} was already restored to {}; nothing was changed\n",
+          restored.cluster_id, time);
   } else {
-    fmt::print("restored {} as cluster {}, in {:.1f} s\n", time, restored.cluster_id,
-               Seconds(run.clock().Monotonic() - began));
+    Print(stdout, "restored {} as cluster {}, in {:.1f} s\n", time, restored.cluster_id,
+          Seconds(run.clock().Monotonic() - began));
   }
   return absl::OkStatus();
 }
@@ -131,8 +134,10 @@ absl::Status ExportVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
   KDB_RETURN_IF_ERROR(backup::CheckReplayable(point, scratch->options()));
   FileSystem& fs = scratch->options().fs;
-  const std::string part = path + ".part";
-  KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(part, OpenMode::kCreateOrTruncate));
+  // The name is random, because two exports to one file must not write into each other's part.
+  const std::string part = fmt::format("{}.{:08x}.part", path, static_cast<uint32_t>(SystemSeed()));
+  const RemovedOnSignal on_signal(part);
+  KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(part, OpenMode::kCreateNew));
   const absl::StatusOr<uint64_t> keys =
       WriteRdb(run, *repository, point, scratch->options(), *file);
   if (!keys.ok()) {
@@ -141,8 +146,8 @@ absl::Status ExportVerb(Invocation& run) {
   }
   KDB_RETURN_IF_ERROR(fs.Rename(part, path));
   KDB_RETURN_IF_ERROR(fs.SyncDir(ParentOf(path)));
-  fmt::print("exported {} keys as of {} to {}\n", *keys, backup::FormatTime(point.mark.time_ms()),
-             path);
+  Print(stdout, "exported {} keys as of {} to {}\n", *keys,
+        backup::FormatTime(point.mark.time_ms()), path);
   return absl::OkStatus();
 }
 

@@ -32,6 +32,7 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags)
                                          "; choose another --scratch");
   }
   scratch->dir_ = dir;
+  scratch->on_signal_.emplace(dir);
   KDB_ASSIGN_OR_RETURN(scratch->lock_, scratch->fs_->Lock(dir + "/lock"));
   KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, dir + "/work"));
   scratch->options_.dir = dir + "/work/state";

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "cmd/kdb-backup/invocation.h"
+#include "cmd/kdb-backup/removed_on_signal.h"
 #include "pkg/backup/replay.h"
 #include "pkg/base/executor.h"
 
@@ -26,6 +28,7 @@ class Scratch {
   const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
   const std::unique_ptr<Executor> writer_ = NewThreadExecutor("write-buffer");
   std::string dir_;
+  std::optional<RemovedOnSignal> on_signal_;
   std::unique_ptr<FileLock> lock_;
   backup::ReplayOptions options_{.fs = *fs_, .dir = {}, .open_engine = {}};
 };

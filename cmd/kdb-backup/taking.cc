@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "cmd/process/process.h"
 #include "pkg/backup/archiver.h"
@@ -34,10 +35,9 @@ absl::Status PruneAndTell(Invocation& run, backup::Repository& repository,
   KDB_ASSIGN_OR_RETURN(const backup::Pruned pruned,
                        backup::Prune(repository, run.clock().WallMillis(), options));
   const char* deleted = options.dry_run ? "would delete" : "deleted";
-  for (const std::string& id : pruned.backups) fmt::print("{} backup {}\n", deleted, id);
-  fmt::print("kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
-             pruned.objects);
-  std::fflush(stdout);
+  for (const std::string& id : pruned.backups) Print(stdout, "{} backup {}\n", deleted, id);
+  Print(stdout, "kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
+        pruned.objects);
   return absl::OkStatus();
 }
 
@@ -50,11 +50,10 @@ absl::Status CreateAndTell(Invocation& run, backup::Servers& servers,
                                                        Random(SystemSeed()), options));
   uint64_t keys = 0;
   for (const backuppb::GroupMark& group : manifest->mark().groups()) keys += group.keys();
-  fmt::print("backup {} of cluster {}: {} keys as of {}, {}; uploaded {} in {:.1f} s\n",
-             manifest->id(), repository.cluster_id(), keys,
-             backup::FormatTime(manifest->mark().time_ms()), Mebibytes(backup::BytesOf(*manifest)),
-             Mebibytes(manifest->uploaded_bytes()), Seconds(run.clock().Monotonic() - began));
-  std::fflush(stdout);
+  Print(stdout, "backup {} of cluster {}: {} keys as of {}, {}; uploaded {} in {:.1f} s\n",
+        manifest->id(), repository.cluster_id(), keys,
+        backup::FormatTime(manifest->mark().time_ms()), Mebibytes(backup::BytesOf(*manifest)),
+        Mebibytes(manifest->uploaded_bytes()), Seconds(run.clock().Monotonic() - began));
   return absl::OkStatus();
 }
 

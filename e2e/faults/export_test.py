@@ -74,6 +74,27 @@ def libraries(client):
     return client.run("FUNCTION", "LIST", "WITHCODE")
 
 
+def bad_days(test, tool, first):
+    """Exports that meet another one or a signal, and output that cannot be written."""
+    files = [test.work / "all.rdb", tool.store, *tool.objects("pieces")]
+    expect("files that all users can read", [file for file in files if file.stat().st_mode & 0o007], [])  # etcd#9976
+
+    for process in [tool.start("export", "both.rdb", *first, *flags) for flags in ((), ("--match", "user:*"))]:  # k3s#10371
+        tool.finish(process)
+    whole = [(test.work / name).read_bytes() for name in ("all.rdb", "users.rdb")]
+    expect("the file is that of one export", (test.work / "both.rdb").read_bytes() in whole, True)
+
+    process = tool.start("export", "ended.rdb", *first)  # restic#948 and plakar#2050
+    wait_for("a part", lambda: process.poll() is not None or list(test.work.glob("*.part")), 60, step=0.002)
+    process.terminate()
+    process.communicate()
+    expect("what a signal leaves", [*test.work.glob("*.part"), *(test.work / "scratch").iterdir()], [])
+
+    with open("/dev/full", "wb") as full:  # borg#1116
+        code = subprocess.run([test.build / "bin/kdb-backup", "list"], env=tool.env, stdout=full, stderr=full, check=False).returncode
+    expect("the exit code without output", code, 1)
+
+
 def refusals(test, tool):
     """A failed export leaves the file of an earlier one as it was."""
     before = (test.work / "all.rdb").read_bytes()
@@ -131,6 +152,7 @@ def export(test):
         tool.run("import", "all.rdb", "--to", f"127.0.0.1:{cluster.redis_ports()[0]}")
         expect_keys("after the import", keys_of(source), keys)
         expect("the imported functions", libraries(source), functions)
+        bad_days(test, tool, first)
         refusals(test, tool)
         test.add(keys=len(keys))
 
