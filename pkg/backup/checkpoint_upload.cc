@@ -125,18 +125,18 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
 absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int number,
                                           backuppb::CheckpointFile* file) {
   uint32_t crc = 0;
-  std::string piece;
+  piece_.clear();
   for (uint64_t offset = 0; offset < file->bytes();) {
     const uint64_t bytes =
         std::min<uint64_t>({kPartBytes, parts_.piece_bytes, file->bytes() - offset});
     KDB_ASSIGN_OR_RETURN(const std::string part, ReadPatiently(checkpoint, number, offset, bytes));
     crc = ExtendCrc32c(crc, part);
-    piece += part;
+    piece_ += part;
     offset += bytes;
-    if (piece.size() >= parts_.piece_bytes || offset == file->bytes()) {
+    if (piece_.size() >= parts_.piece_bytes || offset == file->bytes()) {
       KDB_ASSIGN_OR_RETURN(*file->add_pieces(),
-                           parts_.repository.WritePiece(parts_.backup_id, piece));
-      piece.clear();
+                           parts_.repository.WritePiece(parts_.backup_id, piece_));
+      piece_.clear();
     }
     Advance(bytes);
   }

@@ -59,6 +59,7 @@ class CheckpointUpload {
   uint64_t total_bytes_ = 0;
   uint64_t done_bytes_ = 0;
   bool expired_ = false;
+  std::string piece_;  // all files share its memory
 };
 
 }  // namespace kdb::backup
