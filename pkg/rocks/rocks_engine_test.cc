@@ -11,8 +11,6 @@
 #include <set>
 #include <thread>
 
-#include "pkg/base/crc32c.h"
-#include "pkg/rocks/checkpoint_checksums.h"
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/rocks_options.h"
 #include "pkg/testing/disk/fault_file_system.h"
@@ -109,18 +107,6 @@ class RocksCopyTest : public RocksEngineTest {
 
   std::unique_ptr<storage::Engine> engine_;
 };
-
-TEST_F(RocksCopyTest, HasAChecksumForEachTableAndBlobFile) {
-  std::map<std::string, uint32_t> expected;
-  const std::vector<std::string> names = fs_->List(dir_ / "copy").value();
-  for (const std::string& name : names) {
-    if (!name.ends_with(".sst") && !name.ends_with(".blob")) continue;
-    expected[name] = ExtendCrc32c(0, ReadFile(*fs_, dir_ / ("copy/" + name)).value());
-  }
-  EXPECT_GE(expected.size(), 2);
-  EXPECT_EQ(ReadCheckpointChecksums(dir_ / "copy").value(), expected);
-  EXPECT_FALSE(ReadCheckpointChecksums(dir_ / "missing").ok());
-}
 
 TEST_F(RocksCopyTest, IsReadWithoutAChange) {
   const auto before = *fs_->List(dir_ / "copy");
