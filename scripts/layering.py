@@ -60,7 +60,7 @@ ALLOWED = {
     "scripts": [],
 }
 
-# What only a folder's tests may include. The fake cluster of pkg/backup marks its groups with the servers' own code.
+# Only tests may include these folders. The fake cluster of pkg/backup marks its groups with the servers' own code.
 ALLOWED_IN_TESTS = {"pkg/backup": ["pkg/server"]}
 
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.

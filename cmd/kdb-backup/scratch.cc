@@ -34,8 +34,8 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags)
   scratch->dir_ = dir;
   scratch->on_signal_.emplace(dir);
   KDB_ASSIGN_OR_RETURN(scratch->lock_, scratch->fs_->Lock(dir + "/lock"));
-  KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, dir + "/work"));
-  scratch->options_.dir = dir + "/work/state";
+  KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, dir + "/replay"));
+  scratch->options_.dir = dir + "/replay/state";
   scratch->options_.open_engine = [self = scratch.get()](const std::string& state) {
     return self->OpenEngine(state);
   };
@@ -44,12 +44,12 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags)
   return scratch;
 }
 
-// What cannot be removed now is a leftover for the next run.
+// If this fails, the next run removes the directory.
 Scratch::~Scratch() {
   if (!dir_.empty()) RemoveTree(*fs_, dir_).IgnoreError();
 }
 
-// A run takes its lock before it makes "work", and holds it until it ends.
+// A run takes its lock before it makes "replay", and holds it until it ends.
 absl::Status Scratch::RemoveLeftovers(const std::string& parent) {
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(parent));
   for (const std::string& name : names) {
@@ -57,7 +57,7 @@ absl::Status Scratch::RemoveLeftovers(const std::string& parent) {
     struct stat info {};
     const bool ours = name.starts_with(kPrefix) && ::lstat(dir.c_str(), &info) == 0 &&
                       S_ISDIR(info.st_mode) && info.st_uid == ::geteuid();
-    if (!ours || !fs_->Exists(dir + "/work").value_or(false)) continue;
+    if (!ours || !fs_->Exists(dir + "/replay").value_or(false)) continue;
     if (const auto lock = fs_->Lock(dir + "/lock"); lock.ok())
       KDB_RETURN_IF_ERROR(RemoveTree(*fs_, dir));
   }

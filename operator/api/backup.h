@@ -23,7 +23,7 @@ struct BackupStore {
   bool IsSet() const { return !url.empty() || !claim.empty(); }
 };
 
-// What shapes a pod that runs kdb-backup.
+// These settings apply to each pod that runs kdb-backup.
 struct BackupPods {
   BackupStore store;
   kube::Json resources = kube::Json::object();

@@ -1,4 +1,4 @@
-// What is known of a cluster's backups. The status keeps it, so it outlives Jobs and the operator.
+// Records a cluster's backups. The status keeps the record, so it outlives Jobs and the operator.
 #pragma once
 
 #include <cstdint>

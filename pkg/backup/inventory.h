@@ -1,4 +1,4 @@
-// What a store has of one cluster, and which times can be restored from it.
+// Lists one cluster's backups and marks in a store, and the times that can be restored from them.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// What a mark says about slots. These are pure functions.
+// These pure functions compare marks, and find the group that supplies each slot.
 #pragma once
 
 #include <cstdint>

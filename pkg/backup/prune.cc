@@ -51,7 +51,7 @@ class Pruner {
     const Backups all(inventory.backups);
     const size_t expired = CountExpired(inventory, Before(options_.keep));
     if (expired > 0) KDB_RETURN_IF_ERROR(CheckOneIsWhole(all.subspan(expired)));
-    // A full store keeps its backups for now. What is deleted below makes room for the next prune.
+    // A full store keeps its backups for now. The deletions below make room for the next prune.
     absl::Status expiry = ExpireAll(all.first(expired));
     if (!expiry.ok() && !absl::IsResourceExhausted(expiry)) return expiry;
     const Backups kept = all.subspan(pruned_.backups.size());

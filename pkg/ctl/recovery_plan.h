@@ -14,7 +14,7 @@ namespace kdb::ctl {
 // The new group's numbers start at a multiple of this.
 inline constexpr uint64_t kIndexBaseStep = 1'000'000'000;
 
-// What a group's leader has said.
+// Holds the answer of a group's leader.
 struct GroupFacts {
   memberpb::ListMembersReply members;
   backuppb::GroupMark mark;

@@ -1,4 +1,4 @@
-// What the tests of the stores share.
+// The tests of all stores share this code.
 #pragma once
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// What kdb-backup asks of kv servers, over the simulated network. It replaces backup::RpcServers
+// Sends kdb-backup's calls over the simulated network. It replaces backup::RpcServers
 // and server::BackupService.
 #pragma once
 
