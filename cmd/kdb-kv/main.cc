@@ -45,7 +45,7 @@ void AddSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* roc
              "Memory for knowing which keys RocksDB has; 0: every write asks it", 0, 1ull << 40);
   s.AddBytes("value-cache", &kv->value_cache_bytes,
              "Memory for short values that are read; 0: every read asks RocksDB", 0, 1ull << 40);
-  s.AddBytes("op-memory", &kv->shard.limits.max_op_bytes,
+  s.AddBytes("op-memory", &kv->shard.local.op_memory,
              "Memory for the writes and replies of one transaction or script", 1 << 20, 1ull << 40);
   s.AddBytes("max-in-flight", &kv->max_in_flight_bytes,
              "Memory for large requests of all proxies, and for large replies; above it, they wait",
@@ -62,7 +62,7 @@ void FitToMemory(const process::Memory& memory, server::KvOptions* kv, rocks::Op
   kv->key_cache_bytes = sizes.key_cache;
   kv->value_cache_bytes = sizes.value_cache;
   kv->member.raft.log_cache_bytes = sizes.log_cache;
-  kv->shard.limits.max_op_bytes = sizes.op_memory;
+  kv->shard.local.op_memory = sizes.op_memory;
   kv->max_in_flight_bytes = sizes.max_in_flight;
 }
 
@@ -96,7 +96,7 @@ int main(int argc, char** argv) {
            [&](auto& settings) { kdb::AddSettings(settings, &options, &rocks, &apply_level); },
        .start =
            [&](const auto& env) {
-             options.shard.known_apply_level = static_cast<uint32_t>(apply_level);
+             options.shard.local.known_apply_level = static_cast<uint32_t>(apply_level);
              env.logger->info("{} MiB of memory{}: {}", memory->bytes >> 20,
                               memory->limited ? ", the limit of this process" : "",
                               kdb::Sizes(options, rocks));

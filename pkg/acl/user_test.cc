@@ -129,7 +129,7 @@ TEST(UserTest, CategoriesAndKeyFlagsOfLevel7StayTheSame) {
                          row.traits & (redis::kNamesChannels | redis::kNamesPatterns));
   };
   for (const redis::Command* command : redis::AllCommands()) {
-    if (command->level > redis::kUserLevel) continue;
+    if (command->level > kUserLevel) continue;
     add(*command);
     for (const redis::Command& below : command->subcommands) add(below);
   }

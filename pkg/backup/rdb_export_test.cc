@@ -41,6 +41,7 @@ class ExportedGroup final : public exec::KeyCounts {
                           .owned = exec::SlotSet().set(),
                           .counts = *this,
                           .limits = {},
+                          .max_op_bytes = SIZE_MAX,
                           .now_ms = kWrittenAtMs,
                           .rev = &rev_,
                           .expiries = &expiries_,

@@ -1,4 +1,4 @@
-// Counts the work and the memory of ops. Both decide results from redis::kBudgetLevel on, so they
+// Counts the work and the memory of ops. Both decide results from kBudgetLevel on, so they
 // are counted in steps and bytes, and never measured.
 #pragma once
 
@@ -14,7 +14,7 @@ namespace kdb::exec {
 inline constexpr int64_t kBytesReadPerStep = 16;
 inline constexpr int64_t kStepsPerKeyMatched = 60;
 
-inline bool HasBudgets(const Environment& env) { return env.level >= redis::kBudgetLevel; }
+inline bool HasBudgets(const Environment& env) { return env.level >= kBudgetLevel; }
 
 // Charges the op for a command's work. A script charges its commands itself.
 inline void Spend(Environment& env, int64_t steps) {
@@ -23,7 +23,7 @@ inline void Spend(Environment& env, int64_t steps) {
 
 // The memory of what the batch has written and published.
 inline size_t BatchBytes(const Environment& env) {
-  return env.usage.published_bytes + (env.writer == nullptr ? 0 : env.writer->memory_since_mark());
+  return env.usage.published_bytes + (env.writer == nullptr ? 0 : env.writer->meter().memory());
 }
 
 // The op's part of that. It is 0 if the op has deleted more than it wrote.

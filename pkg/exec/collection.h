@@ -143,7 +143,7 @@ class Hash final : public Dictionary {
   bool has_expiries() const { return times_.count > 0; }
   std::optional<int64_t> ExpiryAt(uint64_t rank);
   // Sets or removes the expiry of a field that is not hidden. A time that has come removes the
-  // field, which changes the ranks of others. It needs redis::kStreamLevel.
+  // field, which changes the ranks of others. It needs kStreamLevel.
   void SetExpiryAt(uint64_t rank, std::optional<int64_t> expire_ms);
 
   // Counts the hidden fields.

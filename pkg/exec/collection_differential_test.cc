@@ -48,7 +48,7 @@ TEST_F(CollectionDifferentialTest, RepliesAndEventsAreThoseOfRedis) {
 
 TEST_F(CollectionDifferentialTest, RowsAreAsCommandInfoSays) {
   for (const redis::Command* command : redis::AllCommands()) {
-    if (command->level != redis::kCollectionLevel) continue;
+    if (command->level != kCollectionLevel) continue;
     CompareRow(command->name);
     EXPECT_TRUE(Makes(CollectionForms(), command->name)) << command->name;
   }

@@ -119,9 +119,9 @@ TEST_F(CollectionTest, ACommandThatReachesALimitWritesNothing) {
   const auto before = Records();
   const char* lines[] = {"SUNIONSTORE l s s", "ZUNIONSTORE z 1 s", "ZREMRANGEBYRANK z 1 -1",
                          "SPOP s 4000",       "ZPOPMIN z 4000",    "LPOP l 4000"};
-  shard_.limits().max_op_bytes = 10'000;
+  shard_.max_op_bytes() = 10'000;
   for (const char* line : lines) EXPECT_THAT(shard_(line), HasSubstr("(op-memory)")) << line;
-  shard_.limits().max_op_bytes = SIZE_MAX;
+  shard_.max_op_bytes() = SIZE_MAX;
   shard_.set_max_work(10'000);
   for (const char* line : lines) EXPECT_THAT(shard_(line), HasSubstr("million steps")) << line;
   shard_.set_max_work(INT64_MAX);
@@ -136,7 +136,7 @@ TEST_F(CollectionTest, ACommandThatReachesALimitWritesNothing) {
 TEST_F(CollectionTest, AHopelessCommandIsRefusedAfterAFewPages) {
   Fill("SADD", "s", 30'000);
   Fill("ZADD", "z", 30'000);
-  shard_.limits().max_op_bytes = 200'000;
+  shard_.max_op_bytes() = 200'000;
   for (const char* line : {"COPY s t", "SUNIONSTORE t s", "SDIFFSTORE t s none",
                            "ZUNIONSTORE t 1 s", "ZRANGESTORE t z 0 -1"}) {
     const uint64_t before = shard_.bytes_read();

@@ -70,7 +70,7 @@ bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record) {
 
 absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
                                                            uint8_t database) {
-  if (database == 0 || env.level < redis::kCollectionLevel) return std::nullopt;
+  if (database == 0 || env.level < kCollectionLevel) return std::nullopt;
   std::string bytes;
   KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(DatabaseKey(database), &bytes));
   if (!found) return std::nullopt;

@@ -16,7 +16,7 @@
 namespace kdb::exec {
 
 inline uint8_t DatabasesOf(const Environment& env) {
-  return env.level >= redis::kCollectionLevel ? redis::kDatabases : 1;
+  return env.level >= kCollectionLevel ? redis::kDatabases : 1;
 }
 
 // The slots that a command needs besides those of whole databases. `positions` is scratch space.

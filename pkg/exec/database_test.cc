@@ -94,7 +94,7 @@ TEST_F(DatabaseTest, AScriptMayWalkOverItsDatabaseWhenOtherSlotsAreElsewhere) {
 
 TEST_F(DatabaseTest, AnEarlierLevelHasOneDatabase) {
   shard_("SELECT 0");
-  shard_.set_level(redis::kCollectionLevel - 1);
+  shard_.set_level(kCollectionLevel - 1);
   EXPECT_EQ(shard_("MOVE a 1"), "-ERR DB index is out of range\r\n");
 }
 

@@ -207,7 +207,7 @@ class DifferentialTest : public testing::Test {
   }
 
   // The generator expects one database, as the levels before collections have.
-  void SetUp() override { shard_.set_level(redis::kCollectionLevel - 1); }
+  void SetUp() override { shard_.set_level(kCollectionLevel - 1); }
 
   resp::ReferenceRedis server_{
       {"--proto-max-bulk-len", std::to_string(kMaxValueBytes), "--databases", "1"}};
@@ -264,8 +264,8 @@ void ExpectGenerated(std::span<const redis::Command> commands) {
     ExpectGenerated(command.subcommands);
     const bool newer = std::any_of(std::begin(redis::kNotInRedis), std::end(redis::kNotInRedis),
                                    [&](const auto& e) { return e.name == command.name; });
-    const bool elsewhere = command.group == "scripting";     // script_differential_test.cc
-    if (command.level >= redis::kCollectionLevel) continue;  // collection_differential_test.cc
+    const bool elsewhere = command.group == "scripting";  // script_differential_test.cc
+    if (command.level >= kCollectionLevel) continue;      // collection_differential_test.cc
     if (newer || elsewhere || !RunsOnShards(command)) continue;
     EXPECT_NE(std::find(names.begin(), names.end(), command.name), names.end())
         << command.name << " is not tested against Redis";

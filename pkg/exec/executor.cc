@@ -78,8 +78,7 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
       if (call.env.quick) return absl::OutOfRangeError("the command takes long");
       return ReplyOverLimit(call, "the 200 million steps of one command, transaction or script");
     case Interruption::Cause::kMemory:
-      return ReplyOverLimit(call,
-                            fmt::format("{} MiB (op-memory)", call.env.limits.max_op_bytes >> 20));
+      return ReplyOverLimit(call, fmt::format("{} MiB (op-memory)", call.env.max_op_bytes >> 20));
     case Interruption::Cause::kReply:
       return ReplyTooLarge(
           call, fmt::format("the limit is {} MiB; ask for fewer elements at once, or use a scan",

@@ -55,9 +55,6 @@ struct Limits {
   size_t chunk_bytes = 16 << 10;
   // A page of a tree is split when it is larger.
   size_t page_bytes = 1 << 10;
-  // Memory for one transaction or script (budget.h). It is the one limit that a setting changes:
-  // the leader writes its own value into each log entry.
-  size_t max_op_bytes = SIZE_MAX;
 };
 
 // Counts what the ops of one batch have used so far (budget.h).
@@ -83,6 +80,8 @@ struct Environment {
   const SlotSet* declared = nullptr;  // the slots that the op names; nullptr: not known
   KeyCounts& counts;
   Limits limits;
+  // Memory for one op (budget.h). For a write it comes from the log entry. It has no default.
+  size_t max_op_bytes;
   int64_t now_ms = 0;  // log time: what expires by it is hidden from readers and deleted by writers
   // For scripts, and for reads that tell when a key expires. The leader has converted the times in
   // a batch's own commands before the log.
@@ -111,6 +110,8 @@ struct Environment {
   bool has_script_texts = false;
   // A script pays for what its commands read, and so they read all that they ever did.
   bool metered = false;
+  // A background step runs. No limit interrupts it; it stops between items.
+  bool background = false;
   // Others wait for this read: what takes long is OUT_OF_RANGE.
   bool quick = false;
   // Set by a command whose reply would have been larger than the limit.
@@ -139,6 +140,8 @@ absl::Status Execute(const redis::Command& command, std::span<const std::string_
 // Deletes up to `limit` keys whose time has come, by the expiry index of the owned slots, starting
 // at *slot and leaving there where to go on. Then deletes up to as many fields of hashes.
 // Returns the sum, which is below `limit` only if nothing more is due. A logged background step.
-absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot* slot);
+// From kDigestLevel on, it stops after the field that brings the fields' memory to `budget_bytes`.
+absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
+                                     shard::Slot* slot);
 
 }  // namespace kdb::exec

@@ -23,7 +23,7 @@ absl::StatusOr<uint64_t> ExpiredCount(const Environment& env) {
 }
 
 absl::Status CountExpired(Environment& env) {
-  if (env.level < redis::kStreamLevel) return absl::OkStatus();
+  if (env.level < kStreamLevel) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const uint64_t count, ExpiredCount(env));
   std::string record;
   AppendLittle(record, count + 1);

@@ -53,7 +53,8 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
 
 }  // namespace
 
-absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot* slot) {
+absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
+                                     shard::Slot* slot) {
   const shard::Slot first_slot = *slot;
   // Before the first change, which would make an iterator invalid.
   KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
@@ -63,7 +64,7 @@ absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, shard::Slot
     KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
   }
   KDB_RETURN_IF_ERROR(keyspace.status());
-  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, first_slot));
+  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, budget_bytes, first_slot));
   return keys.size() + fields;
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
 #include "pkg/exec/collection.h"
 
 namespace kdb::exec {
@@ -45,22 +46,23 @@ absl::StatusOr<std::vector<DueHash>> TakeDueHashes(const Environment& env, Parti
 }
 
 absl::StatusOr<size_t> DeleteFieldsOf(Environment& env, Partition partition, const DueHash& hash,
-                                      size_t limit) {
-  try {
+                                      size_t limit, size_t budget_bytes) {
+  size_t used = 0;
+  auto run = [&]() -> absl::Status {
     Keyspace keys(env);
-    KDB_ASSIGN_OR_RETURN(const size_t used,
-                         keys.DeleteExpiredFields(hash.key, partition.database, limit));
-    KDB_RETURN_IF_ERROR(keys.status());
-    return used;
-  } catch (const Interruption& interruption) {
-    if (interruption.cause == Interruption::Cause::kEngine) return interruption.status;
-    // Only huge pages reach a limit here. The fields stay hidden, and a later step tries again.
-    env.expiries->LowerFields(partition, hash.first_ms);
-    return 1;
-  }
+    KDB_ASSIGN_OR_RETURN(
+        used, keys.DeleteExpiredFields(hash.key, partition.database, limit, budget_bytes));
+    return keys.status();
+  };
+  KDB_ASSIGN_OR_RETURN(const bool finished, RunStep(env, run));
+  if (finished) return OpBytes(env) >= budget_bytes ? limit : used;
+  // This happens only below kDigestLevel. The fields stay hidden, and a later step tries again.
+  env.expiries->LowerFields(partition, hash.first_ms);
+  return 1;
 }
 
-absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, size_t limit) {
+absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, size_t limit,
+                                      size_t budget_bytes) {
   KDB_ASSIGN_OR_RETURN(const std::vector<DueHash> hashes, TakeDueHashes(env, partition, limit));
   size_t used = 0;
   for (const DueHash& hash : hashes) {
@@ -68,7 +70,8 @@ absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, siz
       env.expiries->LowerFields(partition, hash.first_ms);
       break;
     }
-    KDB_ASSIGN_OR_RETURN(const size_t more, DeleteFieldsOf(env, partition, hash, limit - used));
+    KDB_ASSIGN_OR_RETURN(const size_t more,
+                         DeleteFieldsOf(env, partition, hash, limit - used, budget_bytes));
     used += more;
   }
   return used;
@@ -77,7 +80,7 @@ absl::StatusOr<size_t> DeleteFieldsIn(Environment& env, Partition partition, siz
 }  // namespace
 
 absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8_t database,
-                                                     size_t limit) {
+                                                     size_t limit, size_t budget_bytes) {
   Hash hash(work_);
   Collection& collection = hash;
   Entry& entry = collection.entry_;
@@ -89,6 +92,7 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   for (size_t fields = 1; hash.expired() > 0 && used < limit; ++fields) {
     hash.RemoveFirstExpired();
     used = fields + static_cast<size_t>(work_.steps() / kStepsPerExpiredField);
+    if (work_.held() >= budget_bytes) used = limit;
   }
   std::string payload;
   KDB_RETURN_IF_ERROR(collection.tree_.Save(&payload));
@@ -112,14 +116,21 @@ absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slo
 }
 
 // The bounds differ between replicas, but a partition without due fields uses none of the limit.
-absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, shard::Slot from) {
+absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t budget_bytes,
+                                       shard::Slot from) {
+  if (env.background) {
+    BeginOp(env);  // the keys of this step do not count
+  } else {
+    budget_bytes = SIZE_MAX;
+  }
   size_t used = 0;
   for (int visited = 0; visited < shard::kSlots && used < limit; ++visited) {
     const auto slot = static_cast<shard::Slot>((from + visited) % shard::kSlots);
     for (const Partition partition : PartitionsOf(slot)) {
       if (!env.owned[slot]) env.expiries->FoundFields(partition, kNoExpiry);
       if (env.expiries->of_fields(partition) > env.now_ms || used == limit) continue;
-      KDB_ASSIGN_OR_RETURN(const size_t more, DeleteFieldsIn(env, partition, limit - used));
+      KDB_ASSIGN_OR_RETURN(const size_t more,
+                           DeleteFieldsIn(env, partition, limit - used, budget_bytes));
       used += more;
     }
   }

@@ -14,7 +14,9 @@ absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slo
                                   ExpiryBounds& bounds);
 
 // Deletes up to `limit` expired fields in the owned slots, beginning at slot `from`. A hash whose
-// fields have all expired counts as one, and large fields count as several. Returns the count.
-absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, shard::Slot from);
+// fields have all expired counts as one, and large fields count as several. Returns the count,
+// or `limit` if it stopped at `budget_bytes` (DeleteExpired).
+absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t budget_bytes,
+                                       shard::Slot from);
 
 }  // namespace kdb::exec

@@ -39,7 +39,7 @@ absl::StatusOr<FunctionLibrary> RegisterLibrary(Environment& env, std::string_vi
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        env.scripts->CompileLibrary(DigestOfCode(code), code));
   ScriptHost host(env, /*read_only=*/true);
-  const ScriptRunner::Lease interpreter(*env.scripts, env.limits.max_op_bytes);
+  const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
   auto functions = interpreter->Register({.program = *script.program,
                                           .digest = {},
                                           .keys = {},

@@ -214,7 +214,7 @@ TEST_F(FunctionTest, NamesThatDifferOnlyInCaseAreRefused) {
 }
 
 TEST_F(FunctionTest, TheLimitsOfScriptsHold) {
-  shard_.limits().max_op_bytes = 1 << 20;
+  shard_.max_op_bytes() = 1 << 20;
   const char* const grows = "local s = 'x' while true do s = s .. s end";
   EXPECT_THAT(Load(LibraryCode("a", grows)),
               HasSubstr("registering functions: ERR the script was"));

@@ -19,9 +19,7 @@ constexpr int64_t kMaxVisits = 10000;
 constexpr size_t kMaxPageBytes = 4 << 20;
 
 // A script cannot go on at another group, so it sees this group's keys as if they were all.
-bool SkipsOtherGroups(const Environment& env) {
-  return env.metered && env.level >= redis::kMoveLevel;
-}
+bool SkipsOtherGroups(const Environment& env) { return env.metered && env.level >= kMoveLevel; }
 
 class Scanner {
  public:

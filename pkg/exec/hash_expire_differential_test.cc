@@ -48,7 +48,7 @@ TEST_F(FieldExpiryDifferentialTest, RepliesAndEventsAreThoseOfRedis) {
 
 TEST_F(FieldExpiryDifferentialTest, RowsAreAsCommandInfoSays) {
   for (const redis::Command* command : redis::AllCommands()) {
-    if (command->group != "hash" || command->level != redis::kStreamLevel) continue;
+    if (command->group != "hash" || command->level != kStreamLevel) continue;
     CompareRow(command->name);
     EXPECT_TRUE(Makes(kFieldExpiryForms, command->name)) << command->name;
   }

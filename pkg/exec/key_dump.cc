@@ -16,7 +16,7 @@ absl::Status Dump(Call& call) {
   if (!entry.found()) {
     call.reply.Null();
   } else if (!entry.is_string()) {
-    if (call.env.level < redis::kStreamLevel) return ClientError("ERR only strings can be dumped");
+    if (call.env.level < kStreamLevel) return ClientError("ERR only strings can be dumped");
     KDB_ASSIGN_OR_RETURN(const std::string payload, DumpCollection(call, entry.head().type));
     call.Element(payload);
   } else {
@@ -46,7 +46,7 @@ absl::StatusOr<RestoreOptions> ParseRestoreOptions(redis::ArgSpan args, uint32_t
     if (redis::EqualsIgnoreCase(args[i], "REPLACE") && !options.appends) {
       options.replaces = true;
     } else if (redis::EqualsIgnoreCase(args[i], "APPEND") && !options.replaces &&
-               level >= redis::kStreamLevel) {
+               level >= kStreamLevel) {
       options.appends = true;
     } else if (redis::EqualsIgnoreCase(args[i], "ABSTTL")) {
       options.absolute = true;
@@ -88,7 +88,7 @@ absl::Status Restore(Call& call) {
   KDB_ASSIGN_OR_RETURN(const std::optional<int64_t> expire_ms,
                        RestoredExpiry(call.args[2], options.absolute, call.keys.now_ms()));
   const std::string_view payload = call.args[3];
-  const bool has_all_types = call.env.level >= redis::kStreamLevel;
+  const bool has_all_types = call.env.level >= kStreamLevel;
   // Redis checks the payload of a key that has already expired, and then only deletes the old key.
   const bool has_expired = has_all_types && expire_ms && *expire_ms <= call.keys.now_ms();
   if (!has_all_types || payload.starts_with(static_cast<char>(rdb::Type::kString))) {

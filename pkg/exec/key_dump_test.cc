@@ -102,10 +102,11 @@ TEST_F(KeyDumpTest, BothCommandsStopAtTheirLimits) {
   ASSERT_EQ(Replace(payload), kDone);
   shard_.limits().max_reply_bytes = 50'000;
   EXPECT_THAT(shard_("DUMP k"), HasSubstr("the reply would be too large"));
-  shard_.limits().max_op_bytes = 20'000;
+  shard_.max_op_bytes() = 20'000;
   EXPECT_THAT(shard_("DUMP k"), HasSubstr("op-memory"));
   EXPECT_THAT(Append(payload), HasSubstr("op-memory"));
   shard_.limits() = {};
+  shard_.max_op_bytes() = SIZE_MAX;
   shard_.set_max_work(20'000);
   EXPECT_THAT(Append(payload), HasSubstr("steps"));
   EXPECT_EQ(shard_("LLEN k"), ":100\r\n");

@@ -225,6 +225,7 @@ KeyExport::KeyExport(const storage::Reader& state, rdb::FileWriter& file, Option
            .owned = {},
            .counts = *counts_,
            .limits = {},
+           .max_op_bytes = SIZE_MAX,
            .now_ms = options.now_ms} {}
 
 absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_view record_value) {

@@ -54,7 +54,7 @@ TEST_F(KeyTransferTest, AnExpiredKeyIsNeitherSourceNorTarget) {
 }
 
 TEST_F(KeyTransferTest, ThereIsOneDatabaseBelowTheLevelOfCollections) {
-  shard_.set_level(redis::kCollectionLevel - 1);
+  shard_.set_level(kCollectionLevel - 1);
   constexpr char kSame[] = "-ERR source and destination objects are the same\r\n";
   constexpr char kNoDatabase[] = "-ERR DB index is out of range\r\n";
   Play({{"SET a 1", kOk},

@@ -149,7 +149,8 @@ class Keyspace {
 
   // Deletes up to `limit` expired fields of a hash for the expiry step (field_expiry.cc). Returns
   // the part of the limit that it has used, which is all of it if expired fields are left.
-  absl::StatusOr<size_t> DeleteExpiredFields(std::string_view key, uint8_t database, size_t limit);
+  absl::StatusOr<size_t> DeleteExpiredFields(std::string_view key, uint8_t database, size_t limit,
+                                             size_t budget_bytes);
 
  private:
   absl::Status Load(std::string_view key, uint8_t database, Entry* entry) const;

@@ -22,8 +22,8 @@ struct InfoSection {
 };
 constexpr InfoSection kInfoSections[] = {
     {"server", "# Server\r\nredis_version:7.0.15\r\nredis_mode:standalone\r\n", 0,
-     redis::kStreamLevel - 1},
-    {"server", "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\n", redis::kStreamLevel},
+     kStreamLevel - 1},
+    {"server", "# Server\r\nredis_version:7.4.0\r\nredis_mode:standalone\r\n", kStreamLevel},
     {"replication", "# Replication\r\nrole:master\r\n"},
     {"cluster", "# Cluster\r\ncluster_enabled:0\r\n"},
 };

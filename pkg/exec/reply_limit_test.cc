@@ -72,6 +72,7 @@ TEST_F(ReplyLimitTest, NothingIsReadBeyondTheLimit) {
                   .owned = shard_.owned(),
                   .counts = shard_.counts(),
                   .limits = {.max_reply_bytes = 1000},
+                  .max_op_bytes = SIZE_MAX,
                   .now_ms = shard_.now_ms(),
                   .rev = &rev};
   std::vector<std::string_view> args(10'000, "0");

@@ -52,7 +52,7 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
     return ReplyError(call, "ERR Can not execute a script with write flag using *_ro command.");
   }
   // The limit holds for the script's reply, and for those of its commands.
-  const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.limits.max_op_bytes);
+  const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.max_op_bytes);
   const size_t outer_limit = std::exchange(env.limits.max_reply_bytes, max_reply_bytes);
   const std::span<const std::string_view> operands = call.args.subspan(3);
   const script::Invocation invocation{
@@ -66,7 +66,7 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
       .steps_used = env.usage.steps,
       .function = call.command.is(redis::kCallsFunction) ? name : std::string_view()};
   ScriptHost host(env, script.read_only || read_only);
-  const ScriptRunner::Lease interpreter(*env.scripts, env.limits.max_op_bytes);
+  const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
   const uint8_t database = env.database;  // SELECT lasts until the script ends
   KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
   env.database = database;

@@ -54,7 +54,7 @@ void SpendWork(const redis::Command& command, std::span<const std::string_view> 
 ScriptHost::ScriptHost(Environment& env, bool read_only)
     : env_(env),
       read_only_(read_only),
-      written_before_(env.writer == nullptr ? 0 : env.writer->bytes_since_mark()) {
+      written_before_(env.writer == nullptr ? 0 : env.writer->meter().value_bytes()) {
   if (env.user.empty()) return;
   user_name_ = env.user.substr(0, env.user.find(' '));
   // Rules that cannot be parsed allow nothing.
@@ -144,7 +144,7 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args, scrip
   if (read_only_ && redis::Writes(row)) return kReadOnly;
   const Reach reach = Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
-  if (env_.level >= redis::kMoveLevel && stopped_by_ == Reach::kHere) {
+  if (env_.level >= kMoveLevel && stopped_by_ == Reach::kHere) {
     stopped_by_ = reach;
     stopped_at_ = row.name;
   }
@@ -186,7 +186,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
                                  std::span<const std::string_view> args, script::Meter& meter,
                                  resp::ReplyWriter& reply) {
   const auto outer = env_.is_late;
-  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->bytes_read();
+  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
   bool nobody_waits = outer && (*outer)();
   auto stop = [&] {
     nobody_waits = nobody_waits || (outer && (*outer)());
@@ -208,21 +208,21 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   // Out of steps, the meter stops the script with its own error.
   if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
     meter.Exhaust(fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
-                              command.name, env_.limits.max_op_bytes >> 20));
+                              command.name, env_.max_op_bytes >> 20));
   }
   env_.is_late.reset();
   if (outer) env_.is_late.emplace(*outer);
   env_.gave_up = nobody_waits;
   if (nobody_waits) meter.Exhaust("ERR the command took too long");
   if (env_.writer != nullptr) {
-    meter.TrySpend((env_.writer->bytes_read() - read_before) / kBytesReadPerStep);
-    if (env_.writer->bytes_since_mark() > written_before_ + kMaxWrittenBytes) {
+    meter.TrySpend((env_.writer->meter().bytes_read() - read_before) / kBytesReadPerStep);
+    if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
       meter.Exhaust("ERR the script was stopped: it writes more than 128 MiB");
     }
-    if (OpBytes(env_) > env_.limits.max_op_bytes) {
+    if (OpBytes(env_) > env_.max_op_bytes) {
       meter.Exhaust(fmt::format(
           "ERR the script was stopped: its writes and messages take more than {} MiB (op-memory)",
-          env_.limits.max_op_bytes >> 20));
+          env_.max_op_bytes >> 20));
     }
   }
   SpendWork(command, args, meter);

@@ -41,7 +41,7 @@ absl::Status ReadShebang(std::string_view* text, uint32_t level, bool* read_only
   const size_t end = text->find('\n');
   if (end == text->npos) return Refused("Invalid script shebang");
   std::string line(text->substr(0, end));
-  if (level >= redis::kBudgetLevel) {
+  if (level >= kBudgetLevel) {
     std::replace_if(
         line.begin(), line.end(), [](char c) { return c == '\t' || c == '\r'; }, ' ');
   }
@@ -53,7 +53,7 @@ absl::Status ReadShebang(std::string_view* text, uint32_t level, bool* read_only
     if (!words[i].starts_with(kOption)) return Refused("Unknown lua shebang option: ", words[i]);
     absl::Status status = ReadFlags(words[i].substr(kOption.size()), read_only);
     if (!status.ok()) return status;
-    if (level >= redis::kBudgetLevel && words[i].ends_with(',')) {
+    if (level >= kBudgetLevel && words[i].ends_with(',')) {
       return Refused("Unexpected flag in script shebang: ");
     }
   }
@@ -99,7 +99,7 @@ ScriptRunner::~ScriptRunner() = default;
 absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& digest,
                                                            std::string_view text, uint32_t level) {
   // The cache may have what a reader compiled by the newest rules.
-  if (level < redis::kBudgetLevel && text.starts_with("#!")) return CompileText(text, level);
+  if (level < kBudgetLevel && text.starts_with("#!")) return CompileText(text, level);
   return CompileOnce(digest, text.size(), [&] { return CompileText(text, level); });
 }
 

@@ -93,7 +93,7 @@ TEST_F(SortTest, LimitsStopItButAnUnsortedRangeIsCheap) {
   shard_.Run(args);
   shard_.set_max_work(100'000);
   EXPECT_THAT(shard_("SORT 1 STORE out"), ::testing::HasSubstr("steps"));
-  shard_.limits().max_op_bytes = 100'000;
+  shard_.max_op_bytes() = 100'000;
   EXPECT_THAT(shard_("SORT 1 STORE out"), ::testing::HasSubstr("op-memory"));
   EXPECT_EQ(shard_("EXISTS out"), ":0\r\n");
   EXPECT_EQ(shard_("SORT 1 BY nosort LIMIT 4000 1"), "*1\r\n$1\r\n1\r\n");

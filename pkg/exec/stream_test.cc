@@ -100,7 +100,7 @@ TEST_F(StreamTest, CommandsReadAFewPagesOfALongStream) {
 
 TEST_F(StreamTest, AConsumerWithoutCountGetsALargeBacklogInParts) {
   Add(20, std::string(1 << 20, 'v'));
-  shard_.limits().max_op_bytes = 16 << 20;
+  shard_.max_op_bytes() = 16 << 20;
   shard_("XGROUP CREATE s g 0");
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 4U);
 }

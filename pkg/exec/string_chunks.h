@@ -14,10 +14,6 @@
 
 namespace kdb::exec {
 
-// The apply level that brings chunks. What was written below it is in its head, whatever its size,
-// and stays there until the head is written again.
-inline constexpr uint32_t kChunkLevel = 2;
-
 // Whether a string of `bytes` that is written now lies apart from its head.
 inline bool GoesApart(const Environment& env, size_t bytes) {
   return env.level >= kChunkLevel && bytes > env.limits.max_head_value_bytes;

@@ -158,7 +158,7 @@ std::string Subsequence(std::string_view a, const Lcs& lcs) {
 absl::Status LongestCommonSubsequence(Call& call) {
   const absl::StatusOr<LcsOptions> parsed = ParseLcsOptions(call.args.subspan(3));
   // Redis judges the types first. Levels without other types do not pay for reading the keys.
-  if (!parsed.ok() && call.env.level < redis::kCollectionLevel) return parsed.status();
+  if (!parsed.ok() && call.env.level < kCollectionLevel) return parsed.status();
   Entry first, second;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &first));
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[2], &second));

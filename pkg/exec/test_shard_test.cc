@@ -47,6 +47,7 @@ Environment TestShard::Env(const storage::Reader& reader, storage::Overlay* writ
           .owned = owned_,
           .counts = counts_,
           .limits = limits_,
+          .max_op_bytes = max_op_bytes_,
           .now_ms = now_ms_,
           .rev = &rev_,
           .level = level_,
@@ -105,7 +106,9 @@ std::string TestShard::operator()(std::string_view line) {
 
 absl::StatusOr<size_t> TestShard::DeleteExpired(size_t limit, shard::Slot* slot) {
   Environment env = Env(overlay_, &overlay_);
-  auto deleted = exec::DeleteExpired(env, limit, slot);
+  env.background = level_ >= kDigestLevel;
+  if (env.background) env.max_op_bytes = SIZE_MAX;
+  auto deleted = exec::DeleteExpired(env, limit, max_op_bytes_, slot);
   if (!batch_open_) CloseBatch();
   return deleted;
 }

@@ -75,9 +75,10 @@ class TestShard {
   void set_max_work(int64_t steps) { max_work_ = steps; }
   SlotSet& owned() { return owned_; }
   Limits& limits() { return limits_; }
+  size_t& max_op_bytes() { return max_op_bytes_; }
   uint64_t rev() const { return rev_; }
   // Of the values that Run has read from records, and of the last write to the engine.
-  uint64_t bytes_read() const { return overlay_.bytes_read(); }
+  uint64_t bytes_read() const { return meter_.bytes_read(); }
   size_t bytes_written() const { return bytes_written_; }
   // The latest expiry of the keys that were hidden so far.
   int64_t newest_hidden_ms() const { return newest_hidden_ms_; }
@@ -93,11 +94,13 @@ class TestShard {
   std::unique_ptr<storage::Engine> engine_;
   std::unique_ptr<storage::WriteBatch> batch_;
   storage::Overlay overlay_;
+  storage::Overlay::Meter meter_{overlay_};
   bool batch_open_ = false;
   size_t bytes_written_ = 0;
   TestCounts counts_;
   SlotSet owned_;
   Limits limits_;
+  size_t max_op_bytes_ = SIZE_MAX;
   int64_t now_ms_ = 1'700'000'000'000;
   ExpiryBounds expiries_;
   uint64_t rev_ = 0;

@@ -117,6 +117,7 @@ class TreeTest : public ::testing::Test {
 
   const std::unique_ptr<storage::Engine> engine_ = storage::NewMemoryEngine();
   storage::Overlay overlay_{*engine_};
+  storage::Overlay::Meter meter_{overlay_};
   TestCounts counts_;
   ExpiryBounds bounds_;
   uint64_t rev_ = 0;
@@ -125,6 +126,7 @@ class TreeTest : public ::testing::Test {
                    .owned = {},
                    .counts = counts_,
                    .limits = {.page_bytes = 40},
+                   .max_op_bytes = SIZE_MAX,
                    .rev = &rev_,
                    .expiries = &bounds_};
   std::string payload_;

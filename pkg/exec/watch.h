@@ -10,9 +10,6 @@
 
 namespace kdb::exec {
 
-// The apply level that brings transactions, and with them the slots' deletions.
-inline constexpr uint32_t kTransactionLevel = 1;
-
 // Of a key that is there: 2 x the rev of its head; else 2 x the group's rev + 1.
 absl::StatusOr<uint64_t> WatchVersion(const Environment& env, std::string_view key);
 

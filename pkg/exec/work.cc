@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/check.h"
+#include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 
 namespace kdb::exec {
@@ -29,20 +31,32 @@ void Work::SpendOnPage(size_t bytes) {
 void Work::Hold(size_t bytes) {
   if (held_ == 0) held_ = OpBytes(env_);
   held_ += bytes;
-  if (held_ > env_.limits.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
+  if (held_ > env_.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
 }
 
 void Work::Expect(size_t bytes) const {
-  if (held_ + bytes > env_.limits.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
+  if (held_ + bytes > env_.max_op_bytes) throw Interruption{Interruption::Cause::kMemory};
 }
 
 void Work::Cache(size_t bytes) {
   cached_ += bytes;
-  if (cached_ > kMaxCachedBytes) throw Interruption{Interruption::Cause::kMemory};
+  if (cached_ > kMaxCachedBytes && !env_.background)
+    throw Interruption{Interruption::Cause::kMemory};
 }
 
 void Work::Fail(absl::Status engine_error) {
   throw Interruption{Interruption::Cause::kEngine, std::move(engine_error)};
+}
+
+absl::StatusOr<bool> RunStep(const Environment& env, absl::FunctionRef<absl::Status()> item) {
+  try {
+    KDB_RETURN_IF_ERROR(item());
+    return true;
+  } catch (const Interruption& interruption) {
+    if (interruption.cause == Interruption::Cause::kEngine) return interruption.status;
+    KDB_CHECK(!env.background, "a limit interrupted a background step");
+    return false;
+  }
 }
 
 }  // namespace kdb::exec

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "pkg/exec/executor.h"
 
 namespace kdb::exec {
@@ -35,13 +37,14 @@ class Work {
     if (steps_ > checked_until_) Check();
   }
   void SpendOnPage(size_t bytes);
-  // Counts memory that the command keeps until it ends. Limits::max_op_bytes bounds it.
+  // Counts memory that the command keeps until it ends. Environment::max_op_bytes bounds it.
   void Hold(size_t bytes);
   // Refuses a command at once that would have to hold this much more.
   void Expect(size_t bytes) const;
   // Counts pages that were only read, and can be let go.
   void Cache(size_t bytes);
   void Uncache(size_t bytes) { cached_ -= bytes; }
+  size_t held() const { return held_; }
   size_t cached() const { return cached_; }
 
   [[noreturn]] static void Fail(absl::Status engine_error);
@@ -55,5 +58,9 @@ class Work {
   size_t held_ = 0;
   size_t cached_ = 0;
 };
+
+// Runs one item of a logged step, and returns an error of the engine as a status. False: a limit
+// has interrupted it, which cannot happen with Environment::background.
+absl::StatusOr<bool> RunStep(const Environment& env, absl::FunctionRef<absl::Status()> item);
 
 }  // namespace kdb::exec

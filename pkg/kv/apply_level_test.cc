@@ -47,13 +47,13 @@ TEST_F(ApplyLevelTest, WhatStandsBeforeItInTheSameApplyIsNotLost) {
   ExpectHalt(
       fmt::format("apply level {} is not supported, only up to {}", kApplyLevel + 1, kApplyLevel));
   EXPECT_EQ(Read("GET k"), "$1\r\nv\r\n");
-  Replica newer({.known_apply_level = kApplyLevel + 1});
+  Replica newer({.local = {.known_apply_level = kApplyLevel + 1}});
   newer.CatchUp(log_.log(), 3);
   EXPECT_EQ(newer.state().applied().index, log_.Last());
 }
 
 TEST_F(ApplyLevelTest, ALevelIsRaisedForEver) {
-  Replica newer({.known_apply_level = 3});
+  Replica newer({.local = {.known_apply_level = 3}});
   log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(2));
   log_.Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(1));
   std::vector<Payload> results = newer.CatchUp(log_.log());
@@ -63,7 +63,8 @@ TEST_F(ApplyLevelTest, ALevelIsRaisedForEver) {
   // An older release does not open that state.
   obs::Registry metrics;
   absl::Status older =
-      ShardState::Open({.known_apply_level = 1}, TestBirth(), newer.engine(), metrics).status();
+      ShardState::Open({.local = {.known_apply_level = 1}}, TestBirth(), newer.engine(), metrics)
+          .status();
   EXPECT_TRUE(absl::IsFailedPrecondition(older)) << older;
   EXPECT_THAT(older.ToString(), HasSubstr("apply level 2"));
 }

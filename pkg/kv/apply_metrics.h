@@ -5,13 +5,12 @@
 #include <chrono>
 #include <cstdint>
 
+#include "pkg/kv/entry_executor.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::kv {
-
-inline constexpr size_t kBatchCodes = static_cast<size_t>(wire::BatchCode::kDiskFull) + 1;
 
 struct ShardStats {
   uint32_t apply_level = 0;  // in force
@@ -21,14 +20,8 @@ struct ShardStats {
   uint64_t rev = 0;
   int64_t log_time_ms = 0;
   uint64_t expiries_set = 0;  // since the state was loaded
-};
-
-// Of what one write holds: counted only once it has succeeded.
-struct ApplyCounts {
-  uint64_t entries = 0;
-  uint64_t repeats = 0;
-  std::array<uint64_t, kBatchCodes> batches = {};
-  ResultCounts results = {};
+  uint64_t applied_index = 0;
+  uint64_t digest = 0;  // the running digest at that index; 0 below kDigestLevel
 };
 
 // Thread-safe.

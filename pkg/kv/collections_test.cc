@@ -11,7 +11,7 @@ using ::testing::HasSubstr;
 
 class CollectionsTest : public ReplicaTest {
  protected:
-  CollectionsTest() : ReplicaTest({.limits = {.page_bytes = 64}}) {
+  CollectionsTest() : ReplicaTest({.rules = {.limits = {.page_bytes = 64}}}) {
     Run("GET a");
     log_.RaiseLevel();
     std::string line = "SADD s";

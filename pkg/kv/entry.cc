@@ -40,7 +40,7 @@ absl::StatusOr<DecodedEntry> DecodeEntry(std::string_view bytes) {
   auto kind = in.Little<uint8_t>();
   auto time = in.Little<int64_t>();
   if (!in.ok() || version == 0 || kind == 0) return Malformed("the head");
-  if (kind > static_cast<uint8_t>(EntryKind::kStampedBatch)) return Newer("kind", kind);
+  if (kind > static_cast<uint8_t>(kLastEntryKind)) return Newer("kind", kind);
   return DecodedEntry{static_cast<EntryKind>(kind), time, in.rest()};
 }
 
@@ -81,6 +81,22 @@ absl::StatusOr<raft::StateHash> DecodeStateHash(std::string_view bytes) {
   hash.digest = in.Little<uint64_t>();
   if (!in.done()) return Malformed("a state's hash");
   return hash;
+}
+
+std::string EncodeDigestVerdict(const hashcheck::DigestVerdict& verdict) {
+  std::string out = EncodeStateHash(verdict.agreed);
+  AppendLittle(out, verdict.first_suspect);
+  return out;
+}
+
+absl::StatusOr<hashcheck::DigestVerdict> DecodeDigestVerdict(std::string_view bytes) {
+  ByteReader in(bytes);
+  hashcheck::DigestVerdict verdict;
+  verdict.agreed.index = in.Little<uint64_t>();
+  verdict.agreed.digest = in.Little<uint64_t>();
+  verdict.first_suspect = in.Little<uint64_t>();
+  if (!in.done()) return Malformed("the verdict on a digest");
+  return verdict;
 }
 
 std::string EncodeOwnSlots(const OwnSlots& own) {
@@ -156,6 +172,7 @@ std::string EncodeExpireKeys(const ExpireKeys& step) {
   std::string out;
   AppendLittle(out, step.from);
   AppendLittle(out, step.limit);
+  if (step.budget_bytes != 0) AppendLittle(out, step.budget_bytes);
   return out;
 }
 
@@ -165,6 +182,10 @@ absl::StatusOr<ExpireKeys> DecodeExpireKeys(std::string_view bytes) {
   ExpireKeys step;
   step.from = in.Little<shard::Slot>();
   step.limit = in.Little<uint32_t>();
+  if (in.ok() && !in.done()) {
+    step.budget_bytes = in.Little<uint64_t>();
+    if (step.budget_bytes == 0) return Malformed("the budget of the expiry step");
+  }
   if (!in.done() || step.from >= shard::kSlots || step.limit == 0 || step.limit > kMaxExpireKeys) {
     return Malformed("the expiry step");
   }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/hashcheck/digest_listener.h"
 #include "pkg/raft/types.h"
 #include "pkg/shard/slot.h"
 
@@ -26,7 +27,10 @@ enum class EntryKind : uint8_t {
   kHashVerdict = 10,    // body: StateHash, what a quorum had at an earlier kHashCheck
   kMoveStep = 11,       // body: MoveStep (move_step.h); result: StepResult
   kStampedBatch = 12,   // body: BatchStamp, then as kBatch
+  kDigestCheck = 13,    // every replica notes its running digest as of here
+  kDigestVerdict = 14,  // body: DigestVerdict, about an earlier kDigestCheck
 };
+inline constexpr EntryKind kLastEntryKind = EntryKind::kDigestVerdict;
 
 // The entry's bytes: one allocation, the batch copied once. Its body is `body` and then `rest`.
 std::string EncodeEntry(EntryKind kind, int64_t leader_time_ms, std::string_view body,
@@ -47,7 +51,7 @@ bool HasKind(std::string_view bytes, EntryKind kind);
 // Facts that only the leader knows, and that the results of a batch depend on.
 struct BatchStamp {
   int64_t right_from_ms = 0;          // of its exec::LogCalendar
-  uint64_t max_op_bytes = SIZE_MAX;   // of exec::Limits
+  uint64_t max_op_bytes = SIZE_MAX;   // of exec::Environment
   std::string_view subscribers = {};  // redis::SubscriberCounts; empty: no script has asked lately
 };
 std::string EncodeBatchStamp(const BatchStamp& stamp);
@@ -68,6 +72,8 @@ inline constexpr uint32_t kMaxExpireKeys = 4096;
 struct ExpireKeys {
   shard::Slot from = 0;
   uint32_t limit = 512;
+  // Memory for the fields that it deletes, from kDigestLevel on. 0: the entry has no budget.
+  uint64_t budget_bytes = 0;
 };
 std::string EncodeExpireKeys(const ExpireKeys& step);
 absl::StatusOr<ExpireKeys> DecodeExpireKeys(std::string_view bytes);
@@ -82,6 +88,9 @@ absl::StatusOr<OpenedSession> DecodeOpenedSession(std::string_view bytes);
 
 std::string EncodeStateHash(const raft::StateHash& hash);
 absl::StatusOr<raft::StateHash> DecodeStateHash(std::string_view bytes);
+
+std::string EncodeDigestVerdict(const hashcheck::DigestVerdict& verdict);
+absl::StatusOr<hashcheck::DigestVerdict> DecodeDigestVerdict(std::string_view bytes);
 
 std::string EncodeRaiseLevel(uint32_t level);
 absl::StatusOr<uint32_t> DecodeRaiseLevel(std::string_view bytes);

@@ -39,16 +39,14 @@ constexpr std::array<std::string_view, 40> kWords = {
     "ASYNC",  "nan", "SYNC",  "0x10",   "inf",          "-1e-30", "-9223372036854775808",
     "PREFIX", "2",   "1000",  "abcdef", "1700000000500"};
 
-const ShardOptions kOptions = {
-    .limits = {.max_value_bytes = 1000,
-               .max_reply_bytes = 4000,
-               .max_head_value_bytes = 20,
-               .chunk_bytes = 16,
-               .page_bytes = 24},
-    .session_window_batches = 4,
-    .session_window_bytes = 2000,
-    .max_batch_reply_bytes = 3000,
-};
+const ShardOptions kOptions = {.rules = {.limits = {.max_value_bytes = 1000,
+                                                    .max_reply_bytes = 4000,
+                                                    .max_head_value_bytes = 20,
+                                                    .chunk_bytes = 16,
+                                                    .page_bytes = 24},
+                                         .session_window_batches = 4,
+                                         .session_window_bytes = 2000,
+                                         .max_batch_reply_bytes = 3000}};
 
 catalog::BirthCertificate Birth() {
   catalog::BirthCertificate birth;
@@ -146,7 +144,7 @@ class Script {
       case 0:
         return AddRaw(std::string(Text()), static_cast<raft::EntryType>(step >> 3 & 1));
       case 1:
-        return Add(static_cast<EntryKind>(Byte() % 13), Text());
+        return Add(static_cast<EntryKind>(Byte() % 15), Text());
       case 2:
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");

@@ -47,7 +47,7 @@ bool IsShared(const wire::Change& change, uint32_t level) {
         return redis::ParseEventClasses(change.value).has_value();
       }
       if (change.key == exec::LibrarySetKey()) {
-        return level >= redis::kStreamLevel && exec::DecodeLibrarySet(change.value).has_value();
+        return level >= kStreamLevel && exec::DecodeLibrarySet(change.value).has_value();
       }
       return exec::ScriptStore::IsText(change.key, change.value);
   }

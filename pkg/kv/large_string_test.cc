@@ -11,9 +11,8 @@ namespace kdb::kv {
 namespace {
 
 constexpr ShardOptions kOptions = {
-    .limits = {.max_reply_bytes = 1000, .max_head_value_bytes = 20, .chunk_bytes = 16},
-    .max_batch_written_bytes = 2000,
-};
+    .rules = {.limits = {.max_reply_bytes = 1000, .max_head_value_bytes = 20, .chunk_bytes = 16},
+              .max_batch_written_bytes = 2000}};
 
 class LargeStringTest : public ReplicaTest {
  protected:

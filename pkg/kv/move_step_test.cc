@@ -95,7 +95,7 @@ TEST_F(MoveTest, AnEndedMoveNeverTakesTheSlotButALaterOneDoes) {
 
 TEST_F(MoveTest, StepsAreMalformedBelowTheirLevel) {
   LogBuilder log;
-  log.RaiseLevel(redis::kMoveLevel - 1);
+  log.RaiseLevel(kMoveLevel - 1);
   log.OwnAll();
   log.Add(EntryKind::kMoveStep, EncodeMoveStep(move_.Of(StepKind::kExport)));
   Replica old;

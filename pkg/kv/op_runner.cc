@@ -51,7 +51,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   result_ = {};
   reply_.clear();
   exec::BeginOp(env_);
-  env_.user = env_.level >= redis::kUserLevel ? op.user : std::string_view();
+  env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
   const size_t published_before = env_.usage.published_bytes;
@@ -98,7 +98,7 @@ absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
     Fail(op.resp_version, kNoRoom);
     return absl::OkStatus();
   }
-  if (op.kind == wire::OpKind::kMulti && env_.level >= exec::kTransactionLevel) {
+  if (op.kind == wire::OpKind::kMulti && env_.level >= kTransactionLevel) {
     return RunTransaction(op, room);
   }
   if (op.kind != wire::OpKind::kSingle) {
@@ -161,11 +161,11 @@ void OpRunner::AnswerStopped() {
 bool OpRunner::HasTooManyKeys(const redis::Command& command) const {
   constexpr size_t kLeastBytesPerKey = 200;
   return (command.flags & redis::kWrite) != 0 &&
-         positions_.size() > limits_.max_op_bytes / kLeastBytesPerKey;
+         positions_.size() > env_.max_op_bytes / kLeastBytesPerKey;
 }
 
 bool OpRunner::TakesTooMuchMemory() const {
-  return env_.writer != nullptr && exec::OpBytes(env_) + reply_.size() > limits_.max_op_bytes;
+  return env_.writer != nullptr && exec::OpBytes(env_) + reply_.size() > env_.max_op_bytes;
 }
 
 void OpRunner::FailForMemory(uint8_t resp_version) {
@@ -173,7 +173,7 @@ void OpRunner::FailForMemory(uint8_t resp_version) {
   Fail(resp_version,
        fmt::format("ERR nothing was executed: the writes and replies of one step would take more "
                    "than {} MiB (op-memory); do less at once, or give the servers more memory",
-                   limits_.max_op_bytes >> 20));
+                   env_.max_op_bytes >> 20));
 }
 
 bool OpRunner::CheckKeys(const redis::Command& command, const wire::CommandArgs& args) {
@@ -219,8 +219,8 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
   std::optional<Savepoint> before;
   if (command->may_write || command->is(redis::kNeedsSavepoint)) before.emplace(env_, scope_.slots);
   // Its part of a command for all groups: another part may cover this group's other slots.
-  const bool narrowed = command->route == redis::Route::kAllGroups && !op.slots.empty() &&
-                        env_.level >= redis::kMoveLevel;
+  const bool narrowed =
+      command->route == redis::Route::kAllGroups && !op.slots.empty() && env_.level >= kMoveLevel;
   if (narrowed) env_.owned = claimed_;
   rides_ = bounded;
   const absl::Status executed =
@@ -252,10 +252,11 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.defers = false;
   env_.gave_up = false;
   env_.max_work = MaxWork();
-  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->bytes_read();
+  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
   KDB_RETURN_IF_ERROR(exec::Execute(command, args, env_, reply));
   if (redis::IsEval(command)) return absl::OkStatus();  // it has counted its steps itself
-  const uint64_t read = env_.writer == nullptr ? 0 : env_.writer->bytes_read() - read_before;
+  const uint64_t read =
+      env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read() - read_before;
   exec::Spend(env_, env_.usage.work + static_cast<int64_t>(read) / exec::kBytesReadPerStep);
   return absl::OkStatus();
 }

@@ -28,7 +28,7 @@ inline constexpr std::string_view kKeyElsewhere = "ERR malformed op: a key is in
 // What a batch that writes may change, beside the environment's writer.
 struct WriteScope {
   Slots* slots = nullptr;               // the environment's counts
-  size_t max_written_bytes = SIZE_MAX;  // since the writer's mark; then no command begins any more
+  size_t max_written_bytes = SIZE_MAX;  // by the writer's meter; then no command begins any more
   int64_t* log_time_ms = nullptr;       // the state's: kdb.own may raise it
   RefusedSlots* refused = nullptr;      // the session's; nullptr below the level of moves
 };

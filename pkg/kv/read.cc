@@ -117,7 +117,8 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
                         .hash_seed = group_.hash_seed,
                         .owned = view.ownership->owned,
                         .counts = keys,
-                        .limits = options_.limits,
+                        .limits = rules_.limits,
+                        .max_op_bytes = local_.op_memory,
                         .now_ms = now,
                         .calendar = options.calendar,
                         .rev = &rev,
@@ -130,7 +131,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   OpRunner runner(*view.ownership, env, counts);
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
-  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(*batch, options_.batch_budget_steps, options.room,
+  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(*batch, rules_.batch_budget_steps, options.room,
                                                log_now, env, runner, results));
   KDB_RETURN_IF_ERROR(keys.status());
   if (!fits) return ReadResult{.reply = {}, .needs_room = true};

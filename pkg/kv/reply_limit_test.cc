@@ -16,9 +16,9 @@ constexpr char kTooLarge[] = "-ERR the reply would be too large: ";
 class ReplyLimitTest : public ReplicaTest {
  protected:
   ReplyLimitTest()
-      : ReplicaTest({.limits = {.max_reply_bytes = 10'000},
-                     .max_batch_reply_bytes = 15'000,
-                     .max_batch_written_bytes = 50'000}) {
+      : ReplicaTest({.rules = {.limits = {.max_reply_bytes = 10'000},
+                               .max_batch_reply_bytes = 15'000,
+                               .max_batch_written_bytes = 50'000}}) {
     Run("SET k " + std::string(2000, 'v'));
   }
 

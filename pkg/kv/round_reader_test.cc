@@ -12,8 +12,8 @@ namespace {
 class RoundTest : public MoveTest {
  protected:
   RoundTest()
-      : MoveTest(
-            {.limits = {.max_head_value_bytes = 20, .chunk_bytes = 16}, .max_dirty_bytes = 2000}) {}
+      : MoveTest({.rules = {.limits = {.max_head_value_bytes = 20, .chunk_bytes = 16}},
+                  .local = {.max_dirty_bytes = 2000}}) {}
 
   // Changes the source's engine behind its back; no value: deletes the record.
   void Tamper(const std::string& key, const std::optional<std::string>& value) {

@@ -6,8 +6,6 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/encoding.h"
-#include "pkg/exec/field_expiry.h"
-#include "pkg/exec/garbage.h"
 
 namespace kdb::kv {
 namespace {
@@ -54,7 +52,8 @@ absl::StatusOr<std::unique_ptr<ShardState>> ShardState::Open(const ShardOptions&
 
 ShardState::ShardState(const ShardOptions& options, GroupRecord group, raftnode::Membership birth,
                        storage::Engine& engine, obs::Registry& metrics, LookupJournal* lookups)
-    : options_(options),
+    : rules_(options.rules),
+      local_(options.local),
       group_(std::move(group)),
       birth_(std::move(birth)),
       engine_(engine),
@@ -72,20 +71,20 @@ std::vector<std::pair<std::string, std::string>> ShardState::ValueRanges() {
 }
 
 absl::Status ShardState::Load() {
-  auto state = std::make_unique<State>();
+  auto state = std::make_unique<GroupState>();
   KDB_ASSIGN_OR_RETURN(state->system, storage::ReadSystemRecord(engine_));
   KDB_RETURN_IF_ERROR(CheckGroup(group_, state->system, engine_));
-  if (state->system.apply_level > options_.known_apply_level) {
+  if (state->system.apply_level > local_.known_apply_level) {
     return absl::FailedPreconditionError(fmt::format(
         "the state needs apply level {}, but this release supports only {}: run a newer one",
-        state->system.apply_level, options_.known_apply_level));
+        state->system.apply_level, local_.known_apply_level));
   }
-  state->membership = birth_;
+  raftnode::Membership membership = birth_;
   if (state->system.applied_index > 0) {
-    KDB_ASSIGN_OR_RETURN(state->membership, raftnode::DecodeMembership(state->system.membership));
+    KDB_ASSIGN_OR_RETURN(membership, raftnode::DecodeMembership(state->system.membership));
   }
   KDB_ASSIGN_OR_RETURN(state->slots, Slots::Load(engine_));
-  SessionLimits limits{options_.session_window_batches, options_.session_window_bytes};
+  SessionLimits limits{rules_.session_window_batches, rules_.session_window_bytes};
   KDB_ASSIGN_OR_RETURN(state->sessions, Sessions::Load(limits, engine_));
   std::string events;
   KDB_RETURN_IF_ERROR(engine_.Get(exec::EventsKey(), &events).status());
@@ -94,6 +93,8 @@ absl::Status ShardState::Load() {
     KDB_RETURN_IF_ERROR(state->LookForExpiries(engine_, slot));
   }
   state_ = std::move(state);
+  membership_ = std::move(membership);
+  carried_.meter.emplace(overlay_);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),
                 std::make_shared<AllCounts>(state_->slots.counts())});
   Publish();
@@ -101,7 +102,7 @@ absl::Status ShardState::Load() {
 }
 
 raftnode::AppliedState ShardState::applied() const {
-  return {state_->system.applied_index, state_->system.applied_term, state_->membership};
+  return {state_->system.applied_index, state_->system.applied_term, membership_};
 }
 
 absl::StatusOr<raft::Index> ShardState::PersistedIndex() const {
@@ -131,18 +132,6 @@ absl::StatusOr<std::vector<SessionInfo>> ShardState::OpenSessions() const {
   return ListSessions(*engine_.NewSnapshot());
 }
 
-absl::Status ShardState::State::LookForExpiries(const storage::Reader& reader, shard::Slot slot) {
-  for (const exec::Partition partition : exec::PartitionsOf(slot)) {
-    if (slots.Expires(slot) > 0) expiries.Lower(partition, 0);
-  }
-  if (system.apply_level < redis::kCollectionLevel || !slots.record(slot).held())
-    return absl::OkStatus();
-  if (system.apply_level >= redis::kStreamLevel && slots.Keys(slot) > 0) {
-    KDB_RETURN_IF_ERROR(exec::LookForFieldExpiries(reader, slot, expiries));
-  }
-  return exec::LookForGarbage(reader, slot, expiries);
-}
-
 absl::StatusOr<ShardState::SlotsView> ShardState::ReadSlots() const {
   if (SlotsView slots = PublishedSlots(); slots.ownership != nullptr && slots.counts != nullptr) {
     return slots;
@@ -165,7 +154,9 @@ void ShardState::Publish() {
             .owned_slots = state_->slots.ownership().owned.count(),
             .rev = system.rev,
             .log_time_ms = system.log_time_ms,
-            .expiries_set = state_->expiries.lowered()};
+            .expiries_set = state_->expiries.lowered(),
+            .applied_index = system.applied_index,
+            .digest = system.digest};
 }
 
 void ShardState::PublishSlots(SlotsView slots) {

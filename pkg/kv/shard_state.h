@@ -26,13 +26,17 @@
 #include "pkg/base/mutex.h"
 #include "pkg/exec/executor.h"
 #include "pkg/exec/script_runner.h"
+#include "pkg/hashcheck/digest_listener.h"
 #include "pkg/hashcheck/hash_listener.h"
 #include "pkg/kv/apply_metrics.h"
 #include "pkg/kv/dirty_records.h"
 #include "pkg/kv/entry.h"
+#include "pkg/kv/entry_executor.h"
+#include "pkg/kv/local_settings.h"
 #include "pkg/kv/lookup_journal.h"
 #include "pkg/kv/message_listener.h"
 #include "pkg/kv/ownership.h"
+#include "pkg/kv/rules.h"
 #include "pkg/kv/sessions.h"
 #include "pkg/kv/slots.h"
 #include "pkg/kv/system_records.h"
@@ -46,27 +50,9 @@
 
 namespace kdb::kv {
 
-// The newest semantics of apply that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = 7;
-
-// They decide results, so they must be the same on every member of a group.
 struct ShardOptions {
-  // Apply takes max_op_bytes from each entry. This one is for reads, and for the entries to come.
-  exec::Limits limits = {};
-  // Once a batch has used this much, its other ops are deferred to a later entry.
-  size_t batch_budget_bytes = 4 << 20;  // written, published and replied
-  int64_t batch_budget_steps = 10'000'000;
-  // Stored replies per session; but for the newest (kRepliesAlwaysKept).
-  size_t session_window_batches = 64;
-  size_t session_window_bytes = 4 << 20;
-  // Of a logged batch: room for two of the largest replies. It may be exceeded by one value.
-  size_t max_batch_reply_bytes = 256 << 20;
-  // Of the values that a logged batch writes; a command that begins below it is executed whole.
-  // A few bytes can write a large value (SETRANGE, EXPIRE), and all is in memory at once.
-  size_t max_batch_written_bytes = 128 << 20;
-  uint32_t known_apply_level = kApplyLevel;  // tests of upgrades know more
-  // Memory for the keys that change while their slots move. It decides no result.
-  size_t max_dirty_bytes = 16 << 20;
+  Rules rules = {};
+  LocalSettings local = {};
 };
 
 // What a read makes of keys that have expired by its time, but not by the applied log time.
@@ -99,7 +85,7 @@ struct ReadResult {
 bool IsQuickRead(std::string_view batch);
 
 // As raftnode::StateMachine says; Apply halts at an entry of a newer release (FORMAT.md). Slots and
-// Sessions hold the records, OpRunner executes, apply.cc orders.
+// Sessions hold the records, EntryExecutor executes, apply.cc orders.
 class ShardState final : public raftnode::StateMachine {
  public:
   // Reads the engine's system records. `engine` outlives it. `birth` gives gid, hash seed and, for
@@ -116,6 +102,7 @@ class ShardState final : public raftnode::StateMachine {
 
   // Before the first Apply; nullptr: nobody listens.
   void SetHashListener(hashcheck::HashListener* listener) { hash_listener_ = listener; }
+  void SetDigestListener(hashcheck::DigestListener* listener) { digest_listener_ = listener; }
   void SetMessageListener(MessageListener* listener) { message_listener_ = listener; }
 
   raftnode::AppliedState applied() const override;
@@ -165,17 +152,6 @@ class ShardState final : public raftnode::StateMachine {
   const storage::Engine& engine() const { return engine_; }
 
  private:
-  // What is replicated, but for the user's data and the replies.
-  struct State {
-    storage::SystemRecord system;
-    raftnode::Membership membership;
-    Slots slots;
-    Sessions sessions;
-    exec::ExpiryBounds expiries;
-
-    // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
-    absl::Status LookForExpiries(const storage::Reader& reader, shard::Slot slot);
-  };
   // A moment of the engine, who owned what in it, and perhaps how much there was.
   struct View {
     std::unique_ptr<storage::Snapshot> snapshot;
@@ -194,24 +170,10 @@ class ShardState final : public raftnode::StateMachine {
   absl::Status Stage(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results);
   absl::StatusOr<Payload> ApplyEntry(const raftnode::CommittedEntry& committed);
-  absl::StatusOr<Payload> ApplyKind(const DecodedEntry& entry);
-  absl::StatusOr<Payload> ApplyStampedBatch(std::string_view body);
-  absl::StatusOr<Payload> ApplyBatch(std::string_view bytes, const BatchStamp& stamp);
-  absl::StatusOr<std::string> ExecuteNext(const wire::BatchHeader& header, std::string_view bytes,
-                                          const BatchStamp& stamp);
-  absl::Status RunOps(const wire::Batch& batch, exec::Environment& env,
-                      wire::BatchReplyBuilder& results);
-  Payload ApplyOpenSession();
-  Payload ApplyEndSessions(std::string_view body);
-  absl::StatusOr<Payload> ApplyExpireKeys(std::string_view body);
-  Payload ApplyOwnSlots(std::string_view body);
-  Payload ApplyMove(std::string_view body);
-  absl::StatusOr<Payload> ApplyRaiseLevel(std::string_view body);
-  Payload ApplyHashVerdict(std::string_view body);
+  absl::Status CheckKnown(const absl::StatusOr<DecodedEntry>& entry) const;
+  void TellListeners(const DecodedEntry& entry);
   absl::Status Halt(std::string_view why) const;
   void ApplyMembership(const raftnode::CommittedEntry& committed);
-  std::string Refuse(wire::BatchCode code, const wire::BatchHeader& header = {}, uint64_t last = 0);
-  exec::Environment WriteEnvironment();
   void HandOverMessages();
   absl::Status Write();
   absl::Status Undo(const absl::Status& why);
@@ -224,7 +186,8 @@ class ShardState final : public raftnode::StateMachine {
                                       const ReadOptions& options) const;
   SlotsView PublishedSlots() const;
 
-  const ShardOptions options_;
+  const Rules rules_;
+  const LocalSettings local_;
   const GroupRecord group_;
   const raftnode::Membership birth_;
   storage::Engine& engine_;
@@ -232,14 +195,17 @@ class ShardState final : public raftnode::StateMachine {
   ApplyMetrics metrics_;
   const SystemClock stopwatch_;         // for metrics only
   mutable exec::ScriptRunner scripts_;  // of apply and readers
-  DirtyRecords dirty_{options_.max_dirty_bytes};
+  DirtyRecords dirty_{local_.max_dirty_bytes};
   hashcheck::HashListener* hash_listener_ = nullptr;
+  hashcheck::DigestListener* digest_listener_ = nullptr;
   MessageListener* message_listener_ = nullptr;
 
   // Of the apply thread.
-  std::unique_ptr<State> state_;
+  std::unique_ptr<GroupState> state_;
+  raftnode::Membership membership_;
   std::unique_ptr<storage::WriteBatch> batch_;
   storage::Overlay overlay_;
+  CarriedMeter carried_{.meter = std::nullopt, .op_memory = local_.op_memory};
   exec::Outbox outbox_;                // of the entries that Apply is executing
   raft::Index messages_through_ = 0;   // an entry that is applied again publishes nothing
   int64_t staged_steps_ = 0;           // spent in this call of Apply

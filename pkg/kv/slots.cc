@@ -101,7 +101,7 @@ std::vector<shard::Slot> Slots::Own(const OwnSlots& own, uint32_t level) {
   for (shard::Slot slot : own.slots) {
     const SlotRecord& record = records_[slot];
     const bool free = record.state == SlotState::kAbsent && record.peer == 0;
-    if ((free || level < redis::kMoveLevel) &&
+    if ((free || level < kMoveLevel) &&
         std::tie(own.epoch, own.assignment) > std::tie(record.epoch, record.move)) {
       Set(slot, {.state = SlotState::kOwned,
                  .epoch = own.epoch,

@@ -41,7 +41,7 @@ absl::Status OpRunner::RunTransaction(const wire::Op& op, size_t room) {
   if (!unchanged) return absl::OkStatus();
   const bool bounded = op.bounded_reply && !writes;
   // The replies are stored with the writes, or built beside a script's memory.
-  if (writes || scripts) room = std::min(room, limits_.max_op_bytes);
+  if (writes || scripts) room = std::min(room, env_.max_op_bytes);
   const size_t reply_limit =
       std::min({limits_.max_reply_bytes, room, bounded ? kBoundedReplyBytes : SIZE_MAX});
   Savepoint before(env_, scope_.slots);
@@ -125,7 +125,7 @@ absl::StatusOr<OpRunner::QueueEnd> OpRunner::RunQueued(
 }
 
 bool OpRunner::WroteTooMuch() const {
-  return env_.writer != nullptr && env_.writer->bytes_since_mark() >= scope_.max_written_bytes;
+  return env_.writer != nullptr && env_.writer->meter().value_bytes() >= scope_.max_written_bytes;
 }
 
 }  // namespace kdb::kv

@@ -186,7 +186,7 @@ class TransactionLimitTest : public TransactionTest {
  protected:
   TransactionLimitTest()
       : TransactionTest(
-            {.limits = {.max_reply_bytes = 10'000}, .max_batch_written_bytes = 50'000}) {
+            {.rules = {.limits = {.max_reply_bytes = 10'000}, .max_batch_written_bytes = 50'000}}) {
     Run("SET k " + std::string(4000, 'v'));
     Run("SET old v PX 50000");
   }
@@ -248,7 +248,8 @@ TEST_F(TransactionLimitTest, ReplicasAgree) {
     log_.Batch({.session = session_, .seq = ++seq_, .ack_below = seq_}, {CommandOp(value)});
   }
   Apply();
-  Replica other({.limits = {.max_reply_bytes = 10'000}, .max_batch_written_bytes = 50'000});
+  Replica other(
+      {.rules = {.limits = {.max_reply_bytes = 10'000}, .max_batch_written_bytes = 50'000}});
   other.CatchUp(log_.log(), 7);
   EXPECT_EQ(other.Digest(), replica_.Digest());
 }

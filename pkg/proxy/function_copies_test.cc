@@ -26,7 +26,7 @@ class FunctionCopiesTest : public routing::RouterFixture {
     Send("flushall", warm_);
     Settle();
     for (const uint64_t gid : {1, 2}) {
-      links_.Of(gid)->Opened(7 + gid, redis::kStreamLevel);
+      links_.Of(gid)->Opened(7 + gid, kStreamLevel);
       Settle();
       AnswerWrites(gid);
     }

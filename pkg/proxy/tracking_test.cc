@@ -14,7 +14,7 @@ class TrackingTest : public ProxyServerTest {
 
   // Returns when both proxies have found the leader, which would invalidate everything.
   TrackingTest() {
-    shard_.apply_level = redis::kStreamLevel;
+    shard_.apply_level = kStreamLevel;
     Start();
     second_ = std::make_unique<ProxyServer>(options_, clock_, Random(2), second_metrics_,
                                             obs::NullLogger());
@@ -124,7 +124,7 @@ TEST_F(TrackingTest, AClientThatNeverReadsIsCutOff) {
 }
 
 TEST_F(ProxyServerTest, TrackingIsRefusedBesideAnEarlierRelease) {
-  shard_.apply_level = redis::kCollectionLevel;
+  shard_.apply_level = kCollectionLevel;
   Start();
   Client client(server_->port());
   client.Send("CLIENT TRACKING ON\r\n");

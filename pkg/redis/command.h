@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/redis/event_classes.h"
 
 namespace kdb::redis {
@@ -159,13 +160,6 @@ enum class Pop : uint8_t {
   kStream,       // XREAD: it takes nothing, and reads all its keys at once
   kStreamGroup,  // XREADGROUP: its entries stay pending
 };
-
-// The apply level that brings hashes, lists, sets, sorted sets and databases.
-inline constexpr uint32_t kCollectionLevel = 5;
-// The apply level that brings streams and the other commands of Redis 7.4.
-inline constexpr uint32_t kStreamLevel = 6;
-// The apply level from which the commands of a script are checked against its user's rules.
-inline constexpr uint32_t kUserLevel = 7;
 
 // Where a command runs and how the proxy treats its parts.
 enum class Route : uint8_t {

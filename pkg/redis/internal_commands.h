@@ -56,12 +56,6 @@ inline constexpr Command kKdbSetEvents =
         .Level(1)
         .Doc("", "letters", "Sets which events of keys are published");
 
-// The apply level that brings moves (design 5).
-inline constexpr uint32_t kMoveLevel = 3;
-
-// The apply level that brings budgets for log entries and transactions (pkg/kv/FORMAT.md).
-inline constexpr uint32_t kBudgetLevel = 4;
-
 // Both bring slots into a group, and their argument is a wire::Import. A group without room refuses
 // kdb.import. It takes kdb.own all the same, because nobody serves those slots meanwhile.
 inline constexpr Command kKdbImport =

@@ -35,10 +35,10 @@ void GroupSession::OnApplyLevel(uint32_t level) {
 
 const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
   if (LevelOf(*op.command) > apply_level_) return op.command;
-  if (apply_level_ < redis::kCollectionLevel && UsesOtherDatabases(op))
+  if (apply_level_ < kCollectionLevel && UsesOtherDatabases(op))
     return redis::FindCommand("select");
   // Below that level the group would run the script with all rights.
-  if (op.user != nullptr && apply_level_ < redis::kUserLevel) return op.command;
+  if (op.user != nullptr && apply_level_ < kUserLevel) return op.command;
   if (op.transaction == nullptr) return nullptr;
   for (const QueuedCommand& queued : op.transaction->commands) {
     if (LevelOf(*queued.command) > apply_level_) return queued.command;

@@ -118,7 +118,7 @@ void GroupSession::Encode(WriteBatch& batch, bool resume) {
   for (shard::Slot slot : batch.lifts) encoder_.AddLift(slot);
   for (const OpPtr& op : batch.ops) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
-    encoder_.Add(*op, log_now, now, op->resumes, apply_level_ >= redis::kBudgetLevel);
+    encoder_.Add(*op, log_now, now, op->resumes, apply_level_ >= kBudgetLevel);
   }
   wire::BatchHeader header;
   header.session = window_.session();

@@ -32,7 +32,7 @@ class RouterDatabases : public RouterFixture {
 TEST_F(RouterDatabases, AllKeysAndWholeDatabasesAreInOneSlot) {
   for (const char* line : {"mset a 1 b 2 c 3", "flushdb", "eval x 0", "swapdb 9 9"})
     SendIn(9, line);
-  Open(redis::kCollectionLevel);
+  Open(kCollectionLevel);
   const wire::Batch batch = wire::DecodeBatch(links_.Of(2)->writes.at(0)).value();
   ASSERT_EQ(batch.ops.size(), 4u);
   for (const wire::Op& op : batch.ops) {
@@ -50,14 +50,14 @@ TEST_F(RouterDatabases, TwoDatabasesMustBeInOneGroup) {
 
 TEST_F(RouterDatabases, AGroupOfAnEarlierLevelGetsNoDatabase) {
   SendIn(9, "set a 1");
-  Open(redis::kCollectionLevel - 1);
+  Open(kCollectionLevel - 1);
   EXPECT_THAT(TakeReplies(), ElementsAre(HasSubstr("'select' is not available yet")));
 }
 
 TEST_F(RouterDatabases, AWithdrawnCommandIsAnsweredOnlyIfItWasSent) {
   SendIn(9, "blpop a 0");
   client_.Withdraw();
-  Open(redis::kCollectionLevel);
+  Open(kCollectionLevel);
   EXPECT_TRUE(router_->idle());
   client_ = ClientOrder();
   SendIn(9, "blpop a 0");

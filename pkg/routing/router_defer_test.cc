@@ -16,7 +16,7 @@ class RouterDefer : public RouterFixture {
   void SetUp() override {
     Make({.script_texts = &texts_}, links_);
     link_ = &Ready();
-    link_->handler.OnApplyLevel(redis::kBudgetLevel);
+    link_->handler.OnApplyLevel(kBudgetLevel);
   }
   // Answers the newest batch.
   void Answer(std::vector<wire::Result> results = {}) {

@@ -75,12 +75,12 @@ TEST_F(RouterLevels, ARestrictedUsersScriptNeedsAGroupThatChecksIt) {
                     [this](const std::string& reply) { replies_.push_back(Flat(reply)); });
     Settle();
   };
-  link.handler.OnApplyLevel(redis::kUserLevel - 1);
+  link.handler.OnApplyLevel(kUserLevel - 1);
   submit("eval");
   submit("eval_ro");
   EXPECT_THAT(TakeReplies(), ElementsAre(StartsWith("-ERR 'eval' is not available yet"),
                                          StartsWith("-ERR 'eval_ro' is not available yet")));
-  link.handler.OnApplyLevel(redis::kUserLevel);
+  link.handler.OnApplyLevel(kUserLevel);
   submit("eval");
   EXPECT_EQ(wire::DecodeBatch(link.writes.at(0))->ops.at(0).user, "app +get");
 }

@@ -1,10 +1,23 @@
 #include "pkg/server/expiry.h"
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/shortage.h"
+#include "pkg/wire/batch.h"
 
 namespace kdb::server {
+namespace {
+
+constexpr size_t kMostStepBytes = 4 << 20;
+constexpr uint64_t kKeysOfGuardedStep = 256;
+
+// The last step of a round reports for all of it.
+void IgnoreResult(const absl::StatusOr<Payload>& /*result*/) {}
+
+}  // namespace
 
 void Expiry::Start() {
   expire_keys_ =
@@ -34,25 +47,60 @@ void Expiry::ExpireKeys() {
 
 // Rounds follow one another until all is gone that was due. The last step of each tells.
 void Expiry::LogRound(shard::Slot from, uint64_t keys) {
-  const Clock::Duration began = parts_.clock.Monotonic();
-  uint64_t left = keys;
-  for (; left > kv::kMaxExpireKeys; left -= kv::kMaxExpireKeys) {
-    parts_.proposer.Propose(kv::EntryKind::kExpireKeys,
-                            kv::EncodeExpireKeys({.from = from, .limit = kv::kMaxExpireKeys}),
-                            [](const absl::StatusOr<Payload>&) {});
+  const uint32_t level = parts_.state.stats().apply_level;
+  if (level >= kStreamLevel && level < kDigestLevel) {
+    return parts_.proposer.Propose(
+        kv::EntryKind::kOpenSession, {}, [this, from, keys](const absl::StatusOr<Payload>& result) {
+          if (!result.ok()) return expiring_.store(false);
+          const uint64_t session =
+              kv::DecodeOpenedSession(result->view()).value_or(kv::OpenedSession()).session;
+          if (session == 0) return expiring_.store(false);  // too many are open
+          next_step_.Post([this, from, keys, session] { LogGuardedRound(from, keys, session); });
+        });
   }
-  parts_.proposer.Propose(
-      kv::EntryKind::kExpireKeys,
-      kv::EncodeExpireKeys({.from = from, .limit = static_cast<uint32_t>(left)}),
-      [this, began, keys](const absl::StatusOr<Payload>& result) {
-        // After an error, as when leadership is lost, whoever leads looks again.
-        if (!result.ok() || result->empty()) return expiring_.store(false);
-        const shard::Slot next =
-            kv::DecodeExpireKeys(result->view()).value_or(kv::ExpireKeys()).from;
-        next_step_.PostAfter(
-            ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began),
-            [this, next] { LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set)); });
-      });
+  const uint64_t budget = level >= kDigestLevel ? std::min(parts_.op_memory, kMostStepBytes) : 0;
+  for (uint64_t left = keys; left > 0;) {
+    const auto limit = static_cast<uint32_t>(std::min<uint64_t>(left, kv::kMaxExpireKeys));
+    left -= limit;
+    parts_.proposer.Propose(
+        kv::EntryKind::kExpireKeys,
+        kv::EncodeExpireKeys({.from = from, .limit = limit, .budget_bytes = budget}),
+        left == 0 ? AfterRound(keys) : IgnoreResult);
+  }
+}
+
+// The empty batch resets the count that a step inherits (kv::CarriedMeter), on members of release
+// 0.3.0 too. A small step then stays far below op-memory.
+void Expiry::LogGuardedRound(shard::Slot from, uint64_t keys, uint64_t session) {
+  const std::string stamp = kv::EncodeBatchStamp({.max_op_bytes = parts_.op_memory});
+  std::vector<Proposer::Proposal> round;
+  uint64_t seq = 0;
+  for (uint64_t left = keys; left > 0;) {
+    const auto limit = static_cast<uint32_t>(std::min(left, kKeysOfGuardedStep));
+    left -= limit;
+    ++seq;
+    round.push_back(
+        {kv::EntryKind::kStampedBatch,
+         stamp + wire::BatchBuilder().Finish({.session = session, .seq = seq, .ack_below = seq}),
+         IgnoreResult});
+    round.push_back({kv::EntryKind::kExpireKeys,
+                     kv::EncodeExpireKeys({.from = from, .limit = limit}),
+                     left == 0 ? AfterRound(keys) : IgnoreResult});
+  }
+  // If this entry is lost, the session expires.
+  round.push_back({kv::EntryKind::kCloseSession, kv::EncodeSessions({session}), IgnoreResult});
+  parts_.proposer.ProposeTogether(std::move(round));
+}
+
+raftnode::ProposeDone Expiry::AfterRound(uint64_t keys) {
+  return [this, began = parts_.clock.Monotonic(), keys](const absl::StatusOr<Payload>& result) {
+    // After an error, as when leadership is lost, whoever leads looks again.
+    if (!result.ok() || result->empty()) return expiring_.store(false);
+    const shard::Slot next = kv::DecodeExpireKeys(result->view()).value_or(kv::ExpireKeys()).from;
+    next_step_.PostAfter(
+        ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began),
+        [this, next] { LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set)); });
+  };
 }
 
 void Expiry::ExpireSessions() {

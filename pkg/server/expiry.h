@@ -34,6 +34,7 @@ class Expiry {
   // All outlive it.
   struct Parts {
     const kv::ShardState& state;
+    size_t op_memory;  // this replica's setting
     Proposer& proposer;
     Executor& executor;
     const Clock& clock;
@@ -62,6 +63,10 @@ class Expiry {
   void ExpireKeys();
   // Logs steps that delete up to `keys` keys, from slot `from` on.
   void LogRound(shard::Slot from, uint64_t keys);
+  // The same below kDigestLevel, in an open session: each step follows an empty batch.
+  void LogGuardedRound(shard::Slot from, uint64_t keys, uint64_t session);
+  // Returns the callback for the last step of a round, which begins the next round.
+  raftnode::ProposeDone AfterRound(uint64_t keys);
   void ExpireSessions();
 
   const ExpiryOptions options_;

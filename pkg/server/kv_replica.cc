@@ -91,6 +91,7 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   // Before the node, which may lead at once.
   expiry_ = std::make_unique<Expiry>(
       options_.expiry, Expiry::Parts{.state = *state_,
+                                     .op_memory = options_.shard.local.op_memory,
                                      .proposer = proposer_,
                                      .executor = env_.executors.background,
                                      .clock = env_.clock,
@@ -112,7 +113,7 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
   return {.group = group_,
           .clock = env_.clock,
           .logger = env_.logger,
-          .known = options_.shard.known_apply_level,
+          .known = options_.shard.local.known_apply_level,
           .applied = [this] { return state_->stats().apply_level; },
           .propose =
               [this](uint32_t level, std::function<void(bool)> done) {
@@ -192,12 +193,12 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
 }
 
 std::string KvReplica::StampFor(std::string_view batch, const exec::LogCalendar& calendar) {
-  if (apply_level() < redis::kBudgetLevel) return {};
+  if (apply_level() < kBudgetLevel) return {};
   const int64_t asked_ms = state_->subscribers_asked_ms();
   const bool asked = asked_ms != 0 && state_->applied_log_time_ms() - asked_ms < kSubscribersForMs;
   const std::string subscribers = asked && HasScripts(batch) ? Subscribers() : std::string();
   return kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms(),
-                               .max_op_bytes = options_.shard.limits.max_op_bytes,
+                               .max_op_bytes = options_.shard.local.op_memory,
                                .subscribers = subscribers});
 }
 

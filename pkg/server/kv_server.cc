@@ -23,7 +23,7 @@ std::string ClusterOf(const datadir::Identity& identity) {
 // The other members are told what the state knows.
 member::ServerOptions WithLevel(const KvOptions& options) {
   member::ServerOptions server = options;
-  server.member.apply_level = options.shard.known_apply_level;
+  server.member.apply_level = options.shard.local.known_apply_level;
   return server;
 }
 

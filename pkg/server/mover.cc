@@ -71,7 +71,7 @@ void Mover::Look() {
                         .table = *table_,
                         .ownership = *slots->ownership,
                         .acknowledged = acknowledged_};
-  if (parts_.source.state().stats().apply_level >= redis::kMoveLevel) Act(facts, *slots->counts);
+  if (parts_.source.state().stats().apply_level >= kMoveLevel) Act(facts, *slots->counts);
   Report(facts, *slots->counts);
   if (!reported_moves_ && attempt_ == nullptr && !announcing_since_) RetireSender();
 }
@@ -280,7 +280,7 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
   Clock::Duration silence = attempted ? attempt_->Silence() : Clock::Duration::zero();
   if (id == unannounced_ && announcing_since_) silence = now - *announcing_since_;
   Obstacle obstacle = attempted && attempt_->exported() ? Obstacle() : history.obstacle;
-  if (parts_.source.state().stats().apply_level < redis::kMoveLevel) {
+  if (parts_.source.state().stats().apply_level < kMoveLevel) {
     obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
   } else if (silence > kNoticeableSilence) {
     obstacle = ObstacleAtTarget(id.second, absl::UnavailableError(""));

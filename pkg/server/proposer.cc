@@ -3,6 +3,13 @@
 #include <utility>
 
 namespace kdb::server {
+namespace {
+
+absl::Status CannotPropose() {
+  return absl::UnavailableError("stopping, or this leader does not know the members' clocks yet");
+}
+
+}  // namespace
 
 void Proposer::SetNode(raftnode::RaftNode* node, const kv::ShardState* state) {
   MutexLock lock(mu_);
@@ -17,17 +24,37 @@ void Proposer::Propose(kv::EntryKind kind, std::string_view body, std::string_vi
   // log.
   {
     MutexLock lock(mu_);
-    const bool leads = leads_in_ != 0;
-    if (leads && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
-    if (node_ != nullptr && (!leads || log_clock_.Synced())) {
-      const size_t bytes = body.size() + rest.size();
-      if (held_.size() >= kMaxHeldProposals || held_bytes_ + bytes > kMaxHeldBytes) EndHoldLocked();
-      if (hold_ == 0) return ProposeLocked(kind, body, rest, std::move(done));
-      held_bytes_ += bytes;
-      return held_.push_back({kind, std::string(body).append(rest), std::move(done)});
+    if (CanProposeLocked()) return ProposeOrHoldLocked(kind, body, rest, std::move(done));
+  }
+  done(CannotPropose());
+}
+
+void Proposer::ProposeTogether(std::vector<Proposal> proposals) {
+  {
+    MutexLock lock(mu_);
+    if (CanProposeLocked()) {
+      for (Proposal& each : proposals) {
+        ProposeOrHoldLocked(each.kind, each.body, {}, std::move(each.done));
+      }
+      return;
     }
   }
-  done(absl::UnavailableError("stopping, or this leader does not know the members' clocks yet"));
+  for (Proposal& each : proposals) each.done(CannotPropose());
+}
+
+bool Proposer::CanProposeLocked() {
+  const bool leads = leads_in_ != 0;
+  if (leads && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
+  return node_ != nullptr && (!leads || log_clock_.Synced());
+}
+
+void Proposer::ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
+                                   raftnode::ProposeDone done) {
+  const size_t bytes = body.size() + rest.size();
+  if (held_.size() >= kMaxHeldProposals || held_bytes_ + bytes > kMaxHeldBytes) EndHoldLocked();
+  if (hold_ == 0) return ProposeLocked(kind, body, rest, std::move(done));
+  held_bytes_ += bytes;
+  held_.push_back({kind, std::string(body).append(rest), std::move(done)});
 }
 
 // Raft may lead already: an entry without a stamp would have the time of the one before, and
@@ -60,7 +87,7 @@ bool Proposer::Release(uint64_t hold) {
 void Proposer::EndHoldLocked() {
   hold_ = 0;
   held_bytes_ = 0;
-  for (Held& held : held_) ProposeLocked(held.kind, held.body, {}, std::move(held.done));
+  for (Proposal& held : held_) ProposeLocked(held.kind, held.body, {}, std::move(held.done));
   held_.clear();
 }
 

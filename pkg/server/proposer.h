@@ -32,6 +32,13 @@ class Proposer {
   // The same for a body in two parts.
   void Propose(kv::EntryKind kind, std::string_view body, std::string_view rest,
                raftnode::ProposeDone done);
+  struct Proposal {
+    kv::EntryKind kind;
+    std::string body;
+    raftnode::ProposeDone done;
+  };
+  // The same for entries that must follow one another in the log.
+  void ProposeTogether(std::vector<Proposal> proposals);
 
   // Proposes a tick, and queues all later proposals until Release. Returns the hold's number.
   // UNAVAILABLE, without a call of `done`: this member does not lead, or another hold is in force.
@@ -59,12 +66,9 @@ class Proposer {
   static constexpr size_t kMaxHeldProposals = 1024;
   static constexpr size_t kMaxHeldBytes = 16 << 20;
 
-  struct Held {
-    kv::EntryKind kind;
-    std::string body;
-    raftnode::ProposeDone done;
-  };
-
+  bool CanProposeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
+                           raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ProposeLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
                      raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void EndHoldLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -77,7 +81,7 @@ class Proposer {
   raft::Term leads_in_ ABSL_GUARDED_BY(mu_) = 0;  // a term; 0, which has no leader: in none
   uint64_t hold_ ABSL_GUARDED_BY(mu_) = 0;        // 0: none is in force
   uint32_t holds_ ABSL_GUARDED_BY(mu_) = 0;       // counts them
-  std::vector<Held> held_ ABSL_GUARDED_BY(mu_);
+  std::vector<Proposal> held_ ABSL_GUARDED_BY(mu_);
   size_t held_bytes_ ABSL_GUARDED_BY(mu_) = 0;
 };
 

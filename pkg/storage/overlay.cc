@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "pkg/base/check.h"
 #include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/key_hash.h"
 #include "pkg/storage/merged_iterator.h"
@@ -19,7 +20,7 @@ struct Entry {
   std::string value;
   bool deleted = false;
   bool in_base = true;  // perhaps
-  uint64_t mark = 0;    // the newest when it was changed last
+  uint64_t mark = 0;    // the number of the meter at its last change
   // The same, but range deletions do not set it: they meet only entries that are not written yet.
   uint64_t counted = 0;
   uint64_t saved = 0;  // the newest savepoint that knows what it was
@@ -41,8 +42,8 @@ struct Savepoint {
   std::optional<DeletedRanges> ranges;  // nullopt: they are as they were
   size_t entries = 0;
   size_t bytes = 0;
-  size_t bytes_since_mark = 0;
-  size_t overhead_since_mark = 0;
+  size_t value_bytes = 0;  // these two are the meter's
+  size_t record_bytes = 0;
 };
 
 // The overlay's own changes within [lower, upper).
@@ -126,18 +127,25 @@ class Overlay::Impl {
       }
     }
   }
-  void Mark() {
+  void Attach(Meter* meter) {
     ++mark_;
-    bytes_since_mark_ = 0;
-    overhead_since_mark_ = 0;
+    meter_ = meter;
+  }
+  void Detach(const Meter* meter) {
+    if (meter_ == meter) meter_ = nullptr;
+  }
+  const Meter& meter() const {
+    KDB_CHECK(meter_ != nullptr, "the overlay has no meter");
+    return *meter_;
   }
   void SetSavepoint() {
     ++savepoints_;
     savepoint_.emplace();
     savepoint_->entries = entries_.size();
     savepoint_->bytes = bytes_;
-    savepoint_->bytes_since_mark = bytes_since_mark_;
-    savepoint_->overhead_since_mark = overhead_since_mark_;
+    if (meter_ == nullptr) return;
+    savepoint_->value_bytes = meter_->value_bytes_;
+    savepoint_->record_bytes = meter_->record_bytes_;
   }
   void RollBack() {
     for (Savepoint::Before& before : savepoint_->changed) {
@@ -149,14 +157,14 @@ class Overlay::Impl {
     while (entries_.size() > savepoint_->entries) DropNewest();
     if (savepoint_->ranges) ranges_ = *std::move(savepoint_->ranges);
     bytes_ = savepoint_->bytes;
-    bytes_since_mark_ = savepoint_->bytes_since_mark;
-    overhead_since_mark_ = savepoint_->overhead_since_mark;
+    if (meter_ != nullptr) {
+      meter_->value_bytes_ = savepoint_->value_bytes;
+      meter_->record_bytes_ = savepoint_->record_bytes;
+    }
     SetSavepoint();
   }
   void ReleaseSavepoint() { savepoint_.reset(); }
   size_t bytes() const { return bytes_; }
-  size_t bytes_since_mark() const { return bytes_since_mark_; }
-  size_t memory_since_mark() const { return bytes_since_mark_ + overhead_since_mark_; }
   void Clear() {
     savepoint_.reset();
     bytes_ = 0;
@@ -169,10 +177,9 @@ class Overlay::Impl {
   }
 
   void Prefetch(std::span<const std::string_view> keys) const { base_.Prefetch(keys); }
-  uint64_t bytes_read() const { return bytes_read_; }
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) {
     absl::StatusOr<bool> found = Find(key, value);
-    if (found.ok() && *found) bytes_read_ += value->size();
+    if (meter_ != nullptr && found.ok() && *found) meter_->bytes_read_ += value->size();
     return found;
   }
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const {
@@ -217,7 +224,9 @@ class Overlay::Impl {
   // Before its value changes to one of `bytes`.
   void Count(Entry& entry, size_t bytes) {
     bytes_ += bytes - entry.value.size();
-    bytes_since_mark_ += bytes - (entry.mark == mark_ ? entry.value.size() : 0);
+    if (meter_ != nullptr) {
+      meter_->value_bytes_ += bytes - (entry.mark == mark_ ? entry.value.size() : 0);
+    }
     if (savepoint_ && entry.saved != savepoints_) {
       savepoint_->changed.push_back(
           {&entry, std::move(entry.value), entry.deleted, entry.mark, entry.counted});
@@ -226,8 +235,8 @@ class Overlay::Impl {
     entry.mark = mark_;
   }
   void CountRecord(Entry& entry) {
-    if (std::exchange(entry.counted, mark_) == mark_) return;
-    overhead_since_mark_ += entry.key.size() + kRecordBytes;
+    if (std::exchange(entry.counted, mark_) == mark_ || meter_ == nullptr) return;
+    meter_->record_bytes_ += entry.key.size() + kRecordBytes;
   }
   void DropNewest() {
     const Entry& newest = entries_.back();
@@ -252,14 +261,15 @@ class Overlay::Impl {
   SortedEntries sorted_;  // of the first sorted_entries_
   size_t sorted_entries_ = 0;
   size_t bytes_ = 0;
-  uint64_t mark_ = 0;
-  size_t bytes_since_mark_ = 0;
-  size_t overhead_since_mark_ = 0;
-  uint64_t bytes_read_ = 0;
+  Meter* meter_ = nullptr;
+  uint64_t mark_ = 0;  // numbers the meters
   DeletedRanges ranges_;
   std::optional<Savepoint> savepoint_;
   uint64_t savepoints_ = 0;  // so many were set
 };
+
+Overlay::Meter::Meter(Overlay& overlay) : overlay_(overlay) { overlay_.impl_->Attach(this); }
+Overlay::Meter::~Meter() { overlay_.impl_->Detach(this); }
 
 Overlay::Overlay(const Reader& base) : impl_(std::make_unique<Impl>(base)) {}
 Overlay::~Overlay() = default;
@@ -275,14 +285,11 @@ void Overlay::DeleteRange(std::string_view begin, std::string_view end) {
   impl_->DeleteRange(begin, end);
 }
 void Overlay::AddTo(WriteBatch& batch) const { impl_->AddTo(batch); }
-void Overlay::Mark() { impl_->Mark(); }
 size_t Overlay::bytes() const { return impl_->bytes(); }
-size_t Overlay::bytes_since_mark() const { return impl_->bytes_since_mark(); }
-size_t Overlay::memory_since_mark() const { return impl_->memory_since_mark(); }
+const Overlay::Meter& Overlay::meter() const { return impl_->meter(); }
 void Overlay::SetSavepoint() { impl_->SetSavepoint(); }
 void Overlay::RollBack() { impl_->RollBack(); }
 void Overlay::ReleaseSavepoint() { impl_->ReleaseSavepoint(); }
-uint64_t Overlay::bytes_read() const { return impl_->bytes_read(); }
 void Overlay::Clear() { impl_->Clear(); }
 absl::StatusOr<bool> Overlay::Get(std::string_view key, std::string* value) const {
   return impl_->Get(key, value);

@@ -17,6 +17,32 @@ namespace kdb::storage {
 // Iterators see the overlay as of their creation and are invalid after the next change.
 class Overlay final : public Reader {
  public:
+  static constexpr size_t kRecordBytes = 192;  // of bookkeeping, here and in the engine
+
+  // Counts what is read and changed, until it ends or a newer one begins. The counts do not depend
+  // on the changes before it, or on whether those are written yet. The overlay outlives it.
+  class Meter {
+   public:
+    explicit Meter(Overlay& overlay);
+    ~Meter();
+    Meter(const Meter&) = delete;
+    Meter& operator=(const Meter&) = delete;
+
+    // The bytes of the values that were put.
+    size_t value_bytes() const { return value_bytes_; }
+    // The same, plus the key and the bookkeeping of each record that was put or deleted.
+    size_t memory() const { return value_bytes_ + record_bytes_; }
+    // The bytes of the values that Get has returned, wherever they came from.
+    uint64_t bytes_read() const { return bytes_read_; }
+
+   private:
+    friend class Overlay;
+    Overlay& overlay_;
+    size_t value_bytes_ = 0;
+    size_t record_bytes_ = 0;
+    uint64_t bytes_read_ = 0;
+  };
+
   explicit Overlay(const Reader& base);
   ~Overlay() override;
 
@@ -29,24 +55,18 @@ class Overlay final : public Reader {
   void AddTo(WriteBatch& batch) const;
   // Of the values held.
   size_t bytes() const;
-  // Of those put since the last Mark, however many changes came before it, written or not.
-  size_t bytes_since_mark() const;
-  // As bytes_since_mark, with the key and the bookkeeping of each record that was put or deleted.
-  size_t memory_since_mark() const;
-  static constexpr size_t kRecordBytes = 192;  // of bookkeeping, here and in the engine
-  void Mark();
+  // The meter that counts now. There must be one.
+  const Meter& meter() const;
   // Remembers this moment, instead of an earlier one; changes cost a little more until Release.
   void SetSavepoint();
-  // Back to that moment: nothing was changed since. Neither Mark nor Clear came in between.
+  // Goes back to that moment, in the meter too. No new meter and no Clear came in between.
   void RollBack();
   void ReleaseSavepoint();
-  // Of all values that Get has returned: what reading costs, the same wherever they came from.
-  uint64_t bytes_read() const;
   // Forgets all changes: they were written, or are not to be.
   void Clear();
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override;
-  // Costs nothing that bytes_read() counts.
+  // The meter does not count it.
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override;
   void Prefetch(std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(std::string_view lower,

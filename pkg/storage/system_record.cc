@@ -8,7 +8,9 @@
 namespace kdb::storage {
 namespace {
 
+// A record without a digest keeps the first version, so that it equals that of an older replica.
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kVersionWithDigest = 2;
 constexpr size_t kChecksumBytes = sizeof(uint32_t);
 
 absl::StatusOr<SystemRecord> Decode(const absl::StatusOr<bool>& found, std::string_view bytes) {
@@ -22,21 +24,23 @@ std::string_view SystemRecordKey() { return std::string_view("\xFF\xFF\x00", 3);
 
 std::string EncodeSystemRecord(const SystemRecord& record) {
   std::string out;
-  out.reserve(48 + record.membership.size());
-  AppendLittle(out, kVersion);
+  out.reserve(56 + record.membership.size());
+  AppendLittle(out, record.digest == 0 ? kVersion : kVersionWithDigest);
   AppendVarint(out, record.applied_index);
   AppendVarint(out, record.applied_term);
   AppendLittle(out, record.log_time_ms);
   AppendVarint(out, record.rev);
   AppendVarint(out, record.apply_level);
   AppendLengthPrefixed(out, record.membership);
+  if (record.digest != 0) AppendLittle(out, record.digest);
   AppendLittle(out, Crc32c(out));
   return out;
 }
 
 absl::StatusOr<SystemRecord> DecodeSystemRecord(std::string_view bytes) {
-  if (bytes.size() < 1 + kChecksumBytes || static_cast<uint8_t>(bytes[0]) != kVersion) {
-    return BadRecord("system record", bytes, kVersion);
+  const auto version = static_cast<uint8_t>(bytes.empty() ? 0 : bytes[0]);
+  if (bytes.size() < 1 + kChecksumBytes || version < kVersion || version > kVersionWithDigest) {
+    return BadRecord("system record", bytes, kVersionWithDigest);
   }
   std::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
   if (LoadLittle<uint32_t>(bytes.data() + body.size()) != Crc32c(body)) {
@@ -51,6 +55,7 @@ absl::StatusOr<SystemRecord> DecodeSystemRecord(std::string_view bytes) {
   uint64_t level = in.Varint();
   record.apply_level = static_cast<uint32_t>(level);
   record.membership = std::string(in.LengthPrefixed());
+  if (version == kVersionWithDigest) record.digest = in.Little<uint64_t>();
   if (!in.done() || level > UINT32_MAX) return DamageError("system record: malformed");
   return record;
 }

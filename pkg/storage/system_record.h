@@ -19,6 +19,7 @@ struct SystemRecord {
   int64_t log_time_ms = 0;   // of the last entry applied
   uint64_t rev = 0;          // mutating commands applied
   uint32_t apply_level = 0;  // gates changes of semantics
+  uint64_t digest = 0;       // the owner's running digest of all results; 0: it keeps none
 
   friend bool operator==(const SystemRecord&, const SystemRecord&) = default;
 };

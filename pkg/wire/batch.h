@@ -34,7 +34,7 @@ struct Op {
   // A read that rides the log: answer by_index when the reply exceeds 4 KiB.
   bool bounded_reply = false;
   bool no_room = false;  // for it: the leader took its commands out, and apply answers -OOM
-  // The proxy knows the results kDeferred and kPublished. It says so from redis::kBudgetLevel on.
+  // The proxy knows the results kDeferred and kPublished. It says so from kBudgetLevel on.
   bool may_defer = false;
   // The proxy has texts for scripts that the op names by digest: an unknown one defers the op.
   bool has_script_texts = false;

@@ -252,7 +252,7 @@ class OverlayModel {
   void UseSavepoint() {
     if (!saved_ || random_.OneIn(3)) {
       overlay_.SetSavepoint();
-      saved_ = {model_, overlay_.bytes(), overlay_.bytes_since_mark()};
+      saved_ = {model_, overlay_.bytes(), meter_.value_bytes()};
     } else if (random_.OneIn(3)) {
       overlay_.ReleaseSavepoint();
       saved_.reset();
@@ -260,7 +260,7 @@ class OverlayModel {
       overlay_.RollBack();
       model_ = saved_->model;
       ASSERT_EQ(overlay_.bytes(), saved_->bytes);
-      ASSERT_EQ(overlay_.bytes_since_mark(), saved_->bytes_since_mark);
+      ASSERT_EQ(meter_.value_bytes(), saved_->value_bytes);
       ASSERT_EQ(Contents(overlay_), model_);
     }
   }
@@ -332,13 +332,14 @@ class OverlayModel {
   Engine& engine_;
   std::unique_ptr<WriteBatch> batch_;
   Overlay overlay_;
+  Overlay::Meter meter_{overlay_};
   Random random_;
   Model model_;
   Model committed_;
   struct Saved {
     Model model;
     size_t bytes;
-    size_t bytes_since_mark;
+    size_t value_bytes;
   };
   std::optional<Saved> saved_;  // at the savepoint
 };

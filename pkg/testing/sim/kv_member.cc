@@ -43,8 +43,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   server::KvReplicaOptions options = world().scenario.replica;
   options.raft = raft;
   // These options decide results, and a restore replays the log with those of real servers.
-  if (world().scenario.backups) options.shard = {.max_dirty_bytes = options.shard.max_dirty_bytes};
-  options.shard.known_apply_level = services_.apply_level;
+  if (world().scenario.backups) options.shard.rules = {};
+  options.shard.local.known_apply_level = services_.apply_level;
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();

@@ -30,8 +30,8 @@ server::KvReplicaOptions DrawReplica(Random& random) {
     options.raft.log_step_bytes = 1;
     options.raft.log_hold_bytes = OneOf<size_t>(random, {1 << 14, 1 << 30});
   }
-  options.shard.session_window_batches = OneOf<size_t>(random, {2, 4, 64});
-  options.shard.session_window_bytes = OneOf<size_t>(random, {64, 4 << 20});
+  options.shard.rules.session_window_batches = OneOf<size_t>(random, {2, 4, 64});
+  options.shard.rules.session_window_bytes = OneOf<size_t>(random, {64, 4 << 20});
   options.expiry.keys_every = OneOf(random, {milliseconds(100), milliseconds(5000)});
   if (random.OneIn(3)) {
     options.expiry.session_silence = OneOf(random, {milliseconds(500), milliseconds(1500)});
@@ -64,7 +64,7 @@ void DrawMoves(Random& random, Scenario& s) {
   s.mover.op_bytes = OneOf<size_t>(random, {100, 256 << 10});
   s.mover.freeze_records = OneOf<size_t>(random, {2, 1000});
   s.mover.freeze_limit = OneOf(random, {milliseconds(100), milliseconds(500)});
-  s.replica.shard.max_dirty_bytes = OneOf<size_t>(random, {4 << 10, 16 << 20});
+  s.replica.shard.local.max_dirty_bytes = OneOf<size_t>(random, {4 << 10, 16 << 20});
 }
 
 }  // namespace
@@ -73,8 +73,8 @@ server::KvReplicaOptions ReplicaDefaults() {
   server::KvReplicaOptions options;
   options.hash_check = {.every = seconds(2), .bytes_per_second = 1 << 20};
   // Lists grow out of their heads.
-  options.shard.limits.max_head_value_bytes = 100;
-  options.shard.limits.chunk_bytes = 64;
+  options.shard.rules.limits.max_head_value_bytes = 100;
+  options.shard.rules.limits.chunk_bytes = 64;
   options.lookups = {.min_keys = 0, .write_bytes = 64, .file_bytes = 1 << 10};
   return options;
 }
@@ -107,9 +107,9 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.router = DrawRouter(random);
   s.upgrades = random.OneIn(4);
   DrawMoves(random, s);
-  s.replica.shard.batch_budget_bytes = OneOf<size_t>(random, {500, 4 << 20, 4 << 20});
+  s.replica.shard.rules.batch_budget_bytes = OneOf<size_t>(random, {500, 4 << 20, 4 << 20});
   s.queues = random.OneIn(3) && !s.quiet;
-  s.replica.shard.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
+  s.replica.shard.rules.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
   return s;
 }
 

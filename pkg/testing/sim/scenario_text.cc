@@ -46,8 +46,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("log-hold", s.replica.raft.log_hold_bytes);
   visit("snapshot-rate", s.snapshot_bytes_per_second);
   visit("snapshot-part", s.snapshot_part_bytes);
-  visit("window-batches", s.replica.shard.session_window_batches);
-  visit("window-bytes", s.replica.shard.session_window_bytes);
+  visit("window-batches", s.replica.shard.rules.session_window_batches);
+  visit("window-bytes", s.replica.shard.rules.session_window_bytes);
   visit("expire-every", s.replica.expiry.keys_every);
   visit("silence", s.replica.expiry.session_silence);
   visit("silence-every", s.replica.expiry.sessions_every);
@@ -61,10 +61,10 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("op-bytes", s.mover.op_bytes);
   visit("freeze-records", s.mover.freeze_records);
   visit("freeze-limit", s.mover.freeze_limit);
-  visit("dirty-bytes", s.replica.shard.max_dirty_bytes);
-  visit("batch-budget", s.replica.shard.batch_budget_bytes);
+  visit("dirty-bytes", s.replica.shard.local.max_dirty_bytes);
+  visit("batch-budget", s.replica.shard.rules.batch_budget_bytes);
   visit("queues", s.queues);
-  visit("page-bytes", s.replica.shard.limits.page_bytes);
+  visit("page-bytes", s.replica.shard.rules.limits.page_bytes);
   visit("backups", s.backups);
 }
 

@@ -182,7 +182,7 @@ uint64_t SlotWatch::EpochInCatalog(shard::Slot slot) const {
 
 int SlotWatch::groups_that_move() const {
   return static_cast<int>(std::count_if(groups_.begin(), groups_.end(), [](const auto& group) {
-    return group.second.level >= redis::kMoveLevel;
+    return group.second.level >= kMoveLevel;
   }));
 }
 

@@ -1,0 +1,28 @@
+// The apply levels of a shard group. A level names what log entries do, and never changes after a
+// release. pkg/kv/FORMAT.md has the details. Meta has levels of its own.
+#pragma once
+
+#include <cstdint>
+
+namespace kdb {
+
+// Strings and the generic commands.
+inline constexpr uint32_t kFirstLevel = 0;
+// Transactions, and with them the slots' deletions.
+inline constexpr uint32_t kTransactionLevel = 1;
+// Large strings in chunks. An older value stays in its head until the head is written again.
+inline constexpr uint32_t kChunkLevel = 2;
+// Moves of slots (design 5).
+inline constexpr uint32_t kMoveLevel = 3;
+// Budgets for log entries and transactions.
+inline constexpr uint32_t kBudgetLevel = 4;
+// Hashes, lists, sets, sorted sets and databases.
+inline constexpr uint32_t kCollectionLevel = 5;
+// Streams, the expiry of fields, and the other commands of Redis 7.4.
+inline constexpr uint32_t kStreamLevel = 6;
+// The commands of a script are checked against its user's rules.
+inline constexpr uint32_t kUserLevel = 7;
+// The running digest. Each entry has its own meter, and an expiry step carries its budget.
+inline constexpr uint32_t kDigestLevel = 8;
+
+}  // namespace kdb

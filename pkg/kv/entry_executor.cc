@@ -1,0 +1,299 @@
+#include "pkg/kv/entry_executor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/apply_levels.h"
+#include "pkg/base/coding.h"
+#include "pkg/base/crc32c.h"
+#include "pkg/base/mutant.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
+#include "pkg/exec/field_expiry.h"
+#include "pkg/exec/garbage.h"
+#include "pkg/kv/look_ahead.h"
+#include "pkg/kv/move_step.h"
+
+namespace kdb::kv {
+namespace {
+
+// The replies of a batch are stored, so the state bounds them: what reads does not go beyond the
+// limit, nothing is executed once it is reached (GETDEL of many large values).
+constexpr std::string_view kReplyTooLarge =
+    "-ERR not executed: the replies of the commands before it are too large together; send fewer "
+    "at once\r\n";
+constexpr std::string_view kWritesTooMuch =
+    "-ERR not executed: the commands before it write too much together; send fewer at once\r\n";
+
+// Earlier releases cannot decode such a batch.
+bool NeedsBudgets(const wire::Batch& batch) {
+  return std::any_of(batch.ops.begin(), batch.ops.end(),
+                     [](const wire::Op& op) { return op.may_defer || op.has_script_texts; });
+}
+
+}  // namespace
+
+absl::Status GroupState::LookForExpiries(const storage::Reader& reader, shard::Slot slot) {
+  for (const exec::Partition partition : exec::PartitionsOf(slot)) {
+    if (slots.Expires(slot) > 0) expiries.Lower(partition, 0);
+  }
+  if (system.apply_level < kCollectionLevel || !slots.record(slot).held()) return absl::OkStatus();
+  if (system.apply_level >= kStreamLevel && slots.Keys(slot) > 0) {
+    KDB_RETURN_IF_ERROR(exec::LookForFieldExpiries(reader, slot, expiries));
+  }
+  return exec::LookForGarbage(reader, slot, expiries);
+}
+
+EntryExecutor::EntryExecutor(const Parts& parts)
+    : parts_(parts), state_(parts.state), system_(parts.state.system) {
+  if (system_.apply_level >= kDigestLevel) meter_.emplace(parts_.overlay);
+}
+
+absl::StatusOr<Payload> EntryExecutor::Execute(const absl::StatusOr<DecodedEntry>* entry) {
+  Payload result;
+  if (entry != nullptr && entry->ok()) {
+    const int64_t before = KDB_MUTANT(log_time_goes_back) ? 0 : system_.log_time_ms;
+    system_.log_time_ms = std::max(before, (*entry)->leader_time_ms);
+    KDB_ASSIGN_OR_RETURN(result, ExecuteKind(**entry));
+  } else if (entry != nullptr) {
+    result = Refuse(wire::BatchCode::kMalformed);
+  }
+  if (system_.apply_level >= kDigestLevel) AddToDigest(result.view());
+  return result;
+}
+
+absl::StatusOr<Payload> EntryExecutor::ExecuteKind(const DecodedEntry& entry) {
+  switch (entry.kind) {
+    case EntryKind::kBatch:
+      return ExecuteBatch(entry.body, {});
+    case EntryKind::kStampedBatch:
+      return ExecuteStampedBatch(entry.body);
+    case EntryKind::kOpenSession:
+      return OpenSession();
+    case EntryKind::kCloseSession:
+    case EntryKind::kExpireSessions:
+      return EndSessions(entry.body);
+    case EntryKind::kTick:
+      return Payload();
+    case EntryKind::kExpireKeys:
+      return Expire(entry.body);
+    case EntryKind::kOwnSlots:
+      return Own(entry.body);
+    case EntryKind::kRaiseLevel:
+      return RaiseLevel(entry.body);
+    case EntryKind::kHashCheck:
+      return Payload();
+    case EntryKind::kHashVerdict:
+      if (DecodeStateHash(entry.body).ok()) return Payload();
+      break;
+    case EntryKind::kDigestCheck:
+      if (system_.apply_level >= kDigestLevel) return Payload();
+      break;
+    case EntryKind::kDigestVerdict:
+      if (system_.apply_level >= kDigestLevel && DecodeDigestVerdict(entry.body).ok()) {
+        return Payload();
+      }
+      break;
+    case EntryKind::kMoveStep:
+      return Move(entry.body);
+  }
+  return Refuse(wire::BatchCode::kMalformed);
+}
+
+absl::StatusOr<Payload> EntryExecutor::ExecuteStampedBatch(std::string_view body) {
+  const absl::StatusOr<BatchStamp> stamp = TakeBatchStamp(&body);
+  if (!stamp.ok() || system_.apply_level < kBudgetLevel) {
+    return Refuse(wire::BatchCode::kMalformed);
+  }
+  parts_.carried.op_memory = stamp->max_op_bytes;
+  return ExecuteBatch(body, *stamp);
+}
+
+absl::StatusOr<Payload> EntryExecutor::ExecuteBatch(std::string_view bytes,
+                                                    const BatchStamp& stamp) {
+  auto header = wire::DecodeBatchHeader(bytes);
+  const bool too_new = wire::HasDatabases(bytes) && system_.apply_level < kCollectionLevel;
+  if (!header.ok() || too_new) return Refuse(wire::BatchCode::kMalformed);
+  // Without a session a write could apply twice: only reads do without one, and they are not
+  // logged.
+  if (header->session == 0 || header->seq == 0) {
+    return Refuse(wire::BatchCode::kMalformed, *header);
+  }
+  using Admission = Sessions::Admission;
+  switch (state_.sessions.Admit(header->session, header->seq)) {
+    case Admission::kExpired:
+      return Refuse(wire::BatchCode::kExpired, *header);
+    case Admission::kGap:
+      return Refuse(wire::BatchCode::kGap, *header, state_.sessions.Last(header->session));
+    case Admission::kTrimmed:
+      return Refuse(wire::BatchCode::kTrimmed, *header);
+    case Admission::kRepeat: {
+      ++parts_.counts.repeats;
+      KDB_ASSIGN_OR_RETURN(
+          std::string reply,
+          KDB_MUTANT(repeat_executes_again)
+              ? ExecuteNext(*header, bytes, stamp)
+              : Sessions::StoredReply(header->session, header->seq, parts_.overlay));
+      return Payload(std::move(reply));
+    }
+    case Admission::kNext:
+      break;
+  }
+  KDB_ASSIGN_OR_RETURN(std::string reply, ExecuteNext(*header, bytes, stamp));
+  state_.sessions.Record(*header, reply, system_.log_time_ms, parts_.overlay);
+  return Payload(std::move(reply));
+}
+
+// A batch with a good head and a bad body takes its number: a session must be able to go on behind
+// it.
+absl::StatusOr<std::string> EntryExecutor::ExecuteNext(const wire::BatchHeader& header,
+                                                       std::string_view bytes,
+                                                       const BatchStamp& stamp) {
+  auto batch = wire::DecodeBatch(bytes);
+  exec::Environment env = NewEnvironment(stamp.max_op_bytes);
+  if (!batch.ok() || (!exec::HasBudgets(env) && NeedsBudgets(*batch))) {
+    return std::string(Refuse(wire::BatchCode::kMalformed, header).view());
+  }
+  env.calendar = exec::LogCalendar::RightFrom(stamp.right_from_ms);
+  auto subscribers = [&stamp] { return std::string(stamp.subscribers); };
+  if (!stamp.subscribers.empty()) env.subscribers.emplace(subscribers);
+  wire::BatchReplyBuilder results;
+  results.Start(header.session, header.seq, system_.log_time_ms);
+  KDB_RETURN_IF_ERROR(RunOps(*batch, env, results));
+  ++parts_.counts.batches[static_cast<size_t>(wire::BatchCode::kExecuted)];
+  return results.Finish();
+}
+
+absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& env,
+                                   wire::BatchReplyBuilder& results) {
+  const bool moves = env.level >= kMoveLevel;
+  OpRunner runner(state_.slots.ownership(), env, parts_.counts.results,
+                  {.slots = &state_.slots,
+                   .max_written_bytes = parts_.rules.max_batch_written_bytes,
+                   .log_time_ms = &system_.log_time_ms,
+                   .refused = moves ? &state_.sessions.Refused(batch.header.session) : nullptr});
+  const size_t limit = parts_.rules.max_batch_reply_bytes;
+  bool began = false;  // the first op that could be deferred always runs
+  if (!meter_) parts_.carried.meter.emplace(parts_.overlay);
+  LookAhead look_ahead(parts_.overlay, batch.ops);
+  for (size_t i = 0; i < batch.ops.size(); ++i) {
+    look_ahead.Reach(i);
+    const wire::Op& op = batch.ops[i];
+    const bool spent =
+        began && (steps_ >= parts_.rules.batch_budget_steps ||
+                  results.bytes() + exec::BatchBytes(env) >= parts_.rules.batch_budget_bytes);
+    if (spent && op.may_defer) {
+      runner.Defer(results);
+    } else if (results.bytes() >= limit) {
+      results.AddResult({.code = wire::ResultCode::kFailed, .reply = kReplyTooLarge});
+    } else if (parts_.overlay.meter().value_bytes() >= parts_.rules.max_batch_written_bytes) {
+      results.AddResult({.code = wire::ResultCode::kFailed, .reply = kWritesTooMuch});
+    } else {
+      KDB_RETURN_IF_ERROR(runner.Run(op, limit - results.bytes(), results));
+      steps_ += env.usage.steps;
+      began |= op.may_defer;
+    }
+  }
+  return absl::OkStatus();
+}
+
+// The number is the entry's index: unique in the group, and the same on every replica.
+Payload EntryExecutor::OpenSession() {
+  OpenedSession opened{.session = system_.applied_index, .log_time_ms = system_.log_time_ms};
+  if (!state_.sessions.Open(opened.session, opened.log_time_ms)) opened.session = 0;
+  return Payload(EncodeOpenedSession(opened));
+}
+
+Payload EntryExecutor::EndSessions(std::string_view body) {
+  auto sessions = DecodeSessions(body);
+  if (!sessions.ok()) return Refuse(wire::BatchCode::kMalformed);
+  for (uint64_t session : *sessions) state_.sessions.Close(session, parts_.overlay);
+  return Payload();
+}
+
+absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
+  const absl::StatusOr<ExpireKeys> step = DecodeExpireKeys(body);
+  const bool budgeted = system_.apply_level >= kDigestLevel;
+  if (!step.ok() || (step->budget_bytes != 0 && !budgeted)) {
+    return Refuse(wire::BatchCode::kMalformed);
+  }
+  exec::Environment env = NewEnvironment(budgeted ? SIZE_MAX : parts_.carried.op_memory);
+  env.background = budgeted;
+  // The leader may have proposed the step before it applied the new level.
+  const size_t budget =
+      step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
+  shard::Slot next = step->from;
+  KDB_ASSIGN_OR_RETURN(const size_t deleted, exec::DeleteExpired(env, step->limit, budget, &next));
+  KDB_ASSIGN_OR_RETURN(const bool garbage,
+                       exec::CollectGarbage(env, parts_.rules.garbage_pages_per_step));
+  if (deleted < step->limit && !garbage) return Payload();
+  return Payload(EncodeExpireKeys({.from = next, .limit = step->limit}));
+}
+
+Payload EntryExecutor::Own(std::string_view body) {
+  auto own = DecodeOwnSlots(body);
+  if (!own.ok()) return Refuse(wire::BatchCode::kMalformed);
+  std::vector<shard::Slot> refused = state_.slots.Own(*own, system_.apply_level);
+  if (refused.empty()) return Payload();
+  return Payload(fmt::format("a later epoch or assignment was seen for slots {}",
+                             shard::FormatSlots(refused)));
+}
+
+Payload EntryExecutor::Move(std::string_view body) {
+  auto step = DecodeMoveStep(body);
+  if (!step.ok() || system_.apply_level < kMoveLevel) {
+    return Refuse(wire::BatchCode::kMalformed);
+  }
+  const raft::Index index = system_.applied_index;
+  return Payload(EncodeStepResult(
+      {.index = index, .accepted = ApplyMoveStep(*step, index, state_.slots, parts_.overlay)}));
+}
+
+Payload EntryExecutor::RaiseLevel(std::string_view body) {
+  const absl::StatusOr<uint32_t> level = DecodeRaiseLevel(body);
+  if (!level.ok()) return Refuse(wire::BatchCode::kMalformed);
+  system_.apply_level = std::max(system_.apply_level, *level);
+  return Payload(EncodeRaiseLevel(system_.apply_level));
+}
+
+Payload EntryExecutor::Refuse(wire::BatchCode code, const wire::BatchHeader& header,
+                              uint64_t last) {
+  ++parts_.counts.batches[static_cast<size_t>(code)];
+  return Payload(wire::BatchReplyBuilder::Refusal({.session = header.session,
+                                                   .seq = header.seq,
+                                                   .code = code,
+                                                   .last = last,
+                                                   .log_time_ms = system_.log_time_ms}));
+}
+
+exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
+  return {.reader = parts_.overlay,
+          .writer = &parts_.overlay,
+          .hash_seed = parts_.hash_seed,
+          .owned = state_.slots.ownership().owned,
+          .counts = state_.slots,
+          .limits = parts_.rules.limits,
+          .max_op_bytes = max_op_bytes,
+          .now_ms = system_.log_time_ms,
+          .rev = &system_.rev,
+          .level = system_.apply_level,
+          .expiries = &state_.expiries,
+          .outbox = &parts_.outbox,
+          .scripts = &parts_.scripts};
+}
+
+// The result goes in as its CRC, which costs a tenth of SipHash for large replies.
+void EntryExecutor::AddToDigest(std::string_view result) {
+  const std::array<uint64_t, 5> words = {system_.digest, system_.applied_index, system_.rev,
+                                         state_.slots.keys(),
+                                         uint64_t{Crc32c(result)} << 32 ^ result.size()};
+  std::array<char, sizeof(uint64_t) * 5> bytes{};
+  for (size_t i = 0; i < words.size(); ++i) StoreLittle(&bytes[i * sizeof(uint64_t)], words[i]);
+  const uint64_t digest = SipHash24(parts_.hash_seed, {bytes.data(), bytes.size()});
+  system_.digest = std::max<uint64_t>(digest, 1);  // 0 means that there is none
+}
+
+}  // namespace kdb::kv

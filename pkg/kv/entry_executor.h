@@ -1,0 +1,105 @@
+// Executes one log entry on the replicated state.
+//
+// The result and the changes depend on the entry, the state and the rules, and on nothing else. An
+// executor lives for one entry and has its own meter, so no count passes from one entry to the
+// next. It cannot reach a setting or a clock: scripts/layering.py checks that.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/base/payload.h"
+#include "pkg/exec/executor.h"
+#include "pkg/kv/entry.h"
+#include "pkg/kv/op_runner.h"
+#include "pkg/kv/rules.h"
+#include "pkg/kv/sessions.h"
+#include "pkg/kv/slots.h"
+#include "pkg/storage/overlay.h"
+#include "pkg/storage/system_record.h"
+#include "pkg/wire/batch.h"
+
+namespace kdb::kv {
+
+inline constexpr size_t kBatchCodes = static_cast<size_t>(wire::BatchCode::kDiskFull) + 1;
+
+// Counts what was executed, for metrics.
+struct ApplyCounts {
+  uint64_t entries = 0;
+  uint64_t repeats = 0;
+  std::array<uint64_t, kBatchCodes> batches = {};
+  ResultCounts results = {};
+};
+
+// The part of the replicated state that is also in memory. It is loaded from the engine.
+struct GroupState {
+  storage::SystemRecord system;
+  Slots slots;
+  Sessions sessions;
+  exec::ExpiryBounds expiries;
+
+  // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
+  absl::Status LookForExpiries(const storage::Reader& reader, shard::Slot slot);
+};
+
+// Below kDigestLevel, an expiry step goes on with the meter of the last batch, and skips hashes
+// when that passes op-memory. A restart loses the count, so replicas can differ. It stays because
+// members of release 0.3.0 do the same; FORMAT.md says how a leader limits the damage.
+struct CarriedMeter {
+  std::optional<storage::Overlay::Meter> meter;
+  size_t op_memory;  // of the newest stamp
+};
+
+// Not thread-safe.
+class EntryExecutor {
+ public:
+  // All outlive the executor.
+  struct Parts {
+    const Rules& rules;
+    const SipKey& hash_seed;
+    GroupState& state;
+    storage::Overlay& overlay;
+    exec::ScriptRunner& scripts;
+    exec::Outbox& outbox;
+    ApplyCounts& counts;
+    CarriedMeter& carried;
+  };
+  explicit EntryExecutor(const Parts& parts);
+
+  // Executes the entry at the system record's applied index, and adds it to the running digest.
+  // `entry` is null for an entry of Raft's own, and an error for one that cannot be decoded.
+  // A non-OK status is the engine's, and nothing may be kept then.
+  absl::StatusOr<Payload> Execute(const absl::StatusOr<DecodedEntry>* entry);
+  // The steps that its ops have spent.
+  int64_t steps() const { return steps_; }
+
+ private:
+  absl::StatusOr<Payload> ExecuteKind(const DecodedEntry& entry);
+  absl::StatusOr<Payload> ExecuteStampedBatch(std::string_view body);
+  absl::StatusOr<Payload> ExecuteBatch(std::string_view bytes, const BatchStamp& stamp);
+  absl::StatusOr<std::string> ExecuteNext(const wire::BatchHeader& header, std::string_view bytes,
+                                          const BatchStamp& stamp);
+  absl::Status RunOps(const wire::Batch& batch, exec::Environment& env,
+                      wire::BatchReplyBuilder& results);
+  Payload OpenSession();
+  Payload EndSessions(std::string_view body);
+  absl::StatusOr<Payload> Expire(std::string_view body);
+  Payload Own(std::string_view body);
+  Payload Move(std::string_view body);
+  Payload RaiseLevel(std::string_view body);
+  Payload Refuse(wire::BatchCode code, const wire::BatchHeader& header = {}, uint64_t last = 0);
+  exec::Environment NewEnvironment(size_t max_op_bytes);
+  void AddToDigest(std::string_view result);
+
+  const Parts parts_;
+  GroupState& state_;
+  storage::SystemRecord& system_;
+  std::optional<storage::Overlay::Meter> meter_;  // nullopt: the carried one counts
+  int64_t steps_ = 0;
+};
+
+}  // namespace kdb::kv
