@@ -16,6 +16,9 @@ class HashListener {
   virtual void OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) = 0;
   // The hash that a quorum's states had at an earlier point.
   virtual void OnHashVerdict(const raft::StateHash& verdict) = 0;
+  // Like OnHashPoint, for a check that only reports: no verdict follows.
+  virtual void OnReportPoint(raft::Index /*index*/,
+                             std::unique_ptr<storage::Snapshot> /*snapshot*/) {}
 };
 
 }  // namespace kdb::hashcheck

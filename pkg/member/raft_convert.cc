@@ -24,6 +24,13 @@ void ToProto(const raft::Message& m, raftpb::Message* out) {
   out->set_disk_full(m.disk_full);
   out->set_hash_index(m.state_hash.index);
   out->set_hash_digest(m.state_hash.digest);
+  if (m.digest.run != 0) {
+    raftpb::MemberDigest* digest = out->mutable_digest();
+    digest->set_run(m.digest.run);
+    digest->set_started_at(m.digest.started_at);
+    digest->set_index(m.digest.point.index);
+    digest->set_digest(m.digest.point.digest);
+  }
   for (const raft::Entry& e : m.entries) {
     raftpb::Entry* entry = out->add_entries();
     entry->set_index(e.index);
@@ -69,6 +76,12 @@ absl::StatusOr<raft::Message> FromProto(raftpb::Message* in) {
                          .term = entry.term(),
                          .type = static_cast<raft::EntryType>(entry.type()),
                          .data = Payload(std::move(*entry.mutable_data()))});
+  }
+  if (in->has_digest()) {
+    const raftpb::MemberDigest& digest = in->digest();
+    m.digest = {.run = digest.run(),
+                .started_at = digest.started_at(),
+                .point = {.index = digest.index(), .digest = digest.digest()}};
   }
   if (in->has_snapshot()) {
     m.snapshot = {.index = in->snapshot().index(), .term = in->snapshot().term()};

@@ -107,6 +107,14 @@ struct StateHash {
   friend bool operator==(const StateHash&, const StateHash&) = default;
 };
 
+// A member's running digest at its newest digest check; the core only carries it.
+struct MemberDigest {
+  uint64_t run = 0;      // differs after each start of the member; 0: it keeps no digest
+  Index started_at = 0;  // the last entry that its state held at that start
+  StateHash point = {};  // index 0: it has applied no check since
+  friend bool operator==(const MemberDigest&, const MemberDigest&) = default;
+};
+
 struct Message {
   MessageType type = MessageType::kHeartbeat;
   NodeId from = kNoNode;
@@ -127,6 +135,7 @@ struct Message {
   int64_t wall_ms = 0;
   bool disk_full = false;
   StateHash state_hash = {};
+  MemberDigest digest = {};  // only in kHeartbeatReply, filled in by the driver
   std::vector<Entry> entries;
   SnapshotMeta snapshot;
 };

@@ -257,6 +257,7 @@ void Driver::Step(std::vector<raft::Message> messages) {
   for (raft::Message& m : messages) {
     if (m.wall_ms != 0) observer_.OnPeerClock(m.from, m.wall_ms);
     if (m.state_hash.index != 0) observer_.OnPeerHash(m.from, m.state_hash);
+    if (m.digest.run != 0) observer_.OnPeerDigest(m.from, m.digest);
     // It cannot be written, and what waits to be written must stay bounded. The leader sends it
     // again.
     if (disk_full && m.type == raft::MessageType::kAppend && !m.entries.empty()) {

@@ -62,6 +62,7 @@ class Driver final : private RoleEvents {
   void ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done);
   void KeepLog(uint64_t reader, std::optional<raft::Index> after);
   void TellStateHash(const raft::StateHash& hash) { sender_.SetStateHash(hash); }
+  void TellDigest(const raft::MemberDigest& digest) { sender_.SetDigest(digest); }
   raft::RaftStatus Status() const;
 
   void Start();

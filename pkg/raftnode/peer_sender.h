@@ -1,5 +1,5 @@
-// The way out to the peers: stamps answers with this member's wall clock (design 4) and the newest
-// hash of its state.
+// The way out to the peers: stamps answers with this member's wall clock (design 4), the newest
+// hash of its state and its running digest.
 #pragma once
 
 #include <utility>
@@ -20,29 +20,39 @@ class PeerSender {
   void Send(std::vector<raft::Message> messages) {
     if (messages.empty()) return;
     int64_t wall_ms = clock_.WallMillis();
-    raft::StateHash hash = StateHash();
+    const Stamps stamps = GetStamps();
     for (raft::Message& m : messages) {
       if (!raft::IsAnswer(m.type)) continue;
       m.wall_ms = wall_ms;
-      m.state_hash = hash;
+      m.state_hash = stamps.hash;
+      if (m.type == raft::MessageType::kHeartbeatReply) m.digest = stamps.digest;
     }
     transport_.Send(std::move(messages));
   }
   void SetStateHash(const raft::StateHash& hash) {
     MutexLock lock(mu_);
-    state_hash_ = hash;
+    stamps_.hash = hash;
+  }
+  void SetDigest(const raft::MemberDigest& digest) {
+    MutexLock lock(mu_);
+    stamps_.digest = digest;
   }
 
  private:
-  raft::StateHash StateHash() const {
+  struct Stamps {
+    raft::StateHash hash;
+    raft::MemberDigest digest;
+  };
+
+  Stamps GetStamps() const {
     MutexLock lock(mu_);
-    return state_hash_;
+    return stamps_;
   }
 
   Transport& transport_;
   const Clock& clock_;
   mutable Mutex mu_;
-  raft::StateHash state_hash_ ABSL_GUARDED_BY(mu_);
+  Stamps stamps_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace kdb::raftnode

@@ -94,6 +94,7 @@ class DrivenRaftNode final : public RaftNode {
   }
 
   void TellStateHash(const raft::StateHash& hash) override { driver_.TellStateHash(hash); }
+  void TellDigest(const raft::MemberDigest& digest) override { driver_.TellDigest(digest); }
 
   void Cordon(Clock::Duration ttl) override { driver_.Cordon(ttl); }
 

@@ -79,6 +79,8 @@ class Observer {
   virtual void OnPeerClock(raft::NodeId peer, int64_t wall_ms) = 0;
   // The newest hash of a peer's state, with every answer that carries one.
   virtual void OnPeerHash(raft::NodeId, const raft::StateHash&) {}
+  // A peer's running digest, with every answer to a heartbeat that carries one.
+  virtual void OnPeerDigest(raft::NodeId, const raft::MemberDigest&) {}
   // A change of members is committed: it is in force from now on. Not called for what the state
   // machine held at the start.
   virtual void OnMembership(const Membership& membership) = 0;
@@ -166,6 +168,8 @@ class RaftNode {
 
   // Answers to the leader carry it from now on; index 0: none.
   virtual void TellStateHash(const raft::StateHash& hash) = 0;
+  // Answers to the leader's heartbeats carry it from now on.
+  virtual void TellDigest(const raft::MemberDigest& digest) = 0;
 
   // This member shall not lead for so long, as raft::Raft::SetCordoned says. The last call counts;
   // 0: it may.

@@ -31,6 +31,8 @@ constexpr Rule kMethods[] = {
     {"/kdb.shardpb.Admin/ChangeMembers", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/OwnSlots", kAdmins, kAudited},
     {"/kdb.shardpb.Admin/SetLogLevel", kAdmins, kAudited},
+    {"/kdb.shardpb.Admin/StartHashReport", kAdmins, kAudited},
+    {"/kdb.shardpb.Admin/GetHashReport", kAdmins},
 
     // kdbctl recover reads the slots from a mark.
     {"/kdb.backuppb.Source/Mark", kBackups | kAdmins},

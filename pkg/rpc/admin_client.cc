@@ -126,4 +126,23 @@ absl::Status AdminClient::SetLogLevel(const std::string& address,
                     connections_.To(address)->stub->SetLogLevel(&context, request, &reply));
 }
 
+absl::StatusOr<shardpb::StartHashReportReply> AdminClient::StartHashReport(
+    const std::string& address, const shardpb::StartHashReportRequest& request, Timeout timeout) {
+  CallContext context(calls_, timeout);
+  shardpb::StartHashReportReply reply;
+  KDB_RETURN_IF_ERROR(FromServer(
+      address, connections_.To(address)->stub->StartHashReport(&context, request, &reply)));
+  return reply;
+}
+
+AdminClient::Replies<shardpb::GetHashReportReply> AdminClient::GetHashReport(
+    const std::vector<std::string>& addresses, const shardpb::GetHashReportRequest& request,
+    Timeout timeout) {
+  return CallAll<shardpb::GetHashReportReply>(
+      addresses, request, timeout,
+      [](auto& stub, auto* context, auto* req, auto* reply, auto done) {
+        stub.GetHashReport(context, req, reply, std::move(done));
+      });
+}
+
 }  // namespace kdb::rpc

@@ -44,6 +44,11 @@ class AdminClient final : public AdminCalls {
   absl::StatusOr<catalog::Catalog> Query(const std::string& address, Timeout timeout);
   absl::Status SetLogLevel(const std::string& address, const shardpb::SetLogLevelRequest& request,
                            Timeout timeout);
+  absl::StatusOr<shardpb::StartHashReportReply> StartHashReport(
+      const std::string& address, const shardpb::StartHashReportRequest& request, Timeout timeout);
+  Replies<shardpb::GetHashReportReply> GetHashReport(const std::vector<std::string>& addresses,
+                                                     const shardpb::GetHashReportRequest& request,
+                                                     Timeout timeout);
 
   // Later calls to it make a new connection: at once, and whatever was at the address before.
   void Forget(const std::string& address) { connections_.Forget(address); }

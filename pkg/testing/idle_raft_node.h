@@ -19,6 +19,7 @@ class IdleRaftNode : public raftnode::RaftNode {
   void Deliver(std::vector<raft::Message>) override {}
   void ReportUnreachable(raft::NodeId) override {}
   void TellStateHash(const raft::StateHash&) override {}
+  void TellDigest(const raft::MemberDigest&) override {}
   void Cordon(Clock::Duration) override {}
   void ReadLog(raft::Index, raft::Index, size_t, raftnode::EntriesDone) override {}
   void KeepLog(uint64_t, std::optional<raft::Index>) override {}
