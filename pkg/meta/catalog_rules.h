@@ -7,19 +7,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "pkg/meta/apply_levels.h"
 #include "proto/meta_log.pb.h"
 
 namespace kdb::meta {
 
-// The newest semantics that this program applies, and those of a cluster at its birth.
-inline constexpr uint32_t kApplyLevel = 3;
-inline constexpr uint32_t kBirthLevel = 1;
-// The level that brings moves, SetGroups, and the catalog's list of retired groups.
-inline constexpr uint32_t kMovesLevel = 2;
-// The level that brings users.
-inline constexpr uint32_t kUsersLevel = 3;
-// The level that brings `recover`.
-inline constexpr uint32_t kRecoveryLevel = 3;
 // Leave retires no id that was never registered once the list is this long.
 inline constexpr int kMaxRetired = 10'000;
 // Of a catalog that was not changed since its birth: log index 1 is a leader's no-op, so changes

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/move_rules.h"
@@ -87,7 +88,7 @@ absl::Status GroupReports::CheckGroupLocked(uint64_t gid, bool is_target) const 
         "group {} has not reported to meta lately: check that it has a leader; nothing was changed",
         gid));
   }
-  if (report->usage.apply_level() < kKvMovesLevel) {
+  if (report->usage.apply_level() < kMoveLevel) {
     return absl::FailedPreconditionError(
         fmt::format("group {} runs an older release, which cannot move slots: upgrade all of its "
                     "members; nothing was changed",
@@ -134,7 +135,7 @@ bool GroupReports::IsDrained(uint64_t gid) const {
   const Report* report = FreshLocked(gid);
   // An older release does not report its sessions.
   return report != nullptr && report->at > since->second &&
-         report->usage.apply_level() >= kKvMovesLevel && report->usage.sessions() == 0;
+         report->usage.apply_level() >= kMoveLevel && report->usage.sessions() == 0;
 }
 
 metapb::MoveProgress GroupReports::ProgressOf(const catalog::Move& move) const {
@@ -149,7 +150,7 @@ metapb::MoveProgress GroupReports::ProgressOf(const catalog::Move& move) const {
     }
   }
   progress.set_bytes_per_second(0);
-  if (fresh != nullptr && fresh->usage.apply_level() < kKvMovesLevel) {
+  if (fresh != nullptr && fresh->usage.apply_level() < kMoveLevel) {
     progress.set_wait(metapb::MoveProgress::UPGRADE);
     progress.set_waits_for(fmt::format("an upgrade of group {}", move.from()));
   } else {

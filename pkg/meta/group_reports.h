@@ -20,8 +20,6 @@ namespace kdb::meta {
 // Thread-safe. It holds one report per group of the catalog.
 class GroupReports {
  public:
-  // The apply level from which a shard group can move slots (pkg/kv/FORMAT.md).
-  static constexpr uint32_t kKvMovesLevel = 3;
   // An older report says nothing about the present.
   static constexpr std::chrono::seconds kFresh{5};
   // An empty group waits this long at most for proxies to close their sessions.

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/testing/fake_clock.h"
 
 namespace kdb::meta {
@@ -23,7 +24,7 @@ class GroupReportsTest : public ::testing::Test {
     metapb::ReportRequest report;
     report.set_gid(gid);
     report.set_term(5);
-    report.set_apply_level(GroupReports::kKvMovesLevel);
+    report.set_apply_level(kMoveLevel);
     report.set_sessions(sessions);
     return report;
   }

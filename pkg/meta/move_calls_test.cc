@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/test_cluster_test.h"
 
@@ -44,7 +45,7 @@ class MoveCallsTest : public ::testing::Test {
     report.set_gid(gid);
     report.set_leader(1);
     report.set_term(1);
-    report.set_apply_level(GroupReports::kKvMovesLevel);
+    report.set_apply_level(kMoveLevel);
     return report;
   }
   metapb::ReportRequest ReportOf(const catalog::Move& move, const std::vector<uint32_t>& moved) {

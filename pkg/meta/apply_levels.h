@@ -1,0 +1,21 @@
+// The apply levels of the catalog. Those of shard groups are in pkg/base/apply_levels.h. A released
+// level never changes: a new command or another result needs the next one.
+#pragma once
+
+#include <cstdint>
+
+namespace kdb::meta {
+
+// A cluster has this level at its birth.
+inline constexpr uint32_t kBirthLevel = 1;
+// The level that brings moves, SetGroups, and the catalog's list of retired groups.
+inline constexpr uint32_t kMovesLevel = 2;
+// The level that brings users.
+inline constexpr uint32_t kUsersLevel = 3;
+// The level that brings `recover`.
+inline constexpr uint32_t kRecoveryLevel = 3;
+
+// The newest level that this program applies.
+inline constexpr uint32_t kApplyLevel = 3;
+
+}  // namespace kdb::meta
