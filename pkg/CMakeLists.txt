@@ -2,3 +2,8 @@
 foreach(folder base env obs config raft wal datadir raftnode storage hashcheck snapshot rocks shard wire resp rdb redis acl script exec kv tls net pubsub http2 rpc member meta server routing blocking proxy ctl store backup testing)
   add_subdirectory(${folder})
 endforeach()
+
+# These packages execute log entries. A fused multiply-add rounds differently, and every replica must compute the same numbers.
+foreach(package acl base exec kv meta rdb redis resp script shard storage wire)
+  target_compile_options(kdb_${package} PRIVATE -ffp-contract=off)
+endforeach()

@@ -1,3 +1,1 @@
 kdb_package(exec SEPARATE DEPS kdb_acl kdb_rdb kdb_redis kdb_script kdb_storage kdb_shard absl::flat_hash_map TEST_DEPS kdb_testing_engine)
-# A fused multiply-add rounds differently, and every replica must compute the same scores.
-target_compile_options(kdb_exec PRIVATE -ffp-contract=off)
