@@ -9,6 +9,7 @@
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace.h"
 #include "pkg/redis/arguments.h"
+#include "pkg/redis/parse.h"
 
 namespace kdb::exec {
 
@@ -39,10 +40,9 @@ struct Call {
   void Score(double score);
 };
 
-// Writes one reply, or returns an error. INVALID_ARGUMENT with the text of a RESP error is the
-// client's: Execute makes it the reply. Any other error is the engine's, which may differ between
-// replicas, and never becomes a reply. A command whose reply has no bound of its own asks ReplyFits
-// as it goes, or uses Call::Element.
+// Writes one reply, or returns an error. Execute makes a ClientError the reply. Any other error
+// is the engine's, which may differ between replicas, and never becomes a reply. A command whose
+// reply has no bound of its own asks ReplyFits as it goes, or uses Call::Element.
 using Executor = absl::Status (*)(Call& call);
 
 struct ExecutorRow {
@@ -91,8 +91,7 @@ std::span<const ExecutorRow> ScriptExecutors();
 // nullptr: the command does not run on shards.
 Executor FindExecutor(std::string_view name);
 
-// `text` begins with "ERR ".
-inline absl::Status ClientError(const char* text) { return absl::InvalidArgumentError(text); }
+using redis::ClientError;
 inline absl::Status ReplyError(Call& call, std::string_view text) {
   call.reply.Error(text);
   return absl::OkStatus();

@@ -55,13 +55,6 @@ Executors AllExecutors() {
   return all;
 }
 
-bool IsClientError(const absl::Status& status) {
-  const std::string_view text = redis::ErrorText(status);
-  return absl::IsInvalidArgument(status) &&
-         (text.starts_with("ERR ") || text.starts_with("WRONGTYPE ") ||
-          text.starts_with("NOGROUP "));
-}
-
 // Takes the command's op back, with an error that names the limit.
 absl::Status ReplyOverLimit(Call& call, std::string_view limit) {
   call.env.undo = true;
@@ -95,7 +88,7 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
 absl::Status Run(Executor executor, Call& call) {
   try {
     absl::Status status = executor(call);
-    if (status.ok() || !IsClientError(status)) return status;
+    if (status.ok() || !redis::IsClientError(status)) return status;
     call.reply.Rewind(call.reply_begin);
     return ReplyError(call, redis::ErrorText(status));
   } catch (const Interruption& interruption) {

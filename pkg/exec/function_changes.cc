@@ -28,14 +28,14 @@ absl::Status SaveLibraries(Call& call, LibrarySet set) {
 }
 
 absl::Status SubcommandSyntaxError(const Call& call) {
-  return absl::InvalidArgumentError(fmt::format(
+  return ClientError(fmt::format(
       "ERR unknown subcommand or wrong number of arguments for '{}'. Try FUNCTION HELP.",
       call.args[1]));
 }
 
 // Runs the library's top level. All libraries of one command share its steps.
 absl::StatusOr<FunctionLibrary> RegisterLibrary(Environment& env, std::string_view code) {
-  if (env.scripts == nullptr) return absl::InvalidArgumentError(std::string(kNoRunner));
+  if (env.scripts == nullptr) return ClientError(kNoRunner);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        env.scripts->CompileLibrary(DigestOfCode(code), code));
   ScriptHost host(env, /*read_only=*/true);
@@ -48,7 +48,7 @@ absl::StatusOr<FunctionLibrary> RegisterLibrary(Environment& env, std::string_vi
                                           .steps_used = env.usage.steps},
                                          host);
   env.usage.steps = interpreter->steps();
-  KDB_RETURN_IF_ERROR(functions.status());
+  if (!functions.ok()) return ClientError(redis::ErrorText(functions.status()));
   if (functions->empty()) return ClientError("ERR No functions registered");
   return FunctionLibrary{std::string(code), *std::move(functions)};
 }
@@ -66,7 +66,7 @@ absl::StatusOr<std::string> ParseLibraryName(std::string_view code) {
   std::optional<std::string> name;
   for (const std::string_view word : std::span(words).subspan(1)) {
     if (!redis::EqualsIgnoreCase(word.substr(0, kOption.size()), kOption)) {
-      return absl::InvalidArgumentError(fmt::format("ERR Invalid metadata value given: {}", word));
+      return ClientError(fmt::format("ERR Invalid metadata value given: {}", word));
     }
     if (name)
       return ClientError("ERR Invalid metadata value, name argument was given multiple times");
@@ -74,10 +74,10 @@ absl::StatusOr<std::string> ParseLibraryName(std::string_view code) {
   }
   if (!name) return ClientError("ERR Library name was not given");
   if (!script::IsFunctionName(*name)) {
-    return absl::InvalidArgumentError(fmt::format("ERR {}", script::kBadFunctionName));
+    return ClientError(fmt::format("ERR {}", script::kBadFunctionName));
   }
   if (!redis::EqualsIgnoreCase(words[0], "#!lua")) {
-    return absl::InvalidArgumentError(fmt::format("ERR Engine '{}' not found", words[0].substr(2)));
+    return ClientError(fmt::format("ERR Engine '{}' not found", words[0].substr(2)));
   }
   return *name;
 }
@@ -90,8 +90,7 @@ absl::Status MergeLibraries(LibrarySet added, LibrarySet& set) {
     for (const auto& [name, library] : part->libraries) {
       for (const script::FunctionInfo& function : library.functions) {
         if (taken.insert(redis::ToLower(function.name)).second) continue;
-        return absl::InvalidArgumentError(
-            fmt::format("ERR Function {} already exists", function.name));
+        return ClientError(fmt::format("ERR Function {} already exists", function.name));
       }
     }
   }
@@ -126,7 +125,7 @@ absl::StatusOr<LibrarySet> RegisterPayload(Environment& env, std::string_view pa
   for (const std::string& code : codes) {
     KDB_ASSIGN_OR_RETURN(const std::string name, ParseLibraryName(code));
     if (set.libraries.contains(name)) {
-      return absl::InvalidArgumentError(fmt::format("ERR Library '{}' already exists", name));
+      return ClientError(fmt::format("ERR Library '{}' already exists", name));
     }
     KDB_ASSIGN_OR_RETURN(set.libraries[name], RegisterLibrary(env, code));
     for (const script::FunctionInfo& function : set.libraries[name].functions) {

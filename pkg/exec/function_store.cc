@@ -11,6 +11,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/redis/ascii.h"
+#include "pkg/redis/parse.h"
 
 namespace kdb::exec {
 namespace {
@@ -104,7 +105,7 @@ absl::StatusOr<std::string> ReadLibraryStamp(const storage::Reader& state) {
 }
 
 absl::Status TooManyLibraries() {
-  return absl::InvalidArgumentError(
+  return redis::ClientError(
       fmt::format("ERR all libraries together may have {} MiB and {} functions; FUNCTION DELETE "
                   "makes room",
                   kMaxLibrarySetBytes >> 20, kMaxFunctions));

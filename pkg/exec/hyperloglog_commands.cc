@@ -23,7 +23,7 @@ absl::StatusOr<std::string_view> FindSketch(Call& call, std::string_view key, En
   KDB_ASSIGN_OR_RETURN(const std::string_view bytes,
                        call.keys.Value(*entry, 0, HyperLogLog::kMaxBytes + 1));
   if (HyperLogLog::IsOne(bytes)) return bytes;
-  return absl::InvalidArgumentError("WRONGTYPE Key is not a valid HyperLogLog string value.");
+  return ClientError("WRONGTYPE Key is not a valid HyperLogLog string value.");
 }
 
 // False: one of the keys is damaged.

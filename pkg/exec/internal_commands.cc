@@ -127,10 +127,8 @@ const redis::Command* FindInternalCommand(std::string_view name) {
 absl::Status ResolveOnShard(std::span<const std::string_view> args, const redis::Command** command,
                             uint32_t level) {
   const redis::Command* row = FindInternalCommand(args[0]);
-  const bool internal = row != nullptr;
-  if (!internal) row = redis::FindCommand(args[0]);
-  if (row != nullptr && row->level > level) return redis::UnknownCommand(args);
-  if (!internal) return redis::Resolve(args, command);
+  if (row == nullptr) return redis::Resolve(args, command, level);
+  if (row->level > level) return redis::UnknownCommand(args);
   if (!redis::ArityMatches(*row, args.size())) return redis::WrongArgumentCount(row->name);
   *command = row;
   return absl::OkStatus();

@@ -35,7 +35,7 @@ struct RestoreOptions {
 // The operand of IDLETIME or FREQ: judged as in Redis, but nothing is kept of it.
 absl::Status CheckUsage(std::string_view text, int64_t max, const char* error) {
   KDB_ASSIGN_OR_RETURN(const int64_t value, redis::IntegerArgument(text));
-  return value >= 0 && value <= max ? absl::OkStatus() : absl::InvalidArgumentError(error);
+  return value >= 0 && value <= max ? absl::OkStatus() : ClientError(error);
 }
 
 absl::StatusOr<RestoreOptions> ParseRestoreOptions(redis::ArgSpan args, uint32_t level) {
@@ -69,7 +69,7 @@ absl::StatusOr<RestoreOptions> ParseRestoreOptions(redis::ArgSpan args, uint32_t
 absl::StatusOr<std::optional<int64_t>> RestoredExpiry(std::string_view text, bool absolute,
                                                       int64_t now_ms) {
   KDB_ASSIGN_OR_RETURN(int64_t ttl, redis::IntegerArgument(text));
-  if (ttl < 0) return absl::InvalidArgumentError("ERR Invalid TTL value, must be >= 0");
+  if (ttl < 0) return ClientError("ERR Invalid TTL value, must be >= 0");
   if (ttl == 0) return std::nullopt;
   if (!absolute && __builtin_add_overflow(ttl, now_ms, &ttl)) {
     return redis::InvalidExpireTime("restore");

@@ -6,6 +6,7 @@
 #include "pkg/exec/garbage.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/string_chunks.h"
+#include "pkg/redis/parse.h"
 
 namespace kdb::exec {
 namespace {
@@ -18,8 +19,7 @@ void InvalidateCaches(const Environment& env, std::string_view key) {
 }  // namespace
 
 absl::Status WrongType() {
-  return absl::InvalidArgumentError(
-      "WRONGTYPE Operation against a key holding the wrong kind of value");
+  return redis::ClientError("WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 
 absl::Status Keyspace::Load(std::string_view key, uint8_t database, Entry* entry) const {

@@ -38,9 +38,9 @@ absl::StatusOr<size_t> ScriptKeyCount(std::span<const std::string_view> args) {
   absl::StatusOr<int64_t> count = redis::IntegerArgument(args[2]);
   if (!count.ok()) return count.status();
   if (*count > static_cast<int64_t>(args.size() - kBeforeKeys)) {
-    return absl::InvalidArgumentError("ERR Number of keys can't be greater than number of args");
+    return ClientError("ERR Number of keys can't be greater than number of args");
   }
-  if (*count < 0) return absl::InvalidArgumentError("ERR Number of keys can't be negative");
+  if (*count < 0) return ClientError("ERR Number of keys can't be negative");
   return static_cast<size_t>(*count);
 }
 

@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "pkg/redis/internal_commands.h"
+#include "pkg/base/apply_levels.h"
+#include "pkg/redis/parse.h"
 #include "pkg/redis/words.h"
 
 namespace kdb::exec {
@@ -19,7 +20,7 @@ constexpr std::string_view kFlags[] = {"no-writes", "allow-oom", "allow-stale", 
                                        "allow-cross-slot-keys"};
 
 absl::Status Refused(std::string_view why, std::string_view what = {}) {
-  return absl::InvalidArgumentError(fmt::format("ERR {}{}", why, what));
+  return redis::ClientError(fmt::format("ERR {}{}", why, what));
 }
 
 absl::Status ReadFlags(std::string_view flags, bool* read_only) {
@@ -100,29 +101,32 @@ absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& di
                                                            std::string_view text, uint32_t level) {
   // The cache may have what a reader compiled by the newest rules.
   if (level < kBudgetLevel && text.starts_with("#!")) return CompileText(text, level);
-  return CompileOnce(digest, text.size(), [&] { return CompileText(text, level); });
+  return CompileOnce(digest, text, [&] { return CompileText(text, level); });
 }
 
 absl::StatusOr<ScriptRunner::Script> ScriptRunner::CompileLibrary(const std::string& digest,
                                                                   std::string_view code) {
-  return CompileOnce(digest, code.size(), [code] { return CompileLibraryText(code); });
+  return CompileOnce(digest, code, [code] { return CompileLibraryText(code); });
 }
 
 absl::StatusOr<ScriptRunner::Script> ScriptRunner::CompileOnce(
-    const std::string& digest, size_t text_bytes,
+    const std::string& digest, std::string_view text,
     absl::FunctionRef<absl::StatusOr<Script>()> compile) {
   {
     MutexLock lock(mu_);
-    if (auto known = scripts_.find(digest); known != scripts_.end()) return known->second;
+    const auto known = scripts_.find(digest);
+    if (known != scripts_.end() && known->second.text == text) return known->second.script;
   }
   absl::StatusOr<Script> compiled = compile();
   if (!compiled.ok()) return compiled;
   MutexLock lock(mu_);
-  if (bytes_ + text_bytes > kMaxCompiledBytes) {
+  if (bytes_ + text.size() > kMaxCompiledBytes) {
     scripts_.clear();
     bytes_ = 0;
   }
-  if (scripts_.emplace(digest, *compiled).second) bytes_ += text_bytes + sizeof(Script);
+  if (scripts_.emplace(digest, Compiled{std::string(text), *compiled}).second) {
+    bytes_ += text.size() + sizeof(Compiled);
+  }
   return compiled;
 }
 

@@ -30,7 +30,7 @@ class ScriptRunner {
   explicit ScriptRunner(const script::Limits& limits = {});
   ~ScriptRunner();
 
-  // INVALID_ARGUMENT with the command's error. `level` is the apply level.
+  // Its errors are the client's. `level` is the apply level.
   absl::StatusOr<Script> Compile(const std::string& digest, std::string_view text, uint32_t level);
   // Compiles a library of functions, whose first line was checked. `digest` is 20 bytes.
   absl::StatusOr<Script> CompileLibrary(const std::string& digest, std::string_view code);
@@ -63,16 +63,21 @@ class ScriptRunner {
   };
 
  private:
+  struct Compiled {
+    std::string text;  // two texts may have the same SHA-1
+    Script script;
+  };
+
   // Scripts and libraries share the cache: the digests of scripts are in hexadecimal.
-  absl::StatusOr<Script> CompileOnce(const std::string& digest, size_t text_bytes,
+  absl::StatusOr<Script> CompileOnce(const std::string& digest, std::string_view text,
                                      absl::FunctionRef<absl::StatusOr<Script>()> compile);
 
   const script::Limits limits_;
   std::atomic<uint64_t> undeclared_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;
   Mutex mu_;
-  std::map<std::string, Script, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest
-  size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;                                    // of their texts
+  std::map<std::string, Compiled, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest
+  size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;                                      // of their texts
   std::vector<std::unique_ptr<script::Interpreter>> idle_ ABSL_GUARDED_BY(mu_);
   size_t idle_memory_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // their limit
 };

@@ -190,7 +190,7 @@ absl::StatusOr<Formula> ParseScored(Call& call, Operation operation, Result resu
   redis::Arguments args = call.ArgumentsFrom(static_cast<size_t>(call.command.key_count_at));
   KDB_ASSIGN_OR_RETURN(const int64_t count, args.Integer());
   if (count < 1) {
-    return absl::InvalidArgumentError(
+    return ClientError(
         fmt::format("ERR at least 1 input key is needed for '{}' command", call.command.name));
   }
   if (count > std::ssize(args.rest())) return redis::SyntaxError();

@@ -28,18 +28,17 @@ void AppendEntries(Call& call, Stream& stream, Ranks ranks) {
 absl::StatusOr<Stream::Group> RequireGroup(Stream& stream, std::string_view key,
                                            std::string_view name, std::string_view context) {
   if (std::optional<Stream::Group> group = stream.FindGroup(name)) return *std::move(group);
-  return absl::InvalidArgumentError(fmt::format("NOGROUP No such key '{}' or consumer group '{}'{}",
-                                                ShownInError(key), ShownInError(name), context));
+  return ClientError(fmt::format("NOGROUP No such key '{}' or consumer group '{}'{}",
+                                 ShownInError(key), ShownInError(name), context));
 }
 
 absl::Status NoSuchGroup(std::string_view key, std::string_view name) {
-  return absl::InvalidArgumentError(
-      fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", ShownInError(name),
-                  ShownInError(key)));
+  return ClientError(fmt::format("NOGROUP No such consumer group '{}' for key name '{}'",
+                                 ShownInError(name), ShownInError(key)));
 }
 
 absl::Status SubcommandSyntaxError(const Call& call) {
-  return absl::InvalidArgumentError(
+  return ClientError(
       fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
                   call.args[1], redis::ToUpper(call.args[0])));
 }

@@ -169,7 +169,7 @@ class Claimer {
 absl::StatusOr<int64_t> ClaimNumber(const Call& call, std::string_view text,
                                     std::string_view what) {
   if (const std::optional<int64_t> number = redis::ParseInteger(text)) return *number;
-  return absl::InvalidArgumentError(
+  return ClientError(
       fmt::format("ERR Invalid {} argument for {}", what, redis::ToUpper(call.command.name)));
 }
 
@@ -190,7 +190,7 @@ absl::Status TakeClaimOption(const Call& call, redis::Arguments& args, ClaimOpti
   } else if (args.Option("LASTID", 1)) {
     KDB_ASSIGN_OR_RETURN(options.last_delivered, redis::ParseStreamId(args.Next()));
   } else {
-    return absl::InvalidArgumentError(
+    return ClientError(
         fmt::format("ERR Unrecognized XCLAIM option '{}'", args.Next().substr(0, 128)));
   }
   return absl::OkStatus();

@@ -145,7 +145,7 @@ class GroupReader {
 absl::StatusOr<StreamId> GroupCursor(std::string_view text) {
   if (text == ">") return redis::kMaxStreamId;
   if (text != "$" && text != "+") return redis::ParseStreamId(text);
-  return absl::InvalidArgumentError(fmt::format(
+  return ClientError(fmt::format(
       "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history of "
       "this consumer by specifying a proper ID, or use the > ID to get new messages. The {0} ID "
       "would just return an empty result set.",

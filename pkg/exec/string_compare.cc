@@ -55,8 +55,7 @@ absl::StatusOr<LcsOptions> ParseLcsOptions(redis::ArgSpan args) {
     }
   }
   if (options.length && options.indexes) {
-    return absl::InvalidArgumentError(
-        "ERR If you want both the length and indexes, please just use IDX.");
+    return ClientError("ERR If you want both the length and indexes, please just use IDX.");
   }
   return options;
 }

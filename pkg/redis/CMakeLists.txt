@@ -1,1 +1,1 @@
-kdb_package(redis DEPS kdb_rdb kdb_resp)
+kdb_package(redis DEPS kdb_rdb kdb_resp absl::cord)

@@ -27,13 +27,13 @@ absl::StatusOr<bool> Arguments::Either(std::string_view first, std::string_view 
 absl::StatusOr<int64_t> Arguments::SignedCount() {
   KDB_ASSIGN_OR_RETURN(const int64_t count, Integer());
   if (count != INT64_MIN) return count;
-  return absl::InvalidArgumentError(
+  return ClientError(
       "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
 }
 
 absl::StatusOr<uint64_t> Arguments::AtLeast(int64_t least, const char* error) {
   const std::optional<int64_t> value = ParseInteger(Next());
-  if (!value || *value < least) return absl::InvalidArgumentError(error);
+  if (!value || *value < least) return ClientError(error);
   return static_cast<uint64_t>(*value);
 }
 
@@ -59,10 +59,10 @@ absl::StatusOr<int64_t> ParseTimeout(const Command& command, ArgSpan args) {
   const auto at = static_cast<size_t>(command.timeout_at < 0 ? std::ssize(args) + command.timeout_at
                                                              : command.timeout_at);
   const std::optional<long double> seconds = ParseLongDouble(args[at]);
-  if (!seconds) return absl::InvalidArgumentError("ERR timeout is not a float or out of range");
+  if (!seconds) return ClientError("ERR timeout is not a float or out of range");
   const long double millis = std::ceil(*seconds * 1000);
-  if (millis > kMostMillis) return absl::InvalidArgumentError("ERR timeout is out of range");
-  if (millis < 0) return absl::InvalidArgumentError("ERR timeout is negative");
+  if (millis > kMostMillis) return ClientError("ERR timeout is out of range");
+  if (millis < 0) return ClientError("ERR timeout is negative");
   return static_cast<int64_t>(millis);
 }
 

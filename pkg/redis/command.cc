@@ -74,9 +74,8 @@ const Table& TheTable() {
 }
 
 absl::Status UnknownSubcommand(std::string_view container, std::string_view name) {
-  return absl::InvalidArgumentError(fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
-                                                UpToNul(name).substr(0, 128),
-                                                ToUpper(UpToNul(container))));
+  return ClientError(fmt::format("ERR unknown subcommand '{}'. Try {} HELP.",
+                                 UpToNul(name).substr(0, 128), ToUpper(UpToNul(container))));
 }
 
 // MSET and MSETNX: judged before the keys are looked for, which lie elsewhere when one is missing.
@@ -122,18 +121,18 @@ absl::Status UnknownCommand(std::span<const std::string_view> args) {
   for (size_t i = 1; i < args.size() && shown.size() < kShown; ++i) {
     shown += fmt::format("'{}' ", UpToNul(args[i]).substr(0, kShown - shown.size()));
   }
-  return absl::InvalidArgumentError(
-      fmt::format("ERR unknown command '{}', with args beginning with: {}",
-                  UpToNul(args[0]).substr(0, kShown), shown));
+  return ClientError(fmt::format("ERR unknown command '{}', with args beginning with: {}",
+                                 UpToNul(args[0]).substr(0, kShown), shown));
 }
 
-absl::Status Resolve(std::span<const std::string_view> args, const Command** command) {
+absl::Status Resolve(std::span<const std::string_view> args, const Command** command,
+                     uint32_t level) {
   KDB_DCHECK(!args.empty());
   const Command* row = FindCommand(args[0]);
-  if (row == nullptr) return UnknownCommand(args);
+  if (row == nullptr || row->level > level) return UnknownCommand(args);
   if (!row->subcommands.empty() && args.size() > 1) {
     row = FindSubcommand(*row, args[1]);
-    if (row == nullptr) return UnknownSubcommand(args[0], args[1]);
+    if (row == nullptr || row->level > level) return UnknownSubcommand(args[0], args[1]);
   }
   *command = row;
   if (!ArityMatches(*row, args.size()) || LacksAValue(*row, args.size())) {

@@ -209,7 +209,7 @@ struct Command {
   std::string_view replaced_by = {};
   Subcommands subcommands = {};  // by name
   // The apply level that introduces the command (pkg/kv/FORMAT.md): below it, shard groups do not
-  // know it. A container's holds for its subcommands.
+  // know it. A subcommand's is at least its container's.
   uint32_t level = 0;
   // The argument that says how many keys follow it, as EVAL has one; 0: none has.
   int key_count_at = 0;
@@ -257,8 +257,10 @@ const Command* FindByFullName(std::string_view name);
 // OK, or Redis's own words: "ERR unknown command 'x', with args beginning with: ...",
 // "ERR unknown subcommand 'x'. Try CLIENT HELP.", "ERR wrong number of arguments for 'get'
 // command". On OK, and when only the number of arguments is wrong, *command is the row (the
-// subcommand's, if any), else it is left as it was. `args` is not empty.
-absl::Status Resolve(std::span<const std::string_view> args, const Command** command);
+// subcommand's, if any), else it is left as it was. `args` is not empty. Commands and subcommands
+// of an apply level above `level` are unknown.
+absl::Status Resolve(std::span<const std::string_view> args, const Command** command,
+                     uint32_t level = UINT32_MAX);
 
 // What Resolve says of a command that is not in the table.
 absl::Status UnknownCommand(std::span<const std::string_view> args);

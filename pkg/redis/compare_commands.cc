@@ -6,13 +6,13 @@ namespace {
 
 constexpr Command kCompareCommands[] = {
     kStrings.Write("delex", -2, Key(1, kRW | kDelete | kVariableFlags))
+        .Level(kTransactionLevel)
         .Fast()
-        .Level(1)
         .Doc("8.4.0", "key [IFEQ value | IFNE value]",
              "Deletes a key if its string is, or is not, the given one",
              "O(N) with N the length of the string"),
     kStrings.Read("lcs", -3, Keys(1, 2, kRO | kAccess))
-        .Level(1)
+        .Level(kTransactionLevel)
         .ScriptSteps(20'000'000)
         .Doc("7.0.0", "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
              "Returns the longest common subsequence of two strings",

@@ -10,11 +10,10 @@ namespace kdb::redis {
 absl::StatusOr<uint8_t> ParseDatabase(std::string_view text, uint8_t databases) {
   KDB_ASSIGN_OR_RETURN(const int64_t database, IntegerArgument(text));
   if (database < INT32_MIN || database > INT32_MAX) {
-    return absl::InvalidArgumentError(
-        "ERR value is out of range, value must between -2147483648 and 2147483647");
+    return ClientError("ERR value is out of range, value must between -2147483648 and 2147483647");
   }
   if (database < 0 || database >= databases) {
-    return absl::InvalidArgumentError("ERR DB index is out of range");
+    return ClientError("ERR DB index is out of range");
   }
   return static_cast<uint8_t>(database);
 }

@@ -9,10 +9,10 @@
 namespace kdb::redis {
 
 absl::Status BadDumpChecksum() {
-  return absl::InvalidArgumentError("ERR DUMP payload version or checksum are wrong");
+  return ClientError("ERR DUMP payload version or checksum are wrong");
 }
 
-absl::Status BadDumpData() { return absl::InvalidArgumentError("ERR Bad data format"); }
+absl::Status BadDumpData() { return ClientError("ERR Bad data format"); }
 
 std::string EncodeDump(std::string_view value) {
   rdb::PayloadEncoder encoder(rdb::Kind::kString);
@@ -26,7 +26,7 @@ absl::StatusOr<std::string> DecodeDump(std::string_view payload, size_t max_valu
   if (!opened) return BadDumpChecksum();
   rdb::Input in(opened->body, {.string_bytes = max_value_bytes});
   if (static_cast<rdb::Type>(in.Byte()) != rdb::Type::kString) {
-    return absl::InvalidArgumentError("ERR only strings can be restored");
+    return ClientError("ERR only strings can be restored");
   }
   const bool is_compressed = in.Peek().starts_with(static_cast<char>(rdb::kCompressed));
   std::string value;

@@ -7,9 +7,9 @@ namespace kdb::redis {
 
 inline constexpr Command kKdbExpired =
     kInternal.Read("kdb.expired", 1)
+        .Level(kStreamLevel)
         .Fast()
         .Routed(Route::kAllGroups)
-        .Level(kStreamLevel)
         .Doc("", "", "Counts the keys that the group has deleted because they expired");
 
 }  // namespace kdb::redis

@@ -6,6 +6,7 @@
 #include "pkg/base/crc64.h"
 #include "pkg/base/status.h"
 #include "pkg/redis/dump_payload.h"
+#include "pkg/redis/parse.h"
 
 namespace kdb::redis {
 namespace {
@@ -36,9 +37,9 @@ absl::StatusOr<std::string> TakeCode(ByteReader& in, size_t max_bytes) {
   const uint64_t stored_bytes = CodeLength(compressed ? in.Little<uint8_t>() : first, in);
   const uint64_t bytes = compressed ? CodeLength(in.Little<uint8_t>(), in) : stored_bytes;
   in.Bytes(stored_bytes);
-  if (!in.ok()) return absl::InvalidArgumentError("ERR Failed loading library payload");
+  if (!in.ok()) return ClientError("ERR Failed loading library payload");
   if (bytes > max_bytes) {
-    return absl::InvalidArgumentError("ERR the libraries of the payload are too large together");
+    return ClientError("ERR the libraries of the payload are too large together");
   }
   std::string dump(1, '\0');  // the type of strings
   dump += begin.substr(0, begin.size() - in.rest().size());
@@ -64,17 +65,17 @@ absl::StatusOr<std::vector<std::string>> DecodeFunctionDump(std::string_view pay
   const size_t checked = payload.size() - sizeof(uint64_t);
   if (payload.size() < kLibrariesFooterBytes ||
       Crc64(payload.substr(0, checked)) != LoadLittle<uint64_t>(payload.data() + checked)) {
-    return absl::InvalidArgumentError("ERR DUMP payload version or checksum are wrong");
+    return ClientError("ERR DUMP payload version or checksum are wrong");
   }
   std::vector<std::string> libraries;
   for (ByteReader in(payload.substr(0, payload.size() - kLibrariesFooterBytes)); !in.done();) {
     if (in.Little<uint8_t>() != kLibraryOpcode) {
-      return absl::InvalidArgumentError("ERR given type is not a function");
+      return ClientError("ERR given type is not a function");
     }
     KDB_ASSIGN_OR_RETURN(libraries.emplace_back(), TakeCode(in, max_bytes));
     // This also bounds the number of libraries.
     if (!libraries.back().starts_with("#!")) {
-      return absl::InvalidArgumentError("ERR Missing library metadata");
+      return ClientError("ERR Missing library metadata");
     }
     max_bytes -= libraries.back().size();
   }

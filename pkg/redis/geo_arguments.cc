@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "pkg/base/status.h"
+#include "pkg/redis/parse.h"
 #include "pkg/redis/scores.h"
 
 namespace kdb::redis {
@@ -12,7 +13,7 @@ namespace {
 
 absl::StatusOr<double> ParseGeoSize(std::string_view text, std::string_view what) {
   if (const std::optional<double> size = ParseScore(text)) return *size;
-  return absl::InvalidArgumentError(fmt::format("ERR need numeric {}", what));
+  return ClientError(fmt::format("ERR need numeric {}", what));
 }
 
 class GeoSearchParser {
@@ -78,7 +79,7 @@ class GeoSearchParser {
 
   absl::Status TakeCount() {
     KDB_ASSIGN_OR_RETURN(const int64_t count, args_.Integer());
-    if (count <= 0) return absl::InvalidArgumentError("ERR COUNT must be > 0");
+    if (count <= 0) return ClientError("ERR COUNT must be > 0");
     search_.count = static_cast<uint64_t>(count);
     return absl::OkStatus();
   }
@@ -92,8 +93,7 @@ class GeoSearchParser {
   absl::Status TakeMember() {
     has_member_ = true;
     const std::optional<GeoPoint> point = locate_(args_.Next());
-    if (!point && key_exists_)
-      return absl::InvalidArgumentError("ERR could not decode requested zset member");
+    if (!point && key_exists_) return ClientError("ERR could not decode requested zset member");
     search_.center = point.value_or(GeoPoint());
     return absl::OkStatus();
   }
@@ -101,7 +101,7 @@ class GeoSearchParser {
   absl::Status TakeCircle() {
     has_circle_ = true;
     KDB_ASSIGN_OR_RETURN(const double radius, ParseGeoSize(args_.Next(), "radius"));
-    if (radius < 0) return absl::InvalidArgumentError("ERR radius cannot be negative");
+    if (radius < 0) return ClientError("ERR radius cannot be negative");
     KDB_ASSIGN_OR_RETURN(const double unit, ParseGeoUnit(args_.Next()));
     search_.shape = {.radius = radius * unit, .unit = unit};
     return absl::OkStatus();
@@ -110,8 +110,7 @@ class GeoSearchParser {
   absl::Status TakeBox() {
     KDB_ASSIGN_OR_RETURN(const double width, ParseGeoSize(args_.Next(), "width"));
     KDB_ASSIGN_OR_RETURN(const double height, ParseGeoSize(args_.Next(), "height"));
-    if (width < 0 || height < 0)
-      return absl::InvalidArgumentError("ERR height or width cannot be negative");
+    if (width < 0 || height < 0) return ClientError("ERR height or width cannot be negative");
     KDB_ASSIGN_OR_RETURN(const double unit, ParseGeoUnit(args_.Next()));
     search_.shape = {.is_box = true, .width = width * unit, .height = height * unit, .unit = unit};
     return absl::OkStatus();
@@ -119,7 +118,7 @@ class GeoSearchParser {
 
   absl::Status Check() const {
     if (search_.store && (search_.with_distance || search_.with_hash || search_.with_point)) {
-      return absl::InvalidArgumentError(
+      return ClientError(
           fmt::format("ERR {} is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
                       form_.stores_first() ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS"));
     }
@@ -128,12 +127,12 @@ class GeoSearchParser {
     if (form_.center == Center::kOption && !has_circle_ && !search_.shape.is_box)
       return NeedsOneOf("BYRADIUS and BYBOX");
     if (search_.any && search_.count == 0)
-      return absl::InvalidArgumentError("ERR the ANY argument requires COUNT argument");
+      return ClientError("ERR the ANY argument requires COUNT argument");
     return absl::OkStatus();
   }
 
   absl::Status NeedsOneOf(std::string_view options) const {
-    return absl::InvalidArgumentError(
+    return ClientError(
         fmt::format("ERR exactly one of {} can be specified for {}", options, name_));
   }
 
@@ -155,7 +154,7 @@ absl::StatusOr<GeoPoint> ParseGeoPoint(Arguments& args) {
   const std::optional<double> latitude = ParseScore(args.Next());
   if (!longitude || !latitude) return NotAFloat();
   if (std::abs(*longitude) > kMaxLongitude || std::abs(*latitude) > kMaxLatitude) {
-    return absl::InvalidArgumentError(
+    return ClientError(
         fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *longitude, *latitude));
   }
   return GeoPoint{*longitude, *latitude};
@@ -166,7 +165,7 @@ absl::StatusOr<double> ParseGeoUnit(std::string_view text) {
   if (EqualsIgnoreCase(text, "km")) return 1000.0;
   if (EqualsIgnoreCase(text, "ft")) return 0.3048;
   if (EqualsIgnoreCase(text, "mi")) return 1609.34;
-  return absl::InvalidArgumentError("ERR unsupported unit provided. please use M, KM, FT, MI");
+  return ClientError("ERR unsupported unit provided. please use M, KM, FT, MI");
 }
 
 absl::StatusOr<GeoSearch> ParseGeoSearch(ArgSpan args, GeoSearchForm form, bool key_exists,

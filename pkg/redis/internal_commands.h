@@ -9,6 +9,7 @@ namespace kdb::redis {
 
 inline constexpr Command kKdbKeyspace =
     kInternal.Read("kdb.keyspace", 1)
+        .Level(kFirstLevel)
         .Routed(Route::kAllGroups)
         .Doc("", "", "The numbers of keys and of keys with an expiry");
 
@@ -16,6 +17,7 @@ inline constexpr Command kKdbKeyspace =
 inline constexpr uint32_t kMaxScanLimit = 10000;
 
 inline constexpr Command kKdbScan = kInternal.Read("kdb.scan", 6)
+                                        .Level(kFirstLevel)
                                         .Routed(Route::kAllGroups)
                                         .Doc("", "start end limit reverse keys_only",
                                              "A page of strings in the order of their keys");
@@ -23,45 +25,45 @@ inline constexpr Command kKdbScan = kInternal.Read("kdb.scan", 6)
 // For WATCH: the versions that EXEC gives back, one for each key (pkg/exec/watch.h).
 inline constexpr Command kKdbWatch =
     kInternal.Read("kdb.watch", -2, Keys(1, -1, kRO))
+        .Level(kTransactionLevel)
         .Fast()
-        .Level(1)
         .Doc("", "key [key ...]", "The versions of keys that a client watches");
 
 // EXPIRETIME or PEXPIRETIME in a transaction that is logged while log time is ahead of the clocks:
 // the leader adds from when on it is right (pkg/kv/wall_times.h).
 inline constexpr Command kKdbExpireTime =
     kInternal.Read("kdb.expiretime", 4, Key(1, kRO))
+        .Level(kTransactionLevel)
         .Fast()
-        .Level(1)
         .Doc("", "key command right_from_ms", "When a key expires, in wall time");
 
 // It wraps HEXPIRETIME or HPEXPIRETIME as kdb.expiretime wraps the commands for keys.
 inline constexpr Command kKdbFieldExpireTime =
     kInternal.Read("kdb.hexpiretime", -7, Key(1, kRO))
-        .Fast()
         .Level(kStreamLevel)
+        .Fast()
         .Doc("", "key command right_from_ms FIELDS numfields field [field ...]",
              "Tells when fields expire, in wall time");
 
 // The letters of notify-keyspace-events, which each shard group keeps; Null: it was never told any.
 inline constexpr Command kKdbEvents = kInternal.Read("kdb.events", 1)
+                                          .Level(kTransactionLevel)
                                           .Fast()
                                           .Routed(Route::kAllGroups)
-                                          .Level(1)
                                           .Doc("", "", "Which events of keys are published");
 inline constexpr Command kKdbSetEvents =
     kInternal.Write("kdb.setevents", 2)
+        .Level(kTransactionLevel)
         .Fast()
         .Routed(Route::kAllGroups, Merge::kAllOk)
-        .Level(1)
         .Doc("", "letters", "Sets which events of keys are published");
 
 // Both bring slots into a group, and their argument is a wire::Import. A group without room refuses
 // kdb.import. It takes kdb.own all the same, because nobody serves those slots meanwhile.
 inline constexpr Command kKdbImport =
     kInternal.Write("kdb.import", 2)
-        .Grows()
         .Level(kMoveLevel)
+        .Grows()
         .Doc("", "op", "Begins, continues or seals the import of slots");
 inline constexpr Command kKdbOwn =
     kInternal.Write("kdb.own", 2)

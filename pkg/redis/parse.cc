@@ -8,11 +8,14 @@
 #include <cstdlib>
 #include <limits>
 
+#include "absl/strings/cord.h"
 #include "pkg/base/status.h"
 #include "pkg/resp/integer.h"
 
 namespace kdb::redis {
 namespace {
+
+constexpr char kClientErrorMark[] = "client";
 
 constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 constexpr int64_t kMinInt = std::numeric_limits<int64_t>::min();
@@ -79,16 +82,15 @@ absl::StatusOr<ExpireFlags> ParseExpireFlags(ArgSpan options) {
     } else if (EqualsIgnoreCase(option, "LT")) {
       flags.lt = true;
     } else {
-      return absl::InvalidArgumentError(
+      return ClientError(
           fmt::format("ERR Unsupported option {}", option.substr(0, option.find('\0'))));
     }
   }
   if (flags.nx && (flags.xx || flags.gt || flags.lt)) {
-    return absl::InvalidArgumentError(
-        "ERR NX and XX, GT or LT options at the same time are not compatible");
+    return ClientError("ERR NX and XX, GT or LT options at the same time are not compatible");
   }
   if (flags.gt && flags.lt) {
-    return absl::InvalidArgumentError("ERR GT and LT options at the same time are not compatible");
+    return ClientError("ERR GT and LT options at the same time are not compatible");
   }
   return flags;
 }
@@ -106,26 +108,32 @@ std::optional<uint64_t> ParseCursor(std::string_view text) {
 
 }  // namespace
 
-absl::Status SyntaxError() { return absl::InvalidArgumentError("ERR syntax error"); }
-
-absl::Status NotAnInteger() {
-  return absl::InvalidArgumentError("ERR value is not an integer or out of range");
+absl::Status ClientError(std::string_view text) {
+  absl::Status status = absl::InvalidArgumentError({text.data(), text.size()});
+  status.SetPayload(kClientErrorMark, absl::Cord());
+  return status;
 }
 
-absl::Status NotAFloat() { return absl::InvalidArgumentError("ERR value is not a valid float"); }
+bool IsClientError(const absl::Status& status) {
+  return status.GetPayload(kClientErrorMark).has_value();
+}
+
+absl::Status SyntaxError() { return ClientError("ERR syntax error"); }
+
+absl::Status NotAnInteger() { return ClientError("ERR value is not an integer or out of range"); }
+
+absl::Status NotAFloat() { return ClientError("ERR value is not a valid float"); }
 
 absl::Status InvalidExpireTime(std::string_view command) {
-  return absl::InvalidArgumentError(
-      fmt::format("ERR invalid expire time in '{}' command", command));
+  return ClientError(fmt::format("ERR invalid expire time in '{}' command", command));
 }
 
 absl::Status WrongArgumentCount(std::string_view command) {
-  return absl::InvalidArgumentError(
-      fmt::format("ERR wrong number of arguments for '{}' command", command));
+  return ClientError(fmt::format("ERR wrong number of arguments for '{}' command", command));
 }
 
 absl::Status ValueTooLong() {
-  return absl::InvalidArgumentError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+  return ClientError("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
 }
 
 std::optional<int64_t> ParseInteger(std::string_view text) { return resp::ParseInteger(text); }
@@ -225,7 +233,7 @@ bool ExpireAllowed(const ExpireFlags& flags, std::optional<int64_t> current_ms, 
 absl::StatusOr<ScanOptions> ParseScan(ArgSpan args) {
   ScanOptions options;
   const std::optional<uint64_t> cursor = ParseCursor(args[1]);
-  if (!cursor) return absl::InvalidArgumentError("ERR invalid cursor");
+  if (!cursor) return ClientError("ERR invalid cursor");
   options.cursor = *cursor;
   for (size_t i = 2; i < args.size(); i += 2) {
     if (i + 1 == args.size()) return SyntaxError();

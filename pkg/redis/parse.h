@@ -18,6 +18,11 @@ namespace kdb::redis {
 
 using ArgSpan = std::span<const std::string_view>;
 
+// An error in the client's command: INVALID_ARGUMENT with the whole text of a RESP error, such as
+// "ERR syntax error". It has a mark that no error of a storage engine has.
+absl::Status ClientError(std::string_view text);
+bool IsClientError(const absl::Status& status);
+
 // --- Errors that several commands share.
 
 absl::Status SyntaxError();   // ERR syntax error

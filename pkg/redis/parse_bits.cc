@@ -9,9 +9,7 @@ namespace {
 
 using Step = BitFieldStep;
 
-absl::Status BadOffset() {
-  return absl::InvalidArgumentError("ERR bit offset is not an integer or out of range");
-}
+absl::Status BadOffset() { return ClientError("ERR bit offset is not an integer or out of range"); }
 
 absl::Status TakeUnit(std::string_view unit, BitRange* range) {
   range->in_bits = EqualsIgnoreCase(unit, "BIT");
@@ -24,7 +22,7 @@ absl::Status ParseType(std::string_view text, Step* step) {
   const bool is_signed = text.starts_with('i');
   if (!width || (!is_signed && !text.starts_with('u')) || *width < 1 ||
       *width > (is_signed ? 64 : 63)) {
-    return absl::InvalidArgumentError(
+    return ClientError(
         "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but "
         "i64 is.");
   }
@@ -48,7 +46,7 @@ absl::StatusOr<Step::Overflow> ParseOverflow(std::string_view text) {
   if (EqualsIgnoreCase(text, "WRAP")) return Step::Overflow::kWrap;
   if (EqualsIgnoreCase(text, "SAT")) return Step::Overflow::kSaturate;
   if (EqualsIgnoreCase(text, "FAIL")) return Step::Overflow::kFail;
-  return absl::InvalidArgumentError("ERR Invalid OVERFLOW type specified");
+  return ClientError("ERR Invalid OVERFLOW type specified");
 }
 
 std::optional<Step::Kind> KindOf(std::string_view name) {

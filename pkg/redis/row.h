@@ -1,8 +1,10 @@
-// Builds rows of the command table. A row begins with its family, which supplies the defaults:
+// Builds rows of the command table. A row begins with its family, which supplies the defaults. The
+// apply level comes next, and has no default:
 //
-//   kHashes.Write("hdel", -3, Key(1, kRW | kDelete)).Fast().Doc("2.0.0", "key field ...", "...")
+//   kHashes.Write("hdel", -3, Key(1, kRW | kDelete)).Level(kCollectionLevel).Fast().Doc(...)
 #pragma once
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::redis {
@@ -35,8 +37,6 @@ class Row {
   }
 
  public:
-  constexpr explicit Row(const Command& command) : c_(command) {}
-
   // Adds the ACL categories that follow from the flags, as Redis does.
   constexpr operator Command() const {  // NOLINT(google-explicit-constructor)
     Command c = c_;
@@ -59,7 +59,6 @@ class Row {
     return Set(&Command::route, route).Set(&Command::merge, merge);
   }
   constexpr Row MayWrite() const { return Set(&Command::may_write, true); }
-  constexpr Row Level(uint32_t level) const { return Set(&Command::level, level); }
   constexpr Row Event(std::string_view event) const { return Set(&Command::event, event); }
   constexpr Row Time(AbsoluteTime time) const { return Set(&Command::absolute_time, time); }
   constexpr Row Misses(Miss miss) const { return Set(&Command::miss, miss); }
@@ -90,6 +89,25 @@ class Row {
   }
 
  private:
+  friend class RowWithoutLevel;
+  constexpr explicit Row(const Command& command) : c_(command) {}
+
+  Command c_;
+};
+
+// It is no Command, so a row that does not state its level does not compile.
+class RowWithoutLevel {
+ public:
+  constexpr explicit RowWithoutLevel(const Command& command) : c_(command) {}
+
+  // A new command gets a level that is not released yet (docs/development.md).
+  constexpr Row Level(uint32_t level) const {
+    Command c = c_;
+    c.level = level;
+    return Row(c);
+  }
+
+ private:
   Command c_;
 };
 
@@ -97,23 +115,35 @@ struct Family {
   std::string_view group;
   uint32_t categories = 0;
   EventClass event_class = kGenericEvents;
-  uint32_t level = 0;
   uint32_t traits = 0;
   uint32_t write_traits = 0;
 
   // These two run on one shard group, unless the row says otherwise.
-  constexpr Row Read(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {}) const {
-    return Other(name, arity, a, b).Flags(kReadonly).Routed(Route::kSingle);
+  constexpr RowWithoutLevel Read(std::string_view name, int arity, KeySpec a = {},
+                                 KeySpec b = {}) const {
+    return Begin({.name = name,
+                  .arity = arity,
+                  .flags = kReadonly,
+                  .route = Route::kSingle,
+                  .keys = {a, b, KeySpec{}}});
   }
-  constexpr Row Write(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
-                      KeySpec third = {}) const {
-    return Other(name, arity, a, b, third).Flags(kWrite).Routed(Route::kSingle).Is(write_traits);
+  constexpr RowWithoutLevel Write(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
+                                  KeySpec third = {}) const {
+    return Begin({.name = name,
+                  .arity = arity,
+                  .flags = kWrite,
+                  .route = Route::kSingle,
+                  .keys = {a, b, third},
+                  .traits = write_traits});
   }
   // This one runs in the proxy, unless the row says otherwise.
-  constexpr Row Other(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
-                      KeySpec third = {}) const {
-    Command c{.name = name, .arity = arity, .flags = 0};
-    c.keys = {a, b, third};
+  constexpr RowWithoutLevel Other(std::string_view name, int arity, KeySpec a = {}, KeySpec b = {},
+                                  KeySpec third = {}) const {
+    return Begin({.name = name, .arity = arity, .flags = 0, .keys = {a, b, third}});
+  }
+
+ private:
+  constexpr RowWithoutLevel Begin(Command c) const {
     for (const KeySpec& spec : c.keys) {
       if (spec.counted) {
         c.key_count_at = spec.first;
@@ -127,9 +157,8 @@ struct Family {
     c.group = group;
     c.categories = categories;
     c.event_class = event_class;
-    c.level = level;
-    c.traits = traits;
-    return Row(c);
+    c.traits |= traits;
+    return RowWithoutLevel(c);
   }
 };
 
@@ -139,15 +168,13 @@ inline constexpr Family kStrings{.group = "string",
                                  .event_class = kStringEvents,
                                  .write_traits = kQuick};
 inline constexpr Family kBitmaps{"bitmap", acl::kBitmap, kStringEvents};
-inline constexpr Family kHashes{"hash", acl::kHash, kHashEvents, kCollectionLevel};
-inline constexpr Family kLists{"list", acl::kList, kListEvents, kCollectionLevel};
-inline constexpr Family kSets{"set", acl::kSet, kSetEvents, kCollectionLevel};
-inline constexpr Family kSortedSets{"sorted-set", acl::kSortedSet, kSortedSetEvents,
-                                    kCollectionLevel};
-inline constexpr Family kStreams{"stream", acl::kStream, kStreamEvents, kStreamLevel};
-inline constexpr Family kHyperLogLogs{"hyperloglog", acl::kHyperLogLog, kStringEvents,
-                                      kStreamLevel};
-inline constexpr Family kGeo{"geo", acl::kGeo, kSortedSetEvents, kStreamLevel};
+inline constexpr Family kHashes{"hash", acl::kHash, kHashEvents};
+inline constexpr Family kLists{"list", acl::kList, kListEvents};
+inline constexpr Family kSets{"set", acl::kSet, kSetEvents};
+inline constexpr Family kSortedSets{"sorted-set", acl::kSortedSet, kSortedSetEvents};
+inline constexpr Family kStreams{"stream", acl::kStream, kStreamEvents};
+inline constexpr Family kHyperLogLogs{"hyperloglog", acl::kHyperLogLog, kStringEvents};
+inline constexpr Family kGeo{"geo", acl::kGeo, kSortedSetEvents};
 inline constexpr Family kConnection{"connection", acl::kConnection};
 inline constexpr Family kServer{"server"};
 inline constexpr Family kChannels{"pubsub"};

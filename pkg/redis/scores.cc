@@ -8,6 +8,8 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "pkg/redis/parse.h"
+
 namespace kdb::redis {
 namespace {
 
@@ -75,7 +77,7 @@ absl::StatusOr<ScoreBound> ParseScoreBound(std::string_view text) {
   char* end = nullptr;
   const double score = std::strtod(terminated.c_str(), &end);
   if (*end != '\0' || std::isnan(score)) {
-    return absl::InvalidArgumentError("ERR min or max is not a float");
+    return ClientError("ERR min or max is not a float");
   }
   return ScoreBound{score, exclusive};
 }
@@ -85,7 +87,7 @@ absl::StatusOr<LexBound> ParseLexBound(std::string_view text) {
   if (text == "+") return LexBound{LexBound::Kind::kHighest};
   if (text.starts_with('[')) return LexBound{LexBound::Kind::kInclusive, text.substr(1)};
   if (text.starts_with('(')) return LexBound{LexBound::Kind::kExclusive, text.substr(1)};
-  return absl::InvalidArgumentError("ERR min or max not valid string range item");
+  return ClientError("ERR min or max not valid string range item");
 }
 
 }  // namespace kdb::redis

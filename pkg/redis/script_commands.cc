@@ -7,37 +7,37 @@ constexpr uint32_t kEvalFlags = kNoScript | kStale | kSkipMonitor | kNoMandatory
 
 constexpr Command kScriptSubcommands[] = {
     kScripting.Other("script|exists", -3)
+        .Level(kTransactionLevel)
         .Flags(kNoScript)
         .Routed(Route::kAllGroups, Merge::kEachTrue)
-        .Level(1)
         .Is(kAnyGroup)
         .Tips("request_policy:all_shards response_policy:agg_logical_and")
         .Doc("2.6.0", "sha1 [sha1 ...]", "Tells which scripts are known",
              "O(N) with N the number of digests"),
     kScripting.Other("script|flush", -2)
+        .Level(kTransactionLevel)
         .Flags(kNoScript)
         .Routed(Route::kAllGroups, Merge::kAllOk)
         .MayWrite()
-        .Level(1)
         .Is(kFlushesScripts)
         .Tips("request_policy:all_nodes response_policy:all_succeeded")
         .Doc("2.6.0", "[ASYNC | SYNC]", "Forgets all scripts", "O(N) with N the number of scripts"),
     kScripting.Other("script|help", 2)
+        .Level(kTransactionLevel)
         .Flags(kLoading | kStale)
         .Routed(Route::kSingle)
-        .Level(1)
         .Doc("5.0.0", "", "Describes the subcommands"),
     kScripting.Other("script|kill", 2)
+        .Level(kTransactionLevel)
         .Flags(kNoScript | kAllowBusy)
         .Routed(Route::kSingle)
-        .Level(1)
         .Tips("request_policy:all_shards response_policy:one_succeeded")
         .Doc("2.6.0", "", "Finds no script to stop: each ends at its limits"),
     kScripting.Other("script|load", 3)
+        .Level(kTransactionLevel)
         .Flags(kNoScript | kStale)
         .Routed(Route::kAllGroups, Merge::kAnyNonNull)
         .MayWrite()
-        .Level(1)
         .Is(kLoadsScript)
         .Tips("request_policy:all_nodes response_policy:all_succeeded")
         .Doc("2.6.0", "script", "Makes a script known by its SHA-1 digest",
@@ -46,37 +46,37 @@ constexpr Command kScriptSubcommands[] = {
 
 constexpr Command kScriptCommands[] = {
     kScripting.Other("eval", -3, CountedKeys(2, kRW | kAccess | kUpdate))
+        .Level(kTransactionLevel)
         .Flags(kEvalFlags)
         .Routed(Route::kSingle)
         .MayWrite()
-        .Level(1)
         .Is(kEvaluates)
         .KeyNotes("We cannot tell how the keys will be used so we assume the worst, RW and UPDATE")
         .Doc("2.6.0", "script numkeys [key [key ...]] [arg [arg ...]]",
              "Runs a Lua script, atomically", "Depends on the script"),
     kScripting.Read("eval_ro", -3, CountedKeys(2, kRO | kAccess))
+        .Level(kTransactionLevel)
         .Flags(kEvalFlags)
-        .Level(1)
         .Is(kEvaluates)
         .KeyNotes("We cannot tell how the keys will be used so we assume the worst, RO and ACCESS")
         .Doc("7.0.0", "script numkeys [key [key ...]] [arg [arg ...]]",
              "Runs a Lua script that only reads", "Depends on the script"),
     kScripting.Other("evalsha", -3, CountedKeys(2, kRW | kAccess | kUpdate))
+        .Level(kTransactionLevel)
         .Flags(kEvalFlags)
         .Routed(Route::kSingle)
         .MayWrite()
-        .Level(1)
         .Is(kEvaluates | kByDigest)
         .Doc("2.6.0", "sha1 numkeys [key [key ...]] [arg [arg ...]]",
              "Runs the Lua script with a SHA-1 digest, atomically", "Depends on the script"),
     kScripting.Read("evalsha_ro", -3, CountedKeys(2, kRO | kAccess))
+        .Level(kTransactionLevel)
         .Flags(kEvalFlags)
-        .Level(1)
         .Is(kEvaluates | kByDigest)
         .Doc("7.0.0", "sha1 numkeys [key [key ...]] [arg [arg ...]]",
              "Runs the Lua script with a SHA-1 digest, which only reads", "Depends on the script"),
     kScripting.Other("script", -2)
-        .Level(1)
+        .Level(kTransactionLevel)
         .OnlyAcl(0)
         .With(kScriptSubcommands)
         .Doc("2.6.0", "", "Commands about scripts", "Depends on the subcommand"),

@@ -7,7 +7,6 @@ namespace {
 constexpr Family kSorting{.group = "generic",
                           .categories = acl::kSet | acl::kSortedSet | acl::kList | acl::kDangerous,
                           .event_class = kListEvents,
-                          .level = kStreamLevel,
                           .traits = kDerivesKeys};
 constexpr KeySpec kSortPatternKeys =
     UnknownKeys(kRO | kAccess, "BY and GET make the names of keys from the elements");
@@ -22,6 +21,7 @@ constexpr Command kSortCommands[] = {
     kSorting
         .Write("sort", -2, Key(1, kRO | kAccess), kSortPatternKeys,
                UnknownKeys(kOW | kUpdate, "STORE may be anywhere among the options"))
+        .Level(kStreamLevel)
         .Grows()
         .FindsKeys(FindSortStore)
         .Is(kNeedsSavepoint)
@@ -31,6 +31,7 @@ constexpr Command kSortCommands[] = {
              "Sorts a list, set or sorted set, and returns or stores the result",
              "O(N log N) for N elements"),
     kSorting.Read("sort_ro", -2, Key(1, kRO | kAccess), kSortPatternKeys)
+        .Level(kStreamLevel)
         .Flags(kMovableKeys)
         .Doc("7.0.0",
              "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "

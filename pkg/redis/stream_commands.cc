@@ -13,46 +13,58 @@ constexpr KeySpec KeysAfterStreams(int from) {
 
 constexpr Command kXgroupCommands[] = {
     kStreams.Write("xgroup|create", -5, Key(2, kRW | kInsert))
+        .Level(kStreamLevel)
         .Grows()
         .Doc("5.0.0", "key group id | $ [MKSTREAM] [ENTRIESREAD entries-read]",
              "Adds a consumer group that reads the entries after an id", "O(log N)"),
     kStreams.Write("xgroup|createconsumer", 5, Key(2, kRW | kInsert))
+        .Level(kStreamLevel)
         .Grows()
         .Doc("6.2.0", "key group consumer", "Adds a consumer to a group", "O(log N)"),
     kStreams.Write("xgroup|delconsumer", 5, Key(2, kRW | kDelete))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key group consumer", "Removes a consumer and its pending entries",
              "O(M log N) for M pending entries"),
     kStreams.Write("xgroup|destroy", 4, Key(2, kRW | kDelete))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key group", "Removes a consumer group", "O(log N)"),
     kStreams.Other("xgroup|help", 2)
+        .Level(kStreamLevel)
         .Flags(kLoading | kStale)
         .Doc("5.0.0", "", "Lists the subcommands"),
     kStreams.Write("xgroup|setid", -5, Key(2, kRW | kUpdate))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key group id | $ [ENTRIESREAD entries-read]",
              "Sets the id after which a group reads on", "O(log N)"),
 };
 
 constexpr Command kXinfoCommands[] = {
     kStreams.Read("xinfo|consumers", 4, Key(2, kRO | kAccess))
+        .Level(kStreamLevel)
         .Tips(kVaries)
         .Doc("5.0.0", "key group", "Describes the consumers of a group",
              "O(M log N) for M consumers"),
     kStreams.Read("xinfo|groups", 3, Key(2, kRO | kAccess))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key", "Describes the consumer groups", "O(M log N) for M groups"),
     kStreams.Other("xinfo|help", 2)
+        .Level(kStreamLevel)
         .Flags(kLoading | kStale)
         .Doc("5.0.0", "", "Lists the subcommands"),
     kStreams.Read("xinfo|stream", -3, Key(2, kRO | kAccess))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key [FULL [COUNT count]]", "Describes a stream", "O(log N)"),
 };
 
 constexpr Command kStreamCommands[] = {
     kStreams.Write("xack", -4, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
         .Fast()
         .Is(kQuick)
         .Doc("5.0.0", "key group id [id ...]", "Acknowledges entries, which then are not pending",
              "O(M log N) for M arguments"),
     kStreams.Write("xadd", -5, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
         .Fast()
         .Grows()
         .Is(kQuick)
@@ -63,12 +75,14 @@ constexpr Command kStreamCommands[] = {
              "[field value ...]",
              "Appends an entry", "O(log N)"),
     kStreams.Write("xautoclaim", -6, Key(1, kRW | kDelete))
+        .Level(kStreamLevel)
         .Fast()
         .Tips(kVaries)
         .Doc("6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]",
              "Looks for idle pending entries, and gives them to a consumer",
              "O(M log N) for a count of M"),
     kStreams.Write("xclaim", -6, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
         .Fast()
         .Tips(kVaries)
         .Doc("5.0.0",
@@ -76,29 +90,36 @@ constexpr Command kStreamCommands[] = {
              "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
              "Gives pending entries to a consumer", "O(M log N) for M arguments"),
     kStreams.Write("xdel", -3, Key(1, kRW | kDelete))
+        .Level(kStreamLevel)
         .Fast()
         .Is(kQuick)
         .Doc("5.0.0", "key id [id ...]", "Removes entries", "O(M log N) for M arguments"),
     kStreams.Other("xgroup", -2)
+        .Level(kStreamLevel)
         .OnlyAcl(0)
         .With(kXgroupCommands)
         .Doc("5.0.0", "", "Manages consumer groups", "Depends on the subcommand"),
     kStreams.Other("xinfo", -2)
+        .Level(kStreamLevel)
         .OnlyAcl(0)
         .With(kXinfoCommands)
         .Doc("5.0.0", "", "Describes streams and their readers", "Depends on the subcommand"),
     kStreams.Read("xlen", 2, Key(1, kRO))
+        .Level(kStreamLevel)
         .Fast()
         .Doc("5.0.0", "key", "Counts the entries", "O(log N)"),
     kStreams.Read("xpending", -3, Key(1, kRO | kAccess))
+        .Level(kStreamLevel)
         .Tips(kVaries)
         .Doc("5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]",
              "Lists the entries that were delivered and not acknowledged",
              "O(log N + M) for M entries looked at"),
     kStreams.Read("xrange", -4, Key(1, kRO | kAccess))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key start end [COUNT count]", "Returns the entries between two ids",
              "O(log N + M) for M entries returned"),
     kStreams.Read("xread", -4, KeysAfterStreams(1))
+        .Level(kStreamLevel)
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStream)
@@ -106,6 +127,7 @@ constexpr Command kStreamCommands[] = {
              "Returns the entries after an id, or waits for some",
              "O(log N + M) for M entries returned"),
     kStreams.Write("xreadgroup", -7, KeysAfterStreams(4))
+        .Level(kStreamLevel)
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStreamGroup)
@@ -116,14 +138,17 @@ constexpr Command kStreamCommands[] = {
             "Delivers new or pending entries to a consumer, or waits for some",
             "O(M log N) for M entries returned"),
     kStreams.Read("xrevrange", -4, Key(1, kRO | kAccess))
+        .Level(kStreamLevel)
         .Doc("5.0.0", "key end start [COUNT count]", "XRANGE with the newest entry first",
              "O(log N + M) for M entries returned"),
     kStreams.Write("xsetid", -3, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
         .Fast()
         .Grows()
         .Doc("5.0.0", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
              "Sets the last id and the counters of a stream", "O(log N)"),
     kStreams.Write("xtrim", -4, Key(1, kRW | kDelete))
+        .Level(kStreamLevel)
         .Is(kQuick)
         .Tips(kVaries)
         .Doc("5.0.0", "key MAXLEN | MINID [= | ~] threshold [LIMIT count]",

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "pkg/base/status.h"
+#include "pkg/redis/parse.h"
 
 namespace kdb::redis {
 namespace {
@@ -20,8 +21,7 @@ absl::StatusOr<StreamId> ParseIntervalEnd(std::string_view text, bool first) {
   if (!text.starts_with('(')) return ParseStreamBound(text, sequence);
   KDB_ASSIGN_OR_RETURN(const StreamId outside, ParseStreamId(text.substr(1), sequence));
   if (const std::optional<StreamId> id = first ? outside.Next() : outside.Previous()) return *id;
-  return absl::InvalidArgumentError(
-      fmt::format("ERR invalid {} ID for the interval", first ? "start" : "end"));
+  return ClientError(fmt::format("ERR invalid {} ID for the interval", first ? "start" : "end"));
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ absl::StatusOr<StreamId> ParseStreamId(std::string_view text, uint64_t sequence)
       (dash == std::string_view::npos || ParseIdPart(text.substr(dash + 1), &id.sequence))) {
     return id;
   }
-  return absl::InvalidArgumentError("ERR Invalid stream ID specified as stream command argument");
+  return ClientError("ERR Invalid stream ID specified as stream command argument");
 }
 
 absl::StatusOr<StreamId> ParseStreamBound(std::string_view text, uint64_t sequence) {

@@ -12,15 +12,15 @@ namespace {
 constexpr int64_t kMostBlockMillis = INT64_MAX - (int64_t{1} << 42);
 
 absl::Status OnlyWithGroup(std::string_view option) {
-  return absl::InvalidArgumentError(fmt::format(
+  return ClientError(fmt::format(
       "ERR The {} option is only supported by XREADGROUP. You called XREAD instead.", option));
 }
 
 absl::StatusOr<int64_t> ParseBlockMillis(std::string_view text) {
   const std::optional<int64_t> ms = ParseInteger(text);
-  if (!ms) return absl::InvalidArgumentError("ERR timeout is not an integer or out of range");
-  if (*ms < 0) return absl::InvalidArgumentError("ERR timeout is negative");
-  if (*ms > kMostBlockMillis) return absl::InvalidArgumentError("ERR timeout is out of range");
+  if (!ms) return ClientError("ERR timeout is not an integer or out of range");
+  if (*ms < 0) return ClientError("ERR timeout is negative");
+  if (*ms > kMostBlockMillis) return ClientError("ERR timeout is out of range");
   return *ms;
 }
 
@@ -50,12 +50,12 @@ absl::StatusOr<StreamRead> ParseStreamRead(ArgSpan args, bool with_group) {
   Arguments rest(args.subspan(1));
   while (!rest.Option("STREAMS", 1)) KDB_RETURN_IF_ERROR(TakeReadOption(rest, with_group, read));
   if (rest.rest().size() % 2 != 0) {
-    return absl::InvalidArgumentError(fmt::format(
+    return ClientError(fmt::format(
         "ERR Unbalanced '{}' list of streams: for each stream key an ID or '{}' must be specified.",
         with_group ? "xreadgroup" : "xread", with_group ? '>' : '$'));
   }
   if (with_group && !read.group) {
-    return absl::InvalidArgumentError("ERR Missing GROUP option for XREADGROUP");
+    return ClientError("ERR Missing GROUP option for XREADGROUP");
   }
   read.keys = rest.Take(rest.rest().size() / 2);
   read.ids = rest.rest();

@@ -37,8 +37,8 @@ void FindStreamKeys(ArgSpan args, std::vector<int>* positions);
 // which each stream was empty, with spaces between them. So "$" keeps its meaning in later tries.
 inline constexpr Command kKdbXread =
     kInternal.Read("kdb.xread", -4, KeysAfter("STREAMS", 1, kRO | kAccess, -1, 2))
-        .FindsKeys(FindStreamKeys)
         .Level(kStreamLevel)
+        .FindsKeys(FindStreamKeys)
         .Doc("", "the arguments of XREAD", "XREAD that tells where its streams end");
 
 }  // namespace kdb::redis

@@ -11,13 +11,6 @@
 namespace kdb::routing {
 namespace {
 
-// A container's level holds for its subcommands.
-uint32_t LevelOf(const redis::Command& command) {
-  const size_t bar = command.name.find('|');
-  if (bar == command.name.npos) return command.level;
-  return std::max(command.level, redis::FindCommand(command.name.substr(0, bar))->level);
-}
-
 bool UsesOtherDatabases(const ShardOp& op) {
   if (op.transaction == nullptr) return op.database != 0;
   auto other = [](const auto& part) { return part.database != 0; };
@@ -34,14 +27,14 @@ void GroupSession::OnApplyLevel(uint32_t level) {
 }
 
 const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
-  if (LevelOf(*op.command) > apply_level_) return op.command;
+  if (op.command->level > apply_level_) return op.command;
   if (apply_level_ < kCollectionLevel && UsesOtherDatabases(op))
     return redis::FindCommand("select");
   // Below that level the group would run the script with all rights.
   if (op.user != nullptr && apply_level_ < kUserLevel) return op.command;
   if (op.transaction == nullptr) return nullptr;
   for (const QueuedCommand& queued : op.transaction->commands) {
-    if (LevelOf(*queued.command) > apply_level_) return queued.command;
+    if (queued.command->level > apply_level_) return queued.command;
   }
   return nullptr;
 }

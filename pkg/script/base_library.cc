@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
 #include "pkg/script/vm.h"
@@ -14,8 +15,6 @@ namespace kdb::script {
 namespace {
 
 constexpr uint64_t kMaxUnpacked = 8000;
-// From this apply level on, load returns its reader's error and takes numbers as pieces.
-constexpr uint32_t kReaderErrorLevel = 4;
 
 int Assert(Vm& vm) {
   AnyArgument(vm, 1);
@@ -226,7 +225,8 @@ int LoadString(Vm& vm) {
 // False: an error is there instead.
 bool ReadPiece(Vm& vm) {
   constexpr std::string_view kNoString = "reader function must return a string";
-  if (vm.apply_level < kReaderErrorLevel) {
+  // From that level on, load returns its reader's error and takes numbers as pieces.
+  if (vm.apply_level < kBudgetLevel) {
     vm.Push(vm.Call(vm.Argument(1), Value(), Value()));
     if (!vm.Top().is_nil() && !vm.Top().is_string()) vm.Throw(kNoString);
     return true;

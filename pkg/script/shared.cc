@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
 #include "pkg/script/vm.h"
@@ -124,10 +125,9 @@ Shared::Shared(RedisVersion version) : heap(meter, nullptr, SIZE_MAX / 2) {
 
 // Each version has a heap of its own, because the shared texts decide what a script allocates.
 const Shared& SharedLibraries(uint32_t apply_level) {
-  constexpr uint32_t kRedis74Level = 6;
   static const Shared kRedis70({"7.0.15", 0x0007000F});
   static const Shared kRedis74({"7.4.0", 0x00070400});
-  return apply_level >= kRedis74Level ? kRedis74 : kRedis70;
+  return apply_level >= kStreamLevel ? kRedis74 : kRedis70;
 }
 
 }  // namespace kdb::script

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
 #include "pkg/script/number.h"
@@ -19,9 +20,8 @@ namespace {
 
 constexpr size_t kMaxIntegerBytes = 32;
 constexpr int kMaxResults = 8000;
-// From this apply level on, every NaN is packed as the one that 0/0 gives on x86. Below it, the
+// From kBudgetLevel on, every NaN is packed as the one that 0/0 gives on x86. Below it, the
 // sign depends on the processor.
-constexpr uint32_t kOneNanLevel = 4;
 constexpr uint64_t kPackedNan = 0xFFF8'0000'0000'0000;
 
 enum class Content : uint8_t {
@@ -116,7 +116,7 @@ size_t PlaceOf(const Field& field, size_t i) { return field.big_endian ? field.s
 std::string EncodeNumber(const Vm& vm, const Field& field, double number) {
   uint64_t bits = 0;
   if (field.content == Content::kFloat) {
-    if (std::isnan(number) && vm.apply_level >= kOneNanLevel) {
+    if (std::isnan(number) && vm.apply_level >= kBudgetLevel) {
       number = std::bit_cast<double>(kPackedNan);
     }
     bits = field.size == sizeof(float) ? std::bit_cast<uint32_t>(static_cast<float>(number))

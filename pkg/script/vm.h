@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/heap.h"
 #include "pkg/script/program.h"
 #include "pkg/script/shared.h"
@@ -43,8 +44,7 @@ class Vm {
   uint32_t apply_level = UINT32_MAX;
   // Charges for reading a pattern, a format or JSON text, which may be long and yield nothing.
   void SpendOnText(std::string_view text) {
-    constexpr uint32_t kTextLevel = 4;
-    if (apply_level >= kTextLevel) meter().Spend(text.size() / 64 * 32);  // short ones are free
+    if (apply_level >= kBudgetLevel) meter().Spend(text.size() / 64 * 32);  // short ones are free
   }
   // Of the functions that belong to the run, such as redis.call.
   class Session* session = nullptr;
