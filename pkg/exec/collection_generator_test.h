@@ -1,41 +1,30 @@
 // For tests: random commands of collections, mostly valid, on few keys.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "pkg/base/random.h"
+#include "pkg/testing/commands/forms.h"
 
 namespace kdb::exec {
 
-// Patterns of commands. collection_generator_test.cc explains their syntax.
-using Forms = std::span<const std::string_view>;
+using kdb::testing::CollectionForms;
+using kdb::testing::Forms;
 
-// The forms for hashes, lists, sets, sorted sets and databases.
-Forms CollectionForms();
 // Whether a form makes this command, by its name in the table.
 bool Makes(Forms forms, std::string_view name);
 
-class CollectionGenerator {
+// Draws from the forms, and spoils some commands.
+class CollectionGenerator : private kdb::testing::FormExpander {
  public:
-  // Hashes, sets and sorted sets get up to `members` different ones.
   CollectionGenerator(Forms forms, uint64_t seed, uint64_t members)
-      : forms_(forms), random_(seed), members_(members) {}
+      : FormExpander(seed, members), forms_(forms) {}
 
   std::vector<std::string> Next();
 
  private:
-  void Expand(std::string_view word, std::vector<std::string>* args);
-  std::string Value(char kind);
-  std::string Member();
-  std::string Pick(std::string_view choices);
-
   Forms forms_;
-  Random random_;
-  const uint64_t members_;
-  uint64_t stream_ms_ = 1;  // of the newest id
 };
 
 }  // namespace kdb::exec

@@ -1,10 +1,13 @@
-// The manual gives a reason for each command of Redis 7.4 that we do not have.
+// The manual gives a reason for each command of Redis 7.4 that we do not have, and tests can draw
+// each command that we have.
 #include <fstream>
+#include <map>
 #include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "pkg/exec/redis_comparison_test.h"
+#include "pkg/testing/commands/command_drawer.h"
 
 namespace kdb::exec {
 namespace {
@@ -44,6 +47,39 @@ TEST_F(CommandCoverageTest, TheManualListsExactlyTheMissingCommands) {
     missing.emplace(redis::FindCommand(container) == nullptr ? container : name.text);
   }
   EXPECT_EQ(missing, CommandsWithAReason());
+}
+
+TEST(DrawnCommandsTest, EveryRowOftenSucceeds) {
+  struct Tally {
+    int drawn = 0;
+    int succeeded = 0;
+    std::string last_error;
+  };
+  std::map<const redis::Command*, Tally> tallies;
+  TestShard shard(storage::NewMemoryEngine());
+  kdb::testing::CommandDrawer drawer(1, {});
+  for (int i = 0; i < 20'000; ++i) {
+    shard.set_now_ms(shard.now_ms() + 2);
+    const std::vector<std::string> args = drawer.Next(shard.now_ms());
+    const std::string reply = shard.Run(args);
+    ASSERT_FALSE(reply.starts_with("STATUS")) << args[0] << ": " << reply;
+    Tally& tally = tallies[&kdb::testing::RowOf(args)];
+    ++tally.drawn;
+    if (reply.starts_with('-')) {
+      tally.last_error = reply;
+    } else {
+      ++tally.succeeded;
+    }
+  }
+  shard.CheckInvariants();
+  for (const redis::Command* row : kdb::testing::ShardRows()) {
+    const Tally& tally = tallies[row];
+    if (kdb::testing::AlwaysFails(*row)) {
+      EXPECT_EQ(tally.succeeded, 0) << row->name;
+    } else {
+      EXPECT_GT(tally.succeeded * 8, tally.drawn) << row->name << ": " << tally.last_error;
+    }
+  }
 }
 
 }  // namespace

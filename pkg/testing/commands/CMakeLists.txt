@@ -1,0 +1,1 @@
+kdb_package(testing_commands DEPS kdb_redis absl::strings)

@@ -1,0 +1,49 @@
+#include "pkg/testing/commands/command_drawer.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace kdb::testing {
+namespace {
+
+constexpr int64_t kNowMs = 1'700'000'000'000;
+
+TEST(CommandDrawerTest, EveryRowThatRunsOnAShardHasAForm) {
+  CommandDrawer drawer(1, {});
+  for (const redis::Command* row : ShardRows()) {
+    ASSERT_TRUE(drawer.HasForm(*row)) << "add a form for " << row->name << " to drawer_forms.cc";
+    EXPECT_EQ(&RowOf(drawer.Draw(*row, kNowMs)), row) << row->name;
+  }
+}
+
+TEST(CommandDrawerTest, TheSameSeedGivesTheSameCommands) {
+  CommandDrawer one(7, {}), two(7, {});
+  for (int i = 0; i < 1000; ++i) ASSERT_EQ(one.Next(kNowMs), two.Next(kNowMs));
+}
+
+TEST(CommandDrawerTest, AllKeysOfACommandHaveOneOfThePrefixes) {
+  CommandDrawer drawer(2, {.prefixes = {"{x}", "{y}"}});
+  for (int i = 0; i < 10'000; ++i) {
+    if (i == 9000) drawer.KeepPrefix("{z}");
+    const std::vector<std::string> args = drawer.Next(kNowMs);
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    const redis::Command* row = nullptr;
+    ASSERT_EQ(redis::Resolve(views, &row), absl::OkStatus());
+    std::vector<int> positions;
+    redis::KeyPositions(*row, views, &positions);
+    for (const int position : positions) {
+      const std::string prefix = args[position].substr(0, 3);
+      ASSERT_TRUE(i < 9000 ? prefix == "{x}" || prefix == "{y}" : prefix == "{z}") << row->name;
+      ASSERT_TRUE(args[positions[0]].starts_with(prefix)) << row->name;
+    }
+  }
+}
+
+TEST(CommandDrawerTest, ScriptsDoNotCallWhatIsNotAllowed) {
+  CommandDrawer drawer(3, {.allows = [](const redis::Command& row) { return row.name != "hset"; }});
+  for (int i = 0; i < 10'000; ++i) ASSERT_EQ(std::ranges::count(drawer.Next(kNowMs), "hset"), 0);
+}
+
+}  // namespace
+}  // namespace kdb::testing
