@@ -2,6 +2,7 @@
 """Checks that every #include between folders is an edge of the layering table, and that the table has no cycle.
 
 Folders are layers; a folder may include itself and whatever its row names, directly (not transitively).
+It also checks that the code that executes log entries cannot reach a local setting or a clock.
 """
 
 import pathlib
@@ -31,7 +32,7 @@ ALLOWED = {
     "pkg/script": ["pkg/base", "pkg/resp"],
     "pkg/exec": ["pkg/acl", "pkg/base", "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/script", "pkg/shard", "pkg/storage"],
     "pkg/kv": ["pkg/base", "pkg/env", "pkg/exec", "pkg/hashcheck", "pkg/obs", "pkg/raft", "pkg/raftnode",
-               "pkg/redis", "pkg/resp", "pkg/shard", "pkg/storage", "pkg/wire", "proto"],
+               "pkg/redis", "pkg/resp", "pkg/script", "pkg/shard", "pkg/storage", "pkg/wire", "proto"],
     "pkg/tls": ["pkg/base", "pkg/obs"],
     "pkg/net": ["pkg/base", "pkg/tls"],
     "pkg/pubsub": ["pkg/base", "pkg/net", "pkg/obs", "pkg/redis", "pkg/shard", "proto"],
@@ -82,6 +83,16 @@ CONFINED = {
 # pkg/raft is a pure function: no thread, clock, lock or file. Its tests read golden files.
 IMPURE = re.compile(r"(atomic|chrono|condition_variable|ctime|filesystem|fstream|future|iostream|mutex|random|thread"
                     r"|(sys/.*|fcntl|pthread|time|unistd)\.h)$")
+
+# The code that executes log entries is ENTRY_EXECUTOR, the headers that it includes, their sources, and so on; and all of
+# EXECUTING_FOLDERS. Replicas would differ if it could read a setting, a clock or the environment.
+ENTRY_EXECUTOR = "pkg/kv/entry_executor.cc"
+EXECUTING_FOLDERS = ("pkg/acl", "pkg/exec", "pkg/script")
+LOCAL_HEADERS = ("pkg/kv/local_settings.h", "pkg/base/clock.h", "pkg/config/", "pkg/env/", "pkg/obs/")
+LOCAL_CALLS = re.compile(r"\b(getenv|SystemSeed|std::clock|std::time|clock_gettime|gettimeofday|\w+_clock::now|absl::Now|hardware_concurrency)\(")
+# A limit must end a command with an error. The other files serve the old expiry step and the export, or throw it again.
+CATCHES_INTERRUPTION = re.compile(r"catch \(const Interruption")
+MAY_CATCH = ("pkg/exec/executor.cc", "pkg/exec/work.cc", "pkg/exec/key_export.cc", "pkg/exec/collection_restore.cc")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^">]+)[">]', re.MULTILINE)
 FOLDERS = ("pkg", "proto", "cmd", "e2e", "operator")
@@ -162,10 +173,34 @@ def check(root):
     return errors
 
 
+def check_executing_code(root: pathlib.Path) -> list[str]:
+    """What the code that executes log entries can reach, but must not."""
+    todo = [path.relative_to(root).as_posix() for folder in EXECUTING_FOLDERS for path in sorted(root.glob(f"{folder}/**/*.cc"))]
+    todo = [ENTRY_EXECUTOR, *(name for name in todo if not name.endswith(("_test.cc", "_fuzz.cc")))]
+    seen = set(todo)
+    errors = []
+    while todo:
+        name = todo.pop()
+        text = re.sub(r".*KDB_MUTANT\(.*", "", (root / name).read_text())
+        if layer_of(name) != "pkg/base" and (call := LOCAL_CALLS.search(text)):
+            errors.append(f"{name}: executes log entries, and must not call {call.group(1)}")
+        if CATCHES_INTERRUPTION.search(text) and name not in MAY_CATCH:
+            errors.append(f"{name}: must leave an Interruption to Execute")
+        for _, included in INCLUDE.findall(text):
+            if included.startswith(LOCAL_HEADERS):
+                errors.append(f"{name}: executes log entries, and must not include {included}")
+                continue
+            reached = {included, included.removesuffix(".h") + ".cc"} - seen
+            todo += sorted(other for other in reached if (root / other).is_file())
+            seen |= reached
+    return errors
+
+
 def main():
     cycle = find_cycle(ALLOWED)
     errors = [f"the table has a cycle: {' -> '.join(cycle)}"] if cycle else []
-    errors += check(pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else "."))
+    root = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else ".")
+    errors += check(root) + check_executing_code(root)
     print("\n".join(errors) if errors else "layering: every include is an edge of the table")
     return 1 if errors else 0
 

@@ -14,13 +14,15 @@ namespace kdb::backup {
 
 absl::StatusOr<std::unique_ptr<LogApplier>> LogApplier::Open(const catalog::Catalog& catalog,
                                                              uint64_t gid, storage::Engine& engine,
-                                                             bool compare_hashes) {
+                                                             bool compare_hashes,
+                                                             const kv::Rules& rules) {
   catalog::BirthCertificate birth;
   birth.set_cluster_id(catalog.cluster_id());
   birth.set_gid(gid);
   *birth.mutable_hash_seed() = catalog.hash_seed();
   std::unique_ptr<LogApplier> applier(new LogApplier());
-  KDB_ASSIGN_OR_RETURN(applier->state_, kv::ShardState::Open({}, birth, engine, applier->metrics_));
+  KDB_ASSIGN_OR_RETURN(applier->state_,
+                       kv::ShardState::Open({.rules = rules}, birth, engine, applier->metrics_));
   if (applier->index() == 0) return applier;
   applier->members_ = std::make_shared<raftnode::Membership>(applier->state_->applied().membership);
   if (compare_hashes) applier->state_->SetHashListener(applier.get());

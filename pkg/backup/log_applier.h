@@ -15,10 +15,12 @@ namespace kdb::backup {
 // Not thread-safe.
 class LogApplier final : private hashcheck::HashListener {
  public:
-  // `engine` holds a checkpoint of the group or nothing, and outlives the applier.
+  // `engine` holds a checkpoint of the group or nothing, and outlives the applier. Only the test
+  // of determinism passes other `rules`.
   static absl::StatusOr<std::unique_ptr<LogApplier>> Open(const catalog::Catalog& catalog,
                                                           uint64_t gid, storage::Engine& engine,
-                                                          bool compare_hashes);
+                                                          bool compare_hashes,
+                                                          const kv::Rules& rules = {});
 
   // Applies the entries after index(), up to `last`. DATA_LOSS: they do not follow index(), or the
   // state had another hash than the replicas agreed on.

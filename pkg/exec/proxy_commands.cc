@@ -1,9 +1,9 @@
 #include "pkg/exec/proxy_commands.h"
 
 #include <algorithm>
+#include <ctime>
 #include <string>
 
-#include "pkg/base/clock.h"
 #include "pkg/base/mutant.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/database.h"
@@ -54,7 +54,7 @@ void Select(Environment& env, std::string_view database, resp::ReplyWriter& repl
 
 void AnswerTime(const Environment& env, resp::ReplyWriter& reply) {
   int64_t now_us = env.calendar.WallOf(env.now_ms) * 1000;
-  if (KDB_MUTANT(script_reads_machine_clock)) now_us = SystemClock().Monotonic().count() / 1000;
+  if (KDB_MUTANT(script_reads_machine_clock)) now_us = static_cast<int64_t>(std::clock());
   reply.Array(2);
   reply.Bulk(std::to_string(now_us / 1'000'000));
   reply.Bulk(std::to_string(now_us % 1'000'000));

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "pkg/exec/executor.h"
+#include "pkg/script/interpreter.h"
 
 namespace kdb::kv {
 
@@ -24,6 +25,7 @@ struct Rules {
   // A few bytes can write a large value (SETRANGE, EXPIRE), and all is in memory at once.
   size_t max_batch_written_bytes = 128 << 20;
   size_t garbage_pages_per_step = 4096;
+  script::Limits scripts = {};
 };
 
 }  // namespace kdb::kv

@@ -193,8 +193,8 @@ class ShardState final : public raftnode::StateMachine {
   storage::Engine& engine_;
   LookupJournal* const lookups_;
   ApplyMetrics metrics_;
-  const SystemClock stopwatch_;         // for metrics only
-  mutable exec::ScriptRunner scripts_;  // of apply and readers
+  const SystemClock stopwatch_;                         // for metrics only
+  mutable exec::ScriptRunner scripts_{rules_.scripts};  // apply and readers share it
   DirtyRecords dirty_{local_.max_dirty_bytes};
   hashcheck::HashListener* hash_listener_ = nullptr;
   hashcheck::DigestListener* digest_listener_ = nullptr;
