@@ -61,7 +61,11 @@ absl::Status ShardState::Commit() {
   apply_counts_ = {};
   raft::Index point = std::exchange(staged_hash_point_, 0);
   if (point != 0 && hash_listener_ != nullptr) {
-    hash_listener_->OnHashPoint(point, engine_.NewSnapshot());
+    if (staged_report_only_) {
+      hash_listener_->OnReportPoint(point, engine_.NewSnapshot());
+    } else {
+      hash_listener_->OnHashPoint(point, engine_.NewSnapshot());
+    }
   }
   return absl::OkStatus();
 }
@@ -178,12 +182,16 @@ absl::Status ShardState::CheckKnown(const absl::StatusOr<DecodedEntry>& entry) c
 
 void ShardState::TellListeners(const DecodedEntry& entry) {
   const storage::SystemRecord& system = state_->system;
-  if (entry.kind == EntryKind::kHashCheck) staged_hash_point_ = system.applied_index;
+  if (entry.kind == EntryKind::kHashCheck) {
+    staged_hash_point_ = system.applied_index;
+    staged_report_only_ = entry.body == kReportOnly;
+  }
   if (entry.kind == EntryKind::kHashVerdict && hash_listener_ != nullptr) {
     hash_listener_->OnHashVerdict(DecodeStateHash(entry.body).value());
   }
   if (entry.kind == EntryKind::kDigestCheck && digest_listener_ != nullptr) {
     digest_listener_->OnDigestPoint({.index = system.applied_index, .digest = system.digest});
+    digest_listener_->OnDigestsAgreed(DecodeDigestCheck(entry.body));
   }
   if (entry.kind == EntryKind::kDigestVerdict && digest_listener_ != nullptr) {
     digest_listener_->OnDigestVerdict(DecodeDigestVerdict(entry.body).value());

@@ -83,9 +83,22 @@ absl::StatusOr<raft::StateHash> DecodeStateHash(std::string_view bytes) {
   return hash;
 }
 
+std::string EncodeDigestCheck(raft::Index agreed) {
+  std::string out;
+  AppendLittle(out, agreed);
+  return out;
+}
+
+raft::Index DecodeDigestCheck(std::string_view bytes) {
+  ByteReader in(bytes);
+  const auto agreed = in.Little<uint64_t>();
+  return in.done() ? agreed : 0;
+}
+
 std::string EncodeDigestVerdict(const hashcheck::DigestVerdict& verdict) {
   std::string out = EncodeStateHash(verdict.agreed);
   AppendLittle(out, verdict.first_suspect);
+  AppendLittle(out, verdict.member);
   return out;
 }
 
@@ -95,6 +108,7 @@ absl::StatusOr<hashcheck::DigestVerdict> DecodeDigestVerdict(std::string_view by
   verdict.agreed.index = in.Little<uint64_t>();
   verdict.agreed.digest = in.Little<uint64_t>();
   verdict.first_suspect = in.Little<uint64_t>();
+  verdict.member = in.Little<uint64_t>();
   if (!in.done()) return Malformed("the verdict on a digest");
   return verdict;
 }

@@ -23,11 +23,11 @@ enum class EntryKind : uint8_t {
   kExpireKeys = 6,      // deletes keys whose time has come, a bounded number
   kOwnSlots = 7,        // body: slots, epoch, assignment: first ownership (design 5, step 0)
   kRaiseLevel = 8,      // body: the apply level from here on; a replica that does not know it halts
-  kHashCheck = 9,       // every replica hashes its state as of here
+  kHashCheck = 9,       // every replica hashes its state as of here; body: empty or kReportOnly
   kHashVerdict = 10,    // body: StateHash, what a quorum had at an earlier kHashCheck
   kMoveStep = 11,       // body: MoveStep (move_step.h); result: StepResult
   kStampedBatch = 12,   // body: BatchStamp, then as kBatch
-  kDigestCheck = 13,    // every replica notes its running digest as of here
+  kDigestCheck = 13,    // every replica notes its running digest; body: EncodeDigestCheck
   kDigestVerdict = 14,  // body: DigestVerdict, about an earlier kDigestCheck
 };
 inline constexpr EntryKind kLastEntryKind = EntryKind::kDigestVerdict;
@@ -88,6 +88,13 @@ absl::StatusOr<OpenedSession> DecodeOpenedSession(std::string_view bytes);
 
 std::string EncodeStateHash(const raft::StateHash& hash);
 absl::StatusOr<raft::StateHash> DecodeStateHash(std::string_view bytes);
+
+// The body of a kHashCheck that no verdict follows. Releases up to 0.3.0 ignore the body.
+inline constexpr std::string_view kReportOnly = "\x01";
+
+// All members gave the same results up to entry `agreed`. Any other body decodes as 0: not known.
+std::string EncodeDigestCheck(raft::Index agreed);
+raft::Index DecodeDigestCheck(std::string_view bytes);
 
 std::string EncodeDigestVerdict(const hashcheck::DigestVerdict& verdict);
 absl::StatusOr<hashcheck::DigestVerdict> DecodeDigestVerdict(std::string_view bytes);

@@ -211,6 +211,7 @@ class ShardState final : public raftnode::StateMachine {
   int64_t staged_steps_ = 0;           // spent in this call of Apply
   ApplyCounts apply_counts_;           // of what is staged
   raft::Index staged_hash_point_ = 0;  // 0: none is
+  bool staged_report_only_ = false;    // of that point
   bool must_load_ = false;             // state_ has what was undone
 
   // Of the newest entry handed to the engine: set before its write, so never below what a snapshot
