@@ -16,7 +16,7 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
-.PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos demo clean
+.PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
 
 help:  ## list the targets
 	@grep -E '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 18
@@ -125,6 +125,12 @@ faults: deps build  ## the full fault run on real processes (ROUNDS=100)
 chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by Porcupine: build/chaos/report.{md,json}; SEED=n
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --build build/release --dir build/chaos --judge --minutes $(MINUTES) $(if $(SEED),--seed $(SEED))
+
+upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to NEW=dir (build/release/bin): build/upgrade/report.md
+	@test -n "$(OLD)" || { echo "OLD must name the directory with the earlier release's programs" >&2; exit 2; }
+	@$(if $(NEW),true,$(MAKE) --no-print-directory deps build)
+	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
+	@build/kdb-chaos run --dir build/upgrade --upgrade-from "$(OLD)" $(if $(NEW),--binaries "$(NEW)") $(if $(SEED),--seed $(SEED))
 
 .PHONY: e2e
 e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; CASE="install leader": these only

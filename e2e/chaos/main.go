@@ -1,11 +1,14 @@
 // kdb-chaos runs an ERaftKDB cluster of real processes under load and faults, and judges what clients saw.
 //
 //	kdb-chaos run --build build/release --minutes 3     the report is in DIR/report.md and report.json
+//	kdb-chaos run --upgrade-from OLD --binaries NEW     a rolling upgrade instead of the faults
+//	kdb-chaos run --only-commands                       sends each form of each command once
 //	kdb-chaos check HISTORY                             judges a kept history again
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -47,6 +50,8 @@ func parse(args []string) (options, error) {
 	flags.StringVar(&o.build, "build", "build/release", "CMake's build directory")
 	flags.StringVar(&o.binaries, "binaries", "", "directory of the servers' programs (default: power_off in --build, whose disks forget what was not synced, and can stall)")
 	flags.StringVar(&o.dir, "dir", "build/chaos", "where the report goes, and data and logs while it runs; it is emptied first")
+	flags.StringVar(&o.old, "upgrade-from", "", "directory of an earlier release's programs: start with these, and upgrade to --binaries (default: bin in --build) instead of injecting faults")
+	flags.BoolVar(&o.onlyCommands, "only-commands", false, "only check that every write command has a form, and that every form succeeds")
 	minutes := flags.Float64("minutes", 3, "of the faults")
 	flags.Int64Var(&o.seed, "seed", time.Now().UnixNano()%1e9, "of all choices")
 	flags.BoolVar(&o.loopback, "loopback", false, "without namespaces of its own: no partitions, no full disks")
@@ -56,17 +61,41 @@ func parse(args []string) (options, error) {
 		return o, err
 	}
 	o.length = time.Duration(*minutes * float64(time.Minute))
-	if o.binaries == "" {
+	if o.old != "" && o.onlyCommands {
+		return o, errors.New("--upgrade-from and --only-commands exclude each other")
+	}
+	if o.binaries == "" && o.old != "" {
+		o.binaries = filepath.Join(o.build, "bin")
+	} else if o.binaries == "" {
 		o.binaries, o.slowDisks = filepath.Join(o.build, "power_off"), true
 	}
-	for _, path := range []*string{&o.build, &o.binaries, &o.dir} {
+	o.ctl = filepath.Join(o.binaries, "kdbctl")
+	if _, err := os.Stat(o.ctl); err != nil {
+		o.ctl = filepath.Join(o.build, "bin", "kdbctl")
+	}
+	for _, path := range []*string{&o.build, &o.binaries, &o.dir, &o.ctl, &o.old} {
+		if *path == "" {
+			continue
+		}
 		absolute, err := filepath.Abs(*path)
 		if err != nil {
 			return o, err
 		}
 		*path = absolute
 	}
-	return o, nil
+	return o, checkPrograms(o.old, o.binaries)
+}
+
+// checkPrograms fails if a server's program is missing, so that an upgrade does not find that out halfway.
+func checkPrograms(directories ...string) error {
+	for _, directory := range directories {
+		for _, program := range []string{"kdb-kv", "kdb-meta", "kdb-proxy"} {
+			if _, err := os.Stat(filepath.Join(directory, program)); directory != "" && err != nil {
+				return fmt.Errorf("%s is not a directory with the servers' programs: %w", directory, err)
+			}
+		}
+	}
+	return nil
 }
 
 func runCommand(args []string) int {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"eraftkdb/e2e/chaos/cluster"
+	"eraftkdb/e2e/chaos/commands"
 	"eraftkdb/e2e/chaos/history"
 	"eraftkdb/e2e/chaos/mover"
 	"eraftkdb/e2e/chaos/nemesis"
@@ -29,6 +30,9 @@ var lastMoveLimit = cluster.Scaled(60 * time.Second)
 
 type options struct {
 	build, binaries, dir string
+	ctl                  string
+	old                  string // the programs that an upgrade begins with; empty: the run injects faults
+	onlyCommands         bool
 	length               time.Duration
 	seed                 int64
 	keep, loopback       bool
@@ -44,14 +48,21 @@ type run struct {
 	report  report.Report
 	cluster *cluster.Cluster
 	load    *workload.Load
+	drawing *commands.Load
 	nemesis *nemesis.Nemesis
 	mover   *mover.Mover
+
+	fatalLogs map[string]bool
+	upgraded  nemesis.Upgraded
+	compared  bool // the last hash check found all replicas equal
 
 	mu       sync.Mutex
 	failures []string
 }
 
-func newRun(o options) *run { return &run{options: o, started: time.Now()} }
+func newRun(o options) *run {
+	return &run{options: o, started: time.Now(), fatalLogs: map[string]bool{}}
+}
 
 func (r *run) say(format string, args ...interface{}) {
 	fmt.Printf("[%s] %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
@@ -73,7 +84,7 @@ func (r *run) failed() bool {
 
 // play returns the exit code.
 func (r *run) play(ctx context.Context) int {
-	r.say("seed %d, %s, servers of %s", r.seed, r.length, r.binaries)
+	r.say("%s; servers of %s", r.rerun(), r.binaries)
 	if err := r.prepare(); err != nil {
 		r.fail("%v", err)
 		return exitFailed
@@ -81,11 +92,27 @@ func (r *run) play(ctx context.Context) int {
 	defer r.cluster.KillAll()
 	if err := r.cluster.Start(ctx); err != nil {
 		r.fail("%v", err)
+	} else if err := r.tour(ctx); err != nil {
+		r.fail("%v", err)
+	} else if r.onlyCommands {
+		for _, form := range r.drawing.Strays() {
+			r.fail("the command of the form %q is not in the table", form)
+		}
 	} else {
 		r.harm(ctx)
 		r.judge(ctx)
 	}
 	return r.finish()
+}
+
+// tour makes both loads, and sends every form once. That includes FLUSHALL, so it comes before the judged clients start.
+func (r *run) tour(ctx context.Context) (err error) {
+	proxies := r.cluster.ProxyAddresses()
+	r.load = workload.New(workload.Options{Proxies: proxies, Seed: r.seed, Groups: cluster.Moving, GroupOf: cluster.GroupOfSlot})
+	if r.drawing, err = commands.New(ctx, commands.Options{Proxies: proxies, Seed: r.seed, Quiet: r.load.Quiet}); err != nil {
+		return err
+	}
+	return r.drawing.Tour(ctx)
 }
 
 func (r *run) prepare() error {
@@ -103,7 +130,11 @@ func (r *run) prepare() error {
 		}
 	}
 	r.skips(network)
-	r.cluster, err = cluster.New(cluster.Options{Binaries: r.binaries, Ctl: filepath.Join(r.build, "bin", "kdbctl"),
+	release := cluster.Release{Binaries: r.binaries}
+	if r.old != "" {
+		release = cluster.Release{Binaries: r.old, OpMemory: nemesis.MixedOpMemory}
+	}
+	r.cluster, err = cluster.New(cluster.Options{Release: release, Seed: r.seed, Ctl: r.ctl,
 		Dir: filepath.Join(r.dir, "cluster"), SmallDisks: r.unconfined == "", SlowDisks: r.slowDisks,
 		OnEnd: func(what string) { r.fail("%s", what) }}, network)
 	return err
@@ -125,22 +156,32 @@ func (r *run) skip(format string, args ...interface{}) {
 	r.report.Skipped = append(r.report.Skipped, text)
 }
 
-// harm runs load and faults for the time that was asked for; it ends early at the first failure.
+// harm runs the loads and the moves, with faults or with an upgrade.
 func (r *run) harm(ctx context.Context) {
-	r.load = workload.New(workload.Options{Proxies: r.cluster.ProxyAddresses(), Seed: r.seed, Groups: cluster.Moving,
-		GroupOf: cluster.GroupOfSlot})
-	r.nemesis = nemesis.New(r.cluster, r.load, r.seed, r.say)
+	r.nemesis = nemesis.New(r.cluster, r.load, r.drawing, r.seed, r.say)
 	r.load.Start()
+	r.drawing.Start()
 	finishMoves := r.startMoves(ctx)
+	if r.old == "" {
+		r.rounds(ctx)
+	} else if err := r.nemesis.Upgrade(ctx, r.old, r.binaries, &r.upgraded); err != nil {
+		r.fail("%v", err)
+	}
+	finishMoves()
+	r.load.Stop()
+	r.drawing.Stop()
+}
+
+// rounds injects faults for the time that was asked for. It ends early at the first failure.
+func (r *run) rounds(ctx context.Context) {
 	deadline := time.Now().Add(r.length)
 	for ctx.Err() == nil && !r.failed() && time.Now().Before(deadline) {
 		if err := r.nemesis.Round(ctx, deadline); err != nil {
 			r.fail("%v", err)
 		}
 		r.say("operations: %s", report.Counts(r.load.Counts()))
+		r.scanLogs()
 	}
-	finishMoves()
-	r.load.Stop()
 }
 
 // startMoves moves slots in the background. The function that it returns waits for the last move.
@@ -167,7 +208,7 @@ func (r *run) judge(ctx context.Context) {
 	if ctx.Err() != nil {
 		r.fail("interrupted")
 	}
-	for _, wrong := range r.load.Wrong() {
+	for _, wrong := range append(r.load.Wrong(), r.drawing.Summary().Wrong...) {
 		r.fail("a client got what nobody may get: %s", wrong)
 	}
 	if !r.failed() {
@@ -195,10 +236,14 @@ func (r *run) judge(ctx context.Context) {
 }
 
 func (r *run) compare(ctx context.Context) {
-	if filling := r.cluster.FillingDisks(); len(filling) > 0 {
+	if err := r.cluster.CheckQuarantine(); err != nil {
+		r.fail("%v", err)
+	} else if filling := r.cluster.FillingDisks(); len(filling) > 0 {
 		r.skip("the last comparison of replicas: the disks of %s fill up", strings.Join(filling, ", "))
 	} else if err := r.cluster.AwaitCompared(ctx); err != nil {
 		r.fail("%v", err)
+	} else {
+		r.compared = true
 	}
 }
 
@@ -213,14 +258,18 @@ func (r *run) keepHistory(operations []history.Operation) {
 	r.report.Recheck = fmt.Sprintf("cd e2e/chaos && go run . check %s", path)
 }
 
-// What a server says when something went wrong that must not: critical log lines, replicas that differ, failed checks, sanitizers,
-// aborts.
-var fatal = regexp.MustCompile(`^\S+Z C |the group's hash check: |check failed: |ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|` +
+// These log lines fail the run: critical ones, replicas that differ, quarantines, failed checks, sanitizers and aborts. A log also
+// shows a quarantine whose server was replaced later.
+var fatal = regexp.MustCompile(`^\S+Z C |the group's hash check: |is in quarantine|check failed: |ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|` +
 	`: runtime error: |terminate called`)
 
+// scanLogs fails the run with the first fatal line of each log. It skips logs that have failed it before.
 func (r *run) scanLogs() {
 	logs, _ := filepath.Glob(filepath.Join(r.cluster.Dir, "logs", "*.log"))
 	for _, path := range logs {
+		if r.fatalLogs[path] {
+			continue
+		}
 		file, err := os.Open(path)
 		if err != nil {
 			r.fail("%v", err)
@@ -231,6 +280,8 @@ func (r *run) scanLogs() {
 		for lines.Scan() {
 			if fatal.MatchString(lines.Text()) {
 				r.fail("%s: %s", filepath.Base(path), lines.Text())
+				r.fatalLogs[path] = true
+				break
 			}
 		}
 		file.Close()
@@ -243,8 +294,17 @@ func (r *run) measure() {
 	r.report.Stalls, r.report.Stalled = stalls, total.Seconds()
 	r.report.Kinds = report.KindsOf(r.nemesis.Events, r.load)
 	r.report.Moves = report.MovesOf(r.mover.Steps, r.nemesis.Events, r.load)
-	r.report.Targets = append(report.TargetsOf(r.report.Kinds), report.MovesTarget(r.report.Moves))
 	r.report.Recovery = report.SpreadOf(r.nemesis.Recoveries)
+	targets := append(report.TargetsOf(r.report.Kinds), report.MovesTarget(r.report.Moves))
+	if r.old == "" {
+		targets = append(append(targets, report.RoundTargets(r.report.Kinds)...), report.OpMemoryTarget(*r.report.Commands))
+	} else {
+		targets = append(targets, report.UpgradeTarget(r.upgraded), report.EqualTarget(r.compared))
+	}
+	r.report.Targets = append(r.report.Targets, targets...)
+}
+
+func (r *run) checkTargets() {
 	if r.failed() {
 		return // before its time: the report says what was missed
 	}
@@ -257,9 +317,15 @@ func (r *run) measure() {
 
 // finish writes the report and returns the exit code.
 func (r *run) finish() int {
+	if r.drawing != nil {
+		r.drawing.Close()
+		summary := r.drawing.Summary()
+		r.report.Commands, r.report.Targets = &summary, []report.Target{report.CommandsTarget(summary)}
+	}
 	if r.nemesis != nil {
 		r.measure()
 	}
+	r.checkTargets()
 	r.report.Verdict = "ok"
 	r.report.Failures = r.failures
 	if r.failed() {
@@ -269,7 +335,7 @@ func (r *run) finish() int {
 	r.report.Versions = r.versions()
 	r.report.Cluster = fmt.Sprintf("%d kdb-meta, %d groups of %d kdb-kv, %d kdb-proxy, each on a host of its own",
 		cluster.Members, cluster.Groups, cluster.Members, cluster.Proxies)
-	r.report.Rerun = fmt.Sprintf("make chaos MINUTES=%g SEED=%d", r.length.Minutes(), r.seed)
+	r.report.Rerun = r.rerun()
 	if err := r.report.Write(r.dir); err != nil {
 		r.fail("%v", err)
 	}
@@ -286,8 +352,23 @@ func (r *run) finish() int {
 	return 0
 }
 
+func (r *run) rerun() string {
+	switch {
+	case r.onlyCommands:
+		return "ctest --test-dir build/release -R process.chaos_commands"
+	case r.old != "":
+		return fmt.Sprintf("make upgrade-test OLD=%s NEW=%s SEED=%d", r.old, r.binaries, r.seed)
+	}
+	return fmt.Sprintf("make chaos MINUTES=%g SEED=%d", r.length.Minutes(), r.seed)
+}
+
 func (r *run) versions() []string {
 	versions := []string{runtime.Version(), fmt.Sprintf("%d processors", runtime.NumCPU())}
+	if r.old != "" {
+		if out, err := exec.Command(filepath.Join(r.old, "kdb-kv"), "--version").Output(); err == nil {
+			versions = append(versions, "upgraded from "+strings.TrimSpace(string(out)))
+		}
+	}
 	for _, argv := range [][]string{{filepath.Join(r.binaries, "kdb-kv"), "--version"}, {"uname", "-sr"},
 		{"git", "-C", r.build, "log", "-1", "--format=commit %h"}} {
 		if out, err := exec.Command(argv[0], argv[1:]...).Output(); err == nil {

@@ -4,6 +4,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"math/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,8 +30,9 @@ const (
 )
 
 const (
-	diskBytes = 256 << 20
-	pollStep  = 50 * time.Millisecond
+	diskBytes      = 256 << 20
+	pollStep       = 50 * time.Millisecond
+	quarantineStep = time.Second // between two looks at all servers' metrics
 )
 
 var startLimit = Scaled(60 * time.Second)
@@ -45,7 +47,8 @@ func Scaled(limit time.Duration) time.Duration {
 
 // Options of a cluster.
 type Options struct {
-	Binaries   string // directory of the servers' programs
+	Release           // what all servers run at first
+	Seed       int64  // of the local settings
 	Ctl        string // the kdbctl program
 	Dir        string // data and logs
 	SmallDisks bool   // a file system of its own for every kv: the program is inside package sandbox's namespaces
@@ -72,7 +75,8 @@ func New(options Options, network Network) (*Cluster, error) {
 			Admin:   fmt.Sprintf("%s:%d", network.Address(host), adminPort),
 			Dir:     filepath.Join(options.Dir, name),
 			LogPath: filepath.Join(options.Dir, "logs", name+".log"),
-			network: network, onEnd: options.OnEnd}
+			network: network, onEnd: options.OnEnd, release: options.Release,
+			random: rand.New(rand.NewSource(options.Seed*hosts + int64(host)))}
 		return s
 	}
 	for i := 1; i <= Members; i++ {
@@ -103,7 +107,7 @@ func (c *Cluster) prepare() error {
 		return fmt.Errorf("kdbctl certs issue: %w: %s", err, out)
 	}
 	for _, s := range append(append([]*Server{}, c.Servers...), c.Spares...) {
-		s.argv = c.argv(s)
+		s.flags = c.flags(s)
 		if err := os.MkdirAll(s.Dir, 0o755); err != nil {
 			return err
 		}
@@ -120,8 +124,9 @@ func (c *Cluster) prepare() error {
 // certs returns the directory with a role's files. All servers require mutual TLS.
 func (c *Cluster) certs(role string) string { return filepath.Join(c.Dir, "certs", role) }
 
-func (c *Cluster) argv(s *Server) []string {
-	argv := []string{filepath.Join(c.Binaries, "kdb-"+string(s.Kind)), "--instance", s.Name, "--listen", s.Address,
+// flags are those that a server has at every start.
+func (c *Cluster) flags(s *Server) []string {
+	argv := []string{"--instance", s.Name, "--listen", s.Address,
 		"--admin-listen", s.Admin, "--tls-dir", c.certs(string(s.Kind))}
 	meta := strings.Join(c.addresses(Meta, 0), ",")
 	switch s.Kind {
@@ -130,7 +135,7 @@ func (c *Cluster) argv(s *Server) []string {
 	case KV:
 		// Small, so that in minutes memtables are flushed, segments are used again, and who was away for seconds fetches a snapshot.
 		argv = append(argv, "--data-dir", s.Data(), "--meta", meta, "--segment-size", "2MiB", "--flush-log", "4MiB",
-			"--log-keep", "1MiB", "--log-hold", "4MiB", "--memtable", "4MiB", "--hash-check", compareEvery)
+			"--log-keep", "1MiB", "--log-hold", "4MiB", "--hash-check", compareEvery)
 	case Proxy:
 		kv := c.addresses(KV, 0)
 		for _, s := range c.Spares {
@@ -204,7 +209,7 @@ func (c *Cluster) Move(server, spare *Server) {
 	server.Address, spare.Address = spare.Address, server.Address
 	server.Admin, spare.Admin = spare.Admin, server.Admin
 	for _, s := range []*Server{server, spare} {
-		s.argv = c.argv(s)
+		s.flags = c.flags(s)
 	}
 }
 
@@ -246,18 +251,24 @@ func GroupOfSlot(slot int) int {
 	return slot*Groups/FirstMoving + 1
 }
 
-// AwaitReady returns nil when every server is; an error that names those that are not when the limit is over.
+// AwaitReady returns nil when every server is ready. It fails when the limit is over, or as soon as a server is in quarantine.
 func (c *Cluster) AwaitReady(ctx context.Context, limit time.Duration) error {
-	return await(ctx, "not ready", limit, c.notReady)
+	return c.await(ctx, "not ready", limit, c.notReady)
 }
 
-// await returns nil when nobody is `waiting` any more; an error that says who is, and for `what`, when the limit is over.
-func await(ctx context.Context, what string, limit time.Duration, waiting func() []string) error {
-	patience := NewPatience(limit)
+// await returns nil when `waiting` names no server. It fails when the limit is over, or as soon as a server is in quarantine.
+func (c *Cluster) await(ctx context.Context, what string, limit time.Duration, waiting func() []string) error {
+	patience, looked := NewPatience(limit), time.Now()
 	for {
 		who := waiting()
 		if len(who) == 0 {
 			return nil
+		}
+		if time.Since(looked) > quarantineStep {
+			if err := c.CheckQuarantine(); err != nil {
+				return err
+			}
+			looked = time.Now()
 		}
 		if patience.Over() {
 			return fmt.Errorf("%s within %s: %s", what, limit, strings.Join(who, "; "))

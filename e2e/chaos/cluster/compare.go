@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +17,7 @@ var compareLimit = Scaled(60 * time.Second)
 // was committed at the beginning. The cluster must be well.
 func (c *Cluster) AwaitCompared(ctx context.Context) error {
 	committed := map[*Server]float64{}
-	return await(ctx, "not found right by a hash check", compareLimit, func() []string {
+	return c.await(ctx, "not found right by a hash check", compareLimit, func() []string {
 		var waiting []string
 		for _, s := range c.storage() {
 			metrics := s.metrics()
@@ -25,6 +26,33 @@ func (c *Cluster) AwaitCompared(ctx context.Context) error {
 			}
 			if metrics == "" || valueOf(metrics, "kdb_hash_checked_index") < committed[s] {
 				waiting = append(waiting, s.Name)
+			}
+		}
+		return waiting
+	})
+}
+
+// CheckQuarantine fails if a server is in quarantine. No fault damages data, so nothing explains a quarantine.
+func (c *Cluster) CheckQuarantine() error {
+	var names []string
+	for _, s := range c.storage() {
+		if valueOf(s.metrics(), "kdb_quarantined") > 0 {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("in quarantine, although no fault damaged any data: %s", strings.Join(names, ", "))
+	}
+	return nil
+}
+
+// AwaitLevel returns nil when every kv server reports this apply level.
+func (c *Cluster) AwaitLevel(ctx context.Context, level int) error {
+	return c.await(ctx, fmt.Sprintf("not at apply level %d", level), compareLimit, func() []string {
+		var waiting []string
+		for _, s := range c.Of(KV, 0) {
+			if found := int(valueOf(s.metrics(), "kdb_apply_level")); found != level {
+				waiting = append(waiting, fmt.Sprintf("%s is at %d", s.Name, found))
 			}
 		}
 		return waiting

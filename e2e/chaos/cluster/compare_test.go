@@ -33,3 +33,24 @@ func TestFillingDisks(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+func TestQuarantineAndLevel(t *testing.T) {
+	member := func(name, metrics string) *Server {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, metrics) }))
+		t.Cleanup(server.Close)
+		return &Server{Name: name, Kind: KV, Admin: strings.TrimPrefix(server.URL, "http://")}
+	}
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	c := &Cluster{Servers: []*Server{member("kv-1", "kdb_quarantined 0\nkdb_apply_level 8\n")}}
+	if quarantine, level := c.CheckQuarantine(), c.AwaitLevel(ended, 8); quarantine != nil || level != nil {
+		t.Errorf("%v, %v", quarantine, level)
+	}
+	c.Servers = append(c.Servers, member("kv-2", "kdb_quarantined 1\nkdb_apply_level 7\n"))
+	if err := c.CheckQuarantine(); err == nil || !strings.HasSuffix(err.Error(), ": kv-2") {
+		t.Errorf("%v", err)
+	}
+	if c.AwaitLevel(ended, 8) == nil {
+		t.Error("level 7 is taken for 8")
+	}
+}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math/rand"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
@@ -44,10 +46,12 @@ type Server struct {
 	LogPath string
 
 	network Network
-	argv    []string
+	flags   []string
 	onEnd   func(string) // told when the process ends although nobody ended it
 
 	mu      sync.Mutex
+	release Release
+	random  *rand.Rand // draws the local settings
 	process *os.Process
 	ended   chan struct{} // closed when process was waited for
 	code    string        // how it ended
@@ -60,7 +64,21 @@ func (s *Server) Data() string { return s.Dir + "/data" }
 // Wipe removes all that the server has on its disk. It does not run.
 func (s *Server) Wipe() error { return os.RemoveAll(s.Data()) }
 
-// Start runs the server. It must not be running.
+// Install sets what the server runs from its next start on.
+func (s *Server) Install(release Release) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.release = release
+}
+
+// Release returns what was installed last.
+func (s *Server) Release() Release {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.release
+}
+
+// Start runs the server, which must not be running. A kv gets new local settings, and its log shows them.
 func (s *Server) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -72,7 +90,15 @@ func (s *Server) Start() error {
 		return err
 	}
 	defer log.Close()
-	command := s.network.Command(s.Host, s.argv...)
+	argv := append([]string{filepath.Join(s.release.Binaries, "kdb-"+string(s.Kind))}, s.flags...)
+	if s.Kind == KV {
+		settings := drawSettings(s.random, s.release.OpMemory)
+		if _, err := fmt.Fprintln(log, "kdb-chaos starts", argv[0], "with", strings.Join(settings, " ")); err != nil {
+			return err
+		}
+		argv = append(argv, settings...)
+	}
+	command := s.network.Command(s.Host, argv...)
 	command.Stdout, command.Stderr = log, log
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := command.Start(); err != nil {

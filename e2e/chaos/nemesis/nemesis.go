@@ -40,6 +40,7 @@ type Event struct {
 	To      time.Duration // healed
 	Alone   bool          // nothing else went wrong meanwhile
 	Planned bool          // and clients may not notice it
+	Quiet   bool          // clients sent no writes, so there is no gap to measure
 	Voted   time.Duration // since its begin a new member votes; 0: none came
 	Refused string        // why it did not happen; else empty
 }
@@ -48,8 +49,10 @@ type Event struct {
 type Nemesis struct {
 	cluster *cluster.Cluster
 	load    *workload.Load
+	writer  Writer
 	env     *faults.Env
 	say     func(format string, args ...interface{})
+	rounds  int
 	turn    int // in the rotation of measured faults
 
 	Events     []Event
@@ -57,12 +60,13 @@ type Nemesis struct {
 }
 
 // New makes one whose choices follow from the seed and from what the cluster does.
-func New(c *cluster.Cluster, load *workload.Load, seed int64, say func(string, ...interface{})) *Nemesis {
+func New(c *cluster.Cluster, load *workload.Load, writer Writer, seed int64, say func(string, ...interface{})) *Nemesis {
 	wires, _ := c.Network.Wires()
-	return &Nemesis{cluster: c, load: load, env: faults.NewEnv(c, wires, rand.New(rand.NewSource(seed))), say: say}
+	return &Nemesis{cluster: c, load: load, writer: writer, env: faults.NewEnv(c, wires, rand.New(rand.NewSource(seed))), say: say}
 }
 
-// Round is a storm of overlapping faults and then some alone, each with time to recover. An error: the cluster did not recover.
+// Round is a storm of overlapping faults, sometimes a quiet stretch, and then some faults alone. It fails if the cluster does not
+// recover after each of these.
 func (n *Nemesis) Round(ctx context.Context, deadline time.Time) error {
 	end := time.Now().Add(stormLength)
 	if end.After(deadline) {
@@ -71,6 +75,13 @@ func (n *Nemesis) Round(ctx context.Context, deadline time.Time) error {
 	if err := n.storm(ctx, end); err != nil {
 		return err
 	}
+	// Every run has the quiet stretch of its first round.
+	if left := time.Until(deadline); n.rounds%quietEvery == 0 && (n.rounds == 0 || left > shortestQuiet) {
+		if err := n.quietStretch(ctx, n.quietLength(left), n.restartAndLag); err != nil {
+			return err
+		}
+	}
+	n.rounds++
 	for i, maker := range n.measured() {
 		// However short the run is, it has what every round has.
 		if ctx.Err() != nil || i >= len(everyRound) && time.Now().After(deadline) {
@@ -155,7 +166,10 @@ func (n *Nemesis) inject(ctx context.Context, fault faults.Fault, hold time.Dura
 	}
 	_, planned := fault.(faults.Planned)
 	event := Event{Kind: fault.Kind(), Victims: names(fault.Victims()), Groups: groups(fault.Victims()), From: n.load.Now(),
-		Proxies: hitsProxies(fault.Victims()), Alone: alone, Planned: alone && planned}
+		Proxies: hitsProxies(fault.Victims()), Alone: alone, Planned: alone && planned, Quiet: n.load.Quiet()}
+	if event.Quiet {
+		event.Kind += " in a " + QuietStretch
+	}
 	n.say("%s: %s", event.Kind, event.Victims)
 	n.env.Claim(fault)
 	if _, fills := fault.(faults.Filling); fills {
@@ -210,6 +224,9 @@ func (n *Nemesis) recover(ctx context.Context) error {
 	healed, patience, acks := n.load.Now(), cluster.NewPatience(progressLimit), n.load.Acks
 	err := awaitGroups(ctx, patience, "", func(group int) bool { return acks.Since(workload.AnyProxy, group, healed) })
 	if err != nil {
+		if quarantine := n.cluster.CheckQuarantine(); quarantine != nil {
+			return fmt.Errorf("%w; %v", err, quarantine)
+		}
 		return err
 	}
 	n.Recoveries = append(n.Recoveries, n.load.Now()-healed)

@@ -59,6 +59,7 @@ func KindsOf(events []nemesis.Event, load *workload.Load) []Kind {
 			votes[e.Kind] = append(votes[e.Kind], e.Voted)
 		}
 		switch {
+		case e.Quiet: // No client wrote, so the time without a write is no outage.
 		case stalled:
 			k.Stalled++
 		case e.Alone:
@@ -111,15 +112,23 @@ func limitOf(k Kind) time.Duration {
 // TargetsOf compares kinds with the figures that must hold.
 func TargetsOf(kinds []Kind) []Target {
 	var targets []Target
-	byName := map[string]Kind{}
 	for _, k := range kinds {
-		byName[k.Name] = k
 		if limit := limitOf(k); limit > 0 && k.Gap.Count > 0 {
 			targets = append(targets, gapTarget(k, limit))
 		}
 		if k.Planned {
 			targets = append(targets, Target{What: k.Name + ": client errors", Found: Counts(k.Errors), Met: len(k.Errors) == 0})
 		}
+	}
+	return targets
+}
+
+// RoundTargets has a missed target for each kind that every round must measure, and that none did.
+func RoundTargets(kinds []Kind) []Target {
+	var targets []Target
+	byName := map[string]Kind{}
+	for _, k := range kinds {
+		byName[k.Name] = k
 	}
 	for _, name := range nemesis.EveryRound {
 		if k := byName[name]; k.Measured == 0 {

@@ -10,30 +10,33 @@ import (
 	"sort"
 	"strings"
 	"time"
+
+	"eraftkdb/e2e/chaos/commands"
 )
 
 // Report of a run. Durations in JSON are milliseconds.
 type Report struct {
-	Verdict    string         `json:"verdict"` // "ok" or "FAILED"
-	Failures   []string       `json:"failures,omitempty"`
-	Skipped    []string       `json:"skipped,omitempty"` // what this machine does not permit
-	Started    time.Time      `json:"started"`
-	Seconds    float64        `json:"seconds"`
-	Seed       int64          `json:"seed"`
-	Versions   []string       `json:"versions"`
-	Cluster    string         `json:"cluster"`
-	Operations map[string]int `json:"operations"` // by outcome and reason
-	Subjects   int            `json:"subjects"`
-	Checked    int            `json:"checked"` // operations in the history
-	Open       int            `json:"open"`    // of these
-	Stalls     int            `json:"stalls"`  // times in which the machine stood still
-	Stalled    float64        `json:"stalled_seconds"`
-	Kinds      []Kind         `json:"faults"`
-	Moves      []MoveKind     `json:"moves"`
-	Recovery   Spread         `json:"recovery_ms"` // from the end of all faults to a write in every group
-	Targets    []Target       `json:"targets"`
-	Rerun      string         `json:"rerun"`
-	Recheck    string         `json:"recheck,omitempty"`
+	Verdict    string            `json:"verdict"` // "ok" or "FAILED"
+	Failures   []string          `json:"failures,omitempty"`
+	Skipped    []string          `json:"skipped,omitempty"` // what this machine does not permit
+	Started    time.Time         `json:"started"`
+	Seconds    float64           `json:"seconds"`
+	Seed       int64             `json:"seed"`
+	Versions   []string          `json:"versions"`
+	Cluster    string            `json:"cluster"`
+	Operations map[string]int    `json:"operations"` // by outcome and reason
+	Subjects   int               `json:"subjects"`
+	Checked    int               `json:"checked"` // operations in the history
+	Open       int               `json:"open"`    // of these
+	Stalls     int               `json:"stalls"`  // times in which the machine stood still
+	Stalled    float64           `json:"stalled_seconds"`
+	Commands   *commands.Summary `json:"commands,omitempty"`
+	Kinds      []Kind            `json:"faults"`
+	Moves      []MoveKind        `json:"moves"`
+	Recovery   Spread            `json:"recovery_ms"` // from the end of all faults to a write in every group
+	Targets    []Target          `json:"targets"`
+	Rerun      string            `json:"rerun"`
+	Recheck    string            `json:"recheck,omitempty"`
 }
 
 // Kind of fault: how often, and how long no write was acknowledged.
@@ -117,9 +120,12 @@ func (r *Report) Markdown() string {
 	if r.Recheck != "" {
 		p("\nJudge the history again: `%s`", r.Recheck)
 	}
-	r.operations(p)
-	r.faults(p)
-	r.moves(p)
+	r.commands(p)
+	if len(r.Operations) > 0 {
+		r.operations(p)
+		r.faults(p)
+		r.moves(p)
+	}
 	r.targets(p)
 	return b.String()
 }
@@ -138,7 +144,7 @@ func (r *Report) operations(p printer) {
 func (r *Report) faults(p printer) {
 	p("\n## Faults\n\nA gap is the longest time without an acknowledged write in a group that the fault touches; alone, by way of the proxy that")
 	p("took the longest, unless the fault touches proxies. In ms, p50 / p99 / max. A fault is held for 4 s when alone, and for 0.5")
-	p("to 8 s in storms, where up to 3 overlap.\n")
+	p("to 8 s in storms, where up to 3 overlap. In a quiet stretch clients only read, so it has no gaps.\n")
 	p("| fault | times | alone | gap alone | gap in storms |\n| --- | ---: | ---: | --- | --- |")
 	for _, k := range r.Kinds {
 		p("| %s | %d | %d | %s | %s |", k.Name, k.Count, k.Measured, k.Gap, k.Storm)

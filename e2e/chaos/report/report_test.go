@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"eraftkdb/e2e/chaos/commands"
 	"eraftkdb/e2e/chaos/nemesis"
 	"eraftkdb/e2e/chaos/workload"
 )
@@ -110,12 +111,13 @@ func TestGapsEndWithTheLoad(t *testing.T) {
 }
 
 func TestTargets(t *testing.T) {
-	got := TargetsOf([]Kind{
+	kinds := []Kind{
 		{Name: "SIGSTOP of a leader", Measured: 1, Gap: Spread{1, 3000, 3001, 3001}},
 		{Name: "leader transfer", Measured: 2, Planned: true, Gap: Spread{2, 90, 200, 200}, Errors: map[string]int{"unknown": 2}},
 		{Name: "member replaced", Planned: true, Count: 1},
 		{Name: "meta down", Measured: 1},
-	})
+	}
+	got := append(TargetsOf(kinds), RoundTargets(kinds)...)
 	want := []Target{
 		{"SIGSTOP of a leader: write gap p99 <= 3000 ms", "3001 ms of 1", false, true},
 		{"leader transfer: write gap p99 <= 200 ms", "200 ms of 2", true, true},
@@ -127,7 +129,7 @@ func TestTargets(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	// A machine that stood still each time is no news about the cluster.
-	if got := TargetsOf([]Kind{{Name: "leader transfer", Measured: 1}, {Name: "kill -9 of a leader", Stalled: 3}}); !got[0].Timed {
+	if got := RoundTargets([]Kind{{Name: "leader transfer", Measured: 1}, {Name: "kill -9 of a leader", Stalled: 3}}); !got[0].Timed {
 		t.Errorf("%+v", got)
 	}
 }
@@ -138,5 +140,22 @@ func TestMarkdownSaysLoudlyWhatIsMissing(t *testing.T) {
 		if !strings.Contains(r.Markdown(), want) {
 			t.Errorf("%q is not in\n%s", want, r.Markdown())
 		}
+	}
+}
+
+func TestQuietStretchIsNoOutage(t *testing.T) {
+	kinds := KindsOf([]nemesis.Event{{Kind: nemesis.QuietStretch, Groups: []int{1}, To: time.Minute, Quiet: true}}, workload.New(workload.Options{}))
+	if k := kinds[0]; k.Count != 1 || k.Gap.Count != 0 || k.Storm.Count != 0 {
+		t.Errorf("%+v", k)
+	}
+}
+
+func TestWriteCommandThatNeverSucceededMissesItsTarget(t *testing.T) {
+	s := commands.Summary{Writes: commands.Coverage{Rows: 2, Count: commands.Count{Drawn: 1, Succeeded: 1}}, Missed: []string{"del"}}
+	if got := CommandsTarget(s); got.Met || got.Timed || got.Found != "1 of 2; not del" {
+		t.Errorf("%+v", got)
+	}
+	if text := (&Report{Commands: &s}).Markdown(); !strings.Contains(text, "| that write | 2 | 1 | 1 |") {
+		t.Error(text)
 	}
 }

@@ -80,12 +80,15 @@ func (c *client) dialAny(proxies []string) func(ctx context.Context, network, _ 
 	}
 }
 
+// reads reports whether the client may only read now.
+func (c *client) reads() bool { return c.readsOnly || c.load.Quiet() }
+
 // run works until the context ends.
 func (c *client) run(ctx context.Context) {
 	defer c.redis.Close()
 	for ctx.Err() == nil {
 		pause := time.Duration(c.random.Int63n(int64(longestThink)))
-		if s := c.load.subjects.pick(c.random, c.readsOnly); s != nil && c.operate(s) == Refused {
+		if s := c.load.subjects.pick(c.random, c.reads()); s != nil && c.operate(s) == Refused {
 			pause = afterRefusal
 		}
 		select {
@@ -101,7 +104,7 @@ func (c *client) operate(s *subject) Outcome {
 	op.Call = c.load.now()
 	result, err := c.send(s, op)
 	op.Return = c.load.now()
-	outcome, reason := classify(err)
+	outcome, reason := Classify(err)
 	if untimely := c.load.untimely(op, reason); untimely != "" {
 		outcome, reason = Wrong, untimely
 	}
@@ -133,7 +136,7 @@ var verbs = map[history.Family][]history.Verb{
 func (c *client) next(s *subject) history.Operation {
 	choices := verbs[s.family]
 	op := history.Operation{Subject: s.name, Family: s.family, Client: c.number, Verb: choices[c.random.Intn(len(choices))]}
-	if c.readsOnly {
+	if c.reads() {
 		op.Verb = history.ReadOf(s.family)
 	}
 	switch op.Verb {
@@ -203,8 +206,8 @@ const (
 // LostPatience is what counts have for a client that gave an answer up, unlike errors that a server sends.
 const LostPatience = "unknown: " + noAnswer
 
-// classify says what an error means, and its short name for counting.
-func classify(err error) (Outcome, string) {
+// Classify says what an error means, and its short name for counting.
+func Classify(err error) (Outcome, string) {
 	var reply redis.Error
 	var network *net.OpError
 	var late interface{ Timeout() bool }

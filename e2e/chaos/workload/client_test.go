@@ -90,7 +90,7 @@ func TestDeletionsAreNoAcknowledgedWrites(t *testing.T) {
 func TestAnswersThatComeWhenTheyMustNotAreWrong(t *testing.T) {
 	load := New(Options{})
 	wrong := func(reply string, began, took time.Duration) bool {
-		_, reason := classify(replyError(reply))
+		_, reason := Classify(replyError(reply))
 		return load.untimely(history.Operation{Call: int64(began), Return: int64(began + took)}, reason) != ""
 	}
 	const soon, late, byGroup = time.Second, 10 * time.Second, "TIMEOUT the command for slot 5 reached shard group 1 after its deadline of 10 s"
@@ -139,7 +139,7 @@ func TestDialsTheFirstThatAccepts(t *testing.T) {
 		t.Errorf("connected to %s, known as %v, of %v", got, c.proxy.Load(), addresses)
 	}
 	_, err = c.dialAny(addresses[:1])(context.Background(), "tcp", "")
-	if outcome, reason := classify(err); outcome != Refused {
+	if outcome, reason := Classify(err); outcome != Refused {
 		t.Errorf("nobody accepts: %v, %s: %v", outcome, reason, err)
 	}
 }

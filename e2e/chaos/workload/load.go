@@ -52,6 +52,7 @@ type Load struct {
 	running  sync.WaitGroup
 
 	fullUntil atomic.Int64 // in the run: no operation that began later may be answered -OOM
+	quiet     atomic.Bool
 
 	mu       sync.Mutex
 	counts   map[string]int // by outcome and reason
@@ -126,6 +127,12 @@ func (l *Load) End() time.Duration {
 	}
 	return l.end
 }
+
+// SetQuiet begins or ends a time in which all clients only read.
+func (l *Load) SetQuiet(quiet bool) { l.quiet.Store(quiet) }
+
+// Quiet reports whether clients only read now.
+func (l *Load) Quiet() bool { return l.quiet.Load() }
 
 // DisksFill says that disks are full on purpose, until DisksHaveRoom: -OOM is an answer meanwhile.
 func (l *Load) DisksFill() { l.fullUntil.Store(math.MaxInt64) }

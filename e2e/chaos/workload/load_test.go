@@ -39,7 +39,7 @@ func TestClassify(t *testing.T) {
 		{errors.New(`redis: can't parse int reply: "+OK"`), Wrong},
 	}
 	for _, c := range cases {
-		if got, _ := classify(c.err); got != c.want {
+		if got, _ := Classify(c.err); got != c.want {
 			t.Errorf("%v: %v, want %v", c.err, got, c.want)
 		}
 	}
@@ -171,5 +171,21 @@ func TestSubjectIsReplacedWhenWorn(t *testing.T) {
 	}
 	if !s.worn() {
 		t.Error("not worn")
+	}
+}
+
+func TestClientsOnlyReadWhileItIsQuiet(t *testing.T) {
+	load := New(Options{})
+	c := newClient(load, nil, 1, "c", habits{limit: patience})
+	defer c.redis.Close()
+	for _, quiet := range []bool{true, false} {
+		load.SetQuiet(quiet)
+		writes := false
+		for i := 0; i < 100; i++ {
+			writes = writes || !c.next(load.subjects.all[0]).Verb.Reads()
+		}
+		if writes == quiet {
+			t.Errorf("quiet: %v, writes: %v", quiet, writes)
+		}
 	}
 }

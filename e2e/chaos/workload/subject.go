@@ -35,15 +35,21 @@ type subject struct {
 // newSubject has keys that the group owns.
 func newSubject(name string, family history.Family, group int, groupOf func(slot int) int) *subject {
 	s := &subject{name: name, family: family, group: group, born: time.Now()}
-	tag := s.name
-	for i := 0; groupOf(slotOf(tag)) != group; i++ {
-		tag = fmt.Sprintf("%s.%d", s.name, i)
-	}
+	tag := TagIn(name, group, groupOf)
 	s.keys = []string{"{" + tag + "}"}
 	if family == history.Pair {
 		s.keys = []string{"{" + tag + "}first", "{" + tag + "}second"}
 	}
 	return s
+}
+
+// TagIn returns a hash tag that begins with `name` and whose slot the group owns.
+func TagIn(name string, group int, groupOf func(slot int) int) string {
+	tag := name
+	for i := 0; groupOf(slotOf(tag)) != group; i++ {
+		tag = fmt.Sprintf("%s.%d", name, i)
+	}
+	return tag
 }
 
 // enter is false when enough clients are busy with the subject; one that reads always may.
