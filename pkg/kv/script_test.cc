@@ -60,5 +60,21 @@ TEST_F(ScriptTest, ReplicasThatReplayComeToTheSameState) {
   EXPECT_EQ(other.Digest(), replica_.Digest());
 }
 
+// The first script leaves fewer steps than the second one needs to start.
+TEST(ScriptStepsTest, AScriptThatCannotStartGetsAnError) {
+  bool stopped_at_start = false;
+  for (int64_t steps = 100; steps < 2000; steps += 25) {
+    Replica replica({.rules = {.scripts = {.steps = steps}}});
+    LogBuilder log;
+    log.RaiseLevel();
+    const uint64_t session = log.Add(EntryKind::kOpenSession);
+    log.Batch({.session = session, .seq = 1},
+              {TransactionOp({"EVAL return(1) 0", "EVAL return(2) 0"})});
+    const std::string result(replica.CatchUp(log.log()).back().view());
+    stopped_at_start |= result.ends_with("more than " + std::to_string(steps) + " steps\r\n");
+  }
+  EXPECT_TRUE(stopped_at_start);
+}
+
 }  // namespace
 }  // namespace kdb::kv

@@ -119,6 +119,10 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
     stopped_ = !Execute(vm, invocation, reply);
   } catch (const HostFailed& failed) {
     status = failed.status;
+  } catch (const Stopped& stopped) {
+    // Setting up the Vm takes steps and memory, which its transaction may not have left.
+    stopped_ = true;
+    reply.Error(stopped.reason);
   }
   heap_.Reset();
   return status;
