@@ -130,7 +130,8 @@ class LogPlayer {
     if (kind == "tick") log_.Add(EntryKind::kTick);
     if (kind == "expire_keys") {
       const ExpireKeys step{.from = line.Number("from", shard::Slot{0}),
-                            .limit = line.Number("limit", uint32_t{512})};
+                            .limit = line.Number("limit", uint32_t{512}),
+                            .budget_bytes = line.Number("budget", uint64_t{0})};
       log_.Add(EntryKind::kExpireKeys, EncodeExpireKeys(step));
     }
     if (kind == "own_slots") {
@@ -145,6 +146,10 @@ class LogPlayer {
     if (kind == "hash_check") log_.Add(EntryKind::kHashCheck);
     if (kind == "hash_verdict") {
       log_.Add(EntryKind::kHashVerdict, EncodeStateHash({.index = log_.Last(), .digest = 1}));
+    }
+    if (kind == "digest_check") log_.Add(EntryKind::kDigestCheck);
+    if (kind == "digest_verdict") {
+      log_.Add(EntryKind::kDigestVerdict, EncodeDigestVerdict({{log_.Last(), 1}, 1}));
     }
     if (kind == "malformed") log_.Add(line.Number("kind", EntryKind::kBatch), "bad");
     if (kind == "remove_member") {

@@ -32,6 +32,14 @@ TEST(SystemRecord, EveryFlippedBitAndEveryCutIsDamage) {
   EXPECT_TRUE(IsDamage(DecodeSystemRecord(good + "x").status()));
 }
 
+TEST(SystemRecord, OnlyADigestNeedsTheSecondVersion) {
+  SystemRecord record = kRecord;
+  EXPECT_EQ(EncodeSystemRecord(record)[0], 1);
+  record.digest = 0x1122334455667788;
+  EXPECT_EQ(EncodeSystemRecord(record)[0], 2);
+  EXPECT_EQ(DecodeSystemRecord(EncodeSystemRecord(record)).value(), record);
+}
+
 TEST(SystemRecord, LeftOverBytesUnderAGoodChecksumAreDamage) {
   std::string bytes = EncodeSystemRecord(kRecord);
   bytes.resize(bytes.size() - 4);

@@ -1,0 +1,119 @@
+#include "pkg/server/expiry.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "pkg/testing/engine/memory_engine.h"
+#include "pkg/testing/fake_clock.h"
+#include "pkg/testing/idle_raft_node.h"
+#include "pkg/testing/sim_loop.h"
+
+namespace kdb::server {
+namespace {
+
+using kv::EntryKind;
+
+constexpr size_t kLeadersOpMemory = 2 << 20;
+
+// A group of one member. It applies each proposal at once, and answers a moment later.
+class ApplyingNode final : public testing::IdleRaftNode {
+ public:
+  explicit ApplyingNode(testing::SimLoop& loop) : loop_(loop) {
+    catalog::BirthCertificate birth;
+    birth.set_gid(1);
+    birth.add_hash_seed(1);
+    birth.add_hash_seed(2);
+    birth.add_members()->set_id(1);
+    state = kv::ShardState::Open({}, birth, *engine_, metrics_).value();
+  }
+
+  void ProposeInTerm(raft::Term term, Payload data, raftnode::ProposeDone done) override {
+    raftnode::CommittedEntry committed;
+    committed.entry = {.index = state->applied().index + 1, .term = term, .data = data};
+    std::vector<Payload> results;
+    EXPECT_TRUE(state->Apply({&committed, 1}, &results).ok());
+    EXPECT_TRUE(state->Commit().ok());
+    log.emplace_back(data, results.at(0));
+    loop_.After(std::chrono::milliseconds(1),
+                [done = std::move(done), result = results.at(0)]() mutable { done(result); });
+  }
+
+ private:
+  testing::SimLoop& loop_;
+  const std::unique_ptr<storage::Engine> engine_ = storage::NewMemoryEngine();
+  obs::Registry metrics_;
+
+ public:
+  std::unique_ptr<kv::ShardState> state;
+  std::vector<std::pair<Payload, Payload>> log;  // entries and their results
+};
+
+class LeaderExpiryTest : public ::testing::Test {
+ protected:
+  // Lets 1000 keys expire at that level, and keeps only the leader's own entries in the log.
+  void Expire(uint32_t level) {
+    proposer_.SetNode(&node_, node_.state.get());
+    proposer_.SetVoters({1});
+    proposer_.StartLeading(1, 0);
+    auto ignore = [](const absl::StatusOr<Payload>&) {};
+    const shard::Slot slot = shard::SlotOf("k");
+    proposer_.Propose(EntryKind::kOpenSession, {}, ignore);
+    proposer_.Propose(EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level), ignore);
+    proposer_.Propose(EntryKind::kOwnSlots, kv::EncodeOwnSlots({{slot}, 1, 1}), ignore);
+    wire::Op op;
+    op.slots = {slot};
+    op.commands.push_back(
+        {"EVAL", "for i = 1, 1000 do redis.call('set', '{k}' .. i, 1, 'px', 50) end", "1", "k"});
+    wire::BatchBuilder batch;
+    batch.AddOp(op);
+    proposer_.Propose(EntryKind::kBatch, batch.Finish({.session = 1, .seq = 1}), ignore);
+    ASSERT_EQ(node_.state->stats().keys, 1000);
+    node_.log.clear();
+
+    Expiry expiry({}, {.state = *node_.state,
+                       .op_memory = kLeadersOpMemory,
+                       .proposer = proposer_,
+                       .executor = *executor_,
+                       .clock = clock_,
+                       .logger = obs::NullLogger(),
+                       .leads = [] { return true; },
+                       .on_fatal = [](const absl::Status& why) { ADD_FAILURE() << why; }});
+    expiry.Start();
+    loop_.RunFor(std::chrono::seconds(1));
+    expiry.Stop();
+    EXPECT_EQ(node_.state->stats().keys, 0);
+  }
+  kv::DecodedEntry At(size_t i) const {
+    return kv::DecodeEntry(node_.log.at(i).first.view()).value();
+  }
+
+  testing::SimLoop loop_{1};
+  testing::FakeClock clock_{loop_, 1'700'000'000'000};
+  const std::unique_ptr<testing::SimExecutor> executor_ = loop_.NewExecutor("background");
+  ApplyingNode node_{loop_};
+  Proposer proposer_{clock_};
+};
+
+TEST_F(LeaderExpiryTest, EachStepCarriesItsBudget) {
+  Expire(kDigestLevel);
+  for (size_t i = 0; i < node_.log.size(); ++i) {
+    ASSERT_EQ(At(i).kind, EntryKind::kExpireKeys);
+    EXPECT_EQ(kv::DecodeExpireKeys(At(i).body)->budget_bytes, kLeadersOpMemory);
+  }
+}
+
+TEST_F(LeaderExpiryTest, AtAnOldLevelAnExecutedBatchPrecedesEachSmallStep) {
+  Expire(kUserLevel);
+  for (size_t i = 0; i < node_.log.size(); ++i) {
+    if (At(i).kind != EntryKind::kExpireKeys) continue;
+    EXPECT_EQ(At(i).body.size(), 6) << "release 0.3.0 decodes no budget";
+    EXPECT_LE(kv::DecodeExpireKeys(At(i).body)->limit, 256);
+    ASSERT_EQ(At(i - 1).kind, EntryKind::kStampedBatch);
+    EXPECT_EQ(wire::DecodeBatchReply(node_.log[i - 1].second.view())->code,
+              wire::BatchCode::kExecuted);
+  }
+  EXPECT_EQ(node_.state->stats().sessions, 1) << "the leader closes its own";
+}
+
+}  // namespace
+}  // namespace kdb::server
