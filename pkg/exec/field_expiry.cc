@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/collection.h"
@@ -118,11 +119,9 @@ absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slo
 // The bounds differ between replicas, but a partition without due fields uses none of the limit.
 absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t budget_bytes,
                                        shard::Slot from) {
-  if (env.background) {
-    BeginOp(env);  // the keys of this step do not count
-  } else {
-    budget_bytes = SIZE_MAX;
-  }
+  if (!env.background) budget_bytes = SIZE_MAX;
+  // The step's keys do not count, or many of them would starve the fields.
+  if (env.background && !KDB_MUTANT(expiry_step_inherits_count)) BeginOp(env);
   size_t used = 0;
   for (int visited = 0; visited < shard::kSlots && used < limit; ++visited) {
     const auto slot = static_cast<shard::Slot>((from + visited) % shard::kSlots);

@@ -49,7 +49,9 @@ absl::Status GroupState::LookForExpiries(const storage::Reader& reader, shard::S
 
 EntryExecutor::EntryExecutor(const Parts& parts)
     : parts_(parts), state_(parts.state), system_(parts.state.system) {
-  if (system_.apply_level >= kDigestLevel) meter_.emplace(parts_.overlay);
+  if (system_.apply_level >= kDigestLevel && !KDB_MUTANT(expiry_step_inherits_count)) {
+    meter_.emplace(parts_.overlay);
+  }
 }
 
 absl::StatusOr<Payload> EntryExecutor::Execute(const absl::StatusOr<DecodedEntry>* entry) {
@@ -108,7 +110,7 @@ absl::StatusOr<Payload> EntryExecutor::ExecuteStampedBatch(std::string_view body
   if (!stamp.ok() || system_.apply_level < kBudgetLevel) {
     return Refuse(wire::BatchCode::kMalformed);
   }
-  parts_.carried.op_memory = stamp->max_op_bytes;
+  if (system_.apply_level < kDigestLevel) parts_.carried.op_memory = stamp->max_op_bytes;
   return ExecuteBatch(body, *stamp);
 }
 
@@ -223,8 +225,8 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
   exec::Environment env = NewEnvironment(budgeted ? SIZE_MAX : parts_.carried.op_memory);
   env.background = budgeted;
   // The leader may have proposed the step before it applied the new level.
-  const size_t budget =
-      step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
+  size_t budget = step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
+  if (KDB_MUTANT(expiry_step_uses_op_memory)) budget = parts_.carried.op_memory;
   shard::Slot next = step->from;
   KDB_ASSIGN_OR_RETURN(const size_t deleted, exec::DeleteExpired(env, step->limit, budget, &next));
   KDB_ASSIGN_OR_RETURN(const bool garbage,

@@ -108,6 +108,10 @@ wire::Op CommandOp(std::string_view line, uint8_t database) {
     args.push_back(line.substr(0, space));
     line.remove_prefix(std::min(space + 1, line.size()));
   }
+  return ArgumentsOp(std::move(args), database);
+}
+
+wire::Op ArgumentsOp(wire::CommandArgs args, uint8_t database) {
   wire::Op op;
   const redis::Command* command = nullptr;
   if (exec::ResolveOnShard(args, &command).ok()) {

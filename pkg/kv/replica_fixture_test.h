@@ -89,6 +89,7 @@ class LogBuilder {
 
 // An op of one command, "SET k v", with the slots of its keys.
 wire::Op CommandOp(std::string_view line, uint8_t database = 0);
+wire::Op ArgumentsOp(wire::CommandArgs args, uint8_t database);
 // One transaction of such commands; it has the slots of the watched keys, too.
 wire::Op TransactionOp(const std::vector<std::string_view>& lines,
                        const std::vector<wire::Watch>& watches = {});

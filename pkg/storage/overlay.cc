@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "pkg/base/check.h"
+#include "pkg/base/mutant.h"
 #include "pkg/storage/deleted_ranges.h"
 #include "pkg/storage/key_hash.h"
 #include "pkg/storage/merged_iterator.h"
@@ -235,7 +236,9 @@ class Overlay::Impl {
     entry.mark = mark_;
   }
   void CountRecord(Entry& entry) {
-    if (std::exchange(entry.counted, mark_) == mark_ || meter_ == nullptr) return;
+    const uint64_t counted = std::exchange(entry.counted, mark_);
+    if (counted == mark_ || meter_ == nullptr) return;
+    if (counted != 0 && KDB_MUTANT(record_counts_once_per_round)) return;
     meter_->record_bytes_ += entry.key.size() + kRecordBytes;
   }
   void DropNewest() {

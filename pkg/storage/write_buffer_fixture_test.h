@@ -65,7 +65,7 @@ class CountingEngine final : public ForwardingEngine {
   size_t changes = 0;
 };
 
-class WriteBufferTest : public testing::Test {
+class WriteBufferTest : public ::testing::Test {
  protected:
   void Open(size_t bytes) {
     auto below = std::make_unique<CountingEngine>(*memory_);

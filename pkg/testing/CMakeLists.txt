@@ -1,5 +1,6 @@
 kdb_package(testing PRECOMPILED network DEPS kdb_base kdb_env kdb_raft kdb_member kdb_testing_disk)
 add_subdirectory(commands)
+add_subdirectory(determinism)
 add_subdirectory(disk)
 add_subdirectory(engine)
 add_subdirectory(rocks)

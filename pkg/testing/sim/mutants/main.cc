@@ -4,6 +4,7 @@
 // The table says how many seeds that took. To see the last of N, by a program of the same build:
 //   KDB_MUTANT=name kdb-sim replay N-1 [its settings]
 //   KDB_MUTANT=name KDB_SEED=N raft_test --gtest_filter='SimulationTest.*'  (Finder::kCore)
+//   KDB_MUTANT=name KDB_SEED=N determinism_test                             (Finder::kLog)
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
@@ -24,7 +25,8 @@ namespace {
 
 // Without a mutant nothing may fail: else the seeds below would prove nothing.
 constexpr Mutant kControls[] = {{"", "", Finder::kCluster, 100, ""},
-                                {"", "", Finder::kCore, 200, ""}};
+                                {"", "", Finder::kCore, 200, ""},
+                                {"", "", Finder::kLog, 2, ""}};
 
 struct Flags {
   int jobs = 1;
@@ -38,13 +40,26 @@ struct Verdict {
   std::string unrelated;  // the first failure that is not about the mutant
 };
 
-// By pkg/raft's own simulation, a program.
-Report RunCore(uint64_t seed) {
+// Runs one seed of a test program.
+Report RunProgram(const char* command, uint64_t seed) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): the process has one thread
   setenv("KDB_SEED", std::to_string(seed + 1).c_str(), 1);  // it has no seed 0
-  const int status = std::system("exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'");
+  const int status = std::system(command);
   KDB_CHECK(status == 0, "wait status {}", status);
   return {};
+}
+
+Report RunFinder(Finder finder, const Scenario& scenario) {
+  if (finder == Finder::kCluster) return sim::Run(scenario, false);
+  return RunProgram(finder == Finder::kCore
+                        ? "exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'"
+                        : "exec '" KDB_DETERMINISM_TEST "' '--gtest_filter=*ReplicasAgree'",
+                    scenario.seed);
+}
+
+std::string_view NameOf(Finder finder) {
+  if (finder == Finder::kCluster) return "cluster";
+  return finder == Finder::kCore ? "pkg/raft" : "one log";
 }
 
 // Runs seeds until one fails by a check that the mutant is expected to fail.
@@ -58,8 +73,7 @@ class Hunt {
       // In a process of its own, before anything asks which mutant is active.
       // NOLINTNEXTLINE(concurrency-mt-unsafe): it has one thread
       if (!mutant_.name.empty()) setenv("KDB_MUTANT", std::string(mutant_.name).c_str(), 1);
-      return mutant_.finder == Finder::kCluster ? sim::Run(scenario, false)
-                                                : RunCore(scenario.seed);
+      return RunFinder(mutant_.finder, scenario);
     });
     verdict_.seeds = static_cast<uint64_t>(mutant_.seeds);
     runner.Run(
@@ -123,8 +137,7 @@ bool Test(const Mutant& mutant, int jobs, Table& table) {
   const bool good = control ? verdict.unrelated.empty() : !verdict.found_by.empty();
   if (!good && !verdict.unrelated.empty()) found_by = "**UNRELATED**: " + verdict.unrelated;
   table.Add(fmt::format("| {} | {} | {} | {} of {} | {} |", control ? "none" : mutant.name,
-                        control ? "nothing" : mutant.breaks,
-                        mutant.finder == Finder::kCluster ? "cluster" : "pkg/raft", verdict.seeds,
+                        control ? "nothing" : mutant.breaks, NameOf(mutant.finder), verdict.seeds,
                         mutant.seeds, found_by));
   return good;
 }

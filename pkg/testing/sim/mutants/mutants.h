@@ -8,6 +8,7 @@ namespace kdb::sim {
 enum class Finder {
   kCluster,  // pkg/testing/sim
   kCore,     // of pkg/raft alone, which does in a second what a cluster meets in a day
+  kLog,      // pkg/testing/determinism
 };
 
 struct Mutant {
@@ -118,6 +119,17 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 1500, "key t[0-9]+: not linearizable"},
     {"execute_late", "a command takes effect long after its client was told that its time was over",
      Finder::kCluster, 1000, "late write"},
+
+    // The same log gives the same state.
+    {"expiry_step_inherits_count",
+     "an expiry step goes on with the last batch's count, which a restart loses", Finder::kLog, 2,
+     "has another (result|rev|digest|state)"},
+    {"expiry_step_uses_op_memory",
+     "an expiry step stops at the local op-memory, which the replay of an archive lacks",
+     Finder::kLog, 2, "has another (result|rev|digest|state)"},
+    {"record_counts_once_per_round",
+     "a record counts once in an apply round, so a follower that lags counts less", Finder::kLog, 2,
+     "has another (result|rev|digest|state)"},
 
     // Transactions and scripts.
     {"half_a_transaction", "the second half of some transactions is answered, not executed",

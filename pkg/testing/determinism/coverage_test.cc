@@ -1,0 +1,105 @@
+#include "pkg/testing/determinism/coverage_test.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "pkg/testing/commands/command_drawer.h"
+
+namespace kdb::determinism {
+namespace {
+
+// A part of the error of each limit.
+constexpr std::string_view kLimitErrors[] = {
+    "string exceeds maximum allowed size",
+    "ERR the reply would be too large",
+    "its replies are too large together",
+    "its commands write too much together",
+    "the replies of the commands before it are too large",
+    "the commands before it write too much",
+    "(op-memory); use fewer elements",
+    "the writes and replies of one step would take more",
+    "its writes and messages take more",
+    "MiB of memory",
+    "steps of one command",
+    "million steps together",
+    "the script was stopped: it needs more than 100000 steps",
+};
+constexpr wire::ResultCode kResults[] = {wire::ResultCode::kMoved,    wire::ResultCode::kNotOwner,
+                                         wire::ResultCode::kFrozen,   wire::ResultCode::kLate,
+                                         wire::ResultCode::kByIndex,  wire::ResultCode::kDeferred,
+                                         wire::ResultCode::kPublished};
+constexpr wire::BatchCode kRefusals[] = {wire::BatchCode::kGap, wire::BatchCode::kExpired,
+                                         wire::BatchCode::kTrimmed, wire::BatchCode::kMalformed};
+constexpr char kStepLimit[] = "an expiry step that reaches its limit";
+constexpr char kStepBudget[] = "an expiry step that reaches its budget";
+constexpr char kStepGarbage[] = "an expiry step that leaves garbage";
+constexpr char kWatchHolds[] = "a transaction whose WATCH holds";
+constexpr char kWatchFails[] = "a transaction whose WATCH fails";
+
+std::string NameOf(wire::ResultCode code) {
+  return fmt::format("result code {}", static_cast<int>(code));
+}
+std::string NameOf(wire::BatchCode code) {
+  return fmt::format("batch code {}", static_cast<int>(code));
+}
+std::string NameOf(kv::EntryKind kind) {
+  return fmt::format("entry kind {}", static_cast<int>(kind));
+}
+
+}  // namespace
+
+Coverage::Coverage()
+    : rows_(testing::ShardRows()),
+      others_{kStepLimit, kStepBudget, kStepGarbage, kWatchHolds, kWatchFails} {
+  std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
+  for (const std::string_view error : kLimitErrors) others_.emplace(error);
+  for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
+  for (const wire::BatchCode code : kRefusals) others_.insert(NameOf(code));
+  for (int kind = 1; kind <= static_cast<int>(kv::kLastEntryKind); ++kind) {
+    others_.insert(NameOf(static_cast<kv::EntryKind>(kind)));
+  }
+}
+
+void Coverage::NoteKind(kv::EntryKind kind) { others_.erase(NameOf(kind)); }
+
+void Coverage::NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchReply& reply) {
+  others_.erase(NameOf(reply.code));
+  if (reply.results.size() != ops.size()) return;
+  for (size_t i = 0; i < ops.size(); ++i) NoteResult(ops[i], reply.results[i]);
+}
+
+void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
+  others_.erase(NameOf(result.code));
+  if (result.reply.starts_with('-')) {
+    for (const std::string_view error : kLimitErrors) {
+      if (result.reply.find(error) != std::string_view::npos) others_.erase(std::string(error));
+    }
+    return;
+  }
+  if (result.code != wire::ResultCode::kReply && result.code != wire::ResultCode::kPublished) {
+    return;
+  }
+  if (!op.watches.empty()) {
+    const bool null = result.reply == "*-1\r\n" || result.reply == "_\r\n";
+    others_.erase(null ? kWatchFails : kWatchHolds);
+  }
+  const redis::Command* row = nullptr;
+  if (op.kind == wire::OpKind::kSingle && redis::Resolve(op.commands[0], &row).ok()) {
+    std::erase(rows_, row);
+  }
+}
+
+void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool deleted) {
+  if (!deleted) return static_cast<void>(others_.erase(kStepGarbage));
+  if (step.limit < kv::kMaxExpireKeys) return static_cast<void>(others_.erase(kStepLimit));
+  if (step.budget_bytes != 0) others_.erase(kStepBudget);
+}
+
+std::vector<std::string> Coverage::Missing() const {
+  std::vector<std::string> missing(others_.begin(), others_.end());
+  for (const redis::Command* row : rows_) missing.emplace_back(row->name);
+  return missing;
+}
+
+}  // namespace kdb::determinism

@@ -1,0 +1,35 @@
+// Notes which commands of the table have succeeded in a log, and which limits it has hit.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/kv/entry.h"
+#include "pkg/redis/command.h"
+#include "pkg/wire/batch.h"
+
+namespace kdb::determinism {
+
+class Coverage {
+ public:
+  Coverage();
+
+  void NoteKind(kv::EntryKind kind);
+  void NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);
+  // The step has left work for the next one. `deleted`: it has deleted keys or fields.
+  void NoteUnfinishedStep(const kv::ExpireKeys& step, bool deleted);
+
+  const std::vector<const redis::Command*>& missing_rows() const { return rows_; }
+  // Names all rows, limits and kinds of entries that the log lacks so far.
+  std::vector<std::string> Missing() const;
+
+ private:
+  void NoteResult(const wire::Op& op, const wire::Result& result);
+
+  std::vector<const redis::Command*> rows_;
+  std::set<std::string> others_;
+};
+
+}  // namespace kdb::determinism

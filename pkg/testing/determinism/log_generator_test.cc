@@ -1,0 +1,135 @@
+#include "pkg/testing/determinism/log_generator_test.h"
+
+#include <utility>
+
+namespace kdb::determinism {
+namespace {
+
+using kv::EntryKind;
+
+constexpr uint64_t kEntriesOfEarlyLevel = 60;
+constexpr uint64_t kEntriesOfFieldLevel = 300;  // the levels with the old expiry step
+constexpr uint64_t kEntriesOfLastLevel = 2000;
+constexpr uint64_t kMostEntries = 20'000;
+constexpr size_t kSessions = 3;
+
+}  // namespace
+
+LogGenerator::LogGenerator(const LogOptions& options)
+    : options_(options),
+      random_(options.seed),
+      drawer_(random_.Next(), {.prefixes = {"{a}", "{b}"},
+                               .databases = {0, 1, 2},
+                               .allows =
+                                   [this](const redis::Command& row) {
+                                     return row.level <= level() || random_.OneIn(20);
+                                   }}),
+      cold_(random_.Next()) {}
+
+History LogGenerator::Generate() {
+  while (sessions_.size() < kSessions) {
+    Add(EntryKind::kOpenSession);
+    sessions_.push_back({.id = log_.Last()});
+  }
+  auto add = [this](uint64_t entries) {
+    for (const uint64_t end = log_.Last() + entries; log_.Last() < end;) AddSomething();
+  };
+  for (uint32_t next = 1; next <= options_.last_level; ++next) {
+    add(level() >= kStreamLevel ? kEntriesOfFieldLevel : kEntriesOfEarlyLevel);
+    Add(EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(next));
+  }
+  add(kEntriesOfLastLevel * 4 / 5);
+  log_.Conf(cold_.membership(), {{{raft::ConfChangeKind::kRemove, 3}}, ""});
+  ApplyLast();
+  // Slots were owned only when needed, which opens a state faster. Some commands need all of them.
+  std::vector<shard::Slot> rest;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!owned_[slot]) rest.push_back(slot);
+  }
+  owned_.set();
+  Add(EntryKind::kOwnSlots, kv::EncodeOwnSlots({.slots = rest, .epoch = 1, .assignment = 1}));
+  add(kEntriesOfLastLevel / 5);
+  const bool complete = options_.last_level == kv::kApplyLevel;
+  while (complete && !coverage_.Missing().empty() && log_.Last() < kMostEntries) add(100);
+  return cold_.TakeHistory();
+}
+
+void LogGenerator::AddSomething() {
+  texts_.clear();
+  log_.now_ms += static_cast<int64_t>(random_.Uniform(20));
+  const uint64_t draw = random_.Uniform(200);
+  if (draw < 2) return AddQuietStretch();
+  if (draw < 4 && level() >= kMoveLevel) return AddMove();
+  if (draw < 14) return AddOther();
+  if (draw < 24) return AddExpiryStep();
+  if (draw < 30) return AddOddBatch();
+  if (draw < 36) return AddWatch();
+  if (draw < 46) return AddLimitCase();
+  AddClientBatch();
+}
+
+const Outcome& LogGenerator::Add(EntryKind kind, std::string_view body) {
+  coverage_.NoteKind(kind);
+  log_.Add(kind, body);
+  return ApplyLast();
+}
+
+void LogGenerator::AddOther() {
+  switch (random_.Uniform(7)) {
+    case 0:
+      ++log_.term;
+      log_.now_ms -= 5;  // the new leader's clock is behind
+      log_.NoOp();
+      ApplyLast();
+      break;
+    case 1: {
+      const uint64_t hash = Add(EntryKind::kHashCheck).state_hash;
+      Add(EntryKind::kHashVerdict, kv::EncodeStateHash({.index = log_.Last(), .digest = hash}));
+      break;
+    }
+    case 2: {
+      const uint64_t digest = Add(EntryKind::kDigestCheck).digest;
+      Add(EntryKind::kDigestVerdict,
+          kv::EncodeDigestVerdict({.agreed = {.index = log_.Last(), .digest = digest}}));
+      break;
+    }
+    case 3:
+    case 4: {
+      Session& session = sessions_[random_.Uniform(sessions_.size())];
+      Add(random_.OneIn(2) ? EntryKind::kCloseSession : EntryKind::kExpireSessions,
+          kv::EncodeSessions({session.id}));
+      Add(EntryKind::kOpenSession);
+      session = {.id = log_.Last()};
+      break;
+    }
+    case 5:
+      Add(EntryKind::kExpireKeys, "bad");
+      break;
+    default:
+      Add(EntryKind::kTick);
+  }
+}
+
+// Every client batch begins a new count, so faults of the expiry step show only without them.
+void LogGenerator::AddQuietStretch() {
+  AddExpiringFields();
+  for (uint64_t entries = 10 + random_.Uniform(50); entries > 0; --entries) {
+    log_.now_ms += static_cast<int64_t>(random_.Uniform(80));
+    random_.OneIn(5) ? AddOther() : AddExpiryStep();
+  }
+}
+
+void LogGenerator::AddExpiryStep() {
+  if (options_.guard_old_steps && level() >= kStreamLevel && level() < kDigestLevel) {
+    Send({}, 1 << 20);
+  }
+  kv::ExpireKeys step{.from = static_cast<shard::Slot>(random_.Uniform(shard::kSlots)),
+                      .limit = static_cast<uint32_t>(1 + random_.Uniform(20))};
+  if (random_.OneIn(2)) step.limit = kv::kMaxExpireKeys;
+  if (level() >= kDigestLevel && !random_.OneIn(8)) step.budget_bytes = 1 + random_.Uniform(8000);
+  const uint64_t rev = outcome_.rev;
+  const Outcome& after = Add(EntryKind::kExpireKeys, kv::EncodeExpireKeys(step));
+  if (!after.result.empty()) coverage_.NoteUnfinishedStep(step, after.rev != rev);
+}
+
+}  // namespace kdb::determinism

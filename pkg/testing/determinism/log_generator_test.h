@@ -1,0 +1,88 @@
+// Generates a log that passes through all apply levels, and applies it to a cold replica.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/kv/move_step.h"
+#include "pkg/testing/commands/command_drawer.h"
+#include "pkg/testing/determinism/coverage_test.h"
+#include "pkg/testing/determinism/history_test.h"
+#include "pkg/wire/import.h"
+
+namespace kdb::determinism {
+
+struct LogOptions {
+  uint64_t seed = 1;
+  uint32_t last_level = kv::kApplyLevel;
+  // Below kDigestLevel an empty batch precedes each expiry step, as today's leaders log it.
+  bool guard_old_steps = true;
+};
+
+class LogGenerator {
+ public:
+  explicit LogGenerator(const LogOptions& options);
+
+  // Goes on until the log has every row and every limit, or is far too long. Call it once.
+  History Generate();
+  const Coverage& coverage() const { return coverage_; }
+
+ private:
+  struct Session {
+    uint64_t id = 0;
+    uint64_t seq = 0;
+  };
+
+  void AddSomething();
+  // These apply what they append.
+  const Outcome& ApplyLast() { return outcome_ = cold_.Apply(log_.log().back()); }
+  const Outcome& Add(kv::EntryKind kind, std::string_view body = {});
+  void AddOther();
+  void AddQuietStretch();
+  void AddExpiryStep();
+
+  // --- Batches, in log_batches_test.cc.
+  // The reply is valid until the next entry.
+  wire::BatchReply Send(std::vector<wire::Op> ops, size_t op_memory);
+  wire::BatchReply SendAs(const wire::BatchHeader& header, const std::vector<wire::Op>& ops,
+                          size_t op_memory);
+  void OwnSlotsOf(const std::vector<wire::Op>& ops);
+  void AddClientBatch();
+  void AddWatch();
+  void AddOddBatch();
+  void AddLimitCase();
+  void AddExpiringFields();
+  std::vector<std::string> DrawCommand();
+  wire::Op DrawOp();
+  wire::Op OpOf(std::vector<std::string> args, uint8_t database);
+  wire::Op OpOf(std::string_view line);
+  static wire::Op Transaction(const std::vector<wire::Op>& commands);
+  uint8_t DrawDatabase();
+  size_t DrawOpMemory();
+
+  // --- Moves, in log_moves_test.cc. A slot leaves the group, and then comes back.
+  void AddMove();
+  uint64_t Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt = 0);
+  void Import(wire::Import import);
+
+  uint32_t level() const { return outcome_.level; }
+
+  const LogOptions options_;
+  Random random_;
+  testing::CommandDrawer drawer_;
+  kv::LogBuilder log_;
+  ColdReplica cold_;
+  Outcome outcome_;  // of the newest entry
+  Coverage coverage_;
+  std::vector<Session> sessions_;
+  exec::SlotSet owned_;
+  uint64_t move_ = 10;
+  size_t limit_cases_ = 0;
+  std::deque<std::vector<std::string>> texts_;  // ops point into them
+};
+
+}  // namespace kdb::determinism
