@@ -157,7 +157,7 @@ class FakeDatabase final : public Database {
     if (!servers_.founding.ok()) return servers_.founding;
     if (!servers_.catalog.cluster_id().empty()) return servers_.catalog.cluster_id();
     KDB_RETURN_IF_ERROR(servers_.Note("bootstrap"));
-    servers_.catalog.set_cluster_id("c" + std::to_string(++clusters));
+    servers_.catalog.set_cluster_id("c" + std::to_string(++clusters_));
     servers_.Born(0, addresses, servers_.catalog.mutable_meta());
     return servers_.catalog.cluster_id();
   }
@@ -259,9 +259,8 @@ class FakeDatabase final : public Database {
     return absl::OkStatus();
   }
 
-  inline static int clusters = 0;
-
  private:
+  inline static int clusters_ = 0;
   FakeServers& servers_;
   tls::Pem credentials_;
 };
