@@ -9,7 +9,7 @@ folder=$1 package=$2
 
 [ ! -d "$folder/bin" ] || exit 0
 if ! command -v micromamba >/dev/null; then
-  echo "micromamba is not installed, so $package is not either: what needs it is skipped" >&2
+  echo "micromamba is not installed, so $package is not either: what needs it is skipped, or fails if CI is set" >&2
   exit 77
 fi
 mkdir -p "$(dirname "$folder")"

@@ -172,7 +172,7 @@ def rules_and_verdicts(test, admin):
 
 def main(test):
     if not REDIS_7_4.exists():
-        raise harness.Skip(f"{REDIS_7_4} is missing: run make test")
+        raise harness.missing("Redis 7.4")
     with Cluster(test.build, test.work / "cluster") as cluster, RedisServer(test.work / "redis", REDIS_7_4, "7.4.") as redis:
         addresses = [("127.0.0.1", cluster.redis_ports()[0]), redis.address]
         admin, client = Both(test, addresses), Both(test, addresses)

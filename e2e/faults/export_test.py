@@ -11,7 +11,7 @@ import subprocess
 
 from backups import YEAR_2100_MS, Tool, expect_keys, fill, keys_of, run_all
 from cluster import Failure, die_with_parent, free_ports, wait_for
-from harness import Skip, run
+from harness import missing, run
 from redis_client import ArrayClient
 from two_groups import OK, CheckingClient, expect, slot_of, two_groups
 
@@ -113,7 +113,7 @@ def refusals(test, tool):
 
 def export(test):
     if not REDIS_7_4.exists() or DEBIAN_REDIS is None:
-        raise Skip("Redis is missing: run make test-deps")
+        raise missing("Redis")
 
     def exported(name, version, wanted, *flags):
         tool.finish(tool.start("export", name, *flags), 0, f"exported {len(wanted)} keys")

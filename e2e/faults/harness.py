@@ -3,6 +3,7 @@
 import argparse
 import json
 import math
+import os
 import pathlib
 import random
 import shutil
@@ -21,6 +22,12 @@ CHECK_LOST = 3  # check_history's exit code when acknowledged writes are missing
 
 class Skip(Exception):
     """This machine does not permit the test."""
+
+
+def missing(program: str) -> Exception:
+    """What to raise if a program of `make test-deps` is not there. In CI, the test fails instead of being skipped."""
+    text = f"{program} is missing: install micromamba, and run make test-deps"
+    return Failure(text) if os.environ.get("CI") else Skip(text)
 
 
 class Test:

@@ -25,7 +25,7 @@ import verdict
 from bystanders import Bystanders, judge_leaderless
 from churn import Churn
 from cluster import Cluster, Failure, free_ports
-from harness import Skip, play_all
+from harness import Skip, missing, play_all
 from prober import Probe, Prober, _Lane
 from redis_client import Client, command
 from writers import Writers
@@ -227,6 +227,13 @@ class LeaderlessTest(unittest.TestCase):
             with self.assertRaises(Failure):
                 judge_leaderless(gaps, limit)
             judge_leaderless(gaps, None)
+
+
+class MissingProgramTest(unittest.TestCase):
+    def test_fails_in_ci_and_skips_elsewhere(self):
+        for ci, kind in (("true", Failure), ("", Skip)):
+            with unittest.mock.patch.dict("os.environ", CI=ci), self.assertRaisesRegex(kind, "Redis is missing"):
+                raise missing("Redis")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import subprocess
 
 import instrumented
 from cluster import Failure, die_with_parent, free_ports, wait_for
-from harness import Skip, run
+from harness import missing, run
 from redis_client import ArrayClient, ErrorReply
 from two_groups import CheckingClient, expect, two_groups
 
@@ -103,7 +103,7 @@ def manual_commands(redis_port, proxy_port):
 
 def import_redis(test):
     if not REDIS.exists():
-        raise Skip("Redis 7.4 is missing: run make test-deps")
+        raise missing("Redis 7.4")
     env = dict(os.environ, PATH=f"{test.build / 'bin'}:{REDIS}")
 
     def start(argv):

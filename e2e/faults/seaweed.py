@@ -8,7 +8,7 @@ import urllib.parse
 import xml.etree.ElementTree as xml
 
 from cluster import Failure, die_with_parent, free_ports, wait_for
-from harness import Skip
+from harness import missing
 
 WEED = pathlib.Path(__file__).resolve().parents[2] / "build/tools/seaweedfs/bin/weed"
 BUCKET = "backups"
@@ -33,7 +33,7 @@ class Seaweed:
 
     def __init__(self, work_dir: pathlib.Path, https: bool = False) -> None:
         if not WEED.exists():
-            raise Skip("SeaweedFS is missing: run make test-deps")
+            raise missing("SeaweedFS")
         self.dir = pathlib.Path(work_dir)
         self.https = https
         first = free_ports(len(PORT_FLAGS))

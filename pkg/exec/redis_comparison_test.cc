@@ -1,6 +1,7 @@
 #include "pkg/exec/redis_comparison_test.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 
 #include "pkg/redis/command_info.h"
@@ -42,8 +43,11 @@ std::string RedisComparison::Describe(const resp::Reply& reply, bool sorted, boo
 }
 
 void RedisComparison::SetUp() {
-  if (!std::filesystem::exists(kRedis74))
-    GTEST_SKIP() << "Redis 7.4 is missing: run make test-deps";
+  if (!std::filesystem::exists(kRedis74)) {
+    constexpr char kMissing[] = "Redis 7.4 is missing: install micromamba, and run make test-deps";
+    if (const char* ci = std::getenv("CI"); ci != nullptr && *ci != '\0') FAIL() << kMissing;
+    GTEST_SKIP() << kMissing;
+  }
   // With these, Redis keeps the order of insertion for as long as we do.
   server_.emplace(Args{"--hash-max-listpack-entries", "512", "--hash-max-listpack-value", "1000",
                        "--zset-max-listpack-entries", "512", "--zset-max-listpack-value", "1000",
