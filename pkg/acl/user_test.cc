@@ -131,7 +131,9 @@ TEST(UserTest, CategoriesAndKeyFlagsOfLevel7StayTheSame) {
   for (const redis::Command* command : redis::AllCommands()) {
     if (command->level > kUserLevel) continue;
     add(*command);
-    for (const redis::Command& below : command->subcommands) add(below);
+    for (const redis::Command& below : command->subcommands) {
+      if (below.level <= kUserLevel) add(below);
+    }
   }
   EXPECT_EQ(Crc32c(facts), 2193406879u) << "give new commands a new apply level";
 }

@@ -1,5 +1,5 @@
 // Commands that proxies send and no client can name.
-#include "pkg/redis/internal_commands.h"
+#include "pkg/exec/internal_commands.h"
 
 #include <string>
 #include <utility>
@@ -14,6 +14,7 @@
 #include "pkg/redis/databases.h"
 #include "pkg/redis/expired_keys.h"
 #include "pkg/redis/function_rows.h"
+#include "pkg/redis/internal_commands.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/stream_read.h"
 
@@ -112,13 +113,18 @@ constexpr ExecutorRow kRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
 
 std::span<const ExecutorRow> InternalExecutors() { return kRows; }
 
+std::span<const redis::Command* const> InternalCommands() {
+  static constexpr const redis::Command* kCommands[] = {
+      &redis::kKdbXread,         &redis::kKdbExpired,    &redis::kKdbFieldExpireTime,
+      &redis::kKdbFunctionStamp, &redis::kKdbFunctions,  &redis::kKdbSetFunctions,
+      &redis::kKdbSlotKeys,      &redis::kKdbKeyspace,   &redis::kKdbScan,
+      &redis::kKdbWatch,         &redis::kKdbExpireTime, &redis::kKdbEvents,
+      &redis::kKdbSetEvents,     &redis::kKdbImport,     &redis::kKdbOwn};
+  return kCommands;
+}
+
 const redis::Command* FindInternalCommand(std::string_view name) {
-  for (const redis::Command* command :
-       {&redis::kKdbXread, &redis::kKdbExpired, &redis::kKdbFieldExpireTime,
-        &redis::kKdbFunctionStamp, &redis::kKdbFunctions, &redis::kKdbSetFunctions,
-        &redis::kKdbSlotKeys, &redis::kKdbKeyspace, &redis::kKdbScan, &redis::kKdbWatch,
-        &redis::kKdbExpireTime, &redis::kKdbEvents, &redis::kKdbSetEvents, &redis::kKdbImport,
-        &redis::kKdbOwn}) {
+  for (const redis::Command* command : InternalCommands()) {
     if (command->name == name) return command;
   }
   return nullptr;
