@@ -6,14 +6,12 @@
 #include <cmath>
 #include <numbers>
 
-#include "pkg/script/exact_math.h"
-
 namespace kdb::exec {
 namespace {
 
-namespace exact = script::exact;
 using redis::kMaxLatitude;
 using redis::kMaxLongitude;
+using script::MathFunctions;
 
 constexpr double kEarthRadiusMeters = 6372797.560856;  // as in Redis
 constexpr double kRadiansPerDegree = std::numbers::pi / 180;
@@ -60,10 +58,10 @@ double MetersAlongMeridian(double from, double to) {
 }
 
 // Returns the angle in degrees whose sine is sin(arc) / cos(latitude), or 180 if there is none.
-double WidenAt(double latitude, double arc) {
+double WidenAt(const MathFunctions& math, double latitude, double arc) {
   if (arc >= std::numbers::pi / 2) return 180;
-  const double sine = exact::Sin(arc) / exact::Cos(latitude * kRadiansPerDegree);
-  return sine < 0.999 ? exact::Asin(sine) / kRadiansPerDegree : 180;
+  const double sine = math.sin(arc) / math.cos(latitude * kRadiansPerDegree);
+  return sine < 0.999 ? math.asin(sine) / kRadiansPerDegree : 180;
 }
 
 }  // namespace
@@ -97,14 +95,14 @@ std::string GeoHashText(GeoPoint point) {
 }
 
 // The haversine formula.
-double MetersBetween(GeoPoint a, GeoPoint b) {
+double MetersBetween(const MathFunctions& math, GeoPoint a, GeoPoint b) {
   const double east =
-      exact::Sin((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
+      math.sin((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
   if (east == 0) return MetersAlongMeridian(a.latitude, b.latitude);
   const double from = a.latitude * kRadiansPerDegree, to = b.latitude * kRadiansPerDegree;
-  const double north = exact::Sin((to - from) / 2);
-  const double haversine = north * north + exact::Cos(from) * exact::Cos(to) * east * east;
-  return 2 * kEarthRadiusMeters * exact::Asin(std::sqrt(std::min(haversine, 1.0)));
+  const double north = math.sin((to - from) / 2);
+  const double haversine = north * north + math.cos(from) * math.cos(to) * east * east;
+  return 2 * kEarthRadiusMeters * math.asin(std::sqrt(std::min(haversine, 1.0)));
 }
 
 std::string FormatDistance(double distance) {
@@ -112,15 +110,16 @@ std::string FormatDistance(double distance) {
   return fmt::format("{}.{:04}", parts / 10'000, parts % 10'000);
 }
 
-GeoArea::GeoArea(GeoPoint center, const GeoShape& shape) : center_(center), shape_(shape) {
+GeoArea::GeoArea(const MathFunctions& math, GeoPoint center, const GeoShape& shape)
+    : math_(math), center_(center), shape_(shape) {
   const double arc = (shape.is_box ? shape.height / 2 : shape.radius) / kEarthRadiusMeters;
   latitude_reach_ = arc / kRadiansPerDegree + kSlackDegrees;
   if (shape.is_box) {
     // A box is widest in degrees where it is nearest to a pole.
     const double farthest = std::min(std::abs(center.latitude) + latitude_reach_, kMaxLatitude);
-    longitude_reach_ = 2 * WidenAt(farthest, shape.width / 4 / kEarthRadiusMeters);
+    longitude_reach_ = 2 * WidenAt(math, farthest, shape.width / 4 / kEarthRadiusMeters);
   } else {
-    longitude_reach_ = WidenAt(center.latitude, arc);
+    longitude_reach_ = WidenAt(math, center.latitude, arc);
   }
   longitude_reach_ = std::min(longitude_reach_ + kSlackDegrees, kMaxLongitude);
 }
@@ -164,10 +163,10 @@ bool GeoArea::MayContain(GeoPoint point) const {
 std::optional<double> GeoArea::MetersTo(GeoPoint point) const {
   if (shape_.is_box &&
       (MetersAlongMeridian(point.latitude, center_.latitude) > shape_.height / 2 ||
-       MetersBetween(point, {center_.longitude, point.latitude}) > shape_.width / 2)) {
+       MetersBetween(math_, point, {center_.longitude, point.latitude}) > shape_.width / 2)) {
     return std::nullopt;
   }
-  const double meters = MetersBetween(center_, point);
+  const double meters = MetersBetween(math_, center_, point);
   return shape_.is_box || meters <= shape_.radius ? std::optional(meters) : std::nullopt;
 }
 

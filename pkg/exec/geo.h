@@ -1,5 +1,5 @@
 // Positions on the earth as scores of a sorted set, with Redis's encoding and its spherical earth.
-// Results are the same on every machine, because they use script/exact_math.h.
+// Results are the same on every replica, because they use the functions of script::MathOf.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "pkg/redis/geo_arguments.h"
+#include "pkg/script/math_functions.h"
 
 namespace kdb::exec {
 
@@ -23,7 +24,7 @@ uint64_t GeoBits(double score);
 // The standard geohash of 11 characters.
 std::string GeoHashText(GeoPoint point);
 
-double MetersBetween(GeoPoint a, GeoPoint b);
+double MetersBetween(const script::MathFunctions& math, GeoPoint a, GeoPoint b);
 // Has four decimals.
 std::string FormatDistance(double distance);
 
@@ -36,7 +37,7 @@ struct GeoCell {
 // A shape around a center.
 class GeoArea {
  public:
-  GeoArea(GeoPoint center, const GeoShape& shape);
+  GeoArea(const script::MathFunctions& math, GeoPoint center, const GeoShape& shape);
 
   // Returns a few cells, in ascending order, that together cover the area.
   std::vector<GeoCell> Cells() const;
@@ -46,6 +47,7 @@ class GeoArea {
   std::optional<double> MetersTo(GeoPoint point) const;
 
  private:
+  const script::MathFunctions& math_;
   GeoPoint center_;
   GeoShape shape_;
   // No point of the area differs from the center by more degrees than these.

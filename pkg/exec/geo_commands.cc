@@ -15,6 +15,8 @@ using GeoCenter = GeoSearchForm::Center;
 
 constexpr int64_t kStepsPerDistance = 400;
 constexpr int64_t kStepsPerPrintedPoint = 100;
+// It is counted, and so must not follow the size of the struct.
+constexpr size_t kBytesPerGeoMatch = 16;
 
 struct GeoMatch {
   uint64_t position;  // in the sorted set
@@ -77,7 +79,7 @@ absl::Status GeoDist(Call& call) {
   const std::optional<GeoPoint> to = LocateMember(*set, call.args[3]);
   if (!from || !to) return call.ReplyNull();
   call.keys.work().Spend(kStepsPerDistance);
-  call.Element(FormatDistance(MetersBetween(*from, *to) / unit));
+  call.Element(FormatDistance(MetersBetween(script::MathOf(call.env.level), *from, *to) / unit));
   return absl::OkStatus();
 }
 
@@ -104,7 +106,7 @@ absl::Status GeoPos(Call& call) {
 // Returns the members in the area by score. With ANY it stops when it has enough.
 std::vector<GeoMatch> FindGeoMatches(Work& work, SortedSet& set, const GeoSearch& search) {
   work.Spend(kStepsPerDistance);
-  const GeoArea area(search.center, search.shape);
+  const GeoArea area(script::MathOf(work.env().level), search.center, search.shape);
   std::vector<GeoMatch> matches;
   for (const GeoCell& cell : area.Cells()) {
     const Ranks positions =
@@ -115,7 +117,7 @@ std::vector<GeoMatch> FindGeoMatches(Work& work, SortedSet& set, const GeoSearch
       work.Spend(kStepsPerDistance * (search.shape.is_box ? 2 : 1));
       const std::optional<double> meters = area.MetersTo(point);
       if (!meters) continue;
-      work.Hold(sizeof(GeoMatch));
+      work.Hold(kBytesPerGeoMatch);
       matches.push_back({position, *meters});
       if (search.any && matches.size() == search.count) return matches;
     }

@@ -102,7 +102,8 @@ TEST(GeoAreaTest, AFewCellsCoverEveryPointOfAnArea) {
                  degrees = meters / 111'000;
     const GeoPoint center = RandomPointNear(random, edge, degrees);
     const GeoArea area(
-        center, {.is_box = i % 2 == 0, .radius = meters, .width = 3 * meters, .height = meters});
+        script::MathOf(kNewestLevel), center,
+        {.is_box = i % 2 == 0, .radius = meters, .width = 3 * meters, .height = meters});
     const std::vector<GeoCell> cells = area.Cells();
     EXPECT_LE(cells.size(), 50u);
     for (int j = 0; j < 40; ++j) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <string>
 #include <utility>
 
@@ -129,7 +130,8 @@ int ProtectedCallWithHandler(Vm& vm) {
 }
 
 int RawEquals(Vm& vm) {
-  return vm.Return(Value::Boolean(RawEqual(AnyArgument(vm, 1), AnyArgument(vm, 2))));
+  const Value second = AnyArgument(vm, 2);  // without any argument, the error names this one
+  return vm.Return(Value::Boolean(RawEqual(vm.Argument(1), second)));
 }
 
 int RawGet(Vm& vm) {
@@ -167,6 +169,8 @@ int ToNumber(Vm& vm) {
   const String* text = TextArgument(vm, 1);
   CheckArgument(vm, base >= 2 && base <= 36, 2, "base out of range");
   vm.meter().Spend(text->size / 8);
+  // strtoul takes the prefix "0b" from glibc 2.38 on.
+  if (base == 2 && std::strpbrk(text->data(), "bB") != nullptr) return vm.Return(Value());
   char* end = nullptr;
   const unsigned long number = std::strtoul(text->data(), &end, static_cast<int>(base));
   const bool any = end != text->data();

@@ -298,4 +298,22 @@ double Tanh(double x) {
   return (sinh / SquareRoot(Wide{1} + sinh * sinh)).high;
 }
 
+double Modulo(double x, double y) { return x - std::floor(x / y) * y; }
+
+constexpr MathFunctions kMath{.modulo = Modulo,
+                              .power = Power,
+                              .exp = Exp,
+                              .log = Log,
+                              .log10 = Log10,
+                              .sin = Sin,
+                              .cos = Cos,
+                              .tan = Tan,
+                              .asin = Asin,
+                              .acos = Acos,
+                              .atan = Atan,
+                              .atan2 = Atan2,
+                              .sinh = Sinh,
+                              .cosh = Cosh,
+                              .tanh = Tanh};
+
 }  // namespace kdb::script::exact

@@ -4,8 +4,15 @@
 // digit, and the same everywhere.
 #pragma once
 
+#include "pkg/script/math_functions.h"
+
 namespace kdb::script::exact {
 
+// Code that executes entries calls these through MathOf.
+extern const MathFunctions kMath;
+
+// Lua's operator %.
+double Modulo(double x, double y);
 double Exp(double x);
 double Log(double x);
 double Log10(double x);

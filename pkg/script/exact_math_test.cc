@@ -2,9 +2,14 @@
 
 #include <gtest/gtest.h>
 
+#include <bit>
 #include <cmath>
 #include <limits>
+#include <string>
 
+#include "pkg/base/apply_levels.h"
+#include "pkg/base/coding.h"
+#include "pkg/base/crc32c.h"
 #include "pkg/base/random.h"
 
 namespace kdb::script::exact {
@@ -85,6 +90,35 @@ TEST(ExactMath, SpecialValuesAreThoseOfC) {
       EXPECT_TRUE(same(r.ours, r.library)) << r.name << "(" << x << ") = " << r.ours;
     }
   }
+}
+
+uint32_t ChecksumOfResults(const MathFunctions& math) {
+  std::string results;
+  for (int i = 1; i <= 1000; ++i) {
+    const double x = i / 100.0, small = i / 1000.0;
+    for (const double result :
+         {math.modulo(x, 0.1), math.power(x, 1.5), math.exp(x), math.log(x), math.log10(x),
+          math.sin(x), math.cos(x), math.tan(x), math.asin(small), math.acos(small), math.atan(x),
+          math.atan2(x, 3), math.sinh(x), math.cosh(x), math.tanh(x)}) {
+      AppendLittle(results, std::bit_cast<uint64_t>(result));
+    }
+  }
+  return Crc32c(results);
+}
+
+TEST(ExactMath, EveryProcessorComputesTheSameBitsFromLevel8) {
+  EXPECT_EQ(ChecksumOfResults(MathOf(kDigestLevel)), 875416221u);
+}
+
+// These checksums are those of release 0.3.0, which GCC built.
+TEST(ExactMath, EarlierLevelsKeepTheBitsOfTheirProcessor) {
+#if defined(__x86_64__) && !defined(__FMA__)
+  EXPECT_EQ(ChecksumOfResults(MathOf(kUserLevel)), 875416221u);
+#elif defined(__aarch64__) && defined(NDEBUG) && !defined(__clang__)
+  EXPECT_EQ(ChecksumOfResults(MathOf(kUserLevel)), 2242840626u);
+#else
+  GTEST_SKIP() << "no release was built like this";
+#endif
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/cases_test.h"
 
 namespace kdb::script {
@@ -85,6 +86,37 @@ TEST(LibraryTest, LoadRaisesBelowLevel4) {
   EXPECT_EQ(Evaluate(kRaisingReader, 3).result, "boom");
   EXPECT_EQ(Evaluate(kTableReader, 3).result, "reader function must return a string");
   EXPECT_EQ(Evaluate(kNumberReader, 3).result, "reader function must return a string");
+}
+
+// C++ leaves the order of a call's arguments to the compiler, and replicas must not.
+TEST(LibraryTest, AnErrorNamesTheLaterOfTwoWrongArguments) {
+  for (const char* name : {"atan2", "pow", "fmod"}) {
+    EXPECT_EQ(Evaluate(fmt::format("math.{}()", name)).result,
+              fmt::format("bad argument #2 to '{}' (number expected, got no value)", name));
+    EXPECT_EQ(Evaluate(fmt::format("math.{}(true, 1)", name)).result,
+              fmt::format("bad argument #1 to '{}' (number expected, got boolean)", name));
+  }
+  EXPECT_EQ(Evaluate("rawequal()").result, "bad argument #2 to 'rawequal' (value expected)");
+  EXPECT_EQ(Evaluate("cmsgpack.unpack_limit('', true, true)").result,
+            "bad argument #3 to 'unpack_limit' (number expected, got boolean)");
+}
+
+TEST(LibraryTest, TonumberTakesNoBinaryPrefix) {
+  for (const char* text : {"0b11", "0B11", " -0b1"}) {
+    EXPECT_EQ(Evaluate(fmt::format("tostring(tonumber('{}', 2))", text)).result, "nil") << text;
+  }
+  EXPECT_EQ(Evaluate("tonumber('011', 2), tonumber('0b11', 16), tonumber('0x11', 16)").result,
+            "3|2833|17");
+}
+
+// A fused multiplication and subtraction does not round 10 * 0.1 to 1.
+TEST(LibraryTest, ArithmeticIsFusedOnlyWhereEarlierReleasesFusedIt) {
+  EXPECT_EQ(Evaluate("1 % 0.1", kDigestLevel).result, "0");
+#if defined(__FP_FAST_FMA) && defined(__OPTIMIZE__)
+  EXPECT_EQ(Evaluate("1 % 0.1", kUserLevel).result, "-5.5511151231258e-17");
+#elif !defined(__FP_FAST_FMA) && defined(__x86_64__)
+  EXPECT_EQ(Evaluate("1 % 0.1", kUserLevel).result, "0");
+#endif
 }
 
 // Processors disagree on the sign of 0/0, and replicas must not.

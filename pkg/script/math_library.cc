@@ -2,18 +2,24 @@
 #include <cmath>
 
 #include "pkg/script/arguments.h"
-#include "pkg/script/exact_math.h"
 #include "pkg/script/library.h"
+#include "pkg/script/math_functions.h"
 
 namespace kdb::script {
 namespace {
 
 constexpr uint64_t kSeriesSteps = 200;
 
-template <double (*function)(double)>
+template <MathFunctions::Unary MathFunctions::*function>
 int Series(Vm& vm) {
   vm.meter().Spend(kSeriesSteps);
-  return vm.Return(function(NumberArgument(vm, 1)));
+  return vm.Return((MathOf(vm.apply_level).*function)(NumberArgument(vm, 1)));
+}
+
+// If both arguments are wrong, the error names the second. That belongs to the apply level.
+int ReturnOfTwo(Vm& vm, MathFunctions::Binary function) {
+  const double second = NumberArgument(vm, 2);
+  return vm.Return(function(NumberArgument(vm, 1), second));
 }
 
 int Abs(Vm& vm) { return vm.Return(std::abs(NumberArgument(vm, 1))); }
@@ -25,15 +31,17 @@ int Radians(Vm& vm) { return vm.Return(NumberArgument(vm, 1) * (M_PI / 180)); }
 
 int Atan2(Vm& vm) {
   vm.meter().Spend(kSeriesSteps);
-  return vm.Return(exact::Atan2(NumberArgument(vm, 1), NumberArgument(vm, 2)));
+  return ReturnOfTwo(vm, MathOf(vm.apply_level).atan2);
 }
 
 int Power(Vm& vm) {
   vm.meter().Spend(2 * kSeriesSteps);
-  return vm.Return(exact::Power(NumberArgument(vm, 1), NumberArgument(vm, 2)));
+  return ReturnOfTwo(vm, MathOf(vm.apply_level).power);
 }
 
-int Modulo(Vm& vm) { return vm.Return(std::fmod(NumberArgument(vm, 1), NumberArgument(vm, 2))); }
+int Modulo(Vm& vm) {
+  return ReturnOfTwo(vm, [](double x, double y) { return std::fmod(x, y); });
+}
 
 int Fraction(Vm& vm) {
   int exponent = 0;
@@ -95,21 +103,21 @@ int SeedRandom(Vm& vm) {
 
 constexpr LibraryFunction kFunctions[] = {
     {"abs", Abs},
-    {"acos", Series<exact::Acos>},
-    {"asin", Series<exact::Asin>},
-    {"atan", Series<exact::Atan>},
+    {"acos", Series<&MathFunctions::acos>},
+    {"asin", Series<&MathFunctions::asin>},
+    {"atan", Series<&MathFunctions::atan>},
     {"atan2", Atan2},
     {"ceil", Ceil},
-    {"cos", Series<exact::Cos>},
-    {"cosh", Series<exact::Cosh>},
+    {"cos", Series<&MathFunctions::cos>},
+    {"cosh", Series<&MathFunctions::cosh>},
     {"deg", Degrees},
-    {"exp", Series<exact::Exp>},
+    {"exp", Series<&MathFunctions::exp>},
     {"floor", Floor},
     {"fmod", Modulo},
     {"frexp", Fraction},
     {"ldexp", Load},
-    {"log", Series<exact::Log>},
-    {"log10", Series<exact::Log10>},
+    {"log", Series<&MathFunctions::log>},
+    {"log10", Series<&MathFunctions::log10>},
     {"max", Max},
     {"min", Min},
     {"mod", Modulo},
@@ -118,11 +126,11 @@ constexpr LibraryFunction kFunctions[] = {
     {"rad", Radians},
     {"random", RandomNumber},
     {"randomseed", SeedRandom},
-    {"sin", Series<exact::Sin>},
-    {"sinh", Series<exact::Sinh>},
+    {"sin", Series<&MathFunctions::sin>},
+    {"sinh", Series<&MathFunctions::sinh>},
     {"sqrt", SquareRoot},
-    {"tan", Series<exact::Tan>},
-    {"tanh", Series<exact::Tanh>},
+    {"tan", Series<&MathFunctions::tan>},
+    {"tanh", Series<&MathFunctions::tanh>},
 };
 
 }  // namespace

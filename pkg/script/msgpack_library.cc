@@ -281,7 +281,8 @@ int UnpackSome(Vm& vm, int64_t limit, int64_t offset) {
 int Unpack(Vm& vm) { return UnpackSome(vm, 0, 0); }
 int UnpackOne(Vm& vm) { return UnpackSome(vm, 1, IntegerArgument(vm, 2, 0)); }
 int UnpackLimit(Vm& vm) {
-  return UnpackSome(vm, IntegerArgument(vm, 2), IntegerArgument(vm, 3, 0));
+  const int64_t offset = IntegerArgument(vm, 3, 0);  // if both are wrong, the error names this one
+  return UnpackSome(vm, IntegerArgument(vm, 2), offset);
 }
 
 constexpr LibraryFunction kFunctions[] = {

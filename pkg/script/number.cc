@@ -4,8 +4,6 @@
 #include <cmath>
 #include <cstdlib>
 
-#include "pkg/script/exact_math.h"
-
 namespace kdb::script {
 namespace {
 
@@ -59,7 +57,7 @@ std::string FormatNumber(double number, int digits) {
   return out;
 }
 
-double Arithmetic(Op op, double a, double b) {
+double Arithmetic(Op op, double a, double b, const MathFunctions& math) {
   switch (op) {
     case Op::kAdd:
       return a + b;
@@ -70,9 +68,9 @@ double Arithmetic(Op op, double a, double b) {
     case Op::kDivide:
       return a / b;
     case Op::kModulo:
-      return a - std::floor(a / b) * b;
+      return math.modulo(a, b);
     default:
-      return exact::Power(a, b);
+      return math.power(a, b);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/script/exact_math.h"
 #include "pkg/script/program.h"
 
 namespace kdb::script {
@@ -19,7 +20,7 @@ std::string FormatNumber(double number, int digits = 14);
 void AppendNumber(double number, int digits, std::string* out);
 
 // kAdd to kPower.
-double Arithmetic(Op op, double a, double b);
+double Arithmetic(Op op, double a, double b, const MathFunctions& math = exact::kMath);
 
 // Towards zero; what does not fit is the smallest integer, as x86 converts it.
 int64_t ToInteger(double number);

@@ -264,6 +264,7 @@ Closure* Vm::NewClosure(Code* code, Closure* around, const Value* base) {
 }
 
 Code* Vm::NewCode(const Prototype& prototype) {
+  static_assert(sizeof(Code) == 24, "scripts pay for it, so it belongs to the apply level");
   Code* code = heap_.AllocateArray<Code>(1);
   const size_t constants = prototype.constants.size(), functions = prototype.functions.size();
   *code = {&prototype, heap_.AllocateArray<Value>(constants),

@@ -87,7 +87,7 @@ Value Vm::ArithmeticOf(Op op, Value a, Value b, int operand_a, int operand_b) {
   if (a_is_number && ToNumber(b, &y)) {
     if (op == Op::kNegate) return -x;
     if (op == Op::kPower) meter().Spend(kPowerSteps);
-    return Arithmetic(op, x, y);
+    return Arithmetic(op, x, y, MathOf(apply_level));
   }
   String* event = op == Op::kNegate
                       ? shared_.negate
