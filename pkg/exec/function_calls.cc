@@ -7,7 +7,6 @@
 
 #include "pkg/exec/function_store.h"
 #include "pkg/exec/script.h"
-#include "pkg/redis/command_docs.h"
 #include "pkg/redis/function_payload.h"
 #include "pkg/redis/function_rows.h"
 #include "pkg/redis/glob.h"
@@ -119,8 +118,32 @@ absl::Status FunctionKill(Call& call) {
   return ReplyError(call, "NOTBUSY No scripts in execution right now.");
 }
 
+// A transaction or a script can store this reply, so another text needs a new apply level.
+constexpr std::string_view kFunctionHelp[] = {
+    "FUNCTION <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "DELETE library-name",
+    "    Deletes a library and its functions.",
+    "DUMP",
+    "    Serializes all libraries.",
+    "FLUSH [ASYNC | SYNC]",
+    "    Deletes all libraries.",
+    "HELP",
+    "    Describes the subcommands.",
+    "KILL",
+    "    Finds no function to stop: each ends at its limits.",
+    "LIST [LIBRARYNAME pattern] [WITHCODE]",
+    "    Lists libraries and their functions.",
+    "LOAD [REPLACE] function-code",
+    "    Adds a library to all shard groups.",
+    "RESTORE serialized-value [FLUSH | APPEND | REPLACE]",
+    "    Adds the libraries that FUNCTION DUMP has serialized.",
+    "STATS",
+    "    Counts libraries and functions.",
+};
+
 absl::Status FunctionHelp(Call& call) {
-  redis::AppendHelp(*redis::FindCommand("function"), call.reply);
+  call.reply.Array(std::size(kFunctionHelp));
+  for (const std::string_view line : kFunctionHelp) call.reply.Simple(line);
   return absl::OkStatus();
 }
 

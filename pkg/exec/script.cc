@@ -13,7 +13,6 @@
 #include "pkg/exec/script_host.h"
 #include "pkg/exec/script_runner.h"
 #include "pkg/exec/script_store.h"
-#include "pkg/redis/command_docs.h"
 #include "pkg/redis/parse.h"
 
 namespace kdb::exec {
@@ -150,12 +149,28 @@ absl::Status Flush(Call& call) {
 }
 
 // Scripts end by themselves, at their limits.
-absl::Status Kill(Call& call) {
-  return ReplyError(call, "NOTBUSY No scripts in execution right now.");
+absl::Status Kill(Call& /*call*/) {
+  return ClientError("NOTBUSY No scripts in execution right now.");
 }
 
+// A transaction or a script can store this reply, so another text needs a new apply level.
+constexpr std::string_view kScriptHelp[] = {
+    "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "EXISTS sha1 [sha1 ...]",
+    "    Tells which scripts are known.",
+    "FLUSH [ASYNC | SYNC]",
+    "    Forgets all scripts.",
+    "HELP",
+    "    Describes the subcommands.",
+    "KILL",
+    "    Finds no script to stop: each ends at its limits.",
+    "LOAD script",
+    "    Makes a script known by its SHA-1 digest.",
+};
+
 absl::Status Help(Call& call) {
-  redis::AppendHelp(*redis::FindCommand("script"), call.reply);
+  call.reply.Array(std::size(kScriptHelp));
+  for (const std::string_view line : kScriptHelp) call.reply.Simple(line);
   return absl::OkStatus();
 }
 

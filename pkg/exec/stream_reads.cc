@@ -15,6 +15,8 @@ namespace {
 // without COUNT can then work off a backlog that would not fit into one op.
 constexpr size_t kMostDeliveredBytes = 4 << 20;
 constexpr uint64_t kMostDeliveredEntries = 20'000;
+// It is counted, and so must not follow the size of the class.
+constexpr size_t kBytesPerOpenStream = 720;
 
 // The entries of several streams are a map in RESP3, and an array of pairs in RESP2.
 void BeginStreams(Call& call, size_t streams) {
@@ -165,7 +167,7 @@ absl::Status XReadGroup(Call& call) {
       KDB_ASSIGN_OR_RETURN(auto stream, call.keys.Open<Stream>(key));
       KDB_ASSIGN_OR_RETURN(Stream::Group group, RequireGroup(*stream, key, read.group.value_or(""),
                                                              " in XREADGROUP with GROUP option"));
-      call.keys.work().Hold(sizeof(Stream) + group.name.size() + read.consumer.size());
+      call.keys.work().Hold(kBytesPerOpenStream + group.name.size() + read.consumer.size());
       reader = &readers.emplace_back(call, read, std::move(stream), std::move(group));
     }
     KDB_ASSIGN_OR_RETURN(const StreamId cursor, GroupCursor(read.ids[i]));

@@ -63,7 +63,8 @@ void PayloadEncoder::Add(const Element& element) {
 }
 
 size_t PayloadEncoder::bytes() const {
-  return elements_.size() + expiring_.size() * sizeof(Expiring) + stream_.bytes();
+  constexpr size_t kBytesPerExpiry = 16;  // DUMP counts it, so it must not follow a sizeof
+  return elements_.size() + expiring_.size() * kBytesPerExpiry + stream_.bytes();
 }
 
 // Each field gets its expiry as an offset from the earliest one, which is known only now.

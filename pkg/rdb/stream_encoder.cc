@@ -32,8 +32,9 @@ void StreamEncoder::Add(const Element& element) {
 }
 
 size_t StreamEncoder::bytes() const {
+  constexpr size_t kBytesPerPending = 32;  // DUMP counts it, so it must not follow a sizeof
   return nodes_.size() + node_.bytes() + groups_.size() + consumers_.size() +
-         pending_.size() * sizeof(Pending);
+         pending_.size() * kBytesPerPending;
 }
 
 void StreamEncoder::AddEntry(const StreamEntry& entry) {
