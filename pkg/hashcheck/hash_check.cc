@@ -7,19 +7,10 @@
 
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/hashcheck/scan_pace.h"
 #include "pkg/raft/quorum.h"
 
 namespace kdb::hashcheck {
-namespace {
-
-constexpr size_t kStepBytes = 256 << 10;
-
-std::chrono::nanoseconds Pause(size_t bytes, uint64_t bytes_per_second) {
-  if (bytes_per_second == 0) return std::chrono::nanoseconds(0);
-  return std::chrono::nanoseconds(bytes * 1'000'000'000 / bytes_per_second);
-}
-
-}  // namespace
 
 HashCheck::HashCheck(const HashCheckOptions& options, Executor& executor, const Clock& clock,
                      obs::Logger logger, obs::Registry& metrics, Links links)
@@ -35,7 +26,17 @@ HashCheck::HashCheck(const HashCheckOptions& options, Executor& executor, const 
           "kdb_hash_checked_index",
           "Index of the last log entry at which a hash check found this replica correct")),
       last_end_(clock.Monotonic()),
+      report_(executor, options.bytes_per_second),
       role_(executor) {}
+
+void HashCheck::Stop() {
+  role_.Close();
+  report_.Stop();
+}
+
+void HashCheck::OnReportPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) {
+  report_.Begin(index, std::move(snapshot));
+}
 
 void HashCheck::OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) {
   auto scan = std::make_shared<Scan>(Scan{index, std::move(snapshot), {}});
@@ -49,6 +50,7 @@ void HashCheck::OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot
 }
 
 void HashCheck::SetRoom(bool room) {
+  report_.SetRoom(room);
   std::shared_ptr<Scan> ended;  // its snapshot goes with its next step
   {
     MutexLock lock(mu_);
@@ -127,6 +129,7 @@ raft::StateHash HashCheck::Newest() {
 }
 
 void HashCheck::OnPeerHash(raft::NodeId peer, const raft::StateHash& hash) {
+  report_.OnPeerHash(peer, hash);
   MutexLock lock(mu_);
   peers_[peer] = hash;
 }

@@ -26,6 +26,7 @@
 #include "pkg/base/gated_executor.h"
 #include "pkg/base/mutex.h"
 #include "pkg/hashcheck/hash_listener.h"
+#include "pkg/hashcheck/hash_report.h"
 #include "pkg/hashcheck/state_hasher.h"
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
@@ -61,11 +62,15 @@ class HashCheck final : public HashListener {
   HashCheck(const HashCheckOptions& options, Executor& executor, const Clock& clock,
             obs::Logger logger, obs::Registry& metrics, Links links);
   // Nothing is hashed any more; waits for a step. Not to be called from one of the links.
-  void Stop() { role_.Close(); }
+  void Stop();
 
   // Apply thread.
   void OnHashPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) override;
   void OnHashVerdict(const raft::StateHash& verdict) override;
+  void OnReportPoint(raft::Index index, std::unique_ptr<storage::Snapshot> snapshot) override;
+
+  // Returns how far the newest check on demand has come. It takes no part in verdicts.
+  HashReport::Result NewestReport() { return report_.Newest(); }
 
   // Whether this replica's disk has room, which it has at first. Without, the scan that is under
   // way ends, none begins, and a leader logs no check.
@@ -121,6 +126,7 @@ class HashCheck final : public HashListener {
   std::map<raft::NodeId, raft::StateHash> peers_ ABSL_GUARDED_BY(mu_);
   bool proposing_ ABSL_GUARDED_BY(mu_) = false;
 
+  HashReport report_;
   GatedExecutor role_;
 };
 

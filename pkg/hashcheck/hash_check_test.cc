@@ -329,6 +329,45 @@ TEST_F(HashCheckTest, AFollowerWhoseDiskFillsUpIsNotJudgedUntilThereIsRoom) {
   EXPECT_EQ(Damaged(), std::vector<raft::NodeId>{3});
 }
 
+TEST_F(HashCheckTest, AReportShowsADifferenceAndNoLeaderJudgesIt) {
+  Put(3, "key1", "other");
+  for (raft::NodeId id : kMembers)
+    nodes_[id].check->OnReportPoint(7, nodes_[id].engine->NewSnapshot());
+  for (raft::NodeId leader : kMembers) {
+    status_.id = leader;
+    RunFor(seconds(2));
+  }
+  EXPECT_EQ(verdicts_, 0);
+  EXPECT_EQ(nodes_[1].check->NewestReport().index, 7u);
+  ASSERT_TRUE(nodes_[3].check->NewestReport().hash);
+  EXPECT_EQ(nodes_[1].check->NewestReport().hash, nodes_[2].check->NewestReport().hash);
+  EXPECT_NE(nodes_[1].check->NewestReport().hash, nodes_[3].check->NewestReport().hash);
+  // A leader of release 0.3.0 may log a verdict about it.
+  nodes_[3].check->OnHashVerdict({.index = 7, .digest = 1});
+  EXPECT_EQ(Damaged(), std::vector<raft::NodeId>());
+}
+
+TEST_F(HashCheckTest, AReportKeepsWhatOlderMembersSendForItsEntry) {
+  HashCheck& check = *nodes_[1].check;
+  check.OnReportPoint(7, nodes_[1].engine->NewSnapshot());
+  check.OnPeerHash(2, {.index = 7, .digest = 70});
+  check.OnPeerHash(2, {.index = 9, .digest = 90});
+  check.OnPeerHash(3, {.index = 5, .digest = 50});
+  EXPECT_THAT(check.NewestReport().peers, ElementsAre(::testing::Pair(2u, 70u)));
+}
+
+TEST_F(HashCheckTest, AReportSaysWhyItHasNoHashAndReportsNoDamage) {
+  nodes_[1].check->OnReportPoint(7, std::make_unique<RottenSnapshot>(DamageError("bad block")));
+  nodes_[2].check->OnReportPoint(
+      7, std::make_unique<CountedSnapshot>(nodes_[2].engine->NewSnapshot(), nodes_[2].snapshots));
+  nodes_[2].check->SetRoom(false);
+  RunFor(seconds(1));
+  EXPECT_THAT(nodes_[1].check->NewestReport().failure, HasSubstr("bad block"));
+  EXPECT_THAT(nodes_[2].check->NewestReport().failure, HasSubstr("disk is filling up"));
+  EXPECT_THAT(Snapshots(), ElementsAre(0, 0, 0));
+  EXPECT_EQ(Damaged(), std::vector<raft::NodeId>());
+}
+
 TEST_F(HashCheckTest, ItCanBeSwitchedOff) {
   for (raft::NodeId id : kMembers) Start(id);
   nodes_[1].check = std::make_unique<HashCheck>(

@@ -14,7 +14,11 @@ class RecordingListener final : public hashcheck::HashListener {
     digests[index] = *hashcheck::StateDigest(*snapshot);
   }
   void OnHashVerdict(const raft::StateHash& heard) override { verdict = heard; }
+  void OnReportPoint(raft::Index index, std::unique_ptr<storage::Snapshot>) override {
+    reported = index;
+  }
 
+  raft::Index reported = 0;
   std::map<raft::Index, uint64_t> digests;
   raft::StateHash verdict;
 };
@@ -40,6 +44,16 @@ TEST_F(HashPointTest, IsTheSameMomentOnEveryReplica) {
   // And not that of the end.
   ASSERT_TRUE(heard.digests.contains(point));
   EXPECT_NE(heard.digests[point], other.Digest());
+}
+
+TEST_F(HashPointTest, ACheckThatOnlyReportsIsNoPointToJudge) {
+  const uint64_t point = log_.Add(EntryKind::kHashCheck, std::string(kReportOnly));
+  Apply();
+  EXPECT_EQ(listener_.reported, point);
+  EXPECT_TRUE(listener_.digests.empty());
+  log_.Add(EntryKind::kHashCheck);
+  Apply();
+  EXPECT_EQ(listener_.digests.size(), 1u);
 }
 
 TEST_F(HashPointTest, AChangedRecordChangesTheDigest) {

@@ -1,5 +1,6 @@
 #include "pkg/member/member_admin.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/host_port.h"
@@ -97,6 +98,11 @@ void FillTls(const tls::Policy& policy, shardpb::TlsStatus* status) {
   status->set_fingerprint(context->own().fingerprint);
   status->set_expires_s(context->own().not_after);
   for (const auto& ca : context->authorities()) status->add_ca_fingerprints(ca.fingerprint);
+}
+
+// In the calls of a hash report, UNIMPLEMENTED is left to releases that lack them.
+absl::Status NoMemberToHash(const absl::Status& why) {
+  return absl::IsUnimplemented(why) ? absl::UnavailableError(why.message()) : why;
 }
 
 }  // namespace
@@ -231,6 +237,42 @@ grpc::ServerUnaryReactor* MemberAdmin::SetLogLevel(grpc::CallbackServerContext* 
   absl::Status status = obs::SetLogLevel(*logger_, request->level());
   if (status.ok()) logger_->info("log level is now {}", request->level());
   return Answer(context, status);
+}
+
+grpc::ServerUnaryReactor* MemberAdmin::StartHashReport(
+    grpc::CallbackServerContext* context, const shardpb::StartHashReportRequest* request,
+    shardpb::StartHashReportReply* reply) {
+  auto member = MemberOf(request->cluster_id(), request->gid());
+  if (!member.ok()) return Answer(context, NoMemberToHash(member.status()));
+  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (const absl::Status leads = (*member)->keeper().CheckLeader(); !leads.ok()) {
+    rpc::Finish(reactor, *context, leads);
+    return reactor;
+  }
+  Replica& replica = (*member)->replica();
+  // The status may be a tick old, and miss the entry of the previous report.
+  reply->set_after(std::max(replica.RaftStatus().commit, replica.NewestHashReport().index));
+  replica.ProposeHashReport([context, reactor](const absl::StatusOr<Payload>& result) {
+    rpc::Finish(reactor, *context, result.status());
+  });
+  return reactor;
+}
+
+grpc::ServerUnaryReactor* MemberAdmin::GetHashReport(grpc::CallbackServerContext* context,
+                                                     const shardpb::GetHashReportRequest* request,
+                                                     shardpb::GetHashReportReply* reply) {
+  auto member = MemberOf(request->cluster_id(), request->gid());
+  if (!member.ok()) return Answer(context, NoMemberToHash(member.status()));
+  Replica& replica = (*member)->replica();
+  reply->set_member_id((*member)->id());
+  reply->set_applied(replica.RaftStatus().applied);
+  const hashcheck::HashReport::Result report = replica.NewestHashReport();
+  reply->set_index(report.index);
+  reply->set_done(report.hash.has_value());
+  reply->set_hash(report.hash.value_or(0));
+  reply->set_failure(report.failure);
+  for (const auto& [id, hash] : report.peers) (*reply->mutable_peer_hashes())[id] = hash;
+  return Answer(context, absl::OkStatus());
 }
 
 }  // namespace kdb::member

@@ -41,6 +41,12 @@ class MemberAdmin : public shardpb::Admin::CallbackService {
   grpc::ServerUnaryReactor* SetLogLevel(grpc::CallbackServerContext* context,
                                         const shardpb::SetLogLevelRequest* request,
                                         shardpb::SetLogLevelReply* reply) final;
+  grpc::ServerUnaryReactor* StartHashReport(grpc::CallbackServerContext* context,
+                                            const shardpb::StartHashReportRequest* request,
+                                            shardpb::StartHashReportReply* reply) final;
+  grpc::ServerUnaryReactor* GetHashReport(grpc::CallbackServerContext* context,
+                                          const shardpb::GetHashReportRequest* request,
+                                          shardpb::GetHashReportReply* reply) final;
 
  protected:
   // `directory` and `host` outlive the service. `version` is the program's.

@@ -62,6 +62,10 @@ class Replica : protected raftnode::Observer {
   // For people: why it is not ready, or that its disk fills up; empty: neither.
   virtual std::string Trouble() const;
 
+  // Logs a hash check that only reports, with the errors of RaftNode::Propose.
+  virtual void ProposeHashReport(raftnode::ProposeDone done) = 0;
+  hashcheck::HashReport::Result NewestHashReport() { return hash_check_.NewestReport(); }
+
  protected:
   // `ready_lag`: entries; one that has more to apply is not ready.
   Replica(const catalog::BirthCertificate& birth, raft::NodeId self, const ReplicaEnvironment& env,

@@ -149,7 +149,10 @@ absl::StatusOr<Payload> CatalogState::Execute(const raft::Entry& entry, Staged* 
   KDB_RETURN_IF_ERROR(CheckKnown(command, entry.index));
   staged->level = std::max(staged->level, command.raise_level().level());
   if (command.has_check_hash() || command.has_hash_verdict()) {
-    if (command.has_check_hash()) staged->hash_point = entry.index;
+    if (command.has_check_hash()) {
+      staged->hash_point = entry.index;
+      staged->report_only = command.check_hash().report_only();
+    }
     if (command.has_hash_verdict()) {
       staged->verdict = {command.hash_verdict().index(), command.hash_verdict().digest()};
     }
@@ -190,7 +193,10 @@ absl::Status CatalogState::Write(const Staged& staged) {
 void CatalogState::TellHashListener(const Staged& staged) const {
   if (hash_listener_ == nullptr) return;
   if (staged.verdict) hash_listener_->OnHashVerdict(*staged.verdict);
-  if (staged.hash_point != 0) {
+  if (staged.hash_point == 0) return;
+  if (staged.report_only) {
+    hash_listener_->OnReportPoint(staged.hash_point, engine_.NewSnapshot());
+  } else {
     hash_listener_->OnHashPoint(staged.hash_point, engine_.NewSnapshot());
   }
 }

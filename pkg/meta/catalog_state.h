@@ -60,6 +60,7 @@ class CatalogState final : public raftnode::StateMachine {
     std::shared_ptr<metalog::State> state = nullptr;  // a copy, once something asks for one
     std::vector<Payload> results = {};
     raft::Index hash_point = 0;  // the last entry, if it asks for the hash
+    bool report_only = false;    // of that point
     std::optional<raft::StateHash> verdict = {};
   };
 

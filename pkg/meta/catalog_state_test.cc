@@ -117,10 +117,28 @@ class RecordingListener final : public hashcheck::HashListener {
     digests[index] = *hashcheck::StateDigest(*snapshot);
   }
   void OnHashVerdict(const raft::StateHash& heard) override { verdict = heard; }
+  void OnReportPoint(raft::Index index, std::unique_ptr<storage::Snapshot>) override {
+    reported = index;
+  }
 
+  raft::Index reported = 0;
   std::map<raft::Index, uint64_t> digests;
   raft::StateHash verdict;
 };
+
+TEST_F(CatalogStateTest, ACheckThatOnlyReportsIsNoPointToJudge) {
+  std::vector<raftnode::CommittedEntry> log = SampleLog();
+  metalog::Command check;
+  check.mutable_check_hash()->set_report_only(true);
+  log.push_back(EntryOf(13, EncodeCommand(check)));
+  RecordingListener heard;
+  auto state = Open();
+  (*state)->SetHashListener(&heard);
+  std::vector<Payload> results;
+  ASSERT_TRUE((*state)->Apply(log, &results).ok());
+  EXPECT_EQ(heard.reported, 13u);
+  EXPECT_TRUE(heard.digests.empty());
+}
 
 TEST_F(CatalogStateTest, HashesTheSameHoweverTheLogIsCut) {
   std::vector<raftnode::CommittedEntry> log = SampleLog();

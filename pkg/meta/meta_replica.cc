@@ -80,6 +80,12 @@ void MetaReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
       [done = std::move(done)](const absl::StatusOr<Payload>& result) { done(result.ok()); });
 }
 
+void MetaReplica::ProposeHashReport(raftnode::ProposeDone done) {
+  metalog::Command command;
+  command.mutable_check_hash()->set_report_only(true);
+  node().Propose(EncodeCommand(command), std::move(done));
+}
+
 void MetaReplica::Publish(const StatePtr& state) {
   level_ = LevelOf(state->catalog());
   links_.hub.Publish(state);

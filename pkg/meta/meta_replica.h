@@ -42,6 +42,8 @@ class MetaReplica final : public member::Replica {
                                                             const Links& links);
   ~MetaReplica() override;
 
+  void ProposeHashReport(raftnode::ProposeDone done) override;
+
  private:
   MetaReplica(const MetaReplicaOptions& options, const catalog::BirthCertificate& birth,
               raft::NodeId self, const member::ReplicaEnvironment& env, const Links& links);

@@ -11,6 +11,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/hashcheck/digest_check.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/wall_times.h"
 #include "pkg/redis/internal_commands.h"
@@ -86,6 +87,8 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   KDB_ASSIGN_OR_RETURN(state_, kv::ShardState::Open(options_.shard, birth, env_.engine,
                                                     env_.metrics, lookups_.get()));
   state_->SetHashListener(&hash_check_);
+  digests_ = NewDigestCheck();
+  state_->SetDigestListener(digests_.get());
   state_->SetMessageListener(&messages_);
   OnMembership(state_->applied().membership);
   // Before the node, which may lead at once.
@@ -106,6 +109,8 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   expiry_->Start();
   look_at_levels_ = std::make_unique<Periodic>(
       env_.executors.background, member::LevelWatch::kLookEvery, [this] { levels_->Look(); });
+  look_at_digests_ = std::make_unique<Periodic>(
+      env_.executors.background, hashcheck::DigestCheck::kLookEvery, [this] { CheckDigests(); });
   return absl::OkStatus();
 }
 
@@ -124,6 +129,47 @@ member::LevelWatch::Parts KvReplica::ForLevels() {
               }};
 }
 
+std::unique_ptr<hashcheck::DigestCheck> KvReplica::NewDigestCheck() {
+  using hashcheck::DigestCheck;
+  const auto propose = [this](kv::EntryKind kind, const std::string& body, DigestCheck::Done done) {
+    proposer_.Propose(kind, body, [done = std::move(done)](const absl::StatusOr<Payload>& result) {
+      done(result.ok());
+    });
+  };
+  DigestCheck::Links links{
+      .propose_check =
+          [propose](raft::Index agreed, DigestCheck::Done done) {
+            propose(kv::EntryKind::kDigestCheck, kv::EncodeDigestCheck(agreed), std::move(done));
+          },
+      .propose_verdict =
+          [propose](const hashcheck::DigestVerdict& verdict, DigestCheck::Done done) {
+            propose(kv::EntryKind::kDigestVerdict, kv::EncodeDigestVerdict(verdict),
+                    std::move(done));
+          },
+      .on_damage = [this](const absl::Status& why) { OnFatal(why); }};
+  const DigestCheck::Options options{.self = group_.self(),
+                                     .run = env_.seed | 1,
+                                     .started_at = state_->applied_index(),
+                                     .verdicts = options_.hash_check.every.count() != 0};
+  return std::make_unique<DigestCheck>(options, env_.clock, env_.logger, env_.metrics,
+                                       std::move(links));
+}
+
+void KvReplica::CheckDigests() {
+  // Below that level there is no digest, and a member may not know the entries of the check.
+  if (apply_level() < kDigestLevel) return;
+  node().TellDigest(digests_->Own());
+  digests_->Look(RaftStatus());
+}
+
+void KvReplica::OnPeerDigest(raft::NodeId peer, const raft::MemberDigest& digest) {
+  if (leads()) digests_->OnPeerDigest(peer, digest);
+}
+
+void KvReplica::ProposeHashReport(raftnode::ProposeDone done) {
+  proposer_.Propose(kv::EntryKind::kHashCheck, kv::kReportOnly, std::move(done));
+}
+
 void KvReplica::Look() { log_time_.Look(); }
 
 void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
@@ -137,6 +183,7 @@ void KvReplica::ProposeHash(const std::optional<raft::StateHash>& verdict,
 KvReplica::~KvReplica() {
   if (backups_ != nullptr) backups_->Close();
   if (expiry_ != nullptr) expiry_->Stop();
+  look_at_digests_.reset();
   if (look_at_levels_ != nullptr) {
     look_at_levels_.reset();
     levels_->StopLeading();

@@ -29,6 +29,10 @@
 #include "proto/catalog.pb.h"
 #include "proto/meta.pb.h"
 
+namespace kdb::hashcheck {
+class DigestCheck;
+}
+
 namespace kdb::server {
 
 class BackupSource;
@@ -91,6 +95,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::string LeaderAddress() const { return group_.LeaderAddress(); }
   // Also that log time is ahead.
   std::string Trouble() const override;
+  void ProposeHashReport(raftnode::ProposeDone done) override;
   // Adds the group's keys, level, sessions, room and script count to a report for meta.
   void FillReport(metapb::ReportRequest& report) const;
 
@@ -111,11 +116,14 @@ class KvReplica final : public member::Replica, public MoveSource {
             std::vector<Executor*> readers);
   absl::Status Open(const catalog::BirthCertificate& birth);
   member::LevelWatch::Parts ForLevels();
+  std::unique_ptr<hashcheck::DigestCheck> NewDigestCheck();
+  void CheckDigests();
   void ProposeHash(const std::optional<raft::StateHash>& verdict,
                    std::function<void(bool)> done) override;
   void Look() override;
   void OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) override;
   void OnPeerClock(raft::NodeId peer, int64_t wall_ms) override;
+  void OnPeerDigest(raft::NodeId peer, const raft::MemberDigest& digest) override;
   void OnMembership(const raftnode::Membership& membership) override;
   void OnFatal(const absl::Status& status) override;
   void OnDisk(const raftnode::DiskStatus& disk) override;
@@ -154,6 +162,8 @@ class KvReplica final : public member::Replica, public MoveSource {
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<member::LevelWatch> levels_;
   std::unique_ptr<Periodic> look_at_levels_;
+  std::unique_ptr<hashcheck::DigestCheck> digests_;
+  std::unique_ptr<Periodic> look_at_digests_;
   std::unique_ptr<BackupSource> backups_;
 
   std::atomic<raft::Term> leads_in_ = 0;  // a term; 0: in none
