@@ -8,6 +8,7 @@
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
 #include "pkg/config/values.h"
+#include "pkg/ctl/compare.h"
 #include "pkg/ctl/rebalance_plan.h"
 #include "pkg/ctl/recover.h"
 
@@ -94,12 +95,14 @@ Cli::Cli(CLI::App& app) {
       ->envname("KDB_PASSWORD");
   app.add_option("-o,--output", output_, "text or json")
       ->transform(CLI::IsMember({"text", "json"}, CLI::ignore_case));
-  timeout_ = app.add_option("--timeout", timeout_s_,
-                            "Timeout in seconds; if not set, kdbctl also gives up on servers that "
-                            "are unreachable for 5 seconds, and waits for moves without a limit")
-                 ->check(CLI::Range(1, 3600))
-                 ->transform(CountOf(std::chrono::seconds(1)))
-                 ->capture_default_str();
+  timeout_ =
+      app.add_option("--timeout", timeout_s_,
+                     "Timeout in seconds; if not set, kdbctl also gives up on servers that "
+                     "are unreachable for 5 seconds, and waits for moves and compare without a "
+                     "limit")
+          ->check(CLI::Range(1, 3600))
+          ->transform(CountOf(std::chrono::seconds(1)))
+          ->capture_default_str();
   AddTlsOptions(app);
   AddDemo(app);
   AddCerts(app);
@@ -108,6 +111,7 @@ Cli::Cli(CLI::App& app) {
   AddMembers(app);
   AddLeadership(app);
   AddMaintenance(app);
+  AddCompare(app);
   AddRecover(app);
   AddReport(app);
   AddUsers(app);
@@ -331,6 +335,22 @@ void Cli::AddMaintenance(CLI::App& app) {
   level->add_option("level", level_, "Log level")
       ->required()
       ->transform(CLI::IsMember({"trace", "debug", "info", "warn", "error"}, CLI::ignore_case));
+}
+
+void Cli::AddCompare(CLI::App& app) {
+  CLI::App* compare = Command(
+      app, "compare",
+      "Have the replicas hash their data at one log entry, and show which differ. It only reports, "
+      "and stops no member",
+      [this] {
+        ctl::CompareArgs args;
+        if (compared_group_->count() > 0) args.gid = gid_;
+        if (timeout_->count() > 0) args.limit = std::chrono::seconds(timeout_s_);
+        return ctl::CompareReplicas(ClusterOptions(), args);
+      });
+  AddClusterOption(*compare);
+  compared_group_ =
+      compare->add_option("gid", gid_, "Group; 0: meta; omitted: all groups")->transform(kDecimal);
 }
 
 void Cli::AddRecover(CLI::App& app) {

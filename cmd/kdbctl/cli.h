@@ -39,6 +39,7 @@ class Cli {
   void AddScaling(CLI::App& app);
   void AddNoWaitFlag(CLI::App& command);
   void AddMaintenance(CLI::App& app);
+  void AddCompare(CLI::App& app);
   void AddRecover(CLI::App& app);
   void AddReport(CLI::App& app);
   void AddLeadership(CLI::App& app);
@@ -89,6 +90,7 @@ class Cli {
   std::string cordon_ttl_ = "5m";
   ctl::MemberArgs member_args_;
   CLI::Option* listed_group_ = nullptr;
+  CLI::Option* compared_group_ = nullptr;
   std::string user_name_;
   std::vector<std::string> user_rules_;
   std::string key_, value_;
