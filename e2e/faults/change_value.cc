@@ -1,5 +1,6 @@
 // change_value DIR KEY: changes the value of a string in the engine of a kv server that does not
-// run, as a program would that has a bug: all checksums are right. For hash_check_test.py.
+// run, as a program would that has a bug: all checksums are right. For hash_check_test.py
+// and digest_test.py.
 #include <fmt/format.h>
 
 #include <cstdio>
