@@ -401,6 +401,25 @@ tests:
     promql_expr_test:
       - {eval_time: 5m, expr: *firing, exp_samples: [{value: 1, labels: '{alertname="KdbOperatorAbsent", severity="warning"}'}]}
 
+  - name: results differ in one group, and the alert outlasts the member's replacement
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", app_kubernetes_io_instance="my", pod="kv-1-0"}', values: 1x19 stale}
+      - {series: 'kdb_digest_first_suspect_index{namespace="a", app_kubernetes_io_instance="my", kdb_eraft_io_group="1", pod="kv-1-0"}', values: 0x4 123456789 0x13 stale}
+      - {series: 'kdb_digest_first_suspect_index{namespace="a", app_kubernetes_io_instance="my", kdb_eraft_io_group="1", pod="kv-1-1"}', values: 0x4 123456999 stale}
+      - {series: 'kdb_digest_first_suspect_index{namespace="a", app_kubernetes_io_instance="my", kdb_eraft_io_group="2", pod="kv-2-0"}', values: 0x19 stale}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: KdbResultsDiffer}
+      - eval_time: 15m
+        alertname: KdbResultsDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: a, app_kubernetes_io_instance: my, kdb_eraft_io_group: "1"}
+            exp_annotations:
+              summary: "my: replicas of group 1 gave different results, at log entry 123456789 or later. Keep all data directories and logs."
+              description: If a majority agrees, the member that differs is quarantined. Otherwise all members go on.
+              runbook_url: docs/alerts.md#kdbresultsdiffer
+      - {eval_time: 25m, alertname: KdbResultsDiffer}
+
   - name: the faults of one server, which end with its cluster
     interval: 1m
     input_series:

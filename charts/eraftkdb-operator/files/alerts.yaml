@@ -297,6 +297,19 @@ groups:
           description: It is not known which replica is correct.
           runbook_url: docs/alerts.md#kdbreplicasdiffer
 
+      - alert: KdbResultsDiffer
+        expr: |
+          min by (namespace, app_kubernetes_io_instance, kdb_eraft_io_group) (max_over_time(kdb_digest_first_suspect_index[1d]) > 0)
+          and on (namespace, app_kubernetes_io_instance) up
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.app_kubernetes_io_instance }}: replicas of group {{ $labels.kdb_eraft_io_group }} gave different results,
+            at log entry {{ $value | printf "%.0f" }} or later. Keep all data directories and logs.
+          description: If a majority agrees, the member that differs is quarantined. Otherwise all members go on.
+          runbook_url: docs/alerts.md#kdbresultsdiffer
+
       - alert: KdbDiskFillingUp
         expr: kdb_disk_level == 1
         for: 5m
