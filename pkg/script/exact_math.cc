@@ -99,7 +99,7 @@ Wide OddSeries(Wide x) {
 // e^x = value * 2^exponent, for |x| < 2000.
 struct Exponential {
   Wide value;
-  int exponent;
+  int exponent = 0;
 };
 Exponential ExpOf(Wide x) {
   constexpr int kHalvings = 8;
