@@ -84,14 +84,15 @@ CONFINED = {
 IMPURE = re.compile(r"(atomic|chrono|condition_variable|ctime|filesystem|fstream|future|iostream|mutex|random|thread"
                     r"|(sys/.*|fcntl|pthread|time|unistd)\.h)$")
 
-# The code that executes log entries is ENTRY_EXECUTOR, the headers that it includes, their sources, and so on; and all of
-# EXECUTING_FOLDERS. Replicas would differ if it could read a setting, a clock or the environment.
-ENTRY_EXECUTOR = "pkg/kv/entry_executor.cc"
-EXECUTING_FOLDERS = ("pkg/acl", "pkg/exec", "pkg/script")
+# The code that executes log entries is all of EXECUTING_FOLDERS except AROUND_EXECUTION, and whatever that includes.
+# Replicas would differ if it could read a setting, a clock or the environment.
+EXECUTING_FOLDERS = ("pkg/acl", "pkg/exec", "pkg/kv", "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/script", "pkg/shard", "pkg/wire")
+AROUND_EXECUTION = ("pkg/kv/apply.cc", "pkg/kv/apply_metrics.cc", "pkg/kv/log_clock.cc", "pkg/kv/lookup_journal.cc",
+                    "pkg/kv/quick.cc", "pkg/kv/read.cc", "pkg/kv/shard_state.cc")
 LOCAL_HEADERS = ("pkg/kv/local_settings.h", "pkg/base/clock.h", "pkg/config/", "pkg/env/", "pkg/obs/")
 LOCAL_CALLS = re.compile(r"\b(getenv|SystemSeed|std::clock|std::time|clock_gettime|gettimeofday|\w+_clock::now|absl::Now|hardware_concurrency)\(")
 # A limit must end a command with an error. The other files serve the old expiry step and the export, or throw it again.
-CATCHES_INTERRUPTION = re.compile(r"catch \(const Interruption")
+CATCHES_INTERRUPTION = re.compile(r"catch \((\.\.\.|[^)]*Interruption)")
 MAY_CATCH = ("pkg/exec/executor.cc", "pkg/exec/work.cc", "pkg/exec/key_export.cc", "pkg/exec/collection_restore.cc")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^">]+)[">]', re.MULTILINE)
@@ -176,12 +177,12 @@ def check(root):
 def check_executing_code(root: pathlib.Path) -> list[str]:
     """What the code that executes log entries can reach, but must not."""
     todo = [path.relative_to(root).as_posix() for folder in EXECUTING_FOLDERS for path in sorted(root.glob(f"{folder}/**/*.cc"))]
-    todo = [ENTRY_EXECUTOR, *(name for name in todo if not name.endswith(("_test.cc", "_fuzz.cc")))]
+    todo = [name for name in todo if not name.endswith(("_test.cc", "_fuzz.cc")) and name not in AROUND_EXECUTION]
     seen = set(todo)
     errors = []
     while todo:
         name = todo.pop()
-        text = re.sub(r".*KDB_MUTANT\(.*", "", (root / name).read_text())
+        text = re.sub(r"if \(KDB_MUTANT\(\w+\)\) .*;", "", (root / name).read_text())
         if layer_of(name) != "pkg/base" and (call := LOCAL_CALLS.search(text)):
             errors.append(f"{name}: executes log entries, and must not call {call.group(1)}")
         if CATCHES_INTERRUPTION.search(text) and name not in MAY_CATCH:

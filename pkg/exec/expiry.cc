@@ -55,7 +55,7 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
 
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
                                      shard::Slot* slot) {
-  const shard::Slot first_slot = *slot;
+  shard::Slot field_slot = *slot;
   // Before the first change, which would make an iterator invalid.
   KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
   Keyspace keyspace(env);
@@ -64,7 +64,9 @@ absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budg
     KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
   }
   KDB_RETURN_IF_ERROR(keyspace.status());
-  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, budget_bytes, first_slot));
+  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, budget_bytes, &field_slot));
+  // Otherwise every step would begin at the same slot, and later slots could wait for ever.
+  if (env.background && keys.size() < limit) *slot = field_slot;
   return keys.size() + fields;
 }
 

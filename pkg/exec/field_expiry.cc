@@ -118,13 +118,14 @@ absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slo
 
 // The bounds differ between replicas, but a partition without due fields uses none of the limit.
 absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t budget_bytes,
-                                       shard::Slot from) {
+                                       shard::Slot* from) {
   if (!env.background) budget_bytes = SIZE_MAX;
   // The step's keys do not count, or many of them would starve the fields.
   if (env.background && !KDB_MUTANT(expiry_step_inherits_count)) BeginOp(env);
   size_t used = 0;
   for (int visited = 0; visited < shard::kSlots && used < limit; ++visited) {
-    const auto slot = static_cast<shard::Slot>((from + visited) % shard::kSlots);
+    const auto slot = static_cast<shard::Slot>(*from % shard::kSlots);
+    *from = static_cast<shard::Slot>((slot + 1) % shard::kSlots);
     for (const Partition partition : PartitionsOf(slot)) {
       if (!env.owned[slot]) env.expiries->FoundFields(partition, kNoExpiry);
       if (env.expiries->of_fields(partition) > env.now_ms || used == limit) continue;

@@ -13,10 +13,11 @@ namespace kdb::exec {
 absl::Status LookForFieldExpiries(const storage::Reader& reader, shard::Slot slot,
                                   ExpiryBounds& bounds);
 
-// Deletes up to `limit` expired fields in the owned slots, beginning at slot `from`. A hash whose
+// Deletes up to `limit` expired fields in the owned slots, beginning at slot `*from`. A hash whose
 // fields have all expired counts as one, and large fields count as several. Returns the count,
-// or `limit` if it stopped at `budget_bytes` (DeleteExpired).
+// or `limit` if it stopped at `budget_bytes` (DeleteExpired). `*from` becomes the slot after the
+// last one that it has visited.
 absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t budget_bytes,
-                                       shard::Slot from);
+                                       shard::Slot* from);
 
 }  // namespace kdb::exec

@@ -20,8 +20,8 @@
 namespace kdb::kv {
 namespace {
 
-// The replies of a batch are stored, so the state bounds them: what reads does not go beyond the
-// limit, nothing is executed once it is reached (GETDEL of many large values).
+// The replies of a batch are stored, so they are bounded. A read stops at the limit, and no later
+// op is executed once it is reached (GETDEL of many large values).
 constexpr std::string_view kReplyTooLarge =
     "-ERR not executed: the replies of the commands before it are too large together; send fewer "
     "at once\r\n";
@@ -149,8 +149,7 @@ absl::StatusOr<Payload> EntryExecutor::ExecuteBatch(std::string_view bytes,
   return Payload(std::move(reply));
 }
 
-// A batch with a good head and a bad body takes its number: a session must be able to go on behind
-// it.
+// A batch with a good head and a bad body takes its number, so that its session can go on.
 absl::StatusOr<std::string> EntryExecutor::ExecuteNext(const wire::BatchHeader& header,
                                                        std::string_view bytes,
                                                        const BatchStamp& stamp) {

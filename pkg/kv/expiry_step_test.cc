@@ -46,13 +46,19 @@ TEST_F(ExpiryStepTest, EarlierStepsDoNotCount) {
   EXPECT_EQ(Changed({.budget_bytes = kStepOpMemory}), 3);
 }
 
-TEST_F(ExpiryStepTest, ItStopsAtItsBudgetButAlwaysFinishesOneHash) {
+TEST_F(ExpiryStepTest, ItStopsAtItsBudgetButAlwaysDeletesOneField) {
   AddHashes(kDigestLevel, 3);
   log_.now_ms += 1000;
   EXPECT_EQ(Changed({.budget_bytes = 1}), 1);
   EXPECT_NE(Step({.budget_bytes = 1}), "") << "it tells the leader to go on";
   EXPECT_EQ(Changed({.budget_bytes = 1}), 1);
   EXPECT_EQ(Step({.budget_bytes = 1}), "");
+}
+
+TEST_F(ExpiryStepTest, TheNextStepGoesOnAfterTheSlotThatUsedTheBudget) {
+  AddHashes(kDigestLevel, 1);
+  log_.now_ms += 1000;
+  EXPECT_EQ(DecodeExpireKeys(Step({.budget_bytes = 1}))->from, shard::SlotOf("h0") + 1);
 }
 
 TEST_F(ExpiryStepTest, ItDeletesAFieldThatIsLargerThanOpMemory) {
@@ -100,7 +106,7 @@ TEST_F(RunningDigestTest, ItBeginsWithItsLevelAndSurvivesARestart) {
   EXPECT_EQ(replica_.state().stats().digest, digest);
 }
 
-TEST_F(RunningDigestTest, OneOtherResultChangesItForGood) {
+TEST_F(RunningDigestTest, ASingleDifferentResultChangesItForGood) {
   log_.RaiseLevel();
   Run("SET k 1");
   Replica other({.rules = {.limits = {.max_value_bytes = 2}}});

@@ -34,7 +34,7 @@ type Options struct {
 	Quiet   func() bool // the clients send nothing while it returns true
 }
 
-// Load is the clients. Its methods are for one thread.
+// Load is the clients. Only WriteOneKey may run beside its other methods.
 type Load struct {
 	table  Table
 	deck   []form

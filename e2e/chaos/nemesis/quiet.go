@@ -24,7 +24,7 @@ type Writer interface {
 	WriteOneKey(ctx context.Context, group int) error
 }
 
-// quietLength is at most a fifth of the time that is left, so a short run has most of its time for other faults.
+// quietLength is the shortest one if the drawn one is over a fifth of the time left, so short runs keep time for other faults.
 func (n *Nemesis) quietLength(left time.Duration) time.Duration {
 	length := shortestQuiet + time.Duration(n.env.Random.Int63n(int64(longestQuiet-shortestQuiet)))
 	if length > left/5 {

@@ -90,8 +90,8 @@ void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
   }
 }
 
-void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool deleted) {
-  if (!deleted) return static_cast<void>(others_.erase(kStepGarbage));
+void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage) {
+  if (garbage) return static_cast<void>(others_.erase(kStepGarbage));
   if (step.limit < kv::kMaxExpireKeys) return static_cast<void>(others_.erase(kStepLimit));
   if (step.budget_bytes != 0) others_.erase(kStepBudget);
 }

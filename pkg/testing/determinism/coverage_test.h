@@ -18,8 +18,8 @@ class Coverage {
 
   void NoteKind(kv::EntryKind kind);
   void NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);
-  // The step has left work for the next one. `deleted`: it has deleted keys or fields.
-  void NoteUnfinishedStep(const kv::ExpireKeys& step, bool deleted);
+  // The step has left work for the next one. `garbage`: some garbage is left.
+  void NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage);
 
   const std::vector<const redis::Command*>& missing_rows() const { return rows_; }
   // Names all rows, limits and kinds of entries that the log lacks so far.

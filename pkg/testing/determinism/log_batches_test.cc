@@ -91,7 +91,10 @@ wire::Op LogGenerator::DrawOp() {
   }
   std::vector<wire::Op> commands;
   const uint64_t count = random_.OneIn(8) ? 2 + random_.Uniform(6) : 1;
-  while (commands.size() < count) commands.push_back(OpOf(DrawCommand(), DrawDatabase()));
+  while (commands.size() < count) {
+    const uint8_t database = DrawDatabase();
+    commands.push_back(OpOf(DrawCommand(), database));
+  }
   wire::Op op = count == 1 ? commands[0] : Transaction(commands);
   op.resp_version = random_.OneIn(3) ? 3 : 2;
   op.bounded_reply = random_.OneIn(3);
@@ -171,7 +174,8 @@ void LogGenerator::AddOddBatch() {
                                        {.session = session.id, .seq = session.seq + 2},
                                        {.session = log_.Last() + 100, .seq = 1},
                                        {}};
-  SendAs(headers[random_.Uniform(std::size(headers))], {}, DrawOpMemory());
+  const size_t op_memory = DrawOpMemory();
+  SendAs(headers[random_.Uniform(std::size(headers))], {}, op_memory);
 }
 
 void LogGenerator::AddLimitCase() {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "pkg/exec/garbage.h"
+
 namespace kdb::determinism {
 namespace {
 
@@ -127,9 +129,17 @@ void LogGenerator::AddExpiryStep() {
                       .limit = static_cast<uint32_t>(1 + random_.Uniform(20))};
   if (random_.OneIn(2)) step.limit = kv::kMaxExpireKeys;
   if (level() >= kDigestLevel && !random_.OneIn(8)) step.budget_bytes = 1 + random_.Uniform(8000);
-  const uint64_t rev = outcome_.rev;
   const Outcome& after = Add(EntryKind::kExpireKeys, kv::EncodeExpireKeys(step));
-  if (!after.result.empty()) coverage_.NoteUnfinishedStep(step, after.rev != rev);
+  if (!after.result.empty()) coverage_.NoteUnfinishedStep(step, HasGarbage());
+}
+
+bool LogGenerator::HasGarbage() const {
+  exec::ExpiryBounds bounds;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!owned_[slot]) continue;
+    EXPECT_TRUE(exec::LookForGarbage(cold_.engine(), slot, bounds).ok());
+  }
+  return bounds.any_garbage();
 }
 
 }  // namespace kdb::determinism

@@ -44,6 +44,7 @@ class LogGenerator {
   void AddOther();
   void AddQuietStretch();
   void AddExpiryStep();
+  bool HasGarbage() const;
 
   // --- Batches, in log_batches_test.cc.
   // The reply is valid until the next entry.
@@ -67,7 +68,7 @@ class LogGenerator {
   // --- Moves, in log_moves_test.cc. A slot leaves the group, and then comes back.
   void AddMove();
   uint64_t Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt = 0);
-  void Import(wire::Import import);
+  void Import(const wire::Import& import);
 
   uint32_t level() const { return outcome_.level; }
 

@@ -8,7 +8,8 @@ namespace kdb::determinism {
 
 void LogGenerator::AddMove() {
   using Kind = kv::MoveStep::Kind;
-  const shard::Slot slot = shard::SlotOf(random_.OneIn(2) ? "{a}" : "{b}", DrawDatabase());
+  const uint8_t database = DrawDatabase();
+  const shard::Slot slot = shard::SlotOf(random_.OneIn(2) ? "{a}" : "{b}", database);
   if (!owned_[slot]) return;
   move_ += 2;
   const uint64_t attempt = Step(Kind::kExport, slot);
@@ -61,7 +62,7 @@ uint64_t LogGenerator::Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t 
   return result.index;
 }
 
-void LogGenerator::Import(wire::Import import) {
+void LogGenerator::Import(const wire::Import& import) {
   const std::string argument = wire::EncodeImport(import);
   const bool own = import.kind == wire::ImportKind::kOwn;
   wire::Op op;
