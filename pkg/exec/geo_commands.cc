@@ -15,7 +15,7 @@ using GeoCenter = GeoSearchForm::Center;
 
 constexpr int64_t kStepsPerDistance = 400;
 constexpr int64_t kStepsPerPrintedPoint = 100;
-// It is counted, and so must not follow the size of the struct.
+// This number decides results, so it stays fixed when GeoMatch changes.
 constexpr size_t kBytesPerGeoMatch = 16;
 
 struct GeoMatch {

@@ -15,7 +15,7 @@ namespace {
 // without COUNT can then work off a backlog that would not fit into one op.
 constexpr size_t kMostDeliveredBytes = 4 << 20;
 constexpr uint64_t kMostDeliveredEntries = 20'000;
-// It is counted, and so must not follow the size of the class.
+// This number decides results, so it stays fixed when Stream changes.
 constexpr size_t kBytesPerOpenStream = 720;
 
 // The entries of several streams are a map in RESP3, and an array of pairs in RESP2.

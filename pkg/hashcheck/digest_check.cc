@@ -113,7 +113,15 @@ void DigestCheck::Look(const raft::RaftStatus& status) {
     links_.propose_verdict(*verdict,
                            [this, verdict](bool ok) { OnProposed(ok ? verdict : std::nullopt); });
   }
-  if (check) links_.propose_check(*check, [this](bool) { OnProposed(std::nullopt); });
+  if (!check) return;
+  links_.propose_check(*check, [this](bool applied) {
+    if (!applied) {
+      // A member that has just started still needs its check.
+      MutexLock lock(mu_);
+      for (auto& member : members_) member.second.asked = false;
+    }
+    OnProposed(std::nullopt);
+  });
 }
 
 void DigestCheck::OnProposed(const std::optional<DigestVerdict>& logged) {

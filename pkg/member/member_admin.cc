@@ -100,7 +100,7 @@ void FillTls(const tls::Policy& policy, shardpb::TlsStatus* status) {
   for (const auto& ca : context->authorities()) status->add_ca_fingerprints(ca.fingerprint);
 }
 
-// In the calls of a hash report, UNIMPLEMENTED is left to releases that lack them.
+// kdbctl takes UNIMPLEMENTED to mean that the server is too old for a hash report.
 absl::Status NoMemberToHash(const absl::Status& why) {
   return absl::IsUnimplemented(why) ? absl::UnavailableError(why.message()) : why;
 }

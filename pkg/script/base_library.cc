@@ -229,7 +229,7 @@ int LoadString(Vm& vm) {
 // False: an error is there instead.
 bool ReadPiece(Vm& vm) {
   constexpr std::string_view kNoString = "reader function must return a string";
-  // From that level on, load returns its reader's error and takes numbers as pieces.
+  // From kBudgetLevel on, load returns its reader's error and takes numbers as pieces.
   if (vm.apply_level < kBudgetLevel) {
     vm.Push(vm.Call(vm.Argument(1), Value(), Value()));
     if (!vm.Top().is_nil() && !vm.Top().is_string()) vm.Throw(kNoString);

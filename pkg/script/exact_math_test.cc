@@ -108,6 +108,9 @@ uint32_t ChecksumOfResults(const MathFunctions& math) {
 
 TEST(ExactMath, EveryProcessorComputesTheSameBitsFromLevel8) {
   EXPECT_EQ(ChecksumOfResults(MathOf(kDigestLevel)), 875416221u);
+  // On amd64 both copies give the same bits, so the checksum cannot tell them apart.
+  EXPECT_EQ(&MathOf(kDigestLevel), &kMath);
+  EXPECT_NE(&MathOf(kUserLevel), &kMath);
 }
 
 // These checksums are those of release 0.3.0, which GCC built.
