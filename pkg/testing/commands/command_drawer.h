@@ -21,7 +21,7 @@ const redis::Command& RowOf(const std::vector<std::string>& args);
 class CommandDrawer : private FormExpander {
  public:
   struct Options {
-    // All keys and channels of a command begin with the same one of these. Each has about 40 keys.
+    // All keys and channels of a command begin with the same one of these.
     std::vector<std::string> prefixes = {"{a}"};
     // For MOVE, COPY, SWAPDB and SELECT in scripts. The caller selects the command's own database.
     std::vector<int> databases = {0, 1};
@@ -31,6 +31,8 @@ class CommandDrawer : private FormExpander {
     // If set, Next and scripts use only the rows that it accepts. It is called for each draw.
     std::function<bool(const redis::Command&)> allows = nullptr;
   };
+
+  static constexpr size_t kKeysPerPrefix = 48;  // at most, in each database
 
   CommandDrawer(uint64_t seed, Options options);
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <set>
 
 namespace kdb::testing {
 namespace {
@@ -24,6 +25,7 @@ TEST(CommandDrawerTest, TheSameSeedGivesTheSameCommands) {
 
 TEST(CommandDrawerTest, AllKeysOfACommandHaveOneOfThePrefixes) {
   CommandDrawer drawer(2, {.prefixes = {"{x}", "{y}"}});
+  std::set<std::string> names;
   for (int i = 0; i < 10'000; ++i) {
     if (i == 9000) drawer.KeepPrefix("{z}");
     const std::vector<std::string> args = drawer.Next(kNowMs);
@@ -36,8 +38,11 @@ TEST(CommandDrawerTest, AllKeysOfACommandHaveOneOfThePrefixes) {
       const std::string prefix = args[position].substr(0, 3);
       ASSERT_TRUE(i < 9000 ? prefix == "{x}" || prefix == "{y}" : prefix == "{z}") << row->name;
       ASSERT_TRUE(args[positions[0]].starts_with(prefix)) << row->name;
+      names.insert(args[position].substr(3));
     }
   }
+  // Scripts make three more keys.
+  EXPECT_LE(names.size() + 3, CommandDrawer::kKeysPerPrefix);
 }
 
 TEST(CommandDrawerTest, ScriptsDoNotCallWhatIsNotAllowed) {

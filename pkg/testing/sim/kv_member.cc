@@ -8,18 +8,18 @@ namespace kdb::sim {
 namespace {
 
 constexpr std::chrono::milliseconds kReportEvery{1000};
-constexpr size_t kBufferBytes = 48 << 10;  // full after some hundred commands
-constexpr size_t kKeyBytes = 32 << 10;
-constexpr size_t kValueBytes = 16 << 10;
 
 }  // namespace
 
 KvMember::KvMember(const MemberServices& services, const datadir::Identity& identity)
     : SimMember(services, identity, services.apply_level),
+      own_(OwnSettings::Draw(world().scenario, world().loop.random())),
       catalog_(machine().disk.files(), datadir::Paths{kDataDir}.catalog(), services_.logger,
                self_.cluster_id),
       links_(world(), machine().endpoint(), machine().thread(SimMachine::kMover),
-             StreamLinks::User::kMover) {}
+             StreamLinks::User::kMover) {
+  machine().thread(SimMachine::kApply).SetLatency({}, own_.apply_delay);
+}
 
 KvMember::~KvMember() {
   mover_.reset();
@@ -28,9 +28,9 @@ KvMember::~KvMember() {
 
 std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
   auto engine = storage::NewBufferedEngine(SimMember::OpenEngine(disk),
-                                           {.bytes = kBufferBytes,
-                                            .key_bytes = kKeyBytes,
-                                            .value_bytes = kValueBytes,
+                                           {.bytes = own_.buffer_bytes,
+                                            .key_bytes = own_.key_cache_bytes,
+                                            .value_bytes = own_.value_cache_bytes,
                                             .key_ranges = kv::ShardState::KeyRanges(),
                                             .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
@@ -40,8 +40,9 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
 
 absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
     const raftnode::Options& raft, const member::ReplicaEnvironment& env) {
-  server::KvReplicaOptions options = world().scenario.replica;
+  server::KvReplicaOptions options = own_.replica;
   options.raft = raft;
+  options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;

@@ -10,6 +10,7 @@
 #include "pkg/server/mover.h"
 #include "pkg/testing/sim/broker_stream.h"
 #include "pkg/testing/sim/catalog_follower.h"
+#include "pkg/testing/sim/drawn/own_settings.h"
 #include "pkg/testing/sim/signal_broker.h"
 #include "pkg/testing/sim/sim_member.h"
 #include "pkg/testing/sim/stream_links.h"
@@ -41,6 +42,7 @@ class KvMember final : public SimMember {
   // To meta's leader, while this member leads.
   void Report();
 
+  const OwnSettings own_;
   server::KvReplica* replica_ = nullptr;  // SimMember's
   server::CatalogCache catalog_;
   std::unique_ptr<CatalogFollower> follower_;

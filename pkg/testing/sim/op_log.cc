@@ -80,6 +80,13 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       call.refused = true;
       return;
     }
+    // A server's own op-memory may be too small for Lua.
+    if (world_.scenario.own_settings && call.args[0] == "eval" &&
+        reply.text.find("memory") != reply.text.npos) {
+      call.outcome = Outcome::kNothing;
+      call.refused = true;
+      return;
+    }
     // A group's leader raises the apply level when it has heard from all members, which faults
     // delay. Simulation sees to it that this happens in the end.
     if ((world_.scenario.upgrades || !world_.scenario.faults.empty()) &&

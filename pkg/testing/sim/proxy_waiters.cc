@@ -1,9 +1,11 @@
 #include "pkg/testing/sim/proxy_waiters.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/resp/reply_reader.h"
 #include "pkg/routing/router_errors.h"
+#include "pkg/testing/sim/drawn/table_client.h"
 
 namespace kdb::sim {
 
@@ -31,10 +33,13 @@ void ProxyWaiters::Release(const std::string& element) {
   if (const auto held = held_.find(element); held != held_.end()) held_.erase(held);
 }
 
-// BLMOVE is not watched: nothing excuses the loss of its element.
+// BLMOVE is not watched: nothing excuses the loss of its element. Drawn keys have no ledger.
 void ProxyWaiters::Submit(const redis::Command& command, const std::vector<std::string_view>& args,
                           routing::ClientMode mode, routing::ClientOrder& client,
                           routing::ReplyDone done) {
+  if (std::ranges::any_of(args, IsDrawnKey)) {
+    return parts_.router.Submit(command, args, mode, client, std::move(done));
+  }
   if (command.timeout_at == 0) {
     done = WatchPutBack(std::string(args.back()), std::move(done));
   } else if (redis::PopsKeysApart(command)) {

@@ -153,7 +153,7 @@ bool Queues::Ask(uint8_t database, Words args, const QueueUser::Then& then) {
 }
 
 void Queues::CheckPages() {
-  if (!world_.scenario.queues) return;
+  if (!world_.scenario.queues && !world_.scenario.drawn) return;
   const auto pause = std::chrono::seconds(1);
   const testing::SimLoop::Duration end = world_.loop.Now() + kQueueLimit;
   for (; Audit() > 0; world_.loop.RunFor(pause)) {

@@ -35,7 +35,7 @@ class Queues {
   // Runs the workload once more, then empties all keys and accounts for their elements. `calls`
   // are those of the other clients, which may flush.
   bool Finish(const std::vector<Call>& calls);
-  // Also that the garbage is collected.
+  // Also that the garbage is collected. It checks the pages of drawn commands, too.
   void CheckPages();
 
  private:

@@ -67,6 +67,14 @@ void DrawMoves(Random& random, Scenario& s) {
   s.replica.shard.local.max_dirty_bytes = OneOf<size_t>(random, {4 << 10, 16 << 20});
 }
 
+void DrawVariety(Random& random, Scenario& s) {
+  s.drawn = !random.OneIn(4) && !s.quiet;
+  s.lulls = random.OneIn(3) && s.drawn;
+  if (s.lulls) s.replica.expiry.keys_every = milliseconds(100);
+  s.own_settings = !random.OneIn(4) || s.lulls;
+  s.old_level = OneOf(random, {kFirstLevel, kFirstLevel, kCollectionLevel, kUserLevel, kUserLevel});
+}
+
 }  // namespace
 
 server::KvReplicaOptions ReplicaDefaults() {
@@ -110,6 +118,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.replica.shard.rules.batch_budget_bytes = OneOf<size_t>(random, {500, 4 << 20, 4 << 20});
   s.queues = random.OneIn(3) && !s.quiet;
   s.replica.shard.rules.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
+  DrawVariety(random, s);
   return s;
 }
 

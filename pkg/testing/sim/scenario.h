@@ -106,6 +106,11 @@ struct Scenario {
   bool queues = false;   // more clients push, and pop with blocking commands (queues.h)
   bool backups = false;  // they are taken, and restored at the end (backups.h); no seed draws it
 
+  bool drawn = false;  // more clients draw from the whole command table (drawn/table_client.h)
+  bool lulls = false;  // all clients pause twice for some seconds (drawn/lull.h)
+  bool own_settings = false;  // a kv server draws local settings at each start
+  uint32_t old_level = 0;     // the newest apply level of the earlier release
+
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog
   int meta_threads = 4;                          // for calls

@@ -66,6 +66,10 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("queues", s.queues);
   visit("page-bytes", s.replica.shard.rules.limits.page_bytes);
   visit("backups", s.backups);
+  visit("drawn", s.drawn);
+  visit("lulls", s.lulls);
+  visit("own-settings", s.own_settings);
+  visit("old-level", s.old_level);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
@@ -165,6 +169,10 @@ absl::Status ReadSetting(std::string_view name, std::string_view text, Scenario&
 
 // What a simulation cannot do without.
 absl::Status Check(const Scenario& s) {
+  if (s.old_level >= kv::kApplyLevel) {
+    return absl::InvalidArgumentError(
+        fmt::format("scenario: old-level must be below {}", kv::kApplyLevel));
+  }
   if (s.move_gap.count() == 0 || s.mover.portion_slots == 0 || s.mover.op_bytes == 0) {
     return absl::InvalidArgumentError("scenario: move-gap, portion and op-bytes must not be 0");
   }

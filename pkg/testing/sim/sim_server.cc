@@ -71,7 +71,7 @@ MemberServices SimServer::Services() {
           .machine = machine_,
           .logger = world_.trace.LoggerOf(name_),
           .snapshots = snapshots_,
-          .apply_level = is_old() ? 0 : kv::kApplyLevel,
+          .apply_level = is_old() ? world_.scenario.old_level : kv::kApplyLevel,
           .on_fatal = [this](const absl::Status& status) { OnFatal(status); },
           .restart = [this] { Restart(); },
           .on_leadership = [this] { OnLeadership(); }};

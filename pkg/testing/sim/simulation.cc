@@ -15,6 +15,8 @@
 #include "pkg/testing/sim/client.h"
 #include "pkg/testing/sim/clock_watch.h"
 #include "pkg/testing/sim/cluster.h"
+#include "pkg/testing/sim/drawn/lull.h"
+#include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/faults.h"
 #include "pkg/testing/sim/keyspace_checks.h"
 #include "pkg/testing/sim/late_writes.h"
@@ -52,6 +54,7 @@ class Simulation {
 
  private:
   void RunFaults();
+  void Lull();
   bool GoOnWithoutOne();
   bool ResumeProgress();
   bool FinishUpgrade();
@@ -90,6 +93,7 @@ class Simulation {
   Scaler scaler_;
   Messages messages_;
   Queues queues_;
+  TableClients table_clients_;
   std::optional<Backups> backups_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
@@ -103,7 +107,8 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       clocks_(world_, cluster_),
       scaler_(world_, cluster_),
       messages_(world_, cluster_),
-      queues_(world_, cluster_) {
+      queues_(world_, cluster_),
+      table_clients_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
   }
@@ -150,6 +155,7 @@ void Simulation::RunFaults() {
   faults_.Start();
   clocks_.Start();
   queues_.Start();
+  table_clients_.Start();
   const Scenario& scenario = world_.scenario;
   if (scenario.moves) {
     scaler_.Start();
@@ -164,6 +170,16 @@ void Simulation::RunFaults() {
   moved_in_faults_ = world_.slots.moved();
   scaler_.Stop();
   queues_.Stop();
+  Lull();
+}
+
+void Simulation::Lull() {
+  if (!world_.scenario.lulls) return;
+  for (const auto& client : clients_) client->Stop();
+  table_clients_.Stop();
+  RunLull(world_, cluster_, table_clients_);
+  for (const auto& client : clients_) client->Start();
+  table_clients_.Start();
 }
 
 // All is healed, but a machine of one group comes back only when the others have gone on without
@@ -182,6 +198,7 @@ bool Simulation::ResumeProgress() {
   do {
     if (!EachIsAnswered()) return false;
   } while (log_.done() < world_.scenario.calls);
+  Lull();
   return true;
 }
 
@@ -243,8 +260,10 @@ bool Simulation::TakeChanges() {
 
 bool Simulation::DrainClients() {
   for (const auto& client : clients_) client->Stop();
+  table_clients_.Stop();
   auto idle = [this] {
-    return std::all_of(clients_.begin(), clients_.end(),
+    return table_clients_.idle() &&
+           std::all_of(clients_.begin(), clients_.end(),
                        [](const auto& client) { return client->under_way() == 0; });
   };
   // Commands that wait for a leader are answered at their deadline.
@@ -433,7 +452,10 @@ Report Simulation::MakeReport() const {
   report.restored_times = world_.restored_times;
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
+  report.rows = table_clients_.succeeded();
   for (const Call& call : log_.calls()) {
+    if (call.outcome == Outcome::kDone && call.args[0] == "flushall")
+      report.rows.insert("flushall");
     if (call.outcome == Outcome::kOpen) ++report.unknown;
     if (call.outcome == Outcome::kNothing && !call.refused) ++report.timeouts;
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct Report {
   uint64_t restored_backups = 0;
   uint64_t restored_times = 0;  // from the archive
   double simulated_seconds = 0;
+  std::set<std::string> rows{};  // of the command table, that have succeeded
 };
 
 // A function of the scenario alone. Broken invariants end the process (KDB_CHECK).

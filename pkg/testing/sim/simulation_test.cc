@@ -41,6 +41,16 @@ TEST(SimulationDeterminismTest, SameTraceWithQueues) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithDrawnCommandsAndLulls) {
+  const Scenario scenario = *Scenario::FromSeed(1).With(
+      "drawn=1 lulls=1 own-settings=1 upgrades=0 faults=transfer time=3s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.rows.size(), 40u);
+  EXPECT_TRUE(report.rows.contains("hpexpire"));
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(SimulationDeterminismTest, SameTraceWithBackups) {
   const Scenario scenario = *Scenario::FromSeed(1).With(
       "backups=1 moves=1 shards=2 upgrades=0 faults=transfer log-hold=1073741824 time=4s "

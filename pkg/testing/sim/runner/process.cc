@@ -46,7 +46,8 @@ std::string ToJson(const Report& report) {
                       {"put_backs", report.put_backs},
                       {"restored_backups", report.restored_backups},
                       {"restored_times", report.restored_times},
-                      {"simulated_seconds", report.simulated_seconds}};
+                      {"simulated_seconds", report.simulated_seconds},
+                      {"rows", report.rows}};
   // Values in problems may be any bytes.
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
@@ -71,7 +72,8 @@ Report FromJson(const std::string& text) {
           .put_backs = json["put_backs"],
           .restored_backups = json["restored_backups"],
           .restored_times = json["restored_times"],
-          .simulated_seconds = json["simulated_seconds"]};
+          .simulated_seconds = json["simulated_seconds"],
+          .rows = json["rows"].get<std::set<std::string>>()};
 }
 
 // That says something: sanitizers begin with a line of '='.

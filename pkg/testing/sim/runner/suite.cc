@@ -1,15 +1,18 @@
 #include "pkg/testing/sim/runner/suite.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "pkg/base/damage.h"
+#include "pkg/testing/commands/command_drawer.h"
 #include "pkg/testing/sim/runner/minimize.h"
 
 namespace kdb::sim {
@@ -24,6 +27,8 @@ constexpr uint64_t kLeastPercentAnswered = 60;
 constexpr uint64_t kManyRuns = 30;
 // Only a quarter of all runs moves slots, and not all of these cancel a move or retire a group.
 constexpr uint64_t kRunsWithMoves = 200;
+// SWAPDB is the rarest command that succeeds, in about one run of 25.
+constexpr uint64_t kRunsWithAllRows = 300;
 // More are rarely more bugs.
 constexpr size_t kMaxMinimized = 3;
 
@@ -39,6 +44,8 @@ class Suite {
   // Why the runs prove little although none failed; empty: they do not.
   std::string Weakness() const;
   std::string CarriedOut() const;
+  // The commands that should have succeeded in some run, and have not.
+  std::vector<std::string_view> MissingRows() const;
   std::optional<Scenario> Next();
   void Count(uint64_t number, Result result);
   void PrintProgress();
@@ -68,6 +75,7 @@ class Suite {
   uint64_t restored_backups_ = 0;
   uint64_t restored_times_ = 0;
   double simulated_seconds_ = 0;
+  std::set<std::string> rows_;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
 };
@@ -100,7 +108,19 @@ std::string Suite::Weakness() const {
        (ended_ >= kRunsWithMoves && std::min({moved_slots_, cancels_, retired_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
+  if (options_.all_kinds && ended_ >= kRunsWithAllRows && !MissingRows().empty()) {
+    return fmt::format("these commands never succeeded: {}", fmt::join(MissingRows(), " "));
+  }
   return "";
+}
+
+std::vector<std::string_view> Suite::MissingRows() const {
+  std::vector<std::string_view> missing;
+  for (const redis::Command* row : testing::ShardRows()) {
+    if (testing::AlwaysFails(*row) || rows_.contains(std::string(row->name))) continue;
+    missing.push_back(row->name);
+  }
+  return missing;
 }
 
 std::string Suite::CarriedOut() const {
@@ -135,6 +155,7 @@ void Suite::Count(uint64_t number, Result result) {
   restored_backups_ += report.restored_backups;
   restored_times_ += report.restored_times;
   simulated_seconds_ += report.simulated_seconds;
+  rows_.insert(report.rows.begin(), report.rows.end());
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
   }
@@ -157,6 +178,7 @@ void Suite::PrintSummary() const {
              seconds, static_cast<double>(ended_) / seconds, simulated_seconds_, failed_.size());
   fmt::print("operations: {} answered, {} of them under faults; {} timed out, {} unknown\n",
              operations_, in_faults_, timeouts_, unknown_);
+  fmt::print("commands: {} kinds succeeded, {} never did\n", rows_.size(), MissingRows().size());
   fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
   fmt::print("restored: {} backups, {} times from the archive\n", restored_backups_,
              restored_times_);

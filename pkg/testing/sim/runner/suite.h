@@ -23,6 +23,7 @@ struct SuiteOptions {
   bool until_failure = false;
   // Nobody chose settings, so that all kinds of faults meet all kinds of clusters: many runs must
   // have carried out changes of members, transfers of leadership and installations of snapshots.
+  // Every command that runs on a shard group must have succeeded in one of them.
   bool all_kinds = false;
   std::chrono::seconds minimize{0};  // for each of the first failures; 0: as they are
   std::string replay{};              // the command in front of a scenario that repeats it

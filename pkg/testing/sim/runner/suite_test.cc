@@ -6,6 +6,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "pkg/testing/commands/command_drawer.h"
 #include "pkg/testing/temporary_directory.h"
 
 namespace kdb::sim {
@@ -67,6 +68,23 @@ TEST(SuiteTest, ManyRunsMustCarryOutWhatTheyTry) {
   EXPECT_THAT(text, HasSubstr("was carried out: 40 changes of members, 0 transfers"));
   report.transfers = 1;
   EXPECT_TRUE(Passes(report, {.seeds = 40, .all_kinds = true}));
+}
+
+TEST(SuiteTest, EveryCommandMustSucceedInSomeRun) {
+  Report report{.done = 95,
+                .done_in_faults = 90,
+                .changes = 1,
+                .transfers = 1,
+                .snapshots = 1,
+                .moved_slots = 1,
+                .cancels = 1,
+                .retired = 1};
+  for (const redis::Command* row : testing::ShardRows()) report.rows.emplace(row->name);
+  EXPECT_TRUE(Passes(report, {.seeds = 300, .all_kinds = true}));
+  report.rows.erase("xgroup|create");
+  std::string text;
+  EXPECT_FALSE(Passes(report, {.seeds = 300, .all_kinds = true}, &text));
+  EXPECT_THAT(text, HasSubstr("these commands never succeeded: xgroup|create\""));
 }
 
 TEST(SuiteTest, RunsWhatIsDrawn) {

@@ -1,0 +1,39 @@
+#include "pkg/testing/sim/drawn/own_settings.h"
+
+#include <algorithm>
+
+namespace kdb::sim {
+namespace {
+
+size_t AnySize(Random& random, std::initializer_list<size_t> sizes) {
+  return sizes.begin()[random.Uniform(sizes.size())];
+}
+
+// The wide MSETs of moves and the large keys of queues must fit. Below kDigestLevel, replicas stay
+// equal only while one expiry step is smaller than op-memory (server::Expiry).
+size_t LeastOpMemory(const Scenario& scenario) {
+  const bool has_old_steps = scenario.upgrades && scenario.old_level >= kStreamLevel;
+  return scenario.moves || scenario.queues || has_old_steps ? 256 << 10 : 0;
+}
+
+}  // namespace
+
+OwnSettings OwnSettings::Draw(const Scenario& scenario, Random& random) {
+  OwnSettings own{.replica = scenario.replica, .apply_delay = scenario.apply_delay};
+  if (!scenario.own_settings) return own;
+  kv::LocalSettings& local = own.replica.shard.local;
+  local.op_memory =
+      std::max(AnySize(random, {8 << 10, 24 << 10, 128 << 10, SIZE_MAX}), LeastOpMemory(scenario));
+  local.max_dirty_bytes = AnySize(random, {local.max_dirty_bytes, 16 << 20});
+  own.replica.raft.log_cache_bytes = AnySize(random, {1 << 12, 32 << 20});
+  own.replica.lookups.min_keys = AnySize(random, {0, 0, 0, 500'000});
+  own.replica.lookups.file_bytes = AnySize(random, {1 << 10, 1 << 20});
+  own.replica.hash_check.bytes_per_second = AnySize(random, {0, 1 << 20});
+  own.buffer_bytes = AnySize(random, {24 << 10, 48 << 10, 256 << 10});
+  own.key_cache_bytes = AnySize(random, {0, 32 << 10, 32 << 10, 256 << 10});
+  own.value_cache_bytes = AnySize(random, {0, 16 << 10, 16 << 10, 256 << 10});
+  if (random.OneIn(3)) own.apply_delay = std::chrono::milliseconds(random.Uniform(20));
+  return own;
+}
+
+}  // namespace kdb::sim
