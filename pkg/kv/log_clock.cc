@@ -69,8 +69,8 @@ int64_t LogClock::Now() {
   int64_t elapsed = mono - base_mono_us_;
   // The first stamp, too: the group may have been idle for long.
   if (elapsed >= kRebaseUs || !corrected_) {
-    corrected_ = Synced();
     base_us_ += elapsed + Correction(mono, elapsed);
+    corrected_ = Synced();
     base_mono_us_ = mono;
     elapsed = 0;
     CheckCalendar();
@@ -85,7 +85,9 @@ int64_t LogClock::Correction(int64_t mono_us, int64_t elapsed_us) const {
   int64_t now = base_us_ + elapsed_us;
   int64_t slew = elapsed_us / kSlewDivisor;
   int64_t behind = mono_us + low - now;
-  if (behind > kStepUs) return behind;
+  // Log time stood still during the election. Slewing that away takes minutes, and meanwhile a move
+  // from another group would step it under commands that are on their way, and make them late.
+  if (behind > (corrected_ ? kStepUs : 0)) return behind;
   if (behind > 0) return std::min(behind, slew);
   int64_t ahead = now - (mono_us + high);
   return ahead > 0 ? -std::min(ahead, slew) : 0;

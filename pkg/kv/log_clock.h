@@ -7,7 +7,8 @@
 // median; with fewer they span what the median may be, and within that span log time runs freely.
 // Behind `low` by more than a second it steps to it; else it runs 1 per mille faster until it is
 // there. Ahead of `high` it runs 1 per mille slower: it never goes back, nor stands still. Until it
-// is right, a calendar tells which log time a wall time is.
+// is right, a calendar tells which log time a wall time is. A new leader steps to `low` however
+// little it is behind.
 //
 // The clocks are SettledClocks, at their members: log time does not follow a jump that does not
 // last.

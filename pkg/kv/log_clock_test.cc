@@ -160,12 +160,21 @@ TEST_F(LogClockTest, TheFirstStampIsThatOfAMajority) {
   EXPECT_EQ(log_clock_.Now(), kTrueNoon);
 }
 
-TEST_F(LogClockTest, SlewsForwardByOnePerMille) {
-  log_clock_.Start(kTrueNoon - 500, 3);
+TEST_F(LogClockTest, ANewLeaderMakesUpForAShortElectionAtOnce) {
+  log_clock_.Start(kTrueNoon - 800, 3);
+  EXPECT_EQ(Run(100), -800);
   peers_ = {0, 0};
-  EXPECT_EQ(Run(100'000), -400);
-  EXPECT_EQ(Run(500'000), 0);
-  EXPECT_EQ(Run(1000), 0);
+  EXPECT_EQ(Run(100), 0);
+}
+
+TEST_F(LogClockTest, SlewsForwardByOnePerMille) {
+  log_clock_.Start(kTrueNoon, 3);
+  peers_ = {0, 0};
+  EXPECT_EQ(Run(100), 0);
+  peers_ = {500, 500};
+  EXPECT_EQ(Run(100'000), 100);
+  EXPECT_EQ(Run(500'000), 500);
+  EXPECT_EQ(Run(1000), 500);
 }
 
 TEST_F(LogClockTest, NeverStepsBackButRunsSlower) {
@@ -179,14 +188,15 @@ TEST_F(LogClockTest, NeverStepsBackButRunsSlower) {
 }
 
 TEST_F(LogClockTest, SlewsWhenAskedMoreOftenThanItCanRound) {
-  log_clock_.Start(kTrueNoon - 500, 1);
+  log_clock_.Start(kTrueNoon, 1);
   log_clock_.Now();
+  clock_.skew_ms = 500;
   for (int i = 0; i < 1'000'000; ++i) {
     clock_.mono_us = (clock_.mono_us + 100) % 1000;
     if (clock_.mono_us == 0) ++clock_.mono_ms;
     log_clock_.Now();
   }
-  EXPECT_EQ(log_clock_.Now(), TrueNow() - 400);
+  EXPECT_EQ(log_clock_.Now(), TrueNow() + 100);
 }
 
 TEST_F(LogClockTest, AJumpingOwnClockIsOutvoted) {
