@@ -110,13 +110,15 @@ inline constexpr Mutant kMutants[] = {
 
     // Time.
     {"log_time_goes_back", "a new leader's stamp, behind the last one's, turns log time back",
-     Finder::kCluster, 100, "log time went back"},
+     Finder::kCluster, 100, "log time went back", "faults=clock,transfer,kill gap=150ms"},
     {"fast_clock_moves_log_time", "log time follows the fastest clock: keys expire too early",
      Finder::kCluster, 100, "ahead of what 2 clocks said"},
     {"brief_jump_counts", "log time follows clocks that most members have wrong for a moment",
      Finder::kCluster, 200, "ahead of what 2 clocks said"},
     {"expire_by_local_clock", "a key is gone by the leader's clock, and back with the next leader",
-     Finder::kCluster, 1500, "key t[0-9]+: not linearizable"},
+     Finder::kCluster, 1500, "key t[0-9]+: not linearizable",
+     "quiet=1 moves=0 queues=0 drawn=0 lulls=0 faults=clock,transfer,kill gap=150ms think=5ms "
+     "expire-every=5s"},
     {"execute_late", "a command takes effect long after its client was told that its time was over",
      Finder::kCluster, 1000, "late write"},
 
