@@ -131,7 +131,10 @@ void Scaler::DismantleRetired() {
   for (uint64_t gid : world_.catalog.retired()) {
     if (!dismantled_.insert(gid).second) continue;
     world_.trace.Note("scaler", "group {} is retired", gid);
-    for (const auto& server : cluster_.groups()[gid]->servers()) server->Dismantle();
+    // Without faults no message may be lost, so proxies first get time to see the new catalog.
+    world_.loop.After(std::chrono::milliseconds(stopped_ ? 500 : 0), [this, gid] {
+      for (const auto& server : cluster_.groups()[gid]->servers()) server->Dismantle();
+    });
   }
 }
 
