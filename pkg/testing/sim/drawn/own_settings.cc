@@ -12,8 +12,9 @@ size_t AnySize(Random& random, std::initializer_list<size_t> sizes) {
 // The wide MSETs of moves and the large keys of queues must fit. Below kDigestLevel, replicas stay
 // equal only while one expiry step is smaller than op-memory (server::Expiry).
 size_t LeastOpMemory(const Scenario& scenario) {
+  if (scenario.queues) return 16 << 20;
   const bool has_old_steps = scenario.upgrades && scenario.old_level >= kStreamLevel;
-  return scenario.moves || scenario.queues || has_old_steps ? 256 << 10 : 0;
+  return scenario.moves || has_old_steps ? 256 << 10 : 0;
 }
 
 }  // namespace
