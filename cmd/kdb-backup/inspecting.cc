@@ -31,7 +31,8 @@ absl::Status ListCluster(backup::Repository& repository) {
   Print(stdout, "restorable:\n{}", backup::DescribeWindows(windows));
   if (const auto with_stale = backup::WindowsOf(inventory, true); with_stale != windows) {
     Print(stdout,
-          "with --allow-stale, which takes an older state of groups that did not answer:\n{}",
+          "with --allow-stale, which takes an older state of groups that did not answer, and "
+          "marks from a wrong clock:\n{}",
           backup::DescribeWindows(with_stale));
   }
   return absl::OkStatus();
@@ -43,7 +44,8 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
   KDB_ASSIGN_OR_RETURN(const backup::Point point,
                        backup::PointFinder(repository, inventory).Find(choice));
   run.NotePoint(point);
-  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  for (const std::string& warning : point.warnings) run.logger()->warn("{}", warning);
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
   const absl::StatusOr<backup::Verified> verified =
       backup::VerifyPoint(repository, point, scratch->options());
   if (absl::IsDataLoss(verified.status())) {
@@ -95,8 +97,10 @@ absl::Status FindVerb(Invocation& run) {
   for (const backup::Finding& finding : findings) {
     Print(stdout, "{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
           fmt::join(finding.groups, ", "),
-          finding.before_ms ? "before it: --at " + backup::FormatTime(*finding.before_ms)
-                            : "nothing before it can be restored");
+          finding.before_ms
+              ? fmt::format("before it: {}--at {}", finding.untimed ? "--allow-stale " : "",
+                            backup::FormatTime(*finding.before_ms))
+              : "nothing before it can be restored");
   }
   if (!findings.empty()) return absl::OkStatus();
   return absl::NotFoundError(

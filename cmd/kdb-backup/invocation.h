@@ -33,6 +33,7 @@ struct BackupFlags {
   bool allow_stale = false;
   std::string scratch;
   bool any_architecture = false;
+  bool allow_mismatch = false;
 
   std::string keep;
   std::string grace = "24h";

@@ -106,13 +106,21 @@ class Verbs {
         ->check(RefuseBlank)
         ->excludes(backup);
     app.add_flag("--allow-stale", flags_.allow_stale,
-                 "Accept an older state of groups that did not answer at that time");
+                 "Accept an older state of groups that did not answer at that time, and marks "
+                 "from a wrong clock")
+        ->envname("KDB_ALLOW_STALE");
+    app.add_flag("--allow-mismatch", flags_.allow_mismatch,
+                 "Accept a replay that ends in another state than the servers had")
+        ->envname("KDB_ALLOW_MISMATCH");
     flags_.scratch = "/var/tmp";
     app.add_option("--scratch", flags_.scratch, "Directory with room for the largest group")
         ->envname("TMPDIR")
         ->capture_default_str();
-    app.add_flag("--any-architecture", flags_.any_architecture,
-                 "Replay on another kind of processor than the servers had");
+    app.add_flag(
+           "--any-architecture", flags_.any_architecture,
+           "Replay on another kind of processor than the servers had. INCRBYFLOAT, and floating "
+           "point in scripts below apply level 8, may give other last digits")
+        ->envname("KDB_ANY_ARCHITECTURE");
   }
 
   void AddTaking() {

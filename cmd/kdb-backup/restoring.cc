@@ -1,6 +1,7 @@
 // The verbs that bring data out of a store: restore and export.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -47,15 +48,6 @@ absl::StatusOr<backup::Choice> ChoiceOrWindows(Invocation& run, backup::Reposito
   return backup::PointFinder(repository, inventory).WithWindows(choice.status());
 }
 
-void WarnOfStaleGroups(Invocation& run, const backup::Point& point) {
-  for (const backup::GroupPoint& group : point.groups) {
-    if (!group.mark.stale()) continue;
-    run.logger()->warn(
-        "group {} did not answer at that time: its {} slots have an older state than the others",
-        group.mark.gid(), group.slots.size());
-  }
-}
-
 absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repository,
                                   const backup::Point& point, const backup::ReplayOptions& replay,
                                   File& file) {
@@ -68,8 +60,10 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
     return file.WriteAt(std::exchange(offset, offset + bytes.size()), bytes);
   };
   const bool drop = run.flags().drop_field_expiry;
+  // A mark from a clock that was ahead must not make keys expire early.
+  const int64_t now_ms = std::min(point.mark.time_ms(), run.clock().WallMillis());
   backup::RdbExport rdb(
-      sink, {.now_ms = point.mark.time_ms(),
+      sink, {.now_ms = now_ms,
              .match = run.flags().match,
              .drop_field_expiry = drop,
              .rewrite_start = [&](std::string_view bytes) { return file.WriteAt(0, bytes); }});
@@ -100,11 +94,10 @@ absl::Status RestoreVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(options.tls, run.Tls());
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
   KDB_ASSIGN_OR_RETURN(options.choice, ChoiceOrWindows(run, *repository));
-  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
   KDB_ASSIGN_OR_RETURN(const backup::Restored restored,
                        backup::Restore(*repository, options, scratch->options()));
   run.NotePoint(restored.point);
-  WarnOfStaleGroups(run, restored.point);
   const std::string time = backup::FormatTime(restored.point.mark.time_ms());
   if (restored.was_done) {
     Print(stdout, "cluster {} was already restored to {}; nothing was changed\n",
@@ -130,8 +123,8 @@ absl::Status ExportVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const backup::Point point,
                        backup::PointFinder(*repository, inventory).Find(choice));
   run.NotePoint(point);
-  WarnOfStaleGroups(run, point);
-  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run.flags()));
+  for (const std::string& warning : point.warnings) run.logger()->warn("{}", warning);
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
   KDB_RETURN_IF_ERROR(backup::CheckReplayable(point, scratch->options()));
   FileSystem& fs = scratch->options().fs;
   // The name is random, because two exports to one file must not write into each other's part.

@@ -21,7 +21,8 @@ constexpr std::string_view kPrefix = "kdb-backup-scratch-";
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags) {
+absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const Invocation& run) {
+  const BackupFlags& flags = run.flags();
   std::unique_ptr<Scratch> scratch(new Scratch());
   KDB_RETURN_IF_ERROR(CreateDirs(*scratch->fs_, flags.scratch));
   KDB_RETURN_IF_ERROR(scratch->RemoveLeftovers(flags.scratch));
@@ -40,6 +41,8 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const BackupFlags& flags)
     return self->OpenEngine(state);
   };
   scratch->options_.any_architecture = flags.any_architecture;
+  scratch->options_.allow_mismatch = flags.allow_mismatch;
+  scratch->options_.logger = run.logger();
   scratch->options_.progress = PrintedProgress();
   return scratch;
 }

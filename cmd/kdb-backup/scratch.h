@@ -15,7 +15,7 @@ namespace kdb {
 class Scratch {
  public:
   // Makes a private directory below --scratch, and removes those that killed runs have left there.
-  static absl::StatusOr<std::unique_ptr<Scratch>> Open(const BackupFlags& flags);
+  static absl::StatusOr<std::unique_ptr<Scratch>> Open(const Invocation& run);
   ~Scratch();
 
   const backup::ReplayOptions& options() const { return options_; }

@@ -67,9 +67,11 @@ class ArchiveThreads {
         repository_(repository),
         interval_(interval),
         retention_(retention) {
+    archiver_.KeepLog();
     MarkStep();
     UploadStep();
     marks_.emplace(*mark_thread_, seconds(1), [this] { MarkStep(); });
+    keeps_.emplace(*keep_thread_, kKeepLogEvery, [this] { KeepStep(); });
     uploads_.emplace(*upload_thread_, interval, [this] { UploadStep(); });
     backups_.emplace(*backup_thread_, seconds(1), [this] { BackupStep(); });
   }
@@ -82,10 +84,12 @@ class ArchiveThreads {
     absl::Status uploaded = archiver_.Upload();
     servers_.Cancel();
     backups_.reset();
+    keeps_.reset();
     return uploaded;
   }
 
  private:
+  static constexpr seconds kKeepLogEvery{5};
   static constexpr seconds kLongestBackoff{3600};
   static constexpr seconds kPruneEvery{3600};
   static constexpr seconds kRepeatWarningAfter{30};
@@ -98,6 +102,11 @@ class ArchiveThreads {
     run_.logger()->warn("cannot {}: {}", step, std::string(status.message()));
   }
   void MarkStep() { Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_); }
+  // The catalog's watcher already warns while meta does not answer, and the archive goes on.
+  void KeepStep() {
+    archiver_.KeepLog();
+    servers_.FollowMetaBack().IgnoreError();
+  }
   void UploadStep() { Complain("archive the log", archiver_.Upload(), uploads_quiet_until_); }
 
   void BackupStep() {
@@ -141,7 +150,9 @@ class ArchiveThreads {
   const std::unique_ptr<Executor> mark_thread_ = NewThreadExecutor("marks");
   const std::unique_ptr<Executor> upload_thread_ = NewThreadExecutor("uploads");
   const std::unique_ptr<Executor> backup_thread_ = NewThreadExecutor("backups");
+  const std::unique_ptr<Executor> keep_thread_ = NewThreadExecutor("keep-log");
   std::optional<Periodic> marks_;
+  std::optional<Periodic> keeps_;
   std::optional<Periodic> uploads_;
   std::optional<Periodic> backups_;
 };

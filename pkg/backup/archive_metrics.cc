@@ -10,7 +10,7 @@ ArchiveMetrics::ArchiveMetrics(obs::Registry& registry)
       newest_backup(registry.AddGauge("kdb_backup_newest_timestamp_seconds",
                                       "Time of the newest full backup; 0: none")),
       gaps(registry.AddCounter("kdb_backup_archive_gaps_total",
-                               "Times that servers had cut log which was not archived yet")),
+                               "Times that servers had cut unarchived log, or gone back in time")),
       errors(registry.AddCounter("kdb_backup_archive_errors_total",
                                  "Steps of the archive that failed at the store or the servers")),
       uploaded(registry.AddCounter("kdb_backup_uploaded_bytes_total",

@@ -1,7 +1,8 @@
 // Keeps a store up to date with a cluster's log, so that any second can be restored.
 //
 // A chain is log without a hole. It starts at a mark, and any backup taken since can be its base.
-// When the servers have cut log that the chain lacks, a new chain starts, and needs a new backup.
+// When the servers have cut log that the chain lacks, or have gone back in time, a new chain
+// starts. It has a new timeline, and needs a new backup.
 #pragma once
 
 #include <chrono>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "pkg/backup/archive_metrics.h"
+#include "pkg/backup/log_copier.h"
 #include "pkg/backup/log_fetcher.h"
 #include "pkg/backup/marker.h"
 #include "pkg/backup/repository.h"
@@ -22,7 +24,7 @@
 
 namespace kdb::backup {
 
-// Each of the three steps is repeated by one thread, so that a slow store never delays a mark.
+// Each of the four steps is repeated by one thread, so that a slow store never delays a mark.
 // After an error, the next call tries again.
 class Archiver {
  public:
@@ -39,8 +41,10 @@ class Archiver {
   };
   Archiver(Parts parts, Random random);
 
-  // Every second. Takes a mark, and has the members keep the log that is not uploaded yet.
+  // Every second.
   absl::Status TakeMark();
+  // Every few seconds. Has the members keep the log that is not uploaded yet.
+  void KeepLog();
   // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
   absl::Status Upload();
   // Now and then. Returns why a new backup is needed, or nothing.
@@ -55,45 +59,59 @@ class Archiver {
     backuppb::Mark mark;
     uint64_t bytes = 0;
   };
+  using Batch = std::vector<Waiting>;
 
+  void TellOfClocks(const backuppb::Mark& mark);
   absl::Status Resume();
-  void StartChain(const backuppb::Mark& first);
-  absl::Status UploadLogs(const std::vector<Waiting>& batch);
-  absl::Status UploadLog(uint64_t gid, uint64_t last);
-  absl::Status UploadMarks(const std::vector<Waiting>& batch);
+  absl::Status StartChain(const backuppb::Mark& first, bool went_back);
+  absl::Status BreakChain(const Waiting& newest, bool went_back, const std::string& why);
+  absl::Status UploadUsers(const Batch& batch);
+  absl::StatusOr<std::optional<uint64_t>> UploadLogs(const Batch& batch);
+  absl::Status UploadMarks(const Batch& batch);
   absl::StatusOr<bool> StoreHasLastMarks();
-  bool HasLog(const backuppb::Mark& mark);
-  bool FitToLog(backuppb::Mark& mark);
-  uint64_t Uploaded(uint64_t gid);
+  bool HasLog(const backuppb::Mark& mark) const;
+  bool FitToLog(backuppb::Mark& mark) const;
+  void Forget(int64_t through_ms);
   absl::Status RefreshBackups();
+  absl::StatusOr<bool> IsOfOtherHistory(const std::string& id, const backuppb::Mark& backup,
+                                        const backuppb::Mark& newest, uint64_t timeline);
   void KeepOrderLocked(backuppb::Mark& mark) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ExtendRunLocked(const MarkSpan& span) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Parts parts_;
 
   // TakeMark's.
   Marker marker_;
-  LogFetcher keeper_;
   backuppb::Mark previous_;
   std::optional<std::string> users_;  // encoded
-  std::optional<Clock::Duration> kept_at_;
+  bool own_clock_wrong_ = false;
+  bool untimed_ = false;
+
+  // KeepLog's.
+  LogFetcher keeper_;
 
   // Upload's.
-  LogFetcher fetcher_;
+  LogCopier log_;
   bool resumed_ = false;
+  bool went_back_ = false;                      // before the chain began
+  std::optional<backuppb::Users> early_users_;  // of marks that Resume has dropped
   backuppb::Mark last_uploaded_;
   std::optional<MarkSpan> last_span_;  // the marks that were written last
+
+  // WhyBackUp's.
+  std::string continued_backup_;  // the log is known to continue it
 
   Mutex mu_;
   std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mu_);
   backuppb::Mark newest_mark_ ABSL_GUARDED_BY(mu_);
   int64_t latest_ms_ ABSL_GUARDED_BY(mu_) =
       0;  // no mark of this archive or an earlier one is later
-  std::map<uint64_t, uint64_t> uploaded_ ABSL_GUARDED_BY(mu_);  // by group: the chain's last entry
-  std::optional<MarkSpan> run_ ABSL_GUARDED_BY(mu_);            // the newest marks without a gap
+  std::optional<MarkSpan> run_ ABSL_GUARDED_BY(mu_);  // the newest marks without a gap
   std::optional<int64_t> chain_ms_ ABSL_GUARDED_BY(mu_);
+  uint64_t timeline_ ABSL_GUARDED_BY(mu_) = 0;
   backuppb::Mark chain_start_ ABSL_GUARDED_BY(mu_);  // empty if an earlier process began the chain
-  uint64_t log_bytes_ ABSL_GUARDED_BY(mu_) = 0;  // since the newest backup, or the process's start
+  uint64_t log_bytes_at_backup_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<std::string, KnownBackup> backups_ ABSL_GUARDED_BY(mu_);  // by id
   uint64_t counted_bytes_ ABSL_GUARDED_BY(mu_) = 0;                  // in the metric
 };

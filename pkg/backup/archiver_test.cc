@@ -11,65 +11,7 @@
 namespace kdb::backup {
 namespace {
 
-class ArchiveTest : public BackupFixture {
- protected:
-  ArchiveTest() { Restart(); }
-
-  void Restart() {
-    archiver_ = std::make_unique<Archiver>(
-        Archiver::Parts{cluster_, repository_, clock_, metrics_, obs::NullLogger()}, Random(2));
-  }
-  // Each second has writes and a mark, and each third an upload.
-  void Pass(int seconds) {
-    for (int i = 0; i < seconds; ++i) {
-      clock_.Advance(std::chrono::seconds(1));
-      for (const char* key : {"a", "b", "c"}) cluster_.Run(std::string("INCR ") + key);
-      last_error_ = archiver_->TakeMark();
-      states_[clock_.WallMillis()] = cluster_.Served();
-      if (i % 3 == 2 || i + 1 == seconds) last_error_.Update(archiver_->Upload());
-    }
-  }
-  // Returns why it took one.
-  std::string BackUpIfNeeded() {
-    std::string why = archiver_->WhyBackUp().value();
-    if (!why.empty()) BackUp();
-    return why;
-  }
-  void BackUp() { states_[Create().value().mark().time_ms()] = cluster_.Served(); }
-  int64_t Begin() {
-    Pass(1);
-    EXPECT_EQ(BackUpIfNeeded(), "the archive needs one to start from");
-    return clock_.WallMillis();
-  }
-  std::vector<Window> Windows() { return WindowsOf(ReadInventory(repository_).value()); }
-  // Restores the end of every `step`th second in a window.
-  void ExpectWindowsRestore(int step = 1) {
-    int seen = 0;
-    for (const Window& window : Windows()) {
-      for (auto it = states_.lower_bound(window.from_ms); it != states_.upper_bound(window.to_ms);
-           ++it) {
-        if (seen++ % step != 0 && it->first != window.to_ms) continue;
-        const absl::StatusOr<Records> restored =
-            Restored({.at_ms = std::min(it->first + 50, window.to_ms)}, 1);
-        ASSERT_TRUE(restored.ok()) << restored.status();
-        EXPECT_EQ(*restored, it->second) << FormatTime(it->first);
-      }
-    }
-    EXPECT_GT(seen, 0);
-    EXPECT_THAT(VerifyObjects(repository_, ReadInventory(repository_).value()).value(),
-                ::testing::IsEmpty());
-  }
-  std::vector<Finding> Search(const std::string& command, const std::string& argument = "") {
-    return FindCommands(repository_, ReadInventory(repository_).value(), {command, argument})
-        .value();
-  }
-
-  obs::Registry registry_;
-  ArchiveMetrics metrics_{registry_};
-  std::unique_ptr<Archiver> archiver_;
-  std::map<int64_t, Records> states_;
-  absl::Status last_error_;
-};
+class ArchiveTest : public ArchiveFixture {};
 
 TEST_F(ArchiveTest, EverySecondSinceTheBackupCanBeRestored) {
   const int64_t from = Begin();
@@ -317,6 +259,24 @@ TEST_F(PruneTest, KeepsAllOfTheWindowAndFreesTheRestADayLater) {
   EXPECT_LT(Objects("pieces").size(), pieces);
   EXPECT_EQ(Objects("expired").size(), 1);
   ExpectWindowsRestore(4);
+}
+
+TEST_F(PruneTest, KeepsTheLogOfANewTimelineUntilItsBackupAndThenFreesTheOldOne) {
+  cluster_.RollBack(1, 10);
+  cluster_.RollBack(2, 10);
+  Pass(3);
+  Pass(3);
+  auto of_timeline = [this](uint64_t timeline) {
+    return std::ranges::count(repository_.ListLog().value().at(1), timeline, &LogSpan::timeline);
+  };
+  ASSERT_TRUE(Keep(0).ok());
+  EXPECT_GT(of_timeline(0), 0);
+  EXPECT_EQ(of_timeline(1), 1);
+  EXPECT_NE(BackUpIfNeeded(), "");
+  Pass(3);
+  ASSERT_TRUE(Keep(0).ok());
+  EXPECT_EQ(of_timeline(0), 0);
+  ExpectWindowsRestore();
 }
 
 TEST_F(PruneTest, IsSafeWhenKilledAtAnyCall) {

@@ -18,6 +18,7 @@
 #include "pkg/backup/marker.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/prune.h"
+#include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -110,6 +111,7 @@ class Creator {
     manifest.set_id(id_);
     KDB_ASSIGN_OR_RETURN(*manifest.mutable_mark(), AwaitMark(/*exact=*/true));
     *manifest.mutable_catalog() = servers_.Catalog();
+    KDB_RETURN_IF_ERROR(KeepOrder(*manifest.mutable_mark()));
     for (const backuppb::GroupMark& mark : manifest.mark().groups()) {
       if (!kept_.contains(mark.gid())) return absl::AbortedError("a group has joined");
       backuppb::GroupBackup& group = *manifest.add_groups();
@@ -129,6 +131,22 @@ class Creator {
         manifest.set_uploaded_bytes(manifest.uploaded_bytes() + piece.bytes());
     });
     return manifest;
+  }
+
+  // The newest backup must have the latest time, also if the store has times from a wrong clock.
+  absl::Status KeepOrder(backuppb::Mark& mark) {
+    const Clock::Duration began = clock_.Monotonic();
+    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(repository_));
+    const int64_t latest_ms = LatestTimeOf(inventory);
+    if (milliseconds(latest_ms - mark.time_ms()) <= clock_.Monotonic() - began + kClocksDiffer)
+      return absl::OkStatus();
+    options_.logger->warn(
+        "it is {}, but the store has times up to {}: choose this backup by its id, not by a time",
+        FormatTime(mark.time_ms()), FormatTime(latest_ms));
+    mark.set_time_ms(latest_ms + 1);
+    mark.set_ended_ms(latest_ms + 1);
+    mark.set_untimed(true);
+    return absl::OkStatus();
   }
 
   // Outlasts an election, and a slot that is between two groups.

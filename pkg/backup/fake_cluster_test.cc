@@ -2,8 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "absl/strings/str_split.h"
 #include "pkg/backup/fill.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/backup/verify.h"
 #include "pkg/base/architecture.h"
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
@@ -14,7 +19,8 @@
 
 namespace kdb::backup {
 
-FakeCluster::FakeCluster(SteppedClock& clock, int groups, bool serving) : clock_(clock) {
+FakeCluster::FakeCluster(SteppedClock& clock, int groups, bool serving, uint32_t level)
+    : clock_(clock), level_(level) {
   catalog.set_cluster_id("00000000-0000-4000-8000-000000000001");
   catalog.add_hash_seed(3);
   catalog.add_hash_seed(4);
@@ -42,26 +48,57 @@ void FakeCluster::AddGroup() {
     member.set_address(fmt::format("{}.{}", gid, i));
     member.set_uuid("uuid-" + member.address());
   }
+  Open(gid);
+  Log(gid, kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(level_));
+  OpenSession(gid);
+}
+
+void FakeCluster::Open(uint64_t gid) {
   catalog::BirthCertificate birth;
   birth.set_cluster_id(catalog.cluster_id());
   birth.set_gid(gid);
   *birth.mutable_hash_seed() = catalog.hash_seed();
-  *birth.mutable_members() = listed.members();
+  *birth.mutable_members() = catalog.groups(static_cast<int>(gid) - 1).members();
   Group& added = *(groups_[gid] = std::make_unique<Group>());
   added.engine = storage::NewMemoryEngine(&fs_);
   added.state = kv::ShardState::Open({}, birth, *added.engine, added.metrics).value();
-  Log(gid, kv::EntryKind::kRaiseLevel, kv::EncodeRaiseLevel(kv::kApplyLevel));
-  added.session = kv::DecodeOpenedSession(Log(gid, kv::EntryKind::kOpenSession)).value().session;
+}
+
+void FakeCluster::OpenSession(uint64_t gid) {
+  group(gid).session =
+      kv::DecodeOpenedSession(Log(gid, kv::EntryKind::kOpenSession)).value().session;
+}
+
+void FakeCluster::Elect(uint64_t gid) {
+  ++group(gid).term;
+  group(gid).leader = (group(gid).leader + 1) % 3;
+  Append(gid, "");
+}
+
+void FakeCluster::RollBack(uint64_t gid, uint64_t index) {
+  std::vector<raftpb::Entry> log = std::move(group(gid).log);
+  log.resize(index);
+  Open(gid);
+  for (const raftpb::Entry& entry : log) {
+    group(gid).term = entry.term();
+    Append(gid, entry.data());
+  }
+  Elect(gid);
+  OpenSession(gid);
 }
 
 std::string FakeCluster::Log(uint64_t gid, kv::EntryKind kind, std::string_view body) {
+  return Append(gid, kv::EncodeEntry(kind, clock_.WallMillis() - group(gid).lag_ms, body));
+}
+
+std::string FakeCluster::Append(uint64_t gid, const std::string& data) {
   Group& to = group(gid);
   raftpb::Entry& entry = to.log.emplace_back();
   entry.set_index(to.log.size());
-  entry.set_term(1);
-  entry.set_data(kv::EncodeEntry(kind, clock_.WallMillis(), body));
+  entry.set_term(to.term);
+  entry.set_data(data);
   const raftnode::CommittedEntry committed{
-      {.index = entry.index(), .term = 1, .data = Payload(entry.data())}, nullptr};
+      {.index = entry.index(), .term = to.term, .data = Payload(entry.data())}, nullptr};
   std::vector<Payload> results;
   EXPECT_TRUE(to.state->Apply({&committed, 1}, &results).ok() && to.state->Commit().ok());
   return std::string(results.at(0).view());
@@ -90,6 +127,24 @@ std::string FakeCluster::Run(std::string_view line) {
     if (!op.slots.empty()) reply = Execute(gid, op);
   }
   return reply;
+}
+
+std::string FakeCluster::Transact(const std::vector<std::string>& lines,
+                                  std::vector<wire::Watch> watches) {
+  std::vector<std::vector<std::string>> commands;
+  for (const std::string& line : lines) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    commands.push_back(words);
+  }
+  wire::Op op;
+  op.kind = wire::OpKind::kMulti;
+  op.watches = std::move(watches);
+  op.slots.push_back(shard::SlotOf(commands.at(0).at(1)));
+  for (const auto& words : commands) op.commands.emplace_back(words.begin(), words.end());
+  for (const auto& [gid, each] : groups_) {
+    if (each->state->owned()[op.slots[0]]) return Execute(gid, op);
+  }
+  return "";
 }
 
 void FakeCluster::Move(shard::Slot slot, uint64_t from, uint64_t to, int steps) {
@@ -150,17 +205,39 @@ absl::Status FakeCluster::Pause(std::chrono::milliseconds time) {
   return absl::OkStatus();
 }
 
+backuppb::MarkReply FakeCluster::MarkOf(uint64_t gid) {
+  backuppb::MarkReply reply;
+  reply.set_architecture(Architecture());
+  backuppb::GroupMark& mark = *reply.mutable_mark();
+  mark = *server::ReadGroupMark(gid, *group(gid).engine);
+  if (old_marks) {
+    mark.clear_term();
+    mark.clear_rev();
+    mark.clear_digest();
+    mark.clear_log_time_ms();
+    return reply;
+  }
+  reply.set_wall_ms(clock_.WallMillis());
+  // A leader's calendar takes back what log time is ahead.
+  const int64_t log_now_ms = clock_.WallMillis() - group(gid).lag_ms;
+  reply.set_group_time_ms(std::min(log_now_ms, clock_.WallMillis()));
+  if (log_now_ms >= mark.log_time_ms()) mark.set_asked_log_time_ms(log_now_ms);
+  return reply;
+}
+
 Servers::Replies<backuppb::MarkReply> FakeCluster::Mark(const Calls<backuppb::MarkRequest>& calls) {
   Replies<backuppb::MarkReply> replies;
+  bool hangs = false;
   for (const auto& [address, request] : calls) {
+    const uint64_t gid = request.to().gid();
     absl::Status status = Reach(request.hold_ms() == 0 ? "Mark" : "Hold", address);
-    if (status.ok() && !address.ends_with(".0")) status = absl::FailedPreconditionError("follower");
-    backuppb::MarkReply reply;
-    *reply.mutable_mark() =
-        *server::ReadGroupMark(request.to().gid(), *group(request.to().gid()).engine);
-    reply.set_architecture(Architecture());
-    replies.push_back(status.ok() ? absl::StatusOr<backuppb::MarkReply>(reply) : status);
+    if (hung.contains(address)) status = absl::DeadlineExceededError("no answer");
+    hangs |= hung.contains(address);
+    if (status.ok() && address != fmt::format("{}.{}", gid, group(gid).leader))
+      status = absl::FailedPreconditionError("follower");
+    replies.push_back(status.ok() ? absl::StatusOr<backuppb::MarkReply>(MarkOf(gid)) : status);
   }
+  if (hangs) wait(std::chrono::seconds(2));
   return replies;
 }
 
@@ -188,7 +265,9 @@ absl::StatusOr<backuppb::ReadLogReply> FakeCluster::ReadLog(
   if (call.request.first() <= from.cut) return absl::OutOfRangeError("cut");
   backuppb::ReadLogReply reply;
   for (uint64_t index = call.request.first();
-       index <= call.request.last() && reply.entries_size() < 3; ++index) {
+       index <= std::min<uint64_t>(call.request.last(), from.log.size()) &&
+       reply.entries_size() < 3;
+       ++index) {
     *reply.add_entries() = from.log.at(index - 1);
   }
   return reply;
@@ -239,7 +318,7 @@ absl::Status FakeCluster::Send(uint64_t gid, const wire::Import& import) {
   return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
 }
 
-BackupFixture::BackupFixture() {
+BackupFixture::BackupFixture(uint32_t level) : cluster_(clock_, 2, /*serving=*/true, level) {
   replay_.open_engine =
       [this](const std::string& dir) -> absl::StatusOr<std::unique_ptr<storage::Engine>> {
     return storage::OpenMemoryEngine(scratch_, dir);
@@ -251,7 +330,7 @@ BackupFixture::BackupFixture() {
 
 absl::StatusOr<backuppb::Manifest> BackupFixture::Create(bool full) {
   clock_.Advance(std::chrono::milliseconds(100));
-  return CreateBackup(cluster_, repository_, clock_, Random(random_.Next()),
+  return CreateBackup(cluster_, repository_, own_clock_, Random(random_.Next()),
                       {.full = full, .piece_bytes = 4096});
 }
 
@@ -277,6 +356,56 @@ std::string BackupFixture::Damage(const std::string& prefix) {
   content[content.size() / 2] ^= 1;
   EXPECT_TRUE(store_.Put(name, content).ok());
   return name;
+}
+
+void ArchiveFixture::Restart() {
+  replay_.logger = obs::StreamLogger(log_);
+  archiver_ = std::make_unique<Archiver>(
+      Archiver::Parts{cluster_, repository_, own_clock_, metrics_, replay_.logger}, Random(2));
+}
+
+void ArchiveFixture::Pass(int seconds) {
+  for (int i = 0; i < seconds; ++i) {
+    clock_.Advance(std::chrono::seconds(1));
+    for (const char* key : {"a", "b", "c"}) cluster_.Run(std::string("INCR ") + key);
+    last_error_ = archiver_->TakeMark();
+    archiver_->KeepLog();
+    states_[clock_.WallMillis()] = cluster_.Served();
+    if (i % 3 == 2 || i + 1 == seconds) last_error_.Update(archiver_->Upload());
+  }
+}
+
+std::string ArchiveFixture::BackUpIfNeeded() {
+  std::string why = archiver_->WhyBackUp().value();
+  if (!why.empty()) BackUp();
+  return why;
+}
+
+int64_t ArchiveFixture::Begin() {
+  Pass(1);
+  EXPECT_EQ(BackUpIfNeeded(), "the archive needs one to start from");
+  return clock_.WallMillis();
+}
+
+void ArchiveFixture::ExpectWindowsRestore(int step) {
+  int seen = 0;
+  for (const Window& window : Windows()) {
+    for (auto it = states_.lower_bound(window.from_ms); it != states_.upper_bound(window.to_ms);
+         ++it) {
+      if (seen++ % step != 0 && it->first != window.to_ms) continue;
+      const absl::StatusOr<Records> restored = Restored({.at_ms = it->first}, 1);
+      ASSERT_TRUE(restored.ok()) << restored.status();
+      EXPECT_TRUE(*restored == it->second) << FormatTime(it->first);
+    }
+  }
+  EXPECT_GT(seen, 0);
+  EXPECT_THAT(VerifyObjects(repository_, ReadInventory(repository_).value()).value(),
+              ::testing::IsEmpty());
+}
+
+std::vector<Finding> ArchiveFixture::Search(const std::string& command,
+                                            const std::string& argument) {
+  return FindCommands(repository_, ReadInventory(repository_).value(), {command, argument}).value();
 }
 
 }  // namespace kdb::backup

@@ -2,16 +2,20 @@
 // three members of a group share one state.
 #pragma once
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
+#include <sstream>
 #include <string>
 #include <vector>
 
+#include "pkg/backup/archiver.h"
 #include "pkg/backup/create.h"
+#include "pkg/backup/find.h"
 #include "pkg/backup/import_target.h"
 #include "pkg/backup/replay.h"
 #include "pkg/backup/servers.h"
@@ -35,6 +39,19 @@ class SteppedClock final : public Clock {
   Duration passed_{0};
 };
 
+// The clock of another machine.
+class ShiftedClock final : public Clock {
+ public:
+  explicit ShiftedClock(const Clock& right) : right_(right) {}
+  Duration Monotonic() const override { return right_.Monotonic(); }
+  int64_t WallMillis() const override { return right_.WallMillis() + ahead_ms; }
+
+  int64_t ahead_ms = 0;
+
+ private:
+  const Clock& right_;
+};
+
 // The records of all slots that are served.
 using Records = std::map<std::string, std::string>;
 
@@ -49,16 +66,27 @@ class FakeCluster final : public Servers, public ImportTarget {
     uint64_t kept = 0;  // as KeepLog said last
     uint64_t session = 0;
     uint64_t seq = 0;
+    uint64_t term = 1;
+    int leader = 0;      // its position among the members
+    int64_t lag_ms = 0;  // of the leader's log time
   };
 
   // If `serving`, groups 1 to `groups` share the slots evenly.
-  FakeCluster(SteppedClock& clock, int groups, bool serving = true);
+  FakeCluster(SteppedClock& clock, int groups, bool serving = true,
+              uint32_t level = kv::kApplyLevel);
 
   Group& group(uint64_t gid) { return *groups_.at(gid); }
   void AddGroup();
   // Runs "SET k v" in the group that serves k, or a command without a key in all. Returns the
   // reply.
   std::string Run(std::string_view line);
+  // Runs the lines as one transaction, in the group of the first one's key.
+  std::string Transact(const std::vector<std::string>& lines,
+                       std::vector<wire::Watch> watches = {});
+  // The next member leads, in a new term.
+  void Elect(uint64_t gid);
+  // The group starts again from copies of its disks that end at `index`. Its terms repeat.
+  void RollBack(uint64_t gid, uint64_t index);
   std::string Log(uint64_t gid, kv::EntryKind kind, std::string_view body = {});
   // Takes the first `steps` of a move: 1 copies, 2 hands over, 3 owns, 4 purges.
   void Move(shard::Slot slot, uint64_t from, uint64_t to, int steps = 4);
@@ -66,6 +94,12 @@ class FakeCluster final : public Servers, public ImportTarget {
 
   catalog::Catalog catalog;
   std::set<std::string> down;  // addresses: "1.0" is the leader of group 1
+  std::set<std::string> hung;  // their calls for a mark end after two seconds
+  bool old_marks = false;      // as from servers of release 0.3.0
+  // Lets time pass while a call hangs.
+  std::function<void(std::chrono::milliseconds)> wait = [this](std::chrono::milliseconds time) {
+    clock_.Advance(time);
+  };
   // Runs before each call of a server; an error fails the call.
   std::function<absl::Status(std::string_view method)> before = [](std::string_view) {
     return absl::OkStatus();
@@ -88,8 +122,13 @@ class FakeCluster final : public Servers, public ImportTarget {
  private:
   absl::Status Reach(std::string_view method, const std::string& address) const;
   std::string Execute(uint64_t gid, const wire::Op& op);
+  void Open(uint64_t gid);
+  void OpenSession(uint64_t gid);
+  std::string Append(uint64_t gid, const std::string& data);
+  backuppb::MarkReply MarkOf(uint64_t gid);
 
   SteppedClock& clock_;
+  const uint32_t level_;
   MemoryFileSystem fs_;
   std::map<uint64_t, std::unique_ptr<Group>> groups_;
   std::vector<std::vector<std::string>> checkpoints_;  // the files' contents, by id
@@ -99,7 +138,7 @@ class FakeCluster final : public Servers, public ImportTarget {
 // A cluster of two groups with some keys, and an empty store.
 class BackupFixture : public ::testing::Test {
  protected:
-  BackupFixture();
+  explicit BackupFixture(uint32_t level = kv::kApplyLevel);
 
   absl::StatusOr<backuppb::Manifest> Create(bool full = false);
   absl::StatusOr<Point> Find(const Choice& choice = {});
@@ -112,12 +151,39 @@ class BackupFixture : public ::testing::Test {
   }
 
   SteppedClock clock_;
-  FakeCluster cluster_{clock_, 2};
+  ShiftedClock own_clock_{clock_};  // kdb-backup's
+  FakeCluster cluster_;
   testing::MemoryStore store_{clock_};
   Repository repository_{store_, cluster_.catalog.cluster_id()};
   MemoryFileSystem scratch_;
   ReplayOptions replay_{.fs = scratch_, .dir = "/scratch", .open_engine = {}};
   Random random_{1};
+};
+
+// The same with an archive that has not run yet.
+class ArchiveFixture : public BackupFixture {
+ protected:
+  explicit ArchiveFixture(uint32_t level = kv::kApplyLevel) : BackupFixture(level) { Restart(); }
+
+  void Restart();
+  // Each second has writes and a mark, and each third an upload.
+  void Pass(int seconds);
+  // Returns why it took one.
+  std::string BackUpIfNeeded();
+  void BackUp() { states_[Create().value().mark().time_ms()] = cluster_.Served(); }
+  // Takes the first mark and the first backup, and returns the backup's time.
+  int64_t Begin();
+  std::vector<Window> Windows() { return WindowsOf(ReadInventory(repository_).value()); }
+  // Restores every `step`th second in a window, and its end.
+  void ExpectWindowsRestore(int step = 1);
+  std::vector<Finding> Search(const std::string& command, const std::string& argument = "");
+
+  obs::Registry registry_;
+  ArchiveMetrics metrics_{registry_};
+  std::ostringstream log_;  // of the archive and of replays
+  std::unique_ptr<Archiver> archiver_;
+  std::map<int64_t, Records> states_;
+  absl::Status last_error_;
 };
 
 }  // namespace kdb::backup

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/stored_log.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/entry.h"
 #include "pkg/redis/ascii.h"
@@ -23,6 +24,7 @@ constexpr int64_t kOneCommandMs = 10'000;
 constexpr size_t kShownBytes = 60;
 
 struct Hit {
+  uint64_t timeline = 0;
   uint64_t gid = 0;
   uint64_t index = 0;
   int64_t time_ms = 0;
@@ -38,11 +40,8 @@ bool IsSubcommand(const wire::CommandArgs& args, std::string_view word) {
 
 // Returns the text of the entry's first command that matches.
 std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindOptions& options) {
-  std::string_view body = entry.body;
-  const bool stamped = entry.kind == kv::EntryKind::kStampedBatch && kv::TakeBatchStamp(&body).ok();
-  if (!stamped && entry.kind != kv::EntryKind::kBatch) return std::nullopt;
-  const absl::StatusOr<wire::Batch> batch = wire::DecodeBatch(body);
-  if (!batch.ok()) return std::nullopt;  // no replica has executed it
+  const std::optional<wire::Batch> batch = BatchOf(entry);
+  if (!batch) return std::nullopt;
   auto matches = [&](std::string_view argument) {
     return redis::GlobMatch(options.argument, argument);
   };
@@ -67,11 +66,14 @@ absl::Status SearchSegment(Repository& repository, uint64_t gid, const LogSpan& 
   const absl::Status read = repository.Read(Repository::NameOf(gid, span), &segment);
   if (!read.ok()) return absl::IsNotFound(read) ? absl::OkStatus() : read;  // pruned just now
   for (const raftpb::Entry& entry : segment.entries()) {
-    if (entry.type() != 0 || (!hits.empty() && entry.index() <= hits.back().index)) continue;
+    const bool seen = !hits.empty() && hits.back().timeline == span.timeline &&
+                      entry.index() <= hits.back().index;
+    if (entry.type() != 0 || seen) continue;
     const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
     if (!decoded.ok() || decoded->leader_time_ms < options.since_ms) continue;
     if (std::optional<std::string> text = MatchEntry(*decoded, options)) {
-      hits.push_back({gid, entry.index(), decoded->leader_time_ms, *std::move(text)});
+      hits.push_back(
+          {span.timeline, gid, entry.index(), decoded->leader_time_ms, *std::move(text)});
       if (hits.size() > options.limit) hits.pop_front();
     }
   }
@@ -83,7 +85,8 @@ std::vector<Hits> JoinHits(Hits hits) {
   std::vector<Hits> commands;
   for (Hit& hit : hits) {
     const auto same = std::ranges::find_if(commands, [&](const Hits& parts) {
-      return parts[0].text == hit.text && hit.time_ms - parts[0].time_ms <= kOneCommandMs &&
+      return parts[0].timeline == hit.timeline && parts[0].text == hit.text &&
+             hit.time_ms - parts[0].time_ms <= kOneCommandMs &&
              std::ranges::find(parts, hit.gid, &Hit::gid) == parts.end();
     });
     (same == commands.end() ? commands.emplace_back() : *same).push_back(std::move(hit));
@@ -98,31 +101,45 @@ bool IsBefore(const backuppb::Mark& mark, const Hits& parts) {
   });
 }
 
-absl::StatusOr<std::optional<int64_t>> LastTimeBefore(Repository& repository,
-                                                      const Inventory& inventory,
-                                                      const Hits& parts) {
+// Sets the last time before the command, and keeps the command's own time after it.
+absl::Status PlaceAmongMarks(Repository& repository, const Inventory& inventory, const Hits& parts,
+                             Finding& finding) {
   std::vector<MarkSpan> spans = inventory.marks;
-  std::erase_if(spans, [](const MarkSpan& span) { return span.stale; });
+  std::erase_if(spans, [&](const MarkSpan& span) {
+    return span.stale || span.timeline != parts[0].timeline;
+  });
   std::optional<int64_t> last;
+  std::optional<int64_t> next;  // the end of the first mark that has it
   for (size_t low = 0, high = spans.size(); low < high;) {
     const size_t middle = (low + high) / 2;
     backuppb::Marks marks;
     KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(spans[middle]), &marks));
     const auto after = std::ranges::find_if_not(
         marks.marks(), [&](const auto& mark) { return IsBefore(mark, parts); });
+    if (after != marks.marks().end()) next = std::min(next.value_or(INT64_MAX), EndOf(*after));
     if (after == marks.marks().begin()) {
       high = middle;
     } else {
       last = std::prev(after)->time_ms();
+      finding.untimed = spans[middle].untimed;
       low = middle + 1;
     }
   }
   auto has = [&](const Window& window) { return window.from_ms <= last && last <= window.to_ms; };
-  if (std::ranges::none_of(WindowsOf(inventory), has)) last.reset();
+  if (std::ranges::none_of(WindowsOf(inventory, finding.untimed), has)) last.reset();
   for (const BackupSummary& backup : inventory.backups) {
-    if (backup.mark.time_ms() > last && IsBefore(backup.mark, parts)) last = backup.mark.time_ms();
+    // A later backup may have lower indexes, if the cluster has gone back in time.
+    const int64_t time_ms = backup.mark.time_ms();
+    if (time_ms <= last || time_ms > next.value_or(finding.time_ms)) continue;
+    if (!IsBefore(backup.mark, parts)) continue;
+    last = time_ms;
+    finding.untimed = backup.mark.untimed();
   }
-  return last;
+  finding.before_ms = last;
+  // Log time can be a second behind the clocks, or far ahead of them.
+  finding.time_ms = std::min(finding.time_ms, next.value_or(INT64_MAX));
+  if (last) finding.time_ms = std::max(finding.time_ms, *last + 1);
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -156,8 +173,9 @@ absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
     finding.text = parts[0].text;
     for (const Hit& hit : parts) finding.groups.push_back(hit.gid);
     std::ranges::sort(finding.groups);
-    KDB_ASSIGN_OR_RETURN(finding.before_ms, LastTimeBefore(repository, inventory, parts));
+    KDB_RETURN_IF_ERROR(PlaceAmongMarks(repository, inventory, parts, finding));
   }
+  std::ranges::stable_sort(findings, {}, &Finding::time_ms);
   return findings;
 }
 

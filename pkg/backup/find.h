@@ -21,10 +21,11 @@ struct FindOptions {
 
 // One command of a client. It may have run in several groups.
 struct Finding {
-  int64_t time_ms = 0;  // log time
+  int64_t time_ms = 0;  // log time, moved between the marks around it if it is not there
   std::string text;     // its name and first argument, escaped
   std::vector<uint64_t> groups;
   std::optional<int64_t> before_ms;  // the last restorable time that has none of its effects
+  bool untimed = false;              // that is the time of an untimed mark
 };
 
 // Oldest first. Commands in transactions are found; those that a script runs are not in the log.

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/backup/envelope.h"
+#include "pkg/backup/mark_clock.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/restore.h"
 #include "pkg/backup/time_text.h"
@@ -55,6 +56,38 @@ TEST(RestoredClusterIdTest, IsAUuidThatEndsWithTheTime) {
   EXPECT_EQ(id.size(), 36);
   EXPECT_EQ(RestoredTimeOf(id), 1'800'000'000'123);
   EXPECT_NE(RestoredClusterId(1'800'000'000'123, random), id);
+}
+
+constexpr int64_t kClockHourMs = 3'600'000;
+
+TEST(MarkClockTest, FollowsTheClocksThatAgree) {
+  auto date = [](int64_t own_ms, std::vector<MarkClock::Leader> leaders) {
+    return MarkClock().Date({.own_ms = own_ms, .leaders = std::move(leaders)}).ms;
+  };
+  constexpr int64_t kRight = 10 * kClockHourMs;
+  EXPECT_EQ(date(kRight, {{kRight + 5, kRight - 900}}), kRight);
+  EXPECT_EQ(date(kRight, {{kRight + kClockHourMs, kRight + 5}}), kRight);
+  EXPECT_EQ(date(kRight, {{kRight, kRight}, {2 * kRight, 2 * kRight}}), kRight);
+  EXPECT_EQ(date(kClockHourMs, {{kRight, kRight - 900}}), kRight);
+  EXPECT_EQ(date(kClockHourMs, {{kClockHourMs, kRight}}), kRight);
+  EXPECT_EQ(date(kClockHourMs, {{kClockHourMs, kClockHourMs}, {kRight, kRight}, {kRight, kRight}}),
+            kRight);
+}
+
+TEST(MarkClockTest, AJumpOfAllClocksCountsOnceItHasLasted) {
+  MarkClock clock;
+  auto date = [&](int64_t monotonic_ms, int64_t ahead_ms) {
+    const int64_t ms = kClockHourMs + monotonic_ms + ahead_ms;
+    return clock.Date({.own_ms = ms, .monotonic_ms = monotonic_ms, .leaders = {{ms, ms}}});
+  };
+  EXPECT_FALSE(date(0, 0).untimed);
+  EXPECT_TRUE(date(1000, kClockHourMs).untimed);
+  EXPECT_EQ(date(2000, kClockHourMs).ms, kClockHourMs + 2000);
+  EXPECT_FALSE(date(3000, 0).untimed);
+  EXPECT_TRUE(date(4000, kClockHourMs).untimed);
+  const MarkClock::Time settled = date(4000 + MarkClock::kSettleTime.count(), kClockHourMs);
+  EXPECT_FALSE(settled.untimed);
+  EXPECT_EQ(settled.ms, 2 * kClockHourMs + 4000 + MarkClock::kSettleTime.count());
 }
 
 struct Claimed {

@@ -14,11 +14,12 @@ namespace {
 int64_t TimeOfBackup(const BackupSummary& backup) { return backup.mark.time_ms(); }
 
 // Joins the objects of one chain that follow each other closely.
-std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale) {
+std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale,
+                             bool with_untimed) {
   std::vector<MarkSpan> runs;
   std::map<int64_t, size_t> newest;  // by chain: two archives may write at once
   for (const MarkSpan& span : spans) {
-    if (span.stale && !with_stale) continue;
+    if ((span.stale && !with_stale) || (span.untimed && !with_untimed)) continue;
     const auto run = newest.find(span.chain_ms);
     if (run != newest.end() &&
         span.first_ms - runs[run->second].last_ms <= kLongestMarkGap.count()) {
@@ -29,6 +30,29 @@ std::vector<MarkSpan> RunsOf(const std::vector<MarkSpan>& spans, bool with_stale
     }
   }
   return runs;
+}
+
+std::vector<Window> JoinWindows(const Inventory& inventory, bool with_stale, bool with_untimed) {
+  std::vector<Window> all;
+  for (const BackupSummary& backup : inventory.backups) {
+    if (backup.mark.untimed() && !with_untimed) continue;
+    all.push_back({TimeOfBackup(backup), TimeOfBackup(backup)});
+  }
+  for (const MarkSpan& run : RunsOf(inventory.marks, with_stale, with_untimed)) {
+    const auto base = std::ranges::lower_bound(inventory.backups, run.chain_ms, {}, TimeOfBackup);
+    if (base == inventory.backups.end() || TimeOfBackup(*base) > run.last_ms) continue;
+    const bool close = run.first_ms - TimeOfBackup(*base) <= kLongestMarkGap.count() &&
+                       (with_untimed || !base->mark.untimed());
+    all.push_back(
+        {close ? TimeOfBackup(*base) : std::max(run.first_ms, TimeOfBackup(*base)), run.last_ms});
+  }
+  std::ranges::sort(all, {}, &Window::from_ms);
+  std::vector<Window> windows;
+  for (const Window& window : all) {
+    if (windows.empty() || window.from_ms > windows.back().to_ms) windows.push_back(window);
+    windows.back().to_ms = std::max(windows.back().to_ms, window.to_ms);
+  }
+  return windows;
 }
 
 }  // namespace
@@ -65,23 +89,18 @@ absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
 }
 
 std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale) {
-  std::vector<Window> all;
-  for (const BackupSummary& backup : inventory.backups) {
-    all.push_back({TimeOfBackup(backup), TimeOfBackup(backup)});
-  }
-  for (const MarkSpan& run : RunsOf(inventory.marks, with_stale)) {
-    const auto base = std::ranges::lower_bound(inventory.backups, run.chain_ms, {}, TimeOfBackup);
-    if (base == inventory.backups.end() || TimeOfBackup(*base) > run.last_ms) continue;
-    const bool close = run.first_ms - TimeOfBackup(*base) <= kLongestMarkGap.count();
-    all.push_back({close ? TimeOfBackup(*base) : run.first_ms, run.last_ms});
-  }
-  std::ranges::sort(all, {}, &Window::from_ms);
-  std::vector<Window> windows;
-  for (const Window& window : all) {
-    if (windows.empty() || window.from_ms > windows.back().to_ms) windows.push_back(window);
-    windows.back().to_ms = std::max(windows.back().to_ms, window.to_ms);
-  }
-  return windows;
+  return JoinWindows(inventory, with_stale, /*with_untimed=*/with_stale);
+}
+
+std::optional<int64_t> NewestTimeOf(const Inventory& inventory, bool with_stale) {
+  const std::vector<Window> windows = JoinWindows(inventory, with_stale, /*with_untimed=*/true);
+  return windows.empty() ? std::nullopt : std::optional(windows.back().to_ms);
+}
+
+int64_t LatestTimeOf(const Inventory& inventory) {
+  int64_t latest_ms = inventory.backups.empty() ? 0 : TimeOfBackup(inventory.backups.back());
+  for (const MarkSpan& span : inventory.marks) latest_ms = std::max(latest_ms, span.last_ms);
+  return latest_ms;
 }
 
 std::string DescribeWindows(const std::vector<Window>& windows) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +14,9 @@
 namespace kdb::backup {
 
 // A longer time without a mark ends a window.
-inline constexpr std::chrono::milliseconds kLongestMarkGap{30'000};
+inline constexpr std::chrono::milliseconds kLongestMarkGap{5'000};
+// Two processes that date marks by the same cluster differ by less than this.
+inline constexpr std::chrono::milliseconds kClocksDiffer{3'000};
 
 // Any time from one to the other can be restored. A backup without an archive is a single moment.
 struct Window {
@@ -42,8 +45,12 @@ struct Inventory {
 absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const std::string& id);
 absl::StatusOr<Inventory> ReadInventory(Repository& repository);
 
-// Oldest first. Stale marks count only if `with_stale`.
+// Oldest first. Stale and untimed marks count only if `with_stale`.
 std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale = false);
+// Returns the time of the newest mark that can be restored, which may be an untimed one.
+std::optional<int64_t> NewestTimeOf(const Inventory& inventory, bool with_stale = false);
+// Returns the latest time that any mark or backup has, or 0.
+int64_t LatestTimeOf(const Inventory& inventory);
 // Returns a line for each window, the newest 20 at most.
 std::string DescribeWindows(const std::vector<Window>& windows);
 

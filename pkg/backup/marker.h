@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "pkg/backup/mark_clock.h"
 #include "pkg/backup/servers.h"
 #include "pkg/base/clock.h"
 #include "proto/backup_format.pb.h"
@@ -19,7 +20,7 @@ class Marker {
   Marker(Servers& servers, const Clock& clock) : servers_(servers), clock_(clock) {}
 
   // Holds no write, and leaves out the groups that do not answer. The mark has every write of the
-  // others that was acknowledged before the call. Only final errors fail it.
+  // others that was acknowledged before its time. Only final errors fail it.
   absl::StatusOr<backuppb::Mark> Take(const catalog::Catalog& catalog);
   // Holds the writes of the groups that the last Take reached, so that the mark is the state of one
   // moment. ABORTED: one of them did not answer within `hold`, or lost its leader.
@@ -29,6 +30,8 @@ class Marker {
   // Empty if the last Take did not reach the group.
   std::string leader(uint64_t gid) const;
   bool reached_all() const { return errors_.empty(); }
+  // How far kdb-backup's clock was ahead of the last mark's time.
+  int64_t own_clock_ahead_ms() const { return own_clock_ahead_ms_; }
   // Adds why the last Take did not reach a group, if so.
   absl::Status Explain(const absl::Status& error) const;
 
@@ -36,10 +39,14 @@ class Marker {
   using Answers = std::map<uint64_t, backuppb::MarkReply>;
 
   absl::Status Ask(const Servers::Calls<backuppb::MarkRequest>& calls, Answers& answers);
-  backuppb::Mark Join(const Answers& answers) const;
+  Servers::Calls<backuppb::MarkRequest> CallsToLeaders(const std::string& cluster_id) const;
+  MarkClock::Readings ReadClocks() const;
+  backuppb::Mark Join(const Answers& answers, MarkClock::Readings began);
 
   Servers& servers_;
   const Clock& clock_;
+  MarkClock mark_clock_;
+  int64_t own_clock_ahead_ms_ = 0;
   std::map<uint64_t, std::string> leaders_;
   std::map<uint64_t, absl::Status> errors_;  // by group
 };

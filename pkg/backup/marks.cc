@@ -31,6 +31,18 @@ bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark) {
          });
 }
 
+bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& later) {
+  if (earlier.stale() || later.stale()) return false;
+  if (later.index() < earlier.index()) return true;
+  if (!HasFingerprint(earlier) || !HasFingerprint(later)) return false;
+  if (later.index() > earlier.index())
+    return later.term() < earlier.term() || later.log_time_ms() < earlier.log_time_ms();
+  // Rev and the digest are left out: they also differ between replicas that have the same log.
+  return later.term() != earlier.term() || later.log_time_ms() != earlier.log_time_ms();
+}
+
+int64_t EndOf(const backuppb::Mark& mark) { return std::max(mark.time_ms(), mark.ended_ms()); }
+
 bool HasSlots(const backuppb::GroupMark& mark) {
   return std::ranges::any_of(mark.claims(), [](const backuppb::SlotClaim& claim) {
     return claim.kind() != backuppb::SlotClaim::GONE;

@@ -17,6 +17,12 @@ uint64_t IndexOf(const backuppb::Mark& mark, uint64_t gid);
 bool IsStale(const backuppb::Mark& mark);
 // Compares the indexes as well as the times, because the clocks of two machines differ.
 bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark);
+// Whether no log leads from `earlier` to `later`: the group went back in time between them.
+bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& later);
+// Servers of release 0.3.0 put no term, rev, digest or log time into a mark.
+inline bool HasFingerprint(const backuppb::GroupMark& mark) { return mark.term() != 0; }
+// Returns the time after which no write of the mark was sent.
+int64_t EndOf(const backuppb::Mark& mark);
 
 // Returns the group whose state supplies each slot, or 0 if no group ever had it. The highest epoch
 // wins, and at equal epochs a held slot beats a moved one.

@@ -9,6 +9,7 @@
 
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/repository.h"
+#include "pkg/backup/stored_log.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::backup {
@@ -26,6 +27,8 @@ struct GroupPoint {
   backuppb::GroupBackup backup;    // empty for a group that is newer: its whole log is replayed
   std::vector<LogSpan> log;        // leads from the backup's mark to `mark`
   std::vector<shard::Slot> slots;  // that it supplies; never empty
+  // What the servers had on the way, by index and without claims. The replay must have it too.
+  std::vector<backuppb::GroupMark> checks;
 };
 
 struct Point {
@@ -33,6 +36,8 @@ struct Point {
   backuppb::Mark mark;
   catalog::Catalog catalog;  // the backup's, with the users as of the mark
   std::vector<GroupPoint> groups;
+  uint64_t timeline = 0;
+  std::vector<std::string> warnings = {};  // how the state may differ from what was asked for
 };
 
 // Not thread-safe.
@@ -42,22 +47,54 @@ class PointFinder {
   PointFinder(Repository& repository, const Inventory& inventory)
       : repository_(repository), inventory_(inventory) {}
 
-  // A time gets the last mark that is not after it. NOT_FOUND: the choice is outside the windows,
-  // which the message lists. DATA_LOSS: an object is missing or damaged.
+  // NOT_FOUND: the choice cannot be restored. DATA_LOSS: an object is missing or damaged, or the
+  // store mixes two histories. Both name the nearest times that can be restored.
   absl::StatusOr<Point> Find(const Choice& choice);
+  // Takes the last mark or backup that is not after `time_ms`, however old and whatever its clock.
+  absl::StatusOr<Point> LastUpTo(int64_t time_ms, bool allow_stale = false);
+
   // Appends the windows to an error's message.
   absl::Status WithWindows(const absl::Status& error, bool with_stale = false) const;
+  // Appends the nearest times that do not need the group's log after `good_index`.
+  absl::Status WithNearest(const absl::Status& error, const Point& point, uint64_t gid,
+                           uint64_t good_index);
 
  private:
+  // A mark of the archive, with its chain and timeline.
+  struct Archived {
+    backuppb::Mark mark;
+    MarkSpan span;
+  };
+  struct Neighbours {
+    std::optional<Archived> before;  // it has ended by the time
+    std::optional<Archived> after;   // it begins at the time or later
+  };
+
+  absl::StatusOr<Point> Newest(bool allow_stale);
   absl::StatusOr<Point> At(int64_t time_ms, bool allow_stale);
-  absl::StatusOr<backuppb::Mark> LastMark(int64_t time_ms, bool allow_stale);
-  absl::StatusOr<Point> Plan(const BackupSummary& summary, const backuppb::Mark& mark);
-  absl::StatusOr<std::vector<LogSpan>> Cover(uint64_t gid, uint64_t after, uint64_t last);
+  absl::StatusOr<Point> Between(const Archived& before, const Archived& after, int64_t time_ms);
+  absl::StatusOr<Point> AtOldMark(const Neighbours& around, int64_t time_ms, bool allow_stale);
+  absl::StatusOr<Neighbours> NeighboursOf(int64_t time_ms, bool allow_stale);
+  absl::StatusOr<backuppb::Marks> ReadMarks(const MarkSpan& span);
+  bool HasBase(const MarkSpan& span, int64_t time_ms) const;
+  const BackupSummary* BackupUpTo(int64_t time_ms) const;
+
+  absl::StatusOr<Point> OfBackup(const BackupSummary& backup);
+  absl::StatusOr<Point> OfMark(const Archived& archived);
+  absl::StatusOr<Point> OnBestBase(const Archived& archived);
+  absl::StatusOr<Point> Plan(const backuppb::Manifest& base, const backuppb::Mark& mark,
+                             uint64_t timeline);
+  absl::Status FollowOldMarks(Point& point);
   absl::Status UpdateUsers(int64_t since_ms, Point& point);
+
+  absl::Status Refuse(const absl::Status& why, int64_t time_ms, uint64_t timeline, uint64_t gid = 0,
+                      uint64_t good_index = 0);
+  std::optional<int64_t> BackupAfter(int64_t time_ms) const;
+  StoredLog& Log(uint64_t timeline);
 
   Repository& repository_;
   const Inventory& inventory_;
-  std::optional<std::map<uint64_t, std::vector<LogSpan>>> logs_;  // listed when first needed
+  std::map<uint64_t, StoredLog> logs_;  // by timeline
 };
 
 }  // namespace kdb::backup

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 
@@ -27,10 +28,24 @@ size_t CountExpired(const Inventory& inventory, int64_t cutoff_ms) {
   return before > 0 && keeps_one ? before - 1 : before;
 }
 
-// No kept backup needs the group's log up to this index.
-uint64_t UnneededLog(Backups kept, uint64_t gid) {
+// Returns the time from which each timeline has needed backups. One that is left out needs none.
+std::map<uint64_t, int64_t> TimelineStarts(const std::vector<MarkSpan>& marks, int64_t oldest_ms) {
+  std::map<uint64_t, int64_t> starts;
+  uint64_t newest = 0;
+  for (const MarkSpan& span : marks) newest = std::max(newest, span.timeline);
+  for (const MarkSpan& span : marks) {
+    if (span.last_ms >= oldest_ms || span.timeline == newest)
+      starts.try_emplace(span.timeline, span.chain_ms);
+  }
+  return starts;
+}
+
+// No kept backup since `start_ms` needs the group's log up to this index.
+uint64_t UnneededLog(Backups kept, uint64_t gid, int64_t start_ms) {
+  if (kept.back().mark.time_ms() < start_ms) return 0;  // the first one is yet to come
   uint64_t index = UINT64_MAX;
   for (const BackupSummary& backup : kept) {
+    if (backup.mark.time_ms() < start_ms) continue;
     if (std::ranges::find(backup.retired, gid) != backup.retired.end()) continue;
     index = std::min(index, IndexOf(backup.mark, gid));
   }
@@ -115,9 +130,13 @@ class Pruner {
       if (span.last_ms < oldest_ms) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(span)));
     }
     KDB_ASSIGN_OR_RETURN(const auto logs, repository_.ListLog());
+    const std::map<uint64_t, int64_t> starts = TimelineStarts(marks, oldest_ms);
     for (const auto& [gid, spans] : logs) {
-      const uint64_t unneeded = UnneededLog(kept, gid);
       for (const LogSpan& span : spans) {
+        const auto start = starts.lower_bound(span.timeline);
+        const bool ended = start != starts.end() && start->first != span.timeline;
+        const int64_t start_ms = start == starts.end() ? 0 : start->second;
+        const uint64_t unneeded = ended ? UINT64_MAX : UnneededLog(kept, gid, start_ms);
         if (span.last <= unneeded) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(gid, span)));
       }
     }

@@ -36,6 +36,7 @@ class ExportedGroup final : public exec::KeyCounts {
     const std::vector<std::string_view> args(words.begin(), words.end());
     const redis::Command* command = nullptr;
     KDB_CHECK(redis::Resolve(args, &command).ok(), "{}", line);
+    storage::Overlay::Meter meter(records);
     exec::Environment env{.reader = records,
                           .writer = &records,
                           .owned = exec::SlotSet().set(),

@@ -2,19 +2,27 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "pkg/backup/envelope.h"
 #include "pkg/backup/log_applier.h"
+#include "pkg/backup/marks.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/architecture.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/snapshot/manifest.h"
+#include "pkg/storage/system_record.h"
 
 namespace kdb::backup {
 namespace {
+
+// The default of op-memory on a small server.
+constexpr size_t kLeastOpMemory = 48 << 20;
 
 // Checks that each name is a plain file name, and that the files fit.
 absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
@@ -62,31 +70,90 @@ absl::Status Download(Repository& repository, const backuppb::GroupBackup& group
   return absl::OkStatus();
 }
 
-absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplier& applier,
-                      const Progress& progress) {
-  const uint64_t gid = group.mark.gid();
-  const uint64_t first = applier.index();
+// Gives each segment of the group's replay to `visit`, until that returns false.
+absl::Status ForEachSegment(Repository& repository, const GroupPoint& group,
+                            absl::FunctionRef<bool(backuppb::Segment&)> visit) {
   backuppb::Segment segment;
-  auto apply = [&]() -> absl::Status {
-    KDB_RETURN_IF_ERROR(applier.Apply(std::move(segment), group.mark.index()));
-    progress(fmt::format("replaying the log of group {}", gid), applier.index() - first,
-             group.mark.index() - first);
-    return absl::OkStatus();
-  };
   for (const backuppb::Piece& piece : group.backup.log()) {
     KDB_ASSIGN_OR_RETURN(const std::string content, repository.ReadPiece(piece));
     KDB_RETURN_IF_ERROR(Unwrap(content, &segment));
-    KDB_RETURN_IF_ERROR(apply());
+    if (!visit(segment)) return absl::OkStatus();
   }
   for (const LogSpan& span : group.log) {
-    KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(gid, span), &segment));
-    KDB_RETURN_IF_ERROR(apply());
+    KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(group.mark.gid(), span), &segment));
+    if (!visit(segment)) break;
   }
-  if (applier.index() == group.mark.index() && applier.keys() == group.mark.keys())
-    return absl::OkStatus();
-  return absl::DataLossError(fmt::format(
-      "its replay ended at entry {} with {} keys, but the servers had {} keys at entry {}",
-      applier.index(), applier.keys(), group.mark.keys(), group.mark.index()));
+  return absl::OkStatus();
+}
+
+// A checkpoint does not say what op-memory its servers had. The next stamp is the best guess.
+size_t GuessOpMemory(Repository& repository, const GroupPoint& group) {
+  std::optional<size_t> stamped;
+  auto look = [&](const backuppb::Segment& segment) {
+    for (const raftpb::Entry& entry : segment.entries()) {
+      if (entry.type() != 0 || !kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch)) continue;
+      absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+      if (!decoded.ok()) continue;
+      const absl::StatusOr<kv::BatchStamp> stamp = kv::TakeBatchStamp(&decoded->body);
+      if (!stamp.ok()) continue;
+      stamped = stamp->max_op_bytes;
+      return false;
+    }
+    return true;
+  };
+  // The replay reads the same objects, and reports their errors.
+  ForEachSegment(repository, group, look).IgnoreError();
+  return stamped.value_or(kLeastOpMemory);
+}
+
+absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplier& applier,
+                      const Progress& progress) {
+  const std::string activity = fmt::format("replaying the log of group {}", group.mark.gid());
+  const uint64_t first = applier.index();
+  const uint64_t last = group.mark.index();
+  absl::Status applied = applier.Apply({}, last);
+  KDB_RETURN_IF_ERROR(applied);
+  KDB_RETURN_IF_ERROR(ForEachSegment(repository, group, [&](backuppb::Segment& segment) {
+    applied = applier.Apply(std::move(segment), last);
+    progress(activity, applier.index() - first, last - first);
+    return applied.ok();
+  }));
+  if (!applied.ok() || applier.index() == last) return applied;
+  return absl::DataLossError(
+      fmt::format("its replay ended at entry {}, not at {}", applier.index(), last));
+}
+
+// Adds the ways out to the error of a replay.
+absl::Status AdviseOn(const absl::Status& failure, Repository& repository, const Point& point,
+                      const GroupPoint& group, const LogApplier& applier) {
+  if (!absl::IsDataLoss(failure) && !absl::IsNotFound(failure)) return failure;
+  const bool differs = failure == applier.difference();
+  absl::Status error =
+      absl::DataLossError(fmt::format("{}{}", std::string(failure.message()),
+                                      differs ? "; --allow-mismatch accepts that state" : ""));
+  const uint64_t gid = group.mark.gid();
+  const absl::StatusOr<Inventory> inventory = ReadInventory(repository);
+  if (!inventory.ok()) return error;
+  const auto base = std::ranges::find(inventory->backups, point.backup_id, &BackupSummary::id);
+  const bool base_is_good = base != inventory->backups.end() && !group.log.empty() &&
+                            applier.index() >= IndexOf(base->mark, gid) &&
+                            applier.difference_index() > IndexOf(base->mark, gid);
+  if (!base_is_good) return error;
+  return PointFinder(repository, *inventory)
+      .WithNearest(error, point, gid, differs ? applier.checked_index() : applier.index());
+}
+
+void WarnOfDoubts(const LogApplier& applier, uint64_t gid, const obs::Logger& logger) {
+  if (!applier.difference().ok()) {
+    logger->warn("group {} differs from what its servers had: {}", gid,
+                 std::string(applier.difference().message()));
+  } else if (applier.has_unchecked_changes()) {
+    logger->warn(
+        "the state of group {} could not be checked after entry {}: its log is from before release "
+        "0.4.0, and has no digest and no later hash. If fields of hashes expired, or the cluster "
+        "went back in time, it may differ from what the servers had",
+        gid, applier.checked_index());
+  }
 }
 
 }  // namespace
@@ -101,8 +168,9 @@ absl::Status CheckReplayable(const Point& point, const ReplayOptions& options) {
   if (options.any_architecture || point.mark.architecture() == Architecture())
     return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
-      "the servers ran on {}, and this is {}: the last digits of INCRBYFLOAT may differ in the "
-      "replay. Pass --any-architecture to accept that",
+      "the servers ran on {}, and this is {}: the last digits of INCRBYFLOAT, and of floating "
+      "point in scripts below apply level 8, may differ in the replay. Pass --any-architecture to "
+      "accept that",
       absl::CHexEscape(point.mark.architecture()), Architecture()));
 }
 
@@ -116,10 +184,18 @@ absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository&
     KDB_RETURN_IF_ERROR(CreateDirs(options.fs, options.dir));
     KDB_RETURN_IF_ERROR(Download(repository, group.backup, options));
     KDB_ASSIGN_OR_RETURN(replayed->engine_, options.open_engine(options.dir));
+    KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
+                         storage::ReadSystemRecord(*replayed->engine_));
+    const size_t op_memory =
+        system.apply_level < kDigestLevel ? GuessOpMemory(repository, group) : SIZE_MAX;
     KDB_ASSIGN_OR_RETURN(const auto applier,
                          LogApplier::Open(point.catalog, group.mark.gid(), *replayed->engine_,
-                                          options.compare_hashes));
-    KDB_RETURN_IF_ERROR(ApplyLog(repository, group, *applier, options.progress));
+                                          options.compare_hashes, {}, op_memory));
+    applier->Expect(group.checks);
+    if (options.allow_mismatch) applier->GoOnAfterDifference();
+    const absl::Status applied = ApplyLog(repository, group, *applier, options.progress);
+    if (!applied.ok()) return AdviseOn(applied, repository, point, group, *applier);
+    WarnOfDoubts(*applier, group.mark.gid(), options.logger);
     replayed->hashes_compared_ = applier->hashes_compared();
     return absl::OkStatus();
   };

@@ -10,6 +10,7 @@
 #include "pkg/backup/progress.h"
 #include "pkg/backup/repository.h"
 #include "pkg/env/file_system.h"
+#include "pkg/obs/log.h"
 #include "pkg/storage/engine_factory.h"
 
 namespace kdb::backup {
@@ -19,8 +20,12 @@ struct ReplayOptions {
   std::string dir;  // all that is in it gets deleted
   storage::EngineFactory open_engine;
   bool any_architecture = false;
-  bool compare_hashes = false;  // with the verdicts in the log, which come from the live replicas
+  bool allow_mismatch = false;  // a state that differs from the servers' is only a warning
+  // With the verdicts in the log, which come from the live replicas. Below kDigestLevel they are
+  // always compared.
+  bool compare_hashes = false;
   Progress progress = NoProgress;
+  obs::Logger logger = obs::NullLogger();  // warns of a state that was not checked, or differs
 };
 
 // FAILED_PRECONDITION: this program or this processor could come to another state than the servers.
@@ -28,7 +33,7 @@ absl::Status CheckReplayable(const Point& point, const ReplayOptions& options);
 
 class ReplayedGroup {
  public:
-  // DATA_LOSS names the object that is damaged, or says how the state differs from the mark.
+  // DATA_LOSS names the object that is damaged, or says how the state differs from the servers'.
   // `options` outlives the result. One group at a time can use a directory.
   static absl::StatusOr<std::unique_ptr<ReplayedGroup>> Replay(Repository& repository,
                                                                const Point& point,

@@ -7,6 +7,7 @@
 #include <array>
 #include <charconv>
 #include <optional>
+#include <utility>
 
 #include "pkg/backup/envelope.h"
 #include "pkg/base/damage.h"
@@ -17,6 +18,7 @@ namespace {
 
 constexpr std::string_view kMarksFolder = "marks";
 constexpr std::string_view kStaleMarksFolder = "stale-marks";
+constexpr std::string_view kUntimedMarksFolder = "untimed-marks";
 
 std::string Sha256Hex(std::string_view bytes) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
@@ -34,6 +36,18 @@ std::optional<std::array<Number, N>> NumbersOf(std::string_view name) {
     if (i + 1 < N) name = {rest + 1, name.end()};
   }
   return numbers;
+}
+
+// The first timeline has no number in names.
+std::string TimelineSuffix(uint64_t timeline) {
+  return timeline == 0 ? "" : fmt::format("-{}", timeline);
+}
+
+template <typename Number>
+std::optional<std::array<Number, 4>> NumbersAndTimelineOf(const std::string& name) {
+  const auto numbers = NumbersOf<Number, 4>(name);
+  if (!numbers) return NumbersOf<Number, 4>(name + "-0");
+  return (*numbers)[3] > 0 ? numbers : std::nullopt;
 }
 
 }  // namespace
@@ -57,12 +71,13 @@ std::string Repository::NameOf(const backuppb::Piece& piece) {
 }
 
 std::string Repository::NameOf(uint64_t gid, const LogSpan& span) {
-  return fmt::format("log/{}/{}-{}", gid, span.first, span.last);
+  return fmt::format("log/{}/{}-{}{}", gid, span.first, span.last, TimelineSuffix(span.timeline));
 }
 
 std::string Repository::NameOf(const MarkSpan& span) {
-  return fmt::format("{}/{}-{}-{}", span.stale ? kStaleMarksFolder : kMarksFolder, span.first_ms,
-                     span.last_ms, span.chain_ms);
+  const std::string_view whole = span.untimed ? kUntimedMarksFolder : kMarksFolder;
+  return fmt::format("{}/{}-{}-{}{}", span.stale ? kStaleMarksFolder : whole, span.first_ms,
+                     span.last_ms, span.chain_ms, TimelineSuffix(span.timeline));
 }
 
 absl::Status Repository::Put(const std::string& name, std::string_view bytes) {
@@ -132,25 +147,26 @@ absl::StatusOr<std::vector<std::string>> Repository::ListBackups() {
 absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
   std::map<uint64_t, std::vector<LogSpan>> logs;
   KDB_RETURN_IF_ERROR(List("log", [&](const store::Object& object) {
-    if (const auto n = NumbersOf<uint64_t, 3>(object.name)) {
-      logs[(*n)[0]].push_back({(*n)[1], (*n)[2], object.modified_ms});
+    if (const auto n = NumbersAndTimelineOf<uint64_t>(object.name)) {
+      logs[(*n)[0]].push_back({(*n)[1], (*n)[2], object.modified_ms, (*n)[3]});
     }
     return absl::OkStatus();
   }));
-  for (auto& [gid, spans] : logs) std::ranges::sort(spans, {}, &LogSpan::first);
+  auto order = [](const LogSpan& span) { return std::pair(span.timeline, span.first); };
+  for (auto& [gid, spans] : logs) std::ranges::sort(spans, {}, order);
   return logs;
 }
 
 absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarks() {
   std::vector<MarkSpan> spans;
-  for (const bool stale : {false, true}) {
-    KDB_RETURN_IF_ERROR(
-        List(stale ? kStaleMarksFolder : kMarksFolder, [&](const store::Object& object) {
-          if (const auto n = NumbersOf<int64_t, 3>(object.name)) {
-            spans.push_back({(*n)[0], (*n)[1], (*n)[2], stale});
-          }
-          return absl::OkStatus();
-        }));
+  for (const std::string_view folder : {kMarksFolder, kStaleMarksFolder, kUntimedMarksFolder}) {
+    KDB_RETURN_IF_ERROR(List(folder, [&](const store::Object& object) {
+      if (const auto n = NumbersAndTimelineOf<int64_t>(object.name)) {
+        spans.push_back({(*n)[0], (*n)[1], (*n)[2], folder == kStaleMarksFolder,
+                         folder == kUntimedMarksFolder, static_cast<uint64_t>((*n)[3])});
+      }
+      return absl::OkStatus();
+    }));
   }
   std::ranges::sort(spans, {}, &MarkSpan::first_ms);
   return spans;

@@ -14,11 +14,13 @@
 
 namespace kdb::backup {
 
-// An archived part of a group's log.
+// An archived part of a group's log. Each timeline has a log of its own: after the cluster has gone
+// back in time, an index stands for another entry.
 struct LogSpan {
   uint64_t first = 0;
   uint64_t last = 0;
   int64_t modified_ms = 0;
+  uint64_t timeline = 0;
 };
 
 // An object of marks. The log is archived without a hole from the time `chain_ms` up to them.
@@ -26,7 +28,9 @@ struct MarkSpan {
   int64_t first_ms = 0;
   int64_t last_ms = 0;
   int64_t chain_ms = 0;
-  bool stale = false;  // in each of its marks, a group did not answer
+  bool stale = false;    // in each of its marks, a group did not answer
+  bool untimed = false;  // its times only give the order
+  uint64_t timeline = 0;
 };
 
 // Thread-safe. Names are relative to the cluster's folder, and errors name their object.
@@ -63,7 +67,7 @@ class Repository {
   absl::Status List(std::string_view folder, store::Store::Visitor visit);
   // Returns the sizes by name.
   absl::StatusOr<std::map<std::string, uint64_t>> ListPieces();
-  // These are in ascending order.
+  // These are in ascending order, and the log by timeline first.
   absl::StatusOr<std::vector<std::string>> ListBackups();
   absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> ListLog();
   absl::StatusOr<std::vector<MarkSpan>> ListMarks();

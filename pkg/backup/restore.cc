@@ -51,6 +51,8 @@ class Restorer {
   }
 
  private:
+  using Groups = std::map<uint64_t, std::vector<std::string>>;
+
   // All must answer, so that no server of a cluster in use is overlooked.
   absl::Status AwaitServers() {
     std::vector<std::string> all = options_.meta;
@@ -97,6 +99,9 @@ class Restorer {
     if (newest && began_with != result_.point.mark.time_ms()) {
       absl::StatusOr<Point> earlier =
           finder.Find({.at_ms = began_with, .allow_stale = options_.choice.allow_stale});
+      // The newest moment may have been a mark that no time can choose.
+      if (absl::IsNotFound(earlier.status()))
+        earlier = finder.LastUpTo(began_with, options_.choice.allow_stale);
       if (!earlier.ok() && !absl::IsNotFound(earlier.status())) return earlier.status();
       if (earlier.ok()) result_.point = *std::move(earlier);
     }
@@ -109,6 +114,7 @@ class Restorer {
     const int64_t time_ms = result_.point.mark.time_ms();
     options_.logger->info("restoring {} of cluster {}, from backup {}", FormatTime(time_ms),
                           repository_.cluster_id(), result_.point.backup_id);
+    for (const std::string& warning : result_.point.warnings) options_.logger->warn("{}", warning);
     // Bootstrap is repeated, because a crash may have left some meta servers without its result.
     metapb::BootstrapRequest request;
     request.mutable_addresses()->Assign(options_.meta.begin(), options_.meta.end());
@@ -128,10 +134,50 @@ class Restorer {
     return shard::SlotTable::Build(reply.catalog());
   }
 
-  absl::Status JoinAndFill() {
-    for (const auto& [gid, servers] : options_.groups) {
-      KDB_RETURN_IF_ERROR(meta_.Join(gid, servers, kChangeTimeout));
+  // The groups of an earlier run all stay, because they may own slots that meta does not know of.
+  // Once they do, the shares must not change, so further groups get none. Returns those.
+  absl::StatusOr<Groups> ChooseGroups() {
+    KDB_ASSIGN_OR_RETURN(const auto table, Table());
+    bool began = false;
+    for (const catalog::Group& group : table->catalog().groups()) {
+      if (group.state() == catalog::Group::REGISTERED) continue;
+      std::vector<std::string>& servers = groups_[group.gid()];
+      for (const catalog::Member& member : group.members()) servers.push_back(member.address());
+      bool answers = false;
+      for (const auto& status : admin_.Status(servers, kAskTimeout)) {
+        answers |= status.ok();
+        began |= status.ok() && !status->slots().empty();
+      }
+      if (const auto named = options_.groups.find(group.gid()); named != options_.groups.end()) {
+        servers = named->second;
+      } else if (answers) {
+        options_.logger->warn("group {} joined in an earlier run, so it is filled too",
+                              group.gid());
+      } else {
+        return absl::FailedPreconditionError(fmt::format(
+            "group {} joined in an earlier run, and does not answer. Start its servers ({}), or "
+            "empty the directories of all servers and start over",
+            group.gid(), fmt::join(servers, ", ")));
+      }
     }
+    Groups further;
+    for (const auto& [gid, servers] : options_.groups) {
+      if (groups_.contains(gid)) continue;
+      (began ? further : groups_)[gid] = servers;
+      if (began) options_.logger->warn("group {} gets no slots; run kdbctl rebalance later", gid);
+    }
+    return further;
+  }
+
+  absl::Status Join(const Groups& groups) {
+    for (const auto& [gid, servers] : groups)
+      KDB_RETURN_IF_ERROR(meta_.Join(gid, servers, kChangeTimeout));
+    return absl::OkStatus();
+  }
+
+  absl::Status JoinAndFill() {
+    KDB_ASSIGN_OR_RETURN(const Groups further, ChooseGroups());
+    KDB_RETURN_IF_ERROR(Join(groups_));
     // The users come before any slot is served, and never again once one is.
     if (assigned_.none()) KDB_RETURN_IF_ERROR(RestoreUsers());
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
@@ -139,6 +185,7 @@ class Restorer {
     KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
     absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
     if (!filled.ok() && !absl::IsDataLoss(filled)) return filled;
+    if (filled.ok()) KDB_RETURN_IF_ERROR(Join(further));
     std::bitset<shard::kSlots> missing;
     for (const GroupPoint& group : result_.point.groups) {
       for (const shard::Slot slot : group.slots) missing[slot] = !plan.done[slot];
@@ -146,7 +193,7 @@ class Restorer {
     KDB_RETURN_IF_ERROR(Assign(plan.owners, missing));
     if (filled.ok()) return filled;
     return absl::DataLossError(
-        fmt::format("{}. {} slots have no owner; the others are restored. Repair the object and "
+        fmt::format("{}. {} slots have no owner; the others are restored. Remove the cause and "
                     "repeat the restore",
                     std::string(filled.message()), missing.count()));
   }
@@ -169,7 +216,7 @@ class Restorer {
     FillPlan plan{
         .owners = {}, .done = assigned_, .attempt = static_cast<uint64_t>(clock_.WallMillis())};
     std::vector<uint64_t> gids;
-    for (const auto& [gid, servers] : options_.groups) gids.push_back(gid);
+    for (const auto& [gid, servers] : groups_) gids.push_back(gid);
     for (const shard::PlannedMove& share : shard::PlanRebalance({}, gids)) {
       for (const shard::Slot slot : share.slots) plan.owners[slot] = share.to;
     }
@@ -192,7 +239,7 @@ class Restorer {
     for (int tries = 0; tries < kLeaderTries; ++tries) {
       shardpb::StatusReply leader;
       uint64_t newest = 0;
-      for (const auto& status : admin_.Status(options_.groups.at(gid), kAskTimeout)) {
+      for (const auto& status : admin_.Status(groups_.at(gid), kAskTimeout)) {
         if (!status.ok()) continue;
         newest = std::max(newest, status->term());
         if (status->role() == "leader" && status->term() > leader.term()) leader = *status;
@@ -227,6 +274,7 @@ class Restorer {
   rpc::AdminClient admin_{options_.tls};
   rpc::MetaClient meta_{{.seeds = options_.meta, .tls = options_.tls}, Random(SystemSeed())};
   std::bitset<shard::kSlots> assigned_;  // in the catalog, before this run
+  Groups groups_;                        // that are filled
   Restored result_;
 };
 

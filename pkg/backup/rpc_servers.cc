@@ -5,8 +5,8 @@
 
 #include "pkg/base/damage.h"
 #include "pkg/base/revocable.h"
+#include "pkg/base/status.h"
 #include "pkg/rpc/channel.h"
-#include "pkg/rpc/meta_client.h"
 
 namespace kdb::backup {
 namespace {
@@ -37,20 +37,41 @@ absl::StatusOr<std::unique_ptr<RpcServers>> RpcServers::Connect(
 
 RpcServers::RpcServers(catalog::Catalog catalog, const std::vector<std::string>& meta,
                        const tls::Policy& tls, const obs::Logger& logger)
-    : control_("backup", kMaxChannels, tls),
+    : watch_{.meta_seeds = meta, .kv_seeds = {}, .cluster_id = catalog.cluster_id(), .tls = tls},
+      logger_(logger),
+      meta_({.seeds = meta, .tls = tls}, Random(SystemSeed())),
+      control_("backup", kMaxChannels, tls),
       bulk_("backup-bulk", kMaxChannels, tls),
       catalog_(std::move(catalog)) {
+  meta_.Learn({}, watch_.cluster_id);
+  Watch();
+}
+
+void RpcServers::Watch() {
   auto follow = [this](const catalog::Catalog& newer) {
     MutexLock lock(mu_);
     if (newer.version() > catalog_.version()) catalog_ = newer;
   };
-  watcher_ = std::make_unique<rpc::CatalogWatcher>(
-      rpc::CatalogWatcherOptions{
-          .meta_seeds = meta, .kv_seeds = {}, .cluster_id = Catalog().cluster_id(), .tls = tls},
-      follow, logger, Random(SystemSeed()));
+  watcher_ = std::make_unique<rpc::CatalogWatcher>(watch_, follow, logger_, Random(SystemSeed()));
+}
+
+absl::Status RpcServers::FollowMetaBack() {
+  const uint64_t known = Catalog().version();
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(kMetaTimeout));
+  const bool behind = reply.catalog().version() < known;
+  if (!std::exchange(meta_was_behind_, behind) || !behind) return absl::OkStatus();
+  logger_->warn("meta's catalog went back from version {} to {}", known, reply.catalog().version());
+  watcher_.reset();
+  {
+    MutexLock lock(mu_);
+    catalog_ = reply.catalog();
+  }
+  Watch();
+  return absl::OkStatus();
 }
 
 void RpcServers::Cancel() {
+  meta_.Cancel();
   calls_.Cancel();
   cancel_.set_value();
 }

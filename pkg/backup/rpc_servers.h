@@ -13,6 +13,7 @@
 #include "pkg/rpc/call_group.h"
 #include "pkg/rpc/catalog_watcher.h"
 #include "pkg/rpc/connections.h"
+#include "pkg/rpc/meta_client.h"
 #include "proto/backup.grpc.pb.h"
 
 namespace kdb::backup {
@@ -28,6 +29,10 @@ class RpcServers final : public Servers {
 
   // Ends the calls under way, and all later ones, with CANCELLED. Call it once at most.
   void Cancel();
+
+  // Takes meta's catalog even if it is older than the known one, once meta has given an older one
+  // twice in a row: then meta has gone back in time. One thread calls it now and then.
+  absl::Status FollowMetaBack();
 
   catalog::Catalog Catalog() override;
   absl::Status Pause(std::chrono::milliseconds time) override;
@@ -51,6 +56,12 @@ class RpcServers final : public Servers {
   Replies<Reply> CallAll(Channels& channels, Method<Request, Reply> method,
                          const Calls<Request>& calls, std::chrono::seconds timeout);
 
+  void Watch();
+
+  const rpc::CatalogWatcherOptions watch_;
+  const obs::Logger logger_;
+  rpc::MetaClient meta_;
+  bool meta_was_behind_ = false;
   rpc::CallGroup calls_;
   // Files and log have connections of their own, so that they never lengthen a hold.
   Channels control_;

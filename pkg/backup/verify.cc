@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -15,6 +16,7 @@ namespace {
 // Returns the times whose replay is the longest: before each backup, and at each window's end.
 std::set<int64_t> FurthestTimes(const Inventory& inventory) {
   std::set<int64_t> times;
+  if (const std::optional<int64_t> newest = NewestTimeOf(inventory)) times.insert(*newest);
   for (const Window& window : WindowsOf(inventory)) {
     times.insert(window.to_ms);
     for (const BackupSummary& backup : inventory.backups) {
@@ -60,7 +62,7 @@ absl::StatusOr<std::vector<std::string>> VerifyObjects(Repository& repository,
   }
   PointFinder finder(repository, inventory);
   for (const int64_t time_ms : FurthestTimes(inventory)) {
-    const absl::Status found = finder.Find({.at_ms = time_ms}).status();
+    const absl::Status found = finder.LastUpTo(time_ms).status();
     if (found.ok()) continue;
     if (!absl::IsDataLoss(found) && !absl::IsNotFound(found)) return found;
     problems.push_back(

@@ -10,8 +10,8 @@
 
 namespace kdb::backup {
 
-// Checks that all pieces exist, and that the log has no hole within a window. It downloads no data.
-// Returns the problems. Errors are the store's.
+// Checks that all pieces exist, and that the log has no hole and one history within a window. It
+// downloads no checkpoint. Returns the problems. Errors are the store's.
 absl::StatusOr<std::vector<std::string>> VerifyObjects(Repository& repository,
                                                        const Inventory& inventory);
 

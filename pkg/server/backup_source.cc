@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -24,9 +25,27 @@ void BackupSource::Close() {
 }
 
 void BackupSource::Mark(const backuppb::MarkRequest& request, Done<backuppb::MarkReply> done) {
-  if (request.hold_ms() == 0) return MarkCommitted(0, std::move(done));
+  Done<backuppb::MarkReply> dated =
+      [this, arrived = parts_.clock.Monotonic(),
+       done = std::move(done)](absl::StatusOr<backuppb::MarkReply> reply) mutable {
+        if (reply.ok()) AddTimes(arrived, *reply);
+        done(std::move(reply));
+      };
+  if (request.hold_ms() == 0) return MarkCommitted(0, std::move(dated));
   HoldAndMark(std::min(std::chrono::milliseconds(request.hold_ms()), kLongestHold),
-              std::move(done));
+              std::move(dated));
+}
+
+// The clocks are read after the state, because a new leader may not have known log time before.
+void BackupSource::AddTimes(Clock::Duration arrived, backuppb::MarkReply& reply) const {
+  const int64_t waited_ms = (parts_.clock.Monotonic() - arrived) / std::chrono::milliseconds(1);
+  reply.set_wall_ms(parts_.clock.WallMillis() - waited_ms);
+  const std::optional<exec::LogCalendar> calendar = parts_.proposer.Calendar();
+  if (!calendar || !parts_.proposer.Synced()) return;
+  const int64_t now_ms = parts_.proposer.NowMs();
+  if (now_ms < reply.mark().log_time_ms()) return;  // it will step with the next entry
+  reply.mutable_mark()->set_asked_log_time_ms(now_ms - waited_ms);
+  reply.set_group_time_ms(calendar->WallOf(now_ms) - waited_ms);
 }
 
 void BackupSource::HoldAndMark(std::chrono::milliseconds limit, Done<backuppb::MarkReply> done) {

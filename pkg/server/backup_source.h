@@ -51,6 +51,7 @@ class BackupSource {
   // Answers with the state once it has all that is committed now.
   void MarkCommitted(uint64_t hold, Done<backuppb::MarkReply> done);
   absl::StatusOr<backuppb::MarkReply> ReadMark(uint64_t hold) const;
+  void AddTimes(Clock::Duration arrived, backuppb::MarkReply& reply) const;
   bool EndHold(uint64_t hold);
 
   const Parts parts_;

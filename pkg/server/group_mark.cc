@@ -35,6 +35,10 @@ absl::StatusOr<backuppb::GroupMark> ReadGroupMark(uint64_t gid, const storage::R
   mark.set_gid(gid);
   mark.set_index(system.applied_index);
   mark.set_apply_level(system.apply_level);
+  mark.set_term(system.applied_term);
+  mark.set_rev(system.rev);
+  mark.set_digest(system.digest);
+  mark.set_log_time_ms(system.log_time_ms);
   std::string bytes;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     KDB_ASSIGN_OR_RETURN(const bool found, state.Get(kv::SlotKey(slot), &bytes));

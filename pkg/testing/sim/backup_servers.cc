@@ -99,6 +99,8 @@ backup::Servers::Replies<backuppb::MarkReply> BackupServers::Mark(
   };
   Replies<backuppb::MarkReply> replies = CallAll<backuppb::MarkReply>(calls, serve);
   for (absl::StatusOr<backuppb::MarkReply>& reply : replies) {
+    // The checks need true times, and most of a group's clocks may be wrong here.
+    if (reply.ok()) reply->clear_group_time_ms();
     if (KDB_MUTANT(old_owner_supplies) && reply.ok()) PreferMovedSlots(*reply->mutable_mark());
   }
   return replies;

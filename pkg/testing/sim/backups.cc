@@ -17,7 +17,8 @@ namespace {
 // The product's intervals, shortened for runs of some seconds.
 constexpr uint64_t kLongestBackupGapMs = 1500;
 constexpr std::chrono::milliseconds kArchiveMarkEvery{100};
-constexpr uint64_t kMarksPerUpload = 5;  // these three are means
+constexpr uint64_t kMarksPerUpload = 5;  // these four are means
+constexpr uint64_t kMarksPerKeep = 50;
 constexpr uint64_t kMarksPerArchiveLife = 40;
 constexpr uint64_t kStoreCallsPerError = 100;
 // A backup that began under faults may first use up its patience.
@@ -63,9 +64,10 @@ void Backups::KeepArchiving() {
     if (!archiver.has_value() || random_.OneIn(kMarksPerArchiveLife)) {
       world_.trace.Note("archive", "starts");
       archiver.emplace(parts, Random(random_.Next()));
+      archiver->KeepLog();
     }
-    asked_.push_back(world_.loop.Now());
     absl::Status status = archiver->TakeMark();
+    if (random_.OneIn(kMarksPerKeep)) archiver->KeepLog();
     if (random_.OneIn(kMarksPerUpload)) status.Update(archiver->Upload());
     if (!status.ok()) world_.trace.Note("archive", "{}", status.ToString());
   } while (servers_.Pause(kArchiveMarkEvery).ok());
@@ -98,7 +100,13 @@ std::vector<Call> Backups::CheckRestores() {
     const auto length = static_cast<uint64_t>(window.to_ms - window.from_ms);
     choices.push_back({.at_ms = window.to_ms - static_cast<int64_t>(random_.Uniform(length))});
   }
-  for (const backup::Choice& choice : choices) {
+  for (backup::Choice& choice : choices) {
+    // A time at which slots moved or a leader changed is refused, and the mark before it is not.
+    backup::PointFinder finder(repository_, inventory);
+    if (choice.at_ms && absl::IsNotFound(finder.Find(choice).status())) {
+      const absl::StatusOr<backup::Point> last = finder.LastUpTo(*choice.at_ms);
+      if (last.ok()) choice.at_ms = last->mark.time_ms();
+    }
     const absl::Status status = CheckRestore(inventory, choice);
     ++(choice.at_ms ? world_.restored_times : world_.restored_backups);
     if (status.ok()) continue;
@@ -115,13 +123,14 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
   KDB_ASSIGN_OR_RETURN(const backup::Point point,
                        backup::PointFinder(repository_, inventory).Find(choice));
   const bool exact = !choice.at_ms.has_value();
-  if (!exact && point.mark.time_ms() > *choice.at_ms) return absl::InternalError("a later mark");
+  if (!exact && point.mark.time_ms() != *choice.at_ms) return absl::InternalError("another time");
   KDB_ASSIGN_OR_RETURN(
       const auto restored,
       RestoredCluster::Restore(repository_, point, 1 + random_.Uniform(kMostRestoredGroups),
                                world_.scenario.engine, clock_));
-  const Time began = BeginOf(point.mark, exact);
-  const Time ended = std::chrono::milliseconds(point.mark.time_ms() + 1 - kEpochMs);
+  const Time began = exact ? holds_.at(point.mark.time_ms())
+                           : Time(std::chrono::milliseconds(*choice.at_ms - kEpochMs));
+  const Time ended = std::chrono::milliseconds(point.mark.ended_ms() + 1 - kEpochMs);
   if (exact) {
     KDB_ASSIGN_OR_RETURN(const SlotDigests digests, restored->Digests());
     const std::string difference = world_.history.Compare(digests, began, ended);
@@ -133,15 +142,6 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
                               .ret = ended.count(),
                               .outcome = Outcome::kDone,
                               .answered = true});
-}
-
-// A restore to a time may get a backup's mark, or one of the archive.
-Backups::Time Backups::BeginOf(const backuppb::Mark& mark, bool exact) const {
-  const auto hold = holds_.find(mark.time_ms());
-  if (exact) return hold->second;
-  const auto next = std::ranges::lower_bound(
-      asked_, Time(std::chrono::milliseconds(mark.time_ms() + 1 - kEpochMs)));
-  return hold == holds_.end() ? *std::prev(next) : std::min(hold->second, *std::prev(next));
 }
 
 // The checker's model has no values that scripts make up, and keys expire by another clock here.

@@ -40,7 +40,6 @@ class Backups {
   void Stop();
 
   absl::Status CheckRestore(const backup::Inventory& inventory, const backup::Choice& choice);
-  Time BeginOf(const backuppb::Mark& mark, bool exact) const;
   absl::Status ReadKeys(RestoredCluster& restored, const Call& pattern);
 
   World& world_;
@@ -50,7 +49,6 @@ class Backups {
   testing::MemoryStore store_{clock_};
   backup::Repository repository_{store_, world_.catalog.cluster_id()};
   std::map<int64_t, Time> holds_;  // when each backup's mark began, by the mark's time
-  std::vector<Time> asked_;        // when the archive's marks began
   std::vector<Call> reads_;
   const std::unique_ptr<testing::SimExecutor> turns_ = world_.loop.NewExecutor("backup");
   testing::LockstepExecutor creating_{*turns_, clock_};

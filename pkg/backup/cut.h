@@ -1,0 +1,16 @@
+// Finds the place in each group's log for a time between two marks (FORMAT.md).
+#pragma once
+
+#include <cstdint>
+
+#include "pkg/backup/stored_log.h"
+
+namespace kdb::backup {
+
+// Returns a mark that has every write acknowledged before `time_ms`. A group whose place is between
+// its two marks has only an index, a level and claims there. `before` has ended by `time_ms`, and
+// `after` has not begun. ABORTED says why the place is not certain.
+absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const backuppb::Mark& after,
+                                          int64_t time_ms, StoredLog& log);
+
+}  // namespace kdb::backup

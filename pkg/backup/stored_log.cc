@@ -1,0 +1,129 @@
+#include "pkg/backup/stored_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "pkg/backup/envelope.h"
+#include "pkg/backup/marks.h"
+#include "pkg/base/status.h"
+
+namespace kdb::backup {
+namespace {
+
+// Log time may be a second off, and an entry takes time to commit. A member that hung made a mark
+// of release 0.3.0 two seconds late.
+constexpr int64_t kStampNearMarkMs = 1800;
+
+const raftpb::Entry* EntryAt(const backuppb::Segment& segment, uint64_t index) {
+  const auto found = std::ranges::find(segment.entries(), index, &raftpb::Entry::index);
+  return found == segment.entries().end() ? nullptr : &*found;
+}
+
+absl::StatusOr<bool> TrueIfDamaged(absl::StatusOr<bool> answer) {
+  if (absl::IsDataLoss(answer.status()) || absl::IsNotFound(answer.status())) return true;
+  return answer;
+}
+
+}  // namespace
+
+std::optional<int64_t> StampOf(const raftpb::Entry& entry) {
+  if (entry.type() != 0 || entry.data().empty()) return std::nullopt;
+  const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+  return decoded.ok() ? std::optional(decoded->leader_time_ms) : std::nullopt;
+}
+
+std::optional<wire::Batch> BatchOf(const kv::DecodedEntry& entry) {
+  std::string_view body = entry.body;
+  const bool stamped = entry.kind == kv::EntryKind::kStampedBatch && kv::TakeBatchStamp(&body).ok();
+  if (!stamped && entry.kind != kv::EntryKind::kBatch) return std::nullopt;
+  absl::StatusOr<wire::Batch> batch = wire::DecodeBatch(body);
+  if (!batch.ok()) return std::nullopt;
+  return *std::move(batch);
+}
+
+// Terms repeat after a cluster has gone back, but the new entries have later stamps.
+bool LeadsTo(const raftpb::Entry& entry, const backuppb::GroupMark& mark) {
+  if (!HasFingerprint(mark)) return true;
+  if (entry.index() == mark.index() ? entry.term() != mark.term() : entry.term() > mark.term())
+    return false;
+  return StampOf(entry).value_or(0) <= mark.log_time_ms();
+}
+
+absl::StatusOr<const std::map<uint64_t, std::vector<LogSpan>>*> StoredLog::Spans() {
+  if (spans_) return &*spans_;
+  KDB_ASSIGN_OR_RETURN(spans_, repository_.ListLog());
+  for (auto& [gid, spans] : *spans_)
+    std::erase_if(spans, [this](const LogSpan& span) { return span.timeline != timeline_; });
+  return &*spans_;
+}
+
+// Segments may overlap, because an archive that was killed uploads some entries again.
+absl::StatusOr<std::vector<LogSpan>> StoredLog::Cover(uint64_t gid, uint64_t after, uint64_t last) {
+  std::vector<LogSpan> cover;
+  if (after >= last) return cover;
+  KDB_RETURN_IF_ERROR(Spans().status());
+  for (const LogSpan& span : (*spans_)[gid]) {
+    if (span.last <= after) continue;
+    if (span.first > after + 1) break;
+    cover.push_back(span);
+    after = span.last;
+    if (after >= last) return cover;
+  }
+  return absl::DataLossError(
+      fmt::format("{}/log/{} lacks entry {}", repository_.cluster_id(), gid, after + 1));
+}
+
+absl::StatusOr<backuppb::Segment> StoredLog::Read(uint64_t gid, const LogSpan& span) {
+  backuppb::Segment segment;
+  KDB_RETURN_IF_ERROR(repository_.Read(Repository::NameOf(gid, span), &segment));
+  return segment;
+}
+
+absl::StatusOr<backuppb::Segment> StoredLog::Around(uint64_t gid, uint64_t index) {
+  KDB_RETURN_IF_ERROR(Spans().status());
+  for (const LogSpan& span : (*spans_)[gid]) {
+    if (span.first <= index && index <= span.last) return Read(gid, span);
+  }
+  return backuppb::Segment();
+}
+
+absl::StatusOr<bool> StoredLog::Continues(const backuppb::Manifest& backup) {
+  for (const backuppb::GroupBackup& group : backup.groups()) {
+    const backuppb::GroupMark* mark = FindMark(backup.mark(), group.gid());
+    if (mark == nullptr) continue;
+    KDB_ASSIGN_OR_RETURN(const bool same, TrueIfDamaged(Continues(group, *mark)));
+    if (!same) return false;
+  }
+  return true;
+}
+
+absl::StatusOr<bool> StoredLog::Continues(const backuppb::GroupBackup& backup,
+                                          const backuppb::GroupMark& mark) {
+  KDB_ASSIGN_OR_RETURN(const backuppb::Segment archived, Around(mark.gid(), mark.index()));
+  const raftpb::Entry* entry = EntryAt(archived, mark.index());
+  if (entry == nullptr) return true;
+  if (backup.log().empty()) return LeadsTo(*entry, mark);
+  KDB_ASSIGN_OR_RETURN(const std::string piece, repository_.ReadPiece(*backup.log().rbegin()));
+  backuppb::Segment kept;
+  KDB_RETURN_IF_ERROR(Unwrap(piece, &kept));
+  const raftpb::Entry* last = EntryAt(kept, mark.index());
+  return last == nullptr || (last->term() == entry->term() && last->data() == entry->data());
+}
+
+absl::StatusOr<bool> StoredLog::WasAt(const backuppb::GroupMark& mark, int64_t time_ms) {
+  auto fits = [&](uint64_t index) -> absl::StatusOr<bool> {
+    KDB_ASSIGN_OR_RETURN(const backuppb::Segment segment, Around(mark.gid(), index));
+    return std::ranges::all_of(segment.entries(), [&](const raftpb::Entry& entry) {
+      const int64_t later_ms = StampOf(entry).value_or(time_ms) - time_ms;
+      return (entry.index() <= mark.index() ? later_ms : -later_ms) <= kStampNearMarkMs;
+    });
+  };
+  KDB_ASSIGN_OR_RETURN(const bool last_fits, TrueIfDamaged(fits(mark.index())));
+  if (!last_fits) return false;
+  return TrueIfDamaged(fits(mark.index() + 1));
+}
+
+}  // namespace kdb::backup
