@@ -131,8 +131,11 @@ def restore_with_kills(test, tool, target):
     def owned():
         return sum(target.metric(name, "kdb_apply_owned_slots") for name in target.processes if name.startswith("kv"))
 
-    def start_until(what, reached):
-        process = tool.start("restore", *target.flags)
+    def leaders():
+        return [name for name in target.processes if name.startswith("kv") and target.metric(name, "kdb_raft_is_leader")]
+
+    def start_until(what, reached, flags=target.flags):
+        process = tool.start("restore", *flags)
         wait_for(what, lambda: process.poll() is not None or reached(), 60, step=0.002)
         test.add(kills_during_restore=int(process.poll() is None))
         return process
@@ -143,17 +146,20 @@ def restore_with_kills(test, tool, target):
         process.communicate()
     tool.run("create")  # the restore must go on with the backup that it began with
     before = owned()
-    process = start_until("more slots", lambda: owned() > before + 64)
-    for name in [name for name in target.processes if name.startswith("kv") and target.metric(name, "kdb_raft_is_leader")]:
+    # This run names only the last group. The others have joined, and one owns slots, so they must stay.
+    process = start_until("more slots", lambda: owned() > before + 64, ["--meta", target.meta, target.flags[-1]])
+    for name in leaders():
         target.kill(name)
         target.start(name)
-    tool.finish(process, 0, "restored")
+    output = tool.finish(process, 0, "restored")
+    expect(output, "group 1 joined in an earlier run" in output or "already restored" in output, True)
+    wait_for("one owner of each slot", lambda: sorted(target.metric(name, "kdb_apply_owned_slots") for name in leaders()) == [341, 341, 342], 20)
     expect("what is left in the scratch directory", list((test.work / "scratch").iterdir()), [])
 
 
 def refusals(test, cluster, tool, first):
     with EmptyServers(test, "damaged", (1,)) as target:
-        tool.refused("2020-01-01T00:00:00.000Z cannot be restored. These times can", "restore", *target.flags, "--at", "2020-01-01T00:00:00Z")
+        tool.refused("2020-01-01T00:00:00.000Z cannot be restored: the store has nothing that old. The nearest", "restore", *target.flags, "--at", "2020-01-01T00:00:00Z")
         tool.refused("is not a time with a zone", "restore", *target.flags, "--at", "2020-01-01T00:00:00")
         tool.refused('has no backup "none"', "restore", *target.flags, "--backup", "none")
         tool.refused("nothing was changed", "restore", "--meta", tool.env["KDB_META"], target.flags[2])

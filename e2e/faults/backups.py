@@ -4,7 +4,7 @@ import hashlib
 import os
 import pathlib
 import subprocess
-from typing import Any, Optional
+from typing import Any, Iterable, Optional
 
 import instrumented
 from cluster import Failure, die_with_parent, free_ports, http, metric, wait_for
@@ -134,10 +134,10 @@ def fill(client: ArrayClient, elements: int = 1500) -> None:
                      ("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@read")])
 
 
-def keys_of(client: ArrayClient) -> dict[tuple[int, bytes], Any]:
+def keys_of(client: ArrayClient, databases: Iterable[int] = range(16)) -> dict[tuple[int, bytes], Any]:
     """Returns every key with its type, expiry and value. It finds them by SCAN, whose index depends on the hash seed."""
     found = {}
-    for database in range(16):
+    for database in databases:
         client.run("SELECT", database)
         cursor, keys = None, set()
         while cursor != b"0":

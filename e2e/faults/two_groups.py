@@ -47,9 +47,9 @@ class CheckingClient(ArrayClient):
 
 
 @contextlib.contextmanager
-def two_groups(test, slots=()):
+def two_groups(test, slots=(), kv_flags=()):
     """Group 2 owns `slots` and the key `far`. Group 1 owns the rest, with the key `near`."""
-    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags) as cluster:
         cluster.ctl_until_done("shard", "move", "2", ",".join(map(str, [slot_of("far"), *slots])))
         for proxy in range(2):
             with CheckingClient(cluster, proxy) as client:

@@ -4,8 +4,10 @@
 import hashlib
 import json
 import pathlib
+import re
 import sys
 import tarfile
+import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "faults"))  # harness, cluster
@@ -26,8 +28,24 @@ def anonymous(info):
     return info
 
 
+def expire_and_watch(client):
+    """A replay that deletes fields at another entry than the servers did has another rev, and then drops these transactions."""
+    for key in ("near", "far"):
+        run_all(client, [("HSET", f"{{{key}}}login", "token", 1, "user", 2), ("HPEXPIRE", f"{{{key}}}login", 200, "FIELDS", 1, "token"),
+                         ("SET", f"{{{key}}}brief", 1, "PX", 200)])
+        wait_for("the expiry", lambda key=key: client.run("HLEN", f"{{{key}}}login") == b":1", 20)
+    time.sleep(1)  # the field is hidden at once, and deleted a little later
+    for key in ("near", "far") * 10:
+        client.check(f"WATCH {{{key}}}paid", b"+OK")
+        expect("a watched transaction", bool(run_all(client, [("MULTI",), ("INCR", f"{{{key}}}paid"), ("EXEC",)])[-1]), True)
+
+
+def hashes_of(output):
+    return int(re.search(r"(\d+) hashes match", output)[1])
+
+
 def add(test):
-    with two_groups(test, range(0, 1024, 3)) as cluster:
+    with two_groups(test, range(0, 1024, 3), ["--hash-check=1s"]) as cluster:
         tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
         with CheckingClient(cluster) as client:
             fill(client, elements=300)
@@ -39,9 +57,12 @@ def add(test):
             fill(client, elements=200)
             cluster.ctl_until_done("shard", "move", "2", "0-511")
             run_all(client, [("MULTI",), ("INCR", "far"), ("INCR", "far"), ("EXEC",), ("EVAL", "redis.call('set', KEYS[1], 1)", 1, "near")])
+            expire_and_watch(client)
             expected["newest"] = contents(client)
+        time.sleep(6)  # for a hash check after the last write, and its verdict
         archive.terminate()
         tool.finish(archive)
+    expected["hashes"] = hashes_of(tool.run("verify", "--deep"))
     (tool.store / "expected.json").write_text(json.dumps(expected, indent=1))
     with tarfile.open(HERE / "backups" / f"{test.args.add}.tar.xz", "x:xz") as kept:
         kept.add(tool.store, "store", filter=anonymous)
@@ -58,7 +79,9 @@ def restore_all(test):
             kept.extractall(test.work / archive.name)
         tool = Tool(test, test.work / archive.name / "store")
         expected = json.loads((tool.store / "expected.json").read_text())
-        tool.run("verify", "--deep", "--any-architecture")
+        verified = tool.run("verify", "--deep", "--any-architecture")
+        expect(f"{archive.name}: hashes", hashes_of(verified), expected.get("hashes", 0))
+        expect(f"{archive.name}: a warning in {verified!r}", "could not be checked" in verified, not expected.get("hashes"))
         for point, choice in (("backup", ["--backup", tool.objects("backups")[0].name]), ("newest", [])):
             with EmptyServers(test, f"{archive.name}-{point}", (1, 1, 1)) as target:
                 tool.run("restore", *target.flags, *choice, "--any-architecture")

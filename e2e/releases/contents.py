@@ -6,6 +6,7 @@ FAR_MS = 4_102_444_800_000  # the year 2100
 BINARY = bytes(range(256))
 EVENTS = "xE"  # notify-keyspace-events, as CONFIG GET spells it
 SCRIPTS = ("loaded", "evaluated", "loaded late", "evaluated late", "flushed")  # each returns its name
+TYPES_DATABASE = 5  # has the collections
 JOURNAL_KEYS = 500_000  # a replica with this many keys writes a look-up journal
 
 _FILLER_STEP = 2000  # keys per command
@@ -90,3 +91,18 @@ def unflushed() -> list[tuple[object, ...]]:
         ("SCRIPT", "LOAD", script("loaded late")),
         ("EVAL", script("evaluated late"), 0),
     ]
+
+
+def collections(part: str) -> list[tuple[object, ...]]:
+    """Every type, in its head and in pages, with fields that expire at once and in 2100."""
+    commands: list[tuple[object, ...]] = [("SELECT", TYPES_DATABASE), ("PFADD", f"{part}:hll", "a", "b"),
+                                          ("GEOADD", f"{part}:geo", 13.4, 52.5, "Berlin")]
+    for size in (3, 300):
+        name = f"{part}:{size}"
+        pairs = [word for n in range(size) for word in (n, f"member {n}")]
+        commands += [("RPUSH", f"{name}:list", *range(size)), ("SADD", f"{name}:set", *pairs), ("ZADD", f"{name}:zset", *pairs),
+                     ("HSET", f"{name}:hash", *pairs), ("HPEXPIREAT", f"{name}:hash", FAR_MS, "FIELDS", 1, 1),
+                     ("HPEXPIRE", f"{name}:hash", 1, "FIELDS", 1, 2), ("SPOP", f"{name}:set"),
+                     *(("XADD", f"{name}:stream", n + 1, "f", n) for n in range(size)), ("XGROUP", "CREATE", f"{name}:stream", "g", 0),
+                     ("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", f"{name}:stream", ">")]
+    return commands

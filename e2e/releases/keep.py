@@ -13,9 +13,9 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "faults"))  # cluster, redis_client
 
-from cluster import Cluster, Failure
+from cluster import Cluster, wait_for
 from contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from stored import read_stored, write
+from stored import read_collections, read_stored, write, write_collections
 
 MOST_BYTES = 300_000  # of an archive: they stay in the repository for good
 # What a process leaves that no other one reads.
@@ -35,6 +35,7 @@ def leave_one(cluster: Cluster, gid: int) -> str:
 def describe(cluster: Cluster) -> dict[str, object]:
     return {
         **read_stored(cluster.port, JOURNAL_KEYS),
+        "collections": read_collections(cluster.port),
         "members": {str(gid): json.loads(cluster.ctl_until_done("-o", "json", "member", "list", str(gid)))["members"]
                     for gid in KINDS.values()},
         "groups": json.loads(cluster.ctl_until_done("-o", "json", "shard", "query")),
@@ -64,12 +65,13 @@ def keep(build: pathlib.Path, archive: pathlib.Path) -> None:
         cluster = Cluster(build, pathlib.Path(work) / "cluster", kv_flags=["--segment-size=1MiB", "--record-cache=1GiB"])
         with cluster:
             write(cluster.port, flushed(int(time.time() * 1000)))
+            write_collections(cluster.port, "flushed")
             cluster.stop()
             cluster.start()
             kept = {kind: leave_one(cluster, gid) for kind, gid in KINDS.items()}
+            write_collections(cluster.port, "unflushed")
             write(cluster.port, [*filler(JOURNAL_KEYS), *unflushed(), journal_block()])
-            if not any((cluster.dir / kept["kv"]).glob("lookups/*")):
-                raise Failure("the kv server wrote no look-up journal")
+            wait_for("the look-up journal", lambda: any((cluster.dir / kept["kv"]).glob("lookups/*")), 10)
             expected = describe(cluster)
             cluster.demo.send_signal(signal.SIGSTOP)  # else it would start them again
             cluster.kill(kept.values())

@@ -4,9 +4,10 @@ import hashlib
 import time
 
 import instrumented
+from backups import keys_of, run_all
 from cluster import Failure, wait_for
-from contents import SCRIPTS, flushed, script, unflushed
-from redis_client import Client, ErrorReply, command
+from contents import SCRIPTS, TYPES_DATABASE, collections, flushed, script, unflushed
+from redis_client import ArrayClient, Client, ErrorReply, command
 
 # Keys all over the slots, so that every group of a small cluster gets some.
 PROBES = [f"probe:{i}" for i in range(32)]
@@ -45,6 +46,18 @@ def write(port, commands):
         for words in commands:
             if isinstance(reply := client.run(*words), ErrorReply):
                 raise Failure(f"{words[:2]}: {reply!r}")
+
+
+def write_collections(port: int, part: str) -> None:
+    with ArrayClient(port, instrumented.seconds(60)) as client:
+        run_all(client, collections(part))
+
+
+def read_collections(port: int) -> dict[str, str]:
+    """By key: a hash of its type, its expiries and its elements."""
+    with ArrayClient(port, instrumented.seconds(60)) as client:
+        found = keys_of(client, [TYPES_DATABASE])
+    return {key.decode(): hashlib.sha256(repr(value).encode()).hexdigest() for (_, key), value in found.items()}
 
 
 def read_keys(client):
@@ -122,3 +135,5 @@ def check_stored(port, expected, others=0):
                 compare(f"EVALSHA {sha} 1 {key}", run_script(client, sha, key), reply)
         if "events" in expected:
             check_events(port, client, expected["events"])
+    if "collections" in expected:
+        compare("collections that differ", set(read_collections(port).items()) ^ set(expected["collections"].items()), set())
