@@ -103,12 +103,14 @@ std::vector<Call> Backups::CheckRestores() {
   for (backup::Choice& choice : choices) {
     // A time at which slots moved or a leader changed is refused, and the mark before it is not.
     backup::PointFinder finder(repository_, inventory);
+    const std::optional<int64_t> wanted_ms = choice.at_ms;  // only such a restore counts
     if (choice.at_ms && absl::IsNotFound(finder.Find(choice).status())) {
       const absl::StatusOr<backup::Point> last = finder.LastUpTo(*choice.at_ms);
       if (last.ok()) choice.at_ms = last->mark.time_ms();
     }
     const absl::Status status = CheckRestore(inventory, choice);
-    ++(choice.at_ms ? world_.restored_times : world_.restored_backups);
+    if (choice.at_ms == wanted_ms)
+      ++(choice.at_ms ? world_.restored_times : world_.restored_backups);
     if (status.ok()) continue;
     world_.Problem(fmt::format(
         "the restore of {}: {}",

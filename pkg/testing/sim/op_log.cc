@@ -82,7 +82,8 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
     }
     // A server's own op-memory may be too small for Lua.
     if (world_.scenario.own_settings && call.args[0] == "eval" &&
-        reply.text.find("memory") != reply.text.npos) {
+        (reply.text.find("(op-memory)") != reply.text.npos ||
+         reply.text.find("MiB of memory") != reply.text.npos)) {
       call.outcome = Outcome::kNothing;
       call.refused = true;
       return;

@@ -148,7 +148,7 @@ void TableClients::WriteExpiring(std::chrono::milliseconds span) {
   }
 }
 
-void TableClients::Send(Connection& connection, routing::ClientMode mode, Args args) {
+void TableClients::Send(Connection& connection, routing::ClientMode mode, const Args& args) {
   const redis::Command& row = testing::RowOf(args);
   auto submit = [this, &connection, mode, args](routing::ReplyDone done) {
     Submit(connection, mode, args, std::move(done));

@@ -52,7 +52,7 @@ class TableClients {
   // Returns false if its proxy is down.
   static bool Connect(Connection& connection);
   void Step(Connection& connection);
-  void Send(Connection& connection, routing::ClientMode mode, Args args);
+  void Send(Connection& connection, routing::ClientMode mode, const Args& args);
   void Submit(Connection& connection, routing::ClientMode mode, const Args& args,
               routing::ReplyDone done);
   // Watches the keys of the first command, if `watch` is set.
