@@ -30,10 +30,9 @@ absl::StatusOr<std::optional<backup::PruneOptions>> RetentionOf(const BackupFlag
   return options;
 }
 
-absl::Status PruneAndTell(Invocation& run, backup::Repository& repository,
-                          const backup::PruneOptions& options) {
-  KDB_ASSIGN_OR_RETURN(const backup::Pruned pruned,
-                       backup::Prune(repository, run.clock().WallMillis(), options));
+absl::Status PruneAndTell(backup::Repository& repository, const backup::PruneOptions& options,
+                          int64_t now_ms) {
+  KDB_ASSIGN_OR_RETURN(const backup::Pruned pruned, backup::Prune(repository, now_ms, options));
   const char* deleted = options.dry_run ? "would delete" : "deleted";
   for (const std::string& id : pruned.backups) Print(stdout, "{} backup {}\n", deleted, id);
   Print(stdout, "kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
@@ -117,7 +116,8 @@ class ArchiveThreads {
     const bool may_prune = status.ok() || absl::IsResourceExhausted(status);
     if (!retention_ || !may_prune || run_.clock().Monotonic() < next_prune_) return;
     next_prune_ = run_.clock().Monotonic() + kPruneEvery;
-    Complain("prune", PruneAndTell(run_, repository_, *retention_), backups_quiet_until_);
+    Complain("prune", PruneAndTell(repository_, *retention_, archiver_.ClusterNowMs()),
+             backups_quiet_until_);
   }
 
   // Each failed backup leaves pieces in the store for a day, so the next one waits longer.
@@ -165,9 +165,10 @@ absl::Status CreateVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto servers, run.Connect());
   backup::Repository repository(*store, servers->Catalog().cluster_id());
   backuppb::Manifest manifest;
+  const Clock::Duration began = run.clock().Monotonic();
   const absl::Status created = CreateAndTell(run, *servers, repository, &manifest);
   if (retention && absl::IsResourceExhausted(created)) {  // else the store would stay full
-    const absl::Status pruned = PruneAndTell(run, repository, *retention);
+    const absl::Status pruned = PruneAndTell(repository, *retention, run.clock().WallMillis());
     if (!pruned.ok()) return WithContext("there is no new backup, and prune failed", pruned);
   }
   KDB_RETURN_IF_ERROR(created);
@@ -176,7 +177,11 @@ absl::Status CreateVerb(Invocation& run) {
   run.Note("bytes", backup::BytesOf(manifest));
   run.Note("uploaded", manifest.uploaded_bytes());
   if (retention) {
-    const absl::Status pruned = PruneAndTell(run, repository, *retention);
+    // The mark has the cluster's time, so a clock that is ahead here deletes nothing early.
+    const int64_t now_ms = std::min(run.clock().WallMillis(),
+                                    manifest.mark().time_ms() + (run.clock().Monotonic() - began) /
+                                                                    std::chrono::milliseconds(1));
+    const absl::Status pruned = PruneAndTell(repository, *retention, now_ms);
     if (!pruned.ok()) return WithContext("the backup is complete, but prune failed", pruned);
   }
   if (run.flags().report.empty()) return absl::OkStatus();
@@ -209,7 +214,7 @@ absl::Status PruneVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
   if (!retention) return absl::InvalidArgumentError("--keep needs a duration such as 14d");
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
-  return PruneAndTell(run, *repository, *retention);
+  return PruneAndTell(*repository, *retention, run.clock().WallMillis());
 }
 
 }  // namespace kdb

@@ -85,6 +85,7 @@ absl::Status Archiver::TakeMark() {
 
 void Archiver::TellOfClocks(const backuppb::Mark& mark) {
   const int64_t ahead_ms = marker_.own_clock_ahead_ms();
+  ahead_ms_ = std::max<int64_t>(ahead_ms, 0);
   const bool wrong = std::abs(ahead_ms) > kWrongClockMs && !mark.untimed();
   if (!std::exchange(own_clock_wrong_, wrong) && wrong) {
     parts_.logger->warn("this machine's clock is {} ms {} the cluster's; marks use the cluster's",
@@ -181,6 +182,12 @@ absl::Status Archiver::StartChain(const backuppb::Mark& first, bool went_back) {
 }
 
 absl::Status Archiver::BreakChain(const Waiting& newest, bool went_back, const std::string& why) {
+  if (went_back_ && !went_back) {
+    // Until the last chain has a backup, the newest one is still of the abandoned history.
+    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(parts_.repository));
+    MutexLock lock(mu_);
+    went_back = inventory.backups.empty() || inventory.backups.back().mark.time_ms() < chain_ms_;
+  }
   KDB_RETURN_IF_ERROR(StartChain(newest.mark, went_back));
   parts_.metrics.gaps.Increment();
   parts_.logger->error("the archive has a gap, and needs a new backup: {}", why);

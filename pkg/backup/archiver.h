@@ -5,6 +5,7 @@
 // starts. It has a new timeline, and needs a new backup.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -49,6 +50,8 @@ class Archiver {
   absl::Status Upload();
   // Now and then. Returns why a new backup is needed, or nothing.
   absl::StatusOr<std::string> WhyBackUp();
+  // This machine's time, less what it was ahead of the cluster's at the last mark. Thread-safe.
+  int64_t ClusterNowMs() const { return parts_.clock.WallMillis() - ahead_ms_; }
 
  private:
   struct Waiting {
@@ -87,6 +90,7 @@ class Archiver {
   std::optional<std::string> users_;  // encoded
   bool own_clock_wrong_ = false;
   bool untimed_ = false;
+  std::atomic<int64_t> ahead_ms_ = 0;
 
   // KeepLog's.
   LogFetcher keeper_;

@@ -14,13 +14,15 @@
 namespace kdb::backup {
 namespace {
 
-// Each of the two marks dates an entry. Near the chosen time, they may disagree by this much.
+// Each of the two marks dates an entry. Near the chosen time, they may disagree by this much, plus
+// the time that their calls took.
 constexpr int64_t kCutToleranceMs = 100;
 
 // The two answers to which log time the chosen time was.
 struct CutTime {
   int64_t earliest = 0;
   int64_t latest = 0;
+  int64_t tolerance = 0;
 };
 
 struct CutPlace {
@@ -58,7 +60,7 @@ absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backup
       if (!LeadsTo(entry, to)) return Uncertain(from.gid(), "had another log");
       const std::optional<int64_t> stamp = StampOf(entry);
       if (!stamp) continue;
-      if (*stamp <= std::min(time.latest, time.earliest + kCutToleranceMs)) {
+      if (*stamp <= std::min(time.latest, time.earliest + time.tolerance)) {
         place.index = entry.index();
         place.changes_before |= ChangesKeys(entry);
       } else if (ChangesKeys(entry)) {
@@ -74,7 +76,7 @@ absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backup
 // Raises `*spread_ms` to what the two marks disagree by.
 absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, int64_t since_from_ms,
                                              const backuppb::GroupMark& to, int64_t until_to_ms,
-                                             StoredLog& log, int64_t* spread_ms) {
+                                             int64_t took_ms, StoredLog& log, int64_t* spread_ms) {
   const uint64_t gid = from.gid();
   if (from.stale() || to.stale()) {
     backuppb::GroupMark stale = from;
@@ -87,7 +89,7 @@ absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, in
     return Uncertain(gid, "changed its leader");
   const int64_t by_from = from.asked_log_time_ms() + since_from_ms;
   const int64_t by_to = to.asked_log_time_ms() - until_to_ms;
-  const CutTime time{std::min(by_from, by_to), std::max(by_from, by_to)};
+  const CutTime time{std::min(by_from, by_to), std::max(by_from, by_to), kCutToleranceMs + took_ms};
   KDB_ASSIGN_OR_RETURN(const CutPlace place, FindPlace(from, to, time, log));
   if (place.changes_before) *spread_ms = std::max(*spread_ms, time.latest - time.earliest);
   if (!place.changes_after) return to;
@@ -114,6 +116,9 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
     if (HasSlots(to) && FindMark(before, to.gid()) == nullptr)
       return Uncertain(to.gid(), "got its first slots");
   }
+  // A leader read its log time at some moment of its mark.
+  const int64_t took_ms =
+      std::max(EndOf(before) - before.time_ms(), EndOf(after) - after.time_ms());
   int64_t spread_ms = 0;
   for (const backuppb::GroupMark& from : before.groups()) {
     const backuppb::GroupMark* to = FindMark(after, from.gid());
@@ -122,14 +127,12 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
       continue;
     }
     if (to == nullptr) return Uncertain(from.gid(), "gave its slots away");
-    KDB_ASSIGN_OR_RETURN(*cut.add_groups(), CutGroup(from, time_ms - before.time_ms(), *to,
-                                                     after.time_ms() - time_ms, log, &spread_ms));
+    KDB_ASSIGN_OR_RETURN(*cut.add_groups(),
+                         CutGroup(from, time_ms - before.time_ms(), *to, after.time_ms() - time_ms,
+                                  took_ms, log, &spread_ms));
   }
   if (!SuppliersOf(cut).ok()) return absl::AbortedError("slots were moving then");
-  // A leader read its log time at some moment of its mark. Both readings are rounded.
-  const int64_t took_ms =
-      std::max(EndOf(before) - before.time_ms(), EndOf(after) - after.time_ms());
-  cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);
+  cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);  // both log times are rounded
   return cut;
 }
 

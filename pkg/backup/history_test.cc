@@ -156,6 +156,38 @@ TEST_F(HistoryTest, ABackupOfAnAbandonedHistoryIsNoBase) {
   EXPECT_EQ(BackUpIfNeeded(), "");
 }
 
+TEST_F(HistoryTest, ASecondGapDoesNotHideARollback) {
+  Begin();
+  const uint64_t end = End(1);
+  Pass(3);
+  cluster_.RollBack(1, end);
+  Pass(3);
+  ASSERT_TRUE(repository_.Delete(Repository::NameOf(repository_.ListMarks().value().back())).ok());
+  Pass(3);
+  EXPECT_THAT(Refusal(), HasSubstr("went back in time"));
+}
+
+TEST_F(HistoryTest, ACallThatArrivesLateCostsNoTime) {
+  Begin();
+  Pass(1);
+  const int64_t from_ms = Now();
+  Write(1, "before", 1000);
+  cluster_.before = [this, late = true](std::string_view method) mutable {
+    if (method == "Mark" && std::exchange(late, false)) Write(1, "meanwhile", 300);
+    return absl::OkStatus();
+  };
+  ASSERT_TRUE(archiver_->TakeMark().ok());
+  Pass(3);
+  EXPECT_EQ(Refusal({.at_ms = from_ms + 500}), "");
+}
+
+TEST_F(HistoryTest, TheArchiveKnowsTheClustersTimeForPrune) {
+  Begin();
+  own_clock_.ahead_ms = 1000 * kHourMs;
+  Pass(2);
+  EXPECT_NEAR(archiver_->ClusterNowMs() - Now(), 0, 1000);
+}
+
 TEST_F(HistoryTest, AnElectionIsNoRollback) {
   Begin();
   for (int i = 0; i < 3; ++i) {
@@ -233,7 +265,8 @@ TEST_F(HistoryTest, AMissingOrDamagedObjectNamesTheNearestTimes) {
   BackUp();
   const std::string nearest = NearestTimes(whole_ms, Now());
   Damage(log);
-  EXPECT_THAT(Refusal({.at_ms = chosen_ms}), AllOf(HasSubstr(log), HasSubstr(nearest)));
+  for (const int64_t at_ms : {chosen_ms, whole_ms + 2500})
+    EXPECT_THAT(Refusal({.at_ms = at_ms}), AllOf(HasSubstr(log), HasSubstr(nearest)));
   ASSERT_TRUE(repository_.Delete(log).ok());
   for (const int64_t at_ms : {chosen_ms, chosen_ms - 500})
     EXPECT_THAT(Refusal({.at_ms = at_ms}), AllOf(HasSubstr("lacks entry"), HasSubstr(nearest)));

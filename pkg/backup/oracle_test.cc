@@ -6,6 +6,7 @@
 
 #include <array>
 #include <map>
+#include <sstream>
 #include <string>
 
 #include "pkg/backup/fake_cluster_test.h"
@@ -187,6 +188,20 @@ class OracleTest : public ArchiveFixture, public ::testing::WithParamInterface<u
     }
   }
 
+  // The times that a refusal names can be restored, and are right.
+  void CheckNearestTimes(const std::string& refusal) {
+    const size_t begin = refusal.find("The nearest time");
+    ASSERT_NE(begin, std::string::npos) << refusal;
+    std::istringstream words(refusal.substr(begin, refusal.find(". These", begin) - begin));
+    for (std::string word; words >> word;) {
+      if (!word.ends_with('Z')) continue;
+      const int64_t time_ms = ParseTime(word).value();
+      const absl::StatusOr<Point> point = Find({.at_ms = time_ms});
+      ASSERT_TRUE(point.ok()) << refusal << "\n" << point.status();
+      ExpectStateOf(time_ms, Export(*point).value());
+    }
+  }
+
   // Returns how many of the random times since `from_ms` were refused.
   int CheckExports(int64_t from_ms, int64_t to_ms) {
     int refused = 0;
@@ -198,7 +213,7 @@ class OracleTest : public ArchiveFixture, public ::testing::WithParamInterface<u
         ExpectStateOf(time_ms, *file);
       } else {
         ++refused;
-        EXPECT_THAT(std::string(file.status().message()), ::testing::HasSubstr("The nearest time"));
+        CheckNearestTimes(std::string(file.status().message()));
       }
     }
     return refused;

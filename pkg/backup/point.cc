@@ -191,7 +191,11 @@ absl::StatusOr<Point> PointFinder::Between(const Archived& before, const Archive
     return NameTimes(NotRestorable(time_ms, std::string(cut.status().message())),
                      before.mark.time_ms(), after.mark.time_ms());
   }
-  if (IsObjectError(cut.status())) return Refuse(cut.status(), before.mark.time_ms(), timeline);
+  if (IsObjectError(cut.status())) {
+    // A damaged segment may hold earlier marks' entries, too.
+    const StoredLog::Place bad = Log(timeline).unreadable();
+    return Refuse(cut.status(), before.mark.time_ms(), timeline, bad.gid, bad.after);
+  }
   KDB_RETURN_IF_ERROR(cut.status());
   KDB_ASSIGN_OR_RETURN(Point point, OfMark({*cut, after.span}));
   for (GroupPoint& group : point.groups) {

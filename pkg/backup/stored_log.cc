@@ -78,8 +78,10 @@ absl::StatusOr<std::vector<LogSpan>> StoredLog::Cover(uint64_t gid, uint64_t aft
 
 absl::StatusOr<backuppb::Segment> StoredLog::Read(uint64_t gid, const LogSpan& span) {
   backuppb::Segment segment;
-  KDB_RETURN_IF_ERROR(repository_.Read(Repository::NameOf(gid, span), &segment));
-  return segment;
+  const absl::Status read = repository_.Read(Repository::NameOf(gid, span), &segment);
+  if (read.ok()) return segment;
+  unreadable_ = {.gid = gid, .after = span.first - 1};
+  return read;
 }
 
 absl::StatusOr<backuppb::Segment> StoredLog::Around(uint64_t gid, uint64_t index) {

@@ -33,6 +33,12 @@ class StoredLog {
   // Returns the segments that lead from `after` to `last`. DATA_LOSS: an entry is missing.
   absl::StatusOr<std::vector<LogSpan>> Cover(uint64_t gid, uint64_t after, uint64_t last);
   absl::StatusOr<backuppb::Segment> Read(uint64_t gid, const LogSpan& span);
+  // Where the segment begins that Read failed on last. Group 0: there was none.
+  struct Place {
+    uint64_t gid = 0;
+    uint64_t after = 0;
+  };
+  Place unreadable() const { return unreadable_; }
   // Returns a segment that has this entry, or an empty one.
   absl::StatusOr<backuppb::Segment> Around(uint64_t gid, uint64_t index);
 
@@ -48,6 +54,7 @@ class StoredLog {
 
   Repository& repository_;
   const uint64_t timeline_;
+  Place unreadable_;
   std::optional<std::map<uint64_t, std::vector<LogSpan>>> spans_;
 };
 
