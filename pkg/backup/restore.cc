@@ -89,7 +89,8 @@ class Restorer {
   static absl::Status NotEmpty(const std::string& server, const std::string& cluster) {
     return absl::FailedPreconditionError(fmt::format(
         "{} belongs to cluster {}, which this restore did not found. Restore needs servers on "
-        "empty directories that nobody has bootstrapped or joined; nothing was changed",
+        "empty directories that nobody has bootstrapped or joined, or the same time or backup as "
+        "the restore that founded it; nothing was changed",
         server, cluster));
   }
 
