@@ -25,7 +25,7 @@ function(add_power_off_server name)
   set_target_properties(kdb-${name}-power-off PROPERTIES
     OUTPUT_NAME kdb-${name} RUNTIME_OUTPUT_DIRECTORY ${power_off_dir})
 endfunction()
-add_power_off_server(kv kdb_server)
+add_power_off_server(kv kdb_kv_settings kdb_server)
 add_power_off_server(meta kdb_meta)
 add_custom_command(TARGET kdb-kv-power-off POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink ${CMAKE_BINARY_DIR}/bin/kdb-proxy ${power_off_dir}/kdb-proxy)
