@@ -10,7 +10,7 @@
 namespace kdb::tasks {
 
 struct TaskResult {
-  const Task* task;
+  const Task* task = nullptr;
   std::optional<Outcome> outcome;  // nothing: it was skipped
 };
 

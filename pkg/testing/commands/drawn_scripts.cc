@@ -5,6 +5,8 @@
 namespace kdb::testing {
 namespace {
 
+// Blank lines separate the scripts.
+// NOLINTBEGIN(bugprone-suspicious-missing-comma)
 constexpr std::string_view kDrawnScripts[] = {
     "return redis.call(unpack(ARGV, 2))",
 
@@ -36,6 +38,7 @@ constexpr std::string_view kDrawnScripts[] = {
 
     "redis.call(unpack(ARGV, 2)) "
     "if math.random(2) == 1 then error('fails after its command') end return 1"};
+// NOLINTEND(bugprone-suspicious-missing-comma)
 
 }  // namespace
 

@@ -141,8 +141,8 @@ void TableClients::WriteExpiring(std::chrono::milliseconds span) {
         expire.push_back(std::to_string(field * kTimes + time));
         set.insert(set.end(), {expire.back(), std::string(random_.Uniform(400), 'e')});
       }
-      Send(connection, mode, std::move(set));
-      Send(connection, mode, std::move(expire));
+      Send(connection, mode, set);
+      Send(connection, mode, expire);
       if (time % 4 == 0) Send(connection, mode, {"psetex", hash + std::to_string(time), ttl, "e"});
     }
   }
