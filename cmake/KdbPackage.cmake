@@ -33,7 +33,21 @@ function(kdb_compile_together target count root)
   endwhile()
 endfunction()
 
-# kdb_package(NAME DEPS target...): library kdb_NAME from the folder's *.cc; its *_test.cc become one
+# kdb_glob(OUT pattern...): the package's files. A subfolder belongs to it, unless it has a CMakeLists.txt of its own.
+function(kdb_glob out)
+  file(GLOB files CONFIGURE_DEPENDS ${ARGN})
+  list(TRANSFORM ARGN PREPEND */)
+  file(GLOB nested CONFIGURE_DEPENDS ${ARGN})
+  foreach(file ${nested})
+    get_filename_component(folder ${file} DIRECTORY)
+    if(NOT EXISTS ${folder}/CMakeLists.txt)
+      list(APPEND files ${file})
+    endif()
+  endforeach()
+  set(${out} ${files} PARENT_SCOPE)
+endfunction()
+
+# kdb_package(NAME DEPS target...): library kdb_NAME from the package's *.cc; its *_test.cc become one
 # GoogleTest binary NAME_test, run by ctest under LABEL (default: unit). TEST_DEPS are linked by tests and fuzzers only.
 # PRECOMPILED: the group of headers that suits its sources (Precompile.cmake; default: common); TEST_PRECOMPILED: where that
 # of its tests is another. SEPARATE: its sources are compiled one by one in any case: they include little, and use the same names.
@@ -45,7 +59,7 @@ function(kdb_package name)
   if(NOT ARG_TEST_PRECOMPILED)
     set(ARG_TEST_PRECOMPILED ${ARG_PRECOMPILED})
   endif()
-  file(GLOB sources CONFIGURE_DEPENDS *.cc *.h)
+  kdb_glob(sources *.cc *.h)
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
@@ -88,7 +102,7 @@ if(KDB_FUZZ)
   add_custom_target(fuzzers)
 endif()
 function(kdb_fuzz_targets package)
-  file(GLOB fuzzers CONFIGURE_DEPENDS *_fuzz.cc)
+  kdb_glob(fuzzers *_fuzz.cc)
   foreach(source ${fuzzers})
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} ${source})

@@ -102,6 +102,16 @@ class SanitizeTest(Repository):
             self.write(f"pkg/{name}", "\n" * lines)
         self.assertEqual([package.name for package in sanitize_changed.changed_packages("HEAD")], ["large", "small"])
 
+    def test_a_subfolder_counts_for_its_package_and_a_move_for_none(self):
+        for name in ("changed", "moved"):
+            self.write(f"pkg/{name}/CMakeLists.txt", f"kdb_package({name})\n")
+            self.write(f"pkg/{name}/part/a_test.cc", f"{name}\n")
+        self.commit()
+        self.write("pkg/changed/part/a_test.cc", "other\n")
+        shutil.move("pkg/moved/part", "pkg/moved/piece")
+        self.commit()
+        self.assertEqual([package.name for package in sanitize_changed.changed_packages("HEAD~1")], ["changed"])
+
     def test_a_slow_test_is_no_failure_and_hides_none(self):
         slow = " 1/20 Test  #7: p.Slow ......***Timeout  20.01 sec\n"
         aborted = " 2/20 Test  #8: p.Bad .......Subprocess aborted***Exception:   0.10 sec\n"

@@ -2,6 +2,7 @@
 """Checks that every #include between folders is an edge of the layering table, and that the table has no cycle.
 
 Folders are layers; a folder may include itself and whatever its row names, directly (not transitively).
+A subfolder belongs to its package's layer, unless it has a row of its own.
 It also checks that the code that executes log entries cannot reach a local setting or a clock.
 """
 
@@ -101,6 +102,8 @@ FOLDERS = ("pkg", "proto", "cmd", "e2e", "operator")
 
 def layer_of(path):
     parts = path.split("/")
+    if "/".join(parts[:3]) in ALLOWED:
+        return "/".join(parts[:3])
     if parts[0] == "pkg":
         return "/".join(parts[:2])
     return parts[0]

@@ -13,14 +13,18 @@ cd "$(dirname "$0")/.."
 # Python sources newer than this commit have type annotations; tests and what is in e2e need none.
 typed_since=dcb8fe4
 
-# The newest first. A file that only moved did not change.
+# The files that differ from the revision in more than their own path and the paths that they include.
+edited() {
+  git -c core.quotePath=false diff --find-renames --unified=0 "$since" | awk '
+    /^diff --git / { file = ""; in_hunks = 0; next }
+    !in_hunks && /^\+\+\+ b\// { file = substr($0, 7); sub(/\t$/, "", file) }
+    /^@@/ { in_hunks = 1; next }
+    in_hunks && file != "" && !/^[-+](#include "|$)/ { print file; file = "" }'
+}
+
 changed() {
-  {
-    git ls-files --others --exclude-standard
-    git diff --name-only HEAD
-    git log --format= --name-only "$since.."
-  } | awk '!seen[$0]++' |
-    grep -vxF -f <(git diff --find-renames=100% --diff-filter=R --name-status "$since" | cut -f 3) || true
+  git ls-files --others --exclude-standard
+  edited
 }
 
 # new_python FILE...: those that typed_since does not have. Nothing where the history does not reach back so far.

@@ -125,7 +125,7 @@ def check_reasons(page: str, sources: str) -> list[str]:
 def main() -> int:
     writes = sys.argv[1] == "--write"
     root = pathlib.Path(sys.argv[2 if writes else 1])
-    rows = "".join(path.read_text() for path in sorted(root.glob("pkg/redis/*_commands.cc")))
+    rows = "".join(path.read_text() for path in sorted(root.glob("pkg/redis/**/*_commands.cc")))
     commands = root / "docs/commands.md"
     if writes:
         commands.write_text(with_command_table(commands.read_text(), rows))

@@ -19,6 +19,7 @@ import time
 # They turn warnings off: without optimisation, GCC reports missing returns after calls that never return.
 PRESETS = ("asan-quick", "tsan-quick")
 PACKAGE = re.compile(r"^kdb_package\((\w+)([^)]*)\)", re.MULTILINE)
+RENAMED = re.compile(r"\{[^{}]* => ([^{}]*)\}")  # git writes pkg/{old => new}/file
 NOT_PASSED = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+).*\*\*\*(Timeout|Skipped|Not Run \(Disabled\)|)", re.MULTILINE)
 
 
@@ -32,19 +33,25 @@ def git(*arguments: str) -> list[str]:
     return subprocess.run(["git", *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
 
 
+def package_folder(path: pathlib.Path) -> pathlib.Path:
+    """The nearest folder above the file that has a CMakeLists.txt."""
+    return next((folder for folder in path.parents if (folder / "CMakeLists.txt").exists()), path.parent)
+
+
 def changed_packages(since: str) -> list[Package]:
     """The packages with unit tests whose C++ files differ from the revision, by falling number of lines."""
     lines: collections.Counter[pathlib.Path] = collections.Counter()
-    for row in git("diff", "--numstat", "--no-renames", since, "--", "*.cc", "*.h"):
+    for row in git("diff", "--numstat", "--find-renames", since, "--", "*.cc", "*.h"):
         added, removed, name = row.split("\t")
-        lines[pathlib.Path(name).parent] += int(added) + int(removed)
+        new_name = RENAMED.sub(r"\1", name).rpartition(" => ")[2]
+        lines[package_folder(pathlib.Path(new_name))] += int(added) + int(removed)
     for path in map(pathlib.Path, git("ls-files", "--others", "--exclude-standard", "--", "*.cc", "*.h")):
-        lines[path.parent] += path.read_bytes().count(b"\n")
+        lines[package_folder(path)] += path.read_bytes().count(b"\n")
     packages = []
-    for folder, _ in lines.most_common():
+    for folder, _ in (+lines).most_common():
         listing = folder / "CMakeLists.txt"
         found = PACKAGE.search(listing.read_text()) if listing.exists() else None
-        if found and "LABEL" not in found[2] and any(folder.glob("*_test.cc")):
+        if found and "LABEL" not in found[2] and any(package_folder(test) == folder for test in folder.rglob("*_test.cc")):
             packages.append(Package(found[1], folder))
     return packages
 
