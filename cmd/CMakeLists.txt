@@ -1,7 +1,5 @@
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-add_subdirectory(disk)
 add_subdirectory(process)
-add_subdirectory(storage)
 foreach(binary kdb-kv kdb-meta kdb-proxy kdbctl kdb-backup kdb-operator)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${binary}/CMakeLists.txt)
     add_subdirectory(${binary})

@@ -51,10 +51,10 @@ ALLOWED = {
     "pkg/proxy": ["pkg/acl", "pkg/base", "pkg/blocking", "pkg/http2", "pkg/net", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing",
                   "pkg/rpc", "pkg/shard", "pkg/tls", "pkg/wire", "proto"],
     "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/env", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
-    "pkg/store": ["pkg/base", "pkg/env"],
+    "pkg/backup/store": ["pkg/base", "pkg/env"],
     "pkg/backup": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/exec", "pkg/hashcheck", "pkg/kv", "pkg/net", "pkg/obs", "pkg/raft",
                    "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/routing", "pkg/rpc", "pkg/shard", "pkg/snapshot", "pkg/storage",
-                   "pkg/store", "pkg/tls", "pkg/wire", "proto"],
+                   "pkg/backup/store", "pkg/tls", "pkg/wire", "proto"],
     "operator": ["pkg/acl", "pkg/base", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/testing": ["*"],
     "cmd": ["*"],
@@ -75,8 +75,8 @@ CONFINED = {
     "ares.h": ["pkg/net"],
     "asio": ["pkg/http2", "pkg/net", "pkg/proxy", "pkg/routing", "e2e"],
     "nghttp2/": ["pkg/http2"],
-    "curl/": ["operator", "pkg/ctl", "pkg/store"],
-    "pugixml": ["pkg/store"],
+    "curl/": ["operator", "pkg/ctl", "pkg/backup/store"],
+    "pugixml": ["pkg/backup/store"],
     "archive": ["pkg/ctl"],
     "microhttpd.h": ["pkg/obs"],
     "grpcpp/": ["pkg/ctl", "pkg/member", "pkg/meta", "pkg/proxy", "pkg/rpc", "pkg/server", "e2e"],
@@ -94,7 +94,7 @@ LOCAL_HEADERS = ("pkg/kv/local_settings.h", "pkg/base/clock.h", "pkg/config/", "
 LOCAL_CALLS = re.compile(r"\b(getenv|SystemSeed|std::clock|std::time|clock_gettime|gettimeofday|\w+_clock::now|absl::Now|hardware_concurrency)\(")
 # A limit must end a command with an error. The other files serve the old expiry step and the export, or throw it again.
 CATCHES_INTERRUPTION = re.compile(r"catch \((\.\.\.|[^)]*Interruption)")
-MAY_CATCH = ("pkg/exec/executor.cc", "pkg/exec/work.cc", "pkg/exec/key_export.cc", "pkg/exec/collection_restore.cc")
+MAY_CATCH = ("pkg/exec/executor.cc", "pkg/exec/work.cc", "pkg/exec/dump/key_export.cc", "pkg/exec/dump/collection_restore.cc")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+([<"])([^">]+)[">]', re.MULTILINE)
 FOLDERS = ("pkg", "proto", "cmd", "e2e", "operator")

@@ -18,7 +18,7 @@ NO_DEFAULT = {"none", "(required)"}
 REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
 # A row begins with its family, or with a function of its file that names the family.
 COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
-# The families of pkg/redis/row.h, in the order of the manual.
+# The families of pkg/redis/table/row.h, in the order of the manual.
 FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lists": "lists", "Sets": "sets",
             "SortedSets": "sorted sets", "Streams": "streams", "HyperLogLogs": "HyperLogLog", "Geo": "geo",
             "Generic": "keys", "Sorting": "sorting", "Transactions": "transactions", "Scripting": "scripts",

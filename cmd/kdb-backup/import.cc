@@ -9,10 +9,10 @@
 #include <memory>
 
 #include "cmd/kdb-backup/print.h"
-#include "pkg/backup/connection.h"
-#include "pkg/backup/file_source.h"
-#include "pkg/backup/loader.h"
-#include "pkg/backup/target.h"
+#include "pkg/backup/import/connection.h"
+#include "pkg/backup/import/file_source.h"
+#include "pkg/backup/import/loader.h"
+#include "pkg/backup/import/target.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/status.h"
 #include "pkg/env/file_system.h"

@@ -7,8 +7,8 @@
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/backup/find.h"
+#include "pkg/backup/restore/verify.h"
 #include "pkg/backup/time_text.h"
-#include "pkg/backup/verify.h"
 #include "pkg/base/status.h"
 
 namespace kdb {

@@ -9,15 +9,15 @@
 #include <vector>
 
 #include "pkg/backup/inventory.h"
-#include "pkg/backup/point.h"
 #include "pkg/backup/progress.h"
 #include "pkg/backup/repository.h"
+#include "pkg/backup/restore/point.h"
 #include "pkg/backup/rpc_servers.h"
+#include "pkg/backup/store/open.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/periodic.h"
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
-#include "pkg/store/open.h"
 
 namespace kdb {
 

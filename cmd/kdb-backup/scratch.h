@@ -7,7 +7,7 @@
 
 #include "cmd/kdb-backup/invocation.h"
 #include "cmd/kdb-backup/removed_on_signal.h"
-#include "pkg/backup/replay.h"
+#include "pkg/backup/restore/replay.h"
 #include "pkg/base/executor.h"
 
 namespace kdb {

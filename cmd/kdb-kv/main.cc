@@ -8,7 +8,7 @@
 #include "cmd/process/kv_sizes.h"
 #include "cmd/process/memory.h"
 #include "cmd/process/process.h"
-#include "cmd/storage/storage_server.h"
+#include "cmd/process/storage/storage_server.h"
 #include "pkg/rocks/checkpoint_checksums.h"
 #include "pkg/server/kv_server.h"
 

@@ -1,6 +1,6 @@
 // kdb-meta: one replica of the meta group, which keeps the catalog.
 
-#include "cmd/storage/storage_server.h"
+#include "cmd/process/storage/storage_server.h"
 #include "pkg/meta/meta_server.h"
 
 int main(int argc, char** argv) {

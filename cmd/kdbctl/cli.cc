@@ -9,8 +9,8 @@
 #include "pkg/config/addresses.h"
 #include "pkg/config/values.h"
 #include "pkg/ctl/compare.h"
-#include "pkg/ctl/rebalance_plan.h"
-#include "pkg/ctl/recover.h"
+#include "pkg/ctl/moves/rebalance_plan.h"
+#include "pkg/ctl/recover/recover.h"
 
 namespace kdb {
 namespace {

@@ -13,7 +13,7 @@ from systems import http_get, wait_for
 
 KEYS = 1_000_000
 IDLE_CONNECTIONS = 2000
-# The supervisor's backoff starts over for a process that lived this long (pkg/ctl/supervisor.h).
+# The supervisor's backoff starts over for a process that lived this long (pkg/ctl/demo/supervisor.h).
 _STABLE_S = 10.5
 _SERVE_TIMEOUT_S = 60
 

@@ -7,7 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/env/file_system.h"
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 #include "pkg/rocks/rocks_engine.h"
 #include "pkg/shard/slot.h"
 

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <thread>
 
-#include "cmd/disk/disk.h"
+#include "cmd/process/disk/disk.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/testing/disk/crash_file_system.h"

@@ -6,14 +6,14 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
-#include "pkg/backup/fill.h"
+#include "pkg/backup/restore/fill.h"
+#include "pkg/backup/restore/verify.h"
 #include "pkg/backup/time_text.h"
-#include "pkg/backup/verify.h"
 #include "pkg/base/architecture.h"
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
 #include "pkg/base/status.h"
-#include "pkg/kv/round_reader.h"
+#include "pkg/kv/moves/round_reader.h"
 #include "pkg/server/group_mark.h"
 #include "pkg/snapshot/engine_copy.h"
 

@@ -13,13 +13,13 @@
 #include <string>
 #include <vector>
 
-#include "pkg/backup/archiver.h"
-#include "pkg/backup/create.h"
 #include "pkg/backup/find.h"
-#include "pkg/backup/import_target.h"
-#include "pkg/backup/replay.h"
+#include "pkg/backup/restore/import_target.h"
+#include "pkg/backup/restore/replay.h"
 #include "pkg/backup/servers.h"
-#include "pkg/kv/move_step.h"
+#include "pkg/backup/take/archiver.h"
+#include "pkg/backup/take/create.h"
+#include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/testing/disk/memory_file_system.h"
 #include "pkg/testing/engine/memory_engine.h"

@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "pkg/backup/envelope.h"
-#include "pkg/backup/mark_clock.h"
 #include "pkg/backup/marks.h"
-#include "pkg/backup/restore.h"
+#include "pkg/backup/restore/restore.h"
+#include "pkg/backup/take/mark_clock.h"
 #include "pkg/backup/time_text.h"
 
 namespace kdb::backup {

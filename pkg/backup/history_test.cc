@@ -4,8 +4,8 @@
 
 #include "pkg/backup/fake_cluster_test.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/restore/verify.h"
 #include "pkg/backup/time_text.h"
-#include "pkg/backup/verify.h"
 #include "pkg/hashcheck/state_hasher.h"
 
 namespace kdb::backup {

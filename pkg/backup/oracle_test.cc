@@ -10,7 +10,7 @@
 #include <string>
 
 #include "pkg/backup/fake_cluster_test.h"
-#include "pkg/backup/rdb_export.h"
+#include "pkg/backup/restore/rdb_export.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 #include "pkg/testing/seeds.h"

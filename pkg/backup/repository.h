@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "pkg/store/store.h"
+#include "pkg/backup/store/store.h"
 #include "proto/backup_format.pb.h"
 
 namespace kdb::backup {

@@ -9,7 +9,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
-#include "pkg/ctl/move_format.h"
+#include "pkg/ctl/moves/move_format.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/leave_group.h"
 #include "pkg/shard/group_name.h"

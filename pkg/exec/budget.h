@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "pkg/exec/executor.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 
 namespace kdb::exec {
 

@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/executor.h"
-#include "pkg/exec/keyspace.h"
+#include "pkg/exec/keyspace/keyspace.h"
 #include "pkg/redis/arguments.h"
 #include "pkg/redis/parse.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "pkg/base/apply_levels.h"
-#include "pkg/exec/internal_commands.h"
+#include "pkg/exec/commands/internal_commands.h"
 #include "pkg/exec/test_shard_test.h"
 #include "pkg/testing/engine/memory_engine.h"
 

@@ -12,7 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "pkg/base/siphash.h"
-#include "pkg/exec/expiry_bounds.h"
+#include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/exec/log_calendar.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <string>
 
-#include "pkg/exec/function_store.h"
-#include "pkg/exec/script_store.h"
+#include "pkg/exec/scripting/function_store.h"
+#include "pkg/exec/scripting/script_store.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/script/called_commands.h"
 

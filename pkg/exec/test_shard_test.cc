@@ -6,11 +6,11 @@
 #include <map>
 
 #include "pkg/exec/budget.h"
-#include "pkg/exec/encoding.h"
-#include "pkg/exec/garbage.h"
-#include "pkg/exec/ordered_scan.h"
-#include "pkg/exec/slot_audit.h"
-#include "pkg/exec/watch.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/garbage.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/exec/keyspace/slot_audit.h"
+#include "pkg/exec/keyspace/watch.h"
 #include "pkg/redis/databases.h"
 
 namespace kdb::exec {

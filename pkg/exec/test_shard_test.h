@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "pkg/exec/executor.h"
-#include "pkg/exec/script_runner.h"
+#include "pkg/exec/scripting/script_runner.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/system_record.h"
 

@@ -12,10 +12,10 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
-#include "pkg/exec/field_expiry.h"
-#include "pkg/exec/garbage.h"
+#include "pkg/exec/keyspace/field_expiry.h"
+#include "pkg/exec/keyspace/garbage.h"
 #include "pkg/kv/look_ahead.h"
-#include "pkg/kv/move_step.h"
+#include "pkg/kv/moves/move_step.h"
 
 namespace kdb::kv {
 namespace {

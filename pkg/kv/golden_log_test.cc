@@ -11,9 +11,9 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
-#include "pkg/kv/move_step.h"
+#include "pkg/kv/moves/move_step.h"
+#include "pkg/kv/moves/round_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
-#include "pkg/kv/round_reader.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/subscriber_counts.h"
 #include "pkg/testing/golden.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "pkg/exec/growth.h"
-#include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/redis/command.h"
 #include "pkg/wire/batch.h"
 

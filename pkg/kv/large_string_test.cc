@@ -1,10 +1,10 @@
-// Strings in chunks (pkg/exec/string_chunks.h) as replicas keep them: through an upgrade, crashes,
-// and transactions that are taken back.
+// Strings in chunks (pkg/exec/keyspace/string_chunks.h) as replicas keep them: through an upgrade,
+// crashes, and transactions that are taken back.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 #include "pkg/kv/replica_fixture_test.h"
 
 namespace kdb::kv {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 
 namespace kdb::kv {
 

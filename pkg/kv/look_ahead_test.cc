@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 
 namespace kdb::kv {
 namespace {

@@ -1,5 +1,5 @@
 // What the raft role may execute itself: the rest could hold up heartbeats.
-#include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/redis/command.h"
 #include "pkg/wire/batch.h"

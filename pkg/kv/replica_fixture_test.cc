@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/raft/conf_change.h"
 #include "pkg/redis/databases.h"
 #include "pkg/shard/database.h"

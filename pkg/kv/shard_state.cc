@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "pkg/base/status.h"
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 
 namespace kdb::kv {
 namespace {

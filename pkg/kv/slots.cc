@@ -6,7 +6,7 @@
 #include "absl/functional/function_ref.h"
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 
 namespace kdb::kv {
 namespace {

@@ -29,7 +29,7 @@ struct SlotRecord {
   uint64_t peer = 0;     // the other group of a move
   uint64_t keys = 0;
   uint64_t expires = 0;  // keys with an expiry
-  // The newest rev of a deletion (pkg/exec/watch.h); 0: none since apply level 1.
+  // The newest rev of a deletion (pkg/exec/keyspace/watch.h); 0: none since apply level 1.
   uint64_t deletion = 0;
 
   // The group has every acknowledged write of the slot, and no other group serves it.

@@ -7,8 +7,8 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
-#include "pkg/exec/script_runner.h"
-#include "pkg/exec/watch.h"
+#include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/scripting/script_runner.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/runs_script.h"

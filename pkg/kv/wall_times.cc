@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "pkg/exec/absolute_times.h"
-#include "pkg/exec/ordered_scan.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::kv {

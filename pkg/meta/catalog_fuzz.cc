@@ -15,7 +15,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/catalog_state.h"
-#include "pkg/meta/move_plans.h"
+#include "pkg/meta/moves/move_plans.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/shard/slot_table.h"
 #include "pkg/testing/engine/memory_engine.h"

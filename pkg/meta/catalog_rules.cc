@@ -11,7 +11,7 @@
 #include "pkg/member/member_plan.h"
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/cordons.h"
-#include "pkg/meta/move_rules.h"
+#include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/recovery_rules.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/user_rules.h"

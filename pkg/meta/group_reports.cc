@@ -7,7 +7,7 @@
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
-#include "pkg/meta/move_rules.h"
+#include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/slot_owners.h"
 
 namespace kdb::meta {

@@ -7,7 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_rules.h"
-#include "pkg/meta/move_plans.h"
+#include "pkg/meta/moves/move_plans.h"
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/shard/group_name.h"
 

@@ -4,7 +4,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/proxy/output_buffer.h"
-#include "pkg/proxy/reply_queue.h"
+#include "pkg/proxy/session/reply_queue.h"
 
 namespace kdb::proxy {
 namespace {

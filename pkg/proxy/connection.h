@@ -12,7 +12,7 @@
 #include "pkg/net/socket.h"
 #include "pkg/proxy/connection_metrics.h"
 #include "pkg/proxy/output_buffer.h"
-#include "pkg/proxy/session.h"
+#include "pkg/proxy/session/session.h"
 #include "pkg/resp/request_parser.h"
 
 namespace kdb::proxy {

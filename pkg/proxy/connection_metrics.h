@@ -7,7 +7,7 @@
 
 #include "pkg/obs/latency_buffer.h"
 #include "pkg/obs/metrics.h"
-#include "pkg/proxy/command_usage.h"
+#include "pkg/proxy/diagnostics/command_usage.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::proxy {

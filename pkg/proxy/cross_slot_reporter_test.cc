@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "pkg/proxy/local_fixture_test.h"
+#include "pkg/proxy/commands/local_fixture_test.h"
 
 namespace kdb::proxy {
 namespace {

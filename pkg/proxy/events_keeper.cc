@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::proxy {

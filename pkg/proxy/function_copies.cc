@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "pkg/redis/function_rows.h"
+#include "pkg/redis/table/function_rows.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::proxy {

@@ -11,7 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
 #include "pkg/proxy/client_pause.h"
-#include "pkg/proxy/slow_log.h"
+#include "pkg/proxy/diagnostics/slow_log.h"
 #include "pkg/routing/script_texts.h"
 
 namespace kdb::proxy {

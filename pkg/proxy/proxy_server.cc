@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "pkg/base/status.h"
-#include "pkg/proxy/local_replication.h"
+#include "pkg/proxy/commands/local_replication.h"
 #include "pkg/wire/limits.h"
 
 namespace kdb::proxy {

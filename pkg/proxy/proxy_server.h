@@ -22,8 +22,8 @@
 #include "pkg/proxy/client_list.h"
 #include "pkg/proxy/cross_slot_reporter.h"
 #include "pkg/proxy/io_thread.h"
-#include "pkg/proxy/kv_api_server.h"
-#include "pkg/proxy/redirects.h"
+#include "pkg/proxy/kv_api/kv_api_server.h"
+#include "pkg/proxy/push/redirects.h"
 #include "pkg/pubsub/feed_thread.h"
 #include "pkg/rpc/catalog_watcher.h"
 

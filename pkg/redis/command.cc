@@ -10,7 +10,7 @@
 #include "pkg/base/check.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/parse.h"
-#include "pkg/redis/rows.h"
+#include "pkg/redis/table/rows.h"
 #include "pkg/resp/integer.h"
 
 namespace kdb::redis {

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "pkg/redis/parse.h"
-#include "pkg/redis/row.h"
+#include "pkg/redis/table/row.h"
 
 namespace kdb::redis {
 

@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/group_session.h"
 #include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"

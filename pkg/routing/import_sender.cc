@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "pkg/base/sha1.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {

@@ -1,7 +1,7 @@
 // Commands while their slots move, and groups that lose their slots or leave.
 #include <gmock/gmock.h>
 
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/router_fixture_test.h"
 
 namespace kdb::routing {

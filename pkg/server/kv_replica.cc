@@ -14,9 +14,9 @@
 #include "pkg/hashcheck/digest_check.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/wall_times.h"
-#include "pkg/redis/internal_commands.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/subscriber_counts.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
 #include "pkg/wire/batch.h"
 

@@ -23,7 +23,7 @@
 #include "pkg/server/expiry.h"
 #include "pkg/server/log_time_watch.h"
 #include "pkg/server/logged_messages.h"
-#include "pkg/server/move_source.h"
+#include "pkg/server/moves/move_source.h"
 #include "pkg/server/proposer.h"
 #include "pkg/server/readers.h"
 #include "proto/catalog.pb.h"

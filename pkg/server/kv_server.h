@@ -18,7 +18,7 @@
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/command_stream.h"
 #include "pkg/server/kv_replica.h"
-#include "pkg/server/mover_thread.h"
+#include "pkg/server/moves/mover_thread.h"
 
 namespace kdb::server {
 

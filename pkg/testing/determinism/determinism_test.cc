@@ -6,7 +6,7 @@
 
 #include <iterator>
 
-#include "pkg/backup/log_applier.h"
+#include "pkg/backup/restore/log_applier.h"
 #include "pkg/testing/determinism/log_generator_test.h"
 #include "pkg/testing/determinism/warm_replica_test.h"
 #include "pkg/testing/seeds.h"

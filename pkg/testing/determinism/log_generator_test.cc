@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "pkg/exec/garbage.h"
+#include "pkg/exec/keyspace/garbage.h"
 
 namespace kdb::determinism {
 namespace {

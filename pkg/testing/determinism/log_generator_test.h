@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "pkg/kv/move_step.h"
+#include "pkg/kv/moves/move_step.h"
 #include "pkg/testing/commands/command_drawer.h"
 #include "pkg/testing/determinism/coverage_test.h"
 #include "pkg/testing/determinism/history_test.h"

@@ -1,6 +1,6 @@
 // The generated log's moves. Clients go on between all steps.
-#include "pkg/kv/round_reader.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/kv/moves/round_reader.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/database.h"
 #include "pkg/testing/determinism/log_generator_test.h"
 

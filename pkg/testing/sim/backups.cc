@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "pkg/backup/archiver.h"
-#include "pkg/backup/create.h"
+#include "pkg/backup/take/archiver.h"
+#include "pkg/backup/take/create.h"
 #include "pkg/base/status.h"
 #include "pkg/testing/sim/client.h"
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "pkg/backup/point.h"
+#include "pkg/backup/restore/point.h"
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/lockstep_executor.h"
 #include "pkg/testing/sim/backup_servers.h"

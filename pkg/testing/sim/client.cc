@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "pkg/base/check.h"
-#include "pkg/exec/ordered_scan.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::sim {

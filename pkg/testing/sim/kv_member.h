@@ -7,7 +7,7 @@
 
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/kv_replica.h"
-#include "pkg/server/mover.h"
+#include "pkg/server/moves/mover.h"
 #include "pkg/testing/sim/broker_stream.h"
 #include "pkg/testing/sim/catalog_follower.h"
 #include "pkg/testing/sim/drawn/own_settings.h"

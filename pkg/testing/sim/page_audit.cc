@@ -5,8 +5,8 @@
 #include <string>
 
 #include "pkg/base/status.h"
-#include "pkg/exec/encoding.h"
-#include "pkg/exec/slot_audit.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/slot_audit.h"
 #include "pkg/kv/system_records.h"
 
 namespace kdb::sim {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/base/coding.h"
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/testing/engine/memory_engine.h"
 

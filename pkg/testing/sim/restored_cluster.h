@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "pkg/backup/fill.h"
+#include "pkg/backup/restore/fill.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim/slot_history.h"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "pkg/meta/move_plans.h"
+#include "pkg/meta/moves/move_plans.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/testing/sim/client.h"
 

@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/routing/router.h"
 #include "pkg/server/kv_replica.h"
-#include "pkg/server/move_source.h"
+#include "pkg/server/moves/move_source.h"
 #include "pkg/testing/sim/sim_disk.h"
 #include "pkg/testing/sim_network.h"
 

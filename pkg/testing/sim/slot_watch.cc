@@ -7,9 +7,9 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/siphash.h"
 #include "pkg/base/status.h"
-#include "pkg/exec/database.h"
-#include "pkg/exec/encoding.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::sim {

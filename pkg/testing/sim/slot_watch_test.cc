@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/base/coding.h"
-#include "pkg/exec/encoding.h"
+#include "pkg/exec/keyspace/encoding.h"
 #include "pkg/storage/system_record.h"
 #include "pkg/testing/engine/memory_engine.h"
 

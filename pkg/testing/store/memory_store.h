@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "fmt/format.h"
+#include "pkg/backup/store/store.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
-#include "pkg/store/store.h"
 
 namespace kdb::testing {
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "pkg/proxy/function_copies.h"
-#include "pkg/redis/internal_commands.h"
+#include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::sim {

@@ -1,0 +1,90 @@
+#include "cmd/process/storage/storage_server.h"
+
+#include "cmd/process/disk/disk.h"
+#include "cmd/process/memory_watch.h"
+#include "cmd/process/process.h"
+#include "cmd/process/settings_metric.h"
+#include "cmd/process/tls_files.h"
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/config/addresses.h"
+
+namespace kdb::process {
+namespace {
+
+using std::chrono::milliseconds;
+
+void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings* log,
+                 TlsSettings* tls) {
+  member::ServerOptions& server = program.server;
+  raftnode::Options& raft = server.member.raft;
+  s.Add("data-dir", &server.member.data_dir, "Directory of this replica's data (required)");
+  AddPortSettings(s, &server.listen);
+  s.Add("admin-listen", &server.admin_listen, "host:port of metrics and probes (HTTP)",
+        config::IsListenAddress);
+  AddTlsSettings(s, tls);
+  program.add_settings(s);
+  s.AddDuration("tick", &raft.tick, "Raft's unit of time", milliseconds(5), milliseconds(10'000));
+  s.AddBytes("segment-size", &raft.wal.segment_bytes, "Size of a segment of the raft log", 1 << 20,
+             1 << 30);
+  s.AddDuration("fsync-stall", &raft.fsync_stall,
+                "A leader steps down if an fsync takes longer than this", milliseconds(50),
+                milliseconds(60'000));
+  s.AddDuration("hash-check", &server.hash_check.every,
+                "How often replicas compare their states; 0s: never", milliseconds(0),
+                milliseconds(7 * 24 * 3600 * 1000));
+  AddLogSettings(s, log);
+}
+
+absl::Status Serve(const StorageProgram& program, const config::Settings& settings,
+                   const LogSettings& log, const TlsSettings& tls) {
+  member::ServerOptions& server = program.server;
+  if (server.member.data_dir.empty()) return absl::InvalidArgumentError("--data-dir is required");
+  BlockSignals();
+  obs::Logger logger = NewLogger(program.name, log);
+  LimitGrpcLog(logger);
+  FitToDescriptors(*logger, kStorageDescriptors, "max-connections", &server.listen.max_connections);
+  KDB_ASSIGN_OR_RETURN(std::unique_ptr<FileSystem> fs, OpenDisk(server.member.data_dir));
+  SystemClock clock;
+  obs::Registry metrics = NewRegistry();
+  KDB_ASSIGN_OR_RETURN(const Memory memory, ProcessMemory());
+  const MemoryWatch memory_watch(memory, metrics);
+  ExportSettings(settings, metrics);
+  TlsFiles tls_files(clock, metrics, logger);
+  KDB_ASSIGN_OR_RETURN(server.listen.tls, tls_files.ForCluster(tls, program.role));
+  rocks::Options engine = program.rocks;
+  engine.metrics = &metrics;
+  const member::Environment env{
+      .fs = *fs,
+      .clock = clock,
+      .metrics = metrics,
+      .logger = logger,
+      .open_engine =
+          [&](const std::string& dir) { return rocks::OpenRocksEngine(*fs, dir, engine); },
+      .on_fatal = [&](const absl::Status& s) { Die(*logger, s); },
+      .seed = SystemSeed()};
+  KDB_ASSIGN_OR_RETURN(auto running, program.start(env));
+  logger->info("serving on {}, metrics on port {}", server.listen.address, running->admin_port());
+  WaitForSignal(*logger);
+  return absl::OkStatus();
+}
+
+absl::Status Run(const StorageProgram& program, int argc, char** argv) {
+  LogSettings log;
+  TlsSettings tls;
+  config::Settings settings(program.name, program.about, kVersion);
+  AddSettings(program, settings, &log, &tls);
+  KDB_ASSIGN_OR_RETURN(auto outcome, settings.Parse(argc, argv));
+  if (outcome == config::Settings::Outcome::kExit) return absl::OkStatus();
+  program.server.version = kVersion;
+  return Serve(program, settings, log, tls);
+}
+
+}  // namespace
+
+int RunStorageServer(const StorageProgram& program, int argc, char** argv) {
+  absl::Status status = Run(program, argc, argv);
+  return status.ok() ? 0 : Fail(program.name, status);
+}
+
+}  // namespace kdb::process

@@ -1,0 +1,204 @@
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+#include <sstream>
+
+#include "pkg/backup/import/loader.h"
+#include "pkg/backup/import/target.h"
+#include "pkg/rdb/describe_test.h"
+#include "pkg/rdb/output.h"
+
+namespace kdb::backup {
+namespace {
+
+using namespace std::string_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using Words = std::vector<std::string>;
+
+// Records commands. It answers one for each Receive, with +OK unless `replies` has another reply.
+class FakeProxy final : public Connection {
+ public:
+  absl::Status Send(std::string_view bytes) override {
+    while (const std::optional<resp::Reply> request = resp::ReadReply(bytes)) {
+      commands.emplace_back();
+      for (const resp::Reply& word : request->elements) commands.back().emplace_back(word.text);
+      bytes.remove_prefix(resp::ReplyLength(bytes).value_or(0));
+    }
+    most_unanswered = std::max(most_unanswered, commands.size() - answered);
+    return absl::OkStatus();
+  }
+  absl::Status Receive(std::string* bytes) override {
+    if (answered == commands.size()) return absl::UnavailableError("no reply is due");
+    const auto reply = replies.find(answered++);
+    bytes->append(reply == replies.end() ? "+OK\r\n" : reply->second);
+    return absl::OkStatus();
+  }
+
+  std::map<size_t, std::string> replies;  // by the number of the command
+  std::vector<Words> commands;
+  size_t answered = 0;
+  size_t most_unanswered = 0;
+};
+
+std::string SavedFile(const std::string& name) {
+  std::ostringstream content;
+  content << std::ifstream("../rdb/testdata/" + name, std::ios::binary).rdbuf();
+  return content.str();
+}
+
+std::string FileWith(const std::string& items) {
+  return "REDIS0012" + items + "\xFF" + std::string(8, '\0');
+}
+
+class Import : public ::testing::Test {
+ protected:
+  // Returns what the user sees after the first pass.
+  std::string Check(const std::string& file) {
+    rdb::Input in(file, {.string_bytes = options_.limits.argument_bytes});
+    absl::StatusOr<Survey> survey = SurveyFile(in, options_.limits, /*now_ms=*/1000);
+    if (!survey.ok()) return std::string(survey.status().message());
+    survey_ = *std::move(survey);
+    return Describe(survey_);
+  }
+  absl::Status Load(const std::string& file) {
+    EXPECT_THAT(Check(file), HasSubstr("written by"));
+    rdb::Input in(file, {.string_bytes = options_.limits.argument_bytes});
+    return LoadFile(in, survey_, options_, target_);
+  }
+
+  LoadOptions options_;
+  Survey survey_;
+  FakeProxy proxy_;
+  Pipeline target_{proxy_};
+};
+
+TEST_F(Import, CountsKeysAndLibraries) {
+  EXPECT_THAT(Check(SavedFile("redis-7.4.rdb")),
+              HasSubstr("keys in database 0: 22\nkeys in database 3: 9\nfunction libraries: 1\n"));
+  EXPECT_TRUE(survey_.obstacles.empty());
+  EXPECT_EQ(Check(FileWith("\xFD\1\0\0\0\0\1k\1v"s)),
+            "written by: RDB version 12\nkeys in database 0: 1\nkeys that have already expired: 1\n"
+            "warning: the file has no checksum, so damage can go unnoticed\n");
+}
+
+TEST_F(Import, ListsAndOmitsWhatTheClusterCannotTake) {
+  const std::string file = SavedFile("foreign.rdb");
+  const std::string report = Check(file);
+  EXPECT_THAT(report, HasSubstr("cannot import keys in databases above 15: 1 (\"high\")\n"));
+  EXPECT_THAT(report,
+              HasSubstr("cannot import keys of the module type vectorset: 1 (\"vectors\")"));
+  EXPECT_THAT(report, HasSubstr("cannot import keys of the type array: 2 ("));
+  ASSERT_TRUE(Load(file).ok());
+  EXPECT_THAT(proxy_.commands, ElementsAre(Words{"SET", "plain", "value"}));
+}
+
+TEST_F(Import, OmitsAllOfAKeyWithAnOversizedElement) {
+  options_ = {.limits = {.key_bytes = 3, .argument_bytes = 300}, .parts = {.elements = 1}};
+  std::string items = "\0\4na\ne\1v"s + "\1\1l\3\1x\1y";
+  rdb::AppendString(items, std::string(301, 'z'));
+  items += "\4\1h\1";  // the field and its value fit one by one, but not together
+  for (int i = 0; i < 2; ++i) rdb::AppendString(items, std::string(200, 'z'));
+  ASSERT_TRUE(Load(FileWith(items + "\0\1k\1v"s)).ok());
+  EXPECT_THAT(Describe(survey_), HasSubstr("a name of more than 3 bytes: 1 (\"na\\x0ae\")"));
+  EXPECT_THAT(Describe(survey_), HasSubstr("max-bulk (300 bytes): 2 (\"l\", \"h\")"));
+  EXPECT_THAT(proxy_.commands, ElementsAre(Words{"SET", "k", "v"}));
+}
+
+TEST_F(Import, SaysWhatToDoAboutABadFile) {
+  std::string file = SavedFile("redis-7.4.rdb");
+  EXPECT_THAT(Check(file.substr(0, 500)),
+              HasSubstr("truncated: the data ends at offset 500; copy"));
+  file.back() = static_cast<char>(file.back() ^ 1);
+  EXPECT_THAT(Check(file), HasSubstr("damaged: its checksum does not match its content; copy"));
+  EXPECT_THAT(Check(FileWith("\2\1s\2\1m\1m")), HasSubstr("\"s\" at offset 9 has a member twice"));
+  EXPECT_THAT(Check(FileWith("\x63")), HasSubstr("delete such keys at the source"));
+}
+
+TEST_F(Import, LeavesOutEmptyCollections) {
+  ASSERT_TRUE(Load(FileWith("\2\1s\0"s)).ok());
+  EXPECT_EQ(survey_.keys(), 0u);
+  EXPECT_TRUE(proxy_.commands.empty());
+}
+
+TEST_F(Import, SendsACollectionInPartsAndItsExpiryLast) {
+  options_.parts.elements = 2;
+  ASSERT_TRUE(Load(FileWith("\xFE\5\xFD\7\0\0\0\1\1l\5\1p\1q\1r\1s\1t"s)).ok());
+  const auto part = [](const char* expiry, const char* body, const char* mode) {
+    return Words{"RESTORE", "l", expiry, rdb::Sealed(body, 10), mode, "ABSTTL"};
+  };
+  EXPECT_THAT(proxy_.commands,
+              ElementsAre(Words{"SELECT", "5"}, part("0", "\1\2\1p\1q", "REPLACE"),
+                          part("0", "\1\2\1r\1s", "APPEND"), part("7000", "\1\1\1t", "APPEND")));
+}
+
+TEST_F(Import, KeepsEveryElementWhenEachIsAPart) {
+  options_.parts.elements = 1;
+  ASSERT_TRUE(Load(SavedFile("redis-8.8.rdb")).ok());
+  std::set<std::string> sent;
+  for (const Words& command : proxy_.commands) {
+    if (command[0] != "RESTORE" || command[1] != "stream") continue;
+    const Words lines = rdb::DescribePayload(command[3]).value();
+    for (const std::string& line : lines) sent.insert("0 stream " + line);
+  }
+  std::istringstream expected(SavedFile("redis-8.8.txt"));
+  int found = 0;
+  for (std::string line; std::getline(expected, line);) {
+    if (!line.starts_with("0 stream ") || line.starts_with("0 stream expires")) continue;
+    EXPECT_THAT(sent, ::testing::Contains(line));
+    ++found;
+  }
+  EXPECT_GT(found, 20);
+}
+
+TEST_F(Import, WritesNoKeyIfALibraryIsRefused) {
+  proxy_.replies[0] = "-ERR Library 'greetings' already exists\r\n";
+  EXPECT_EQ(Load(SavedFile("redis-7.4.rdb")).message(),
+            "the cluster refused \"#!lua name=greetings\": ERR Library 'greetings' already exists");
+  EXPECT_EQ(proxy_.commands.size(), 1u);
+}
+
+TEST_F(Import, BoundsItsQueueAndNamesTheKeyThatFailed) {
+  std::string items;
+  for (int i = 0; i < 20'000; ++i) {
+    items += '\0';
+    rdb::AppendString(items, std::to_string(i));
+    items += "\1v";
+  }
+  proxy_.replies[19'999] = "-OOM the disk is full\r\n";
+  EXPECT_EQ(Load(FileWith(items)).message(), "the cluster refused \"19999\": OOM the disk is full");
+  EXPECT_LE(proxy_.most_unanswered, Pipeline::kMaxUnansweredBytes / Pipeline::kBytesPerElement);
+}
+
+TEST_F(Import, RefusesATargetWithAKeyInAnyDatabase) {
+  proxy_.replies[31] = ":7\r\n";
+  EXPECT_THAT(std::string(RequireEmpty(target_).message()), HasSubstr("(keys in database 15: 7)"));
+}
+
+TEST_F(Import, TakesTheLimitOfTheProxy) {
+  proxy_.replies = {{2, "-ERR DUMP payload version or checksum are wrong\r\n"},
+                    {3, "*2\r\n$18\r\nproto-max-bulk-len\r\n$4\r\n4096\r\n"}};
+  EXPECT_EQ(GreetTarget(target_, "secret").value().argument_bytes, 4096u);
+  EXPECT_EQ(proxy_.commands[0], (Words{"AUTH", "secret"}));
+}
+
+TEST_F(Import, LogsInAsAUserWithKeyPatterns) {
+  proxy_.replies = {{2, "-NOPERM No permissions to access a key\r\n"},
+                    {3, "*2\r\n$18\r\nproto-max-bulk-len\r\n$4\r\n4096\r\n"}};
+  EXPECT_TRUE(GreetTarget(target_, "secret", "app").ok());
+  EXPECT_EQ(proxy_.commands[0], (Words{"AUTH", "app", "secret"}));
+}
+
+TEST_F(Import, ExplainsATargetThatItCannotUse) {
+  proxy_.replies = {{0, "-NOAUTH Authentication required.\r\n"},
+                    {2, "-ERR syntax error\r\n"},
+                    {3, "HTTP/1.1 400 Bad Request\r\n"}};
+  for (const char* advice : {"KDB_PASSWORD", "need an upgrade", "does not speak"}) {
+    EXPECT_THAT(std::string(GreetTarget(target_, "").status().message()), HasSubstr(advice));
+  }
+}
+
+}  // namespace
+}  // namespace kdb::backup

@@ -1,0 +1,74 @@
+#include "pkg/backup/import/target.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "pkg/base/status.h"
+#include "pkg/resp/integer.h"
+
+namespace kdb::backup {
+namespace {
+
+absl::Status RefusalOf(std::string_view command, const resp::Reply& reply) {
+  const bool needs_password = reply.text.starts_with("NOAUTH") || command == "AUTH";
+  return absl::FailedPreconditionError(
+      fmt::format("the cluster answered {} with: {}{}", command, reply.text,
+                  needs_password ? " (check --password or KDB_PASSWORD)" : ""));
+}
+
+absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::string_view> args) {
+  KDB_ASSIGN_OR_RETURN(resp::Reply reply, target.Call(args));
+  if (reply.type == resp::Reply::Type::kError) return RefusalOf(*args.begin(), reply);
+  return reply;
+}
+
+// A cluster that knows APPEND gets as far as the empty payload, and refuses that.
+absl::Status RequireAppend(Pipeline& target) {
+  KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call({"RESTORE", "", "0", "", "APPEND"}));
+  if (reply.text.starts_with("ERR DUMP payload")) return absl::OkStatus();
+  // A user with key patterns cannot make this test.
+  if (reply.text == "NOPERM No permissions to access a key") return absl::OkStatus();
+  if (reply.text != "ERR syntax error") return RefusalOf("RESTORE", reply);
+  return absl::FailedPreconditionError(
+      "the target cannot take an import; it is no ERaftKDB, or some of its servers need an "
+      "upgrade");
+}
+
+}  // namespace
+
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user) {
+  if (!user.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", user, password}).status());
+  } else if (!password.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", password}).status());
+  }
+  KDB_RETURN_IF_ERROR(Ask(target, {"PING"}).status());
+  KDB_RETURN_IF_ERROR(RequireAppend(target));
+  KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                       Ask(target, {"CONFIG", "GET", "proto-max-bulk-len"}));
+  const int64_t bytes =
+      reply.elements.size() == 2 ? resp::ParseInteger(reply.elements[1].text).value_or(0) : 0;
+  if (bytes <= 0) return absl::FailedPreconditionError("the proxy does not report its max-bulk");
+  // The servers restore no string above the default, even if the proxy would pass it.
+  TargetLimits limits;
+  limits.argument_bytes = std::min(limits.argument_bytes, static_cast<size_t>(bytes));
+  limits.key_bytes = std::min(limits.key_bytes, limits.argument_bytes);
+  return limits;
+}
+
+absl::Status RequireEmpty(Pipeline& target) {
+  for (uint64_t database = 0; database < kDatabases; ++database) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"SELECT", std::to_string(database)}).status());
+    KDB_ASSIGN_OR_RETURN(const resp::Reply size, Ask(target, {"DBSIZE"}));
+    if (size.integer == 0) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "the target is not empty (keys in database {}: {}); empty it with FLUSHALL, or pass "
+        "--replace to overwrite the keys that the file also has",
+        database, size.integer));
+  }
+  return Ask(target, {"SELECT", "0"}).status();
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,20 @@
+// Questions to the cluster before an import writes to it.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/backup/import/pipeline.h"
+#include "pkg/backup/import/survey.h"
+
+namespace kdb::backup {
+
+// Logs in if there is a user or a password, and checks that the cluster can take an import. It
+// changes no key. Returns the proxy's limits.
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user = {});
+
+// Returns FAILED_PRECONDITION if a database has a key. It leaves database 0 selected.
+absl::Status RequireEmpty(Pipeline& target);
+
+}  // namespace kdb::backup

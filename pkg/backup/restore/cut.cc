@@ -1,0 +1,139 @@
+#include "pkg/backup/restore/cut.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "pkg/backup/marks.h"
+#include "pkg/base/status.h"
+#include "pkg/kv/entry.h"
+
+namespace kdb::backup {
+namespace {
+
+// Each of the two marks dates an entry. Near the chosen time, they may disagree by this much, plus
+// the time that their calls took.
+constexpr int64_t kCutToleranceMs = 100;
+
+// The two answers to which log time the chosen time was.
+struct CutTime {
+  int64_t earliest = 0;
+  int64_t latest = 0;
+  int64_t tolerance = 0;
+};
+
+struct CutPlace {
+  uint64_t index = 0;
+  bool changes_before = false;  // of keys, between the first mark and the place
+  bool changes_after = false;
+};
+
+absl::Status Uncertain(uint64_t gid, std::string_view why) {
+  return absl::AbortedError(fmt::format("group {} {} then", gid, why));
+}
+
+bool ChangesKeys(const raftpb::Entry& entry) {
+  return kv::HasKind(entry.data(), kv::EntryKind::kBatch) ||
+         kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch) ||
+         kv::HasKind(entry.data(), kv::EntryKind::kExpireKeys);
+}
+
+bool HasSameClaims(const backuppb::GroupMark& one, const backuppb::GroupMark& other) {
+  return std::ranges::equal(one.claims(), other.claims(), [](const auto& a, const auto& b) {
+    return a.SerializeAsString() == b.SerializeAsString();
+  });
+}
+
+// A write is stamped before it is acknowledged, and a leader's stamps never decrease.
+absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backuppb::GroupMark& to,
+                                   CutTime time, StoredLog& log) {
+  CutPlace place{.index = from.index()};
+  KDB_ASSIGN_OR_RETURN(const std::vector<LogSpan> spans,
+                       log.Cover(from.gid(), from.index(), to.index()));
+  for (const LogSpan& span : spans) {
+    KDB_ASSIGN_OR_RETURN(const backuppb::Segment segment, log.Read(from.gid(), span));
+    for (const raftpb::Entry& entry : segment.entries()) {
+      if (entry.index() <= place.index || entry.index() > to.index()) continue;
+      if (!LeadsTo(entry, to)) return Uncertain(from.gid(), "had another log");
+      const std::optional<int64_t> stamp = StampOf(entry);
+      if (!stamp) continue;
+      if (*stamp <= std::min(time.latest, time.earliest + time.tolerance)) {
+        place.index = entry.index();
+        place.changes_before |= ChangesKeys(entry);
+      } else if (ChangesKeys(entry)) {
+        if (*stamp <= time.latest) return Uncertain(from.gid(), "had no steady clock");
+        place.changes_after = true;
+        return place;
+      }
+    }
+  }
+  return place;
+}
+
+// Raises `*spread_ms` to what the two marks disagree by.
+absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, int64_t since_from_ms,
+                                             const backuppb::GroupMark& to, int64_t until_to_ms,
+                                             int64_t took_ms, StoredLog& log, int64_t* spread_ms) {
+  const uint64_t gid = from.gid();
+  if (from.stale() || to.stale()) {
+    backuppb::GroupMark stale = from;
+    stale.set_stale(true);
+    return stale;
+  }
+  if (WentBack(from, to)) return Uncertain(gid, "went back in time");
+  if (from.index() == to.index()) return from;
+  if (from.term() != to.term() || from.asked_log_time_ms() == 0 || to.asked_log_time_ms() == 0)
+    return Uncertain(gid, "changed its leader");
+  const int64_t by_from = from.asked_log_time_ms() + since_from_ms;
+  const int64_t by_to = to.asked_log_time_ms() - until_to_ms;
+  const CutTime time{std::min(by_from, by_to), std::max(by_from, by_to), kCutToleranceMs + took_ms};
+  KDB_ASSIGN_OR_RETURN(const CutPlace place, FindPlace(from, to, time, log));
+  if (place.changes_before) *spread_ms = std::max(*spread_ms, time.latest - time.earliest);
+  if (!place.changes_after) return to;
+  if (!place.changes_before) return from;
+  if (!HasSameClaims(from, to)) return Uncertain(gid, "moved slots");
+  backuppb::GroupMark between;
+  between.set_gid(gid);
+  between.set_index(place.index);
+  between.set_apply_level(to.apply_level());
+  between.set_keys(from.keys());  // near enough for a progress bar
+  *between.mutable_claims() = from.claims();
+  return between;
+}
+
+}  // namespace
+
+absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const backuppb::Mark& after,
+                                          int64_t time_ms, StoredLog& log) {
+  backuppb::Mark cut;
+  cut.set_time_ms(time_ms);
+  cut.set_architecture(before.architecture() == after.architecture() ? after.architecture()
+                                                                     : "mixed");
+  for (const backuppb::GroupMark& to : after.groups()) {
+    if (HasSlots(to) && FindMark(before, to.gid()) == nullptr)
+      return Uncertain(to.gid(), "got its first slots");
+  }
+  // A leader read its log time at some moment of its mark.
+  const int64_t took_ms =
+      std::max(EndOf(before) - before.time_ms(), EndOf(after) - after.time_ms());
+  int64_t spread_ms = 0;
+  for (const backuppb::GroupMark& from : before.groups()) {
+    const backuppb::GroupMark* to = FindMark(after, from.gid());
+    if (!HasSlots(from) && (to == nullptr || !HasSlots(*to))) {
+      *cut.add_groups() = from;
+      continue;
+    }
+    if (to == nullptr) return Uncertain(from.gid(), "gave its slots away");
+    KDB_ASSIGN_OR_RETURN(*cut.add_groups(),
+                         CutGroup(from, time_ms - before.time_ms(), *to, after.time_ms() - time_ms,
+                                  took_ms, log, &spread_ms));
+  }
+  if (!SuppliersOf(cut).ok()) return absl::AbortedError("slots were moving then");
+  cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);  // both log times are rounded
+  return cut;
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,145 @@
+#include "pkg/backup/restore/fill.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/slots.h"
+#include "pkg/storage/system_record.h"
+
+namespace kdb::backup {
+namespace {
+
+// The number of the move, and so the slots' epoch. It is that of a first assignment, and below the
+// number of every move that meta can plan.
+constexpr uint64_t kRestoreMove = 1;
+constexpr size_t kPortionSlots = 16;
+constexpr size_t kPutBytes = 512 << 10;
+constexpr int kPortionTries = 10;  // each outlasts an election
+
+// Sends the slots of one replayed group.
+class GroupSender {
+ public:
+  GroupSender(const storage::Engine& engine, const GroupPoint& group, const Progress& progress,
+              ImportTarget& target, FillPlan& plan)
+      : engine_(engine), group_(group), progress_(progress), target_(target), plan_(plan) {}
+
+  absl::Status SendAll(const std::map<uint64_t, std::vector<shard::Slot>>& by_owner) {
+    KDB_ASSIGN_OR_RETURN(system_, storage::ReadSystemRecord(engine_));
+    KDB_ASSIGN_OR_RETURN(slots_, kv::Slots::Load(engine_));
+    for (const auto& [gid, slots] : by_owner) {
+      for (const shard::Slot slot : slots) total_keys_ += slots_.Keys(slot);
+    }
+    for (const auto& [gid, slots] : by_owner) {
+      for (size_t i = 0; i < slots.size(); i += kPortionSlots) {
+        const auto portion = std::span(slots).subspan(i, std::min(kPortionSlots, slots.size() - i));
+        const absl::Status sent = SendPortion(gid, portion, /*with_shared=*/i == 0);
+        if (!sent.ok()) return WithContext(fmt::format("cannot fill group {}", gid), sent);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  using Portion = std::span<const shard::Slot>;
+
+  absl::Status SendPortion(uint64_t gid, Portion portion, bool with_shared) {
+    KDB_RETURN_IF_ERROR(Insist([&] { return SendRecords(gid, portion, with_shared); }));
+    wire::Import own = NewOp(wire::ImportKind::kOwn, portion);
+    own.attempt = 0;
+    own.rev = system_.rev;
+    own.log_time_ms = system_.log_time_ms;
+    KDB_RETURN_IF_ERROR(Insist([&] { return target_.Send(gid, own); }));
+    for (const shard::Slot slot : portion) {
+      plan_.done.set(slot);
+      sent_keys_ += slots_.Keys(slot);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Insist(absl::FunctionRef<absl::Status()> send) {
+    for (int tries = 1;; ++tries) {
+      const absl::Status sent = send();
+      absl::Status status = target_.Drain();
+      status.Update(sent);
+      if (!absl::IsUnavailable(status) || tries == kPortionTries) return status;
+      ++plan_.attempt;
+    }
+  }
+
+  // Scripts, libraries and the key events setting are the shared records.
+  absl::Status SendRecords(uint64_t gid, Portion portion, bool with_shared) {
+    KDB_RETURN_IF_ERROR(target_.Send(gid, NewOp(wire::ImportKind::kBegin, portion)));
+    kv::DirtySlots dirty;
+    for (const shard::Slot slot : portion) dirty[slot].all = true;
+    if (with_shared) dirty[shard::kSystemSlot].all = true;
+    kv::RoundReader reader(engine_, std::move(dirty));
+    wire::Import put = NewOp(wire::ImportKind::kPut, portion);
+    while (!reader.done()) {
+      const absl::StatusOr<std::string> changes = reader.Next(kPutBytes);
+      if (!changes.ok())
+        return absl::DataLossError(fmt::format("group {} of the backup: {}", group_.mark.gid(),
+                                               std::string(changes.status().message())));
+      put.changes = *changes;
+      if (!changes->empty()) KDB_RETURN_IF_ERROR(target_.Send(gid, put));
+      progress_(activity_, sent_keys_ + reader.keys(), total_keys_);
+    }
+    // `own` follows only if every op was answered OK, so the seal need not wait for the puts.
+    wire::Import seal = NewOp(wire::ImportKind::kSeal, portion);
+    for (const shard::Slot slot : portion) {
+      seal.counts.push_back({slots_.Keys(slot), slots_.Expires(slot), slots_.Deletion(slot)});
+    }
+    return target_.Send(gid, seal);
+  }
+
+  wire::Import NewOp(wire::ImportKind kind, Portion portion) const {
+    return {.kind = kind,
+            .move = kRestoreMove,
+            .attempt = plan_.attempt,
+            .level = system_.apply_level,
+            .slots = {portion.begin(), portion.end()}};
+  }
+
+  const storage::Engine& engine_;
+  const GroupPoint& group_;
+  const Progress& progress_;
+  ImportTarget& target_;
+  FillPlan& plan_;
+  const std::string activity_ = fmt::format("sending the keys of group {}", group_.mark.gid());
+  storage::SystemRecord system_;
+  kv::Slots slots_;
+  uint64_t total_keys_ = 0;
+  uint64_t sent_keys_ = 0;
+};
+
+}  // namespace
+
+absl::Status Fill(Repository& repository, const Point& point, const ReplayOptions& options,
+                  ImportTarget& target, FillPlan& plan) {
+  absl::Status damage;
+  for (const GroupPoint& group : point.groups) {
+    std::map<uint64_t, std::vector<shard::Slot>> by_owner;
+    for (const shard::Slot slot : group.slots) {
+      if (!plan.done[slot]) by_owner[plan.owners[slot]].push_back(slot);
+    }
+    if (by_owner.empty()) continue;
+    const auto replayed = ReplayedGroup::Replay(repository, point, group, options);
+    absl::Status status = replayed.status();
+    if (status.ok()) {
+      status = GroupSender((*replayed)->engine(), group, options.progress, target, plan)
+                   .SendAll(by_owner);
+    }
+    if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsNotFound(status)) return status;
+    damage.Update(status.ok() ? status : absl::DataLossError(status.message()));
+  }
+  return damage;
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,42 @@
+// Sends a restore's ops to running groups, over their command streams.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+#include "pkg/backup/restore/import_target.h"
+#include "pkg/base/clock.h"
+#include "pkg/base/mutex.h"
+#include "pkg/net/loop.h"
+#include "pkg/routing/frame_shard_link.h"
+#include "pkg/routing/import_sender.h"
+#include "pkg/shard/slot_table.h"
+
+namespace kdb::backup {
+
+class FrameTarget final : public ImportTarget {
+ public:
+  FrameTarget(const std::shared_ptr<const shard::SlotTable>& table, tls::Policy tls);
+  ~FrameTarget() override;
+
+  absl::Status Send(uint64_t gid, const wire::Import& import) override;
+  absl::Status Drain() override;
+
+ private:
+  static constexpr size_t kOpsInFlight = 4;
+
+  void OnAnswer(const absl::Status& status);
+
+  const SystemClock clock_;
+  Mutex mu_;
+  CondVar answered_;
+  size_t in_flight_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::Status error_ ABSL_GUARDED_BY(mu_);
+
+  // Used on the loop, which is declared last so that it stops first.
+  std::unique_ptr<routing::FrameShardLinkFactory> links_;
+  std::unique_ptr<routing::ImportSender> sender_;
+  net::Loop loop_;
+};
+
+}  // namespace kdb::backup

@@ -1,0 +1,114 @@
+#include "pkg/backup/restore/rdb_export.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/exec/dump/key_export.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/slot_audit.h"
+#include "pkg/exec/scripting/function_store.h"
+#include "pkg/kv/system_records.h"
+#include "pkg/rdb/file_writer.h"
+#include "pkg/redis/glob.h"
+
+namespace kdb::backup {
+
+class RdbExport::Impl {
+ public:
+  Impl(Sink sink, Options options)
+      : options_(std::move(options)),
+        file_(std::move(sink), options_.rewrite_start ? Sink(options_.rewrite_start) : Sink()) {}
+
+  absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots) {
+    if (TakesAll()) KDB_RETURN_IF_ERROR(KeepNewestLibraries(state));
+    exec::KeyExport out(state, file_, {options_.now_ms, options_.drop_field_expiry});
+    for (const shard::Slot slot : slots) {
+      // Redis refuses a file that has a key twice.
+      if (slot >= shard::kSlots || added_[slot]) {
+        return absl::InvalidArgumentError(fmt::format("slot {} is invalid or repeated", slot));
+      }
+      added_.set(slot);
+      KDB_RETURN_IF_ERROR(AddSlot(state, slot, out));
+    }
+    expiring_fields_ += out.expiring_fields();
+    return absl::OkStatus();
+  }
+
+  absl::Status Finish() {
+    for (const auto& [name, library] : libraries_.libraries) {
+      KDB_RETURN_IF_ERROR(file_.AddLibrary(library.code));
+    }
+    return file_.Finish();
+  }
+
+  uint64_t keys() const { return keys_; }
+  uint64_t expiring_fields() const { return expiring_fields_; }
+
+ private:
+  bool TakesAll() const { return options_.match.empty() || options_.match == "*"; }
+
+  bool IsWantedHead(std::string_view key) const {
+    return key.size() >= exec::kKeyPrefixBytes &&
+           exec::KindOfRecord(key) == exec::RecordKind::kHead &&
+           (TakesAll() || redis::GlobMatch(options_.match, key.substr(exec::kKeyPrefixBytes)));
+  }
+
+  absl::Status AddSlot(const storage::Reader& state, shard::Slot slot, exec::KeyExport& out) {
+    exec::SlotAudit audit;
+    const kv::KeyRange range = kv::RecordsOfSlot(slot);
+    const std::unique_ptr<storage::Iterator> records = state.NewScan(range.lower, range.upper);
+    for (records->SeekToFirst(); records->Valid(); records->Next()) {
+      audit.Add(records->key(), records->value());
+      if (!IsWantedHead(records->key())) continue;
+      KDB_ASSIGN_OR_RETURN(const bool written, out.Add(records->key(), records->value()));
+      keys_ += written ? 1 : 0;
+    }
+    KDB_RETURN_IF_ERROR(records->status());
+
+    // A scan can skip a damaged file without an error.
+    std::string bytes;
+    kv::SlotRecord record;
+    KDB_ASSIGN_OR_RETURN(const bool found, state.Get(kv::SlotKey(slot), &bytes));
+    if (found) {
+      KDB_ASSIGN_OR_RETURN(record, kv::DecodeSlotRecord(bytes));
+    }
+    return audit.Check(slot, record.keys, record.expires);
+  }
+
+  absl::Status KeepNewestLibraries(const storage::Reader& state) {
+    std::string bytes;
+    KDB_ASSIGN_OR_RETURN(const bool found, state.Get(exec::LibrarySetKey(), &bytes));
+    if (!found) return absl::OkStatus();
+    std::optional<exec::LibrarySet> set = exec::DecodeLibrarySet(bytes);
+    if (!set) return absl::DataLossError("the function libraries are damaged");
+    if (const std::string_view stamp = exec::StampOfLibrarySet(bytes); stamp > library_stamp_) {
+      library_stamp_ = stamp;
+      libraries_ = *std::move(set);
+    }
+    return absl::OkStatus();
+  }
+
+  const Options options_;
+  rdb::FileWriter file_;
+  exec::SlotSet added_;
+  exec::LibrarySet libraries_;
+  std::string library_stamp_;
+  uint64_t keys_ = 0;
+  uint64_t expiring_fields_ = 0;
+};
+
+RdbExport::RdbExport(Sink sink, Options options)
+    : impl_(std::make_unique<Impl>(std::move(sink), std::move(options))) {}
+RdbExport::~RdbExport() = default;
+
+absl::Status RdbExport::AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots) {
+  return impl_->AddSlots(state, slots);
+}
+absl::Status RdbExport::Finish() { return impl_->Finish(); }
+uint64_t RdbExport::keys() const { return impl_->keys(); }
+uint64_t RdbExport::expiring_fields() const { return impl_->expiring_fields(); }
+
+}  // namespace kdb::backup

@@ -1,0 +1,215 @@
+#include "pkg/backup/restore/replay.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "pkg/backup/envelope.h"
+#include "pkg/backup/marks.h"
+#include "pkg/backup/restore/log_applier.h"
+#include "pkg/base/apply_levels.h"
+#include "pkg/base/architecture.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/kv/shard_state.h"
+#include "pkg/snapshot/manifest.h"
+#include "pkg/storage/system_record.h"
+
+namespace kdb::backup {
+namespace {
+
+// The default of op-memory on a small server.
+constexpr size_t kLeastOpMemory = 48 << 20;
+
+// Checks that each name is a plain file name, and that the files fit.
+absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
+                                    const ReplayOptions& options) {
+  snapshot::Manifest manifest;
+  manifest.set_id("backup");
+  *manifest.mutable_meta() = group.checkpoint();
+  for (const backuppb::CheckpointFile& file : group.files()) {
+    raftpb::SnapshotFile& listed = *manifest.add_files();
+    listed.set_name(file.name());
+    listed.set_bytes(file.bytes());
+  }
+  if (const absl::Status valid = snapshot::Check(manifest); !valid.ok()) {
+    return absl::DataLossError(
+        fmt::format("its manifest is damaged: {}", std::string(valid.message())));
+  }
+  const uint64_t bytes = snapshot::TotalBytes(manifest);
+  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
+  if (bytes <= space.available_bytes) return bytes;
+  return absl::ResourceExhaustedError(
+      fmt::format("it needs {} MiB in {}, which has {} MiB free; choose another --scratch",
+                  (bytes >> 20) + 1, options.dir, space.available_bytes >> 20));
+}
+
+absl::Status Download(Repository& repository, const backuppb::GroupBackup& group,
+                      const ReplayOptions& options) {
+  if (group.files().empty()) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const uint64_t total, CheckFiles(group, options));
+  const std::string activity = fmt::format("downloading group {}", group.gid());
+  uint64_t done = 0;
+  for (const backuppb::CheckpointFile& file : group.files()) {
+    KDB_ASSIGN_OR_RETURN(const auto out,
+                         options.fs.Open(options.dir + "/" + file.name(), OpenMode::kCreateNew));
+    uint64_t offset = 0;
+    for (const backuppb::Piece& piece : file.pieces()) {
+      KDB_ASSIGN_OR_RETURN(const std::string content, repository.ReadPiece(piece));
+      KDB_RETURN_IF_ERROR(out->WriteAt(offset, content));
+      offset += content.size();
+      options.progress(activity, done += content.size(), total);
+    }
+    if (offset != file.bytes())
+      return absl::DataLossError("its manifest lacks pieces of " + file.name());
+    KDB_RETURN_IF_ERROR(out->Close());
+  }
+  return absl::OkStatus();
+}
+
+// Gives each segment of the group's replay to `visit`, until that returns false.
+absl::Status ForEachSegment(Repository& repository, const GroupPoint& group,
+                            absl::FunctionRef<bool(backuppb::Segment&)> visit) {
+  backuppb::Segment segment;
+  for (const backuppb::Piece& piece : group.backup.log()) {
+    KDB_ASSIGN_OR_RETURN(const std::string content, repository.ReadPiece(piece));
+    KDB_RETURN_IF_ERROR(Unwrap(content, &segment));
+    if (!visit(segment)) return absl::OkStatus();
+  }
+  for (const LogSpan& span : group.log) {
+    KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(group.mark.gid(), span), &segment));
+    if (!visit(segment)) break;
+  }
+  return absl::OkStatus();
+}
+
+// A checkpoint does not say what op-memory its servers had. The next stamp is the best guess.
+size_t GuessOpMemory(Repository& repository, const GroupPoint& group) {
+  std::optional<size_t> stamped;
+  auto look = [&](const backuppb::Segment& segment) {
+    for (const raftpb::Entry& entry : segment.entries()) {
+      if (entry.type() != 0 || !kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch)) continue;
+      absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+      if (!decoded.ok()) continue;
+      const absl::StatusOr<kv::BatchStamp> stamp = kv::TakeBatchStamp(&decoded->body);
+      if (!stamp.ok()) continue;
+      stamped = stamp->max_op_bytes;
+      return false;
+    }
+    return true;
+  };
+  // The replay reads the same objects, and reports their errors.
+  ForEachSegment(repository, group, look).IgnoreError();
+  return stamped.value_or(kLeastOpMemory);
+}
+
+absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplier& applier,
+                      const Progress& progress) {
+  const std::string activity = fmt::format("replaying the log of group {}", group.mark.gid());
+  const uint64_t first = applier.index();
+  const uint64_t last = group.mark.index();
+  absl::Status applied = applier.Apply({}, last);
+  KDB_RETURN_IF_ERROR(applied);
+  KDB_RETURN_IF_ERROR(ForEachSegment(repository, group, [&](backuppb::Segment& segment) {
+    applied = applier.Apply(std::move(segment), last);
+    progress(activity, applier.index() - first, last - first);
+    return applied.ok();
+  }));
+  if (!applied.ok() || applier.index() == last) return applied;
+  return absl::DataLossError(
+      fmt::format("its replay ended at entry {}, not at {}", applier.index(), last));
+}
+
+// Adds the ways out to the error of a replay.
+absl::Status AdviseOn(const absl::Status& failure, Repository& repository, const Point& point,
+                      const GroupPoint& group, const LogApplier& applier) {
+  if (!absl::IsDataLoss(failure) && !absl::IsNotFound(failure)) return failure;
+  const bool differs = failure == applier.difference();
+  absl::Status error =
+      absl::DataLossError(fmt::format("{}{}", std::string(failure.message()),
+                                      differs ? "; --allow-mismatch accepts that state" : ""));
+  const uint64_t gid = group.mark.gid();
+  const absl::StatusOr<Inventory> inventory = ReadInventory(repository);
+  if (!inventory.ok()) return error;
+  const auto base = std::ranges::find(inventory->backups, point.backup_id, &BackupSummary::id);
+  const bool base_is_good = base != inventory->backups.end() && !group.log.empty() &&
+                            applier.index() >= IndexOf(base->mark, gid) &&
+                            applier.difference_index() > IndexOf(base->mark, gid);
+  if (!base_is_good) return error;
+  return PointFinder(repository, *inventory)
+      .WithNearest(error, point, gid, differs ? applier.checked_index() : applier.index());
+}
+
+void WarnOfDoubts(const LogApplier& applier, uint64_t gid, const obs::Logger& logger) {
+  if (!applier.difference().ok()) {
+    logger->warn("group {} differs from what its servers had: {}", gid,
+                 std::string(applier.difference().message()));
+  } else if (applier.has_unchecked_changes()) {
+    logger->warn(
+        "the state of group {} could not be checked after entry {}: its log is from before release "
+        "0.4.0, and has no digest and no later hash. If fields of hashes expired, or the cluster "
+        "went back in time, it may differ from what the servers had",
+        gid, applier.checked_index());
+  }
+}
+
+}  // namespace
+
+absl::Status CheckReplayable(const Point& point, const ReplayOptions& options) {
+  for (const GroupPoint& group : point.groups) {
+    if (group.mark.apply_level() <= kv::kApplyLevel) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "the backup has apply level {}, and this release knows only {}: use a newer one",
+        group.mark.apply_level(), kv::kApplyLevel));
+  }
+  if (options.any_architecture || point.mark.architecture() == Architecture())
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "the servers ran on {}, and this is {}: the last digits of INCRBYFLOAT, and of floating "
+      "point in scripts below apply level 8, may differ in the replay. Pass --any-architecture to "
+      "accept that",
+      absl::CHexEscape(point.mark.architecture()), Architecture()));
+}
+
+absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository& repository,
+                                                                     const Point& point,
+                                                                     const GroupPoint& group,
+                                                                     const ReplayOptions& options) {
+  std::unique_ptr<ReplayedGroup> replayed(new ReplayedGroup(options));
+  auto replay = [&]() -> absl::Status {
+    KDB_RETURN_IF_ERROR(RemoveTree(options.fs, options.dir));
+    KDB_RETURN_IF_ERROR(CreateDirs(options.fs, options.dir));
+    KDB_RETURN_IF_ERROR(Download(repository, group.backup, options));
+    KDB_ASSIGN_OR_RETURN(replayed->engine_, options.open_engine(options.dir));
+    KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
+                         storage::ReadSystemRecord(*replayed->engine_));
+    const size_t op_memory =
+        system.apply_level < kDigestLevel ? GuessOpMemory(repository, group) : SIZE_MAX;
+    KDB_ASSIGN_OR_RETURN(const auto applier,
+                         LogApplier::Open(point.catalog, group.mark.gid(), *replayed->engine_,
+                                          options.compare_hashes, {}, op_memory));
+    applier->Expect(group.checks);
+    if (options.allow_mismatch) applier->GoOnAfterDifference();
+    const absl::Status applied = ApplyLog(repository, group, *applier, options.progress);
+    if (!applied.ok()) return AdviseOn(applied, repository, point, group, *applier);
+    WarnOfDoubts(*applier, group.mark.gid(), options.logger);
+    replayed->hashes_compared_ = applier->hashes_compared();
+    return absl::OkStatus();
+  };
+  if (const absl::Status status = replay(); !status.ok()) {
+    return WithContext(fmt::format("group {} of backup {}", group.mark.gid(), point.backup_id),
+                       status);
+  }
+  return replayed;
+}
+
+// The next replay deletes what is left, or reports why it cannot.
+ReplayedGroup::~ReplayedGroup() {
+  engine_.reset();
+  RemoveTree(options_.fs, options_.dir).IgnoreError();
+}
+
+}  // namespace kdb::backup

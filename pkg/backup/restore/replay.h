@@ -1,0 +1,58 @@
+// Brings one group's state back as it was at a mark: its checkpoint in a scratch directory, and its
+// log applied by the servers' own state machine.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "pkg/backup/progress.h"
+#include "pkg/backup/repository.h"
+#include "pkg/backup/restore/point.h"
+#include "pkg/env/file_system.h"
+#include "pkg/obs/log.h"
+#include "pkg/storage/engine_factory.h"
+
+namespace kdb::backup {
+
+struct ReplayOptions {
+  FileSystem& fs;
+  std::string dir;  // all that is in it gets deleted
+  storage::EngineFactory open_engine;
+  bool any_architecture = false;
+  bool allow_mismatch = false;  // a state that differs from the servers' is only a warning
+  // With the verdicts in the log, which come from the live replicas. Below kDigestLevel they are
+  // always compared.
+  bool compare_hashes = false;
+  Progress progress = NoProgress;
+  obs::Logger logger = obs::NullLogger();  // warns of a state that was not checked, or differs
+};
+
+// FAILED_PRECONDITION: this program or this processor could come to another state than the servers.
+absl::Status CheckReplayable(const Point& point, const ReplayOptions& options);
+
+class ReplayedGroup {
+ public:
+  // DATA_LOSS names the object that is damaged, or says how the state differs from the servers'.
+  // `options` outlives the result. One group at a time can use a directory.
+  static absl::StatusOr<std::unique_ptr<ReplayedGroup>> Replay(Repository& repository,
+                                                               const Point& point,
+                                                               const GroupPoint& group,
+                                                               const ReplayOptions& options);
+  // Deletes the state.
+  ~ReplayedGroup();
+  ReplayedGroup(const ReplayedGroup&) = delete;
+  ReplayedGroup& operator=(const ReplayedGroup&) = delete;
+
+  const storage::Engine& engine() const { return *engine_; }
+  int hashes_compared() const { return hashes_compared_; }
+
+ private:
+  explicit ReplayedGroup(const ReplayOptions& options) : options_(options) {}
+
+  const ReplayOptions& options_;
+  std::unique_ptr<storage::Engine> engine_;
+  int hashes_compared_ = 0;
+};
+
+}  // namespace kdb::backup

@@ -1,0 +1,42 @@
+// Founds a cluster on empty servers, and fills it from a backup. All of its progress is in those
+// servers, so it can be repeated after a crash.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "pkg/backup/restore/point.h"
+#include "pkg/backup/restore/replay.h"
+#include "pkg/base/random.h"
+#include "pkg/obs/log.h"
+#include "pkg/tls/policy.h"
+
+namespace kdb::backup {
+
+struct RestoreOptions {
+  Choice choice;
+  std::vector<std::string> meta;
+  std::map<uint64_t, std::vector<std::string>> groups;  // the servers of each new group
+  tls::Policy tls;
+  obs::Logger logger;
+};
+
+struct Restored {
+  Point point;
+  std::string cluster_id;  // the new one
+  bool was_done = false;   // by an earlier run
+};
+
+// FAILED_PRECONDITION: the servers belong to a cluster that is not this restore's. After DATA_LOSS
+// the slots of the damaged group have no owner, and the others are served.
+absl::StatusOr<Restored> Restore(Repository& repository, const RestoreOptions& options,
+                                 const ReplayOptions& replay);
+
+// The id of a restored cluster ends with the time of its mark. So a restore that is repeated knows
+// its own cluster, and which moment it had chosen.
+std::string RestoredClusterId(int64_t time_ms, Random& random);
+int64_t RestoredTimeOf(const std::string& cluster_id);
+
+}  // namespace kdb::backup

@@ -1,0 +1,32 @@
+// Chooses the store that a location names.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "pkg/backup/store/store.h"
+
+namespace kdb::store {
+
+struct Options {
+  std::string location = {};  // a directory, or s3://BUCKET/PREFIX
+
+  // Empty: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL, else AWS's own host for the region.
+  std::string s3_endpoint = {};
+  // Empty: AWS_REGION or AWS_DEFAULT_REGION, else us-east-1.
+  std::string s3_region = {};
+  // A PEM file with the CAs of the endpoint. Empty: AWS_CA_BUNDLE, else the system's.
+  std::string s3_cacert = {};
+  // A directory with the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally,
+  // AWS_SESSION_TOKEN. Empty: these environment variables, else a web identity token.
+  std::string s3_credentials = {};
+
+  // The caller is going to write, so a directory that does not exist yet counts as empty.
+  bool create = false;
+};
+
+// Checks the options, and does no network I/O. The error says what is wrong with them.
+absl::StatusOr<std::unique_ptr<Store>> Open(const Options& options);
+
+}  // namespace kdb::store

@@ -1,0 +1,78 @@
+#include "pkg/backup/store/open.h"
+
+#include "pkg/backup/store/fixture_test.h"
+#include "pkg/backup/store/s3_settings.h"
+
+namespace kdb::store {
+namespace {
+
+TEST(Open, SaysWhatIsWrongWithALocation) {
+  const std::pair<Options, std::string> kCases[] = {
+      {{""}, "give --store"},
+      {{"gs://b/p"}, "Google Cloud Storage"},
+      {{"https://host/b"}, "with --s3-endpoint"},
+      {{"file:///backups"}, "without file://"},
+      {{"azure://b"}, "another kind of URL"},
+      {{"s3:/b"}, "another kind of URL"},
+      {{"S3://b"}, "another kind of URL"},
+      {{"b/p", "http://127.0.0.1:1"}, "is a directory, but an --s3 flag is set"},
+      {{"~/backups"}, "full path"},
+      {{"/backups\n"}, "control characters"},
+      {{"s3://b/p?secret-access-key=hunter2"}, "takes no query"},  // as in tidb#34821
+      {{"s3://"}, "names no bucket"},
+      {{"s3:///p"}, "names no bucket"},
+      {{"s3://id:hunter2@b/p"}, "invalid name"},
+      {{"s3://../p"}, "invalid name"},
+      {{"s3://b/p/../q"}, "must not have . or .."},
+      {{"s3://b/p\r"}, "control characters"},
+      {{"s3://b/\xFF"}, "UTF-8"},
+      {{"s3://b", "127.0.0.1:1"}, "endpoint must be"},
+      {{"s3://b", "http://"}, "endpoint must be"},
+      {{"s3://b", "http://id:hunter2@127.0.0.1:1"}, "without a user"},
+      {{"s3://b", "http://127.0.0.1:1", "eu west"}, "region must be"},
+      {{"s3://b", "http://127.0.0.1:1", "r", "/missing/ca.pem"}, "/missing/ca.pem"},
+  };
+  for (const auto& [options, words] : kCases) {
+    const absl::Status status = Open(options).status();
+    EXPECT_TRUE(Fails(status, StatusCode::kInvalidArgument, words)) << options.location;
+    EXPECT_THAT(status.ToString(), Not(HasSubstr("hunter2")));
+  }
+}
+
+S3Settings Resolved(const Options& options, const FakeVariables& variables = {}) {
+  return S3SettingsOf(options, variables).value();
+}
+
+TEST(S3Settings, AnEndpointTakesTheBucketInItsPath) {
+  EXPECT_EQ(Resolved({"s3://b/p", "https://host:9000/"}).bucket_url, "https://host:9000/b");
+  EXPECT_EQ(Resolved({"s3://b"}, {{{"AWS_ENDPOINT_URL", "http://[::1]:1"}}}).bucket_url,
+            "http://[::1]:1/b");
+}
+
+TEST(S3Settings, WithoutAnEndpointTheRegionNamesTheHost) {
+  EXPECT_EQ(Resolved({"s3://b-1"}).bucket_url, "https://b-1.s3.us-east-1.amazonaws.com");
+  EXPECT_EQ(Resolved({"s3://a.b", "", "eu-west-1"}).bucket_url,
+            "https://s3.eu-west-1.amazonaws.com/a.b");
+  const S3Settings china = Resolved({"s3://b"}, {{{"AWS_REGION", "cn-north-1"}}});
+  EXPECT_EQ(china.bucket_url, "https://b.s3.cn-north-1.amazonaws.com.cn");
+  EXPECT_EQ(china.sts_url, "https://sts.cn-north-1.amazonaws.com.cn");
+}
+
+TEST(S3Settings, FlagsComeBeforeTheEnvironment) {
+  const S3Settings settings = Resolved(
+      {"s3://b", "http://flag", "flag", "flag.pem"},
+      {{{"AWS_ENDPOINT_URL_S3", "http://env"}, {"AWS_REGION", "env"}, {"AWS_CA_BUNDLE", "env"}}});
+  EXPECT_EQ(settings.bucket_url, "http://flag/b");
+  EXPECT_EQ(settings.region, "flag");
+  EXPECT_EQ(settings.ca_file, "flag.pem");
+}
+
+TEST(S3Settings, ExtraSlashesNameTheSamePlace) {
+  for (const char* location : {"s3://b/p/q", "s3://b/p/q/", "s3://b//p//q//"}) {
+    EXPECT_EQ(Resolved({location}).prefix, "p/q/");
+  }
+  EXPECT_EQ(Resolved({"s3://b/"}).prefix, "");
+}
+
+}  // namespace
+}  // namespace kdb::store

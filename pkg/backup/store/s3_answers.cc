@@ -1,0 +1,136 @@
+#include "pkg/backup/store/s3_answers.h"
+
+#include <algorithm>
+#include <optional>
+#include <pugixml.hpp>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "fmt/format.h"
+
+namespace kdb::store {
+namespace {
+
+using Code = absl::StatusCode;
+
+constexpr size_t kMaxQuotedBytes = 300;
+
+// Error codes that say more than their HTTP status.
+constexpr std::pair<std::string_view, Code> kErrorCodes[] = {
+    {"NoSuchKey", Code::kNotFound},
+    {"ExpiredToken", Code::kUnauthenticated},
+    {"TokenRefreshRequired", Code::kUnauthenticated},
+    {"InsufficientCapacity", Code::kResourceExhausted},
+    {"QuotaExceeded", Code::kResourceExhausted},
+    {"XMinioAdminBucketQuotaExceeded", Code::kResourceExhausted},
+    {"XMinioStorageFull", Code::kResourceExhausted},
+    {"BadDigest", Code::kUnavailable},
+    {"IDPCommunicationError", Code::kUnavailable},
+    {"IncompleteBody", Code::kUnavailable},
+    {"OperationAborted", Code::kUnavailable},
+    {"RequestTimeout", Code::kUnavailable},
+    {"Throttling", Code::kUnavailable},
+    {"XAmzContentSHA256Mismatch", Code::kUnavailable},
+};
+
+Code StatusCodeOf(long http, std::string_view error_code) {
+  for (const auto& [name, code] : kErrorCodes) {
+    if (name == error_code) return code;
+  }
+  if (http == 507) return Code::kResourceExhausted;
+  if (http == 408 || http == 429 || (http >= 500 && http != 501)) return Code::kUnavailable;
+  return http == 401 || http == 403 ? Code::kPermissionDenied : Code::kFailedPrecondition;
+}
+
+// Makes a server's text fit for one line of a log.
+std::string Quoted(std::string text, std::initializer_list<std::string_view> secrets) {
+  for (const std::string_view secret : secrets) {
+    if (!secret.empty()) absl::StrReplaceAll({{std::string(secret), "***"}}, &text);
+  }
+  text.resize(std::min(text.size(), kMaxQuotedBytes));
+  std::ranges::replace_if(
+      text, [](char c) { return !absl::ascii_isprint(c); }, ' ');
+  return text;
+}
+
+// The root element, which is empty if `xml` is malformed.
+pugi::xml_node RootOf(pugi::xml_document& document, std::string_view xml) {
+  const bool parsed =
+      document.load_buffer(xml.data(), xml.size(), pugi::parse_default, pugi::encoding_utf8);
+  return parsed ? document.document_element() : pugi::xml_node();
+}
+
+std::optional<int64_t> MillisOf(const char* rfc3339) {
+  absl::Time time;
+  if (!absl::ParseTime(absl::RFC3339_full, rfc3339, &time, nullptr)) return std::nullopt;
+  return absl::ToUnixMillis(time);
+}
+
+absl::Status BadListing(std::string_view why) {
+  return absl::FailedPreconditionError(fmt::format("the answer is not a listing of S3: {}", why));
+}
+
+}  // namespace
+
+absl::StatusOr<ListingPage> ParseListing(std::string_view xml) {
+  pugi::xml_document document;
+  const pugi::xml_node root = RootOf(document, xml);
+  if (std::string_view(root.name()) != "ListBucketResult") return BadListing("check the endpoint");
+  ListingPage page;
+  for (const pugi::xml_node entry : root.children("Contents")) {
+    Object object{.name = entry.child_value("Key")};
+    const std::optional<int64_t> modified_ms = MillisOf(entry.child_value("LastModified"));
+    if (object.name.empty() || !modified_ms ||
+        !absl::SimpleAtoi(entry.child_value("Size"), &object.bytes)) {
+      return BadListing("an object lacks its key, size or time");
+    }
+    object.modified_ms = *modified_ms;
+    page.objects.push_back(std::move(object));
+  }
+  for (const pugi::xml_node entry : root.children("CommonPrefixes")) {
+    for (const pugi::xml_node prefix : entry.children("Prefix")) {
+      page.common_prefixes.emplace_back(prefix.child_value());
+    }
+  }
+  const std::string_view truncated = root.child_value("IsTruncated");
+  if (truncated == "false") return page;
+  page.next_token = root.child_value("NextContinuationToken");
+  // A listing that silently ends early would let prune delete what a backup needs.
+  if (page.next_token.empty()) return BadListing("it is incomplete, and has no continuation token");
+  return page;
+}
+
+absl::StatusOr<AssumedRole> ParseAssumedRole(std::string_view xml) {
+  pugi::xml_document document;
+  const pugi::xml_node node =
+      RootOf(document, xml).child("AssumeRoleWithWebIdentityResult").child("Credentials");
+  Credentials credentials{node.child_value("AccessKeyId"), node.child_value("SecretAccessKey"),
+                          node.child_value("SessionToken")};
+  const std::optional<int64_t> expires_ms = MillisOf(node.child_value("Expiration"));
+  if (credentials.key_id.empty() || credentials.secret.empty() || !expires_ms) {
+    return absl::FailedPreconditionError("the answer has no credentials");
+  }
+  return AssumedRole{std::move(credentials), *expires_ms};
+}
+
+absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string_view> secrets) {
+  pugi::xml_document document;
+  pugi::xml_node error = RootOf(document, answer.body);
+  if (!error.child("Error").empty()) error = error.child("Error");  // STS wraps it
+  const std::string code = error.child_value("Code");
+  std::string text = fmt::format("HTTP {}", answer.code);
+  if (!code.empty()) text += " " + Quoted(code, secrets);
+  // Other elements are left out, because some repeat the request's headers.
+  if (const std::string message = error.child_value("Message"); !message.empty()) {
+    text += ": " + Quoted(message, secrets);
+  }
+  if (answer.code / 100 == 3 || code == "AuthorizationHeaderMalformed") {
+    text += " (check --s3-region and --s3-endpoint)";
+  }
+  return {StatusCodeOf(answer.code, code), text};
+}
+
+}  // namespace kdb::store

@@ -1,0 +1,36 @@
+// Reads the XML answers of S3 and STS.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/backup/store/http.h"
+#include "pkg/backup/store/store.h"
+
+namespace kdb::store {
+
+// One answer to ListObjectsV2. Names are whole keys.
+struct ListingPage {
+  std::vector<Object> objects;
+  std::vector<std::string> common_prefixes;
+  std::string next_token;  // empty on the last page
+};
+absl::StatusOr<ListingPage> ParseListing(std::string_view xml);
+
+// The answer to AssumeRoleWithWebIdentity.
+struct AssumedRole {
+  Credentials credentials;
+  int64_t expires_ms = 0;
+};
+absl::StatusOr<AssumedRole> ParseAssumedRole(std::string_view xml);
+
+// Converts an answer that is not OK to an error of store.h. UNAVAILABLE is worth another attempt,
+// and so is UNAUTHENTICATED with new credentials. The message has the server's error code and
+// text, without any of `secrets`.
+absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string_view> secrets);
+
+}  // namespace kdb::store

@@ -1,0 +1,119 @@
+#include "pkg/backup/store/s3_settings.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "absl/strings/ascii.h"
+#include "fmt/format.h"
+#include "pkg/base/status.h"
+#include "pkg/base/text.h"
+
+namespace kdb::store {
+namespace {
+
+constexpr size_t kMaxPrefixBytes = 500;
+constexpr size_t kMaxRegionBytes = 63;
+
+std::string FirstSet(const std::string& option, Variables variables,
+                     std::initializer_list<const char*> names) {
+  std::string value = option;
+  for (const char* name : names) {
+    if (value.empty()) value = variables(name);
+  }
+  return value;
+}
+
+bool HasOnlyAlnumAnd(std::string_view text, std::string_view others) {
+  return std::ranges::all_of(
+      text, [&](char c) { return absl::ascii_isalnum(c) || others.find(c) != others.npos; });
+}
+
+// Drops empty parts, so "a", "a/" and "/a//" are the same place.
+absl::StatusOr<std::string> KeyPrefixOf(std::string_view path) {
+  if (path.size() > kMaxPrefixBytes || !IsUtf8(path) ||
+      std::ranges::any_of(path, absl::ascii_iscntrl)) {
+    return absl::InvalidArgumentError(fmt::format(
+        "the store's prefix must be UTF-8 without control characters, of at most {} bytes",
+        kMaxPrefixBytes));
+  }
+  // Other tools take keys in a query. Here they would become part of every object's name.
+  if (path.find('=', path.find('?')) != path.npos) {
+    return absl::InvalidArgumentError(
+        "the store's URL takes no query: use --s3-endpoint, --s3-region and --s3-credentials");
+  }
+  std::string prefix;
+  for (size_t begin = 0; begin < path.size();) {
+    const std::string_view part = path.substr(begin, path.find('/', begin) - begin);
+    begin += part.size() + 1;
+    if (part == "." || part == "..") {
+      return absl::InvalidArgumentError("the store's prefix must not have . or .. as a part");
+    }
+    if (!part.empty()) prefix.append(part).push_back('/');
+  }
+  return prefix;
+}
+
+// Returns the URL without slashes at its end. An empty one stays empty.
+absl::StatusOr<std::string> CheckedEndpoint(std::string url, std::string_view service) {
+  if (url.empty()) return url;
+  while (url.ends_with('/')) url.pop_back();
+  const bool has_scheme = url.starts_with("http://") || url.starts_with("https://");
+  if (!has_scheme || !HasOnlyAlnumAnd(url, "-._~:/[]") || url.find(":///") != url.npos) {
+    return absl::InvalidArgumentError(fmt::format(
+        "the {} endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without a user or a "
+        "query",
+        service));
+  }
+  return url;
+}
+
+std::string AwsHost(std::string_view service, std::string_view region) {
+  return fmt::format("{}.{}.amazonaws.com{}", service, region,
+                     region.starts_with("cn-") ? ".cn" : "");
+}
+
+std::string BucketUrl(std::string_view endpoint, std::string_view bucket, std::string_view region) {
+  if (!endpoint.empty()) return fmt::format("{}/{}", endpoint, bucket);
+  // AWS's certificate does not cover a name with dots, and old names are no host names.
+  const bool is_label =
+      HasOnlyAlnumAnd(bucket, "-") && std::ranges::none_of(bucket, absl::ascii_isupper);
+  return is_label ? fmt::format("https://{}.{}", bucket, AwsHost("s3", region))
+                  : fmt::format("https://{}/{}", AwsHost("s3", region), bucket);
+}
+
+}  // namespace
+
+absl::StatusOr<S3Settings> S3SettingsOf(const Options& options, Variables variables) {
+  const std::string_view path = std::string_view(options.location).substr(kS3Scheme.size());
+  S3Settings settings;
+  settings.bucket = path.substr(0, path.find('/'));
+  if (settings.bucket.empty()) {
+    return absl::InvalidArgumentError("the store names no bucket: write s3://BUCKET/PREFIX");
+  }
+  if (!absl::ascii_isalnum(settings.bucket.front()) || !HasOnlyAlnumAnd(settings.bucket, "-._")) {
+    return absl::InvalidArgumentError(
+        "the store's bucket has an invalid name: write s3://BUCKET/PREFIX, and give the host with "
+        "--s3-endpoint and the keys with --s3-credentials");
+  }
+  KDB_ASSIGN_OR_RETURN(settings.prefix, KeyPrefixOf(path.substr(settings.bucket.size())));
+
+  settings.region = FirstSet(options.s3_region, variables, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+  if (settings.region.empty()) settings.region = "us-east-1";
+  if (settings.region.size() > kMaxRegionBytes || !HasOnlyAlnumAnd(settings.region, "-_")) {
+    return absl::InvalidArgumentError("the S3 region must be a name such as eu-west-1");
+  }
+  settings.ca_file = FirstSet(options.s3_cacert, variables, {"AWS_CA_BUNDLE"});
+
+  const std::string s3 =
+      FirstSet(options.s3_endpoint, variables, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  KDB_ASSIGN_OR_RETURN(const std::string endpoint, CheckedEndpoint(s3, "S3"));
+  settings.bucket_url = BucketUrl(endpoint, settings.bucket, settings.region);
+
+  const std::string sts = FirstSet("", variables, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
+  KDB_ASSIGN_OR_RETURN(settings.sts_url, CheckedEndpoint(sts, "STS"));
+  settings.sts_ca_file = sts.empty() ? variables("AWS_CA_BUNDLE") : settings.ca_file;
+  if (sts.empty()) settings.sts_url = "https://" + AwsHost("sts", settings.region);
+  return settings;
+}
+
+}  // namespace kdb::store

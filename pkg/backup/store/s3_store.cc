@@ -1,0 +1,183 @@
+#include "pkg/backup/store/s3_store.h"
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "fmt/format.h"
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+
+namespace kdb::store {
+namespace {
+
+// A page has at most 1,000 keys of 1,024 bytes, which XML may escape.
+constexpr size_t kMaxPageBytes = 8 << 20;
+constexpr int kMaxPages = 100'000;
+// PUT and DELETE are answered without a body, or with a short one.
+constexpr size_t kMaxReceiptBytes = 64 << 10;
+
+absl::StatusOr<std::string> DigestOf(const EVP_MD* algorithm, std::string_view bytes) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
+  unsigned int size = 0;
+  if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr) != 1) {
+    return absl::InternalError(fmt::format("OpenSSL lacks {}", EVP_MD_get0_name(algorithm)));
+  }
+  return std::string(digest.begin(), digest.begin() + size);
+}
+
+// Only a request for an object may say that the object is missing.
+absl::Status WithoutNotFound(const absl::Status& status) {
+  return absl::IsNotFound(status) ? absl::FailedPreconditionError(status.message()) : status;
+}
+
+}  // namespace
+
+S3Store::S3Store(S3Settings settings, Parts parts)
+    : settings_(std::move(settings)), parts_(std::move(parts)) {}
+
+std::string S3Store::UrlOf(std::string_view name) const {
+  return fmt::format("{}/{}{}", settings_.bucket_url, PercentEncoded(settings_.prefix, "/"), name);
+}
+
+absl::Status S3Store::Failed(std::string_view verb, std::string_view name,
+                             const absl::Status& error) const {
+  return {error.code(), fmt::format("cannot {} s3://{}/{}{}: {}", verb, settings_.bucket,
+                                    settings_.prefix, name, std::string(error.message()))};
+}
+
+absl::StatusOr<std::string> S3Store::Attempt(HttpRequest request) {
+  KDB_ASSIGN_OR_RETURN(const Credentials credentials,
+                       parts_.credentials->Get(*parts_.transport, *parts_.clock));
+  request.credentials = &credentials;
+  KDB_ASSIGN_OR_RETURN(HttpAnswer answer, parts_.transport->Send(request));
+  if (answer.ok()) return std::move(answer.body);
+  return ErrorOf(answer, {credentials.session_token, credentials.secret, credentials.key_id});
+}
+
+absl::StatusOr<std::string> S3Store::Call(HttpRequest request) {
+  // S3 requires this header, and older versions of libcurl do not add it.
+  KDB_ASSIGN_OR_RETURN(const std::string sha256, DigestOf(EVP_sha256(), request.body));
+  request.headers.push_back("x-amz-content-sha256: " + absl::BytesToHexString(sha256));
+  request.region = settings_.region;
+  request.ca_file = settings_.ca_file;
+
+  const Clock::Duration start = parts_.clock->Monotonic();
+  Random random(parts_.seed + static_cast<uint64_t>(start.count()));
+  Clock::Duration pause = kFirstPause;
+  bool renewed = false;
+  for (int attempt = 1;; ++attempt, pause *= 2) {
+    absl::StatusOr<std::string> body = Attempt(request);
+    const bool renews = absl::IsUnauthenticated(body.status()) && !std::exchange(renewed, true);
+    if (renews) parts_.credentials->Forget();
+    if (!renews && !absl::IsUnavailable(body.status())) return body;
+    if (attempt == kMaxAttempts ||
+        (attempt > 1 && parts_.clock->Monotonic() - start >= kRetryFor)) {
+      return absl::Status(
+          body.status().code(),
+          fmt::format("{} ({} attempts)", std::string(body.status().message()), attempt));
+    }
+    parts_.sleep(pause / 2 + Clock::Duration(random.Uniform(pause.count() / 2)));
+  }
+}
+
+absl::Status S3Store::Put(std::string_view name, std::string_view content) {
+  KDB_RETURN_IF_ERROR(CheckName(name));
+  // Some servers check only this digest.
+  KDB_ASSIGN_OR_RETURN(const std::string md5, DigestOf(EVP_md5(), content));
+  HttpRequest request{
+      .method = "PUT", .url = UrlOf(name), .body = content, .max_answer_bytes = kMaxReceiptBytes};
+  request.headers = {"Content-MD5: " + absl::Base64Escape(md5),
+                     "Content-Type: application/octet-stream"};
+  const absl::Status status = Call(std::move(request)).status();
+  return status.ok() ? status : Failed("write", name, WithoutNotFound(status));
+}
+
+absl::StatusOr<std::string> S3Store::Get(std::string_view name, size_t max_bytes) {
+  KDB_RETURN_IF_ERROR(CheckName(name));
+  absl::StatusOr<std::string> body =
+      Call({.method = "GET", .url = UrlOf(name), .max_answer_bytes = max_bytes});
+  if (!body.ok()) return Failed("read", name, body.status());
+  return body;
+}
+
+absl::Status S3Store::Delete(std::string_view name) {
+  KDB_RETURN_IF_ERROR(CheckName(name));
+  const absl::Status status =
+      Call({.method = "DELETE", .url = UrlOf(name), .max_answer_bytes = kMaxReceiptBytes}).status();
+  return status.ok() || absl::IsNotFound(status) ? absl::OkStatus()
+                                                 : Failed("delete", name, status);
+}
+
+absl::StatusOr<ListingPage> S3Store::FetchPage(std::string_view start, bool only_top,
+                                               std::string_view token) {
+  const std::string prefix = settings_.prefix + std::string(start);
+  // The parameters are in alphabetical order.
+  std::string url = settings_.bucket_url + "/?";
+  if (!token.empty()) url += fmt::format("continuation-token={}&", PercentEncoded(token));
+  if (only_top) url += "delimiter=%2F&";
+  url += "list-type=2";
+  if (!prefix.empty()) url += "&prefix=" + PercentEncoded(prefix);
+  KDB_ASSIGN_OR_RETURN(const std::string xml,
+                       Call({.method = "GET", .url = url, .max_answer_bytes = kMaxPageBytes}));
+  KDB_ASSIGN_OR_RETURN(ListingPage page, ParseListing(xml));
+
+  const auto is_inside = [&](const std::string& key) { return key.starts_with(prefix); };
+  if (!std::ranges::all_of(page.objects, is_inside, &Object::name) ||
+      !std::ranges::all_of(page.common_prefixes, is_inside)) {
+    return absl::FailedPreconditionError("the listing has a key outside the prefix");
+  }
+  if (!token.empty() && page.next_token == token) {
+    return absl::FailedPreconditionError("the listing repeats a page");
+  }
+  return page;
+}
+
+absl::Status S3Store::ForEachPage(std::string_view start, bool only_top,
+                                  absl::FunctionRef<absl::Status(ListingPage&)> take) {
+  std::string token;
+  for (int pages = 0; pages < kMaxPages; ++pages) {
+    absl::StatusOr<ListingPage> page = FetchPage(start, only_top, token);
+    if (absl::IsNotFound(page.status())) {  // the server took the request for an object's
+      page = absl::FailedPreconditionError(fmt::format(
+          "{} (--s3-endpoint must not name the bucket)", std::string(page.status().message())));
+    }
+    if (!page.ok()) return Failed("list", start, page.status());
+    KDB_RETURN_IF_ERROR(take(*page));
+    if (page->next_token.empty()) return absl::OkStatus();
+    token = std::move(page->next_token);
+  }
+  return Failed("list", start,
+                absl::OutOfRangeError(fmt::format("it has more than {} pages", kMaxPages)));
+}
+
+absl::Status S3Store::List(std::string_view folder, Visitor visit) {
+  KDB_RETURN_IF_ERROR(CheckName(folder));
+  return ForEachPage(std::string(folder) + "/", /*only_top=*/false, [&](ListingPage& page) {
+    for (Object& object : page.objects) {
+      object.name.erase(0, settings_.prefix.size());
+      if (CheckName(object.name).ok()) KDB_RETURN_IF_ERROR(visit(object));
+    }
+    return absl::OkStatus();
+  });
+}
+
+absl::StatusOr<std::vector<std::string>> S3Store::Folders() {
+  std::set<std::string> folders;
+  const auto take = [&](const ListingPage& page) {
+    for (const std::string& key : page.common_prefixes) {
+      std::string folder = key.substr(settings_.prefix.size());
+      if (folder.ends_with('/')) folder.pop_back();
+      if (CheckName(folder).ok()) folders.insert(std::move(folder));
+    }
+    return absl::OkStatus();
+  };
+  KDB_RETURN_IF_ERROR(ForEachPage("", /*only_top=*/true, take));
+  return std::vector(folders.begin(), folders.end());
+}
+
+}  // namespace kdb::store

@@ -1,0 +1,169 @@
+#include "pkg/backup/store/s3_store.h"
+
+#include "pkg/backup/store/fixture_test.h"
+
+namespace kdb::store {
+namespace {
+
+class CountedCredentials final : public CredentialSource {
+ public:
+  absl::StatusOr<Credentials> Get(Transport&, const Clock&) override {
+    return Credentials{fmt::format("id{}", generation_), "hunter2", "sesame"};
+  }
+  void Forget() override { ++generation_; }
+
+ private:
+  int generation_ = 0;
+};
+
+class S3StoreTest : public ::testing::Test {
+ protected:
+  S3StoreTest() {
+    auto transport = std::make_unique<FakeTransport>();
+    auto clock = std::make_unique<SetClock>();
+    http_ = transport.get();
+    const auto sleep = [this, &elapsed = clock->elapsed](Clock::Duration pause) {
+      pauses_.push_back(pause);
+      elapsed += pause + attempt_takes_;
+    };
+    store_ = std::make_unique<S3Store>(
+        S3Settings{.bucket = "b", .bucket_url = "http://s3/b", .prefix = "p &+/"},
+        S3Store::Parts{std::move(transport), std::make_unique<CountedCredentials>(),
+                       std::move(clock), sleep});
+  }
+
+  static std::string Key(std::string_view name) {
+    return fmt::format(
+        "<Contents><Key>p &amp;+/{}</Key><LastModified>1970-01-01T00:00:01.500Z</LastModified>"
+        "<Size>5000000000</Size></Contents>",
+        name);
+  }
+  static HttpAnswer Page(std::string_view entries, std::string_view next = "") {
+    return {200, fmt::format("<?xml version=\"1.0\"?><ListBucketResult xmlns=\"x\">{}<IsTruncated>"
+                             "{}</IsTruncated><NextContinuationToken>{}</NextContinuationToken>"
+                             "</ListBucketResult>",
+                             entries, !next.empty(), next)};
+  }
+
+  FakeTransport* http_ = nullptr;
+  std::vector<Clock::Duration> pauses_;
+  Clock::Duration attempt_takes_{0};
+  std::unique_ptr<S3Store> store_;
+};
+
+TEST_F(S3StoreTest, PutSendsBothDigests) {
+  ASSERT_EQ(store_->Put("a/1", "abc"), absl::OkStatus());
+  EXPECT_EQ(http_->sent.at(0).line, "PUT http://s3/b/p%20%26%2B/a/1");
+  EXPECT_EQ(http_->sent.at(0).body, "abc");
+  EXPECT_THAT(
+      http_->sent.at(0).headers,
+      ElementsAre("Content-MD5: kAFQmDzST7DWlj99KOF/cg==", "Content-Type: application/octet-stream",
+                  "x-amz-content-sha256: "
+                  "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"));
+}
+
+TEST_F(S3StoreTest, ListsPagesWithASortedAndEncodedQuery) {
+  http_->answers = {Page(Key("a/") + Key("a/1") + Key("a/not ours"), "t/1="), Page("", "t2"),
+                    Page(Key("a/b/2"))};
+  EXPECT_THAT(NamesIn(*store_, "a"), ElementsAre("a/1", "a/b/2"));
+  EXPECT_EQ(http_->sent.at(1).line,
+            "GET http://s3/b/?continuation-token=t%2F1%3D&list-type=2&prefix=p%20%26%2B%2Fa%2F");
+}
+
+TEST_F(S3StoreTest, ReadsSizesAndTimes) {
+  const ListingPage page = ParseListing(Page(Key("a")).body).value();
+  EXPECT_EQ(page.objects.at(0).bytes, 5'000'000'000);
+  EXPECT_EQ(page.objects.at(0).modified_ms, 1500);
+}
+
+TEST_F(S3StoreTest, FoldersAreTheCommonPrefixes) {
+  const auto folder = [](std::string_view name) {
+    return fmt::format("<CommonPrefixes><Prefix>p &amp;+/{}/</Prefix></CommonPrefixes>", name);
+  };
+  http_->answers = {Page(folder("z") + folder(".x") + Key("top"), "t"),
+                    Page(folder("z") + folder("a"))};
+  EXPECT_THAT(store_->Folders().value(), ElementsAre("a", "z"));
+  EXPECT_THAT(http_->sent.at(1).line, HasSubstr("?continuation-token=t&delimiter=%2F&list-type"));
+}
+
+TEST_F(S3StoreTest, ADoubtfulListingIsAnError) {
+  const std::pair<HttpAnswer, std::string> kCases[] = {
+      {{200, ""}, "check the endpoint"},
+      {{200, "<html>Welcome</html>"}, "check the endpoint"},
+      {{200, Page(Key("a/1")).body.substr(0, 200)}, "check the endpoint"},
+      {{200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>"}, "incomplete"},
+      {{200, "<ListBucketResult/>"}, "incomplete"},
+      {Page("<Contents><Key>k</Key></Contents>"), "lacks"},
+      {Page(Key("other/1")), "outside the prefix"},
+      {Page("", "same"), "repeats a page"},
+      {S3Error(404, "NoSuchKey"), "NoSuchKey"}};
+  for (const auto& [answer, words] : kCases) {
+    http_->answers = {answer};
+    EXPECT_TRUE(Fails(ListStatus(*store_, "a"), StatusCode::kFailedPrecondition, words));
+  }
+}
+
+TEST_F(S3StoreTest, DoesNotRetryWhatWillNotChange) {
+  const std::tuple<absl::StatusOr<HttpAnswer>, StatusCode, std::string> kCases[] = {
+      {S3Error(404, "NoSuchKey"), StatusCode::kNotFound, "cannot read s3://b/p &+/a: HTTP 404"},
+      {S3Error(404, "NoSuchBucket"), StatusCode::kFailedPrecondition, "NoSuchBucket"},
+      {HttpAnswer{404, "not found"}, StatusCode::kFailedPrecondition, "HTTP 404"},
+      {S3Error(403, "InvalidAccessKeyId"), StatusCode::kPermissionDenied, "InvalidAccessKeyId"},
+      {S3Error(301, "PermanentRedirect"), StatusCode::kFailedPrecondition, "--s3-region"},
+      {S3Error(403, "QuotaExceeded"), StatusCode::kResourceExhausted, "QuotaExceeded"},
+      {HttpAnswer{507}, StatusCode::kResourceExhausted, "507"},
+      {HttpAnswer{501}, StatusCode::kFailedPrecondition, "501"},
+      {absl::FailedPreconditionError("certificate"), StatusCode::kFailedPrecondition, "certif"},
+      {absl::DataLossError("larger"), StatusCode::kDataLoss, "larger"}};
+  for (const auto& [answer, code, words] : kCases) {
+    http_->answers = {answer};
+    EXPECT_TRUE(Fails(store_->Get("a", 1).status(), code, words));
+  }
+  EXPECT_THAT(pauses_, IsEmpty());
+}
+
+TEST_F(S3StoreTest, DeleteAcceptsAMissingObjectButNoMissingBucket) {
+  http_->answers = {HttpAnswer{204}, S3Error(404, "NoSuchKey"), S3Error(404, "NoSuchBucket")};
+  EXPECT_EQ(store_->Delete("a"), absl::OkStatus());
+  EXPECT_EQ(store_->Delete("a"), absl::OkStatus());
+  EXPECT_TRUE(Fails(store_->Delete("a"), StatusCode::kFailedPrecondition, "NoSuchBucket"));
+}
+
+TEST_F(S3StoreTest, RetriesPassingErrorsWithGrowingPauses) {
+  http_->answers = {
+      absl::UnavailableError("reset"), S3Error(503, "SlowDown"), HttpAnswer{429},
+      S3Error(400, "RequestTimeout"),  HttpAnswer{500},          HttpAnswer{200, "x"}};
+  EXPECT_EQ(store_->Get("a", 1).value(), "x");
+  ASSERT_EQ(pauses_.size(), 5);
+  EXPECT_TRUE(std::ranges::is_sorted(pauses_));
+  EXPECT_GE(pauses_.front(), S3Store::kFirstPause / 2);
+  EXPECT_LE(pauses_.back(), S3Store::kFirstPause * 16);
+}
+
+TEST_F(S3StoreTest, GivesUpAfterTheLastAttempt) {
+  http_->answers = {absl::UnavailableError("refused")};
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "refused (6 attempts)"));
+}
+
+TEST_F(S3StoreTest, GivesUpSoonerWhenAttemptsAreSlow) {
+  http_->answers = {absl::UnavailableError("stalled")};
+  attempt_takes_ = S3Store::kRetryFor;
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "stalled (2 attempts)"));
+}
+
+TEST_F(S3StoreTest, RenewsExpiredCredentialsOnce) {
+  http_->answers = {S3Error(400, "ExpiredToken")};
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnauthenticated, "ExpiredToken"));
+  ASSERT_EQ(http_->sent.size(), 2);
+  EXPECT_EQ(http_->sent.at(1).credentials.key_id, "id1");
+}
+
+TEST_F(S3StoreTest, QuotesAnErrorOnOneShortLineWithoutSecrets) {
+  http_->answers = {S3Error(403, "Denied", "id0\nhunter2 sesame" + std::string(5000, '.'))};
+  const absl::Status status = store_->Put("a", "");
+  EXPECT_TRUE(Fails(status, StatusCode::kPermissionDenied, "Denied: *** *** ***..."));
+  EXPECT_LT(status.message().size(), 400);
+}
+
+}  // namespace
+}  // namespace kdb::store

@@ -1,0 +1,123 @@
+// Keeps a store up to date with a cluster's log, so that any second can be restored.
+//
+// A chain is log without a hole. It starts at a mark, and any backup taken since can be its base.
+// When the servers have cut log that the chain lacks, or have gone back in time, a new chain
+// starts. It has a new timeline, and needs a new backup.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/backup/repository.h"
+#include "pkg/backup/take/archive_metrics.h"
+#include "pkg/backup/take/log_copier.h"
+#include "pkg/backup/take/log_fetcher.h"
+#include "pkg/backup/take/marker.h"
+#include "pkg/base/mutex.h"
+#include "pkg/base/random.h"
+#include "pkg/obs/log.h"
+
+namespace kdb::backup {
+
+// Each of the four steps is repeated by one thread, so that a slow store never delays a mark.
+// After an error, the next call tries again.
+class Archiver {
+ public:
+  // While the store is away, the marks of this long are kept in memory, one a second.
+  static constexpr size_t kMaxWaitingMarks = 3600;
+
+  // All outlive the archiver.
+  struct Parts {
+    Servers& servers;
+    Repository& repository;
+    const Clock& clock;
+    ArchiveMetrics& metrics;
+    obs::Logger logger;
+  };
+  Archiver(Parts parts, Random random);
+
+  // Every second.
+  absl::Status TakeMark();
+  // Every few seconds. Has the members keep the log that is not uploaded yet.
+  void KeepLog();
+  // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
+  absl::Status Upload();
+  // Now and then. Returns why a new backup is needed, or nothing.
+  absl::StatusOr<std::string> WhyBackUp();
+  // This machine's time, less what it was ahead of the cluster's at the last mark. Thread-safe.
+  int64_t ClusterNowMs() const { return parts_.clock.WallMillis() - ahead_ms_; }
+
+ private:
+  struct Waiting {
+    backuppb::Mark mark;
+    std::optional<backuppb::Users> users;  // if they have changed
+  };
+  struct KnownBackup {
+    backuppb::Mark mark;
+    uint64_t bytes = 0;
+  };
+  using Batch = std::vector<Waiting>;
+
+  void TellOfClocks(const backuppb::Mark& mark);
+  absl::Status Resume();
+  absl::Status StartChain(const backuppb::Mark& first, bool went_back);
+  absl::Status BreakChain(const Waiting& newest, bool went_back, const std::string& why);
+  absl::Status UploadUsers(const Batch& batch);
+  absl::StatusOr<std::optional<uint64_t>> UploadLogs(const Batch& batch);
+  absl::Status UploadMarks(const Batch& batch);
+  absl::StatusOr<bool> StoreHasLastMarks();
+  bool HasLog(const backuppb::Mark& mark) const;
+  bool FitToLog(backuppb::Mark& mark) const;
+  void Forget(int64_t through_ms);
+  absl::Status RefreshBackups();
+  absl::StatusOr<bool> IsOfOtherHistory(const std::string& id, const backuppb::Mark& backup,
+                                        const backuppb::Mark& newest, uint64_t timeline);
+  void KeepOrderLocked(backuppb::Mark& mark) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ExtendRunLocked(const MarkSpan& span) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const Parts parts_;
+
+  // TakeMark's.
+  Marker marker_;
+  backuppb::Mark previous_;
+  std::optional<std::string> users_;  // encoded
+  bool own_clock_wrong_ = false;
+  bool untimed_ = false;
+  std::atomic<int64_t> ahead_ms_ = 0;
+
+  // KeepLog's.
+  LogFetcher keeper_;
+
+  // Upload's.
+  LogCopier log_;
+  bool resumed_ = false;
+  bool went_back_ = false;                      // before the chain began
+  std::optional<backuppb::Users> early_users_;  // of marks that Resume has dropped
+  backuppb::Mark last_uploaded_;
+  std::optional<MarkSpan> last_span_;  // the marks that were written last
+
+  // WhyBackUp's.
+  std::string continued_backup_;  // the log is known to continue it
+
+  Mutex mu_;
+  std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mu_);
+  backuppb::Mark newest_mark_ ABSL_GUARDED_BY(mu_);
+  int64_t latest_ms_ ABSL_GUARDED_BY(mu_) =
+      0;  // no mark of this archive or an earlier one is later
+  std::optional<MarkSpan> run_ ABSL_GUARDED_BY(mu_);  // the newest marks without a gap
+  std::optional<int64_t> chain_ms_ ABSL_GUARDED_BY(mu_);
+  uint64_t timeline_ ABSL_GUARDED_BY(mu_) = 0;
+  backuppb::Mark chain_start_ ABSL_GUARDED_BY(mu_);  // empty if an earlier process began the chain
+  uint64_t log_bytes_at_backup_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<std::string, KnownBackup> backups_ ABSL_GUARDED_BY(mu_);  // by id
+  uint64_t counted_bytes_ ABSL_GUARDED_BY(mu_) = 0;                  // in the metric
+};
+
+}  // namespace kdb::backup

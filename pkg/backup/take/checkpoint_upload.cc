@@ -1,0 +1,156 @@
+#include "pkg/backup/take/checkpoint_upload.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "pkg/base/crc32c.h"
+#include "pkg/base/status.h"
+#include "pkg/snapshot/manifest.h"
+
+namespace kdb::backup {
+namespace {
+
+constexpr uint64_t kPartBytes = 1 << 20;
+constexpr std::chrono::seconds kKeepAliveEvery{10};
+// A follower learns of the newest commit with the next heartbeat.
+constexpr int kOpenTries = 3;
+constexpr std::chrono::milliseconds kOpenPause{150};
+constexpr int kReadTries = 4;
+constexpr std::chrono::milliseconds kReadPause{500};
+
+absl::Status AbortedUnlessFinal(uint64_t gid, const absl::Status& error) {
+  if (IsFinal(error)) return error;
+  return absl::AbortedError(
+      fmt::format("cannot get a checkpoint of group {}: {}", gid, std::string(error.message())));
+}
+
+}  // namespace
+
+absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Member>& members,
+                                    uint64_t min_index) {
+  absl::Status error = absl::UnavailableError("it has no members");
+  for (const catalog::Member& member : members) {
+    auto call = CallTo<backuppb::OpenCheckpointRequest>(member.address(),
+                                                        parts_.repository.cluster_id(), gid);
+    call.request.set_min_index(min_index);
+    for (int i = 0; i < kOpenTries; ++i) {
+      absl::StatusOr<backuppb::OpenCheckpointReply> reply = parts_.servers.OpenCheckpoint(call);
+      KeepAlive();
+      if (reply.ok()) {
+        total_bytes_ += snapshot::TotalBytes(reply->manifest());
+        open_[gid] = {member, *std::move(reply)};
+        return absl::OkStatus();
+      }
+      error = reply.status();
+      if (IsFinal(error)) return error;
+      if (!absl::IsUnavailable(error)) break;
+      KDB_RETURN_IF_ERROR(parts_.servers.Pause(kOpenPause));
+    }
+  }
+  return AbortedUnlessFinal(gid, error);
+}
+
+// A checkpoint that is gone shows when its files are read.
+void CheckpointUpload::KeepAlive() {
+  if (parts_.clock.Monotonic() - kept_alive_ < kKeepAliveEvery) return;
+  for (const auto& [gid, checkpoint] : open_) ReadPart(checkpoint, 0, 0, 0).status().IgnoreError();
+  kept_alive_ = parts_.clock.Monotonic();
+}
+
+// Outlasts a connection that is reset.
+absl::StatusOr<std::string> CheckpointUpload::ReadPatiently(const Checkpoint& checkpoint, int file,
+                                                            uint64_t offset, uint64_t bytes) {
+  for (int tries = 1;; ++tries) {
+    absl::StatusOr<std::string> part = ReadPart(checkpoint, file, offset, bytes);
+    if (part.ok()) return part;
+    if (!absl::IsUnavailable(part.status()) || tries == kReadTries) {
+      expired_ = absl::IsNotFound(part.status());
+      return AbortedUnlessFinal(checkpoint.reply.manifest().gid(), part.status());
+    }
+    KDB_RETURN_IF_ERROR(parts_.servers.Pause(kReadPause));
+  }
+}
+
+absl::StatusOr<std::string> CheckpointUpload::ReadPart(const Checkpoint& checkpoint, int file,
+                                                       uint64_t offset, uint64_t bytes) {
+  const snapshot::Manifest& manifest = checkpoint.reply.manifest();
+  auto call = CallTo<backuppb::ReadCheckpointRequest>(checkpoint.member.address(),
+                                                      manifest.cluster_id(), manifest.gid());
+  raftpb::SnapshotPart& part = *call.request.mutable_part();
+  part.set_id(manifest.id());
+  part.set_file(file);
+  part.set_offset(offset);
+  part.set_bytes(static_cast<uint32_t>(bytes));
+  absl::StatusOr<backuppb::ReadCheckpointReply> reply = parts_.servers.ReadCheckpoint(call);
+  if (!reply.ok()) return reply.status();
+  if (reply->content().size() != bytes) return absl::InternalError("a server sent a short part");
+  return std::move(*reply->mutable_content());
+}
+
+absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
+                                      backuppb::GroupBackup* group) {
+  const Checkpoint& checkpoint = open_.at(group->gid());
+  const snapshot::Manifest& manifest = checkpoint.reply.manifest();
+  group->set_member_uuid(checkpoint.member.uuid());
+  *group->mutable_checkpoint() = manifest.meta();
+  std::map<std::string_view, const backuppb::CheckpointFile*> known;
+  // Two members can have files of the same name and size, with other bytes.
+  if (before.member_uuid() == group->member_uuid()) {
+    for (const backuppb::CheckpointFile& file : before.files()) known[file.name()] = &file;
+  }
+  for (int number = 0; number < manifest.files_size(); ++number) {
+    backuppb::CheckpointFile file;
+    file.set_name(manifest.files(number).name());
+    file.set_bytes(manifest.files(number).bytes());
+    const auto checksum = checkpoint.reply.checksums().find(file.name());
+    file.set_immutable(checksum != checkpoint.reply.checksums().end());
+    if (file.immutable()) file.set_crc32c(checksum->second);
+    const auto same = known.find(file.name());
+    if (file.immutable() && same != known.end() && same->second->bytes() == file.bytes() &&
+        same->second->crc32c() == file.crc32c()) {
+      *file.mutable_pieces() = same->second->pieces();
+      Advance(file.bytes());
+    } else {
+      KDB_RETURN_IF_ERROR(UploadFile(checkpoint, number, &file));
+    }
+    *group->add_files() = std::move(file);
+  }
+  open_.erase(group->gid());
+  return absl::OkStatus();
+}
+
+absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int number,
+                                          backuppb::CheckpointFile* file) {
+  uint32_t crc = 0;
+  piece_.clear();
+  for (uint64_t offset = 0; offset < file->bytes();) {
+    const uint64_t bytes =
+        std::min<uint64_t>({kPartBytes, parts_.piece_bytes, file->bytes() - offset});
+    KDB_ASSIGN_OR_RETURN(const std::string part, ReadPatiently(checkpoint, number, offset, bytes));
+    crc = ExtendCrc32c(crc, part);
+    piece_ += part;
+    offset += bytes;
+    if (piece_.size() >= parts_.piece_bytes || offset == file->bytes()) {
+      KDB_ASSIGN_OR_RETURN(*file->add_pieces(),
+                           parts_.repository.WritePiece(parts_.backup_id, piece_));
+      piece_.clear();
+    }
+    Advance(bytes);
+  }
+  if (file->immutable() && crc != file->crc32c()) {
+    return absl::AbortedError(fmt::format("{} on {} is damaged: replace that member", file->name(),
+                                          checkpoint.member.address()));
+  }
+  file->set_crc32c(crc);
+  return absl::OkStatus();
+}
+
+void CheckpointUpload::Advance(uint64_t bytes) {
+  parts_.progress("copying files", done_bytes_ += bytes, total_bytes_);
+  KeepAlive();
+}
+
+}  // namespace kdb::backup

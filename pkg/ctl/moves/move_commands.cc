@@ -1,0 +1,208 @@
+#include "pkg/ctl/moves/move_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/ctl/moves/move_format.h"
+#include "pkg/ctl/moves/progress_bar.h"
+#include "pkg/ctl/moves/rebalance_plan.h"
+#include "pkg/ctl/printable.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr std::chrono::milliseconds kPollMoves{200};
+constexpr std::chrono::milliseconds kPollTimeout{2000};  // Ctrl-C may take this long
+constexpr std::chrono::minutes kMetaSilence{2};
+constexpr char kMovesGoOn[] =
+    "The moves go on: kdbctl moves shows them, kdbctl moves cancel stops them";
+
+absl::Status ExplainOldMeta(const absl::Status& status) {
+  if (!absl::IsUnimplemented(status)) return status;
+  return absl::UnimplementedError(
+      "the meta servers run a release that cannot move slots: upgrade all servers first");
+}
+
+template <typename T>
+absl::StatusOr<T> ExplainOldMeta(absl::StatusOr<T> reply) {
+  if (!reply.ok()) return ExplainOldMeta(reply.status());
+  return reply;
+}
+
+absl::Status EndedEarly(const Progress& progress) {
+  return absl::AbortedError(fmt::format(
+      "{} with {} left; slots that have moved stay with their new group",
+      progress.state == Progress::State::kReplaced ? "another rebalance replaced this one"
+                                                   : "the move was cancelled",
+      Counted(progress.slots_left, "slot")));
+}
+
+}  // namespace
+
+MoveCommands::MoveCommands(const ClusterOptions& options, const MoveArgs& args, Terminal& terminal)
+    : options_(options),
+      args_(args),
+      terminal_(terminal),
+      meta_(options.ForMeta(), Random(SystemSeed())) {}
+
+absl::Status MoveCommands::Move(uint64_t gid, const std::string& slots) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> parsed, shard::ParseSlots(slots));
+  KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
+  KDB_RETURN_IF_ERROR(CheckNotInterrupted());
+  KDB_RETURN_IF_ERROR(meta_.Move(gid, {parsed.begin(), parsed.end()}, options_.timeout));
+  const shard::SlotGroups owners = GroupsOfSlots(before);
+  shard::SlotGroups after = owners;
+  size_t moving = 0;
+  for (shard::Slot slot : parsed) {
+    if (owners[slot] != 0 && owners[slot] != gid) ++moving;
+    after[slot] = gid;
+  }
+  if (moving > 0 && CountOwners(owners) == 1 && CountOwners(after) > 1) WarnOfSplit();
+  if (moving > 0 && args_.no_wait) {
+    terminal_.Print(json() ? nlohmann::json{{"ok", true}, {"slots_left", moving}}.dump() + "\n"
+                           : fmt::format("moving {} to group {}; to follow: kdbctl moves\n",
+                                         Counted(moving, "slot"), gid));
+    return absl::OkStatus();
+  }
+  if (moving > 0) {
+    KDB_RETURN_IF_ERROR(Wait(before.version(), moving, [&](const metapb::ListMovesReply& reply) {
+      return ProgressOfMove(reply, gid, parsed);
+    }));
+  }
+  terminal_.Print(json() ? "{\"ok\": true}\n" : "OK\n");
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::Rebalance(const std::vector<uint64_t>& gids) {
+  KDB_ASSIGN_OR_RETURN(const catalog::Catalog before, ReadCatalog());
+  KDB_ASSIGN_OR_RETURN(const RebalancePlan plan, PlanFor(before, gids));
+  if (args_.dry_run) return PrintDryRun(plan);
+  KDB_RETURN_IF_ERROR(CheckNotInterrupted());
+  KDB_RETURN_IF_ERROR(ExplainOldMeta(meta_.SetGroups(plan.gids, options_.timeout)));
+  if (!json()) terminal_.Print(PlanText(plan));
+  if (plan.first_split) WarnOfSplit();
+  if (!args_.no_wait) {
+    KDB_RETURN_IF_ERROR(
+        Wait(before.version(), plan.slots, [&](const metapb::ListMovesReply& reply) {
+          return ProgressOfRebalance(reply, plan.gids);
+        }));
+  }
+  if (json()) {
+    nlohmann::json result = PlanJson(plan);
+    result.update({{"ok", true}, {"finished", !args_.no_wait}});
+    terminal_.Print(result.dump(2) + "\n");
+  } else if (args_.no_wait) {
+    terminal_.Print("started; to follow: kdbctl moves\n");
+  } else {
+    for (uint64_t gid : plan.left_out) {
+      terminal_.Print(fmt::format(
+          "Group {} is retired: stop its servers. Their data directories are no longer needed.\n",
+          gid));
+    }
+    terminal_.Print("OK\n");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::List() {
+  KDB_ASSIGN_OR_RETURN(const metapb::ListMovesReply reply,
+                       ExplainOldMeta(meta_.ListMoves(options_.timeout)));
+  terminal_.Print(json() ? MovesJson(reply).dump(2) + "\n" : MovesText(reply));
+  return absl::OkStatus();
+}
+
+absl::Status MoveCommands::Cancel(uint64_t plan) {
+  KDB_ASSIGN_OR_RETURN(const metapb::CancelMovesReply reply,
+                       ExplainOldMeta(meta_.CancelMoves(plan, options_.timeout)));
+  if (json()) {
+    terminal_.Print(nlohmann::json{{"ok", true}, {"cancelled", reply.cancelled()}}.dump() + "\n");
+  } else if (reply.cancelled() > 0) {
+    terminal_.Print(fmt::format("cancelled {}; slots that have moved stay with their new group\n",
+                                Counted(reply.cancelled(), "move")));
+  } else {
+    terminal_.Print(fmt::format("no move{} was under way\n",
+                                plan == 0 ? "" : fmt::format(" of plan {}", plan)));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<catalog::Catalog> MoveCommands::ReadCatalog() {
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(options_.timeout));
+  meta_.Learn(rpc::MetaServersOf(reply.catalog()), reply.catalog().cluster_id());
+  // Any server answers a query, maybe from an old catalog. Only the leader lists moves, but older
+  // releases lack that call.
+  const absl::StatusOr<metapb::ListMovesReply> newest = meta_.ListMoves(options_.timeout);
+  if (absl::IsUnimplemented(newest.status())) return reply.catalog();
+  if (!newest.ok()) return newest.status();
+  return newest->catalog();
+}
+
+absl::Status MoveCommands::PrintDryRun(const RebalancePlan& plan) {
+  KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply counts,
+                       ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
+  if (!json()) {
+    terminal_.Print(PlanText(plan) + CrossSlotText(counts) + "Dry run: nothing was changed.\n");
+    return absl::OkStatus();
+  }
+  nlohmann::json result = PlanJson(plan);
+  result.update({{"dry_run", true}, {"cross_slot", CrossSlotJson(counts)}});
+  terminal_.Print(result.dump(2) + "\n");
+  return absl::OkStatus();
+}
+
+void MoveCommands::WarnOfSplit() {
+  const absl::StatusOr<metapb::ListCrossSlotReply> counts = meta_.ListCrossSlot(kPollTimeout);
+  terminal_.PrintError(
+      "Warning: with several groups, transactions and scripts fail if their keys are in different "
+      "groups.\n" +
+      (counts.ok() ? CrossSlotText(*counts)
+                   : fmt::format("The counts of such commands are not available: {}\n",
+                                 std::string(counts.status().message()))));
+}
+
+absl::Status MoveCommands::CheckNotInterrupted() {
+  if (terminal_.Pause(std::chrono::milliseconds(0))) return absl::OkStatus();
+  return absl::CancelledError("interrupted; nothing was changed");
+}
+
+absl::Status MoveCommands::Wait(uint64_t version, size_t slots, Judge judge) {
+  ProgressBar bar(terminal_, slots);
+  const SteadyTime start = terminal_.Now();
+  SteadyTime answered = start;
+  uint64_t newest = version;
+  Progress progress{.slots_left = slots};
+  do {
+    const absl::StatusOr<metapb::ListMovesReply> reply = meta_.ListMoves(kPollTimeout);
+    // A deposed leader may answer from a catalog that lacks the moves: that is not a cancel.
+    if (reply.ok() && reply->catalog().version() >= newest) {
+      newest = reply->catalog().version();
+      answered = terminal_.Now();
+      progress = judge(*reply);
+      if (progress.state == Progress::State::kGoing || progress.state == Progress::State::kDone) {
+        bar.Show(progress);
+      } else if (newest > version) {
+        return EndedEarly(progress);
+      }
+      if (progress.state == Progress::State::kDone) return absl::OkStatus();
+    } else if (terminal_.Now() - answered >= kMetaSilence) {
+      return absl::UnavailableError(fmt::format(
+          "meta has not answered for {}: {}. {}", TimeText(kMetaSilence),
+          reply.ok() ? "its catalog is out of date" : std::string(reply.status().message()),
+          kMovesGoOn));
+    } else {
+      bar.Show({.slots_left = progress.slots_left, .waits_for = "meta's leader"});
+    }
+    if (args_.limit.has_value() && terminal_.Now() - start >= *args_.limit) {
+      return absl::DeadlineExceededError(fmt::format("not done within --timeout, with {} left. {}",
+                                                     Counted(progress.slots_left, "slot"),
+                                                     kMovesGoOn));
+    }
+  } while (terminal_.Pause(kPollMoves));
+  return absl::CancelledError(fmt::format("stopped waiting. {}", kMovesGoOn));
+}
+
+}  // namespace kdb::ctl

@@ -1,0 +1,215 @@
+#include "pkg/ctl/moves/move_format.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "pkg/ctl/printable.h"
+
+namespace kdb::ctl {
+namespace {
+
+std::vector<uint64_t> LeavingGroups(const catalog::Catalog& catalog) {
+  std::vector<uint64_t> gids;
+  for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() == catalog::Group::LEAVING) gids.push_back(group.gid());
+  }
+  return gids;
+}
+
+std::string LeavingLine(const catalog::Catalog& catalog, uint64_t gid) {
+  const shard::SlotGroups owners = GroupsOfSlots(catalog);
+  const auto slots = static_cast<uint64_t>(std::count(owners.begin(), owners.end(), gid));
+  if (slots == 0) {
+    return fmt::format("group {} is LEAVING: it is empty, and is retired within a minute\n", gid);
+  }
+  const bool drains =
+      catalog.plan_due() ||
+      std::any_of(catalog.moves().begin(), catalog.moves().end(), [gid](const catalog::Move& move) {
+        return move.from() == gid && !move.cancelled();
+      });
+  return fmt::format("group {} is LEAVING: it still owns {}{}\n", gid, Counted(slots, "slot"),
+                     drains ? ""
+                            : ", and none is moving. kdbctl rebalance empties it, or keeps it if "
+                              "--groups names it");
+}
+
+std::string PendingLines(const catalog::Catalog& catalog) {
+  std::string text;
+  if (catalog.plan_due()) {
+    text = fmt::format("a rebalance over {} is about to be planned\n",
+                       GroupsText({catalog.wanted().begin(), catalog.wanted().end()}));
+  }
+  for (uint64_t gid : LeavingGroups(catalog)) text += LeavingLine(catalog, gid);
+  return text;
+}
+
+std::string MoveState(const metapb::MoveView& view) {
+  const std::string wait = WaitText(view.progress());
+  if (wait.empty()) return view.move().cancelled() ? "cancelled" : "moving";
+  return fmt::format("{}waiting for {}", view.move().cancelled() ? "cancelled; " : "", wait);
+}
+
+nlohmann::json MoveJson(const catalog::Move& move) {
+  return {{"plan", move.index()},
+          {"from", move.from()},
+          {"to", move.to()},
+          {"slots", shard::FormatSlots({move.slots().begin(), move.slots().end()})},
+          {"slots_left", move.slots_size()},
+          {"slots_planned", move.planned()},
+          {"cancelled", move.cancelled()}};
+}
+
+std::vector<std::string> PrintableExamples(const metapb::CrossSlotCount& count) {
+  std::vector<std::string> examples;
+  for (const std::string& example : count.examples()) examples.push_back(Printable(example));
+  return examples;
+}
+
+std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
+  constexpr const char* kRow = "  {:<12}{:>10}  {:<17}{}\n";
+  std::string text = fmt::format(kRow, "COMMAND", "COUNT", "ACROSS GROUPS", "KEYS BEGIN WITH");
+  bool atomic = false;
+  for (const metapb::CrossSlotCount& count : reply.counts()) {
+    atomic = atomic || count.atomic();
+    const std::vector<std::string> examples = PrintableExamples(count);
+    text += fmt::format(
+        kRow, Printable(count.command()), count.count(), count.atomic() ? "fails" : "is not atomic",
+        examples.empty() ? "-" : fmt::format("\"{}\"", fmt::join(examples, "\", \"")));
+  }
+  if (atomic) {
+    text +=
+        "Commands that fail need their keys in one slot: use a hash tag, as in {user:7}:cart.\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string WaitText(const metapb::MoveProgress& progress) {
+  if (!progress.waits_for().empty()) return Printable(progress.waits_for());
+  if (progress.wait() == metapb::MoveProgress::NOTHING) return "";
+  return metapb::MoveProgress::Wait_Name(progress.wait());
+}
+
+std::string MovesText(const metapb::ListMovesReply& reply) {
+  if (reply.moves().empty()) return "no slots are moving\n" + PendingLines(reply.catalog());
+  constexpr const char* kRow = "{:<8}{:<6}{:<6}{:>12}{:>12}{:>8}  {}\n";
+  std::string text =
+      fmt::format(kRow, "PLAN", "FROM", "TO", "SLOTS LEFT", "KEYS LEFT", "MB/S", "STATE");
+  for (const metapb::MoveView& view : reply.moves()) {
+    const catalog::Move& move = view.move();
+    text += fmt::format(
+        kRow, move.index(), move.from(), move.to(),
+        fmt::format("{} of {}", move.slots_size(), move.planned()), view.progress().keys_left(),
+        fmt::format("{:.1f}", static_cast<double>(view.progress().bytes_per_second()) / 1e6),
+        MoveState(view));
+  }
+  return text + PendingLines(reply.catalog());
+}
+
+nlohmann::json MovesJson(const metapb::ListMovesReply& reply) {
+  nlohmann::json json = ScalingJson(reply.catalog());
+  json["moves"] = nlohmann::json::array();
+  for (const metapb::MoveView& view : reply.moves()) {
+    const metapb::MoveProgress& progress = view.progress();
+    nlohmann::json move = MoveJson(view.move());
+    move.update({{"keys_left", progress.keys_left()},
+                 {"keys_sent", progress.keys_sent()},
+                 {"bytes_sent", progress.bytes_sent()},
+                 {"bytes_per_second", progress.bytes_per_second()},
+                 {"wait", metapb::MoveProgress::Wait_Name(progress.wait())},
+                 {"waits_for", progress.waits_for()}});
+    json["moves"].push_back(std::move(move));
+  }
+  return json;
+}
+
+std::string ScalingText(const catalog::Catalog& catalog) {
+  std::string text;
+  for (const catalog::Move& move : catalog.moves()) {
+    text += fmt::format("move from group {} to group {}: {} of {} left{}; see kdbctl moves\n",
+                        move.from(), move.to(), move.slots_size(), Counted(move.planned(), "slot"),
+                        move.cancelled() ? ", cancelled" : "");
+  }
+  return text + PendingLines(catalog);
+}
+
+nlohmann::json ScalingJson(const catalog::Catalog& catalog) {
+  nlohmann::json moves = nlohmann::json::array();
+  for (const catalog::Move& move : catalog.moves()) moves.push_back(MoveJson(move));
+  return {{"moves", moves},
+          {"plan_due", catalog.plan_due()},
+          {"leaving", LeavingGroups(catalog)},
+          {"retired", std::vector<uint64_t>(catalog.retired().begin(), catalog.retired().end())}};
+}
+
+std::string PlanText(const RebalancePlan& plan) {
+  std::string text =
+      plan.moves.empty()
+          ? fmt::format("The slots are spread evenly over {} already.\n", GroupsText(plan.gids))
+          : fmt::format("Plan for {}: move {}\n", GroupsText(plan.gids),
+                        Counted(plan.slots, "slot"));
+  for (const shard::PlannedMove& move : plan.moves) {
+    text += fmt::format("  {} -> group {}: {} ({})\n",
+                        move.from == 0 ? "no owner" : fmt::format("group {}", move.from), move.to,
+                        Counted(move.slots.size(), "slot"), shard::FormatSlots(move.slots));
+  }
+  for (uint64_t gid : plan.left_out) {
+    text += fmt::format(
+        "Group {} is left out: it is emptied and retired for good. Its id cannot be used again.\n",
+        gid);
+  }
+  if (plan.replaced > 0) {
+    text += fmt::format("This cancels {} under way.\n", Counted(plan.replaced, "move"));
+  }
+  return text;
+}
+
+nlohmann::json PlanJson(const RebalancePlan& plan) {
+  nlohmann::json moves = nlohmann::json::array();
+  for (const shard::PlannedMove& move : plan.moves) {
+    moves.push_back({{"from", move.from},
+                     {"to", move.to},
+                     {"slots", shard::FormatSlots(move.slots)},
+                     {"count", move.slots.size()}});
+  }
+  return {{"groups", plan.gids},
+          {"left_out", plan.left_out},
+          {"slots", plan.slots},
+          {"moves", moves},
+          {"cancels", plan.replaced}};
+}
+
+std::string CrossSlotText(const metapb::ListCrossSlotReply& reply) {
+  std::string text = "No proxy has reported its commands with keys in several slots.\n";
+  if (reply.proxies() > 0) {
+    text = fmt::format("Commands with keys in several slots, in the last {} at {} {}:{}\n",
+                       TimeText(std::chrono::seconds(reply.period_ms() / 1000)), reply.proxies(),
+                       reply.proxies() == 1 ? "proxy" : "proxies",
+                       reply.counts().empty() ? " none" : "");
+  }
+  if (!reply.counts().empty()) text += CrossSlotTable(reply);
+  if (!reply.complete()) {
+    text += "The counts may be incomplete: meta's leader is new. Ask again in a few seconds.\n";
+  }
+  return text;
+}
+
+nlohmann::json CrossSlotJson(const metapb::ListCrossSlotReply& reply) {
+  nlohmann::json counts = nlohmann::json::array();
+  for (const metapb::CrossSlotCount& count : reply.counts()) {
+    counts.push_back({{"command", count.command()},
+                      {"atomic", count.atomic()},
+                      {"count", count.count()},
+                      {"examples", PrintableExamples(count)}});
+  }
+  return {{"counts", counts},
+          {"period_ms", reply.period_ms()},
+          {"proxies", reply.proxies()},
+          {"complete", reply.complete()}};
+}
+
+}  // namespace kdb::ctl

@@ -1,0 +1,148 @@
+#include "pkg/ctl/moves/rebalance_plan.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/ctl/printable.h"
+
+namespace kdb::ctl {
+namespace {
+
+absl::Status TooManyGroups() {
+  return absl::InvalidArgumentError(
+      fmt::format("too many groups: there are only {} slots to share", shard::kSlots));
+}
+
+bool HasJoined(const catalog::Group& group) {
+  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
+}
+
+absl::Status CheckTakesSlots(const catalog::Catalog& catalog, uint64_t gid) {
+  std::vector<uint64_t> known;
+  for (const catalog::Group& group : catalog.groups()) {
+    known.push_back(group.gid());
+    if (group.gid() != gid) continue;
+    if (HasJoined(group)) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        fmt::format("group {} has not joined the cluster: run kdbctl shard join first", gid));
+  }
+  if (std::binary_search(catalog.retired().begin(), catalog.retired().end(), gid)) {
+    return absl::FailedPreconditionError(fmt::format(
+        "group {} is retired, and ids are never reused: join new servers under another id", gid));
+  }
+  return absl::NotFoundError(
+      fmt::format("there is no group {}: {}", gid,
+                  known.empty() ? "the cluster has none"
+                                : fmt::format("the groups are {}", fmt::join(known, ","))));
+}
+
+// Meta ignores the list that it has while slots move, even if somebody moves them by hand.
+absl::Status CheckMovesServe(const catalog::Catalog& catalog, const std::vector<uint64_t>& gids) {
+  shard::SlotGroups owners = GroupsOfSlots(catalog);
+  bool moving = false;
+  for (const catalog::Move& move : catalog.moves()) {
+    if (move.cancelled()) continue;
+    moving = true;
+    for (uint32_t slot : move.slots()) {
+      if (slot < shard::kSlots) owners[slot] = move.to();
+    }
+  }
+  if (!moving) return absl::OkStatus();
+  for (const shard::PlannedMove& move : shard::PlanRebalance(owners, gids)) {
+    if (move.from == 0) continue;
+    return absl::FailedPreconditionError(
+        "other moves are under way: wait for them (kdbctl moves), or cancel them (kdbctl moves "
+        "cancel); nothing was changed");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ParseGroup(std::string_view text) {
+  uint64_t gid = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), gid);
+  if (error == std::errc::result_out_of_range) {
+    return absl::InvalidArgumentError(
+        fmt::format("'{}' is too large for a group id", Printable(text)));
+  }
+  if (error != std::errc() || end != text.data() + text.size()) {
+    return absl::InvalidArgumentError(
+        fmt::format("'{}' is not a group id: write a number from 1 on", Printable(text)));
+  }
+  if (gid == 0) {
+    return absl::InvalidArgumentError("group 0 is the meta group: shard groups have ids from 1 on");
+  }
+  return gid;
+}
+
+absl::StatusOr<std::vector<uint64_t>> ParseGroups(const std::vector<std::string>& items) {
+  if (items.empty()) return absl::InvalidArgumentError("the list of groups is empty: write 1,2,3");
+  std::set<uint64_t> gids;
+  for (const std::string_view item : items) {
+    const size_t dash = item.find('-');
+    const bool range = dash != item.npos && dash != 0 && dash + 1 != item.size();
+    KDB_ASSIGN_OR_RETURN(const uint64_t first, ParseGroup(range ? item.substr(0, dash) : item));
+    KDB_ASSIGN_OR_RETURN(const uint64_t last, ParseGroup(range ? item.substr(dash + 1) : item));
+    if (first > last) {
+      return absl::InvalidArgumentError(
+          fmt::format("the range {} is backwards: write {}-{}", item, last, first));
+    }
+    if (last - first >= shard::kSlots) return TooManyGroups();
+    for (uint64_t i = 0; i <= last - first; ++i) gids.insert(first + i);
+    if (gids.size() > shard::kSlots) return TooManyGroups();
+  }
+  return std::vector<uint64_t>(gids.begin(), gids.end());
+}
+
+shard::SlotGroups GroupsOfSlots(const catalog::Catalog& catalog) {
+  shard::SlotGroups owners{};
+  for (const catalog::SlotRange& range : catalog.slots()) {
+    for (uint32_t slot = range.first(); slot <= range.last() && slot < shard::kSlots; ++slot) {
+      owners[slot] = range.gid();
+    }
+  }
+  return owners;
+}
+
+size_t CountOwners(const shard::SlotGroups& owners) {
+  std::set<uint64_t> gids(owners.begin(), owners.end());
+  gids.erase(0);
+  return gids.size();
+}
+
+absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vector<uint64_t> gids) {
+  RebalancePlan plan;
+  const bool listed = !gids.empty();
+  for (uint64_t gid : gids) KDB_RETURN_IF_ERROR(CheckTakesSlots(catalog, gid));
+  for (const catalog::Group& group : catalog.groups()) {
+    if (!listed && group.state() == catalog::Group::JOINED) {
+      gids.push_back(group.gid());
+    } else if (HasJoined(group) && !std::binary_search(gids.begin(), gids.end(), group.gid())) {
+      plan.left_out.push_back(group.gid());
+    }
+  }
+  if (gids.empty()) {
+    return absl::FailedPreconditionError("no group has joined the cluster: run kdbctl shard join");
+  }
+  if (gids.size() > shard::kSlots) return TooManyGroups();
+  const shard::SlotGroups owners = GroupsOfSlots(catalog);
+  plan.moves = shard::PlanRebalance(owners, gids);
+  for (const shard::PlannedMove& move : plan.moves) plan.slots += move.slots.size();
+  if (std::equal(gids.begin(), gids.end(), catalog.wanted().begin(), catalog.wanted().end())) {
+    KDB_RETURN_IF_ERROR(CheckMovesServe(catalog, gids));
+  } else {
+    for (const catalog::Move& move : catalog.moves()) plan.replaced += move.cancelled() ? 0 : 1;
+  }
+  plan.first_split = CountOwners(owners) == 1 && gids.size() > 1;
+  plan.gids = std::move(gids);
+  return plan;
+}
+
+}  // namespace kdb::ctl

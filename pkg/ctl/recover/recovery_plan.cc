@@ -1,0 +1,187 @@
+#include "pkg/ctl/recover/recovery_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/shard/slot_table.h"
+
+namespace kdb::ctl {
+namespace {
+
+// The lost group has logged fewer entries than this after the last one that any server heard of.
+constexpr uint64_t kUnseenEntries = kIndexBaseStep / 10;
+
+struct GroupClaim {
+  uint64_t gid = 0;
+  backuppb::SlotClaim claim;
+};
+
+// Where a slot is. If `handed_over` has a gid, that group is about to own it.
+struct SlotPlace {
+  shard::SlotOwner owner = {};
+  shard::SlotOwner handed_over = {};
+};
+
+using MovesByName = std::map<std::tuple<uint64_t, uint64_t, uint64_t>, catalog::Move>;
+
+bool HasSameMembers(const catalog::Group& group, const memberpb::ListMembersReply& listed) {
+  return std::ranges::equal(group.members(), listed.members(), [](const auto& a, const auto& b) {
+    return a.SerializeAsString() == b.member().SerializeAsString();
+  });
+}
+
+void FollowLeader(const memberpb::ListMembersReply& listed, catalog::Group& group) {
+  if (group.state() != catalog::Group::LEAVING) group.set_state(catalog::Group::JOINED);
+  group.set_leader(listed.leader());
+  group.set_leader_term(listed.term());
+  if (HasSameMembers(group, listed)) return;
+  group.clear_members();
+  group.clear_cordons();
+  for (const memberpb::MemberView& view : listed.members()) *group.add_members() = view.member();
+  // 0 would mean that these are the founders. The group's next report brings the true index.
+  group.set_members_index(std::max<uint64_t>(group.members_index(), 1));
+}
+
+void MergeGroups(const FactsByGroup& facts, catalog::Catalog& catalog) {
+  std::map<uint64_t, catalog::Group> groups;
+  for (const catalog::Group& group : catalog.groups()) groups[group.gid()] = group;
+  for (const auto& [gid, of_group] : facts) {
+    groups[gid].set_gid(gid);
+    FollowLeader(of_group.members, groups[gid]);
+  }
+  catalog.clear_groups();
+  for (const auto& [_, group] : groups) *catalog.add_groups() = group;
+}
+
+// The first is the strongest: by epoch, and then held before moved before gone.
+std::vector<GroupClaim> ClaimsOn(shard::Slot slot, const FactsByGroup& groups) {
+  std::vector<GroupClaim> claims;
+  for (const auto& [gid, facts] : groups) {
+    for (const backuppb::SlotClaim& claim : facts.mark.claims()) {
+      if (claim.first() <= slot && slot <= claim.last()) claims.push_back({gid, claim});
+    }
+  }
+  std::ranges::stable_sort(claims, std::greater(), [](const GroupClaim& c) {
+    return std::pair(c.claim.epoch(), c.claim.kind());
+  });
+  return claims;
+}
+
+absl::Status NoHolder(shard::Slot slot, uint64_t cached_owner, const FactsByGroup& groups) {
+  if (cached_owner != 0 && !groups.contains(cached_owner)) {
+    return absl::UnavailableError(
+        fmt::format("group {} owns slot {}, but has no leader: start a majority of its members",
+                    cached_owner, slot));
+  }
+  return absl::UnavailableError(
+      fmt::format("slot {} had an owner, but no group that answers holds it: start all groups, and "
+                  "name a server of each in --kv",
+                  slot));
+}
+
+absl::StatusOr<SlotPlace> PlaceOf(shard::Slot slot, const shard::SlotTable& cached,
+                                  const FactsByGroup& groups) {
+  using Claim = backuppb::SlotClaim;
+  const shard::SlotOwner known = cached.owner(slot);
+  const std::vector<GroupClaim> claims = ClaimsOn(slot, groups);
+  if (claims.empty() && known.gid == 0) return SlotPlace();
+  if (claims.empty()) return NoHolder(slot, known.gid, groups);
+  const auto& [gid, best] = claims.front();
+  if (best.kind() == Claim::HELD && best.epoch() >= known.epoch) {
+    uint64_t rival = best.epoch() == known.epoch ? known.gid : gid;
+    if (claims.size() > 1 && claims[1].claim.kind() == Claim::HELD &&
+        claims[1].claim.epoch() == best.epoch()) {
+      rival = claims[1].gid;
+    }
+    if (rival == gid) return SlotPlace{.owner = {gid, best.epoch()}};
+    return absl::FailedPreconditionError(
+        fmt::format("groups {} and {} both own slot {} at epoch {}: restore a backup", gid, rival,
+                    slot, best.epoch()));
+  }
+  if (best.kind() != Claim::MOVED || best.epoch() <= known.epoch ||
+      (cached.group(best.peer()) == nullptr && !groups.contains(best.peer()))) {
+    return NoHolder(slot, known.gid, groups);
+  }
+  // The source's record no longer has its own epoch, but the owner before it does.
+  uint64_t before = std::max<uint64_t>(known.epoch, 1);
+  for (const GroupClaim& other : claims) {
+    if (other.claim.epoch() < best.epoch()) before = std::max(before, other.claim.epoch());
+  }
+  return SlotPlace{.owner = {gid, before}, .handed_over = {best.peer(), best.epoch()}};
+}
+
+// Adds the slot to the move that it is still in, if there is one.
+void KeepInMove(shard::Slot slot, const SlotPlace& place, const catalog::Catalog& cached,
+                MovesByName& moves) {
+  shard::SlotOwner next = place.handed_over;
+  for (const catalog::Move& move : cached.moves()) {
+    if (next.gid == 0 && move.from() == place.owner.gid && move.index() > place.owner.epoch &&
+        std::ranges::binary_search(move.slots(), slot)) {
+      next = {move.to(), move.index()};
+    }
+  }
+  if (next.gid == 0) return;
+  catalog::Move& move = moves[{next.epoch, place.owner.gid, next.gid}];
+  move.set_index(next.epoch);
+  move.set_from(place.owner.gid);
+  move.set_to(next.gid);
+  move.set_cancelled(true);
+  move.add_slots(slot);
+  move.set_planned(static_cast<uint32_t>(move.slots_size()));
+}
+
+// True if the moves under way would have ended in an even spread over the wanted groups.
+bool WasRebalancing(const shard::SlotTable& cached) {
+  const catalog::Catalog& catalog = cached.catalog();
+  if (catalog.wanted().empty()) return false;
+  std::map<uint64_t, int> shares;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) ++shares[cached.owner(slot).gid];
+  for (const catalog::Move& move : catalog.moves()) {
+    if (move.cancelled()) continue;
+    shares[move.from()] -= move.slots_size();
+    shares[move.to()] += move.slots_size();
+  }
+  const int least = shard::kSlots / catalog.wanted_size();
+  int all = 0;
+  for (uint64_t gid : catalog.wanted()) {
+    if (shares[gid] != least && shares[gid] != least + 1) return false;
+    all += shares[gid];
+  }
+  return all == shard::kSlots;
+}
+
+}  // namespace
+
+absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& cached,
+                                                        const FactsByGroup& groups) {
+  KDB_ASSIGN_OR_RETURN(const auto table, shard::SlotTable::Build(cached));
+  std::array<shard::SlotOwner, shard::kSlots> owners{};
+  MovesByName moves;
+  uint64_t highest = cached.version();
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    KDB_ASSIGN_OR_RETURN(const SlotPlace place, PlaceOf(slot, *table, groups));
+    owners[slot] = place.owner;
+    KeepInMove(slot, place, cached, moves);
+    highest = std::max({highest, place.owner.epoch, place.handed_over.epoch});
+  }
+  recoverypb::RecoverRequest plan;
+  plan.set_index_base(((highest + kUnseenEntries) / kIndexBaseStep + 1) * kIndexBaseStep);
+  catalog::Catalog& catalog = *plan.mutable_catalog();
+  catalog = cached;
+  MergeGroups(groups, catalog);
+  const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners);
+  catalog.mutable_slots()->Assign(ranges.begin(), ranges.end());
+  catalog.clear_moves();
+  for (const auto& [_, move] : moves) *catalog.add_moves() = move;
+  if (!moves.empty() && WasRebalancing(*table)) catalog.set_plan_due(true);
+  return plan;
+}
+
+}  // namespace kdb::ctl

@@ -1,0 +1,203 @@
+// DBSIZE FLUSHALL FLUSHDB KEYS RANDOMKEY.
+#include <string>
+
+#include "pkg/base/random.h"
+#include "pkg/exec/budget.h"
+#include "pkg/exec/call.h"
+#include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/outbox.h"
+#include "pkg/redis/databases.h"
+#include "pkg/redis/parse.h"
+#include "pkg/redis/stream_read.h"
+
+namespace kdb::exec {
+namespace {
+
+uint64_t SumOfKeys(const std::vector<PartitionCounts>& partitions) {
+  uint64_t keys = 0;
+  for (const PartitionCounts& counts : partitions) keys += counts.keys;
+  return keys;
+}
+
+absl::Status DbSize(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  return call.ReplyCount(SumOfKeys(filled));
+}
+
+// A client that watches an absent key must notice only keys that were written after its WATCH.
+uint64_t RevOfFlush(const Environment& env) { return HasBudgets(env) ? *env.rev - 1 : *env.rev; }
+
+void Uncount(Environment& env, shard::Slot slot, uint64_t keys, uint64_t expires) {
+  env.counts.AddKeys(slot, -static_cast<int64_t>(keys));
+  env.counts.AddExpires(slot, -static_cast<int64_t>(expires));
+}
+
+// Adjacent slots share a range deletion, because each one slows readers down until it is flushed
+// (design 2). A range ends at the records of another database.
+absl::Status FlushDatabase0(Environment& env) {
+  std::string begin, end;
+  bool any = false;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!env.owned[slot]) continue;
+    if (begin.empty()) SlotPrefix(slot, &begin);
+    KDB_ASSIGN_OR_RETURN(const PartitionCounts counts, CountsOf(env, slot));
+    if (counts.keys > 0) {
+      any = true;
+      Uncount(env, slot, counts.keys, counts.expires);
+      NoteDeletion(env, slot, RevOfFlush(env));
+    }
+    KDB_ASSIGN_OR_RETURN(const auto other, ReadDatabase(env, shard::DatabaseIn(slot)));
+    if (!other && slot + 1 < shard::kSlots && env.owned[slot + 1]) continue;
+    other ? PartitionEnd(slot, &end) : SlotPrefix(slot + 1, &end);
+    if (std::exchange(any, false)) env.writer->DeleteRange(begin, end);
+    begin.clear();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FlushDatabase(Environment& env, uint8_t database) {
+  if (database == 0) return FlushDatabase0(env);
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(env, database));
+  for (const auto& [partition, keys, expires] : filled) {
+    Uncount(env, partition.slot, keys, expires);
+    std::string begin, end;
+    RecordPrefix(partition, RecordKind::kHead, &begin);
+    PartitionEnd(partition, &end);
+    env.writer->DeleteRange(begin, end);
+    WriteDatabase(env, database, {.flushed = RevOfFlush(env)});
+  }
+  return absl::OkStatus();
+}
+
+// ASYNC and SYNC are the same here: range deletions are quick.
+absl::Status Flush(Call& call) {
+  redis::Arguments args = call.ArgumentsFrom(1);
+  if (!args.Option("ASYNC")) args.Option("SYNC");
+  KDB_RETURN_IF_ERROR(args.End());
+  ++*call.env.rev;
+  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
+  const redis::DatabaseSet databases =
+      redis::WholeDatabases(call.command, call.args, call.env.database);
+  for (uint8_t database = 0; database < redis::kDatabases; ++database) {
+    if (!databases[database]) continue;
+    KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));
+    if (call.env.outbox != nullptr)
+      call.env.outbox->Signal(database, redis::kFlushedKey, redis::Awaited::kStream);
+  }
+  return call.ReplyOk();
+}
+
+// The only slot whose keys can begin with `prefix`, if there is one: its hash tag is complete.
+bool SlotOfPrefix(std::string_view prefix, shard::Slot* slot) {
+  const size_t open = prefix.find('{');
+  if (open == std::string_view::npos) return false;
+  const size_t close = prefix.find('}', open + 1);
+  if (close == std::string_view::npos || close == open + 1) return false;
+  *slot = shard::SlotOf(prefix);
+  return true;
+}
+
+// Counts while KEYS writes its elements.
+struct Elements {
+  size_t count = 0;
+  size_t looked_at = 0;  // keys
+};
+
+constexpr size_t kAskEvery = 64;  // keys: matching one may take long, too
+
+// Adds the live keys of a partition that begin with `prefix` and match. False when they do not fit,
+// or when nobody waits for them.
+absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_view prefix,
+                                  storage::Iterator& it, Elements& keys) {
+  std::string record;
+  HeadKey(partition, prefix, &record);
+  for (it.Seek(record); it.Valid() && it.key().starts_with(record); it.Next()) {
+    const std::string_view key = it.key().substr(kKeyPrefixBytes);
+    if (++keys.looked_at % kAskEvery == 0 && call.env.is_late && (*call.env.is_late)()) {
+      call.env.gave_up = true;
+      return false;
+    }
+    if (!redis::GlobMatch(call.args[1], key)) continue;
+    KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(it.value()));
+    if (!live) continue;
+    if (!ReplyFits(call, key.size())) return false;
+    call.reply.Bulk(key);
+    ++keys.count;
+  }
+  KDB_RETURN_IF_ERROR(it.status());
+  return true;
+}
+
+absl::Status Keys(Call& call) {
+  bool exact = false;
+  const std::string prefix = redis::GlobPrefix(call.args[1], &exact);
+  shard::Slot only = shard::SlotOf(prefix);
+  const bool one_slot = call.env.database == 0 && (exact || SlotOfPrefix(prefix, &only));
+  std::string end;
+  SlotPrefix(shard::kSlots, &end);
+  const auto it = call.env.reader.NewScan({}, end);
+  Elements keys;
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  for (const PartitionCounts& counts : filled) {
+    if (one_slot && counts.partition.slot != only) continue;
+    KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, counts.partition, prefix, *it, keys));
+    if (call.env.gave_up) return ClientError("ERR the command took too long");
+    if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
+  }
+  Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));
+  call.reply.InsertArray(call.reply_begin, keys.count);
+  return absl::OkStatus();
+}
+
+// The first live key at or after a record of the scan index, in its partition.
+absl::StatusOr<bool> FirstLive(Call& call, Partition partition, const std::string& from,
+                               std::string* key) {
+  std::string end;
+  RecordEnd(partition, RecordKind::kScan, &end);
+  const auto it = call.env.reader.NewIterator(from, end);
+  Entry entry;
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    *key = it->key().substr(kScanPrefixBytes);
+    KDB_RETURN_IF_ERROR(call.keys.Find(*key, &entry));
+    if (entry.found()) return true;
+  }
+  KDB_RETURN_IF_ERROR(it->status());
+  return false;
+}
+
+// Slots by their numbers of keys, then a random hash; expired keys that are still there are passed
+// over, to the next slots if need be.
+absl::Status RandomKey(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  if (filled.empty()) return call.ReplyNull();
+  Random random(NextRandomSeed(call.env));
+  size_t at = 0;
+  for (uint64_t nth = random.Uniform(SumOfKeys(filled)); nth >= filled[at].keys; ++at) {
+    nth -= filled[at].keys;
+  }
+  std::string from, key;
+  ScanKey(filled[at].partition, random.Next() & kHash48Max, {}, &from);
+  for (size_t round = 0; round <= filled.size(); ++round) {
+    KDB_ASSIGN_OR_RETURN(bool found, FirstLive(call, filled[at].partition, from, &key));
+    if (found) {
+      call.reply.Bulk(key);
+      return absl::OkStatus();
+    }
+    // The second round starts the first slot again: there may be nothing after the random hash.
+    if (round > 0) at = (at + 1) % filled.size();
+    RecordPrefix(filled[at].partition, RecordKind::kScan, &from);
+  }
+  return call.ReplyNull();
+}
+
+constexpr ExecutorRow kRows[] = {
+    {"dbsize", DbSize}, {"flushall", Flush},      {"flushdb", Flush},
+    {"keys", Keys},     {"randomkey", RandomKey},
+};
+
+}  // namespace
+
+std::span<const ExecutorRow> GenericKeyspaceExecutors() { return kRows; }
+
+}  // namespace kdb::exec

@@ -1,0 +1,53 @@
+// PUBLISH and SPUBLISH in transactions and scripts; which events of keys are published.
+#include <string>
+
+#include "pkg/exec/call.h"
+#include "pkg/exec/outbox.h"
+#include "pkg/redis/table/internal_commands.h"
+
+namespace kdb::exec {
+namespace {
+
+// The reply cannot tell the number of receivers: it is the same on every replica, and nobody knows
+// them there.
+absl::Status Publish(Call& call) {
+  if (call.args[1].size() > Outbox::kMaxChannelBytes) {
+    return ReplyError(call, "ERR the name of the channel is too long");
+  }
+  call.env.usage.published_bytes += Outbox::Cost(call.args[1], call.args[2]);
+  if (call.env.outbox != nullptr) {
+    call.env.outbox->Publish({.shard_channel = call.command.name == "spublish",
+                              .channel = std::string(call.args[1]),
+                              .payload = std::string(call.args[2])});
+  }
+  call.reply.Integer(0);
+  return absl::OkStatus();
+}
+
+absl::Status KdbEvents(Call& call) {
+  std::string letters;
+  KDB_ASSIGN_OR_RETURN(const bool set, call.env.reader.Get(EventsKey(), &letters));
+  // Apply level 1 does not tell "never set" from "none".
+  set || call.env.level == 1 ? call.reply.Bulk(letters) : call.reply.Null();
+  return absl::OkStatus();
+}
+
+absl::Status KdbSetEvents(Call& call) {
+  const std::optional<uint32_t> classes = redis::ParseEventClasses(call.args[1]);
+  if (!classes.has_value()) return ReplyError(call, "ERR unknown event class");
+  call.env.writer->Put(EventsKey(), redis::FormatEventClasses(*classes));
+  if (call.env.outbox != nullptr) call.env.outbox->SetEvents(*classes);
+  call.reply.Ok();
+  return absl::OkStatus();
+}
+
+constexpr ExecutorRow kRows[] = {{"publish", Publish},
+                                 {"spublish", Publish},
+                                 {redis::kKdbEvents.name, KdbEvents},
+                                 {redis::kKdbSetEvents.name, KdbSetEvents}};
+
+}  // namespace
+
+std::span<const ExecutorRow> PublishExecutors() { return kRows; }
+
+}  // namespace kdb::exec

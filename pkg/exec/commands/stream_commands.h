@@ -1,0 +1,37 @@
+// Replies and errors that the commands of streams share.
+#pragma once
+
+#include <string_view>
+
+#include "pkg/exec/call.h"
+#include "pkg/exec/types/stream.h"
+
+namespace kdb::exec {
+
+// Appends an entry: its id and its fields.
+void AppendEntry(Call& call, Stream& stream, uint64_t rank);
+// Appends an array of entries.
+void AppendEntries(Call& call, Stream& stream, Ranks ranks);
+// The first `count` of the ranks.
+inline Ranks FirstOf(Ranks ranks, uint64_t count) {
+  return {ranks.first, ranks.first + std::min(count, ranks.size())};
+}
+
+// Finds the group, or returns the error NOGROUP, which ends with `context`.
+absl::StatusOr<Stream::Group> RequireGroup(Stream& stream, std::string_view key,
+                                           std::string_view name, std::string_view context = {});
+// The error NOGROUP as XGROUP and XINFO word it.
+absl::Status NoSuchGroup(std::string_view key, std::string_view name);
+absl::Status SubcommandSyntaxError(const Call& call);
+
+// A consumer that asks for entries now. If it is new, it is added.
+struct Visit {
+  Visit(Call& call, Stream& stream, const Stream::Group& group, std::string_view name);
+  // The key event of the visit. It is empty unless the consumer is new.
+  std::string_view event() const { return is_new ? "xgroup-createconsumer" : ""; }
+
+  Stream::Consumer consumer;
+  bool is_new = false;
+};
+
+}  // namespace kdb::exec

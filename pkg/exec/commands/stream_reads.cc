@@ -1,0 +1,196 @@
+// XREAD and XREADGROUP. They never wait here: they reply null, and the proxy tries again
+// (pkg/blocking).
+#include <fmt/format.h>
+
+#include <deque>
+
+#include "absl/container/flat_hash_map.h"
+#include "pkg/exec/commands/stream_commands.h"
+#include "pkg/redis/stream_read.h"
+
+namespace kdb::exec {
+namespace {
+
+// After XREADGROUP has reached one of these, it delivers one new entry per stream. A consumer
+// without COUNT can then work off a backlog that would not fit into one op.
+constexpr size_t kMostDeliveredBytes = 4 << 20;
+constexpr uint64_t kMostDeliveredEntries = 20'000;
+// This number decides results, so it stays fixed when Stream changes.
+constexpr size_t kBytesPerOpenStream = 720;
+
+// The entries of several streams are a map in RESP3, and an array of pairs in RESP2.
+void BeginStreams(Call& call, size_t streams) {
+  if (streams == 0) return call.reply.NullArray();
+  call.resp3() ? call.reply.Map(streams) : call.reply.Array(streams);
+}
+
+// An array of entries follows.
+void BeginStream(Call& call, std::string_view key) {
+  if (!call.resp3()) call.reply.Array(2);
+  call.Element(key);
+}
+
+Ranks EntriesAfter(Stream& stream, StreamId id) {
+  const std::optional<StreamId> next = id.Next();
+  return next ? stream.Entries({.first = *next}) : Ranks{};
+}
+
+// The id after which XREAD reads.
+absl::StatusOr<StreamId> ReadCursor(Stream& stream, std::string_view text) {
+  if (text == ">") {
+    return ClientError(
+        "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
+        "<consumer> option.");
+  }
+  if (text != "$" && text != "+") return redis::ParseStreamId(text);
+  const Ranks all = text == "+" ? stream.Entries() : Ranks{};
+  if (all.size() == 0) return stream.last_id();
+  return stream.IdAt(all.last - 1).Previous().value_or(StreamId{});
+}
+
+// With kTellsCursors, the reply in place of null has the id after which each stream was empty.
+template <bool kTellsCursors>
+absl::Status XRead(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const redis::StreamRead read,
+                       redis::ParseStreamRead(call.args, /*with_group=*/false));
+  std::vector<std::pair<std::string_view, Ranks>> found;
+  std::string cursors;
+  for (size_t i = 0; i < read.keys.size(); ++i) {
+    KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(read.keys[i]));
+    KDB_ASSIGN_OR_RETURN(const StreamId cursor, ReadCursor(*stream, read.ids[i]));
+    if (kTellsCursors) cursors.append(i == 0 ? "" : " ").append(cursor.ToString());
+    const Ranks entries = FirstOf(EntriesAfter(*stream, cursor), read.count);
+    if (entries.size() > 0) found.emplace_back(read.keys[i], entries);
+  }
+  if (kTellsCursors && found.empty()) {
+    call.reply.Simple(cursors);
+    return absl::OkStatus();
+  }
+  BeginStreams(call, found.size());
+  for (const auto& [key, entries] : found) {
+    KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(key));
+    BeginStream(call, key);
+    AppendEntries(call, *stream, entries);
+  }
+  return absl::OkStatus();
+}
+
+// One stream of XREADGROUP. A key that is named twice has one reader.
+class GroupReader {
+ public:
+  GroupReader(Call& call, const redis::StreamRead& read, std::unique_ptr<Stream> stream,
+              Stream::Group group)
+      : call_(call),
+        read_(read),
+        stream_(std::move(stream)),
+        group_(std::move(group)),
+        visit_(call, *stream_, group_, read.consumer) {}
+
+  // Returns whether there are new entries, and promises them: later calls return false.
+  bool ReserveNew() {
+    return !std::exchange(reserved_, true) &&
+           EntriesAfter(*stream_, group_.last_delivered).size() > 0;
+  }
+
+  // Delivers at least one entry. `delivered` counts those of the whole command.
+  void DeliverNew(uint64_t& delivered) {
+    const Ranks ranks = FirstOf(EntriesAfter(*stream_, group_.last_delivered), read_.count);
+    const size_t begin = call_.reply.size();
+    std::vector<StreamId> ids;
+    for (uint64_t rank = ranks.first; rank < ranks.last; ++rank) {
+      AppendEntry(call_, *stream_, rank);
+      ids.push_back(stream_->IdAt(rank));
+      if (++delivered >= kMostDeliveredEntries) break;
+      if (call_.reply.size() - call_.reply_begin >= kMostDeliveredBytes) break;
+    }
+    call_.reply.InsertArray(begin, ids.size());
+    stream_->Advance(group_, ranks.first, ids.size());
+    stream_->Put(group_);
+    if (!read_.acknowledges) return;
+    visit_.consumer.active_ms = call_.keys.now_ms();
+    for (const StreamId id : ids)
+      stream_->Assign(group_, visit_.consumer, {id, call_.keys.now_ms()});
+  }
+
+  // Delivers the consumer's pending entries once more. One that was deleted has no fields.
+  void DeliverAgain(StreamId after) {
+    const redis::StreamInterval later{.first = after.Next().value_or(redis::kMaxStreamId)};
+    const Ranks ranks = FirstOf(stream_->Pendings(group_, &visit_.consumer, later), read_.count);
+    call_.reply.Array(ranks.size());
+    for (uint64_t rank = ranks.first; rank < ranks.last; ++rank) {
+      const Stream::Pending pending = stream_->PendingAt(group_, rank);
+      if (const std::optional<uint64_t> entry = stream_->Find(pending.id)) {
+        AppendEntry(call_, *stream_, *entry);
+        stream_->Assign(group_, visit_.consumer,
+                        {pending.id, call_.keys.now_ms(), pending.deliveries + 1});
+      } else {
+        call_.reply.Array(2);
+        call_.Element(pending.id.ToString());
+        call_.reply.NullArray();
+      }
+    }
+  }
+
+  void StoreConsumer() { stream_->Put(group_, visit_.consumer); }
+  void Save() { call_.keys.Save(*stream_, visit_.event()); }
+
+ private:
+  Call& call_;
+  const redis::StreamRead& read_;
+  const std::unique_ptr<Stream> stream_;
+  Stream::Group group_;
+  Visit visit_;
+  bool reserved_ = false;
+};
+
+// Returns the highest id for ">".
+absl::StatusOr<StreamId> GroupCursor(std::string_view text) {
+  if (text == ">") return redis::kMaxStreamId;
+  if (text != "$" && text != "+") return redis::ParseStreamId(text);
+  return ClientError(fmt::format(
+      "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history of "
+      "this consumer by specifying a proper ID, or use the > ID to get new messages. The {0} ID "
+      "would just return an empty result set.",
+      text));
+}
+
+absl::Status XReadGroup(Call& call) {
+  KDB_ASSIGN_OR_RETURN(const redis::StreamRead read,
+                       redis::ParseStreamRead(call.args, /*with_group=*/true));
+  std::deque<GroupReader> readers;
+  absl::flat_hash_map<std::string_view, GroupReader*> by_key;
+  std::vector<std::pair<std::string_view, StreamId>> served;  // keys with their cursors
+  for (size_t i = 0; i < read.keys.size(); ++i) {
+    const std::string_view key = read.keys[i];
+    GroupReader*& reader = by_key[key];
+    if (reader == nullptr) {
+      KDB_ASSIGN_OR_RETURN(auto stream, call.keys.Open<Stream>(key));
+      KDB_ASSIGN_OR_RETURN(Stream::Group group, RequireGroup(*stream, key, read.group.value_or(""),
+                                                             " in XREADGROUP with GROUP option"));
+      call.keys.work().Hold(kBytesPerOpenStream + group.name.size() + read.consumer.size());
+      reader = &readers.emplace_back(call, read, std::move(stream), std::move(group));
+    }
+    KDB_ASSIGN_OR_RETURN(const StreamId cursor, GroupCursor(read.ids[i]));
+    if (cursor != redis::kMaxStreamId || reader->ReserveNew()) served.emplace_back(key, cursor);
+  }
+  BeginStreams(call, served.size());
+  uint64_t delivered = 0;
+  for (const auto& [key, cursor] : served) {
+    BeginStream(call, key);
+    GroupReader& reader = *by_key[key];
+    cursor == redis::kMaxStreamId ? reader.DeliverNew(delivered) : reader.DeliverAgain(cursor);
+  }
+  // Storing may reach a limit, and so it comes before any stream is saved.
+  for (GroupReader& reader : readers) reader.StoreConsumer();
+  for (GroupReader& reader : readers) reader.Save();
+  return absl::OkStatus();
+}
+
+constexpr ExecutorRow kStreamReadRows[] = {
+    {"kdb.xread", XRead<true>}, {"xread", XRead<false>}, {"xreadgroup", XReadGroup}};
+
+}  // namespace
+
+std::span<const ExecutorRow> StreamReadExecutors() { return kStreamReadRows; }
+
+}  // namespace kdb::exec

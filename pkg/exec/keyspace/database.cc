@@ -1,0 +1,149 @@
+#include "pkg/exec/keyspace/database.h"
+
+#include <algorithm>
+#include <string>
+
+#include "pkg/base/coding.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/keyspace/watch.h"
+
+namespace kdb::exec {
+namespace {
+
+constexpr int kBucketShift = 48 - 12;  // the top 12 bits of hash48
+
+absl::Status BadRecordOf(uint8_t database) {
+  return DamageError("a record of database " + std::to_string(database) + " is damaged");
+}
+
+std::string DatabaseKey(uint8_t database) {
+  std::string key;
+  RecordPrefix({shard::SlotOfDatabase(database), database}, RecordKind::kDatabase, &key);
+  return key;
+}
+
+std::string BucketKey(const Environment& env, Partition partition, std::string_view user_key) {
+  std::string key;
+  RecordPrefix(partition, RecordKind::kDeletion, &key);
+  AppendBig(key, static_cast<uint16_t>(Hash48(env.hash_seed, user_key) >> kBucketShift));
+  return key;
+}
+
+absl::StatusOr<uint64_t> ReadBucket(const Environment& env, uint8_t database,
+                                    std::string_view key) {
+  std::string bytes;
+  KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(key, &bytes));
+  if (!found) return 0;
+  ByteReader in(bytes);
+  const uint64_t rev = in.Varint();
+  if (!in.done()) return BadRecordOf(database);
+  return rev;
+}
+
+}  // namespace
+
+void ForEachSlot(const Environment& env, const redis::Command& command, redis::ArgSpan args,
+                 std::vector<int>* positions, absl::FunctionRef<void(shard::Slot)> visit) {
+  redis::KeyPositions(command, args, positions);
+  const bool one_database = DatabasesOf(env) == 1;
+  redis::ForEachKey(command, args, *positions, env.database,
+                    [&](std::string_view key, uint8_t database) {
+                      visit(shard::SlotOf(key, one_database ? 0 : database));
+                    });
+}
+
+SlotSet SlotsOf(redis::DatabaseSet databases) {
+  SlotSet slots;
+  if (databases[0]) return slots.set();
+  for (uint8_t database = 1; database < redis::kDatabases; ++database) {
+    if (databases[database]) slots.set(shard::SlotOfDatabase(database));
+  }
+  return slots;
+}
+
+bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record) {
+  ByteReader in(bytes);
+  for (uint64_t* v : {&record->keys, &record->expires, &record->flushed}) *v = in.Varint();
+  return in.done();
+}
+
+absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
+                                                           uint8_t database) {
+  if (database == 0 || env.level < kCollectionLevel) return std::nullopt;
+  std::string bytes;
+  KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(DatabaseKey(database), &bytes));
+  if (!found) return std::nullopt;
+  DatabaseRecord record;
+  if (!DecodeDatabase(bytes, &record)) return BadRecordOf(database);
+  return record;
+}
+
+void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record) {
+  std::string bytes;
+  for (const uint64_t v : {record.keys, record.expires, record.flushed}) AppendVarint(bytes, v);
+  env.writer->Put(DatabaseKey(database), bytes);
+}
+
+absl::StatusOr<PartitionCounts> CountsOf(const Environment& env, Partition partition) {
+  const shard::Slot slot = partition.slot;
+  if (env.counts.Keys(slot) == 0) return PartitionCounts{partition};
+  KDB_ASSIGN_OR_RETURN(const auto stored, ReadDatabase(env, shard::DatabaseIn(slot)));
+  const DatabaseRecord other = stored.value_or(DatabaseRecord());
+  if (partition.database != 0) return PartitionCounts{partition, other.keys, other.expires};
+  return PartitionCounts{partition, env.counts.Keys(slot) - other.keys,
+                         env.counts.Expires(slot) - other.expires};
+}
+
+absl::StatusOr<std::vector<PartitionCounts>> FilledPartitions(const Environment& env,
+                                                              uint8_t database) {
+  std::vector<PartitionCounts> filled;
+  const shard::Slot first = shard::SlotOfDatabase(database);
+  const shard::Slot end = database == 0 ? shard::kSlots : first + 1;
+  for (shard::Slot slot = first; slot < end; ++slot) {
+    if (!env.owned[slot]) continue;
+    KDB_ASSIGN_OR_RETURN(const PartitionCounts counts, CountsOf(env, {slot, database}));
+    if (counts.keys > 0) filled.push_back(counts);
+  }
+  return filled;
+}
+
+absl::Status AddCounts(Environment& env, Partition partition, int64_t keys, int64_t expires) {
+  if (keys != 0) env.counts.AddKeys(partition.slot, keys);
+  if (expires != 0) env.counts.AddExpires(partition.slot, expires);
+  if (partition.database == 0) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const auto stored, ReadDatabase(env, partition.database));
+  DatabaseRecord record = stored.value_or(DatabaseRecord());
+  record.keys += static_cast<uint64_t>(keys);
+  record.expires += static_cast<uint64_t>(expires);
+  WriteDatabase(env, partition.database, record);
+  return absl::OkStatus();
+}
+
+absl::Status NoteKeyDeletion(Environment& env, Partition partition, std::string_view key,
+                             uint64_t rev) {
+  if (partition.database == 0) {
+    NoteDeletion(env, partition.slot, rev);
+    return absl::OkStatus();
+  }
+  const std::string bucket = BucketKey(env, partition, key);
+  if (rev < *env.rev) {  // the bucket may have a newer one
+    KDB_ASSIGN_OR_RETURN(const uint64_t noted, ReadBucket(env, partition.database, bucket));
+    rev = std::max(rev, noted);
+  }
+  std::string bytes;
+  AppendVarint(bytes, rev);
+  env.writer->Put(bucket, bytes);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> LastDeletion(const Environment& env, Partition partition,
+                                      std::string_view key) {
+  if (partition.database == 0) return env.counts.Deletion(partition.slot);
+  KDB_ASSIGN_OR_RETURN(const auto stored, ReadDatabase(env, partition.database));
+  KDB_ASSIGN_OR_RETURN(const uint64_t noted,
+                       ReadBucket(env, partition.database, BucketKey(env, partition, key)));
+  return std::max(noted, stored.value_or(DatabaseRecord()).flushed);
+}
+
+}  // namespace kdb::exec

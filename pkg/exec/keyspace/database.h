@@ -1,0 +1,59 @@
+// The counts of a database's keys, and the deletions that WATCH needs to know. A slot's counts
+// cover both of its partitions. Databases 1 to 15 keep their share in a record of their own, which
+// moves with the slot like any other.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/exec/executor.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/redis/databases.h"
+
+namespace kdb::exec {
+
+inline uint8_t DatabasesOf(const Environment& env) {
+  return env.level >= kCollectionLevel ? redis::kDatabases : 1;
+}
+
+// The slots that a command needs besides those of whole databases. `positions` is scratch space.
+void ForEachSlot(const Environment& env, const redis::Command& command, redis::ArgSpan args,
+                 std::vector<int>* positions, absl::FunctionRef<void(shard::Slot)> visit);
+// The slots of these databases.
+SlotSet SlotsOf(redis::DatabaseSet databases);
+
+struct DatabaseRecord {
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+  uint64_t flushed = 0;  // the rev before its last FLUSHDB or FLUSHALL
+};
+// False: the bytes are damaged.
+bool DecodeDatabase(std::string_view bytes, DatabaseRecord* record);
+// nullopt: the database has never had a key, or it is database 0.
+absl::StatusOr<std::optional<DatabaseRecord>> ReadDatabase(const Environment& env,
+                                                           uint8_t database);
+void WriteDatabase(Environment& env, uint8_t database, const DatabaseRecord& record);
+
+struct PartitionCounts {
+  Partition partition{0};
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+};
+absl::StatusOr<PartitionCounts> CountsOf(const Environment& env, Partition partition);
+// The owned partitions of a database that have keys, by slot.
+absl::StatusOr<std::vector<PartitionCounts>> FilledPartitions(const Environment& env,
+                                                              uint8_t database);
+absl::Status AddCounts(Environment& env, Partition partition, int64_t keys, int64_t expires);
+
+// Notes that a key was deleted at `rev`. Databases 1 to 15 spread their notes over 4,096 records.
+// With one note for all keys, a client that watches an absent key would hardly ever succeed.
+absl::Status NoteKeyDeletion(Environment& env, Partition partition, std::string_view key,
+                             uint64_t rev);
+// The key has not been deleted after this rev.
+absl::StatusOr<uint64_t> LastDeletion(const Environment& env, Partition partition,
+                                      std::string_view key);
+
+}  // namespace kdb::exec

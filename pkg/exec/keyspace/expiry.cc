@@ -1,0 +1,73 @@
+// Deletion of keys whose time has come, found by the expiry index.
+#include <string>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/exec/keyspace/field_expiry.h"
+#include "pkg/exec/keyspace/keyspace.h"
+
+namespace kdb::exec {
+namespace {
+
+struct DueKey {
+  std::string key;
+  uint8_t database;
+};
+
+// Adds the keys of a partition that are due until there are `limit`.
+absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
+                     storage::Iterator& it, std::vector<DueKey>* keys) {
+  std::string begin;
+  ExpiryKey(partition, env.expiries->of(partition), {}, &begin);
+  const std::string_view index = std::string_view(begin).substr(0, kKeyPrefixBytes);
+  int64_t next = kNoExpiry;
+  for (it.Seek(begin); it.Valid() && it.key().starts_with(index); it.Next()) {
+    const int64_t time = TimeOfExpiryKey(it.key());
+    if (time > env.now_ms || keys->size() == limit) {
+      next = time;
+      break;
+    }
+    keys->push_back({std::string(it.key().substr(kExpiryPrefixBytes)), partition.database});
+  }
+  env.expiries->Found(partition, next);
+  return it.status();
+}
+
+absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t limit,
+                                               shard::Slot* slot) {
+  std::vector<DueKey> keys;
+  std::string end;
+  SlotPrefix(shard::kSlots, &end);
+  const auto it = env.reader.NewIterator({}, end);
+  for (int visited = 0; visited < shard::kSlots && keys.size() < limit; ++visited) {
+    *slot %= shard::kSlots;
+    for (const Partition partition : PartitionsOf(*slot)) {
+      if (!env.owned[*slot]) env.expiries->Found(partition, kNoExpiry);
+      if (env.expiries->of(partition) > env.now_ms) continue;
+      KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, *it, &keys));
+    }
+    if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;
+  }
+  return keys;
+}
+
+}  // namespace
+
+absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
+                                     shard::Slot* slot) {
+  shard::Slot field_slot = *slot;
+  // Before the first change, which would make an iterator invalid.
+  KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
+  Keyspace keyspace(env);
+  Entry entry;
+  for (const auto& [key, database] : keys) {
+    KDB_RETURN_IF_ERROR(keyspace.FindForWrite(key, database, &entry));
+  }
+  KDB_RETURN_IF_ERROR(keyspace.status());
+  KDB_ASSIGN_OR_RETURN(const size_t fields, DeleteDueFields(env, limit, budget_bytes, &field_slot));
+  // Otherwise every step would begin at the same slot, and later slots could wait for ever.
+  if (env.background && keys.size() < limit) *slot = field_slot;
+  return keys.size() + fields;
+}
+
+}  // namespace kdb::exec

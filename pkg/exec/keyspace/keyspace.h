@@ -1,0 +1,191 @@
+// Keys as the commands see them: heads with their indexes and counts kept in step (FORMAT.md,
+// "Invariants").
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/executor.h"
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/work.h"
+
+namespace kdb::exec {
+
+class Collection;  // collection.h
+
+// The error of a command on a key of another type.
+absl::Status WrongType();
+
+// A key that was looked up; reusable for another one.
+class Entry {
+ public:
+  bool found() const { return found_; }
+  const Head& head() const { return head_; }
+  bool is_string() const { return head_.type == Type::kString; }
+  // Of a string; 0 of a key that was not found.
+  size_t length() const { return found_ ? head_.length() : 0; }
+  Partition partition() const { return partition_; }
+
+ private:
+  friend class Keyspace;
+
+  bool found_ = false;
+  Partition partition_{0};
+  std::string_view user_key_;
+  std::string head_key_;
+  std::string record_;  // the head's bytes
+  Head head_;
+  std::string value_;  // the chunks that were read, or the payload of a copy
+};
+
+// Commands do not see keys and fields that expire at this time or earlier.
+inline int64_t HiddenUntil(const Environment& env) {
+  return std::min(env.now_ms, env.hide_until_ms);
+}
+
+// Whether this expiry time has come; notes it in `env` when it has.
+inline bool Expired(const Environment& env, int64_t expire_ms) {
+  if (expire_ms > HiddenUntil(env)) return false;
+  if (env.newest_hidden_ms != nullptr) {
+    *env.newest_hidden_ms = std::max(*env.newest_hidden_ms, expire_ms);
+  }
+  return true;
+}
+
+// A key ends at its own expiry time, and a hash also with its last field.
+inline bool Expired(const Environment& env, const Head& head) {
+  return (head.expire_ms && Expired(env, *head.expire_ms)) ||
+         (head.fields.all && Expired(env, head.fields.last_ms));
+}
+
+// For one command. Errors are the engine's, DATA_LOSS for a record that cannot be read, or
+// WrongType. Strings are in keyspace.cc, collections and copies in keyspace_values.cc.
+class Keyspace {
+ public:
+  // `command` names the key events. Without one, only expired keys may be deleted.
+  explicit Keyspace(Environment& env, const redis::Command* command = nullptr)
+      : env_(env), command_(command), work_(env) {}
+
+  int64_t now_ms() const { return env_.now_ms; }
+  Work& work() { return work_; }
+  // The first error of the engine in a function that returns none. Nothing may be kept after one.
+  const absl::Status& status() const { return status_; }
+
+  // Not found when the key's time has come. `key` must live as long as the entry is used.
+  absl::Status Find(std::string_view key, Entry* entry) const;
+  // The same for a command that writes: it deletes a key whose time has come.
+  absl::Status FindForWrite(std::string_view key, Entry* entry) {
+    return FindForWrite(key, env_.database, entry);
+  }
+  absl::Status FindForWrite(std::string_view key, uint8_t database, Entry* entry);
+  // The same for a command that does not use the value: the entry may know that there is a string
+  // without an expiry, and neither its value nor its rev.
+  absl::Status FindToReplace(std::string_view key, Entry* entry);
+
+  // Up to `count` bytes of a string from `begin` on; none of a key that was not found. Valid until
+  // the entry is read, looked up or stored again.
+  absl::StatusOr<std::string_view> Value(Entry& entry, size_t begin = 0,
+                                         size_t count = std::string_view::npos) const;
+  // Whether the string that was found is `value`.
+  absl::StatusOr<bool> Equals(Entry& entry, std::string_view value) const;
+  // What the key's head and its value take.
+  size_t RecordBytes(const Entry& entry) const;
+
+  // Whether the key of a head, given by its bytes, is there: its time has not come.
+  absl::StatusOr<bool> IsLive(std::string_view head_bytes) const;
+
+  // Creates or replaces the key of `entry`, which is as FindForWrite left it. With an expiry that
+  // has passed the key is gone instead. `value` must not point into `entry`. The entry must be
+  // looked up again before further use.
+  void StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
+  // The same, but the key keeps its expiry, and subscribers hear of no new one.
+  void StoreKeepingExpiry(Entry& entry, std::string_view value);
+  // Writes `patch` over the bytes of a string from `offset` on, or creates it. It grows if it has
+  // to, with zeros before an offset behind its end, and keeps its expiry. Else as StoreString.
+  absl::Status Patch(Entry& entry, size_t offset, std::string_view patch);
+  // Of an entry that was found.
+  void SetExpiry(Entry& entry, std::optional<int64_t> expire_ms);
+  void Erase(const Entry& entry);
+
+  // These give the value and the expiry of `from`, which was found, to the key of `to`, which is as
+  // StoreString needs it. A collection's pages are copied unless they stay in their partition.
+  absl::Status Copy(Entry& from, Entry& to);
+  absl::Status Rename(Entry& from, Entry& to);
+  absl::Status Move(Entry& from, Entry& to);  // to another database
+  // Exchanges two keys, of which either may be missing. Subscribers get no event.
+  absl::Status Swap(Entry& a, Entry& b);
+
+  // Opens a key as a class of collection.h. A missing key is an empty collection.
+  template <typename T>
+  absl::StatusOr<std::unique_ptr<T>> Open(std::string_view key) {
+    auto collection = std::make_unique<T>(work_);
+    KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/false, *collection));
+    return collection;
+  }
+  // Returns an empty collection. When it is saved, it replaces the key, whatever type that has.
+  template <typename T>
+  absl::StatusOr<std::unique_ptr<T>> Create(std::string_view key) {
+    auto collection = std::make_unique<T>(work_);
+    KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/true, *collection));
+    return collection;
+  }
+  // Like Save, for RESTORE. The key gets `expire_ms` if there is one, which is in the future.
+  void SaveRestored(Collection& collection, std::optional<int64_t> expire_ms);
+  // Opens the key of an entry that was found and is no string.
+  absl::StatusOr<std::unique_ptr<Collection>> OpenAny(const Entry& entry);
+  // Writes the collection's changes, or deletes its key if it is empty, and publishes `event`. This
+  // is the last use of the collection. It never throws, so a command can save several or none.
+  void Save(Collection& collection, std::string_view event);
+  // Publishes another event than the one of Save. An empty event is none, also in Save.
+  void Notify(const Collection& collection, std::string_view event);
+  // Lets the clients that are blocked on a stream try again. A new key does that by itself.
+  void Wake(const Collection& stream);
+
+  // Deletes up to `limit` expired fields of a hash for the expiry step (field_expiry.cc). Returns
+  // the part of the limit that it has used, which is all of it if expired fields are left.
+  absl::StatusOr<size_t> DeleteExpiredFields(std::string_view key, uint8_t database, size_t limit,
+                                             size_t budget_bytes);
+
+ private:
+  absl::Status Load(std::string_view key, uint8_t database, Entry* entry) const;
+  absl::Status Attach(std::string_view key, bool replaces, Collection& collection);
+  // The payload that `from` would have in partition `to`.
+  absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
+  absl::Status Transfer(Entry& from, Entry& to);
+  // Replaces the entry's value, whatever its type.
+  void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms,
+             const FieldTimes& fields = {});
+  // Deletes the records that hold the entry's value apart from its head.
+  void DropValue(const Entry& entry);
+  void Signal(const Entry& entry, Type type);
+  void WriteHead(const Entry& entry, const Head& head);
+  bool Expired(const Head& head) const { return exec::Expired(env_, head); }
+  // Makes `value` that of `head`, which replaces the entry's: in it, or apart.
+  void Place(const Entry& entry, std::string_view value, Head* head);
+  void MoveExpiry(const Entry& entry, std::optional<int64_t> to);
+  void MoveFieldExpiry(const Entry& entry, const FieldTimes& to);
+  void WriteScanIndex(const Entry& entry, bool present);
+  void Put(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
+  // `deleted`: the rev that those who watch absent keys compare with (watch.h).
+  void Erase(const Entry& entry, uint64_t deleted);
+  void TellStored(const Entry& entry, std::optional<int64_t> expire_ms);
+  void Tell(redis::EventClass event_class, std::string_view event, const Entry& entry);
+  // One step of the group's counter per command, at its first change.
+  uint64_t Rev();
+
+  Environment& env_;
+  const redis::Command* const command_;
+  Work work_;
+  absl::Status status_;
+  uint64_t rev_ = 0;
+  std::string key_buffer_;
+  std::string value_buffer_;
+};
+
+}  // namespace kdb::exec

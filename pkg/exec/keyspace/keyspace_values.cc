@@ -1,0 +1,163 @@
+// Keyspace opens and saves collections, and gives values of any type to other keys.
+#include "pkg/exec/keyspace/keyspace.h"
+#include "pkg/exec/outbox.h"
+#include "pkg/exec/types/collection.h"
+#include "pkg/exec/types/stream.h"
+
+namespace kdb::exec {
+namespace {
+
+template <typename T>
+absl::StatusOr<std::unique_ptr<Collection>> OpenAs(Keyspace& keys, std::string_view key) {
+  return keys.Open<T>(key);
+}
+
+}  // namespace
+
+// Clients may be blocked on a key that becomes a list or a sorted set, or on any change of a
+// stream.
+void Keyspace::Signal(const Entry& entry, Type type) {
+  if (env_.outbox == nullptr) return;
+  auto wake = [&](redis::Awaited awaited) {
+    env_.outbox->Signal(entry.partition_.database, entry.user_key_, awaited);
+  };
+  if (type == Type::kList) wake(redis::Awaited::kList);
+  if (type == Type::kSortedSet) wake(redis::Awaited::kSortedSet);
+  if (type == Type::kStream) wake(redis::Awaited::kStream);
+}
+
+void Keyspace::Wake(const Collection& stream) { Signal(stream.entry_, Type::kStream); }
+
+absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& collection) {
+  Entry& entry = collection.entry_;
+  KDB_RETURN_IF_ERROR(redis::Writes(*command_) ? FindForWrite(key, &entry) : Find(key, &entry));
+  const bool continues = entry.found_ && !replaces;
+  if (continues && entry.head_.type != collection.type_) return WrongType();
+  collection.replaces_ = replaces;
+  collection.tree_.Open(entry.partition_, continues ? entry.head_.payload : std::string_view());
+  if (continues && entry.head_.fields.count > 0) collection.OpenFields(entry.head_.fields);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Collection>> Keyspace::OpenAny(const Entry& entry) {
+  switch (entry.head_.type) {
+    case Type::kList:
+      return OpenAs<List>(*this, entry.user_key_);
+    case Type::kSet:
+      return OpenAs<Set>(*this, entry.user_key_);
+    case Type::kSortedSet:
+      return OpenAs<SortedSet>(*this, entry.user_key_);
+    case Type::kHash:
+      return OpenAs<Hash>(*this, entry.user_key_);
+    case Type::kStream:
+      return OpenAs<Stream>(*this, entry.user_key_);
+    case Type::kString:
+      break;
+  }
+  return WrongType();
+}
+
+void Keyspace::Notify(const Collection& collection, std::string_view event) {
+  if (!event.empty()) Tell(command_->event_class, event, collection.entry_);
+}
+
+void Keyspace::Save(Collection& collection, std::string_view event) {
+  Entry& entry = collection.entry_;
+  std::string payload;
+  status_.Update(collection.tree_.Save(&payload));
+  if (collection.replaced_expired_) Tell(redis::kHashEvents, "hexpired", entry);
+  const bool continues = entry.found_ && !collection.replaces_;
+  if (collection.empty()) {
+    if (continues) {
+      Notify(collection, event);
+      entry.head_.payload = {};
+    }
+    if (entry.found_) Erase(entry);
+    return;
+  }
+  if (!entry.found_) Tell(redis::kNewKeyEvents, "new", entry);
+  Notify(collection, event);
+  if (!continues)
+    return Store(entry, collection.type_, payload, std::nullopt, collection.field_times());
+  WriteHead(entry, {.type = collection.type_,
+                    .rev = Rev(),
+                    .expire_ms = entry.head_.expire_ms,
+                    .payload = payload,
+                    .fields = collection.field_times()});
+}
+
+void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
+                     std::optional<int64_t> expire_ms, const FieldTimes& fields) {
+  if (type == Type::kString) return Put(entry, payload, expire_ms);
+  if (entry.found_) DropValue(entry);
+  WriteHead(
+      entry,
+      {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload, .fields = fields});
+  Signal(entry, type);
+}
+
+void Keyspace::SaveRestored(Collection& collection, std::optional<int64_t> expire_ms) {
+  Entry& entry = collection.entry_;
+  const bool stays = !collection.empty();
+  if (entry.found_ && collection.replaces_ && stays) Tell(redis::kNewKeyEvents, "new", entry);
+  if (entry.found_ && !collection.replaces_ && collection.type_ == Type::kStream) Wake(collection);
+  Save(collection, command_->event);
+  if (!stays || !expire_ms) return;
+  status_.Update(FindForWrite(entry.user_key_, &entry));
+  if (!status_.ok() || !entry.found_) return;
+  Head head = entry.head_;
+  head.expire_ms = expire_ms;
+  WriteHead(entry, head);
+}
+
+absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) {
+  if (from.is_string()) return Value(from);
+  from.value_ = CopyTree(work_, from.partition_, to, from.head_.payload);
+  return from.value_;
+}
+
+absl::Status Keyspace::Copy(Entry& from, Entry& to) {
+  KDB_ASSIGN_OR_RETURN(const std::string_view payload, PayloadIn(to.partition_, from));
+  TellStored(to, from.head_.expire_ms);
+  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
+  return absl::OkStatus();
+}
+
+absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
+  std::string_view payload;
+  if (!from.is_string() && from.partition_ == to.partition_) {
+    payload = std::exchange(from.head_.payload, {});
+  } else {
+    KDB_ASSIGN_OR_RETURN(payload, PayloadIn(to.partition_, from));
+  }
+  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
+  Erase(from, Rev());
+  return absl::OkStatus();
+}
+
+absl::Status Keyspace::Rename(Entry& from, Entry& to) {
+  Tell(redis::kNewKeyEvents, "new", to);
+  Tell(redis::kGenericEvents, "rename_from", from);
+  Tell(redis::kGenericEvents, "rename_to", to);
+  return Transfer(from, to);
+}
+
+absl::Status Keyspace::Move(Entry& from, Entry& to) {
+  Tell(redis::kNewKeyEvents, "new", to);
+  Tell(redis::kGenericEvents, "move_from", from);
+  Tell(redis::kGenericEvents, "move_to", to);
+  return Transfer(from, to);
+}
+
+absl::Status Keyspace::Swap(Entry& a, Entry& b) {
+  for (const Entry* entry : {&a, &b}) work_.Hold(entry->length());
+  if (!a.found_) return b.found_ ? Transfer(b, a) : absl::OkStatus();
+  if (!b.found_) return Transfer(a, b);
+  KDB_ASSIGN_OR_RETURN(const std::string_view for_b, PayloadIn(b.partition_, a));
+  KDB_ASSIGN_OR_RETURN(const std::string_view for_a, PayloadIn(a.partition_, b));
+  Store(b, a.head_.type, for_b, a.head_.expire_ms, a.head_.fields);
+  Store(a, b.head_.type, for_a, b.head_.expire_ms, b.head_.fields);
+  return absl::OkStatus();
+}
+
+}  // namespace kdb::exec

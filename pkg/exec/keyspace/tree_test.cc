@@ -1,0 +1,228 @@
+// Compares the tree with a model in memory. Pages are tiny, so trees are tall.
+#include "pkg/exec/keyspace/tree.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <map>
+
+#include "pkg/base/damage.h"
+#include "pkg/base/random.h"
+#include "pkg/exec/keyspace/slot_audit.h"
+#include "pkg/exec/test_shard_test.h"
+#include "pkg/testing/engine/memory_engine.h"
+
+namespace kdb::exec {
+namespace {
+
+using Model = std::vector<std::pair<std::string, std::string>>;
+
+class TreeTest : public ::testing::Test {
+ protected:
+  static constexpr shard::Slot kSlot = 5;
+
+  TreeTest() { env_.owned.set(); }
+
+  // As a command does: opens the tree, changes it and saves it.
+  void Change(const std::function<void(Tree&)>& change) {
+    Work work(env_);
+    std::string saved;
+    {
+      Tree tree(work);
+      tree.Open(kSlot, payload_);
+      change(tree);
+      ASSERT_TRUE(tree.Save(&saved).ok());
+      if (tree.size() == 0) saved.clear();
+    }
+    EXPECT_EQ(work.cached(), 0u);
+    payload_ = saved;
+    const auto batch = engine_->NewBatch();
+    overlay_.AddTo(*batch);
+    records_written_ = batch->count();
+    ASSERT_TRUE(engine_->Write(*batch).ok());
+    overlay_.Clear();
+  }
+
+  void Fill(uint64_t elements, const std::string& value = "value") {
+    Change([&](Tree& tree) {
+      for (uint64_t i = 0; i < elements; ++i) tree.InsertAt(tree.size(), value);
+    });
+  }
+
+  void ExpectElements(const Model& model) {
+    Change([&](Tree& tree) {
+      ASSERT_EQ(tree.size(), model.size());
+      for (uint64_t rank = 0; rank < model.size(); ++rank) {
+        ASSERT_EQ(tree.At(rank).key, model[rank].first) << rank;
+        ASSERT_EQ(tree.At(rank).value, model[rank].second) << rank;
+      }
+    });
+  }
+
+  // Returns the number of records, and checks that each page has one owner.
+  size_t Audit() {
+    SlotAudit audit;
+    std::string key, head;
+    if (!payload_.empty()) {
+      EncodeHead({.type = Type::kList, .expire_ms = std::nullopt, .payload = payload_}, &head);
+      HeadKey(kSlot, "k", &key);
+      audit.Add(key, head);
+      ScanKey(kSlot, 0, "k", &key);
+      audit.Add(key, "");
+    }
+    size_t records = 0;
+    const auto it = engine_->NewIterator("", "");
+    for (it->SeekToFirst(); it->Valid(); it->Next(), ++records) audit.Add(it->key(), it->value());
+    audited_ = audit.Check(kSlot, payload_.empty() ? 0 : 1, 0);
+    return records;
+  }
+
+  void Collect(size_t pages) {
+    Change([&](Tree&) { EXPECT_TRUE(CollectGarbage(env_, pages).ok()); });
+  }
+
+  std::string Text(Random& random) {
+    std::string text(random.OneIn(30) ? 100 : random.Uniform(3), 'p');  // long common prefixes
+    for (uint64_t n = random.Uniform(5); n > 0; --n)
+      text += static_cast<char>(random.Uniform(4) * 85);
+    return text;
+  }
+
+  void Step(Tree& tree, Model& model, Random& random, bool keyed) {
+    const uint64_t rank =
+        random.OneIn(3) ? (random.OneIn(2) ? 0 : model.size()) : random.Uniform(model.size() + 1);
+    const auto at = model.begin() + static_cast<ptrdiff_t>(rank);
+    const std::string value = Text(random);
+    if (rank < model.size() && random.OneIn(4)) {
+      const uint64_t count = random.OneIn(100) ? random.Uniform(model.size() - rank + 1) : 1;
+      tree.Erase(rank, rank + count);
+      model.erase(at, at + static_cast<ptrdiff_t>(count));
+    } else if (rank < model.size() && random.OneIn(5)) {
+      tree.Replace(rank, value);
+      at->second = value;
+    } else if (!keyed) {
+      tree.InsertAt(rank, value);
+      model.emplace(at, "", value);
+    } else {
+      const std::string key = Text(random);
+      const auto place = std::ranges::lower_bound(model, key, {}, &Model::value_type::first);
+      const bool there = place != model.end() && place->first == key;
+      ASSERT_EQ(tree.LowerBound(key), static_cast<uint64_t>(place - model.begin()));
+      ASSERT_EQ(tree.Find(key).has_value(), there);
+      if (there) return;
+      tree.Insert(key, value);
+      model.emplace(place, key, value);
+    }
+  }
+
+  const std::unique_ptr<storage::Engine> engine_ = storage::NewMemoryEngine();
+  storage::Overlay overlay_{*engine_};
+  storage::Overlay::Meter meter_{overlay_};
+  TestCounts counts_;
+  ExpiryBounds bounds_;
+  uint64_t rev_ = 0;
+  Environment env_{.reader = overlay_,
+                   .writer = &overlay_,
+                   .owned = {},
+                   .counts = counts_,
+                   .limits = {.page_bytes = 40},
+                   .max_op_bytes = SIZE_MAX,
+                   .rev = &rev_,
+                   .expiries = &bounds_};
+  std::string payload_;
+  size_t records_written_ = 0;
+  absl::Status audited_;
+};
+
+TEST_F(TreeTest, AgreesWithAModel) {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    Model model;
+    for (int command = 0; command < 150 && !HasFailure(); ++command) {
+      Change([&](Tree& tree) {
+        for (uint64_t n = 1 + random.Uniform(random.OneIn(4) ? 60 : 3); n > 0; --n) {
+          Step(tree, model, random, /*keyed=*/seed % 2 == 0);
+        }
+      });
+      if (random.OneIn(5)) Collect(1 + random.Uniform(20));
+      if (command % 5 != 0) continue;
+      ExpectElements(model);
+      Audit();
+      EXPECT_TRUE(audited_.ok()) << audited_;
+    }
+    Change([](Tree& tree) { tree.Erase(0, tree.size()); });
+    Collect(SIZE_MAX);
+    EXPECT_EQ(Audit(), 0u);
+  }
+}
+
+TEST_F(TreeTest, ASmallTreeIsOnlyItsRoot) {
+  Fill(5);
+  EXPECT_EQ(Audit(), 0u);
+  Fill(1);
+  EXPECT_EQ(Audit(), 2u);
+  Change([](Tree& tree) { tree.Erase(5, 6); });
+  EXPECT_EQ(Audit(), 0u);
+}
+
+TEST_F(TreeTest, ALargeElementIsOutsideTheRootAndWrittenOnce) {
+  Fill(1, std::string(500, 'a'));
+  EXPECT_LT(payload_.size(), 40u);
+  Fill(1, std::string(500, 'b'));
+  EXPECT_EQ(records_written_, 1u);
+}
+
+TEST_F(TreeTest, ATreeThatGrowsAtAnEndHasFullLeaves) {
+  env_.limits.page_bytes = 701;  // a hundred elements
+  Fill(5000);
+  Change([](Tree& tree) {
+    for (int i = 0; i < 5000; ++i) tree.InsertAt(0, "value");
+  });
+  EXPECT_EQ(Audit(), 100u);
+}
+
+TEST_F(TreeTest, ErasingARangeWritesOnlyItsEnds) {
+  Fill(20'000);
+  Change([](Tree& tree) { tree.Erase(3, 19'990); });
+  EXPECT_LT(records_written_, 30u);
+  Collect(SIZE_MAX);
+  EXPECT_LT(Audit(), 15u);
+  ExpectElements(Model(13, {"", "value"}));
+}
+
+TEST_F(TreeTest, AWalkKeepsFewPagesInMemory) {
+  env_.limits.page_bytes = 1024;
+  Fill(100'000);
+  Work work(env_);
+  Tree tree(work);
+  tree.Open(kSlot, payload_);
+  size_t most = 0;
+  for (uint64_t rank = 0; rank < tree.size(); ++rank) {
+    tree.At(rank);
+    most = std::max(most, work.cached());
+  }
+  EXPECT_LT(most, 1'100'000u);
+}
+
+TEST_F(TreeTest, AMissingPageIsDamage) {
+  Fill(100);
+  std::string key;
+  PageKey(kSlot, 1, 1, &key);
+  Change([&](Tree&) { overlay_.Delete(key); });
+  Audit();
+  EXPECT_TRUE(IsDamage(audited_));
+  Work work(env_);
+  Tree tree(work);
+  tree.Open(kSlot, payload_);
+  absl::Status status;
+  try {
+    tree.At(0);
+  } catch (const Interruption& interruption) {
+    status = interruption.status;
+  }
+  EXPECT_TRUE(IsDamage(status)) << status;
+}
+
+}  // namespace
+}  // namespace kdb::exec

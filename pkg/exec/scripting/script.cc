@@ -1,0 +1,187 @@
+// EVAL EVALSHA and their _RO forms, SCRIPT and its subcommands.
+#include "pkg/exec/scripting/script.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "pkg/base/random.h"
+#include "pkg/base/sha1.h"
+#include "pkg/exec/budget.h"
+#include "pkg/exec/call.h"
+#include "pkg/exec/scripting/script_host.h"
+#include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/scripting/script_store.h"
+#include "pkg/redis/parse.h"
+
+namespace kdb::exec {
+namespace {
+
+constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
+constexpr size_t kHexDigits = 40;
+
+std::string ToHex(std::string_view digest) {
+  return absl::BytesToHexString({digest.data(), digest.size()});
+}
+
+std::string DigestOf(std::string_view text) {
+  const std::array<uint8_t, 20> digest = Sha1(text);
+  return {digest.begin(), digest.end()};
+}
+
+}  // namespace
+
+absl::StatusOr<size_t> ScriptKeyCount(std::span<const std::string_view> args) {
+  constexpr size_t kBeforeKeys = 3;
+  absl::StatusOr<int64_t> count = redis::IntegerArgument(args[2]);
+  if (!count.ok()) return count.status();
+  if (*count > static_cast<int64_t>(args.size() - kBeforeKeys)) {
+    return ClientError("ERR Number of keys can't be greater than number of args");
+  }
+  if (*count < 0) return ClientError("ERR Number of keys can't be negative");
+  return static_cast<size_t>(*count);
+}
+
+absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std::string& name,
+                       size_t key_count) {
+  Environment& env = call.env;
+  const bool read_only = !redis::Writes(call.command);
+  if (HasBudgets(env) && read_only && script.has_shebang && !script.read_only) {
+    return ReplyError(call, "ERR Can not execute a script with write flag using *_ro command.");
+  }
+  // The limit holds for the script's reply, and for those of its commands.
+  const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.max_op_bytes);
+  const size_t outer_limit = std::exchange(env.limits.max_reply_bytes, max_reply_bytes);
+  const std::span<const std::string_view> operands = call.args.subspan(3);
+  const script::Invocation invocation{
+      .program = *script.program,
+      .digest = name,
+      .keys = operands.first(key_count),
+      .arguments = operands.subspan(key_count),
+      .random_seed = Random(NextRandomSeed(env)).Next(),
+      .max_reply_bytes = max_reply_bytes,
+      .apply_level = env.level,
+      .steps_used = env.usage.steps,
+      .function = call.command.is(redis::kCallsFunction) ? name : std::string_view()};
+  ScriptHost host(env, script.read_only || read_only);
+  const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
+  const uint8_t database = env.database;  // SELECT lasts until the script ends
+  KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
+  env.database = database;
+  env.limits.max_reply_bytes = outer_limit;
+  if (HasBudgets(env)) env.usage.steps = interpreter->steps();
+  env.undo = interpreter->stopped();
+  host.Finish(call.reply_begin, call.reply);
+  return absl::OkStatus();
+}
+
+namespace {
+
+absl::Status Eval(Call& call) {
+  if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
+  const std::string_view text = call.args[1];
+  const std::string digest = DigestOf(text), hex = ToHex(digest);
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
+  if (call.env.writer != nullptr) {
+    KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
+  }
+  return RunScript(call, script, hex, key_count);
+}
+
+absl::Status EvalSha(Call& call) {
+  if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
+  const std::string digest = ParseDigest(call.args[1]);
+  if (call.args[1].size() != kHexDigits) return ReplyError(call, kNoScript);
+  KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
+  std::string text;
+  KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
+  if (!found) {
+    call.env.undo = call.env.defers = call.env.has_script_texts;
+    return ReplyError(call, kNoScript);
+  }
+  const std::string hex = ToHex(digest);
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
+  return RunScript(call, script, hex, key_count);
+}
+
+absl::Status Load(Call& call) {
+  if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
+  const std::string_view text = call.args[2];
+  const std::string digest = DigestOf(text), hex = ToHex(digest);
+  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
+                       call.env.scripts->Compile(hex, text, call.env.level));
+  KDB_ASSIGN_OR_RETURN(const bool stored, ScriptStore(call.env).AddLoaded(digest, text));
+  if (!stored && !HasBudgets(call.env)) {
+    return ReplyError(call, "ERR too many scripts are loaded: SCRIPT FLUSH makes room");
+  }
+  if (!stored) KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
+  call.reply.Bulk(hex);
+  return absl::OkStatus();
+}
+
+absl::Status Exists(Call& call) {
+  call.reply.Array(call.args.size() - 2);
+  std::string text;
+  for (const std::string_view hex : call.args.subspan(2)) {
+    const std::string digest = ParseDigest(hex);
+    bool found = false;
+    if (!digest.empty()) {
+      KDB_ASSIGN_OR_RETURN(found, ScriptStore::Find(call.env.reader, digest, &text));
+    }
+    call.reply.Integer(found ? 1 : 0);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Flush(Call& call) {
+  if (call.args.size() > 3 ||
+      (call.args.size() == 3 && !redis::EqualsIgnoreCase(call.args[2], "async") &&
+       !redis::EqualsIgnoreCase(call.args[2], "sync"))) {
+    return ReplyError(call, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  ScriptStore(call.env).Clear();
+  call.reply.Ok();
+  return absl::OkStatus();
+}
+
+// Scripts end by themselves, at their limits.
+absl::Status Kill(Call& /*call*/) {
+  return ClientError("NOTBUSY No scripts in execution right now.");
+}
+
+// A transaction or a script can store this reply, so another text needs a new apply level.
+constexpr std::string_view kScriptHelp[] = {
+    "SCRIPT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
+    "EXISTS sha1 [sha1 ...]",
+    "    Tells which scripts are known.",
+    "FLUSH [ASYNC | SYNC]",
+    "    Forgets all scripts.",
+    "HELP",
+    "    Describes the subcommands.",
+    "KILL",
+    "    Finds no script to stop: each ends at its limits.",
+    "LOAD script",
+    "    Makes a script known by its SHA-1 digest.",
+};
+
+absl::Status Help(Call& call) {
+  call.reply.Array(std::size(kScriptHelp));
+  for (const std::string_view line : kScriptHelp) call.reply.Simple(line);
+  return absl::OkStatus();
+}
+
+constexpr ExecutorRow kRows[] = {
+    {"eval", Eval},          {"eval_ro", Eval},         {"evalsha", EvalSha},
+    {"evalsha_ro", EvalSha}, {"script|exists", Exists}, {"script|flush", Flush},
+    {"script|help", Help},   {"script|kill", Kill},     {"script|load", Load},
+};
+
+}  // namespace
+
+std::span<const ExecutorRow> ScriptExecutors() { return kRows; }
+
+}  // namespace kdb::exec

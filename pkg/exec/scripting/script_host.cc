@@ -1,0 +1,232 @@
+#include "pkg/exec/scripting/script_host.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "pkg/exec/absolute_times.h"
+#include "pkg/exec/budget.h"
+#include "pkg/exec/keyspace/database.h"
+#include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/exec/scripting/proxy_commands.h"
+#include "pkg/exec/scripting/script_runner.h"
+#include "pkg/redis/parse.h"
+#include "pkg/redis/table/internal_commands.h"
+#include "pkg/resp/reply_writer.h"
+
+namespace kdb::exec {
+namespace {
+
+constexpr std::string_view kUnknown = "ERR Unknown Redis command called from script";
+constexpr std::string_view kWrongCount =
+    "ERR Wrong number of args calling Redis command from script";
+constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
+constexpr std::string_view kReadOnly = "ERR Write commands are not allowed from read-only scripts.";
+constexpr std::string_view kNotHere =
+    "ERR Script attempted to access a non local key in a cluster node";
+
+// Of what a script writes: all is in memory until the log entry is applied.
+constexpr size_t kMaxWrittenBytes = 128 << 20;
+constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 64 keys
+constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
+constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
+constexpr uint64_t kRuleBytesPerStep = 32;
+
+bool RunsInProxies(const redis::Command& command) {
+  return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
+}
+
+// What a command costs beyond its replies and values.
+void SpendWork(const redis::Command& command, std::span<const std::string_view> args,
+               script::Meter& meter) {
+  if (command.route == redis::Route::kAllGroups) meter.TrySpend(kStepsOfWalk);
+  meter.TrySpend(command.script_steps);
+  if (command.route == redis::Route::kScan) {
+    constexpr int64_t kMaxCount = 10'000;
+    const absl::StatusOr<redis::ScanOptions> options = redis::ParseScan(args);
+    const int64_t visits = options.ok() ? std::min(options->count, kMaxCount) : 0;
+    meter.TrySpend(kStepsOfWalk + static_cast<uint64_t>(visits) * kStepsOfVisit);
+  }
+}
+
+}  // namespace
+
+ScriptHost::ScriptHost(Environment& env, bool read_only)
+    : env_(env),
+      read_only_(read_only),
+      written_before_(env.writer == nullptr ? 0 : env.writer->meter().value_bytes()) {
+  if (env.user.empty()) return;
+  user_name_ = env.user.substr(0, env.user.find(' '));
+  // Rules that cannot be parsed allow nothing.
+  user_ = acl::User::Parse(env.user.substr(user_name_.size()), acl::Source::kStored)
+              .value_or(acl::User());
+}
+
+acl::Denial ScriptHost::CheckUser(const redis::Command& command,
+                                  std::span<const std::string_view> args, script::Meter& meter) {
+  // Each argument may be a key that is matched against all patterns.
+  if (!meter.TrySpend(args.size() * env_.user.size() / kRuleBytesPerStep)) {
+    return {acl::Denial::kCommand};
+  }
+  return user_->Check(command, args);
+}
+
+std::string_view ScriptHost::JudgeUser(const redis::Command& command,
+                                       std::span<const std::string_view> args,
+                                       script::Meter& meter) {
+  if (!user_.has_value()) return {};
+  const acl::Denial denial = CheckUser(command, args, meter);
+  if (!denial) return user_->CheckSortPatterns(command, args);
+  denial_ = std::string(acl::kScriptDenial) + acl::DenialText(denial, user_name_, command, args);
+  return denial_;
+}
+
+// Keys cannot be found in a wrong number of arguments, so only the command counts then.
+bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& meter) {
+  if (!user_.has_value()) return true;
+  const redis::Command* command = nullptr;
+  if (ResolveOnShard(args, &command, env_.level).ok()) return !CheckUser(*command, args, meter);
+  return command != nullptr && std::ranges::any_of(user_->selectors(), [&](const auto& selector) {
+           return selector.AllowsCommand(*command, args);
+         });
+}
+
+ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
+                                     std::span<const std::string_view> args) {
+  const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
+  if (whole[0]) {
+    undeclared_ |= env_.declared != nullptr && !env_.declared->all();
+    if (env_.frozen.any()) return Reach::kFrozen;
+    return HasBudgets(env_) && !env_.owned.all() ? Reach::kSpread : Reach::kHere;
+  }
+  if (RunsInProxies(command) && (command.flags & redis::kPubSub) != 0) {
+    env_.scripts->NoteSubscribersAsked(env_.now_ms);
+    return env_.subscribers.has_value() ? Reach::kHere : Reach::kNextEntry;
+  }
+  Reach reach = Reach::kHere;
+  auto need = [&](shard::Slot slot) {
+    undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
+    if (env_.owned[slot]) return;
+    reach = std::max(reach, env_.frozen[slot] ? Reach::kFrozen : Reach::kElsewhere);
+  };
+  ForEachSlot(env_, command, args, &positions_, need);
+  for (uint8_t database = 1; whole.any() && database < redis::kDatabases; ++database) {
+    if (whole[database]) need(shard::SlotOfDatabase(database));
+  }
+  return reach;
+}
+
+void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
+  if (undeclared_) env_.scripts->CountUndeclared();
+  if (stopped_by_ == Reach::kHere) return;
+  env_.undo = true;
+  env_.met_frozen = stopped_by_ == Reach::kFrozen;
+  env_.defers = stopped_by_ == Reach::kNextEntry;
+  reply.Rewind(reply_begin);
+  if (stopped_by_ == Reach::kSpread) {
+    return reply.Error(
+        fmt::format("CROSSSLOT '{}' in a script needs all slots in one shard group; nothing was "
+                    "written. Call it outside the script",
+                    stopped_at_));
+  }
+  reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written", kNotHere));
+}
+
+std::string_view ScriptHost::Judge(std::span<const std::string_view> args, script::Meter& meter,
+                                   const redis::Command** command) {
+  const absl::Status resolved = ResolveOnShard(args, command, env_.level);
+  if (*command == nullptr || (*command)->is(redis::kProxiesOnly)) return kUnknown;
+  if (!resolved.ok()) return kWrongCount;
+  const redis::Command& row = **command;
+  if ((row.flags & redis::kNoScript) != 0) return kNotAllowed;
+  if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
+  if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
+  if (read_only_ && redis::Writes(row)) return kReadOnly;
+  const Reach reach = Locate(row, args);
+  // Below that level the script goes on, and keeps what it wrote.
+  if (env_.level >= kMoveLevel && stopped_by_ == Reach::kHere) {
+    stopped_by_ = reach;
+    stopped_at_ = row.name;
+  }
+  return reach == Reach::kHere ? std::string_view() : kNotHere;
+}
+
+bool ScriptHost::Knows(std::span<const std::string_view> args) const {
+  const redis::Command* command = redis::FindCommand(args[0]);
+  return command != nullptr && command->level <= env_.level;
+}
+
+absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Version version,
+                              script::Meter& meter, std::string* reply) {
+  resp::ReplyWriter writer(version, *reply);
+  const redis::Command* command = nullptr;
+  if (const std::string_view error = Judge(args, meter, &command); !error.empty()) {
+    writer.Error(error);
+    if (stopped_by_ != Reach::kHere) meter.Exhaust(kNotHere);  // pcall must not catch it
+    return absl::OkStatus();
+  }
+  if (RunsInProxies(*command)) {
+    meter.TrySpend(AnswerProxyCommand(env_, *command, args, writer));
+    return absl::OkStatus();
+  }
+  return ExecuteInLogTime(*command, args, meter, writer);
+}
+
+absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
+                                          std::span<const std::string_view> args,
+                                          script::Meter& meter, resp::ReplyWriter& reply) {
+  if (env_.calendar.right()) return Execute(command, args, meter, reply);
+  std::vector<std::string_view> converted(args.begin(), args.end());
+  std::string time;
+  const bool changed = ConvertToLogTime(command, env_.calendar, converted, &time);
+  return Execute(changed ? *redis::FindCommand(converted[0]) : command, converted, meter, reply);
+}
+
+absl::Status ScriptHost::Execute(const redis::Command& command,
+                                 std::span<const std::string_view> args, script::Meter& meter,
+                                 resp::ReplyWriter& reply) {
+  const auto outer = env_.is_late;
+  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
+  bool nobody_waits = outer && (*outer)();
+  auto stop = [&] {
+    nobody_waits = nobody_waits || (outer && (*outer)());
+    return nobody_waits || !meter.TrySpend(kStepsOfKeys);
+  };
+  env_.is_late.emplace(stop);
+  absl::Status status;
+  env_.metered = true;
+  env_.met_elsewhere = false;
+  const int64_t outer_work = std::exchange(env_.max_work, env_.scripts->max_steps() - meter.used());
+  if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
+  env_.max_work = outer_work;
+  env_.metered = false;
+  if (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere)) {
+    stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
+    env_.undo = false;  // Finish sets it
+    meter.Exhaust(kNotHere);
+  }
+  // Out of steps, the meter stops the script with its own error.
+  if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
+    meter.Exhaust(fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
+                              command.name, env_.max_op_bytes >> 20));
+  }
+  env_.is_late.reset();
+  if (outer) env_.is_late.emplace(*outer);
+  env_.gave_up = nobody_waits;
+  if (nobody_waits) meter.Exhaust("ERR the command took too long");
+  if (env_.writer != nullptr) {
+    meter.TrySpend((env_.writer->meter().bytes_read() - read_before) / kBytesReadPerStep);
+    if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
+      meter.Exhaust("ERR the script was stopped: it writes more than 128 MiB");
+    }
+    if (OpBytes(env_) > env_.max_op_bytes) {
+      meter.Exhaust(fmt::format(
+          "ERR the script was stopped: its writes and messages take more than {} MiB (op-memory)",
+          env_.max_op_bytes >> 20));
+    }
+  }
+  SpendWork(command, args, meter);
+  return status;
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,129 @@
+// A stream with its consumer groups, in one Tree (FORMAT.md, "Streams").
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pkg/exec/types/collection.h"
+#include "pkg/redis/stream_id.h"
+
+namespace kdb::exec {
+
+using redis::StreamId;
+
+// Its key stays when the last entry goes. Ranks are those of the whole tree, and are valid until
+// the next change. Entries are in stream.cc, groups in stream_groups.cc.
+class Stream final : public Collection {
+ public:
+  struct Group {
+    std::string name;
+    StreamId last_delivered = {};
+    int64_t entries_read = -1;  // -1: not known
+    uint64_t number = 0;        // 0: it is not stored yet
+  };
+  struct Consumer {
+    std::string name;
+    int64_t seen_ms = 0;     // when it last asked for entries, in log time
+    int64_t active_ms = -1;  // when it last got one; -1: never
+    uint64_t number = 0;     // 0: it is not stored yet
+  };
+  // An entry that was delivered and not acknowledged. The entry itself may be gone.
+  struct Pending {
+    StreamId id;
+    int64_t delivered_ms = 0;
+    uint64_t deliveries = 1;
+    std::string consumer = {};
+    uint64_t consumer_number = 0;
+  };
+
+  explicit Stream(Work& work) : Collection(work, Type::kStream) {}
+
+  bool exists() const { return !empty(); }
+  // Does nothing if it exists. Call it before any other change.
+  void Create();
+
+  Ranks Entries();
+  Ranks Entries(const redis::StreamInterval& interval);
+  uint64_t length() { return Entries().size(); }
+  std::optional<uint64_t> Find(StreamId id);
+  StreamId IdAt(uint64_t rank);
+  // Replaces `*fields` with the entry's names and values in turn.
+  void FieldsAt(uint64_t rank, std::vector<std::string_view>* fields);
+  // `id` is above those of all entries.
+  void Append(StreamId id, std::span<const std::string_view> fields);
+  // Erases entries. Only XDEL also sets max_deleted.
+  void Erase(Ranks ranks);
+
+  // The first entry's id, or 0-0.
+  StreamId first_id();
+  // New ids are above it.
+  StreamId last_id();
+  StreamId max_deleted() { return header().max_deleted; }
+  uint64_t entries_added() const { return tree_.last_insertion(); }
+  void SetLastId(StreamId id);
+  void SetMaxDeleted(StreamId id);
+  void SetEntriesAdded(uint64_t count) { tree_.set_last_insertion(count); }
+
+  Ranks Groups();  // by name
+  Group GroupAt(uint64_t rank);
+  std::optional<Group> FindGroup(std::string_view name);
+  // Adds the group, or stores its changes.
+  void Put(Group& group);
+  void Remove(const Group& group);
+  // Moves the group past the next `count` entries, which begin at `rank`. It does not Put it.
+  void Advance(Group& group, uint64_t rank, uint64_t count);
+  // The entries that the group has yet to read; nullopt if deletions hide that number.
+  std::optional<int64_t> Lag(const Group& group);
+
+  Ranks Consumers(const Group& group);  // by name
+  Consumer ConsumerAt(uint64_t rank);
+  std::optional<Consumer> FindConsumer(const Group& group, std::string_view name);
+  // Adds the consumer, or stores its changes.
+  void Put(const Group& group, Consumer& consumer);
+  // Returns how many pending entries went with it.
+  uint64_t Remove(const Group& group, const Consumer& consumer);
+
+  // The pending entries by id. With a consumer, only its own.
+  Ranks Pendings(const Group& group, const Consumer* consumer = nullptr,
+                 const redis::StreamInterval& interval = {});
+  Pending PendingAt(const Group& group, uint64_t rank);
+  std::optional<Pending> FindPending(const Group& group, StreamId id);
+  // Makes the entry pending for `consumer`, which is stored, whichever had it before.
+  void Assign(const Group& group, const Consumer& consumer, const Pending& pending);
+  // Returns whether the entry was pending.
+  bool Acknowledge(const Group& group, StreamId id);
+
+  std::string_view RedisEncoding() override { return "stream"; }
+
+ private:
+  // A key's first byte names its section of the tree.
+  enum class Section : char { kHeader, kGroups, kConsumers, kPending, kByConsumer, kEntries };
+  // XADD leaves it alone, so that it changes only the pages at the end of the tree.
+  struct Header {
+    StreamId least_last_id = {};  // the newest entry may have a higher one
+    StreamId max_deleted = {};
+    uint64_t last_number = 0;  // of groups and consumers
+  };
+
+  // The start of the keys in a section. Numbers that are 0 are left out.
+  static std::string Prefix(Section section, uint64_t group = 0, uint64_t consumer = 0);
+  static std::string WithId(std::string prefix, StreamId id);
+  Ranks WithPrefix(std::string prefix);
+  Ranks Between(const std::string& prefix, const redis::StreamInterval& interval);
+  void PutRecord(std::string_view key, std::string_view value);
+  void EraseRecord(std::string_view key);
+  Header& header();
+  void StoreHeader();
+  uint64_t NextNumber();
+  bool HasDeletionsFrom(StreamId id);
+  // Counts the entries that were ever added up to `id`; -1 if that cannot be known.
+  int64_t AddedUpTo(StreamId id);
+
+  std::optional<Header> header_;
+};
+
+}  // namespace kdb::exec

@@ -1,0 +1,187 @@
+// The consumer groups of a Stream, their consumers and their pending entries.
+#include "pkg/base/coding.h"
+#include "pkg/exec/types/stream.h"
+
+namespace kdb::exec {
+namespace {
+
+// Both take numbers from -1 on.
+void AppendOptionalNumber(std::string& out, int64_t number) {
+  AppendVarint(out, static_cast<uint64_t>(number) + 1);
+}
+int64_t ReadOptionalNumber(ByteReader& in) { return static_cast<int64_t>(in.Varint() - 1); }
+
+}  // namespace
+
+uint64_t Stream::NextNumber() {
+  const uint64_t number = ++header().last_number;
+  StoreHeader();
+  return number;
+}
+
+Ranks Stream::Groups() { return WithPrefix(Prefix(Section::kGroups)); }
+
+Stream::Group Stream::GroupAt(uint64_t rank) {
+  const PageEntry& record = tree_.At(rank);
+  ByteReader in(record.value);
+  return {std::string(record.key.substr(1)),
+          {in.Varint(), in.Varint()},
+          ReadOptionalNumber(in),
+          in.Varint()};
+}
+
+std::optional<Stream::Group> Stream::FindGroup(std::string_view name) {
+  const std::optional<uint64_t> rank = tree_.Find(Prefix(Section::kGroups).append(name));
+  return rank ? std::optional(GroupAt(*rank)) : std::nullopt;
+}
+
+void Stream::Put(Group& group) {
+  if (group.number == 0) group.number = NextNumber();
+  std::string value;
+  AppendVarint(value, group.last_delivered.ms);
+  AppendVarint(value, group.last_delivered.sequence);
+  AppendOptionalNumber(value, group.entries_read);
+  AppendVarint(value, group.number);
+  PutRecord(Prefix(Section::kGroups) + group.name, value);
+}
+
+void Stream::Remove(const Group& group) {
+  for (const Section section : {Section::kConsumers, Section::kPending, Section::kByConsumer}) {
+    const Ranks ranks = WithPrefix(Prefix(section, group.number));
+    tree_.Erase(ranks.first, ranks.last);
+  }
+  EraseRecord(Prefix(Section::kGroups) + group.name);
+}
+
+// --- A group's progress. It is unknown in the same cases as in Redis.
+
+bool Stream::HasDeletionsFrom(StreamId id) {
+  return max_deleted() != StreamId{} && id <= max_deleted();
+}
+
+int64_t Stream::AddedUpTo(StreamId id) {
+  if (id != StreamId{} && id < max_deleted()) return -1;
+  const StreamId first = first_id();
+  const auto added = static_cast<int64_t>(entries_added());
+  if (id == last_id()) return added;
+  if (id > first || max_deleted() >= first) return -1;
+  return added - static_cast<int64_t>(length()) + (id == first ? 1 : 0);
+}
+
+void Stream::Advance(Group& group, uint64_t rank, uint64_t count) {
+  const StreamId first = first_id();
+  for (; count > 0; --count, ++rank) {
+    const StreamId id = IdAt(rank);
+    const bool counts_on = group.entries_read >= 0 && group.entries_read < INT64_MAX &&
+                           group.last_delivered >= first && !HasDeletionsFrom(group.last_delivered);
+    group.entries_read = counts_on ? group.entries_read + 1 : AddedUpTo(id);
+    group.last_delivered = id;
+  }
+}
+
+std::optional<int64_t> Stream::Lag(const Group& group) {
+  const auto entries = static_cast<int64_t>(length());
+  if (entries == 0) return 0;
+  if (std::max(group.last_delivered, max_deleted()) < first_id()) return entries;
+  const bool counted = group.entries_read >= 0 && !HasDeletionsFrom(group.last_delivered);
+  const int64_t read = counted ? group.entries_read : AddedUpTo(group.last_delivered);
+  if (read < 0) return std::nullopt;
+  return static_cast<int64_t>(entries_added() - static_cast<uint64_t>(read));
+}
+
+// --- Consumers.
+
+Ranks Stream::Consumers(const Group& group) {
+  return WithPrefix(Prefix(Section::kConsumers, group.number));
+}
+
+Stream::Consumer Stream::ConsumerAt(uint64_t rank) {
+  const PageEntry& record = tree_.At(rank);
+  ByteReader key(record.key.substr(1));
+  key.Varint();
+  ByteReader in(record.value);
+  return {std::string(key.rest()), ReadOptionalNumber(in), ReadOptionalNumber(in), in.Varint()};
+}
+
+std::optional<Stream::Consumer> Stream::FindConsumer(const Group& group, std::string_view name) {
+  const std::optional<uint64_t> rank =
+      tree_.Find(Prefix(Section::kConsumers, group.number).append(name));
+  return rank ? std::optional(ConsumerAt(*rank)) : std::nullopt;
+}
+
+void Stream::Put(const Group& group, Consumer& consumer) {
+  if (consumer.number == 0) consumer.number = NextNumber();
+  std::string value;
+  AppendOptionalNumber(value, consumer.seen_ms);
+  AppendOptionalNumber(value, consumer.active_ms);
+  AppendVarint(value, consumer.number);
+  PutRecord(Prefix(Section::kConsumers, group.number) + consumer.name, value);
+}
+
+// The consumer's own list is erased last. The loop takes a record from before it in each round.
+uint64_t Stream::Remove(const Group& group, const Consumer& consumer) {
+  const Ranks own = Pendings(group, &consumer);
+  for (uint64_t left = own.size(); left > 0; --left) {
+    EraseRecord(WithId(Prefix(Section::kPending, group.number), IdAt(own.first)));
+  }
+  tree_.Erase(own.first - own.size(), own.first);
+  EraseRecord(Prefix(Section::kConsumers, group.number) + consumer.name);
+  return own.size();
+}
+
+// --- Pending entries.
+
+Ranks Stream::Pendings(const Group& group, const Consumer* consumer,
+                       const redis::StreamInterval& interval) {
+  return Between(consumer == nullptr ? Prefix(Section::kPending, group.number)
+                                     : Prefix(Section::kByConsumer, group.number, consumer->number),
+                 interval);
+}
+
+Stream::Pending Stream::PendingAt(const Group& group, uint64_t rank) {
+  const StreamId id = IdAt(rank);
+  if (tree_.At(rank).key.starts_with(static_cast<char>(Section::kByConsumer))) {
+    rank = tree_.LowerBound(WithId(Prefix(Section::kPending, group.number), id));
+  }
+  ByteReader in(tree_.At(rank).value);
+  return {id, ReadOptionalNumber(in), in.Varint(), std::string(in.LengthPrefixed()), in.Varint()};
+}
+
+std::optional<Stream::Pending> Stream::FindPending(const Group& group, StreamId id) {
+  const std::optional<uint64_t> rank =
+      tree_.Find(WithId(Prefix(Section::kPending, group.number), id));
+  return rank ? std::optional(PendingAt(group, *rank)) : std::nullopt;
+}
+
+void Stream::Assign(const Group& group, const Consumer& consumer, const Pending& pending) {
+  std::string value;
+  AppendOptionalNumber(value, pending.delivered_ms);
+  AppendVarint(value, pending.deliveries);
+  AppendLengthPrefixed(value, consumer.name);
+  AppendVarint(value, consumer.number);
+  const std::string key = WithId(Prefix(Section::kPending, group.number), pending.id);
+  auto listed_by = [&](uint64_t number) {
+    return WithId(Prefix(Section::kByConsumer, group.number, number), pending.id);
+  };
+  if (const std::optional<uint64_t> rank = tree_.Find(key)) {
+    const uint64_t before = PendingAt(group, *rank).consumer_number;
+    tree_.Replace(*rank, value);
+    if (before == consumer.number) return;
+    EraseRecord(listed_by(before));
+  } else {
+    tree_.Insert(key, value);
+  }
+  tree_.Insert(listed_by(consumer.number), {});
+}
+
+bool Stream::Acknowledge(const Group& group, StreamId id) {
+  const std::optional<uint64_t> rank =
+      tree_.Find(WithId(Prefix(Section::kPending, group.number), id));
+  if (!rank) return false;
+  const uint64_t consumer = PendingAt(group, *rank).consumer_number;
+  tree_.Erase(*rank, *rank + 1);
+  EraseRecord(WithId(Prefix(Section::kByConsumer, group.number, consumer), id));
+  return true;
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,188 @@
+// The calls that move slots, and those that retire groups.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "pkg/base/status.h"
+#include "pkg/meta/catalog_checks.h"
+#include "pkg/meta/catalog_rules.h"
+#include "pkg/meta/moves/move_plans.h"
+#include "pkg/meta/moves/move_rules.h"
+#include "pkg/meta/operations.h"
+#include "pkg/meta/slot_owners.h"
+
+namespace kdb::meta {
+namespace {
+
+// No entry of the log has this index, so it marks the moves that a dry run adds.
+constexpr uint64_t kDryRunIndex = UINT64_MAX;
+
+bool AssignsAnyOf(const metalog::State& state, uint64_t gid, const std::set<uint32_t>& slots) {
+  for (const metalog::Assignment& assignment : state.assignments()) {
+    if (assignment.gid() != gid) continue;
+    for (uint32_t slot : assignment.slots()) {
+      if (slots.contains(slot)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+absl::Status Operations::Leave(const metapb::LeaveRequest& request, SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  const uint64_t gid = request.gid();
+  if (FindGroup(*state, gid) != nullptr) {
+    KDB_RETURN_IF_ERROR(CheckMayLeave(*state, gid));
+    KDB_RETURN_IF_ERROR(
+        AwaitReports(deadline, [&] { return reports_.groups.CheckNoSessions(gid); }));
+  }
+  metalog::Command command;
+  command.mutable_leave()->set_gid(gid);
+  return log_.Propose(command, deadline).status();
+}
+
+absl::Status Operations::Move(const metapb::MoveRequest& request, SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  const uint64_t gid = request.gid();
+  KDB_RETURN_IF_ERROR(CheckJoined(state->catalog(), gid));
+  KDB_RETURN_IF_ERROR(CheckSlots(request.slots()));
+  KDB_RETURN_IF_ERROR(LevelOf(state->catalog()) >= kMovesLevel
+                          ? StartMoves(*state, request, deadline)
+                          : Assign(*state, request, deadline));
+  reconciler_.Kick();
+  // A repeated call waits too: an earlier assignment may not be carried out yet.
+  const std::set<uint32_t> slots(request.slots().begin(), request.slots().end());
+  return WaitForGroup(gid, deadline, "does not serve the slots yet",
+                      [&](const metalog::State& now) { return !AssignsAnyOf(now, gid, slots); });
+}
+
+absl::Status Operations::Assign(const metalog::State& state, const metapb::MoveRequest& request,
+                                SteadyTime deadline) {
+  const shard::SlotGroups owners = AssignedGroups(state);
+  for (uint32_t slot : request.slots()) {
+    if (owners[slot] == 0 || owners[slot] == request.gid()) continue;
+    const absl::Status why = CheckMovesLevel(state);
+    return absl::Status(why.code(), fmt::format("slot {} belongs to group {}, and {}", slot,
+                                                owners[slot], std::string(why.message())));
+  }
+  metalog::Command command;
+  command.mutable_assign_slots()->set_gid(request.gid());
+  command.mutable_assign_slots()->mutable_slots()->CopyFrom(request.slots());
+  return log_.Propose(command, deadline).status();
+}
+
+absl::Status Operations::StartMoves(const metalog::State& state, const metapb::MoveRequest& request,
+                                    SteadyTime deadline) {
+  metalog::Command command;
+  *command.mutable_plan_moves() = PlanOf(state, request);
+  // Only the moves that this call adds need reports, so a repeated call is OK without them.
+  metalog::State after = state;
+  KDB_RETURN_IF_ERROR(ApplyPlanMoves(command.plan_moves(), kDryRunIndex, &after).status());
+  const metalog::PlanMoves added = MovesOfPlan(after.catalog(), kDryRunIndex);
+  if (added.steps().empty() && after.assignments_size() == state.assignments_size()) {
+    return absl::OkStatus();
+  }
+  KDB_RETURN_IF_ERROR(AwaitReports(deadline, [&] { return reports_.groups.CheckPlan(added); }));
+  return log_.Propose(command, deadline).status();
+}
+
+absl::Status Operations::SetGroups(const metapb::SetGroupsRequest& request, SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  metalog::Command command;
+  *command.mutable_set_groups()->mutable_gids() = request.gids();
+  metalog::State after = *state;
+  KDB_ASSIGN_OR_RETURN(const bool changes, ApplySetGroups(command.set_groups(), &after));
+  KDB_RETURN_IF_ERROR(CheckMovesLevel(*state));
+  if (!changes) return absl::OkStatus();
+  const metalog::PlanMoves plan =
+      EvenPlan(*state, {request.gids().data(), static_cast<size_t>(request.gids_size())});
+  KDB_RETURN_IF_ERROR(AwaitReports(deadline, [&] { return reports_.groups.CheckPlan(plan); }));
+  KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
+  reconciler_.Kick();
+  return absl::OkStatus();
+}
+
+absl::Status Operations::CancelMoves(const metapb::CancelMovesRequest& request, SteadyTime deadline,
+                                     metapb::CancelMovesReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  metalog::Command command;
+  command.mutable_cancel_move()->set_index(request.index());
+  catalog::Catalog after = state->catalog();
+  if (ApplyCancelMove(command.cancel_move(), &after)) {
+    KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
+  }
+  // Moves that were cancelled before count too, so that a repeated call gives the same answer.
+  for (const catalog::Move& move : after.moves()) {
+    if (request.index() == 0 || move.index() == request.index()) {
+      reply->set_cancelled(reply->cancelled() + 1);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Operations::ListMoves(const metapb::ListMovesRequest& request, SteadyTime deadline,
+                                   metapb::ListMovesReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  const catalog::Catalog& catalog = state->catalog();
+  *reply->mutable_catalog() = catalog;
+  for (const catalog::Move& move : catalog.moves()) {
+    metapb::MoveView* view = reply->add_moves();
+    *view->mutable_move() = move;
+    *view->mutable_progress() = reports_.groups.ProgressOf(move);
+  }
+  for (const metapb::GroupUsage& usage : reports_.groups.Usage(catalog)) {
+    *reply->add_groups() = usage;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Operations::ListCrossSlot(const metapb::ListCrossSlotRequest& request,
+                                       SteadyTime deadline, metapb::ListCrossSlotReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  *reply = reports_.proxies.List(log_.leadership().term,
+                                 reports_.groups.UndeclaredScripts(state->catalog()));
+  return absl::OkStatus();
+}
+
+absl::Status Operations::ReportProxy(const metapb::ReportProxyRequest& request) {
+  KDB_RETURN_IF_ERROR(Admit(request.cluster_id()));
+  return reports_.proxies.Record(request);
+}
+
+absl::Status Operations::LogMoved(const metapb::ReportRequest& request, SteadyTime deadline) {
+  metalog::Command command;
+  *command.mutable_slots_moved() = NewsIn(request, hub_.Latest()->catalog());
+  if (command.slots_moved().parts().empty()) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(log_.Propose(command, deadline).status());
+  if (hub_.Latest()->catalog().moves().empty()) reconciler_.Kick();
+  return absl::OkStatus();
+}
+
+absl::Status Operations::CheckMovesLevel(const metalog::State& state) const {
+  if (LevelOf(state.catalog()) >= kMovesLevel) return absl::OkStatus();
+  if (log_.ReachableLevel() < kMovesLevel) {
+    return absl::FailedPreconditionError(
+        "slots cannot move while a meta server runs an older release: upgrade all of them; nothing "
+        "was changed");
+  }
+  return absl::UnavailableError(
+      "slots cannot move until every meta server has told the leader which release it runs: check "
+      "that all of them are up");
+}
+
+absl::Status Operations::AwaitReports(SteadyTime deadline,
+                                      absl::FunctionRef<absl::Status()> check) {
+  const SteadyTime until = std::min<SteadyTime>(clock_.Now() + options_.await_reports, deadline);
+  absl::Status verdict;
+  const absl::Status waited = hub_.WaitUntil(until, [&](const metalog::State&) {
+    verdict = check();
+    return verdict.ok() || !log_.IsLeader();
+  });
+  if (!absl::IsDeadlineExceeded(waited)) KDB_RETURN_IF_ERROR(waited);
+  KDB_RETURN_IF_ERROR(log_.CheckLeader());
+  return verdict;
+}
+
+}  // namespace kdb::meta

@@ -1,0 +1,106 @@
+#include "pkg/proxy/auth/password_file.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <cstdio>
+#include <fstream>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+#include "pkg/testing/temporary_directory.h"
+
+namespace kdb::proxy {
+namespace {
+
+class PasswordsTest : public ::testing::Test {
+ protected:
+  void Write(std::string_view text) { std::ofstream(path_, std::ios::binary) << text; }
+
+  testing::TemporaryDirectory directory_;
+  const std::string path_ = directory_ / "passwords";
+  std::ostringstream log_;
+  Passwords passwords_{path_, obs::StreamLogger(log_)};
+};
+
+TEST_F(PasswordsTest, EveryLineIsValidAndAChangeIsRead) {
+  std::remove(path_.c_str());
+  EXPECT_FALSE(passwords_.Reload().ok());
+  EXPECT_FALSE(passwords_.Accepts(""));
+  Write("old\nnew\r\n\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  EXPECT_TRUE(passwords_.Accepts("old"));
+  EXPECT_TRUE(passwords_.Accepts("new"));
+  EXPECT_FALSE(passwords_.Accepts("ne"));
+  EXPECT_FALSE(passwords_.Accepts("newer"));
+  EXPECT_FALSE(passwords_.Accepts(""));
+  Write("new\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  EXPECT_FALSE(passwords_.Accepts("old"));
+  Write("\n");
+  EXPECT_FALSE(passwords_.Reload().ok());
+  EXPECT_TRUE(passwords_.Accepts("new"));
+}
+
+TEST_F(PasswordsTest, AnErrorThatLastsIsLoggedOnce) {
+  Write("word\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  passwords_.Check();
+  EXPECT_EQ(log_.str(), "");
+  for (int i = 0; i < 2; ++i) {
+    std::remove(path_.c_str());
+    for (int check = 0; check < 3; ++check) passwords_.Check();
+    Write("word\n");
+    for (int check = 0; check < 3; ++check) passwords_.Check();
+  }
+  const std::string one_time = fmt::format(
+      "error: password file {0}: cannot be read, or is empty; keeping the current passwords\n"
+      "info: password file {0} is readable again\n",
+      path_);
+  EXPECT_EQ(log_.str(), one_time + one_time);
+}
+
+TEST_F(PasswordsTest, LinesAreReadAsPeopleMeanThem) {
+  for (std::string_view text :
+       {"one\ntwo words", "one\r\ntwo words\r\n", "\xef\xbb\xbfone\ntwo words\n",
+        "one  \n \t \ntwo words\t\n", "one\rtwo words\r"}) {
+    Write(text);
+    ASSERT_TRUE(passwords_.Reload().ok());
+    for (const char* valid : {"one", "two words"}) EXPECT_TRUE(passwords_.Accepts(valid)) << text;
+    for (const char* none : {"", " ", "\t", " \t ", "two"})
+      EXPECT_FALSE(passwords_.Accepts(none)) << text;
+  }
+}
+
+TEST_F(PasswordsTest, ABlankAtTheEndMayBeMeant) {
+  Write("word \n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  EXPECT_TRUE(passwords_.Accepts("word "));
+  EXPECT_TRUE(passwords_.Accepts("word"));
+  EXPECT_FALSE(passwords_.Accepts("word  "));
+}
+
+TEST_F(PasswordsTest, AnotherEncodingIsRefusedByName) {
+  const std::string_view utf16("\xff\xfew\0o\0r\0d\0", 10);
+  const std::string error = "password file " + path_ + ": the file is in UTF-16: save it as UTF-8";
+  Write(utf16);
+  EXPECT_EQ(passwords_.Reload(), absl::InvalidArgumentError(error));
+  Write("old\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  Write(utf16);
+  passwords_.Check();
+  EXPECT_TRUE(passwords_.Accepts("old"));
+  EXPECT_EQ(log_.str(), "error: " + error + "; keeping the current passwords\n");
+}
+
+TEST_F(PasswordsTest, OtherBytesThanUtf8AreTakenAsTheyAre) {
+  Write("p\xe4ss\n");
+  ASSERT_TRUE(passwords_.Reload().ok());
+  EXPECT_TRUE(passwords_.Accepts("p\xe4ss"));
+  EXPECT_TRUE(log_.str().starts_with("warning: password file " + path_ + " is not in UTF-8"))
+      << log_.str();
+}
+
+}  // namespace
+}  // namespace kdb::proxy

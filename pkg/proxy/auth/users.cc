@@ -1,0 +1,103 @@
+#include "pkg/proxy/auth/users.h"
+
+#include <utility>
+
+#include "pkg/base/check.h"
+
+namespace kdb::proxy {
+namespace {
+
+AccountPtr NewBuiltInAccount() {
+  auto account = std::make_shared<Account>();
+  account->name = acl::kDefaultUser;
+  account->user = *acl::User::Parse("on ~* &* +@all");
+  return account;
+}
+
+}  // namespace
+
+Users::Users(const Passwords& passwords, obs::Logger logger, std::function<void()> on_change)
+    : passwords_(passwords),
+      logger_(std::move(logger)),
+      on_change_(std::move(on_change)),
+      built_in_(NewBuiltInAccount()),
+      table_{{acl::kDefaultUser, built_in_}} {}
+
+AccountPtr Users::NewAccount(const catalog::User& stored) const {
+  auto account = std::make_shared<Account>();
+  account->name = stored.name();
+  account->version = stored.version();
+  account->created = stored.created();
+  absl::StatusOr<acl::User> user = acl::User::Parse(stored.rules(), acl::Source::kStored);
+  if (user.ok()) {
+    account->user = *std::move(user);
+  } else {
+    logger_->error("user {} is off at this proxy, which cannot parse its rules: {}", stored.name(),
+                   std::string(user.status().message()));
+  }
+  if (!account->user.unrestricted()) {
+    account->restrictions =
+        std::make_shared<const std::string>(stored.name() + " " + account->user.PermissionsText());
+  }
+  return account;
+}
+
+void Users::Set(const List& users, uint64_t catalog_version) {
+  {
+    MutexLock set_lock(set_mu_);
+    if (catalog_version < catalog_version_) return;
+    catalog_version_ = catalog_version;
+    Table table;
+    for (const catalog::User& stored : users) {
+      const AccountPtr known = Find(stored.name());
+      const bool same = known != nullptr && known->version == stored.version();
+      table.emplace(stored.name(), same ? known : NewAccount(stored));
+    }
+    table.emplace(acl::kDefaultUser, built_in_);
+    MutexLock lock(mu_);
+    if (table == table_ && generation() != 0) return;
+    table_.swap(table);
+    generation_.fetch_add(1, std::memory_order_release);
+  }
+  on_change_();
+}
+
+AccountPtr Users::Find(std::string_view name) const {
+  MutexLock lock(mu_);
+  const auto found = table_.find(name);
+  return found == table_.end() ? nullptr : found->second;
+}
+
+std::vector<AccountPtr> Users::All() const {
+  std::vector<AccountPtr> all;
+  MutexLock lock(mu_);
+  for (const auto& [name, account] : table_) all.push_back(account);
+  return all;
+}
+
+acl::User Users::Definition(const Account& account) const {
+  if (!account.built_in()) return account.user;
+  std::string rules = account.user.Text() + (passwords_.required() ? "" : " nopass");
+  for (const std::string& hash : passwords_.Hashes()) rules += " #" + hash;
+  absl::StatusOr<acl::User> user = acl::User::Parse(rules, acl::Source::kStored);
+  KDB_CHECK(user.ok());
+  return *std::move(user);
+}
+
+bool Users::Accepts(const Account& account, std::string_view password) const {
+  if (account.built_in()) return !passwords_.required() || passwords_.Accepts(password);
+  return account.user.Accepts(acl::HashPassword(password));
+}
+
+bool Users::HasNoPassword(const Account& account) const {
+  return account.built_in() ? !passwords_.required() : account.user.nopass();
+}
+
+bool Users::Admit(Login& login) const {
+  login.generation = generation();  // first, so that the account is not older
+  login.account = Find(acl::kDefaultUser);
+  login.early_hash.clear();
+  return IsOpen(*login.account);
+}
+
+}  // namespace kdb::proxy

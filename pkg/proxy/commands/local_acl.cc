@@ -1,0 +1,230 @@
+// ACL and its subcommands. Changes go to meta; the others read this proxy's copy of the users.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "pkg/proxy/commands/local_command.h"
+#include "pkg/redis/command_info.h"
+#include "pkg/redis/parse.h"
+
+namespace kdb::proxy {
+namespace {
+
+constexpr char kAclNoInteger[] = "ERR value is not an integer or out of range";
+constexpr int64_t kMaxPasswordBits = 4096;
+
+template <typename Strings>
+void ReplyStrings(const Strings& strings, resp::ReplyWriter& reply) {
+  reply.Array(strings.size());
+  for (const auto& text : strings) reply.Bulk(text);
+}
+
+// This proxy has the new users before the client has the reply, which `success` makes.
+void EditUsers(LocalCall& call, rpc::UsersEdit edit, std::function<std::string()> success) {
+  call.proxy.catalog.EditUsers(
+      std::move(edit), [&users = call.proxy.users, success = std::move(success),
+                        done = call.Later()](absl::StatusOr<metapb::UsersReply> reply) mutable {
+        if (reply.ok()) {
+          users.Set(reply->users(), reply->catalog_version());
+          return done(success());
+        }
+        std::string error;
+        resp::ReplyWriter(resp::Version::kResp2, error)
+            .Error("ERR " + std::string(reply.status().message()));
+        done(std::move(error));
+      });
+}
+
+void AclSetUser(LocalCall& call) {
+  if (const absl::Status named = acl::CheckUserName(call.args[2]); !named.ok()) {
+    return call.reply.Error("ERR " + std::string(named.message()));
+  }
+  const acl::User first =
+      call.args[2] == acl::kDefaultUser ? call.proxy.users.BuiltInDefinition() : acl::User();
+  auto edit = [first, args = std::vector<std::string>(call.args.begin() + 2, call.args.end())](
+                  const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
+    const catalog::User* stored = rpc::FindUser(now, args[0]);
+    absl::StatusOr<acl::User> user =
+        stored == nullptr ? first : acl::User::Parse(stored->rules(), acl::Source::kStored);
+    if (!user.ok()) return user.status();
+    const std::vector<std::string_view> rules(args.begin() + 1, args.end());
+    std::string error;
+    if (!user->Apply(rules, &error).ok()) return absl::InvalidArgumentError(error);
+    return rpc::UserChanges{rpc::Replacement(now, args[0], user->Text())};
+  };
+  EditUsers(call, std::move(edit), [] { return "+OK\r\n"; });
+}
+
+void AclDelUser(LocalCall& call) {
+  std::set<std::string> names(call.args.begin() + 2, call.args.end());
+  if (names.contains(acl::kDefaultUser)) {
+    return call.reply.Error("ERR The 'default' user cannot be removed");
+  }
+  auto removed = std::make_shared<size_t>(0);  // from the edit to the reply
+  auto edit = [names = std::move(names), removed](const metapb::UsersReply& now) {
+    rpc::UserChanges changes;
+    for (const catalog::User& user : now.users()) {
+      if (names.contains(user.name())) changes.push_back(rpc::Removal(user));
+    }
+    *removed = changes.size();
+    return changes;
+  };
+  EditUsers(call, std::move(edit), [removed] { return fmt::format(":{}\r\n", *removed); });
+}
+
+void ReplySelector(const acl::Selector& selector, resp::ReplyWriter& reply) {
+  reply.Bulk("commands");
+  reply.Bulk(selector.CommandsText());
+  reply.Bulk("keys");
+  reply.Bulk(selector.KeysText());
+  reply.Bulk("channels");
+  reply.Bulk(selector.ChannelsText());
+}
+
+void AclGetUser(LocalCall& call) {
+  const AccountPtr account = call.proxy.users.Find(call.args[2]);
+  resp::ReplyWriter& reply = call.reply;
+  if (account == nullptr) return reply.Null();
+  const acl::User user = call.proxy.users.Definition(*account);
+  reply.Map(6);
+  reply.Bulk("flags");
+  reply.Set(user.Flags().size());
+  for (const std::string_view flag : user.Flags()) reply.Bulk(flag);
+  reply.Bulk("passwords");
+  ReplyStrings(user.hashes(), reply);
+  ReplySelector(user.selectors().front(), reply);
+  reply.Bulk("selectors");
+  reply.Array(user.selectors().size() - 1);
+  for (const acl::Selector& selector : std::span(user.selectors()).subspan(1)) {
+    reply.Map(3);
+    ReplySelector(selector, reply);
+  }
+}
+
+void AclList(LocalCall& call) {
+  const std::vector<AccountPtr> all = call.proxy.users.All();
+  call.reply.Array(all.size());
+  for (const AccountPtr& account : all) {
+    call.reply.Bulk(
+        fmt::format("user {} {}", account->name, call.proxy.users.Definition(*account).Text()));
+  }
+}
+
+void AclUsers(LocalCall& call) {
+  const std::vector<AccountPtr> all = call.proxy.users.All();
+  call.reply.Array(all.size());
+  for (const AccountPtr& account : all) call.reply.Bulk(account->name);
+}
+
+void AclWhoAmI(LocalCall& call) { call.reply.Bulk(call.client.login.name()); }
+
+void AclSave(LocalCall& call) { call.reply.Ok(); }
+
+void AclCat(LocalCall& call) {
+  if (call.args.size() > 3) return ReplyBadSubcommand(call);
+  if (call.args.size() == 2) return ReplyStrings(redis::CategoryNames(), call.reply);
+  const uint32_t category = redis::FindCategory(call.args[2]);
+  if (category == 0) {
+    return call.reply.Error(fmt::format("ERR Unknown category '{}'", call.args[2].substr(0, 128)));
+  }
+  std::vector<std::string_view> names;
+  for (const redis::Command* command : redis::AllCommands()) {
+    if ((command->categories & category) != 0) names.push_back(command->name);
+    for (const redis::Command& below : command->subcommands) {
+      if ((below.categories & category) != 0) names.push_back(below.name);
+    }
+  }
+  ReplyStrings(names, call.reply);
+}
+
+void AclDryRun(LocalCall& call) {
+  const AccountPtr account = call.proxy.users.Find(call.args[2]);
+  if (account == nullptr) {
+    return call.reply.Error(fmt::format("ERR User '{}' not found", call.args[2]));
+  }
+  const acl::Args args = call.args.subspan(3);
+  const redis::Command* command = nullptr;
+  const absl::Status resolved = redis::Resolve(args, &command);
+  if (command == nullptr) {
+    return call.reply.Error(fmt::format("ERR Command '{}' not found", args[0]));
+  }
+  if (!redis::ArityMatches(*command, args.size())) {
+    return call.reply.Error(redis::ErrorText(resolved));
+  }
+  const acl::Denial denial = account->user.Check(*command, args);
+  if (!denial) return call.reply.Ok();
+  call.reply.Bulk(acl::DenialText(denial, account->name, *command, args, /*verbose=*/true));
+}
+
+void AclGenPass(LocalCall& call) {
+  if (call.args.size() > 3) return ReplyBadSubcommand(call);
+  const std::optional<int64_t> bits =
+      call.args.size() == 3 ? redis::ParseInteger(call.args[2]) : 256;
+  if (!bits.has_value()) return call.reply.Error(kAclNoInteger);
+  if (*bits < 1 || *bits > kMaxPasswordBits) {
+    return call.reply.Error(
+        "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
+        "number up to 4096");
+  }
+  call.reply.Bulk(acl::RandomPassword(static_cast<size_t>(*bits + 3) / 4));
+}
+
+void ReplyDenial(const DenialLog::Entry& entry, int64_t now_ms, resp::ReplyWriter& reply) {
+  auto text = [&reply](std::string_view name, std::string_view value) {
+    reply.Bulk(name);
+    reply.Bulk(value);
+  };
+  auto number = [&reply](std::string_view name, int64_t value) {
+    reply.Bulk(name);
+    reply.Integer(value);
+  };
+  reply.Map(10);
+  number("count", entry.count);
+  text("reason", DenialLog::NameOf(entry.event.reason));
+  text("context", entry.event.context);
+  text("object", entry.event.object);
+  text("username", entry.event.user);
+  reply.Bulk("age-seconds");
+  reply.Double(static_cast<double>(now_ms - entry.updated_ms) / 1000);
+  text("client-info", entry.event.client);
+  number("entry-id", entry.id);
+  number("timestamp-created", entry.created_ms);
+  number("timestamp-last-updated", entry.updated_ms);
+}
+
+void AclLog(LocalCall& call) {
+  if (call.args.size() > 3) return ReplyBadSubcommand(call);
+  if (call.args.size() == 3 && redis::EqualsIgnoreCase(call.args[2], "RESET")) {
+    call.proxy.denials.Reset();
+    return call.reply.Ok();
+  }
+  const std::optional<int64_t> count =
+      call.args.size() == 3 ? redis::ParseInteger(call.args[2]) : 10;
+  if (!count.has_value()) return call.reply.Error(kAclNoInteger);
+  const std::vector<DenialLog::Entry> entries =
+      call.proxy.denials.Newest(static_cast<size_t>(std::max<int64_t>(*count, 0)));
+  call.reply.Array(entries.size());
+  for (const DenialLog::Entry& entry : entries) {
+    ReplyDenial(entry, call.proxy.clock.WallMillis(), call.reply);
+  }
+}
+
+}  // namespace
+
+std::span<const LocalRow> AclRows() {
+  static constexpr LocalRow kRows[] = {
+      {"acl|cat", AclCat},         {"acl|deluser", AclDelUser}, {"acl|dryrun", AclDryRun},
+      {"acl|genpass", AclGenPass}, {"acl|getuser", AclGetUser}, {"acl|help", ReplyHelp},
+      {"acl|list", AclList},       {"acl|log", AclLog},         {"acl|save", AclSave},
+      {"acl|setuser", AclSetUser}, {"acl|users", AclUsers},     {"acl|whoami", AclWhoAmI},
+  };
+  return kRows;
+}
+
+}  // namespace kdb::proxy

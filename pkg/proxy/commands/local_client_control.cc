@@ -1,0 +1,136 @@
+// CLIENT KILL, PAUSE and UNPAUSE. They act on the clients of this proxy.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/proxy/commands/local_command.h"
+#include "pkg/redis/arguments.h"
+#include "pkg/redis/parse.h"
+
+namespace kdb::proxy {
+namespace {
+
+// Longer times would overflow the clock's nanoseconds.
+constexpr std::chrono::milliseconds kLongestPause = std::chrono::hours(24 * 365 * 100);
+
+struct KillFilter {
+  std::optional<uint64_t> id;
+  std::optional<std::string> address;
+  std::optional<std::string> local_address;
+  std::optional<std::string> type;
+  std::optional<std::string> user;
+  int64_t min_age_seconds = 0;
+  bool skips_caller = true;
+
+  bool Matches(const ClientInfo& client, Clock::Duration now) const {
+    const std::string_view own_type = client.subscribed() ? "pubsub" : "normal";
+    const auto age = std::chrono::duration_cast<std::chrono::seconds>(now - client.since);
+    return (!id || *id == client.id) && (!address || *address == client.address) &&
+           (!local_address || *local_address == client.local_address) &&
+           (!type || *type == own_type) && (!user || *user == client.login.name()) &&
+           age.count() >= min_age_seconds;
+  }
+};
+
+absl::Status BadKill(std::string_view why) {
+  return absl::InvalidArgumentError(fmt::format("ERR {}", why));
+}
+
+absl::Status ParseKillOption(redis::Arguments& rest, const Users& users, KillFilter& filter) {
+  if (rest.Option("ID", 1)) {
+    const std::optional<int64_t> id = redis::ParseInteger(rest.Next());
+    if (id.value_or(0) < 1) return BadKill("client-id should be greater than 0");
+    filter.id = static_cast<uint64_t>(*id);
+  } else if (rest.Option("MAXAGE", 1)) {
+    const std::optional<int64_t> age = redis::ParseInteger(rest.Next());
+    if (!age) return BadKill("maxage is not an integer or out of range");
+    if (*age < 1) return BadKill("maxage should be greater than 0");
+    filter.min_age_seconds = *age;
+  } else if (rest.Option("TYPE", 1)) {
+    const std::string_view type = rest.Next();
+    filter.type = redis::ToLower(type);
+    if (!IsClientType(*filter.type)) return BadKill(fmt::format("Unknown client type '{}'", type));
+  } else if (rest.Option("ADDR", 1)) {
+    filter.address = rest.Next();
+  } else if (rest.Option("LADDR", 1)) {
+    filter.local_address = rest.Next();
+  } else if (rest.Option("USER", 1)) {
+    const std::string_view user = rest.Next();
+    if (users.Find(user) == nullptr) return BadKill(fmt::format("No such user '{}'", user));
+    filter.user = user;
+  } else if (rest.Option("SKIPME", 1)) {
+    filter.skips_caller = rest.Option("YES");
+    if (!filter.skips_caller && !rest.Option("NO")) return redis::SyntaxError();
+  } else {
+    return redis::SyntaxError();
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<KillFilter> ParseKill(std::span<const std::string_view> args, const Users& users) {
+  KillFilter filter;
+  if (args.size() == 3) {
+    filter.address = args[2];
+    filter.skips_caller = false;
+    return filter;
+  }
+  for (redis::Arguments rest(args.subspan(2)); !rest.done();) {
+    KDB_RETURN_IF_ERROR(ParseKillOption(rest, users, filter));
+  }
+  return filter;
+}
+
+void ClientKill(LocalCall& call) {
+  const absl::StatusOr<KillFilter> filter = ParseKill(call.args, call.proxy.users);
+  if (!filter.ok()) return call.reply.Error(redis::ErrorText(filter.status()));
+  const Clock::Duration now = call.proxy.clock.Monotonic();
+  const bool kills_caller = !filter->skips_caller && filter->Matches(call.client, now);
+  if (kills_caller) call.CloseAfterReply();
+  auto matches = [filter = *filter, now, caller = call.client.id](const ClientInfo& client) {
+    return client.id != caller && filter.Matches(client, now);
+  };
+  call.proxy.clients.Kill(matches, [kills_caller, by_address = call.args.size() == 3,
+                                    done = call.Later()](size_t others) mutable {
+    const size_t killed = others + (kills_caller ? 1 : 0);
+    if (!by_address) return done(fmt::format(":{}\r\n", killed));
+    done(killed > 0 ? "+OK\r\n" : "-ERR No such client\r\n");
+  });
+}
+
+void ClientPauseCommand(LocalCall& call) {
+  if (call.args.size() > 4) return ReplyBadSubcommand(call);
+  const std::string mode = call.args.size() == 4 ? redis::ToLower(call.args[3]) : "all";
+  if (mode != "all" && mode != "write") {
+    return call.reply.Error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+  }
+  const std::optional<int64_t> millis = redis::ParseInteger(call.args[2]);
+  if (!millis) return call.reply.Error("ERR timeout is not an integer or out of range");
+  if (*millis < 0) return call.reply.Error("ERR timeout is negative");
+  const auto length = std::min(std::chrono::milliseconds(*millis), kLongestPause);
+  call.proxy.info.pause.Extend(mode == "all" ? PauseScope::kAll : PauseScope::kWrites,
+                               call.proxy.clock.Monotonic() + length);
+  call.reply.Ok();
+}
+
+void ClientUnpause(LocalCall& call) {
+  call.proxy.info.pause.End();
+  call.reply.Ok();
+}
+
+}  // namespace
+
+std::span<const LocalRow> ClientControlRows() {
+  static constexpr LocalRow kRows[] = {
+      {"client|kill", ClientKill},
+      {"client|pause", ClientPauseCommand},
+      {"client|unpause", ClientUnpause},
+  };
+  return kRows;
+}
+
+}  // namespace kdb::proxy

@@ -1,0 +1,256 @@
+// CONFIG: the parameters that clients and tools ask for, and those of them that may change at run
+// time.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "pkg/proxy/commands/local_command.h"
+#include "pkg/redis/event_classes.h"
+#include "pkg/redis/parse.h"
+#include "pkg/redis/table/internal_commands.h"
+#include "pkg/resp/reply_reader.h"
+#include "pkg/routing/router_errors.h"
+
+namespace kdb::proxy {
+namespace {
+
+// `set` is nullptr where a change needs a restart or another place (the password file, flags).
+struct Parameter {
+  std::string_view name;
+  std::string (*get)(const ProxyContext& proxy);  // nullptr: the shard groups know it
+  // The reason why the value will not do, or empty.
+  std::string (*set)(const ProxyContext& proxy, std::string_view value) = nullptr;
+};
+
+template <const char* kValue>
+std::string Fixed(const ProxyContext&) {
+  return kValue;
+}
+
+// Set at every shard group, which publishes the events.
+constexpr std::string_view kEvents = "notify-keyspace-events";
+
+constexpr char kEmpty[] = "";
+constexpr char kZero[] = "0";
+constexpr char kSixteen[] = "16";
+constexpr char kYes[] = "yes";
+constexpr char kAlways[] = "always";
+constexpr char kNoEviction[] = "noeviction";
+
+std::string Port(const ProxyContext& proxy) { return std::to_string(proxy.info.port); }
+std::string MaxClients(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.max_clients.load());
+}
+std::string MaxBulk(const ProxyContext& proxy) { return std::to_string(proxy.info.max_bulk_bytes); }
+
+// Returns why the value is not an integer in this range, or passes it to `set`.
+std::string SetInteger(std::string_view value, int64_t min, int64_t max,
+                       absl::FunctionRef<void(int64_t)> set) {
+  const std::optional<int64_t> n = redis::ParseInteger(value);
+  if (!n.has_value()) return "argument couldn't be parsed into an integer";
+  if (*n < min || *n > max) {
+    return fmt::format("argument must be between {} and {} inclusive", min, max);
+  }
+  set(*n);
+  return {};
+}
+
+std::string SetMaxClients(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 1, UINT32_MAX,
+                    [&](int64_t n) { proxy.info.max_clients = static_cast<size_t>(n); });
+}
+
+std::string SlowerThan(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.slower_than_micros.load());
+}
+std::string SetSlowerThan(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, -1, INT64_MAX,
+                    [&](int64_t n) { proxy.info.slow_log.slower_than_micros = n; });
+}
+
+std::string SlowLogLength(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.max_entries());
+}
+std::string SetSlowLogLength(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 0, kMaxSlowLogEntries,
+                    [&](int64_t n) { proxy.info.slow_log.SetMaxEntries(static_cast<size_t>(n)); });
+}
+
+std::string SpikeThreshold(const ProxyContext& proxy) {
+  return std::to_string(proxy.info.slow_log.spike_millis.load());
+}
+std::string SetSpikeThreshold(const ProxyContext& proxy, std::string_view value) {
+  return SetInteger(value, 0, INT64_MAX, [&](int64_t n) { proxy.info.slow_log.spike_millis = n; });
+}
+
+std::string CheckEvents(const ProxyContext&, std::string_view value) {
+  const std::optional<uint32_t> classes = redis::ParseEventClasses(value);
+  if (!classes.has_value()) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+  if ((*classes & redis::kKeyMissEvents) != 0)
+    return "key misses (m) are not published, because reads are not logged";
+  return {};
+}
+
+// By name. Values that tools expect are what ERaftKDB is like: everything is logged and synced,
+// nothing is evicted.
+constexpr Parameter kParameters[] = {
+    {"appendfsync", Fixed<kAlways>},
+    {"appendonly", Fixed<kYes>},
+    {"databases", Fixed<kSixteen>},
+    {"latency-monitor-threshold", SpikeThreshold, SetSpikeThreshold},
+    {"maxclients", MaxClients, SetMaxClients},
+    {"maxmemory", Fixed<kZero>},
+    {"maxmemory-policy", Fixed<kNoEviction>},
+    {kEvents, nullptr, CheckEvents},
+    {"port", Port},
+    {"proto-max-bulk-len", MaxBulk},
+    {"save", Fixed<kEmpty>},
+    {"slowlog-log-slower-than", SlowerThan, SetSlowerThan},
+    {"slowlog-max-len", SlowLogLength, SetSlowLogLength},
+    {"timeout", Fixed<kZero>},
+};
+
+const Parameter* Find(std::string_view name) {
+  auto it =
+      std::find_if(std::begin(kParameters), std::end(kParameters),
+                   [name](const Parameter& p) { return redis::EqualsIgnoreCase(p.name, name); });
+  return it == std::end(kParameters) ? nullptr : it;
+}
+
+using Values = std::vector<std::pair<std::string_view, std::string>>;
+
+void WriteValues(const Values& values, resp::ReplyWriter& reply) {
+  reply.Map(values.size());
+  for (const auto& [name, value] : values) {
+    reply.Bulk(name);
+    reply.Bulk(value);
+  }
+}
+
+// All groups have the same, but for one that was away when it was set. Nobody can tell without an
+// answer: who asks for nothing else gets an error.
+absl::Status TakeEvents(const std::vector<std::string>& replies, Values* values) {
+  std::string error;
+  for (const std::string& bytes : replies) {
+    const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
+    // A group that is being upgraded publishes none.
+    if (routing::IsUpgradeReply(bytes)) continue;
+    if (bytes.starts_with('-') || !reply) {
+      error = bytes.substr(1, bytes.find('\r') - 1);
+      continue;
+    }
+    for (auto& [name, value] : *values) {
+      if (name == kEvents && value.empty()) value = reply->text;
+    }
+  }
+  if (error.empty()) return absl::OkStatus();
+  if (values->size() == 1) return absl::UnavailableError(error);
+  std::erase_if(*values, [](const auto& value) { return value.first == kEvents; });
+  return absl::OkStatus();
+}
+
+void Get(LocalCall& call) {
+  std::vector<const Parameter*> found;
+  for (const Parameter& p : kParameters) {
+    for (std::string_view pattern : call.args.subspan(2)) {
+      if (!redis::GlobMatch(redis::ToLower(pattern), p.name)) continue;
+      found.push_back(&p);
+      break;
+    }
+  }
+  const bool asks =
+      std::any_of(found.begin(), found.end(), [](const Parameter* p) { return p->get == nullptr; });
+  Values values;
+  for (const Parameter* p : found) {
+    values.emplace_back(p->name, p->get == nullptr ? std::string() : p->get(call.proxy));
+  }
+  if (!asks) return WriteValues(values, call.reply);
+  call.AskShards(redis::kKdbEvents,
+                 [values = std::move(values), version = call.client.version,
+                  done = call.Later()](const std::vector<std::string>& replies) mutable {
+                   std::string out;
+                   resp::ReplyWriter reply(version, out);
+                   if (absl::Status status = TakeEvents(replies, &values); status.ok()) {
+                     WriteValues(values, reply);
+                   } else {
+                     reply.Error(redis::ErrorText(status));
+                   }
+                   done(std::move(out));
+                 });
+}
+
+std::string Failure(std::string_view name, std::string_view why) {
+  return fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why);
+}
+
+struct Change {
+  const Parameter* parameter;
+  std::string_view value;
+};
+
+// The error's text, or empty. `args` are names and values in turn.
+std::string ParseChanges(std::span<const std::string_view> args, std::vector<Change>* changes) {
+  for (size_t i = 0; i < args.size(); i += 2) {
+    const Parameter* p = Find(args[i]);
+    if (p == nullptr) {
+      return fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'",
+                         args[i]);
+    }
+    if (p->set == nullptr) return Failure(args[i], "can't set immutable config");
+    bool repeated = std::any_of(changes->begin(), changes->end(),
+                                [p](const Change& c) { return c.parameter == p; });
+    if (repeated) return Failure(args[i], "duplicate parameter");
+    changes->push_back({p, args[i + 1]});
+  }
+  return {};
+}
+
+// As in Redis 7, every name is checked before anything changes.
+void Set(LocalCall& call) {
+  std::span<const std::string_view> args = call.args.subspan(2);
+  if (args.size() % 2 != 0) return call.reply.Error("ERR syntax error");
+  std::vector<Change> changes;
+  if (std::string error = ParseChanges(args, &changes); !error.empty())
+    return call.reply.Error(error);
+  for (const Change& change : changes) {
+    std::string why = change.parameter->set(call.proxy, change.value);
+    if (!why.empty()) return call.reply.Error(Failure(change.parameter->name, why));
+  }
+  for (const Change& change : changes) {
+    if (change.parameter->name != kEvents) continue;
+    return call.TellShards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, change.value},
+                           call.Later());
+  }
+  call.reply.Ok();
+}
+
+void ResetStat(LocalCall& call) {
+  call.CollectCounts([&info = call.proxy.info, &usage = call.usage, done = call.Later()]() mutable {
+    for (auto* counter : {&info.connections_received, &info.connections_rejected,
+                          &info.commands_processed, &info.input_bytes, &info.output_bytes}) {
+      counter->store(0);
+    }
+    usage.Reset();
+    done("+OK\r\n");
+  });
+}
+
+}  // namespace
+
+std::span<const LocalRow> ConfigRows() {
+  static constexpr LocalRow kRows[] = {
+      {"config|get", Get},
+      {"config|help", ReplyHelp},
+      {"config|resetstat", ResetStat},
+      {"config|set", Set},
+  };
+  return kRows;
+}
+
+}  // namespace kdb::proxy

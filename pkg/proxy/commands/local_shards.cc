@@ -1,0 +1,34 @@
+#include "pkg/proxy/commands/local_shards.h"
+
+#include <memory>
+#include <utility>
+
+namespace kdb::proxy {
+
+void AskAllShards(routing::Router& router, Executor& executor, const redis::Command& command,
+                  routing::RepliesDone done) {
+  // Shared by the answer and the timer; null when one of them came.
+  auto waiting = std::make_shared<routing::RepliesDone>(std::move(done));
+  auto finish = [waiting](std::vector<std::string> replies) {
+    if (routing::RepliesDone call = std::exchange(*waiting, nullptr)) call(std::move(replies));
+  };
+  executor.PostAfter(kShardsPatience,
+                     [finish] { finish({"-TIMEOUT not every shard group answered in time\r\n"}); });
+  router.SubmitToAll(command, {command.name}, resp::Version::kResp2, /*client=*/nullptr, finish);
+}
+
+void AskMeta(CatalogAdmin& catalog, Executor& executor, CatalogAdmin::QueryDone done) {
+  // As above; only `executor` looks inside.
+  auto waiting = std::make_shared<CatalogAdmin::QueryDone>(std::move(done));
+  auto finish = [waiting](absl::StatusOr<metapb::QueryReply> meta) {
+    if (CatalogAdmin::QueryDone call = std::exchange(*waiting, nullptr)) call(std::move(meta));
+  };
+  executor.PostAfter(kShardsPatience, [finish] {
+    finish(absl::DeadlineExceededError("no answer from meta in time"));
+  });
+  catalog.Query([finish, &executor](absl::StatusOr<metapb::QueryReply> meta) {
+    executor.Post([finish, meta = std::move(meta)]() mutable { finish(std::move(meta)); });
+  });
+}
+
+}  // namespace kdb::proxy

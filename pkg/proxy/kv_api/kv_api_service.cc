@@ -1,0 +1,325 @@
+#include "pkg/proxy/kv_api/kv_api_service.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/proxy/kv_api/kv_api_room.h"
+#include "pkg/proxy/kv_api/kv_scan.h"
+#include "pkg/redis/table/internal_commands.h"
+#include "pkg/resp/reply_reader.h"
+#include "pkg/routing/router_errors.h"
+#include "proto/kv.pb.h"
+
+namespace kdb::proxy {
+namespace {
+
+using PendingOrError = absl::StatusOr<std::unique_ptr<http2::PendingCall>>;
+
+struct CodeRow {
+  std::string_view code;
+  absl::StatusCode status;
+};
+
+constexpr CodeRow kCodes[] = {
+    {"TIMEOUT", absl::StatusCode::kDeadlineExceeded},
+    {"UNKNOWN", absl::StatusCode::kUnknown},
+    {"WRONGTYPE", absl::StatusCode::kFailedPrecondition},
+    {"OOM", absl::StatusCode::kResourceExhausted},
+    {"TRYAGAIN", absl::StatusCode::kUnavailable},
+    {"BUSY", absl::StatusCode::kUnavailable},
+};
+// The errors of a shard that are the caller's doing; any other ERR is ours.
+constexpr std::string_view kCallersErrors[] = {
+    "ERR a key of ",
+    "ERR invalid expire time",
+    "ERR string exceeds maximum allowed size",
+    "ERR syntax error",
+    "ERR value is not an integer or out of range",
+};
+
+// A request under way: a client of its own to the router, as calls are not ordered. The router
+// calls back no more once `order_` is gone.
+class RoutedCall : public http2::PendingCall {
+ protected:
+  explicit RoutedCall(http2::Call& call)
+      : call_(call), order_(call.deadline().value_or(routing::ClientOrder::kNoDeadline)) {}
+
+  http2::Call& call_;
+  routing::ClientOrder order_;
+};
+
+class CommandCall : public RoutedCall {
+ public:
+  CommandCall(IoThread& thread, http2::Call& call, const redis::Command& command)
+      : RoutedCall(call), thread_(thread), command_(command) {}
+
+  void Submit(const std::vector<std::string_view>& args) {
+    began_ = thread_.clock().Monotonic();
+    thread_.router().Submit(command_, args, resp::Version::kResp2, order_,
+                            [this](const std::string& reply) { OnReply(reply); });
+  }
+
+ private:
+  // The response to a reply that is no error.
+  virtual absl::StatusOr<std::string> Encode(std::string_view reply) const = 0;
+
+  void OnReply(std::string_view reply) {
+    CommandStats& stats = thread_.stats();
+    stats.Note(stats.IndexOf(&command_), began_, thread_.clock().Monotonic(), reply);
+    if (reply.starts_with('-')) return call_.Finish(StatusOfError(reply), "");
+    absl::StatusOr<std::string> response = Encode(reply);
+    if (!response.ok()) return call_.Finish(response.status(), "");
+    call_.Finish(absl::OkStatus(), *std::move(response));
+  }
+
+  IoThread& thread_;
+  const redis::Command& command_;
+  Clock::Duration began_{};
+};
+
+class PutCall final : public CommandCall {
+ public:
+  using CommandCall::CommandCall;
+
+ private:
+  absl::StatusOr<std::string> Encode(std::string_view /*reply*/) const override {
+    return kv::v1::PutResponse().SerializeAsString();
+  }
+};
+
+class GetCall final : public CommandCall {
+ public:
+  using CommandCall::CommandCall;
+
+ private:
+  absl::StatusOr<std::string> Encode(std::string_view encoded) const override {
+    std::optional<resp::Reply> reply = resp::ReadReply(encoded);
+    if (!reply.has_value()) return absl::InternalError("the shard group's reply is malformed");
+    kv::v1::GetResponse response;
+    if (reply->type != resp::Reply::Type::kNull) {
+      response.set_found(true);
+      response.set_value(reply->text.data(), reply->text.size());
+    }
+    return response.SerializeAsString();
+  }
+};
+
+class DeleteCall final : public CommandCall {
+ public:
+  using CommandCall::CommandCall;
+
+ private:
+  absl::StatusOr<std::string> Encode(std::string_view reply) const override {
+    kv::v1::DeleteResponse response;
+    response.set_found(reply == ":1\r\n");
+    return response.SerializeAsString();
+  }
+};
+
+// A page under way.
+class ScanCall final : public RoutedCall {
+ public:
+  ScanCall(http2::Call& call, KvScan scan) : RoutedCall(call), scan_(std::move(scan)) {}
+
+  void Submit(routing::Router& router) {
+    std::string scratch;
+    router.SubmitToAll(redis::kKdbScan, ScanArgs(scan_, &scratch), resp::Version::kResp2, &order_,
+                       [this](const std::vector<std::string>& replies) { OnReplies(replies); });
+  }
+
+ private:
+  void OnReplies(const std::vector<std::string>& replies) {
+    if (replies.size() == 1 && replies[0].starts_with('-')) {
+      return call_.Finish(StatusOfError(replies[0]), "");
+    }
+    kv::v1::ScanResponse response;
+    absl::Status status = MergePage(scan_, replies, &response);
+    call_.Finish(status, status.ok() ? response.SerializeAsString() : "");
+  }
+
+  const KvScan scan_;
+};
+
+// A call whose user is authenticated.
+struct Admitted {
+  IoThread& thread;
+  size_t max_value_bytes;
+  const KvApiCaller& caller;
+  http2::Call& call;
+  std::string_view request;
+};
+
+template <typename Request>
+absl::StatusOr<Request> Parse(std::string_view bytes) {
+  Request request;
+  if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    return absl::InternalError("the request is not a valid message for this method");
+  }
+  return request;
+}
+
+absl::Status CheckKey(const std::string& key) {
+  if (key.empty()) return absl::InvalidArgumentError("the key is empty");
+  return absl::OkStatus();
+}
+
+template <typename RunningCall>
+PendingOrError Run(const Admitted& in, const std::vector<std::string_view>& args) {
+  const redis::Command& command = *redis::FindCommand(args[0]);
+  KDB_RETURN_IF_ERROR(in.caller.Authorize(command, args));
+  auto running = std::make_unique<RunningCall>(in.thread, in.call, command);
+  running->Submit(args);
+  return running;
+}
+
+PendingOrError Put(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::PutRequest>(in.request));
+  KDB_RETURN_IF_ERROR(CheckKey(request.key()));
+  if (request.value().size() > in.max_value_bytes) {
+    return absl::InvalidArgumentError(
+        fmt::format("the value is over {} bytes", in.max_value_bytes));
+  }
+  if (request.ttl_ms() < 0) return absl::InvalidArgumentError("ttl_ms is negative");
+  std::vector<std::string_view> args{"set", request.key(), request.value()};
+  std::string ttl = std::to_string(request.ttl_ms());
+  if (request.ttl_ms() > 0) args.insert(args.end(), {"px", ttl});
+  return Run<PutCall>(in, args);
+}
+
+PendingOrError Get(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::GetRequest>(in.request));
+  KDB_RETURN_IF_ERROR(CheckKey(request.key()));
+  return Run<GetCall>(in, {"get", request.key()});
+}
+
+PendingOrError Delete(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::DeleteRequest>(in.request));
+  KDB_RETURN_IF_ERROR(CheckKey(request.key()));
+  return Run<DeleteCall>(in, {"del", request.key()});
+}
+
+PendingOrError Scan(const Admitted& in) {
+  KDB_ASSIGN_OR_RETURN(auto request, Parse<kv::v1::ScanRequest>(in.request));
+  KDB_ASSIGN_OR_RETURN(KvScan scan, ParseScan(request));
+  KDB_RETURN_IF_ERROR(in.caller.AuthorizeScan(CommonPrefix(scan)));
+  auto running = std::make_unique<ScanCall>(in.call, std::move(scan));
+  running->Submit(in.thread.router());
+  return running;
+}
+
+struct Method {
+  std::string_view path;
+  PendingOrError (*start)(const Admitted& in);
+};
+
+constexpr Method kMethods[] = {
+    {"/kdb.kv.v1.KV/Put", Put},
+    {"/kdb.kv.v1.KV/Get", Get},
+    {"/kdb.kv.v1.KV/Delete", Delete},
+    {"/kdb.kv.v1.KV/Scan", Scan},
+};
+
+const Method* FindMethod(std::string_view path) {
+  for (const Method& method : kMethods) {
+    if (method.path == path) return &method;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+absl::Status StatusOfError(std::string_view reply) {
+  std::string_view text = reply.substr(1, reply.find("\r\n") - 1);
+  std::string_view code = text.substr(0, text.find(' '));
+  // Of a code that is not known here nobody can say what it means for a write.
+  absl::StatusCode status = absl::StatusCode::kUnknown;
+  for (const CodeRow& row : kCodes) {
+    if (row.code == code) status = row.status;
+  }
+  if (code == "ERR") {
+    status = absl::StatusCode::kInternal;
+    for (std::string_view beginning : kCallersErrors) {
+      if (text.starts_with(beginning)) status = absl::StatusCode::kInvalidArgument;
+    }
+  }
+  return {status, absl::string_view(text.data(), text.size())};
+}
+
+bool KvApiService::Has(std::string_view path) const { return FindMethod(path) != nullptr; }
+
+std::unique_ptr<http2::RequestRoom> KvApiService::NewRoom(
+    size_t bytes, const http2::RequestRoom::Events& events) {
+  return NewKvApiRoom(thread_, bytes, events);
+}
+
+// A call that came before a catalog said who the users are.
+class KvApiService::EarlyCall final : public http2::PendingCall {
+ public:
+  EarlyCall(KvApiService& service, http2::Call& call)
+      : service_(service),
+        thread_(service.thread_),
+        call_(call),
+        request_(call.request()),
+        since_(thread_.clock().Monotonic()) {
+    CheckLater();
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kInterval{20};
+
+  void CheckLater() {
+    thread_.executor().PostAfter(kInterval, [this, alive = std::weak_ptr(alive_)] {
+      if (!alive.expired()) Check();
+    });
+  }
+
+  void Check() {
+    const Clock::Duration deadline = thread_.context().info.deadline;
+    if (thread_.context().users.generation() != 0) {
+      begun_ = service_.Begin(call_, std::exchange(request_, {}));
+    } else if (thread_.clock().Monotonic() - since_ < deadline) {
+      CheckLater();
+    } else {
+      const std::string text = routing::TimeoutText(routing::Awaited::kUsers, {}, deadline);
+      call_.Finish(absl::DeadlineExceededError(text), "");
+    }
+  }
+
+  KvApiService& service_;
+  IoThread& thread_;
+  http2::Call& call_;
+  std::string request_;
+  const Clock::Duration since_;
+  std::unique_ptr<http2::PendingCall> begun_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // its timer may outlive it
+};
+
+std::unique_ptr<http2::PendingCall> KvApiService::Start(http2::Call& call) {
+  if (thread_.context().users.generation() == 0) return std::make_unique<EarlyCall>(*this, call);
+  return Begin(call, call.request());
+}
+
+std::unique_ptr<http2::PendingCall> KvApiService::Begin(http2::Call& call,
+                                                        std::string_view request) {
+  auto start = [&]() -> PendingOrError {
+    KDB_RETURN_IF_ERROR(caller_.Authenticate(call.metadata()));
+    if (thread_.router().backlogged()) {
+      return absl::UnavailableError("the proxy is overloaded; nothing was executed");
+    }
+    return FindMethod(call.path())->start({thread_, max_value_bytes_, caller_, call, request});
+  };
+  PendingOrError pending = start();
+  if (!pending.ok()) {
+    call.Finish(pending.status(), "");
+    return nullptr;
+  }
+  return *std::move(pending);
+}
+
+}  // namespace kdb::proxy

@@ -1,0 +1,210 @@
+// The caches of clients and their tracker. The test plays the leaders.
+#include "pkg/proxy/push/client_cache.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "pkg/redis/changed_keys.h"
+#include "pkg/redis/words.h"
+#include "pkg/testing/sim_loop.h"
+
+namespace kdb::proxy {
+namespace {
+
+class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
+ protected:
+  static constexpr size_t kMaxItems = 4;
+
+  class Caching {
+   public:
+    Caching(Tracker& tracker, TrackingOptions with)
+        : options(std::move(with)),
+          cache_(
+              tracker, options, [this](std::string_view keys) { Note(keys); }, [](bool) {}) {
+      options.on = true;
+      cache_.AddPrefixes();
+    }
+    void Start(std::string_view line) {
+      const std::vector<std::string_view> args = redis::Words(line);
+      cache_.OnCommand(*redis::FindCommand(args[0]), args, next_++, /*queued=*/false);
+    }
+    // Answers the oldest command.
+    void Finish(std::string_view reply = "+OK\r\n") {
+      cache_.OnReply(first_, reply);
+      cache_.OnSent(++first_);
+    }
+    void Run(std::string_view line) { Start(line), Finish(); }
+    // Returns each invalidation as "[a b]", and that of all keys as "[]".
+    std::string Heard() { return std::exchange(heard_, {}); }
+
+    TrackingOptions options;
+
+   private:
+    void Note(std::string_view keys) {
+      std::string names;
+      for (const std::string_view key : redis::ReadKeyList(keys)) {
+        names.append(names.empty() ? "" : " ").append(key);
+      }
+      heard_ += "[" + names + "]";
+    }
+
+    ClientCache cache_;
+    uint64_t first_ = 0;
+    uint64_t next_ = 0;
+    std::string heard_;
+  };
+
+  void Happen(pubsub::Happening happening) {
+    tracker_.Deliver({std::move(happening)});
+    loop_.RunFor(std::chrono::milliseconds(1));
+  }
+  void Change(const std::vector<std::string_view>& keys) {
+    auto message = std::make_shared<pubsubpb::Message>();
+    message->set_kind(pubsubpb::SIGNAL);
+    message->set_channel(std::string(redis::kChangedKeysSignal));
+    for (const std::string_view key : keys) redis::AddToKeyList(*message->mutable_payload(), key);
+    Happen(pubsub::MessageRef(message));
+  }
+
+  int interests_ = 0;
+  TrackingCounts counts_;
+  kdb::testing::SimLoop loop_{1};
+  std::unique_ptr<kdb::testing::SimExecutor> executor_ = loop_.NewExecutor("io");
+  Tracker tracker_{{*this, 0, *executor_, counts_}, kMaxItems, {1, 2}};
+
+ private:
+  void Subscribe(const pubsub::Ticket&, pubsub::Changes changes) override {
+    interests_ += changes->front().more ? 1 : -1;
+  }
+  void Submit(const pubsub::Ticket&, uint64_t, pubsubpb::Request) override { ADD_FAILURE(); }
+};
+
+TEST_F(ClientCacheTest, AKeyIsInvalidatedOnceForThoseThatReadIt) {
+  Caching first(tracker_, {}), second(tracker_, {});
+  first.Run("mget a b");
+  second.Run("eval x 1 b a");
+  Change({"a", "a", "b", "c"});
+  EXPECT_EQ(first.Heard(), "[a][b]");
+  EXPECT_EQ(second.Heard(), "[b]");
+}
+
+TEST_F(ClientCacheTest, AnInvalidationWaitsForEarlierReadsOnly) {
+  Caching client(tracker_, {});
+  client.Start("get a");
+  Change({"a"});
+  client.Start("get b");
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[a]");
+  client.Finish();
+  client.Start("blpop list 0");
+  Change({"b"});
+  EXPECT_EQ(client.Heard(), "[b]");
+}
+
+TEST_F(ClientCacheTest, TooManyWaitingInvalidationsBecomeOne) {
+  Caching client(tracker_, {.broadcast = true, .prefixes = {""}});
+  client.Start("get a");
+  const std::string key(kMaxHeldInvalidationBytes / 2, 'k');
+  for (int i = 0; i < 2; ++i) Change({key});
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[]");
+}
+
+TEST_F(ClientCacheTest, AGapANewLeaderAndAFlushInvalidateEverything) {
+  Caching client(tracker_, {}), broadcast(tracker_, {.broadcast = true, .prefixes = {"p"}});
+  client.Run("get a");
+  Happen(pubsub::Gap());
+  Happen(pubsub::Listening());
+  Change({});
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "[][][]");
+  EXPECT_EQ(broadcast.Heard(), "[][][]");
+}
+
+TEST_F(ClientCacheTest, AFullTableInvalidatesEverythingAfterTheRead) {
+  Caching client(tracker_, {}), broadcast(tracker_, {.broadcast = true, .prefixes = {"p"}});
+  client.Start("mget a b c d e");
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[]");
+  EXPECT_EQ(broadcast.Heard(), "");
+  EXPECT_EQ(counts_.items, 1);
+}
+
+TEST_F(ClientCacheTest, BroadcastsGoByPrefix) {
+  Caching some(tracker_, {.broadcast = true, .prefixes = {"a:", "bb"}});
+  Caching all(tracker_, {.broadcast = true, .prefixes = {""}});
+  Change({"bb", "a:1", "b", "a:1"});
+  EXPECT_EQ(some.Heard(), "[a:1 bb]");
+  EXPECT_EQ(all.Heard(), "[a:1 b bb]");
+}
+
+TEST_F(ClientCacheTest, OptInAndOptOutFollowClientCaching) {
+  Caching in(tracker_, {.opt_in = true}), out(tracker_, {.opt_out = true});
+  for (Caching* client : {&in, &out}) {
+    client->Run("get plain");
+    client->options.caching = true;
+    client->Run("get marked");
+  }
+  Change({"plain", "marked"});
+  EXPECT_EQ(in.Heard(), "[marked]");
+  EXPECT_EQ(out.Heard(), "[plain]");
+}
+
+TEST_F(ClientCacheTest, AClientsOwnWriteInvalidatesBeforeItsReply) {
+  Caching client(tracker_, {});
+  client.Run("get a");
+  client.Start("set a 1");
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, NoLoopWithholdsOneChangeForEachWrite) {
+  Caching client(tracker_, {.no_loop = true}), other(tracker_, {});
+  client.Run("get a");
+  other.Run("get a");
+  client.Run("set a 1");
+  client.Run("set a 2");
+  Change({"a", "a"});
+  EXPECT_EQ(client.Heard(), "");
+  EXPECT_EQ(other.Heard(), "[a]");
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, NoLoopLosesNoChangeToAWriteThatChangedNothing) {
+  Caching client(tracker_, {.broadcast = true, .no_loop = true, .prefixes = {""}});
+  client.Start("set a 1 nx");
+  Change({"a"});
+  client.Finish("_\r\n");
+  EXPECT_EQ(client.Heard(), "[a]");
+  client.Start("del a");
+  client.Finish(":0\r\n");
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, WithNoLoopALaterChangeFollowsTheReplyOfTheOwnWrite) {
+  Caching client(tracker_, {.broadcast = true, .no_loop = true, .prefixes = {""}});
+  client.Start("set a 1");
+  Change({"a", "a"});
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, TheLastClientTakesEverythingWithIt) {
+  {
+    Caching client(tracker_, {}), broadcast(tracker_, {.broadcast = true, .prefixes = {"p"}});
+    client.Run("mget a b a");
+    EXPECT_EQ(interests_, 2);
+    EXPECT_EQ(counts_.keys, 2);
+  }
+  EXPECT_EQ(interests_, 0);
+  EXPECT_EQ(counts_.clients + counts_.keys + counts_.items + counts_.prefixes, 0);
+}
+
+}  // namespace
+}  // namespace kdb::proxy

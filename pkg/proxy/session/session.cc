@@ -1,0 +1,255 @@
+#include "pkg/proxy/session/session.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "pkg/proxy/io_thread.h"
+#include "pkg/proxy/session/session_call.h"
+#include "pkg/redis/ascii.h"
+#include "pkg/redis/runs_script.h"
+
+namespace kdb::proxy {
+namespace {
+
+constexpr std::string_view kNoAuth = "NOAUTH Authentication required.";
+
+// A web page can make a browser post to us; what it puts into the body must not run as commands.
+bool IsHttp(std::string_view name) {
+  return redis::EqualsIgnoreCase(name, "post") || redis::EqualsIgnoreCase(name, "host:");
+}
+
+// These commands run alone, so that they see the counts of exactly the commands before them.
+bool UsesCounts(const redis::Command& command) { return command.is(redis::kUsesCounts); }
+
+// The client's next command waits for the reply to these.
+bool RunsAlone(const redis::Command& command) {
+  return UsesCounts(command) || command.is(redis::kChangesUsers);
+}
+
+std::string ErrorReply(std::string_view text) {
+  std::string out;
+  resp::ReplyWriter(resp::Version::kResp2, out).Error(text);
+  return out;
+}
+
+}  // namespace
+
+void Session::Run(const resp::Args& args, size_t bytes, Clock::Duration read_at) {
+  request_bytes_ = bytes;
+  read_at_ = read_at;
+  Start(args);
+}
+
+void Session::RefuseRequest(std::string_view error, Clock::Duration read_at) {
+  read_at_ = read_at;
+  Refuse(nullptr, error);
+}
+
+bool Session::ready() const {
+  return !held_ && replies_.pending() < thread_.limits().max_pending &&
+         (subscriber_ == nullptr || !subscriber_->waits());
+}
+
+// A command that was answered as given up may still be on its way, and keeps its place.
+bool Session::movable() const {
+  return subscriber_ == nullptr && cache_ == nullptr && !info_.redirect_target && !info_.monitor &&
+         transaction_.idle() && !held_ && (!replies_.empty() || order_.idle());
+}
+
+void Session::Close() {
+  closed_ = true;
+  charges_.clear();
+  thread_.router().Forget(order_);
+  if (subscriber_ != nullptr) subscriber_->Close();
+  StopTracking();
+  StopMonitoring();
+  if (!info_.blocked) return;
+  thread_.WithWaiters([id = info_.id](blocking::Waiters& waiters) { waiters.Cancel(id); });
+}
+
+void Session::Start(const resp::Args& args) {
+  const redis::Command* command = nullptr;
+  absl::Status status = redis::Resolve(args, &command);
+  if (!status.ok()) {
+    if (IsHttp(args[0])) return connection_.End(CloseReason::kProtocolError);
+    return Reject(command, std::string_view(status.message().data(), status.message().size()));
+  }
+  info_.last_command = command->name;
+  info_.last_command_at = read_at_;
+  if (info_.login.generation != thread_.context().users.generation() && !FollowUsers()) return;
+  if (!info_.authenticated && (command->flags & redis::kNoAuth) == 0) {
+    return Reject(command, kNoAuth);
+  }
+  if (restricted()) {
+    const std::string error = Refusal(*command, args);
+    if (!error.empty()) return Reject(command, error);
+  }
+  if (transaction_.open() && Transaction::Queues(*command)) {
+    queued_counts_ |= UsesCounts(*command);
+    return Queue(*command, args);
+  }
+  if (info_.login.generation == 0 && NeedsUsers(*command, args)) return AwaitUsers(*command, args);
+  if (OnlySubscribes() && !AllowsSubscribers(*command)) {
+    return Refuse(command,
+                  fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE "
+                              "/ PING / QUIT / RESET are allowed in this context",
+                              command->name));
+  }
+  if (Paused(*command)) paused_ = command;
+  if (paused_ != nullptr || MustWait(*command, args)) {
+    held_ = true;
+    return waiting_.assign(args.begin(), args.end());
+  }
+  Announce(*command, args);
+  if (Transaction::Handles(*command)) {
+    RunTransaction(*command, args);
+    queued_counts_ &= transaction_.open();
+    return;
+  }
+  if (NeedsWaiters(*command, args)) return Block(*command, args);
+  if (command->is(redis::kChangesFunctions)) return ChangeFunctions(*command, args);
+  const bool local = command->route == redis::Route::kProxy ||
+                     command->route == redis::Route::kCatalog ||
+                     (command->flags & redis::kPubSub) != 0;
+  local ? RunLocal(*command, args) : RunRouted(*command, args);
+}
+
+void Session::Announce(const redis::Command& command, ArgSpan args) {
+  if (thread_.context().info.slow_log.enabled()) PackRequest(command, args, logged_request_);
+  if (thread_.monitors().wanted()) ShowToMonitors(command, args);
+  if (cache_ != nullptr) TrackCommand(command, args);
+}
+
+bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
+  if (NeedsWaiters(command, args)) return !replies_.empty();           // they use another router
+  if (command.is(redis::kChangesFunctions)) return !replies_.empty();  // FCALLs may be at any group
+  if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
+  if (queued_counts_ && command.name == "exec") return !replies_.empty();
+  // A message from a script or a transaction must not overtake an earlier one.
+  return subscriber_ != nullptr && subscriber_->publishing() &&
+         (redis::RunsScript(command) || command.name == "exec");
+}
+
+bool Session::RunWaiting() {
+  if (waiting_.empty() || !replies_.empty()) return false;
+  if (awaits_users_ && UsersMayCome()) return false;
+  awaits_users_ = false;
+  if (paused_ != nullptr) {
+    if (Paused(*paused_)) return false;
+    paused_ = nullptr;
+    read_at_ = thread_.clock().Monotonic();  // a pause does not count as latency
+  }
+  held_ = false;
+  const std::vector<std::string> args = std::exchange(waiting_, {});
+  Start(resp::Args(args.begin(), args.end()));
+  return true;
+}
+
+void Session::Reject(const redis::Command* command, std::string_view error) {
+  if (command == nullptr || command->name != "exec") {
+    transaction_.Fail();
+    return Refuse(command, error);
+  }
+  transaction_ = {};
+  if (error.starts_with("ERR ")) error.remove_prefix(4);
+  Refuse(command, fmt::format("EXECABORT Transaction discarded because of: {}", error));
+}
+
+void Session::Refuse(const redis::Command* command, std::string_view error) {
+  if (!transaction_.open()) info_.tracking.caching = false;
+  uint64_t number = OpenReply(command);
+  NextReplyMode();
+  Complete(number, ErrorReply(error));
+}
+
+uint64_t Session::OpenReply(const redis::Command* command) {
+  const uint64_t number =
+      replies_.Open(read_at_, thread_.stats().IndexOf(command), info_.reply_mode != ReplyMode::kOn);
+  replies_.SwapRequest(number, logged_request_);
+  if (const size_t bytes = std::exchange(request_bytes_, 0); bytes > kLargeRequestBytes) {
+    charges_.emplace_back(number, net::Intake::Charge(thread_.input(), bytes));
+  }
+  return number;
+}
+
+void Session::NextReplyMode() {
+  if (info_.reply_mode == ReplyMode::kSkip) {
+    info_.reply_mode = ReplyMode::kOn;
+  } else if (info_.reply_mode == ReplyMode::kSkipNext) {
+    info_.reply_mode = ReplyMode::kSkip;
+  }
+}
+
+void Session::RunLocal(const redis::Command& command, const resp::Args& args) {
+  const uint64_t number = OpenReply(&command);
+  // Confirmations are messages: CLIENT REPLY does not silence them.
+  if (Subscribes(command)) replies_.SetSilent(number, false);
+  std::optional<std::string> reply = Dispatch(command, args, number);
+  if (!reply && RunsAlone(command)) held_ = true;
+  // CLIENT REPLY counts for its own reply.
+  if (reply) replies_.SetSilent(number, info_.reply_mode != ReplyMode::kOn);
+  NextReplyMode();
+  if (reply) Complete(number, *std::move(reply));
+}
+
+std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgSpan args,
+                                             uint64_t number) {
+  if ((command.flags & redis::kPubSub) != 0) {
+    StartPubsub(command, args, number);
+    return std::nullopt;
+  }
+  if (command.name == "ping" && OnlySubscribes() && args.size() <= 2) return Pong(args);
+  if (command.name == "reset") {
+    transaction_ = {};
+    if (subscriber_ != nullptr) subscriber_->Clear();
+    info_.subscriptions = {};
+    StopTracking();
+    StopMonitoring();
+  }
+  const LocalHandler handler = thread_.LocalHandlerOf(command);
+  if (handler == nullptr) return ErrorReply("ERR the proxy does not run this command here");
+  connection_.info();  // for commands that describe this connection
+  const bool alone = RunsAlone(command) && execution_ == nullptr;
+  Call call(*this, command, args, [this, number, alone](std::string reply) {
+    if (alone) held_ = false;
+    FinishLocal(number, std::move(reply));
+  });
+  handler(call);
+  return call.later() ? std::nullopt : std::optional(call.TakeReply());
+}
+
+void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
+  served_ = true;
+  uint64_t number = OpenReply(&command);
+  NextReplyMode();
+  // Neither callback is called once the router was told to forget order_.
+  if (redis::IsEval(command) && restricted()) {
+    return thread_.router().Submit(command, args, ScriptMode(), order_,
+                                   [this, number](std::string reply) {
+                                     NoteScriptReply(reply);
+                                     Complete(number, std::move(reply));
+                                   });
+  }
+  thread_.router().Submit(command, args, mode(), order_, [this, number](std::string reply) {
+    Complete(number, std::move(reply));
+  });
+}
+
+void Session::Complete(uint64_t number, std::string reply) {
+  if (closed_) return;
+  const ReplyQueue::Slot& slot = replies_.slot(number);
+  const Clock::Duration now = thread_.clock().Monotonic();
+  thread_.stats().Note(slot.command, slot.began, now, reply);
+  NoteDuration(slot, now);
+  if (cache_ != nullptr) cache_->OnReply(number, reply);
+  if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
+  replies_.Complete(number, std::move(reply),
+                    [this](std::string&& out) { connection_.Send(std::move(out)); });
+  std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
+  if (cache_ != nullptr) cache_->OnSent(replies_.first());
+  connection_.OnReply();
+  if (subscriber_ != nullptr) subscriber_->OnReply();
+}
+
+}  // namespace kdb::proxy

@@ -1,0 +1,99 @@
+#include "pkg/proxy/session/transaction.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "pkg/redis/databases.h"
+#include "pkg/resp/reply_reader.h"
+
+namespace kdb::proxy {
+namespace {
+
+constexpr std::string_view kOk = "+OK\r\n";
+
+}  // namespace
+
+bool Transaction::Queues(const redis::Command& command) {
+  if (Handles(command)) return command.name == "unwatch";
+  return command.name != "quit" && command.name != "reset";
+}
+
+std::string_view Transaction::Run(const redis::Command& command) {
+  if (command.name == "multi") {
+    if (open_) return "-ERR MULTI calls can not be nested\r\n";
+    open_ = true;
+  } else if (command.name == "discard") {
+    if (!open_) return "-ERR DISCARD without MULTI\r\n";
+    *this = {};
+  } else {  // UNWATCH, outside of MULTI
+    *this = {};
+  }
+  return kOk;
+}
+
+void Transaction::Fail() {
+  if (!open_) return;
+  failed_ = true;
+  commands_ = {};
+  bytes_ = 0;
+}
+
+bool Transaction::Fits(size_t bytes) {
+  if (bytes_ + bytes > kMaxQueuedBytes) return false;
+  bytes_ += bytes;
+  return true;
+}
+
+std::string Transaction::Queue(const redis::Command& command, const resp::Args& args,
+                               uint8_t selected) {
+  if ((command.flags & redis::kNoMulti) != 0) {
+    Fail();
+    return "-ERR Command not allowed inside a transaction\r\n";
+  }
+  if (failed_) return "+QUEUED\r\n";  // EXEC says so
+  size_t bytes = 0;
+  for (std::string_view arg : args) bytes += arg.size();
+  routing::QueuedCommand queued{&command, {}, database_.value_or(selected)};
+  if (command.is(redis::kSelects))
+    database_ = redis::ParseDatabase(args[1]).value_or(queued.database);
+  queued.args.Reserve(args.size(), bytes);
+  for (std::string_view arg : args) queued.args.Add(arg);
+  if (commands_.size() >= kMaxQueuedCommands || !Fits(sizeof(queued) + queued.args.bytes())) {
+    Fail();
+    return fmt::format(
+        "-ERR the transaction is too large: at most {} commands and {} MiB; EXEC will run "
+        "nothing\r\n",
+        kMaxQueuedCommands, kMaxQueuedBytes >> 20);
+  }
+  commands_.push_back(std::move(queued));
+  return "+QUEUED\r\n";
+}
+
+std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
+                               std::string versions) {
+  if (versions.starts_with('-')) return versions;
+  const std::optional<resp::Reply> reply = resp::ReadReply(versions);
+  if (!reply || reply->elements.size() != keys.size()) {
+    return "-ERR the shard group does not say whether the keys change\r\n";
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    std::pair key(database, std::move(keys[i]));
+    if (watches_.contains(key)) continue;
+    if (!Fits(sizeof(routing::WatchedKey) + key.second.size())) {
+      return fmt::format("-ERR the watched keys take more than {} MiB\r\n", kMaxQueuedBytes >> 20);
+    }
+    watches_.emplace(std::move(key), static_cast<uint64_t>(reply->elements[i].integer));
+  }
+  return std::string(kOk);
+}
+
+std::vector<routing::WatchedKey> Transaction::TakeWatches() {
+  std::vector<routing::WatchedKey> watches;
+  watches.reserve(watches_.size());
+  for (auto& [key, version] : watches_) watches.push_back({key.second, version, key.first});
+  watches_.clear();
+  return watches;
+}
+
+}  // namespace kdb::proxy

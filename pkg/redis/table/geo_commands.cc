@@ -1,0 +1,98 @@
+// In complexities, N is the number of members that the key has.
+#include "pkg/redis/ascii.h"
+#include "pkg/redis/table/rows.h"
+
+namespace kdb::redis {
+namespace {
+
+constexpr KeySpec kGeoSource = Key(1, kRO | kAccess);
+constexpr std::string_view kGeoSearchCost = "O(log N + M) for M members near the area";
+constexpr std::string_view kGeoMemberCost = "O(M log N) for M arguments";
+
+// Options begin at `First`. Only the last STORE or STOREDIST counts.
+template <size_t First>
+void FindGeoStore(std::span<const std::string_view> args, std::vector<int>* positions) {
+  size_t key = 0;
+  for (size_t i = First; i + 1 < args.size(); ++i) {
+    if (EqualsIgnoreCase(args[i], "STORE") || EqualsIgnoreCase(args[i], "STOREDIST")) key = ++i;
+  }
+  if (key != 0) positions->push_back(static_cast<int>(key));
+}
+
+template <int First>
+constexpr Row StoringGeoRadius(std::string_view name, uint32_t level) {
+  return kGeo
+      .Write(name, -First, kGeoSource, KeysAfter("STORE", First, kOW | kUpdate),
+             KeysAfter("STOREDIST", First, kOW | kUpdate))
+      .Level(level)
+      .Grows()
+      .FindsKeys(FindGeoStore<First>)
+      .Deprecated("6.2.0", "`GEOSEARCH` and `GEOSEARCHSTORE`");
+}
+
+constexpr Command kGeoCommands[] = {
+    kGeo.Write("geoadd", -5, Key(1, kRW | kUpdate))
+        .Level(kStreamLevel)
+        .Grows()
+        .Is(kQuick)
+        .Doc("3.2.0",
+             "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
+             "Adds members with their positions to a sorted set", kGeoMemberCost),
+    kGeo.Read("geodist", -4, kGeoSource)
+        .Level(kStreamLevel)
+        .Doc("3.2.0", "key member1 member2 [M | KM | FT | MI]",
+             "Returns the distance between two members", "O(log N)"),
+    kGeo.Read("geohash", -2, kGeoSource)
+        .Level(kStreamLevel)
+        .Doc("3.2.0", "key [member [member ...]]", "Returns the positions of members as geohashes",
+             kGeoMemberCost),
+    kGeo.Read("geopos", -2, kGeoSource)
+        .Level(kStreamLevel)
+        .Doc("3.2.0", "key [member [member ...]]",
+             "Returns the longitudes and latitudes of members", kGeoMemberCost),
+    StoringGeoRadius<6>("georadius", kStreamLevel)
+        .Doc("3.2.0",
+             "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
+             "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
+             "Returns or stores the members around a point", kGeoSearchCost),
+    kGeo.Read("georadius_ro", -6, kGeoSource)
+        .Level(kStreamLevel)
+        .Deprecated("6.2.0", "`GEOSEARCH`")
+        .Doc("3.2.10",
+             "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
+             "[COUNT count [ANY]] [ASC | DESC]",
+             "Returns the members around a point", kGeoSearchCost),
+    StoringGeoRadius<5>("georadiusbymember", kStreamLevel)
+        .Doc("3.2.0",
+             "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
+             "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
+             "Returns or stores the members around a member", kGeoSearchCost),
+    kGeo.Read("georadiusbymember_ro", -5, kGeoSource)
+        .Level(kStreamLevel)
+        .Deprecated("6.2.0", "`GEOSEARCH`")
+        .Doc("3.2.10",
+             "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
+             "[ANY]] [ASC | DESC]",
+             "Returns the members around a member", kGeoSearchCost),
+    kGeo.Read("geosearch", -7, kGeoSource)
+        .Level(kStreamLevel)
+        .Doc("6.2.0",
+             "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | "
+             "FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] "
+             "[WITHCOORD] [WITHDIST] [WITHHASH]",
+             "Returns the members in a circle or a box", kGeoSearchCost),
+    kGeo.Write("geosearchstore", -8, Key(1, kOW | kUpdate), Key(2, kRO | kAccess))
+        .Level(kStreamLevel)
+        .Grows()
+        .Doc("6.2.0",
+             "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
+             "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] "
+             "[COUNT count [ANY]] [STOREDIST]",
+             "Stores the members in a circle or a box", kGeoSearchCost),
+};
+
+}  // namespace
+
+Subcommands GeoCommands() { return kGeoCommands; }
+
+}  // namespace kdb::redis

@@ -1,0 +1,228 @@
+#include "pkg/server/moves/move_attempt.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/mutant.h"
+#include "pkg/base/shortage.h"
+
+namespace kdb::server {
+namespace {
+
+using Progress = metapb::MoveProgress;
+
+constexpr int kMostThrottleSteps = 3;  // each halves the batches that are taken
+constexpr size_t kSmallOpDivisor = 4;
+// An op that met an election took long, but was no work.
+constexpr std::chrono::milliseconds kLongestPause{200};
+
+}  // namespace
+
+MoveMetrics::MoveMetrics(obs::Registry& registry)
+    : slots(registry.AddCounter("kdb_move_slots_total", "Slots handed over to other groups")),
+      bytes(registry.AddCounter("kdb_move_bytes_total", "Bytes of records sent to other groups")),
+      rounds(registry.AddCounter("kdb_move_rounds_total",
+                                 "Rounds in which slots, or their changes, were sent")),
+      given_up(registry.AddCounter("kdb_move_attempts_given_up_total",
+                                   "Attempts to move slots that ended before the hand-over")),
+      freeze_seconds(registry.AddLatency(
+          "kdb_move_freeze_seconds", "Time from the freeze of slots until a group serves them")) {}
+
+Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error) {
+  if (absl::IsResourceExhausted(error)) {
+    return {Progress::ROOM, fmt::format("room on the disks of group {}", gid)};
+  }
+  if (absl::IsUnimplemented(error)) {
+    return {Progress::UPGRADE, fmt::format("the upgrade of all members of group {}", gid)};
+  }
+  if (absl::IsUnavailable(error)) {
+    return {Progress::TARGET, fmt::format("a leader of group {} that answers", gid)};
+  }
+  return {Progress::TARGET, fmt::format("group {}: {}", gid, std::string(error.message()))};
+}
+
+MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)
+    : parts_(parts),
+      portion_(std::move(portion)),
+      done_(std::move(done)),
+      log_(parts.source, parts.executor) {
+  wire::Import question = NewImport(wire::ImportKind::kBegin);
+  question.slots.clear();
+  Send(question);
+}
+
+MoveAttempt::~MoveAttempt() { parts_.source.Throttle(1); }
+
+Clock::Duration MoveAttempt::Silence() const {
+  return in_flight_ == 0 ? Clock::Duration::zero() : parts_.clock.Monotonic() - last_heard_;
+}
+
+void MoveAttempt::Export() {
+  Log(kv::MoveStep::Kind::kExport, [this](raft::Index index) {
+    attempt_ = index;
+    phase_ = Phase::kRounds;
+    parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
+    Send(NewImport(wire::ImportKind::kBegin));
+    StartRound();
+  });
+}
+
+void MoveAttempt::StartRound() {
+  ++rounds_;
+  parts_.metrics.rounds.Increment();
+  kv::ShardState& state = parts_.source.state();
+  round_.emplace(state.engine(), state.dirty().Take());
+  Pump();
+}
+
+void MoveAttempt::Pump() {
+  // Clients of the target wait while it executes an op.
+  const size_t window = HoldsBack() ? 1 : parts_.options.ops_in_flight;
+  const size_t op_bytes = parts_.options.op_bytes / (HoldsBack() ? kSmallOpDivisor : 1);
+  while (!round_->done() && in_flight_ < window) {
+    const absl::StatusOr<std::string> changes = round_->Next(op_bytes);
+    if (!changes.ok()) return OnReadError(changes.status());
+    if (rounds_ == 1) keys_sent_ = round_->keys();
+    if (changes->empty()) continue;
+    wire::Import put = NewImport(wire::ImportKind::kPut);
+    put.changes = *changes;
+    bytes_sent_ += changes->size();
+    parts_.metrics.bytes.Increment(static_cast<double>(changes->size()));
+    Send(put);
+  }
+  if (!round_->done()) return;
+  if (phase_ == Phase::kLastRound) return Seal();
+  if (in_flight_ == 0) EndRound();
+}
+
+bool MoveAttempt::HoldsBack() const {
+  return phase_ == Phase::kRounds && stalled_rounds_ == 0 && pacer_.holds_back();
+}
+
+void MoveAttempt::EndRound() {
+  CaughtUp(parts_.source.state().dirty().size()) ? Freeze() : StartRound();
+}
+
+bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
+  const MoverOptions& options = parts_.options;
+  if (!rest.all && rest.records <= options.freeze_records && rest.bytes <= options.freeze_bytes) {
+    return true;
+  }
+  if (!rest.all && rest.bytes < least_rest_ / 4 * 3) {
+    least_rest_ = rest.bytes;
+    return false;
+  }
+  const int steps = ++stalled_rounds_ / options.patient_rounds;
+  parts_.source.Throttle(1U << std::min(steps, kMostThrottleSteps));
+  // A single write may be larger than the rest should be. The freeze has a time limit anyway.
+  return steps > kMostThrottleSteps && !rest.all && rest.bytes <= options.portion_bytes;
+}
+
+void MoveAttempt::Freeze() {
+  phase_ = Phase::kFreezing;
+  frozen_since_ = parts_.clock.Monotonic();
+  parts_.executor.PostAfter(portion_.freeze_limit, lifetime_.Guard([this] {
+    if (phase_ == Phase::kHandingOver) return;
+    Finish(Obstacle{Progress::TARGET,
+                    fmt::format("group {}, which did not take the last changes within {} ms",
+                                portion_.to, portion_.freeze_limit.count())});
+  }));
+  Log(kv::MoveStep::Kind::kFreeze, [this](raft::Index) {
+    parts_.source.Throttle(1);
+    phase_ = Phase::kLastRound;
+    StartRound();
+  });
+}
+
+void MoveAttempt::Seal() {
+  const absl::StatusOr<kv::ShardState::SlotsView> slots = parts_.source.state().ReadSlots();
+  if (!slots.ok()) return OnReadError(slots.status());
+  wire::Import seal = NewImport(wire::ImportKind::kSeal);
+  for (shard::Slot slot : portion_.slots) {
+    const kv::SlotCounts& counts = (*slots->counts)[slot];
+    seal.counts.push_back({counts.keys, counts.expires, counts.deletion});
+  }
+  phase_ = Phase::kSealed;
+  Send(seal);
+  if (KDB_MUTANT(hand_over_before_seal)) HandOver();
+}
+
+void MoveAttempt::HandOver() {
+  phase_ = Phase::kHandingOver;
+  Log(kv::MoveStep::Kind::kHandOver, [this](raft::Index) { Finish(std::nullopt); });
+}
+
+wire::Import MoveAttempt::NewImport(wire::ImportKind kind) const {
+  return {.kind = kind,
+          .move = portion_.move,
+          .attempt = attempt_,
+          .level = parts_.source.state().stats().apply_level,
+          .slots = portion_.slots};
+}
+
+void MoveAttempt::Send(const wire::Import& import) {
+  if (in_flight_++ == 0) last_heard_ = parts_.clock.Monotonic();
+  parts_.sender.Send(portion_.to, import,
+                     lifetime_.Guard([this, sent_ms = parts_.source.LogNowMs()](
+                                         const auto& answer) { OnAnswer(answer, sent_ms); }));
+}
+
+// A log time that is ahead would spread to the target, or expire the keys there too early.
+void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer,
+                           int64_t sent_ms) {
+  --in_flight_;
+  const Clock::Duration now = parts_.clock.Monotonic();
+  const Clock::Duration took = now - std::exchange(last_heard_, now);
+  if (!answer.ok()) return Finish(ObstacleAtTarget(portion_.to, answer.status()));
+  pacer_.Observe(now, parts_.source.state().stats().rev + answer->rev);
+  const int64_t target_ms = answer->log_time_ms;
+  const int64_t skew_ms = std::max(sent_ms - target_ms, target_ms - parts_.source.LogNowMs());
+  if (skew_ms > parts_.options.max_skew.count()) {
+    return Finish(
+        Obstacle{Progress::CLOCKS,
+                 fmt::format("the clocks: the log time of group {} is {} s {} that of the source",
+                             portion_.to, (skew_ms + 500) / 1000,
+                             target_ms < sent_ms ? "behind" : "ahead of")});
+  }
+  if (phase_ == Phase::kAsking) return Export();
+  if (HoldsBack() && in_flight_ == 0 && !round_->done()) {
+    return parts_.executor.PostAfter(
+        std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
+        lifetime_.Guard([this] { Pump(); }));
+  }
+  if (phase_ == Phase::kRounds || phase_ == Phase::kLastRound) return Pump();
+  if (phase_ == Phase::kSealed && in_flight_ == 0) HandOver();
+}
+
+void MoveAttempt::Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then) {
+  const kv::MoveStep step{.kind = kind,
+                          .move = portion_.move,
+                          .attempt = attempt_,
+                          .peer = kind == kv::MoveStep::Kind::kExport ? portion_.to : 0,
+                          .slots = portion_.slots};
+  log_.Log(step, lifetime_.Guard([this, then = std::move(then)](
+                                     const absl::StatusOr<raft::Index>& index) mutable {
+    if (index.ok()) return then(*index);
+    Finish(Obstacle{Progress::SOURCE,
+                    fmt::format("the source's log: {}", std::string(index.status().message()))});
+  }));
+}
+
+// Counts that do not match may be wrong on every replica, so they stop the move and not the
+// replica.
+void MoveAttempt::OnReadError(const absl::Status& error) {
+  if (!absl::IsAborted(error) && !IsShortage(error)) parts_.source.OnUnreadable(error);
+  Finish(Obstacle{IsShortage(error) ? Progress::SOURCE : Progress::DAMAGE,
+                  fmt::format("a leader of the source that can read its records: {}",
+                              std::string(error.message()))});
+}
+
+void MoveAttempt::Finish(std::optional<Obstacle> obstacle) {
+  lifetime_.Renew();
+  parts_.executor.Post(lifetime_.Guard(
+      [done = std::move(done_), obstacle = std::move(obstacle)]() mutable { done(obstacle); }));
+}
+
+}  // namespace kdb::server

@@ -1,0 +1,123 @@
+// One attempt to hand a portion of slots over (design 5):
+//
+//   ask the target -> export -> begin -> rounds -> freeze -> last round, seal -> hand over
+//
+// Any answer but OK ends it. It then leaves the slots as they are: the mover serves frozen ones
+// again.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "pkg/base/clock.h"
+#include "pkg/kv/moves/round_reader.h"
+#include "pkg/obs/metrics.h"
+#include "pkg/routing/import_sender.h"
+#include "pkg/server/moves/move_pacer.h"
+#include "pkg/server/moves/move_source.h"
+#include "pkg/server/moves/step_log.h"
+#include "proto/meta.pb.h"
+
+namespace kdb::server {
+
+struct MoveMetrics {
+  explicit MoveMetrics(obs::Registry& registry);
+
+  obs::Counter& slots;
+  obs::Counter& bytes;
+  obs::Counter& rounds;
+  obs::Counter& given_up;
+  obs::Histogram& freeze_seconds;
+};
+
+// Why a move does not advance.
+struct Obstacle {
+  metapb::MoveProgress::Wait wait = metapb::MoveProgress::NOTHING;
+  std::string text;
+};
+// For an error of routing::ImportSender.
+Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error);
+
+// Not thread-safe: it runs on the executor, and may be destroyed there at any time.
+class MoveAttempt {
+ public:
+  // All outlive it.
+  struct Parts {
+    const MoverOptions& options;
+    MoveSource& source;
+    routing::ImportSender& sender;
+    Executor& executor;
+    const Clock& clock;
+    MoveMetrics& metrics;
+  };
+  struct Portion {
+    uint64_t move = 0;
+    uint64_t to = 0;
+    std::vector<shard::Slot> slots;
+    std::chrono::milliseconds freeze_limit{0};
+    bool shared_sent = false;  // the attempt before brought the target the scripts
+  };
+  // Runs once, in a task of its own. Without an obstacle the slots were handed over.
+  using Done = absl::AnyInvocable<void(std::optional<Obstacle>)>;
+
+  MoveAttempt(const Parts& parts, Portion portion, Done done);
+  ~MoveAttempt();
+  MoveAttempt(const MoveAttempt&) = delete;
+  MoveAttempt& operator=(const MoveAttempt&) = delete;
+
+  const Portion& portion() const { return portion_; }
+  bool exported() const { return attempt_ != 0; }
+  std::optional<Clock::Duration> frozen_since() const { return frozen_since_; }
+  uint64_t keys_sent() const { return keys_sent_; }
+  uint64_t bytes_sent() const { return bytes_sent_; }
+  // How long the target has left an op unanswered, counted from its last answer.
+  Clock::Duration Silence() const;
+
+ private:
+  enum class Phase : uint8_t { kAsking, kRounds, kFreezing, kLastRound, kSealed, kHandingOver };
+
+  void Export();
+  void StartRound();
+  // Sends as much of the round as may be in flight, and goes on when all is acknowledged.
+  void Pump();
+  // Whether the round makes room for clients. One that has to catch up with them does not.
+  bool HoldsBack() const;
+  void EndRound();
+  // Whether to freeze with so much left. Slows clients down if the rounds do not catch up.
+  bool CaughtUp(const kv::DirtySize& rest);
+  void Freeze();
+  void Seal();
+  void HandOver();
+
+  wire::Import NewImport(wire::ImportKind kind) const;
+  void Send(const wire::Import& import);
+  void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer, int64_t sent_ms);
+  void Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then);
+  void OnReadError(const absl::Status& error);
+  void Finish(std::optional<Obstacle> obstacle);
+
+  const Parts parts_;
+  const Portion portion_;
+  Done done_;
+  StepLog log_;
+  Lifetime lifetime_;
+
+  Phase phase_ = Phase::kAsking;
+  raft::Index attempt_ = 0;  // the index of its export
+  std::optional<kv::RoundReader> round_;
+  int rounds_ = 0;
+  MovePacer pacer_;
+  size_t in_flight_ = 0;
+  Clock::Duration last_heard_{};
+  size_t least_rest_ = SIZE_MAX;  // in bytes, after any round so far
+  int stalled_rounds_ = 0;
+  std::optional<Clock::Duration> frozen_since_;
+  uint64_t keys_sent_ = 0;
+  uint64_t bytes_sent_ = 0;
+};
+
+}  // namespace kdb::server

@@ -1,0 +1,49 @@
+// The mover reaches its replica through this interface. Its settings are here too.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "pkg/kv/moves/move_step.h"
+#include "pkg/kv/shard_state.h"
+#include "pkg/raftnode/raft_node.h"
+
+namespace kdb::server {
+
+struct MoverOptions {
+  // Slots that are sent, frozen and handed over together. A failed attempt sends them again.
+  size_t portion_slots = 64;
+  size_t portion_bytes = 64 << 20;  // or one slot
+  size_t op_bytes = 256 << 10;      // or one record
+  size_t ops_in_flight = 3;
+  // The slots are frozen when no more than this is left to send.
+  size_t freeze_records = 1000;
+  size_t freeze_bytes = 1 << 20;
+  // The target must acknowledge the last round within it. It doubles after each miss, three times.
+  std::chrono::milliseconds freeze_limit{500};
+  int patient_rounds = 5;  // that may fail to shrink the rest before clients are slowed down
+  std::chrono::milliseconds max_skew{1000};  // between the log times of both groups
+  std::chrono::milliseconds look_every{100};
+};
+
+// Thread-safe.
+class MoveSource {
+ public:
+  virtual ~MoveSource() = default;
+
+  virtual kv::ShardState& state() = 0;
+  // The term in which this member leads and has applied all entries of earlier terms; 0: none.
+  virtual raft::Term SettledTerm() const = 0;
+  // `done` gets the entry's result, on any thread.
+  virtual void ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) = 0;
+  virtual int64_t LogNowMs() = 0;
+  virtual bool DiskIsShort() const = 0;
+  // From now on only one write batch in `one_in` is taken; the others are answered `busy`.
+  virtual void Throttle(uint32_t one_in) = 0;
+  // The state cannot be read, and the replica must not go on.
+  virtual void OnUnreadable(const absl::Status& why) = 0;
+};
+
+}  // namespace kdb::server

@@ -1,0 +1,52 @@
+// Logs a step of a move, and waits until reads see it.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "pkg/base/executor.h"
+#include "pkg/server/moves/move_source.h"
+
+namespace kdb::server {
+
+// Makes callbacks harmless that run after their owner is gone. The owner is destroyed on the
+// executor that runs them.
+class Lifetime {
+ public:
+  template <typename Callback>
+  auto Guard(Callback callback) const {
+    return [alive = std::weak_ptr(alive_), callback = std::move(callback)](auto&&... args) mutable {
+      if (!alive.expired()) callback(std::forward<decltype(args)>(args)...);
+    };
+  }
+  // Callbacks that were guarded before do nothing from now on.
+  void Renew() { alive_ = std::make_shared<bool>(); }
+
+ private:
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>();  // watched by the callbacks
+};
+
+// Not thread-safe: used on the executor.
+class StepLog {
+ public:
+  // The entry's index. FAILED_PRECONDITION: it was not accepted. Other errors are the proposer's,
+  // and the entry may be applied all the same.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<raft::Index>)>;
+
+  // `executor` outlives `source`, and `source` outlives this.
+  StepLog(MoveSource& source, Executor& executor) : source_(source), executor_(executor) {}
+
+  // `done` runs in a task of its own, unless this is gone by then.
+  void Log(const kv::MoveStep& step, Done done);
+
+ private:
+  void AwaitVisible(kv::StepResult result, std::chrono::microseconds pause, Done done);
+
+  MoveSource& source_;
+  Executor& executor_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kdb::server
