@@ -27,7 +27,6 @@ target_include_directories(resp_move_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
                       Threads::Threads)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_test(NAME e2e.bench COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench_test.py)
-add_test(NAME e2e.bench_collections COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/collection_test.py)
+python_test(e2e.bench bench_test)
+python_test(e2e.bench_collections collection_test)
 set_tests_properties(e2e.bench e2e.bench_collections PROPERTIES LABELS unit TIMEOUT 60)

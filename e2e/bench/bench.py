@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
@@ -19,18 +18,9 @@ import sys
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
-import collection_report
-import collection_speed
-import disk
-import footprint
-import huge
-import move
-import report
-import scale
-import snapshot
-import speed
-from clients import NotMeasured
-from systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
+from e2e.bench import collection_report, collection_speed, disk, footprint, huge, move, report, scale, snapshot, speed
+from e2e.bench.clients import NotMeasured
+from e2e.bench.systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VALID_SECONDS, VALID_ROUNDS = 10, 3

@@ -1,17 +1,11 @@
-#!/usr/bin/env python3
 """Tests of what bench.py computes; the figures themselves are its business."""
 
 import io
 import pathlib
 import unittest
 
-import clients
-import disk
-import move
-import procfs
-import report
-import scale
-import speed
+from e2e.bench import clients, disk, move, report, scale, speed
+from e2e.harness import procfs
 
 CSV = ('"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"\n'
        '"SET","5612.20","8.8","1.2","8.5","12.1","19.9","40.0"\n')

@@ -2,9 +2,9 @@
 
 import time
 
-from clients import NotMeasured, RespConnection
-from closed_loop import percentile
-from systems import metrics
+from e2e.bench.clients import NotMeasured, RespConnection
+from e2e.bench.closed_loop import percentile
+from e2e.bench.systems import metrics
 
 _QUIET_SETS = 1000
 _BURST = 20

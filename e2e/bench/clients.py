@@ -3,13 +3,9 @@
 import csv
 import io
 import json
-import pathlib
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # redis_client
-
-from redis_client import ArrayClient, Client, ErrorReply, command
+from e2e.harness.redis_client import ArrayClient, Client, ErrorReply, command
 
 KEYS = 100_000
 VALUE_BYTES = 64

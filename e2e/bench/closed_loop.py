@@ -10,7 +10,7 @@ import socket
 import time
 from typing import Callable
 
-from clients import NotMeasured
+from e2e.bench.clients import NotMeasured
 
 _REPLY_TIMEOUT_S = 60
 

@@ -1,8 +1,8 @@
 """Tables and targets of the parts `collections` and `huge`. docs/performance.md has the tables as they are printed here."""
 
-from huge import POD_MIB
-from scale import totals
-from tables import Target, number, table
+from e2e.bench.huge import POD_MIB
+from e2e.bench.scale import totals
+from e2e.bench.tables import Target, number, table
 
 # Kind of point -> pipeline -> ERaftKDB's ops/s over those of Redis.
 THROUGHPUT = {"small": {1: 0.5, 16: 0.4}, "scattered": {1: 0.35, 16: 0.15}, "read": {1: 0.55, 16: 0.35}}

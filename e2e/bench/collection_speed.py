@@ -5,12 +5,10 @@ import dataclasses
 import statistics
 import time
 
-import cleanup
-import closed_loop
-import elements
-from clients import ArrayConnection, NotMeasured, command
-from scale import settle
-from systems import wait_for
+from e2e.bench import cleanup, closed_loop, elements
+from e2e.bench.clients import ArrayConnection, NotMeasured, command
+from e2e.bench.scale import settle
+from e2e.bench.systems import wait_for
 
 ELEMENTS = 1_000_000
 POPS = 10_000_000

@@ -1,18 +1,12 @@
-#!/usr/bin/env python3
 """Tests of the loads and the arithmetic of the parts `collections` and `huge`."""
 
 import io
 import os
 import unittest
 
-import closed_loop
-import collection_report
-import collection_speed
-import elements
-import huge
-import procfs
-import report
-from clients import ArrayConnection, ErrorReply, NotMeasured, command
+from e2e.bench import closed_loop, collection_report, collection_speed, elements, huge, report
+from e2e.bench.clients import ArrayConnection, ErrorReply, NotMeasured, command
+from e2e.harness import procfs
 
 
 def commands(encoded):

@@ -4,8 +4,8 @@ import itertools
 import random
 import re
 
-from clients import RespConnection, command
-from closed_loop import Load
+from e2e.bench.clients import RespConnection, command
+from e2e.bench.closed_loop import Load
 
 RANGE = 100
 VALUE_BYTES = 16

@@ -7,9 +7,9 @@ import statistics
 import threading
 import time
 
-import procfs
-from clients import NotMeasured, RespConnection, load_keys
-from systems import http_get, wait_for
+from e2e.bench.clients import NotMeasured, RespConnection, load_keys
+from e2e.bench.systems import http_get, wait_for
+from e2e.harness import procfs
 
 KEYS = 1_000_000
 IDLE_CONNECTIONS = 2000

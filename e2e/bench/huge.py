@@ -5,13 +5,11 @@ import concurrent.futures
 import pathlib
 import time
 
-import cleanup
-import closed_loop
-import elements
-import procfs
-from clients import ArrayConnection, Client, ErrorReply, NotMeasured, RespConnection, command
-from scale import settle
-from systems import PatientKdb
+from e2e.bench import cleanup, closed_loop, elements
+from e2e.bench.clients import ArrayConnection, Client, ErrorReply, NotMeasured, RespConnection, command
+from e2e.bench.scale import settle
+from e2e.bench.systems import PatientKdb
+from e2e.harness import procfs
 
 FACTOR = 10
 POD_MIB = 512

@@ -8,9 +8,9 @@ import random
 import subprocess
 import time
 
-import procfs
-import scale
-from clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection
+from e2e.bench import scale
+from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection
+from e2e.harness import procfs
 
 CONNECTIONS = 50
 PIPELINES = (1, 16)

@@ -2,10 +2,8 @@
 
 import statistics
 
-import collection_report
-import move
-import scale
-from tables import Target, number, table
+from e2e.bench import collection_report, move, scale
+from e2e.bench.tables import Target, number, table
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
 RATIOS = {

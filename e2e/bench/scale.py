@@ -5,10 +5,10 @@ import pathlib
 import re
 import time
 
-import footprint
-import procfs
-from clients import NotMeasured, RedisBenchmark, load_keys
-from systems import wait_for
+from e2e.bench import footprint
+from e2e.bench.clients import NotMeasured, RedisBenchmark, load_keys
+from e2e.bench.systems import wait_for
+from e2e.harness import procfs
 
 KEYS = 10_000_000
 FACTOR = 10

@@ -9,8 +9,8 @@ import signal
 import statistics
 import time
 
-from clients import NotMeasured, RedisBenchmark, RespConnection
-from systems import http_get, metrics, wait_for
+from e2e.bench.clients import NotMeasured, RedisBenchmark, RespConnection
+from e2e.bench.systems import http_get, metrics, wait_for
 
 MIB = 1 << 20
 VALUE_BYTES = 64 << 10

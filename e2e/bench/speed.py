@@ -3,8 +3,8 @@
 import dataclasses
 import os
 
-import disk
-from clients import VALUE_BYTES, NotMeasured, RedisBenchmark, group_run, grpc_run
+from e2e.bench import disk
+from e2e.bench.clients import VALUE_BYTES, NotMeasured, RedisBenchmark, group_run, grpc_run
 
 BASELINE = "baseline"  # an older build of ERaftKDB
 _DISK_SAMPLES = 200

@@ -11,8 +11,8 @@ import time
 import urllib.error
 import urllib.request
 
-import procfs
-from clients import NotMeasured, RespConnection, grpc_load, load_keys, KEYS
+from e2e.bench.clients import KEYS, NotMeasured, RespConnection, grpc_load, load_keys
+from e2e.harness import procfs
 
 _START_TIMEOUT_S = 60
 _STOP_TIMEOUT_S = 30

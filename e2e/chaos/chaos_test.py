@@ -1,17 +1,13 @@
-#!/usr/bin/env python3
 """Three minutes of chaos (README.md), and the unit tests of the program that makes it."""
 
 import pathlib
 import shutil
 import subprocess
-import sys
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("faults", "clients")]
-
-import go_program
-import harness
-from cluster import die_with_parent
-from verdict import judge
+from e2e import harness
+from e2e.chaos.verdict import judge
+from e2e.clients import go_program
+from e2e.harness.cluster import die_with_parent
 
 MODULE = pathlib.Path(__file__).parent
 

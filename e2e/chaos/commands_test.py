@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 """Every write command of the server's table has a form in commands/forms.go, and every form succeeds."""
 
 import pathlib
 import subprocess
-import sys
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("faults", "clients")]
-
-import go_program
-import harness
-from cluster import Failure, die_with_parent
+from e2e import harness
+from e2e.clients import go_program
+from e2e.harness.cluster import Failure, die_with_parent
 
 
 def commands(test):

@@ -2,8 +2,8 @@
 
 import json
 
-import harness
-from cluster import Failure
+from e2e import harness
+from e2e.harness.cluster import Failure
 
 
 def judge(code, work):

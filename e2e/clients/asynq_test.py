@@ -1,15 +1,9 @@
-#!/usr/bin/env python3
 """asynq's tasks survive killed leaders and moving slots: go/asynq. Its keys are tagged, so it uses the sharded database 0."""
 
-import pathlib
 import re
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import go_program
-import harness
+from e2e import harness
+from e2e.clients import disturbance, go_program
 
 
 def main(test):

@@ -3,8 +3,8 @@
 import contextlib
 import subprocess
 
-import instrumented
-from cluster import Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness import instrumented
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
 
 
 @contextlib.contextmanager

@@ -14,8 +14,8 @@ import os
 import subprocess
 import threading
 
-import instrumented
-from cluster import Cluster, Failure, die_with_parent, wait_for
+from e2e.harness import instrumented
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
 
 LOW, HIGH = "0-511", "512-1023"  # database 1 lives in slot 64
 JOBS_PER_STEP = 40

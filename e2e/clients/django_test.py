@@ -1,14 +1,8 @@
-#!/usr/bin/env python3
 """Django's cache with its own Redis backend, and sessions that are kept in it. It writes at one proxy and reads at the other."""
 
-import pathlib
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import packages
-from cluster import Cluster, Failure, wait_for
+from e2e import harness
+from e2e.clients import packages
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 
 def expect(what, got, want):

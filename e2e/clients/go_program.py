@@ -6,8 +6,8 @@ import re
 import shutil
 import subprocess
 
-import harness
-from cluster import Failure
+from e2e import harness
+from e2e.harness.cluster import Failure
 
 MODULE = pathlib.Path(__file__).with_name("go")
 

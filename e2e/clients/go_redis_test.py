@@ -1,16 +1,10 @@
-#!/usr/bin/env python3
 """A session of go-redis, RESP2 and RESP3, also with its cluster client: go/main.go."""
 
-import pathlib
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import cluster_mode
-import go_program
-import harness
-from cluster import Cluster, Failure
+from e2e import harness
+from e2e.clients import cluster_mode, go_program
+from e2e.harness.cluster import Cluster, Failure
 
 
 def main(test):

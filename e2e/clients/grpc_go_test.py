@@ -1,18 +1,14 @@
-#!/usr/bin/env python3
 """A session of grpc-go with the KV API, and a rolling restart of the proxies that costs its calls nothing: go/kvapi."""
 
 import pathlib
 import re
 import signal
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import go_program
-import harness
-import instrumented
-from cluster import Cluster, Failure, die_with_parent, http, wait_for
+from e2e import harness
+from e2e.clients import go_program
+from e2e.harness import instrumented
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
 
 PROXIES = 2
 PROTO = pathlib.Path(__file__).resolve().parents[2] / "proto"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A session of grpcio (Debian's python3-grpcio) with the KV API, as an application would have it."""
 
 import importlib
@@ -6,10 +5,8 @@ import pathlib
 import subprocess
 import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-from cluster import Cluster, Failure
+from e2e import harness
+from e2e.harness.cluster import Cluster, Failure
 
 try:
     import google.protobuf  # of the generated messages

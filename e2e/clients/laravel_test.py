@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
 """Laravel's Redis queue survives killed leaders and moving slots: php/queue.php."""
 
 import pathlib
 import re
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import harness
-import packages
+from e2e import harness
+from e2e.clients import disturbance, packages
 
 PROGRAM = pathlib.Path(__file__).resolve().with_name("php") / "queue.php"
 

@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """Sessions of ioredis and node-redis with two proxies: node/ioredis.js, node/node_redis.js."""
 
 import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import packages
-from cluster import Cluster
+from e2e import harness
+from e2e.clients import packages
+from e2e.harness.cluster import Cluster
 
 SESSIONS = pathlib.Path(__file__).with_name("node")
 

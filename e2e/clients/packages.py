@@ -8,9 +8,9 @@ import shutil
 import subprocess
 import sys
 
-import harness
-import instrumented
-from cluster import Failure, die_with_parent
+from e2e import harness
+from e2e.harness import instrumented
+from e2e.harness.cluster import Failure, die_with_parent
 
 HERE = pathlib.Path(__file__).parent
 INSTALL_S = 300

@@ -1,20 +1,15 @@
-#!/usr/bin/env python3
 """Pub/sub between two proxies: redis-py as an application would use it, a fail-over of the leader, 100,000 channels on one connection,
 and many subscribers at a given rate."""
 
 import multiprocessing
-import pathlib
 import selectors
 import socket
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import instrumented
-from cluster import Cluster, Failure, wait_for
-from redis_client import Client, command
+from e2e import harness
+from e2e.harness import instrumented
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.redis_client import Client, command
 
 try:
     import redis

@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
 """redis-benchmark runs all of its default tests on two shard groups without an error."""
 
 import csv
-import pathlib
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import harness
-import instrumented
-from cluster import Failure
+from e2e import harness
+from e2e.clients import disturbance
+from e2e.harness import instrumented
+from e2e.harness.cluster import Failure
 
 TESTS = {"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "LPUSH", "RPUSH", "LPOP", "RPOP", "SADD", "HSET", "SPOP", "ZADD",
          "ZPOPMIN", "LRANGE_100", "LRANGE_300", "LRANGE_500", "LRANGE_600", "MSET"}

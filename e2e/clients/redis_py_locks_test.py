@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
 """Locks and rate limiters of the redis-py that pip installs today, by clients of two proxies."""
 
 import asyncio
 import concurrent.futures
-import pathlib
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import packages
-from cluster import Cluster, Failure, wait_for
+from e2e import harness
+from e2e.clients import packages
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 redis = None  # main() installs it
 SOCKET_S = 20

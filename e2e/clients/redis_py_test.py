@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
 """A session of redis-py (Debian's python3-redis), as an application would have it."""
 
-import pathlib
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import cluster_mode
-import harness
-from cluster import Cluster, Failure, wait_for
+from e2e import harness
+from e2e.clients import cluster_mode
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 try:
     import redis

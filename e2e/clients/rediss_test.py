@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """Client libraries reach a proxy over TLS with their ordinary options, while a plain client uses the same port."""
 
 import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import go_program
 import grpc
-import harness
-import packages
 import redis
-from cluster import wait_for
-from secure_cluster import SecureCluster
-from two_groups import expect
+
+from e2e import harness
+from e2e.clients import go_program, packages
+from e2e.harness.cluster import wait_for
+from e2e.harness.secure_cluster import SecureCluster
+from e2e.harness.two_groups import expect
 
 HERE = pathlib.Path(__file__).resolve().parent
 IOREDIS = """

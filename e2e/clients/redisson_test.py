@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
 """Redisson with two proxies: java/RedissonSession.java, and java/RedissonLocks.java while leaders are killed and slots move."""
 
 import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import harness
-import packages
-from cluster import Cluster
+from e2e import harness
+from e2e.clients import disturbance, packages
+from e2e.harness.cluster import Cluster
 
 JAVA = pathlib.Path(__file__).resolve().with_name("java")
 

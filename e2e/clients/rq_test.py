@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 """RQ's jobs and their results survive killed leaders and moving slots: python/rq_app.py."""
 
 import pathlib
 import re
 import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import harness
-import packages
+from e2e import harness
+from e2e.clients import disturbance, packages
 
 APP = pathlib.Path(__file__).resolve().with_name("python") / "rq_app.py"
 

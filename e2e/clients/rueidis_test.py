@@ -1,16 +1,12 @@
-#!/usr/bin/env python3
 """rueidis connects with its defaults, and its cache follows the writes through another proxy: rueidis/main.go."""
 
 import pathlib
 import subprocess
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import go_program
-import harness
-from cluster import Failure, wait_for
-from two_groups import OK, CheckingClient, two_groups
+from e2e import harness
+from e2e.clients import go_program
+from e2e.harness.cluster import Failure, wait_for
+from e2e.harness.two_groups import OK, CheckingClient, two_groups
 
 
 def main(test):

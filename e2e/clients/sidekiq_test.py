@@ -1,15 +1,10 @@
-#!/usr/bin/env python3
 """Sidekiq's jobs survive killed leaders and moving slots: ruby/."""
 
 import pathlib
 import re
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import disturbance
-import harness
-import packages
+from e2e import harness
+from e2e.clients import disturbance, packages
 
 RUBY = pathlib.Path(__file__).resolve().with_name("ruby")
 

@@ -1,18 +1,12 @@
-#!/usr/bin/env python3
 """Spring Session's indexed repository survives killed leaders and moving slots: spring/SpringSessions.java.
 
 Then Lettuce's cluster client uses the same two groups: spring/LettuceCluster.java.
 """
 
 import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import cluster_mode
-import disturbance
-import harness
-import packages
+from e2e import harness
+from e2e.clients import cluster_mode, disturbance, packages
 
 PROGRAM = pathlib.Path(__file__).resolve().with_name("spring") / "SpringSessions.java"
 

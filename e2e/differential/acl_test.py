@@ -1,17 +1,12 @@
-#!/usr/bin/env python3
 """Users against Redis 7.4: random rules and what they allow, and conversations of a restricted client."""
 
-import pathlib
 import re
 import shlex
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import resp
-from cluster import Cluster, Failure
-from reference import REDIS_7_4, RedisServer
+from e2e import harness
+from e2e.harness import resp
+from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.reference import REDIS_7_4, RedisServer
 
 ROUNDS = 300
 RULES = ("on off nopass resetpass >one >two <one reset clearselectors skip-sanitize-payload sanitize-payload "

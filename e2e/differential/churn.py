@@ -3,8 +3,8 @@
 import contextlib
 import threading
 
-import resp
-from cluster import Failure
+from e2e.harness import resp
+from e2e.harness.cluster import Failure
 
 LASTING = 2000
 PASSING = 2000

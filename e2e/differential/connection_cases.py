@@ -3,7 +3,7 @@
 A name, then what is sent; every case runs on a connection of its own.
 """
 
-from resp import encode
+from e2e.harness.resp import encode
 
 
 def commands(*lines):

@@ -1,19 +1,15 @@
-#!/usr/bin/env python3
 """What a connection sees beside replies to well-formed commands: order, silence, passwords, errors, the end."""
 
 import pathlib
 import re
 import subprocess
-import sys
 import threading
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import resp
-from cluster import Cluster, Failure, die_with_parent, free_ports, http, wait_for
-from connection_cases import CASES, PASSWORD_CASES, UNENDED_CASES, commands
-from reference import RedisServer
+from e2e import harness
+from e2e.differential.connection_cases import CASES, PASSWORD_CASES, UNENDED_CASES, commands
+from e2e.harness import resp
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.reference import RedisServer
 
 END = b"$8\r\nthe-end.\r\n"
 GOLDEN = pathlib.Path(__file__).with_name("golden.txt")

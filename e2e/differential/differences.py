@@ -5,9 +5,8 @@
 
 import collections
 
-import dump
-import resp
-import value_args
+from e2e.differential import dump, value_args
+from e2e.harness import resp
 
 CLOCK_SECONDS = 60  # of a machine that is busy; generated times are farther apart
 

@@ -1,21 +1,16 @@
-#!/usr/bin/env python3
 """The same generated commands to our proxies and to redis-server: replies must be the same bytes, but for differences.py.
 
 The rows come from our own COMMAND reply: one that generator.py has no line for fails the test.
 """
 
 import collections
-import pathlib
-import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import differences
-import harness
-import resp
-from cluster import Cluster, Failure
-from generator import ELSEWHERE, ROWS, Generator
-from reference import RedisServer
+from e2e import harness
+from e2e.differential import differences
+from e2e.differential.generator import ELSEWHERE, ROWS, Generator
+from e2e.harness import resp
+from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.reference import RedisServer
 
 PROXIES = 2
 MAX_FAILURES = 20

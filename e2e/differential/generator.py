@@ -10,10 +10,7 @@ collection_args.py.
 import hashlib
 import itertools
 
-import bitmap_args
-import collection_args
-import dump
-import value_args
+from e2e.differential import bitmap_args, collection_args, dump, value_args
 
 MAX_VALUE = 16 << 20  # bytes, of both servers
 NEWER = ("client|no-touch", "client|setinfo", "delex", "shardgroup")  # rows that Redis 7.0 does not have

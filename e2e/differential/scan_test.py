@@ -1,18 +1,12 @@
-#!/usr/bin/env python3
 """SCAN returns every key that is there throughout, whatever changes meanwhile, from any proxy, across leader transfers.
 
 Threads write and delete other keys while walks go on; each call of a walk goes to a proxy at random.
 """
 
-import pathlib
-import sys
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster
-
-import harness
-import resp
-from churn import LASTING, Churn, key
-from cluster import Cluster, Failure
+from e2e import harness
+from e2e.differential.churn import LASTING, Churn, key
+from e2e.harness import resp
+from e2e.harness.cluster import Cluster, Failure
 
 PROXIES = 2
 

@@ -3,7 +3,7 @@
 They are not spoiled, and they avoid replies whose order is open. The tests of pkg/exec compare the rest with Redis 7.4.
 """
 
-from collection_args import element, index, several, words
+from e2e.differential.collection_args import element, index, several, words
 
 SKETCH = words("{t}hll0", "{t}hll1", "{t}hll2")
 PLACES = words("{t}geo")

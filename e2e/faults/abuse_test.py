@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Garbage on every port, half-open and slow clients, values at the limit, long pipelines, 10,000 idle connections, floods:
 the right answer or the right error, bounded memory, and nobody else is disturbed: a prober writes through the same proxy all
 the while.
@@ -8,19 +7,13 @@ import pathlib
 import resource
 import socket
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "bench"))  # procfs
-
-import instrumented
-import kv_api_abuse
-import procfs
-from cluster import Cluster, Failure, die_with_parent, http, wait_for
-from harness import Skip, percentiles, play_all, run
-from prober import Prober
-from redis_client import Client, command
+from e2e.harness import Skip, instrumented, kv_api_abuse, percentiles, play_all, procfs, run
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
+from e2e.harness.prober import Prober
+from e2e.harness.redis_client import Client, command
 
 MAX_BULK = 16 << 20
 IDLE = 10_000

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Servers with the sizes of the default pod and full caches run the largest commands, transactions and scripts, and none needs more
 than that pod's memory. Slow scripts take turns with other clients, and expired keys do not pile up."""
 
@@ -6,11 +5,10 @@ import os
 import subprocess
 import time
 
-import instrumented
-from cluster import Cluster, Failure, die_with_parent
-from harness import play_all, run
-from pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
-from redis_client import ArrayClient, ErrorReply, command
+from e2e.harness import instrumented, play_all, run
+from e2e.harness.cluster import Cluster, Failure, die_with_parent
+from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.redis_client import ArrayClient, ErrorReply, command
 
 LARGEST = 16 * MIB
 ENDLESS = ("EVAL", "while true do end", 0)

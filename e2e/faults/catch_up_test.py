@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Under as many writes as the cluster takes, a follower that was stopped and a new member catch up at the same time.
 
 Each may fetch two snapshots at most: the log behind the first must be there when it is installed. No client sees an error.
@@ -7,11 +6,11 @@ Each may fetch two snapshots at most: the log behind the first must be there whe
 import signal
 import time
 
-from cluster import Cluster, Failure, metric, wait_for
-from harness import run
-from members import Server, member, voters
-from snapshots import Fetched, catch_up, fill
-from writers import VALUE_BYTES, Writers
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, metric, wait_for
+from e2e.harness.members import Server, member, voters
+from e2e.harness.snapshots import Fetched, catch_up, fill
+from e2e.harness.writers import VALUE_BYTES, Writers
 
 # What the members miss while they fetch and install is many times log-keep.
 FLAGS = ["--log-keep=1MiB", "--flush-log=4MiB", "--segment-size=4MiB", "--snapshot-rate=32MiB"]

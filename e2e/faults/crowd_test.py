@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Many clients send and ask for large values at once. They wait for each other, get no error, and no server needs more than the
 default pod's memory."""
 
@@ -10,12 +9,10 @@ import struct
 import subprocess
 import time
 
-import instrumented
-import kv_api_abuse as h2
-from cluster import Cluster, Failure, die_with_parent, wait_for
-from harness import run
-from pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
-from redis_client import ArrayClient, Client, command
+from e2e.harness import instrumented, kv_api_abuse as h2, run
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
+from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.redis_client import ArrayClient, Client, command
 
 VALUE = os.urandom(16_000_000)
 SET = command("SET", "large", VALUE)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Bits flip in the files of a replica that serves: no client gets a wrong value, the replica goes into quarantine and stays there, the others serve."""
 
 import contextlib
@@ -6,11 +5,11 @@ import os
 import pathlib
 import signal
 
-from cluster import Cluster, Failure, http, wait_for
-from harness import run
-from members import Server, member, voters
-from quarantine import others_serve, says_why
-from redis_client import Client
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.members import Server, member, voters
+from e2e.harness.quarantine import others_serve, says_why
+from e2e.harness.redis_client import Client
 
 KEYS = 2000
 LARGE = 5  # values that lie in blob files

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Servers without a free descriptor for a while: no server ends, nothing acknowledged is lost, and all is served again by itself when there
 are some. One that is to stop meanwhile does so in its normal time."""
 
@@ -6,9 +5,9 @@ import resource
 import signal
 import time
 
-from cluster import Cluster, Failure, wait_for
-from harness import run
-from redis_client import Client, command
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.redis_client import Client, command
 
 FLAGS = ["--memtable=1MiB", "--flush-log=1MiB", "--log-keep=0", "--segment-size=1MiB"]
 VALUE_BYTES = 50_000

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The running digest raises no alarm in healthy groups, and finds a replica that gives another result. kdbctl compare only reports."""
 
 import json
@@ -6,11 +5,11 @@ import re
 import signal
 import time
 
-from cluster import Cluster, Failure, http, wait_for
-from harness import run
-from hash_check_test import change_value
-from quarantine import says_why
-from redis_client import Client
+from e2e.faults.hash_check_test import change_value
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.quarantine import says_why
+from e2e.harness.redis_client import Client
 
 FLAGS = ["--log-keep=0", "--log-hold=1MiB", "--flush-log=1MiB", "--segment-size=1MiB"]
 FOUND_WITHIN_S = 5

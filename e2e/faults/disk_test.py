@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Full and read-only disks: a clear error, readiness false, no lie to a client; service again when there is room.
 
 The kv servers' directories are small tmpfs in a mount namespace of the test's own.
@@ -10,12 +9,11 @@ import os
 import subprocess
 import time
 
-import namespaces
-from cluster import Cluster, Failure, http, wait_for
-from harness import Load, Skip, play_all, run
-from namespaces import mount
-from prober import Prober
-from redis_client import Client, command
+from e2e.harness import Load, Skip, namespaces, play_all, run
+from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.namespaces import mount
+from e2e.harness.prober import Prober
+from e2e.harness.redis_client import Client, command
 
 TMPFS_BYTES = 400 << 20
 ROOM_BYTES = 1 << 20  # left when a disk is filled

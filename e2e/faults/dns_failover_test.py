@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The leader of a cluster whose members know each other by name is killed while name servers are well, slow, lossy or dead:
 the gap in writes is the same. A killed server comes back at another address, as pods do.
 """
@@ -7,13 +6,11 @@ import itertools
 import subprocess
 import time
 
-import instrumented
-import namespaces
-from bystanders import gap_arguments
-from cluster import Failure, die_with_parent, http, wait_for
-from harness import Skip, percentiles, run
-from name_server import ADDRESS, MODES, NameServer
-from prober import Prober
+from e2e.harness import Skip, instrumented, namespaces, percentiles, run
+from e2e.harness.bystanders import gap_arguments
+from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
+from e2e.harness.name_server import ADDRESS, MODES, NameServer
+from e2e.harness.prober import Prober
 
 META = "meta-0.db.test"
 META_PORT, KV_PORT, ADMIN_PORT, REDIS_PORT = 8080, 8088, 9088, 6379

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Servers that are 150 ms apart, each way: more than a continent. A proxy starts from far away, serves, and finds a new leader; a new
 member is added and catches up by a snapshot; kdbctl works. Where nothing answers, the proxy's log says what fails.
 """
@@ -7,12 +6,12 @@ import pathlib
 import subprocess
 import time
 
-from cluster import Cluster, Failure, die_with_parent, http, wait_for
-from harness import run
-from members import Server, member, members
-from redis_client import Client
-from slow_links import SlowLinks
-from snapshots import FLAGS, fill
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
+from e2e.harness.members import Server, member, members
+from e2e.harness.redis_client import Client
+from e2e.harness.slow_links import SlowLinks
+from e2e.harness.snapshots import FLAGS, fill
 
 DELAY = 0.15  # seconds, each way
 

@@ -1,13 +1,12 @@
-#!/usr/bin/env python3
 """One value of one replica changes behind everybody's back, with all checksums right: the group's hash check finds the replica, and it alone."""
 
 import signal
 import subprocess
 
-from cluster import Cluster, Failure, wait_for
-from harness import run
-from quarantine import others_serve, says_why
-from redis_client import Client
+from e2e.harness import run
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.quarantine import others_serve, says_why
+from e2e.harness.redis_client import Client
 
 KEYS = 300
 

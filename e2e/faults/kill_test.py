@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kill: under mixed load, kill -9 a random process or many at once; nothing acknowledged is lost, nothing is done twice, every
 read is linearizable. With --power-off on servers whose unsynced bytes die with them; with --lose-syncs these do not sync (all
 files, or their raft log, or only what is appended to it), or too late, and the test must see the loss: acknowledged writes that
@@ -7,8 +6,8 @@ are gone, or a server that refuses to start because its data is. Any other failu
 
 import time
 
-from cluster import Cluster, DataLost, Failure
-from harness import Load, percentiles, run
+from e2e.harness import Load, percentiles, run
+from e2e.harness.cluster import Cluster, DataLost, Failure
 
 MOST_ROUNDS_TO_LOSE = 5
 MOST_SEEN = 1000  # characters of the proof, in the summary

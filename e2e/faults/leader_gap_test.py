@@ -1,14 +1,13 @@
-#!/usr/bin/env python3
 """The leader is killed: writes resume within --limit-ms in 99 of 100 kills. A gap is the longest time without an
 acknowledged write from SIGKILL until the killed server is back and all is quiet.
 """
 
 import time
 
-from bystanders import gap_arguments, judge_leaderless
-from cluster import Cluster, Failure, wait_for
-from harness import percentiles, run
-from prober import Prober
+from e2e.harness import percentiles, run
+from e2e.harness.bystanders import gap_arguments, judge_leaderless
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.prober import Prober
 
 
 def leader_gap(test):

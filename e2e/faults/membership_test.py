@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Members of a shard group and of meta are replaced, added, moved and removed under load, and no acknowledged write is lost.
 
 Each scene goes on where the last one ended: a server on an older copy of its directory is found out; it is wiped and replaced at
@@ -11,10 +10,10 @@ import shutil
 import signal
 import time
 
-from cluster import Cluster, Failure, http, metric, wait_for
-from harness import Load, run
-from members import Server, ask, member, members, voters
-from snapshots import FLAGS, fill
+from e2e.harness import Load, run
+from e2e.harness.cluster import Cluster, Failure, http, metric, wait_for
+from e2e.harness.members import Server, ask, member, members, voters
+from e2e.harness.snapshots import FLAGS, fill
 
 ROLL_BACKS = 5  # at most, until one proves something
 

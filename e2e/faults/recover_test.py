@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """All directories of meta are lost in the middle of a rebalance, under load and with mutual TLS. kdbctl recover founds it again.
 Then slots move, members are replaced, and meta is lost a second time. No client sees an error, and the history is linearizable."""
 
@@ -8,13 +7,13 @@ import signal
 import subprocess
 import time
 
-from bystanders import Bystanders
-from cluster import Failure, die_with_parent, http, metric, wait_for
-from harness import run
-from members import member, voters
-from redis_client import command
-from secure_cluster import SecureCluster
-from two_groups import OK, CheckingClient, expect
+from e2e.harness import run
+from e2e.harness.bystanders import Bystanders
+from e2e.harness.cluster import Failure, die_with_parent, http, metric, wait_for
+from e2e.harness.members import member, voters
+from e2e.harness.redis_client import command
+from e2e.harness.secure_cluster import SecureCluster
+from e2e.harness.two_groups import OK, CheckingClient, expect
 
 KEYS = 4000
 STEP = 1_000_000_000  # of the catalog's version, at each recovery

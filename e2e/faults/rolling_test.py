@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every kv and meta server is restarted (SIGTERM) under load, one after another, each when all are ready again: nobody notices. A
 gap is the longest time without an acknowledged write from SIGTERM until the server is back and all is quiet.
 """
@@ -6,9 +5,9 @@ gap is the longest time without an acknowledged write from SIGTERM until the ser
 import signal
 import time
 
-from bystanders import Bystanders, gap_arguments
-from cluster import Cluster
-from harness import percentiles, run
+from e2e.harness import percentiles, run
+from e2e.harness.bystanders import Bystanders, gap_arguments
+from e2e.harness.cluster import Cluster
 
 
 def restart(test, cluster, clients, name):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """kdbctl scales a cluster from 1 to 3 to 2 to 1 groups under load. Leaders are killed while slots move, a move is cancelled, and
 bad input changes nothing. No client sees an error, and the history is linearizable."""
 
@@ -9,10 +8,10 @@ import signal
 import subprocess
 import time
 
-from bystanders import Bystanders
-from cluster import Cluster, Failure, die_with_parent, metric, wait_for
-from harness import run
-from redis_client import Client, command
+from e2e.harness import run
+from e2e.harness.bystanders import Bystanders
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, metric, wait_for
+from e2e.harness.redis_client import Client, command
 
 BATCH = 500
 VALUE_BYTES = 1000

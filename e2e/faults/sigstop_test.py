@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The leader is stopped (SIGSTOP) for 5 s, then goes on: another takes over meanwhile, and the old one misleads nobody. A gap is the
 longest time without an acknowledged write from SIGSTOP until the old leader is back and all is quiet.
 """
@@ -6,10 +5,9 @@ longest time without an acknowledged write from SIGSTOP until the old leader is 
 import signal
 import time
 
-import instrumented
-from bystanders import Bystanders, gap_arguments, judge_leaderless
-from cluster import Cluster, Failure
-from harness import percentiles, run
+from e2e.harness import instrumented, percentiles, run
+from e2e.harness.bystanders import Bystanders, gap_arguments, judge_leaderless
+from e2e.harness.cluster import Cluster, Failure
 
 STOPPED_S = 5
 

@@ -1,9 +1,8 @@
-#!/usr/bin/env python3
 """A leader whose syncs do not end gives up leadership and says so, takes no part in elections, stays, and takes part again when its disk does."""
 
-from cluster import Cluster, Failure, http, wait_for
-from harness import Load, run
-from redis_client import Client
+from e2e.harness import Load, run
+from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.redis_client import Client
 
 
 def stalls(cluster, name):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A follower that was stopped for long catches up from the log, and disturbs nobody meanwhile.
 
 That it was behind, and that the log made up for it, is measured: it is stopped until it misses a given number of entries, and then
@@ -8,8 +7,8 @@ the same process applies as many one by one, without ever being told that it nee
 import signal
 import time
 
-from cluster import Cluster, Failure, wait_for
-from harness import Load, run
+from e2e.harness import Load, run
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 CAUGHT_UP = 1000  # entries behind the leader, under load
 

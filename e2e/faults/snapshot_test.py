@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A follower whose entries the leader has cut catches up by a snapshot, under load, whatever is killed meanwhile.
 
 The log is kept short, the state is made large and its transfer slow, so that there is time to kill the one who fetches and
@@ -7,9 +6,9 @@ the one who serves. At the end the follower leads, and every key is read from it
 
 import signal
 
-from cluster import Cluster, Failure, wait_for
-from harness import Load, run
-from snapshots import FLAGS, Fetched, catch_up, fill
+from e2e.harness import Load, run
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.snapshots import FLAGS, Fetched, catch_up, fill
 
 MISSED_MIB = 24  # by a follower that falls behind
 

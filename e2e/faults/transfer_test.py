@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Leadership is transferred under load: no client sees an error; with --limit-ms, of the longest gaps between
 acknowledgements the 99th percentile is below that. Then it is refused to members that could not take over at once, and the
 leader is cordoned: another leads until the cordon lapses, whatever is killed meanwhile."""
@@ -6,10 +5,10 @@ leader is cordoned: another leads until the cordon lapses, whatever is killed me
 import signal
 import time
 
-from bystanders import Bystanders, gap_arguments
-from cluster import Cluster, Failure, wait_for
-from harness import percentiles, run
-from members import members
+from e2e.harness import percentiles, run
+from e2e.harness.bystanders import Bystanders, gap_arguments
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.members import members
 
 
 def transfer_leader(test, cluster, clients, number):

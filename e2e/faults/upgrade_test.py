@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A cluster of an earlier release is upgraded under load, one server after another: no acknowledged write is lost, transactions say
 that the upgrade is not finished until it is, and the replicas agree at its end.
 
@@ -13,10 +12,9 @@ import pathlib
 import re
 import signal
 
-import instrumented
-from cluster import Cluster, Failure, wait_for
-from harness import Load, run
-from redis_client import Client
+from e2e.harness import Load, instrumented, run
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.redis_client import Client
 
 PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy")
 NOT_YET = b"is not available yet: the upgrade of shard group 1 is not finished"

@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 """The unit tests of the Kubernetes cases' own code. They need no cluster."""
 
 import os
 import pathlib
-import sys
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("faults", "clients")]
-
-import go_program
-import harness
+from e2e import harness
+from e2e.clients import go_program
 
 
 def main(_):

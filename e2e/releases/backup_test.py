@@ -1,21 +1,18 @@
-#!/usr/bin/env python3
 """Verifies and restores each kept backup with today's programs. With --add NAME it writes a new one instead."""
 
 import hashlib
 import json
 import pathlib
 import re
-import sys
 import tarfile
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "faults"))  # harness, cluster
+from e2e.harness import run
+from e2e.harness.backups import EmptyServers, Tool, fill, keys_of, rest_of, run_all
+from e2e.harness.cluster import Failure, wait_for
+from e2e.harness.two_groups import CheckingClient, expect, two_groups
 
-from backups import EmptyServers, Tool, fill, keys_of, rest_of, run_all
-from cluster import Failure, wait_for
-from harness import run
-from two_groups import CheckingClient, expect, two_groups
+HERE = pathlib.Path(__file__).resolve().parent
 
 
 def contents(client):

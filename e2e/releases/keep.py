@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Keeps the data directories of a release: keep.py BUILD_DIR NAME writes NAME.tar.xz beside this file."""
+"""Keeps the data directories of a release: python3 -m e2e.releases.keep BUILD_DIR NAME writes NAME.tar.xz beside this file."""
 
 import argparse
 import json
@@ -10,13 +9,11 @@ import tarfile
 import tempfile
 import time
 
+from e2e.harness.cluster import Cluster, wait_for
+from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
+from e2e.releases.stored import read_collections, read_stored, write, write_collections
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "faults"))  # cluster, redis_client
-
-from cluster import Cluster, wait_for
-from contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from stored import read_collections, read_stored, write, write_collections
-
 MOST_BYTES = 300_000  # of an archive: they stay in the repository for good
 # What a process leaves that no other one reads.
 LITTER = ("LOCK", "LOG", "LOG.old.*", "*.spare")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Today's programs on the data directories that earlier releases wrote: keys, scripts, settings, members and slots are as they
 were. Then half of the slots move to a new group, and everything is compared again.
 """
@@ -6,18 +5,14 @@ were. Then half of the slots move to a new group, and everything is compared aga
 import json
 import pathlib
 import subprocess
-import sys
 import tarfile
 
+from e2e.harness import instrumented, play_all, run
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.redis_client import Client
+from e2e.releases.stored import HALVES, check_stored, compare, slots_by_group
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "faults"))  # harness, cluster
-
-import instrumented
-from cluster import Failure, die_with_parent, free_ports, http, wait_for
-from harness import play_all, run
-from redis_client import Client
-from stored import HALVES, check_stored, compare, slots_by_group
-
 GROUPS = {"meta": 0, "kv": 1}
 
 

@@ -3,11 +3,11 @@
 import hashlib
 import time
 
-import instrumented
-from backups import keys_of, run_all
-from cluster import Failure, wait_for
-from contents import SCRIPTS, TYPES_DATABASE, collections, flushed, script, unflushed
-from redis_client import ArrayClient, Client, ErrorReply, command
+from e2e.harness import instrumented
+from e2e.harness.backups import keys_of, run_all
+from e2e.harness.cluster import Failure, wait_for
+from e2e.harness.redis_client import ArrayClient, Client, ErrorReply, command
+from e2e.releases.contents import SCRIPTS, TYPES_DATABASE, collections, flushed, script, unflushed
 
 # Keys all over the slots, so that every group of a small cluster gets some.
 PROBES = [f"probe:{i}" for i in range(32)]

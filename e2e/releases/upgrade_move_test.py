@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A cluster of the last release without moves is upgraded under load, one server after another. Then its slots move.
 
 A move is refused, with the reason, while an old server is left. At the end every key, script and the key events setting are as they
@@ -10,16 +9,13 @@ apply level 2, as in e2e/faults/upgrade_test.py.
 
 import json
 import pathlib
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "faults"))  # harness, cluster, upgrade_test
-
-import upgrade_test
-from cluster import Cluster, Failure, wait_for
-from contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from harness import Load, run
-from stored import HALVES, check_stored, compare, connect, read_stored, run_array, slots_by_group, write
+from e2e.faults import upgrade_test
+from e2e.harness import Load, run
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
+from e2e.releases.stored import HALVES, check_stored, compare, connect, read_stored, run_array, slots_by_group, write
 
 LEVEL_WITHOUT_MOVES = 2
 MOVE_TIMEOUT_S = 180

@@ -1,5 +1,5 @@
 // Which file system a server keeps its data on. Chosen when linking: disk.cc for users,
-// e2e/faults/power_off_disk.cc for the tests in which the end of the process is a power failure.
+// e2e/harness/power_off_disk.cc for the tests in which the end of the process is a power failure.
 #pragma once
 
 #include <memory>

@@ -52,7 +52,7 @@ type Options struct {
 	Ctl        string // the kdbctl program
 	Dir        string // data and logs
 	SmallDisks bool   // a file system of its own for every kv: the program is inside package sandbox's namespaces
-	SlowDisks  bool   // the servers' disks can stall (e2e/faults/power_off_disk.cc)
+	SlowDisks  bool   // the servers' disks can stall (e2e/harness/power_off_disk.cc)
 	OnEnd      func(string)
 }
 

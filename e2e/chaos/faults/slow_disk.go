@@ -10,7 +10,7 @@ import (
 	"eraftkdb/e2e/chaos/cluster"
 )
 
-// slowDisk holds back the syncs of a leader's log, as the disk of e2e/faults/power_off_disk.cc does while it finds the file
+// slowDisk holds back the syncs of a leader's log, as the disk of e2e/harness/power_off_disk.cc does while it finds the file
 // `stall-syncs`.
 type slowDisk struct {
 	kind     string

@@ -1,0 +1,233 @@
+"""Blocking commands with two shard groups and two proxies. A waiter gets its element through fail-overs and moves, and a client
+that has left takes none."""
+
+import contextlib
+import resource
+import select
+import signal
+import socket
+import struct
+import time
+
+from e2e.harness import instrumented, play_all, run
+from e2e.harness.cluster import Failure, wait_for
+from e2e.harness.redis_client import command
+from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, expect, slot_of, two_groups
+
+CROWD = 10_000
+SPARE_DESCRIPTORS = 500
+QUIET_SECONDS = 1
+
+
+class Scene:
+    """Has a client of each proxy, and closes every connection at its end."""
+
+    def __init__(self, test, cluster, stack):
+        self.test, self.cluster, self.stack = test, cluster, stack
+        self.clients = [self.connect(proxy) for proxy in range(2)]
+        self.client = self.clients[0]
+        for proxy in range(2):
+            self.await_blocked(proxy, 0)
+
+    def connect(self, proxy, database=0):
+        return self.stack.enter_context(CheckingClient(self.cluster, proxy, database))
+
+    def blocked(self, proxy):
+        return int(self.clients[proxy].info("clients")["blocked_clients"])
+
+    def await_blocked(self, proxy, count):
+        wait_for(f"{count} blocked clients at proxy {proxy}", lambda: self.blocked(proxy) == count, 30, step=0.005)
+
+    def block(self, line, proxy=1, database=0, behind=b""):
+        """Returns a new client that is blocked in the command. `behind` follows the command in its pipeline."""
+        waiter, before = self.connect(proxy, database), self.blocked(proxy)
+        waiter.id = int(waiter.run("CLIENT", "ID")[1:])
+        waiter.send(command(*line.split()) + behind)
+        self.await_blocked(proxy, before + 1)
+        self.await_tries(proxy)  # a client counts as blocked before its first try has ended
+        return waiter
+
+    def await_tries(self, proxy):
+        """Sends a try to each group, behind those that the proxy has under way."""
+        self.clients[proxy].check("BLPOP {near}none {far}none 0.001", None)
+
+
+def expect_silence(what, waiters):
+    if readable := select.select([waiter.socket for waiter in waiters], [], [], 0.1)[0]:
+        raise Failure(f"{what}: a waiter got {readable[0].recv(200)}")
+
+
+def wake_up(scene):
+    """Waiters of one proxy are woken by writes through the other."""
+    for line, write, reply in (
+            ("BLPOP near 0", "RPUSH near a", [b"near", b"a"]),
+            ("BRPOP far 0", "EVAL redis.call('rpush',KEYS[1],'a') 1 far", [b"far", b"a"]),
+            ("BLMOVE near {near}to LEFT LEFT 0", "RPUSH near a", b"a"),
+            ("BLPOP near 0", "RENAME {near}to near", [b"near", b"a"]),
+            ("BRPOPLPUSH far {far}to 0", "RPUSH far a", b"a"),
+            ("BLMPOP 0 1 near RIGHT COUNT 2", "RPUSH near a b", [b"near", [b"b", b"a"]]),
+            ("BZPOPMIN near 0", "ZADD near 1.5 a", [b"near", b"a", b"1.5"]),
+            ("BZPOPMAX far 0", "ZADD far 2 a", [b"far", b"a", b"2"]),
+            ("BZMPOP 0 1 far MAX COUNT 5", "ZADD far 1 a 2 b", [b"far", [[b"b", b"2"], [b"a", b"1"]]])):
+        waiter = scene.block(line, behind=command("PING"))
+        scene.client.run(*write.split())
+        expect(f"{line} and PING, after {write}", [waiter.reply(), waiter.reply()], [reply, b"+PONG"])
+    scene.client.check("EXISTS near far", b":0")
+
+
+def oldest_first(scene):
+    waiters = [scene.block("BLPOP fifo 0") for _ in range(8)]
+    scene.client.check("RPUSH fifo 0", b":1")
+    expect("the oldest waiter", waiters[0].reply(), [b"fifo", b"0"])
+    scene.await_tries(1)
+    expect_silence("one element for eight", waiters[1:])
+    scene.client.check("RPUSH fifo 1 2 3 4 5 6 7 8", b":8")
+    expect("the order", [waiter.reply() for waiter in waiters[1:]], [[b"fifo", b"%d" % n] for n in range(1, 8)])
+    scene.client.check("LRANGE fifo 0 -1", [b"8"])
+
+
+def timeouts(scene):
+    began = time.monotonic()
+    scene.client.check("BLPOP near far 0.2", None)
+    if (waited := time.monotonic() - began) < 0.19:
+        raise Failure(f"a timeout of 0.2 s ended after {waited:.3f} s")
+    expect("in a transaction", scene.client.transaction("BLPOP near 0", "BZPOPMIN near 0"), [None, None])
+    scene.client.check("""EVAL "return redis.call('blpop', KEYS[1], 0)" 1 near""", None)
+    scene.client.refused("BLPOP near -1", b"-ERR")
+
+
+def several_groups(scene):
+    client = scene.client
+    for key in ("near", "far"):
+        waiter = scene.block("BLPOP near far 0")
+        client.check(f"RPUSH {key} a", b":1")
+        expect("a waiter for two groups", waiter.reply(), [key.encode(), b"a"])
+    client.check("RPUSH near a b", b":2")
+    client.check("RPUSH far c d", b":2")
+    client.check("BLPOP {near}none far near 0", [b"far", b"c"])
+    client.check("LMPOP 3 {far}none near far LEFT COUNT 5", [b"near", [b"a", b"b"]])
+    client.check("BLMPOP 0 2 near far RIGHT", [b"far", [b"d"]])
+    client.check("LMPOP 2 near far LEFT", None)
+    client.refused("BLMOVE near far LEFT LEFT 0", b"-CROSSSLOT")
+
+
+def unblock(scene):
+    for option, reply in (("TIMEOUT", None), ("ERROR", b"-UNBLOCKED client unblocked via CLIENT UNBLOCK")):
+        waiter = scene.block("BLPOP near far 0", proxy=0)
+        scene.client.check(f"CLIENT UNBLOCK {waiter.id} {option}", b":1")
+        expect(f"CLIENT UNBLOCK {option}", waiter.reply(), reply)
+        expect("blocked_clients", scene.blocked(0), 0)
+        scene.client.check(f"CLIENT UNBLOCK {waiter.id}", b":0")
+
+
+def departures(scene):
+    """The push does not wait until the proxy has noticed the departure, so the proxy may have to put the element back."""
+    for behind, later in ((b"", b""), (command("PING") * 10, b""), (b"", command("PING") * 10)):
+        gone, next_one = scene.block("BLPOP left 0", behind=behind), scene.block("BLPOP left 0")
+        gone.send(later)
+        gone.close()
+        scene.client.check("RPUSH left a", b":1")
+        expect("the waiter behind one that left", next_one.reply(), [b"left", b"a"])
+        alone = scene.block("BLPOP left 0", behind=behind)
+        alone.send(later)
+        alone.close()
+        scene.await_blocked(1, 0)
+        scene.client.check("RPUSH left b", b":1")
+        scene.client.check("LPOP left", b"b")
+
+
+def await_quiet_logs(cluster):
+    def commits():
+        return [cluster.leader(gid)["commit"] for gid in (1, 2)]
+
+    def quiet():
+        before = commits()
+        time.sleep(QUIET_SECONDS)
+        return commits() == before
+
+    wait_for(f"{QUIET_SECONDS} s without a log entry", quiet, 30)
+
+
+def crowd(scene):
+    """Half of the clients share a key, and the others have one each. Half close their connections, and the others reset them."""
+    each = min(CROWD, resource.getrlimit(resource.RLIMIT_NOFILE)[0] - SPARE_DESCRIPTORS) // 2
+    with contextlib.ExitStack() as sockets:
+        for proxy, port in enumerate(scene.cluster.redis_ports()):
+            for n in range(each):
+                waiter = sockets.enter_context(socket.create_connection(("127.0.0.1", port), instrumented.seconds(30)))
+                waiter.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", n // 2 % 2, 0))
+                waiter.sendall(command("BLPOP", *(["crowd"] if n % 2 else [f"crowd:{proxy}:{n}", "{far}crowd"]), 0))
+                if n % 500 == 499:  # stays within the backlog of the listening socket
+                    scene.await_blocked(proxy, n + 1)
+            scene.await_blocked(proxy, each)
+        await_quiet_logs(scene.cluster)
+    waits = []
+
+    def all_gone():
+        began = time.monotonic()
+        for client in scene.clients:
+            client.check("SET bystander 1", OK)
+        waits.append(time.monotonic() - began)
+        return scene.blocked(0) == scene.blocked(1) == 0
+
+    wait_for("the departure of the crowd", all_gone, 30)
+    scene.test.add(crowd=2 * each, bystander_ms=round(max(waits) * 1000))
+    if max(waits) * 1000 > instrumented.seconds(scene.test.args.limit_ms):
+        raise Failure(f"two writes took {max(waits):.1f} s while the crowd left")
+    for key in ("crowd", "crowd:0:0", "{far}crowd"):
+        scene.client.check(f"RPUSH {key} a", b":1")
+        scene.clients[1].check(f"BLPOP {key} 5", [key.encode(), b"a"])
+
+
+def serve(scene, what, waiters, key, database=0):
+    expect_silence(what, waiters)
+    scene.connect(0, database).check(f"RPUSH {key} a b", b":2")
+    expect(what, sorted(waiter.reply() for waiter in waiters), [[key.encode(), b"a"], [key.encode(), b"b"]])
+
+
+def killed_leader(scene):
+    """One push is sent while there is no leader, so the new leader may apply it before it knows of the waiter."""
+    waiters = [scene.block("BLPOP far near 0", proxy) for proxy in range(2)]
+    early = scene.block("BLPOP {near}early 0")
+    killed = scene.cluster.kill([scene.cluster.leader()["name"]])
+    scene.client.check("RPUSH {near}early a", b":1")
+    expect("a push during the fail-over", early.reply(), [b"{near}early", b"a"])
+    serve(scene, "after the fail-over", waiters, "near")
+    scene.cluster.wait_restarted(killed)
+    scene.cluster.wait_ready()
+
+
+def moved_slot(scene):
+    waiters = {database: [scene.block("BLPOP moving 0", proxy, database) for proxy in range(2)] for database in (0, 1)}
+    scene.client.refused("LMOVE moving far LEFT LEFT", b"-CROSSSLOT")
+    scene.cluster.ctl_until_done("shard", "move", "2", f"{slot_of('moving')},{SLOTS_PER_DATABASE}")
+    for database, pair in waiters.items():
+        serve(scene, f"after the move, in database {database}", pair, "moving", database)
+    scene.client.check("LMOVE moving far LEFT LEFT", None)
+
+
+def drain(scene):
+    waiter, other = scene.block("BLPOP near far 0"), scene.block("BLPOP near far 0", proxy=0)
+    stopped = scene.cluster.signal(["proxy-1"], signal.SIGTERM)
+    expect("a waiter of the draining proxy", waiter.reply(), None)
+    scene.client.check("RPUSH far a", b":1")
+    expect("a waiter of the other proxy", other.reply(), [b"far", b"a"])
+    scene.stack.close()
+    scene.cluster.wait_restarted(stopped)
+    scene.cluster.wait_ready()
+
+
+def blocking(test):
+    def play(scene):
+        with contextlib.ExitStack() as stack:
+            scene(Scene(test, cluster, stack))
+        test.say(scene.__name__)
+
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with two_groups(test) as cluster:
+        scenes = (wake_up, oldest_first, timeouts, several_groups, unblock, departures, killed_leader, moved_slot, crowd, drain)
+        play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
+
+
+run(blocking, lambda parser: parser.add_argument("--limit-ms", type=float, default=1000, help="for writes while the crowd leaves"))

@@ -1,0 +1,159 @@
+"""Exports a backup of two groups as an RDB file. Real Redis servers load it, and so does `kdb-backup import`. Each time every key must
+equal its source.
+"""
+
+import contextlib
+import json
+import pathlib
+import shutil
+import subprocess
+
+from e2e.harness import missing, run
+from e2e.harness.backups import YEAR_2100_MS, Tool, expect_keys, fill, keys_of, run_all
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
+from e2e.harness.redis_client import ArrayClient
+from e2e.harness.two_groups import OK, CheckingClient, expect, slot_of, two_groups
+
+REDIS_7_4 = pathlib.Path(__file__).resolve().parents[2] / "build/tools/redis-7.4/bin/redis-server"
+DEBIAN_REDIS = shutil.which("redis-server")  # 7.0
+ELEMENTS = 5000
+USERS = 200
+
+
+@contextlib.contextmanager
+def redis(program, file):
+    """Yields a client of a Redis that has loaded the file."""
+    port, log = free_ports(), file.with_suffix(".log")
+    argv = [program, "--bind", "127.0.0.1", "--port", str(port), "--dir", file.parent, "--dbfilename", file.name, "--save", "",
+            "--sanitize-dump-payload", "yes", "--logfile", log]
+
+    def answers():
+        if process.poll() is not None:
+            raise Failure(f"{program} does not load {file.name}: {log.read_text()[-1000:]}")
+        with contextlib.suppress(OSError), ArrayClient(port) as client:
+            return client.run("PING") == b"+PONG"
+        return False
+
+    with subprocess.Popen(argv, preexec_fn=die_with_parent) as process:
+        try:
+            wait_for("Redis", answers, 60)
+            with ArrayClient(port) as client:
+                yield client
+        finally:
+            process.kill()
+
+
+def add_edge_cases(test, client):
+    rng = test.random
+    run_all(client, [
+        *(("SET", f"user:{n}", n) for n in range(USERS)), ("SET", "", ""), ("SET", "large", rng.randbytes(3 << 20)),
+        ("SETBIT", "sparse", 10_000_000, 1), ("GEOADD", "places", 13.4, 52.5, "berlin"),
+        ("RPUSH", "numbers", "", "007", "-0", -1, 2**31, -2**63, 2**63, "1.0"), ("SET", "expired", "v", "PX", 1),
+        ("SELECT", 15), ("SET", "user:far", "in another database"),
+        ("ZADD", "scores", "-inf", "a", "inf", "b", 0.1, "c", 1e-300, "d", 0.1, "e"), ("PEXPIREAT", "scores", YEAR_2100_MS + 1),
+        ("RPUSH", "long elements", *(rng.randbytes(70_000) for _ in range(10))),
+        ("HSET", "fields", "lasting", 1, "early", 2, "late", 3, "expired", 4), ("HPEXPIRE", "fields", 1, "FIELDS", 1, "expired"),
+        ("HPEXPIREAT", "fields", YEAR_2100_MS, "FIELDS", 1, "early"), ("HPEXPIREAT", "fields", YEAR_2100_MS + 7, "FIELDS", 1, "late"),
+        ("XADD", "emptied", "MAXLEN", 0, "5-5", "f", "v"), ("XGROUP", "CREATE", "never written", "g", "$", "MKSTREAM"),
+        *(("XADD", "events", f"{n // 3}-{n}", f"field{n % 4}", n, "text", "x" * (n % 300)) for n in range(1, 500)),
+        ("XGROUP", "CREATE", "events", "idle", "$"), ("XGROUP", "CREATE", "events", "g", 0),
+        *(("XREADGROUP", "GROUP", "g", name, "COUNT", 150, "STREAMS", "events", ">") for name in ("b", "a")),
+        ("XACK", "events", "g", "1-3"), ("XDEL", "events", "2-6", "100-300")])
+    wait_for("a field's expiry", lambda: client.run("HEXISTS", "fields", "expired") == b":0", 30)
+    client.check("SELECT 0", OK)
+    wait_for("a key's expiry", lambda: client.run("DBSIZE") == b":%d" % len(client.run("KEYS", "*")) and not client.run("GET", "expired"), 30)
+
+
+def without_field_expiry(keys):
+    return {key: (kind, expiry, [(field, text, b":-1") for field, text, _ in value] if kind == b"+hash" else value)
+            for key, (kind, expiry, value) in keys.items()}
+
+
+def libraries(client):
+    return client.run("FUNCTION", "LIST", "WITHCODE")
+
+
+def bad_days(test, tool, first):
+    """Exports that meet another one or a signal, and output that cannot be written."""
+    files = [test.work / "all.rdb", tool.store, *tool.objects("pieces")]
+    expect("files that all users can read", [file for file in files if file.stat().st_mode & 0o007], [])  # etcd#9976
+
+    for process in [tool.start("export", "both.rdb", *first, *flags) for flags in ((), ("--match", "user:*"))]:  # k3s#10371
+        tool.finish(process)
+    whole = [(test.work / name).read_bytes() for name in ("all.rdb", "users.rdb")]
+    expect("the file is that of one export", (test.work / "both.rdb").read_bytes() in whole, True)
+
+    process = tool.start("export", "ended.rdb", *first)  # restic#948 and plakar#2050
+    wait_for("a part", lambda: process.poll() is not None or list(test.work.glob("*.part")), 60, step=0.002)
+    process.terminate()
+    process.communicate()
+    expect("what a signal leaves", [*test.work.glob("*.part"), *(test.work / "scratch").iterdir()], [])
+
+    with open("/dev/full", "wb") as full:  # borg#1116
+        code = subprocess.run([test.build / "bin/kdb-backup", "list"], env=tool.env, stdout=full, stderr=full, check=False).returncode
+    expect("the exit code without output", code, 1)
+
+
+def refusals(test, tool):
+    """A failed export leaves the file of an earlier one as it was."""
+    before = (test.work / "all.rdb").read_bytes()
+    tool.refused("not a regular file", "export", test.work)
+    tool.refused("no-folder", "export", "no-folder/dump.rdb")
+    for flag in ("--at", "--backup", "--match"):  # pgbackrest#919 took the newest backup for a time that it could not read
+        process = tool.start("export", "all.rdb", flag, "")
+        expect(f"an empty {flag}", ("the value is empty" in process.communicate()[0], process.returncode != 0), (True, True))
+    for piece in tool.objects("pieces"):
+        content = piece.read_bytes()
+        piece.write_bytes(bytes([content[0] ^ 1]) + content[1:])
+    tool.refused("is damaged", "export", "all.rdb")
+    expect("the earlier file is intact", (test.work / "all.rdb").read_bytes() == before, True)
+    expect("what is left over", [*test.work.glob("*.part"), *(test.work / "scratch").iterdir()], [])
+
+
+def export(test):
+    if not REDIS_7_4.exists() or DEBIAN_REDIS is None:
+        raise missing("Redis")
+
+    def exported(name, version, wanted, *flags):
+        tool.finish(tool.start("export", name, *flags), 0, f"exported {len(wanted)} keys")
+        expect(f"the header of {name}", (test.work / name).read_bytes()[:9], b"REDIS%04d" % version)
+        return test.work / name
+
+    with two_groups(test, set(range(512, 1024)) - {slot_of("near")}) as cluster, CheckingClient(cluster) as source:
+        fill(source, ELEMENTS)
+        add_edge_cases(test, source)
+        keys, functions = keys_of(source), libraries(source)
+        tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
+        tool.run("create", "--report", "report.json")
+        first = ("--backup", json.loads((test.work / "report.json").read_text())["backup"])
+        run_all(source, [("FLUSHALL",), ("FUNCTION", "FLUSH")])
+        tool.run("create")
+
+        with redis(REDIS_7_4, exported("empty.rdb", 10, {})) as loaded:
+            expect("the newest backup", (keys_of(loaded), libraries(loaded)), ({}, []))
+
+        with redis(REDIS_7_4, exported("all.rdb", 12, keys, *first)) as loaded:
+            expect_keys("Redis 7.4", keys_of(loaded), keys)
+            expect("its functions", libraries(loaded), functions)
+
+        users = {key: value for key, value in keys.items() if key[1].startswith(b"user:")}
+        with redis(REDIS_7_4, exported("users.rdb", 10, users, *first, "--match", "user:*")) as loaded:
+            expect_keys("--match", keys_of(loaded), users)
+            expect("functions with --match", libraries(loaded), [])
+
+        # Redis 7.0 lacks commands that the comparison uses, so it saves what it has loaded, and Redis 7.4 reads that.
+        old = exported("old.rdb", 10, keys, *first, "--drop-field-expiry")
+        with redis(DEBIAN_REDIS, old) as loaded:
+            expect("Redis 7.0", loaded.pipeline([("FCALL", "hello", 0), ("SAVE",)]), [b"hello", OK])
+        with redis(REDIS_7_4, old) as loaded:
+            expect_keys("Redis 7.0", keys_of(loaded), without_field_expiry(keys))
+
+        tool.run("import", "all.rdb", "--to", f"127.0.0.1:{cluster.redis_ports()[0]}")
+        expect_keys("after the import", keys_of(source), keys)
+        expect("the imported functions", libraries(source), functions)
+        bad_days(test, tool, first)
+        refusals(test, tool)
+        test.add(keys=len(keys))
+
+
+run(export)

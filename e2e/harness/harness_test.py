@@ -1,0 +1,235 @@
+"""Tests of what the fault tests judge by."""
+
+import json
+import pathlib
+import random
+import selectors
+import signal
+import socket
+import socketserver
+import struct
+import subprocess
+import tempfile
+import threading
+import time
+import types
+import unittest
+import unittest.mock
+
+from e2e.chaos import verdict
+from e2e.differential.churn import Churn
+from e2e.harness import Skip, instrumented, missing, play_all
+from e2e.harness.bystanders import Bystanders, judge_leaderless
+from e2e.harness.cluster import Cluster, Failure, free_ports
+from e2e.harness.prober import Probe, Prober, _Lane
+from e2e.harness.redis_client import Client, command
+from e2e.harness.writers import Writers
+
+SERVER = ["cat"]
+
+
+class Doubling(socketserver.StreamRequestHandler):
+    """Answers every line twice."""
+
+    def handle(self):
+        for _ in self.rfile:
+            self.wfile.write(b"+OK\r\n+OK\r\n")
+
+
+class OneOfEachKind(socketserver.StreamRequestHandler):
+    """Of replies, then the end."""
+
+    def handle(self):
+        self.wfile.write(b"+OK\r\n-ERR no\r\n:1\r\n$-1\r\n$0\r\n\r\n$4\r\na\r\nb\r\n")
+
+
+class Resetting(socketserver.BaseRequestHandler):
+    def handle(self):
+        self.request.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.request.close()
+
+
+class Server(socketserver.ThreadingTCPServer):
+    """On a port of its own, until the test ends."""
+
+    daemon_threads = True
+    request_queue_size = 100
+
+    def __init__(self, test, handler):
+        super().__init__(("127.0.0.1", 0), handler)
+        self.port = self.server_address[1]
+        test.addCleanup(self.server_close)
+        threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
+        test.addCleanup(self.shutdown)
+
+
+class InTemporaryDirectory(unittest.TestCase):
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.dir = pathlib.Path(directory.name)
+
+
+class ReportsTest(InTemporaryDirectory):
+    def reports(self, line, **kwargs):
+        (self.dir / "kv-0.log").write_text(f"started\n{line}\n")
+        return len(instrumented.reports(self.dir, **kwargs))
+
+    def test_aborts(self):
+        for line in ("x.cc:1: check failed: a == b", "terminate called after throwing an instance of 'std::bad_alloc'"):
+            self.assertEqual(self.reports(line), 1)
+            self.assertEqual(self.reports(line, aborts=False), 0)
+
+    def test_sanitizers(self):
+        self.assertEqual(self.reports("==1==ERROR: AddressSanitizer: heap-use-after-free", aborts=False), 1)
+        self.assertEqual(self.reports("ready"), 0)
+
+
+class ClusterTest(InTemporaryDirectory):
+    def setUp(self):
+        super().setUp()
+        self.cluster = Cluster(self.dir, self.dir)
+        self.server = subprocess.Popen(SERVER, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.addCleanup(self.server.__exit__, None, None, None)
+        self.addCleanup(self.server.kill)
+        self.server.stdin.write(b"started\n")
+        self.server.stdin.flush()
+        self.server.stdout.readline()
+        self.demo_says(pid=self.server.pid, restarts=0)
+
+    def demo_says(self, pid, restarts):
+        process = {"name": "kv-0", "kind": "kv", "argv": SERVER, "pid": pid, "restarts": restarts,
+                   "log": str(self.dir / "kv-0.log")}
+        (self.dir / "demo.json").write_text(json.dumps({"processes": [process]}))
+
+    def test_a_kill_hits_all_or_fails(self):
+        self.assertEqual(self.cluster.kill(["kv-0"]), {"kv-0": self.server.pid})
+        self.assertEqual(self.server.wait(), -signal.SIGKILL)
+        with self.assertRaisesRegex(Failure, "SIGKILL did not hit .'kv-0'"):
+            self.cluster.kill(["kv-0"])
+        self.assertEqual(self.cluster.signal(["kv-0"], signal.SIGCONT, missing_ok=True), {})
+
+    def test_ends_that_are_not_the_tests_doing(self):
+        self.cluster.kill(["kv-0"])
+        self.demo_says(pid=0, restarts=0)
+        self.assertEqual(self.cluster.ended_by_themselves(), {})
+        self.demo_says(pid=7, restarts=1)
+        self.assertEqual(self.cluster.ended_by_themselves(), {})
+        self.demo_says(pid=0, restarts=1)
+        self.assertEqual(self.cluster.ended_by_themselves(), {"kv-0": 1})
+        self.cluster.excuse(["kv-0"])
+        self.assertEqual(self.cluster.ended_by_themselves(), {})
+        self.demo_says(pid=9, restarts=3)
+        self.assertEqual(self.cluster.ended_by_themselves(), {"kv-0": 1})
+
+    def test_last_words(self):
+        started = "2026-01-01T00:00:00.000Z I kdb-kv kv-0 starts\n"
+        for said in ("kdb-kv: no room", "2026-01-01T00:00:00.000Z C kdb-kv kv-0 no room"):
+            (self.dir / "kv-0.log").write_text(f"{started}{said}\n{started}")
+            self.assertEqual(self.cluster.last_words("kv-0"), said)
+        (self.dir / "kv-0.log").write_text(started)
+        self.assertEqual(self.cluster.last_words("kv-0"), "")
+
+
+class ClientTest(unittest.TestCase):
+    def test_command(self):
+        self.assertEqual(command("SET", b"k", 12), b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2\r\n12\r\n")
+
+    def test_replies(self):
+        with Client(Server(self, OneOfEachKind).port) as client:
+            self.assertEqual([client.reply() for _ in range(6)], [b"+OK", b"-ERR no", b":1", None, b"", b"a\r\nb"])
+            with self.assertRaisesRegex(ConnectionError, "ended"):
+                client.reply()
+
+
+class ProberTest(unittest.TestCase):
+    def test_a_write_that_was_never_sent_gets_no_later_reply(self):
+        lane, probe = _Lane(free_ports()), Probe(0)
+        with selectors.DefaultSelector() as selector:
+            lane.connect(selector)  # refused
+            lane.send(selector, probe, b"SET k v\r\n")
+        self.assertEqual(probe.outcome, "broken")
+        self.assertFalse(lane.waiting)
+
+    def test_it_does_not_die_unnoticed(self):
+        prober = Prober(Server(self, Doubling).port)
+        with unittest.mock.patch("threading.excepthook"):  # quiet
+            prober.start()
+            prober.join(10)
+        with self.assertRaisesRegex(RuntimeError, "ended early"):
+            prober.stop()
+
+
+class BystandersTest(unittest.TestCase):
+    def test_the_gap_is_that_of_the_slowest_proxy(self):
+        clients = Bystanders(types.SimpleNamespace(work=pathlib.Path(), random=random),
+                             types.SimpleNamespace(redis_ports=lambda: [1, 2]))
+        begin = time.monotonic()
+        for prober, times in zip(clients.probers, ([i / 100 for i in range(1000)], [5])):
+            for after in times:
+                probe = Probe(begin + after)
+                probe.done, probe.outcome = probe.sent, "ok"
+                prober.probes.append(probe)
+        self.assertAlmostEqual(clients.gap_since(begin), 5000, delta=1)
+
+
+class ScenesTest(unittest.TestCase):
+    def test_the_others_are_played_after_a_failure(self):
+        scenes = [unittest.mock.Mock(side_effect=e) for e in (Failure("one"), ConnectionError("two"), None)]
+        with self.assertRaisesRegex(Failure, "(?s)one; .*two"):
+            play_all(unittest.mock.Mock(), scenes)
+        scenes[-1].assert_called_once()
+
+
+class WritersTest(unittest.TestCase):
+    def writers(self, port):
+        return Writers(port), Churn([("127.0.0.1", port)], random.Random)
+
+    def test_broken_connections_are_errors(self):
+        for writers in self.writers(Server(self, Resetting).port):
+            with writers:
+                for thread in writers.threads:
+                    thread.join()
+            with self.assertRaisesRegex(Failure, "got (Connection|BrokenPipe|Closed)"):
+                writers.check()
+
+    def test_no_writes_prove_nothing(self):
+        for writers in self.writers(0):
+            with self.assertRaisesRegex(Failure, "nothing is proved"):
+                writers.check()
+
+
+class ChaosTest(InTemporaryDirectory):
+    def test_a_run_without_every_kind_of_fault_is_skipped_unless_it_failed(self):
+        report = self.dir / "report.json"
+        report.write_text('{"verdict": "ok"}')
+        verdict.judge(0, self.dir)
+        report.write_text('{"verdict": "ok", "skipped": ["packet delay: no netem"]}')
+        verdict.judge(0, self.dir)
+        report.write_text('{"verdict": "ok", "skipped": ["partitions: no namespaces"]}')
+        with self.assertRaisesRegex(Skip, "partitions"):
+            verdict.judge(0, self.dir)
+        with self.assertRaises(Failure):
+            verdict.judge(1, self.dir)
+
+
+class LeaderlessTest(unittest.TestCase):
+    def test_one_late_gap_of_a_hundred_or_fewer(self):
+        limit, late = 3000, instrumented.seconds(3001)
+        judge_leaderless([100] * 9 + [late], limit)
+        judge_leaderless([100] * 198 + [late] * 2, limit)
+        for gaps in ([100] * 8 + [late] * 2, [100] * 197 + [late] * 3):
+            with self.assertRaises(Failure):
+                judge_leaderless(gaps, limit)
+            judge_leaderless(gaps, None)
+
+
+class MissingProgramTest(unittest.TestCase):
+    def test_fails_in_ci_and_skips_elsewhere(self):
+        for ci, kind in (("true", Failure), ("", Skip)):
+            with unittest.mock.patch.dict("os.environ", CI=ci), self.assertRaisesRegex(kind, "Redis is missing"):
+                raise missing("Redis")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,74 @@
+"""Servers with the default pod's memory limit, and how much of it they use."""
+
+import os
+import pathlib
+import subprocess
+import threading
+
+from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
+
+MIB = 1 << 20
+POD_MIB = 512
+POD = {"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"}
+PATIENCE_S = 120
+# A busy disk or processor must not end a leadership.
+PATIENT_KV = ["--fsync-stall=60s", "--tick=200ms"]
+
+
+class PatientProxy:
+    """One more proxy of the cluster. Its deadline is long, so that a slow machine causes no errors."""
+
+    def __init__(self, test, cluster, number=0):
+        self.port, self.kv_api = cluster.port + 8 - number, f"127.0.0.1:{cluster.port + 18 - number}"
+        self.admin = f"127.0.0.1:{cluster.port + 48 - number}"
+        argv = list(cluster.process("proxy-0")["argv"])
+        for flag, value in (("--listen", f"127.0.0.1:{self.port}"), ("--admin-listen", self.admin), ("--kv-listen", self.kv_api),
+                            ("--instance", f"patient-{number}")):
+            argv[argv.index(flag) + 1] = value
+        with open(test.work / f"patient-{number}.log", "ab") as log:
+            self.process = subprocess.Popen([*argv, "--deadline", f"{PATIENCE_S}s"], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            env=cluster.env, preexec_fn=die_with_parent)
+        self.pid = self.process.pid
+
+    def __enter__(self):
+        wait_for("the patient proxy", lambda: http(self.admin, "/readyz")[0] == 200, 60)
+        return self
+
+    def __exit__(self, kind, *_):
+        self.process.terminate()
+        if (code := self.process.wait()) != 0 and kind is None:
+            raise Failure(f"the patient proxy ended with {code}")
+
+
+class PeakMemory:
+    """Samples the anonymous memory of the kv servers and the proxies, which is what a pod is killed for."""
+
+    def __init__(self, cluster, proxies):
+        self.pids = {p["name"]: p["pid"] for p in cluster.processes("kv")} | {f"proxy-{n}": p.pid for n, p in enumerate(proxies)}
+        self.mib = dict.fromkeys(self.pids, 0)
+        self.done = threading.Event()
+        self.thread = threading.Thread(target=self._sample)
+
+    def __enter__(self):
+        self.thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.done.set()
+        self.thread.join()
+
+    def _sample(self):
+        while not self.done.wait(0.003):
+            for name, pid in self.pids.items():
+                status = pathlib.Path(f"/proc/{pid}/status").read_text()
+                self.mib[name] = max(self.mib[name], int(status.split("RssAnon:")[1].split()[0]) >> 10)
+
+
+def fill_caches(client):
+    for size, keys in ((200, 200_000), (10_000, 8_000)):
+        step = 2 * MIB // size // 12
+        parts = [range(first, first + step) for first in range(0, keys, step)]
+        for part in parts:
+            client.run("MSET", *(word for n in part for word in (f"{size}:{n}", os.urandom(size))))
+        for part in parts:
+            client.run("MGET", *(f"{size}:{n}" for n in part))

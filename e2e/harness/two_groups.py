@@ -1,0 +1,57 @@
+"""A cluster with two proxies and two shard groups, and clients that check each reply."""
+
+import binascii
+import contextlib
+import shlex
+
+from e2e.harness import instrumented
+from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.redis_client import ArrayClient, ErrorReply
+
+OK, QUEUED = b"+OK", b"+QUEUED"
+SLOTS_PER_DATABASE = 64
+
+
+def expect(what, found, wanted):
+    if found != wanted:
+        raise Failure(f"{what}: {str(found)[:300]}, not {str(wanted)[:300]}")
+
+
+def slot_of(key):
+    """For a key of database 0 without a hash tag."""
+    return binascii.crc_hqx(key.encode(), 0) % 16384 >> 4
+
+
+class CheckingClient(ArrayClient):
+    """Takes commands as lines, which it splits as a shell does."""
+
+    def __init__(self, cluster, proxy=0, database=0):
+        super().__init__(cluster.redis_ports()[proxy], instrumented.seconds(30))
+        self.check(f"SELECT {database}", OK)
+
+    def check(self, line, wanted):
+        expect(line, self.run(*shlex.split(line)), wanted)
+
+    def refused(self, line, code):
+        reply = self.run(*shlex.split(line))
+        expect(line, reply.split()[0] if isinstance(reply, ErrorReply) else reply, code)
+
+    def transaction(self, *lines):
+        """Returns the reply of EXEC."""
+        *replies, result = self.pipeline([shlex.split(line) for line in ("MULTI", *lines, "EXEC")])
+        expect(f"queueing {lines}", replies, [OK] + [QUEUED] * len(lines))
+        return result
+
+    def info(self, section):
+        return dict(line.split(":", 1) for line in self.run("INFO", section).decode().splitlines() if ":" in line)
+
+
+@contextlib.contextmanager
+def two_groups(test, slots=(), kv_flags=()):
+    """Group 2 owns `slots` and the key `far`. Group 1 owns the rest, with the key `near`."""
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags) as cluster:
+        cluster.ctl_until_done("shard", "move", "2", ",".join(map(str, [slot_of("far"), *slots])))
+        for proxy in range(2):
+            with CheckingClient(cluster, proxy) as client:
+                wait_for("two groups", lambda c=client: c.run("RENAME", "near", "far").startswith(b"-CROSSSLOT"), 20)
+        yield cluster
