@@ -16,15 +16,16 @@ setting() {
   sed -n "s/^$2=//p" "$units/$1.service"
 }
 
-# start NAME: runs the unit's command as its user, with its state directory. Sets pid[NAME].
+# start NAME: runs the unit's command as its user, with its state directory and variables. Sets pid[NAME].
 declare -A pid
 start() {
-  local name=$1 user state
+  local name=$1 user state variables
   user=$(setting "$name" User)
   state=$(setting "$name" StateDirectory)
   [ -z "$state" ] || install --directory --owner="$user" --group="$user" "/var/lib/$state"
-  # shellcheck disable=SC2046 # words of a command
-  setpriv --reuid="$user" --regid="$user" --clear-groups --no-new-privs $(setting "$name" ExecStart) \
+  variables=$(setting "$name" EnvironmentFile)
+  setpriv --reuid="$user" --regid="$user" --clear-groups --no-new-privs \
+    sh -c "set -a; . ${variables:-/dev/null}; exec $(setting "$name" ExecStart)" \
     >>"/var/log/$name.log" 2>&1 </dev/null &
   pid[$name]=$!
 }
@@ -52,9 +53,9 @@ expect() {
   [ "$got" = "$want" ] || fail "$*: got '$got', not '$want'"
 }
 
-systemd-analyze verify --man=no "$units"/kdb-{meta,kv,proxy}.service || fail "systemd finds fault with the units"
+systemd-analyze verify --man=no "$units"/kdb-{meta,kv,proxy,archive}.service || fail "systemd finds fault with the units"
 [ -z "$(dpkg --verify eraftkdb)" ] || fail "installed files differ from the package's: $(dpkg --verify eraftkdb)"
-[ ! -e /etc/systemd/system/multi-user.target.wants/kdb-kv.service ] || fail "the package enables its servers"
+! compgen -G '/etc/systemd/system/*.wants/kdb-*' >/dev/null || fail "the package enables its units"
 
 start kdb-meta
 start kdb-kv
@@ -70,11 +71,20 @@ printf 'REDIS0003\0\3old\4data\377' >/tmp/dump.rdb
 kdb-backup import /tmp/dump.rdb --to 127.0.0.1:6379 --replace
 expect data redis-cli get old
 
+# The archive, as docs/backup.md sets it up. It takes its first backup by itself.
+install --directory --owner=eraftkdb --group=eraftkdb /mnt/backups
+sed -i 's/^#KDB_STORE=/KDB_STORE=/' /etc/eraftkdb/archive.env
+start kdb-archive
+await 60 kdb-backup export /tmp/archived.rdb --store /mnt/backups
+grep -qa greeting /tmp/archived.rdb || fail "the archive lacks a key"
+kill "${pid[kdb-archive]}"
+
+# The proxy's settings let it start without meta.
 for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
-for server in kdb-meta kdb-kv kdb-proxy; do start "$server"; done
+for server in kdb-kv kdb-proxy; do start "$server"; done
 await 60 redis-cli -e get greeting
 expect hello redis-cli get greeting
-for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
+for server in kdb-proxy kdb-kv; do stop "$server"; done
 
 # TLS, as docs/tls.md sets it up.
 kdbctl certs issue /root/certs
