@@ -191,6 +191,15 @@ TEST_F(Import, LogsInAsAUserWithKeyPatterns) {
   EXPECT_EQ(proxy_.commands[0], (Words{"AUTH", "app", "secret"}));
 }
 
+TEST_F(Import, AdvisesTlsWithAndWithoutAPassword) {
+  proxy_.replies = {{0, "-ERR this port requires TLS\r\n"}, {1, "-ERR this port requires TLS\r\n"}};
+  for (const char* password : {"secret", ""}) {
+    const std::string message(GreetTarget(target_, password).status().message());
+    EXPECT_THAT(message, HasSubstr("pass --tls"));
+    EXPECT_EQ(message.find("--password"), std::string::npos) << message;
+  }
+}
+
 TEST_F(Import, ExplainsATargetThatItCannotUse) {
   proxy_.replies = {{0, "-NOAUTH Authentication required.\r\n"},
                     {2, "-ERR syntax error\r\n"},

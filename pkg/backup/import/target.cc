@@ -10,11 +10,18 @@
 namespace kdb::backup {
 namespace {
 
+std::string_view AdviceForRefusal(std::string_view command, std::string_view error) {
+  if (error == "ERR this port requires TLS") return " (pass --tls, or --cacert for a private CA)";
+  if (error.starts_with("NOAUTH") || command == "AUTH") {
+    return " (check --password or KDB_PASSWORD)";
+  }
+  return "";
+}
+
 absl::Status RefusalOf(std::string_view command, const resp::Reply& reply) {
-  const bool needs_password = reply.text.starts_with("NOAUTH") || command == "AUTH";
-  return absl::FailedPreconditionError(
-      fmt::format("the cluster answered {} with: {}{}", command, reply.text,
-                  needs_password ? " (check --password or KDB_PASSWORD)" : ""));
+  return absl::FailedPreconditionError(fmt::format("the cluster answered {} with: {}{}", command,
+                                                   reply.text,
+                                                   AdviceForRefusal(command, reply.text)));
 }
 
 absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::string_view> args) {
