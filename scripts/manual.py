@@ -118,8 +118,8 @@ def check_reasons(page: str, sources: str) -> list[str]:
     told = {reason for cell in re.findall(r"^\| ([A-Z][^|]*) \|", table, re.MULTILINE) for reason in cell.split(", ")}
     used = {name for pair in REASON.findall(sources) for name in pair if name}
     literals = set(re.findall(r'"(\w+)"', sources))
-    return ([f"docs/kubernetes.md: lacks the reason {name}" for name in sorted(used - told)]
-            + [f"docs/kubernetes.md: there is no reason {name}" for name in sorted(told - literals)])
+    return ([f"docs/kubernetes-reference.md: lacks the reason {name}" for name in sorted(used - told)]
+            + [f"docs/kubernetes-reference.md: there is no reason {name}" for name in sorted(told - literals)])
 
 
 def main() -> int:
@@ -132,7 +132,7 @@ def main() -> int:
         return 0
     errors = check_commands(commands.read_text(), rows)
     sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*")) if "_test." not in path.name)
-    errors += check_reasons((root / "docs/kubernetes.md").read_text(), sources)
+    errors += check_reasons((root / "docs/kubernetes-reference.md").read_text(), sources)
     listing = (root / "pkg/obs/metrics.txt").read_text()
     for page in sorted((root / "docs").glob("*.md")):
         errors += [f"docs/{page.name}: {error}" for error in check_metrics(page.read_text(), listing)]

@@ -91,7 +91,8 @@ class ReasonsTest(unittest.TestCase):
         page = "| reason | what to do |\n| --- | --- |\n| Creating, PodsRefused | wait |\n| DiskFull | A |\n\n| Gone | |\n"
         self.assertEqual(manual.check_reasons(page, sources), [])
         self.assertEqual(manual.check_reasons(page.replace("DiskFull", "DiskLost"), sources),
-                         ["docs/kubernetes.md: lacks the reason DiskFull", "docs/kubernetes.md: there is no reason DiskLost"])
+                         ["docs/kubernetes-reference.md: lacks the reason DiskFull",
+                          "docs/kubernetes-reference.md: there is no reason DiskLost"])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Tables and targets of the parts `collections` and `huge`. docs/performance.md has the tables as they are printed here."""
+"""Tables and targets of the parts `collections` and `huge`. docs/performance.md has their main columns."""
 
 from e2e.bench.huge import POD_MIB
 from e2e.bench.scale import totals
