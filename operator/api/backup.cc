@@ -1,11 +1,9 @@
 #include "operator/api/backup.h"
 
-#include <cstdint>
-#include <map>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "pkg/base/status.h"
+#include "pkg/config/values.h"
 
 namespace kdb::api {
 namespace {
@@ -29,15 +27,10 @@ BackupPods ParseBackupPods(const kube::Json& spec) {
           .scratch_class = TextAt(spec, "/scratch/className")};
 }
 
-// A number and one unit, as kdb-backup reads them.
 absl::StatusOr<std::chrono::seconds> ParseAge(const std::string& text) {
-  const std::map<char, int64_t> units{{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86'400}};
-  uint32_t number = 0;
-  if (text.empty() || !units.contains(text.back()) ||
-      !absl::SimpleAtoi(text.substr(0, text.size() - 1), &number)) {
-    return absl::InvalidArgumentError("spec.backup has an age that is not a duration");
-  }
-  return std::chrono::seconds(number * units.at(text.back()));
+  const absl::StatusOr<std::chrono::milliseconds> age = config::ParseDuration(text);
+  if (!age.ok()) return absl::InvalidArgumentError("spec.backup has an age that is not a duration");
+  return std::chrono::ceil<std::chrono::seconds>(*age);
 }
 
 }  // namespace

@@ -46,7 +46,9 @@ TEST(TimeTextTest, TakesTimesAsPeopleTypeThem) {
 TEST(TimeTextTest, DurationsNeedAUnit) {
   EXPECT_EQ(ParseDuration("14d").value(), std::chrono::days(14));
   EXPECT_EQ(ParseDuration("90m").value(), std::chrono::minutes(90));
-  for (const char* text : {"14", "-1d", "d", "1w", "1.5h", "99999999999d"})
+  for (const char* text : {"1h30m", "1.5h", "90 minutes"})
+    EXPECT_EQ(ParseDuration(text).value(), std::chrono::minutes(90)) << text;
+  for (const char* text : {"14", "0", "-1d", "d", "1w", "6M", "500ms", "99999999999d"})
     EXPECT_FALSE(ParseDuration(text).ok()) << text;
 }
 

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "pkg/base/text.h"
+#include "pkg/config/values.h"
 
 namespace kdb::backup {
 
@@ -35,16 +35,13 @@ absl::StatusOr<int64_t> ParseTime(std::string_view text) {
 }
 
 absl::StatusOr<std::chrono::seconds> ParseDuration(std::string_view text) {
-  text = Trim(text);
-  uint32_t count = 0;
-  const auto [rest, error] = std::from_chars(text.begin(), text.end(), count);
-  if (error == std::errc()) {
-    const std::string_view unit(rest, text.end());
-    const int64_t seconds = unit == "d" ? 86'400 : unit == "h" ? 3600 : unit == "m" ? 60 : 1;
-    if (seconds > 1 || unit == "s") return std::chrono::seconds(count * seconds);
+  const absl::StatusOr<std::chrono::milliseconds> parsed = config::ParseDuration(text);
+  // Other programs take a plain 0 for "no limit", so `--keep 0` must not delete backups.
+  if (parsed.ok() && parsed->count() % 1000 == 0 && config::Clean(text) != "0") {
+    return std::chrono::duration_cast<std::chrono::seconds>(*parsed);
   }
   return absl::InvalidArgumentError(
-      fmt::format("\"{}\" is not a duration such as 14d, 36h, 90m or 30s",
+      fmt::format("\"{}\" is not a duration such as 14d, 36h, 1h30m or 30s",
                   absl::CHexEscape(std::string(text))));
 }
 

@@ -14,7 +14,7 @@ namespace kdb::backup {
 std::string FormatTime(int64_t ms);
 // Takes RFC 3339, also with a blank for the "T" or with " UTC". A time without a zone is refused.
 absl::StatusOr<int64_t> ParseTime(std::string_view text);
-// Takes "14d", "36h", "90m" or "30s".
+// Takes the durations of settings, such as "14d" or "1h30m", if they are whole seconds.
 absl::StatusOr<std::chrono::seconds> ParseDuration(std::string_view text);
 
 }  // namespace kdb::backup
