@@ -9,6 +9,7 @@
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::controller {
@@ -26,7 +27,7 @@ constexpr seconds kLongestPatience{600};     // for one step of a roll, and for 
 // Somebody may have added a member by hand, on a server elsewhere.
 std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (!tasks::HasJoined(*group)) continue;
+    if (!shard::HasJoined(*group)) continue;
     const auto& members = group->members();
     const bool all_have = std::all_of(members.begin(), members.end(), [&](const auto& member) {
       return scope.At(member.address()) != nullptr;

@@ -10,6 +10,7 @@
 #include "operator/controller/security.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::controller {
@@ -48,7 +49,7 @@ Json GroupJson(const Scope& scope, const catalog::Group& group) {
   }
   Json json{{"gid", group.gid()}, {"leader", 0}, {"members", Json::array()}};
   json["state"] = group.state() == catalog::Group::LEAVING ? "Leaving"
-                  : tasks::HasJoined(group)                ? "Joined"
+                  : shard::HasJoined(group)                ? "Joined"
                                                            : "Joining";
   if (group.gid() != 0) json["slots"] = shard::FormatSlots(slots);
   for (const Server* server : scope.Group(group.gid())) {

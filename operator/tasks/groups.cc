@@ -7,6 +7,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::tasks {
@@ -58,7 +59,7 @@ Outcome JoinChosen(Scope& scope) {
   Outcome worst;
   for (uint64_t gid : scope.roster.chosen) {
     const catalog::Group* group = scope.FindGroup(gid);
-    if (group != nullptr && HasJoined(*group)) continue;
+    if (group != nullptr && shard::HasJoined(*group)) continue;
     Outcome outcome = Join(scope, gid);
     // A failed call may have taken seconds, and the next pass has repairs to look for.
     if (outcome.kind == Outcome::Kind::kRetry) return outcome;

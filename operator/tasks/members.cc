@@ -7,6 +7,7 @@
 #include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::tasks {
 namespace {
@@ -87,7 +88,7 @@ Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
 Outcome KeepMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (!HasJoined(*group)) continue;
+    if (!shard::HasJoined(*group)) continue;
     Outcome outcome = ReplaceLost(scope, *group);
     if (outcome.done()) outcome = RemoveSurplus(scope, *group);
     if (outcome.done()) outcome = AddMissing(scope, *group);

@@ -16,6 +16,7 @@
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::tasks {
 namespace {
@@ -149,7 +150,7 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
 Outcome RepairMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (HasJoined(*group)) KeepWorse(RepairGroup(scope, *group), &worst);
+    if (shard::HasJoined(*group)) KeepWorse(RepairGroup(scope, *group), &worst);
   }
   for (const Server& server : scope.servers) {
     if (scope.IsMember(server) || server.ordinal >= scope.cluster.ServersOf(server.gid).replicas)

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "operator/resources/names.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::tasks {
@@ -80,7 +81,7 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
   for (const catalog::Group& group : catalog.groups()) {
     roster.waiting.erase(group.gid());
     if (!RunsInOurPods(cluster, group)) continue;
-    if (!HasJoined(group)) {
+    if (!shard::HasJoined(group)) {
       roster.waiting.insert(group.gid());
       continue;
     }
@@ -105,10 +106,6 @@ Gids SlotOwners(const catalog::Catalog& catalog) {
   Gids owners;
   for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());
   return owners;
-}
-
-bool HasJoined(const catalog::Group& group) {
-  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
 }
 
 }  // namespace kdb::tasks

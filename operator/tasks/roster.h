@@ -43,7 +43,5 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
 
 // The groups that own slots.
 Gids SlotOwners(const catalog::Catalog& catalog);
-// JOINED or LEAVING.
-bool HasJoined(const catalog::Group& group);
 
 }  // namespace kdb::tasks

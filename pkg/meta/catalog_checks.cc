@@ -9,6 +9,7 @@
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::meta {
@@ -57,14 +58,10 @@ absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid) {
   return NoSuchGroup(catalog, gid);
 }
 
-bool HasJoined(const catalog::Group& group) {
-  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
-}
-
 absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid) {
   for (const catalog::Group& group : catalog.groups()) {
     if (group.gid() != gid) continue;
-    if (HasJoined(group)) return absl::OkStatus();
+    if (shard::HasJoined(group)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("group {} has not joined the cluster: join it first", gid));
   }

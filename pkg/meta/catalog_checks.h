@@ -23,8 +23,6 @@ absl::Status NoSuchGroup(const catalog::Catalog& catalog, uint64_t gid);
 // registered.
 absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid);
 
-// True for a joined or leaving group.
-bool HasJoined(const catalog::Group& group);
 // NOT_FOUND: there is no such group. FAILED_PRECONDITION: it has not joined yet.
 absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid);
 // FAILED_PRECONDITION says how to take the group back.

@@ -15,6 +15,7 @@
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::meta {
 namespace {
@@ -118,7 +119,7 @@ absl::Status Operations::Join(const metapb::JoinRequest& request, SteadyTime dea
   reconciler_.Kick();
   return WaitForGroup(gid, deadline, "has no leader", [gid](const metalog::State& now) {
     const catalog::Group* g = FindGroup(now, gid);
-    return g != nullptr && HasJoined(*g) && g->leader() != 0;
+    return g != nullptr && shard::HasJoined(*g) && g->leader() != 0;
   });
 }
 

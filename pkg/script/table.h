@@ -47,7 +47,6 @@ struct Table : Object {
  private:
   uint32_t MainPosition(Heap& heap, const Value& key) const;
   const Value* FindNode(Heap& heap, const Value& key) const;
-  const Value* FindNumber(Heap& heap, double key) const;
   Value* Insert(Heap& heap, const Value& key);
   Node* TakeFreeNode();
   void Rehash(Heap& heap, const Value& extra);

@@ -10,6 +10,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::ctl {
 namespace {
@@ -19,16 +20,12 @@ absl::Status TooManyGroups() {
       fmt::format("too many groups: there are only {} slots to share", shard::kSlots));
 }
 
-bool HasJoined(const catalog::Group& group) {
-  return group.state() == catalog::Group::JOINED || group.state() == catalog::Group::LEAVING;
-}
-
 absl::Status CheckTakesSlots(const catalog::Catalog& catalog, uint64_t gid) {
   std::vector<uint64_t> known;
   for (const catalog::Group& group : catalog.groups()) {
     known.push_back(group.gid());
     if (group.gid() != gid) continue;
-    if (HasJoined(group)) return absl::OkStatus();
+    if (shard::HasJoined(group)) return absl::OkStatus();
     return absl::FailedPreconditionError(
         fmt::format("group {} has not joined the cluster: run kdbctl shard join first", gid));
   }
@@ -124,7 +121,8 @@ absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vect
   for (const catalog::Group& group : catalog.groups()) {
     if (!listed && group.state() == catalog::Group::JOINED) {
       gids.push_back(group.gid());
-    } else if (HasJoined(group) && !std::binary_search(gids.begin(), gids.end(), group.gid())) {
+    } else if (shard::HasJoined(group) &&
+               !std::binary_search(gids.begin(), gids.end(), group.gid())) {
       plan.left_out.push_back(group.gid());
     }
   }

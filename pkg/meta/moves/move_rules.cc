@@ -13,6 +13,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/slot_owners.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::meta {
 namespace {
@@ -130,7 +131,7 @@ bool IsEven(const shard::SlotGroups& groups, const std::set<uint64_t>& listed) {
 bool MarkLeaving(const std::set<uint64_t>& listed, catalog::Catalog* catalog) {
   bool changed = false;
   for (catalog::Group& group : *catalog->mutable_groups()) {
-    if (!HasJoined(group)) continue;
+    if (!shard::HasJoined(group)) continue;
     const auto state =
         listed.contains(group.gid()) ? catalog::Group::JOINED : catalog::Group::LEAVING;
     changed |= group.state() != state;

@@ -4,6 +4,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/meta/catalog_checks.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
 #include "pkg/testing/sim/meta_member.h"
 
@@ -109,7 +110,7 @@ bool Cluster::OwnsAllSlots() const {
     slots += range.last() - range.first() + 1;
   }
   const auto& groups = state.catalog().groups();
-  const auto joined = std::count_if(groups.begin(), groups.end(), meta::HasJoined);
+  const auto joined = std::count_if(groups.begin(), groups.end(), shard::HasJoined);
   return slots == shard::kSlots && joined == world_.scenario.shards && state.assignments().empty();
 }
 
