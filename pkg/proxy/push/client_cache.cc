@@ -9,20 +9,6 @@
 namespace kdb::proxy {
 namespace {
 
-// NOLOOP needs to know that a write has changed its key, and only the reply can show that.
-// These commands change their first key unless they reply with an error or a null.
-constexpr std::string_view kAlwaysChange[] = {"decr",   "decrby", "hincrby", "hmset",
-                                              "hset",   "incr",   "incrby",  "lpush",
-                                              "psetex", "rpush",  "set",     "setex"};
-// These change their key unless they reply 0.
-constexpr std::string_view kChangeUnlessZero[] = {"del",     "expire",  "hdel", "hsetnx",
-                                                  "persist", "pexpire", "sadd", "setnx",
-                                                  "srem",    "unlink",  "zadd", "zrem"};
-
-bool IsAmong(std::span<const std::string_view> names, std::string_view name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 bool HasWord(ClientCache::Args args, std::string_view word) {
   return std::any_of(args.begin(), args.end(),
                      [word](std::string_view arg) { return redis::EqualsIgnoreCase(arg, word); });
@@ -107,8 +93,8 @@ void ClientCache::OnWrite(const redis::Command& command, Args args, uint64_t num
   }
   // A NOLOOP client may cache what it writes, so invalidations wait for the reply as for a read.
   if ((command.flags & redis::kBlocking) == 0) reads_end_ = number + 1;
-  const bool replies_count = IsAmong(kChangeUnlessZero, command.name);
-  if (!replies_count && !IsAmong(kAlwaysChange, command.name)) return;
+  const bool replies_count = command.is(redis::kChangesUnlessZero);
+  if (!replies_count && !command.is(redis::kAlwaysChanges)) return;
   if (queued || positions_.size() != 1 || !tracker_.SkipChange(member_, args[1])) return;
   own_writes_.emplace(number, OwnWrite{std::string(args[1]), replies_count});
 }

@@ -8,6 +8,7 @@ constexpr Command kGenericCommands[] = {
         .Level(kFirstLevel)
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
+        .Is(kChangesUnlessZero)
         .Doc("1.0.0", "key [key ...]", "Deletes keys; atomic per shard group",
              "O(N) with N the number of keys"),
     kGeneric.Read("exists", -2, Keys(1, -1, kRO))
@@ -20,6 +21,7 @@ constexpr Command kGenericCommands[] = {
     kGeneric.Write("expire", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
+        .Is(kChangesUnlessZero)
         .Doc("1.0.0", "key seconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in seconds from now"),
     kGeneric.Write("expireat", -3, Key(1, kRW | kUpdate))
@@ -45,10 +47,12 @@ constexpr Command kGenericCommands[] = {
     kGeneric.Write("persist", 2, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
+        .Is(kChangesUnlessZero)
         .Doc("2.2.0", "key", "Removes the expiry of a key"),
     kGeneric.Write("pexpire", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
+        .Is(kChangesUnlessZero)
         .Doc("2.6.0", "key milliseconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in milliseconds from now"),
     kGeneric.Write("pexpireat", -3, Key(1, kRW | kUpdate))
@@ -103,6 +107,7 @@ constexpr Command kGenericCommands[] = {
         .Fast()
         .Routed(Route::kSplitKeys, Merge::kSum)
         .Tips("request_policy:multi_shard response_policy:agg_sum")
+        .Is(kChangesUnlessZero)
         .Doc("4.0.0", "key [key ...]", "Deletes keys; the same as DEL",
              "O(N) with N the number of keys"),
     kGeneric.Other("wait", 3)

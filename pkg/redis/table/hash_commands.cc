@@ -8,7 +8,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Write("hdel", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("2.0.0", "key field [field ...]", "Removes fields", "O(M log N) for M arguments"),
     kHashes.Read("hexists", 3, Key(1, kRO))
         .Level(kCollectionLevel)
@@ -26,7 +26,7 @@ constexpr Command kHashCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kAlwaysChanges)
         .Doc("2.0.0", "key field increment", "Adds an integer to a field", "O(log N)"),
     kHashes.Write("hincrbyfloat", 4, Key(1, kRW | kAccess | kUpdate))
         .Level(kCollectionLevel)
@@ -51,7 +51,7 @@ constexpr Command kHashCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kAlwaysChanges)
         .Deprecated("4.0.0", "`HSET`")
         .Doc("2.0.0", "key field value [field value ...]", "Sets fields, and replies OK",
              "O(M log N) for M arguments"),
@@ -70,14 +70,14 @@ constexpr Command kHashCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kAlwaysChanges)
         .Doc("2.0.0", "key field value [field value ...]", "Sets fields, and counts the new ones",
              "O(M log N) for M arguments"),
     kHashes.Write("hsetnx", 4, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("2.0.0", "key field value", "Sets a field unless it exists", "O(log N)"),
     kHashes.Read("hstrlen", 3, Key(1, kRO))
         .Level(kCollectionLevel)

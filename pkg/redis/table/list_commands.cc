@@ -80,7 +80,7 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kAlwaysChanges)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the head",
              "O(M log N) for M arguments"),
     kLists.Write("lpushx", -3, Key(1, kRW | kInsert))
@@ -122,7 +122,7 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kAlwaysChanges)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the tail",
              "O(M log N) for M arguments"),
     kLists.Write("rpushx", -3, Key(1, kRW | kInsert))

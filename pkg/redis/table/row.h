@@ -95,7 +95,7 @@ class Row {
   Command c_;
 };
 
-// It is no Command, so a row that does not state its level does not compile.
+// This type does not convert to Command, so a row without a level does not compile.
 class RowWithoutLevel {
  public:
   constexpr explicit RowWithoutLevel(const Command& command) : c_(command) {}

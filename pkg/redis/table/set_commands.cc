@@ -9,7 +9,7 @@ constexpr Command kSetCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("1.0.0", "key member [member ...]", "Adds members, and counts the new ones",
              "O(M log N) for M arguments"),
     kSets.Read("scard", 2, Key(1, kRO))
@@ -71,7 +71,7 @@ constexpr Command kSetCommands[] = {
     kSets.Write("srem", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("1.0.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSets.Read("sscan", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)

@@ -31,7 +31,7 @@ constexpr Command kSortedSetCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
              "Adds members, or changes their scores", "O(M log N) for M arguments"),
     kSortedSets.Read("zcard", 2, Key(1, kRO))
@@ -135,7 +135,7 @@ constexpr Command kSortedSetCommands[] = {
     kSortedSets.Write("zrem", -3, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuick)
+        .Is(kQuick | kChangesUnlessZero)
         .Doc("1.2.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSortedSets.Write("zremrangebylex", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)

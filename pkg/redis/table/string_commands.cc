@@ -17,12 +17,14 @@ constexpr Command kStringCommands[] = {
         .Fast()
         .Grows()
         .Event("incrby")
+        .Is(kAlwaysChanges)
         .Doc("1.0.0", "key", "Subtracts one from an integer"),
     kStrings.Write("decrby", 3, Key(1, kRW | kAccess | kUpdate))
         .Level(kFirstLevel)
         .Fast()
         .Grows()
         .Event("incrby")
+        .Is(kAlwaysChanges)
         .Doc("1.0.0", "key decrement", "Subtracts a number from an integer"),
     kStrings.Read("get", 2, Key(1, kRO | kAccess))
         .Level(kFirstLevel)
@@ -60,12 +62,14 @@ constexpr Command kStringCommands[] = {
         .Fast()
         .Grows()
         .Event("incrby")
+        .Is(kAlwaysChanges)
         .Doc("1.0.0", "key", "Adds one to an integer"),
     kStrings.Write("incrby", 3, Key(1, kRW | kAccess | kUpdate))
         .Level(kFirstLevel)
         .Fast()
         .Grows()
         .Event("incrby")
+        .Is(kAlwaysChanges)
         .Doc("1.0.0", "key increment", "Adds a number to an integer"),
     kStrings.Write("incrbyfloat", 3, Key(1, kRW | kAccess | kUpdate))
         .Level(kFirstLevel)
@@ -97,13 +101,13 @@ constexpr Command kStringCommands[] = {
     kStrings.Write("psetex", 4, Key(1, kOW | kUpdate))
         .Level(kFirstLevel)
         .Grows()
-        .Is(kNotifiesExpiry)
+        .Is(kNotifiesExpiry | kAlwaysChanges)
         .Doc("2.6.0", "key milliseconds value",
              "Sets a string and its expiry, in milliseconds from now"),
     kStrings.Write("set", -3, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
         .Level(kFirstLevel)
         .Grows()
-        .Is(kNotifiesExpiry)
+        .Is(kNotifiesExpiry | kAlwaysChanges)
         .Time(AbsoluteTime::kSet)
         .KeyNotes("RW and ACCESS due to the optional `GET` argument")
         .Doc("1.0.0",
@@ -113,12 +117,13 @@ constexpr Command kStringCommands[] = {
     kStrings.Write("setex", 4, Key(1, kOW | kUpdate))
         .Level(kFirstLevel)
         .Grows()
-        .Is(kNotifiesExpiry)
+        .Is(kNotifiesExpiry | kAlwaysChanges)
         .Doc("2.0.0", "key seconds value", "Sets a string and its expiry, in seconds from now"),
     kStrings.Write("setnx", 3, Key(1, kOW | kInsert))
         .Level(kFirstLevel)
         .Fast()
         .Grows()
+        .Is(kChangesUnlessZero)
         .Doc("1.0.0", "key value", "Sets a string if its key does not exist"),
     kStrings.Write("setrange", 4, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
