@@ -1,8 +1,9 @@
 // Executes one log entry on the replicated state.
 //
-// The result and the changes depend on the entry, the state and the rules, and on nothing else. An
-// executor lives for one entry and has its own meter, so no count passes from one entry to the
-// next. It cannot reach a setting or a clock: scripts/layering.py checks that.
+// From kDigestLevel on, the result and the changes depend only on the entry, the state and the
+// rules. An executor lives for one entry and has its own meter. Below that level, CarriedMeter
+// passes a count from one entry to the next. The executor cannot reach a setting or a clock:
+// scripts/layering.py checks that.
 #pragma once
 
 #include <array>

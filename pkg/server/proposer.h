@@ -37,7 +37,8 @@ class Proposer {
     std::string body;
     raftnode::ProposeDone done;
   };
-  // The same for entries that must follow one another in the log.
+  // The same for entries that must follow one another in the log. This is not atomic: Raft may
+  // refuse one of them.
   void ProposeTogether(std::vector<Proposal> proposals);
 
   // Proposes a tick, and queues all later proposals until Release. Returns the hold's number.
