@@ -138,7 +138,7 @@ e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; C
 	  go test -mod=readonly -count=1 -timeout 150m -v -run '^TestCases$$' .
 
 demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
-	$(call build_preset,release,binaries)
+	$(call build_preset,release,demo_binaries)
 	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
 	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
 

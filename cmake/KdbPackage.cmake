@@ -1,14 +1,25 @@
 include(GoogleTest)
 
-# Most of a source's time is what it includes, so neighbours share it. Whoever edits one of them compiles all: hence few at a time.
+# Most of a source's time goes into the headers and templates that its neighbours use, too. So a batch is far cheaper than its sources
+# one by one, but an edit compiles the whole batch again. `make unit` is for edits, and uses no batches.
 option(KDB_UNITY "Compile the sources of a library several at a time" OFF)
-set(KDB_UNITY_SOURCES 8)
+set(KDB_UNITY_SOURCES 30)
+set(KDB_UNITY_TESTS 16)
 
-# kdb_compile_together(TARGET COUNT ROOT source...): of TARGET's sources, which are below ROOT and found there by #include, COUNT at a time
-# are compiled as one. CMake's UNITY_BUILD does the same by absolute names, so that ccache never finds what another clone has compiled.
-function(kdb_compile_together target count root)
-  set(rest ${ARGN})
+# kdb_compile_together(TARGET MOST ROOT source...): compiles TARGET's sources, which are below ROOT, in equal batches of at most MOST.
+# CMake's UNITY_BUILD does the same by absolute names, so that ccache never finds what another clone has compiled.
+function(kdb_compile_together target most root)
+  set(rest)
+  foreach(source ${ARGN})
+    get_source_file_property(own_options ${source} COMPILE_OPTIONS)
+    if(NOT own_options)
+      list(APPEND rest ${source})
+    endif()
+  endforeach()
   set_source_files_properties(${rest} PROPERTIES HEADER_FILE_ONLY ON)
+  list(LENGTH rest sources)
+  math(EXPR batches "(${sources} + ${most} - 1) / ${most}")
+  math(EXPR count "(${sources} + ${batches} - 1) / ${batches}")
   set(batch 0)
   while(rest)
     list(SUBLIST rest 0 ${count} some)
@@ -33,6 +44,9 @@ function(kdb_compile_together target count root)
   endwhile()
 endfunction()
 
+# The test programs that `make unit` builds.
+add_custom_target(unit_tests)
+
 # kdb_glob(OUT pattern...): the package's files. A subfolder belongs to it, unless it has a CMakeLists.txt of its own.
 function(kdb_glob out)
   file(GLOB files CONFIGURE_DEPENDS ${ARGN})
@@ -50,9 +64,9 @@ endfunction()
 # kdb_package(NAME DEPS target...): library kdb_NAME from the package's *.cc; its *_test.cc become one
 # GoogleTest binary NAME_test, run by ctest under LABEL (default: unit). TEST_DEPS are linked by tests and fuzzers only.
 # PRECOMPILED: the group of headers that suits its sources (Precompile.cmake; default: common); TEST_PRECOMPILED: where that
-# of its tests is another. SEPARATE: its sources are compiled one by one in any case: they include little, and use the same names.
+# of its tests is another. SEPARATE and SEPARATE_TESTS: its sources, or its tests, use the same names and are compiled one by one.
 function(kdb_package name)
-  cmake_parse_arguments(ARG "SEPARATE" "LABEL;PRECOMPILED;TEST_PRECOMPILED" "DEPS;TEST_DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "SEPARATE;SEPARATE_TESTS" "LABEL;PRECOMPILED;TEST_PRECOMPILED" "DEPS;TEST_DEPS" ${ARGN})
   if(NOT ARG_PRECOMPILED)
     set(ARG_PRECOMPILED common)
   endif()
@@ -88,10 +102,13 @@ function(kdb_package name)
     endif()
     add_executable(${name}_test ${tests})
     kdb_use_precompiled(${name}_test ${ARG_TEST_PRECOMPILED}_test)
-    if(KDB_UNITY AND NOT ARG_SEPARATE)
-      kdb_compile_together(${name}_test ${KDB_UNITY_SOURCES} ${CMAKE_SOURCE_DIR} ${tests})
+    if(KDB_UNITY AND NOT ARG_SEPARATE_TESTS)
+      kdb_compile_together(${name}_test ${KDB_UNITY_TESTS} ${CMAKE_SOURCE_DIR} ${tests})
     endif()
     target_link_libraries(${name}_test PRIVATE kdb_${name} ${ARG_TEST_DEPS} GTest::gmock GTest::gtest_main)
+    if(ARG_LABEL STREQUAL unit)
+      add_dependencies(unit_tests ${name}_test)
+    endif()
     gtest_discover_tests(${name}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
                          TEST_PREFIX ${name}. PROPERTIES LABELS ${ARG_LABEL} TIMEOUT ${KDB_TEST_SECONDS})
   endif()

@@ -1,5 +1,5 @@
-# Headers of libraries are parsed once for each group of packages, not for every source. A source includes what it uses all
-# the same: `make lint` reads it without them.
+# Headers of libraries and of protoc are parsed once for each group of packages, not for every source. A source still includes what
+# it uses: `make lint` reads it without them.
 # With clang, ccache would need options of its own for them.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
@@ -11,9 +11,10 @@ set(headers_common
     <absl/functional/function_ref.h> <absl/status/status.h> <absl/status/statusor.h> <fmt/format.h>)
 set(headers_logging ${headers_common}
     <google/protobuf/generated_message_reflection.h> <google/protobuf/map_field_inl.h> <google/protobuf/message.h>
-    <google/protobuf/repeated_field.h> <prometheus/registry.h> <spdlog/logger.h>)
+    <google/protobuf/repeated_field.h> <prometheus/registry.h> <spdlog/logger.h> <proto/catalog.pb.h>)
 set(headers_network ${headers_logging}
-    <asio/io_context.hpp> <asio/ip/tcp.hpp> <asio/steady_timer.hpp> <grpcpp/grpcpp.h>)
+    <asio/io_context.hpp> <asio/ip/tcp.hpp> <asio/post.hpp> <asio/steady_timer.hpp> <future> <grpcpp/grpcpp.h>
+    <proto/meta.grpc.pb.h> <proto/pubsub.pb.h> <proto/raft.pb.h> <proto/shard.grpc.pb.h>)
 set(headers_test <gmock/gmock.h> <gtest/gtest.h>)
 
 # Their macros must be those of the group's packages.
@@ -34,6 +35,10 @@ foreach(group common logging network)
       target_compile_options(precompiled_${group}${suffix} PRIVATE ${options_${part}})
       target_precompile_headers(precompiled_${group}${suffix} PRIVATE ${headers_${part}})
     endforeach()
+    if(NOT group STREQUAL common)
+      target_include_directories(precompiled_${group}${suffix} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
+      add_dependencies(precompiled_${group}${suffix} generated)
+    endif()
   endforeach()
 endforeach()
 

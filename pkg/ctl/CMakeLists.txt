@@ -6,3 +6,6 @@ kdb_package(ctl PRECOMPILED network
             TEST_DEPS kdb_obs kdb_testing_disk)
 # Drops libarchive's table of all formats, and with it the need for their libraries.
 target_link_options(kdb_ctl INTERFACE LINKER:--gc-sections)
+# kdbctl waits for servers most of the time, so it is barely optimized, to compile faster. No server may link this library: the
+# linker could pick its slower copies of shared templates.
+target_compile_options(kdb_ctl PUBLIC $<$<CONFIG:Release>:-Og>)

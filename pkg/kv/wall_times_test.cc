@@ -9,7 +9,7 @@
 namespace kdb::kv {
 namespace {
 
-constexpr int64_t kHour = 3'600'000;
+constexpr int64_t kHourMs = 3'600'000;
 
 // Log time is an hour ahead: it is noon where clients are.
 class WallTimesTest : public ReplicaTest {
@@ -17,7 +17,7 @@ class WallTimesTest : public ReplicaTest {
   WallTimesTest() {
     log_.OwnAll();
     OpenSession();
-    log_.now_ms = kNoon + kHour;
+    log_.now_ms = kNoon + kHourMs;
   }
 
   // As a leader logs it.
@@ -44,7 +44,7 @@ class WallTimesTest : public ReplicaTest {
     return std::string(wire::DecodeBatchReply(bytes_)->results[0].reply);
   }
 
-  const exec::LogCalendar calendar_{kNoon, kHour};
+  const exec::LogCalendar calendar_{kNoon, kHourMs};
   bool changed_ = false;
 };
 
@@ -181,7 +181,7 @@ TEST_F(WallTimesTest, ARepeatIsAnsweredFromTheStoredReply) {
   std::string replies[2];
   for (int i = 0; i < 2; ++i) {
     std::string rewritten;
-    ASSERT_TRUE(ToLogTime(batch, exec::LogCalendar(kNoon, kHour - 2000 * i), &rewritten));
+    ASSERT_TRUE(ToLogTime(batch, exec::LogCalendar(kNoon, kHourMs - 2000 * i), &rewritten));
     log_.Add(EntryKind::kBatch, rewritten);
     replies[i] = Apply();
   }

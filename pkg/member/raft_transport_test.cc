@@ -13,7 +13,7 @@ namespace {
 using raft::Message;
 using raft::MessageType;
 
-MemberIdentity Member(raft::NodeId id) {
+MemberIdentity MemberWithId(raft::NodeId id) {
   return {.cluster_id = "c1", .gid = 7, .id = id, .uuid = "uuid-" + std::to_string(id)};
 }
 
@@ -44,7 +44,7 @@ class Monitor {
 // A member's receiving side.
 class Receiver final : public RaftSink {
  public:
-  explicit Receiver(raft::NodeId id) : self(Member(id)) { service.Attach(this); }
+  explicit Receiver(raft::NodeId id) : self(MemberWithId(id)) { service.Attach(this); }
   ~Receiver() override {
     Stop();
     service.Detach();
@@ -93,7 +93,7 @@ class RaftTransportTest : public ::testing::Test {
  protected:
   void Start(const TransportOptions& options = {}) {
     transport_ =
-        std::make_unique<RaftTransport>(options, loop_.dialer(), Member(1), obs::NullLogger(),
+        std::make_unique<RaftTransport>(options, loop_.dialer(), MemberWithId(1), obs::NullLogger(),
                                         metrics_, [this](raft::NodeId peer, const absl::Status&) {
                                           monitor_.Change([&] { unreachable_.push_back(peer); });
                                         });
@@ -202,11 +202,11 @@ TEST_F(RaftTransportTest, NamesWhatDoesNotMatch) {
   hello.set_gid(7);
   hello.set_to_id(2);
   hello.set_to_uuid("uuid-2");
-  EXPECT_TRUE(CheckHello(hello, Member(2)).ok());
+  EXPECT_TRUE(CheckHello(hello, MemberWithId(2)).ok());
   auto refusal = [&](auto change) {
     raftpb::Hello other = hello;
     change(other);
-    absl::Status status = CheckHello(other, Member(2));
+    absl::Status status = CheckHello(other, MemberWithId(2));
     EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
     return std::string(status.message());
   };

@@ -273,7 +273,7 @@ int CollectGarbage(Vm& vm) {
 
 int GarbageInfo(Vm& vm) { return vm.Return(static_cast<double>(vm.heap().used() >> 10)); }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kBaseFunctions[] = {
     {"assert", Assert},
     {"collectgarbage", CollectGarbage},
     {"error", Error},
@@ -300,6 +300,6 @@ constexpr LibraryFunction kFunctions[] = {
 
 }  // namespace
 
-Library BaseLibrary() { return kFunctions; }
+Library BaseLibrary() { return kBaseFunctions; }
 
 }  // namespace kdb::script

@@ -72,7 +72,7 @@ int ToHex(Vm& vm) {
   return vm.Return(std::string_view(all).substr(all.size() - size));
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kBitFunctions[] = {
     {"arshift", ArithmeticRight},
     {"band", And},
     {"bnot", Not},
@@ -89,6 +89,6 @@ constexpr LibraryFunction kFunctions[] = {
 
 }  // namespace
 
-Library BitLibrary() { return kFunctions; }
+Library BitLibrary() { return kBitFunctions; }
 
 }  // namespace kdb::script

@@ -77,13 +77,13 @@ int CoroutineStatus(Vm& vm) { return vm.Return(StateName(*ThreadArgument(vm))); 
 
 int YieldCoroutine(Vm& vm) { return vm.Yield(); }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kCoroutineFunctions[] = {
     {"create", CreateCoroutine}, {"resume", ResumeCoroutine}, {"running", RunningCoroutine},
     {"status", CoroutineStatus}, {"wrap", WrapCoroutine},     {"yield", YieldCoroutine},
 };
 
 }  // namespace
 
-Library CoroutineLibrary() { return kFunctions; }
+Library CoroutineLibrary() { return kCoroutineFunctions; }
 
 }  // namespace kdb::script

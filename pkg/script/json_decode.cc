@@ -12,10 +12,10 @@
 namespace kdb::script {
 namespace {
 
-using Kind = JsonScanner::Kind;
+using JsonKind = JsonScanner::Kind;
 
 // The kind of token that must come next. Right after an opening bracket, the closing one fits too.
-enum class Wanted : uint8_t { kValue, kKey, kColon, kMoreMembers, kMoreElements, kEnd };
+enum class Expected : uint8_t { kValue, kKey, kColon, kMoreMembers, kMoreElements, kEnd };
 
 // Errors use the words of cjson.
 constexpr std::string_view kWantedNames[] = {
@@ -30,8 +30,8 @@ class Decoder {
 
   Value Decode() {
     while (true) {
-      const Kind kind = scanner_.Next();
-      if (kind == Kind::kEnd && wanted_ == Wanted::kEnd) return result_;
+      const JsonKind kind = scanner_.Next();
+      if (kind == JsonKind::kEnd && wanted_ == Expected::kEnd) return result_;
       if (!Take(kind)) {
         vm_.Throw(fmt::format("Expected {} but found {} at character {}",
                               kWantedNames[static_cast<size_t>(wanted_)], scanner_.Name(kind),
@@ -43,37 +43,38 @@ class Decoder {
  private:
   struct Container {
     Table* table = nullptr;
-    Kind closer = Kind::kEnd;
+    JsonKind closer = JsonKind::kEnd;
     Value key = {};  // of the value that is being read
   };
 
   // Returns false if the token is not allowed here.
-  bool Take(Kind kind) {
-    const bool after_element = wanted_ == Wanted::kMoreMembers || wanted_ == Wanted::kMoreElements;
+  bool Take(JsonKind kind) {
+    const bool after_element =
+        wanted_ == Expected::kMoreMembers || wanted_ == Expected::kMoreElements;
     const bool may_close = std::exchange(just_opened_, false) || after_element;
     if (may_close && kind == open_.back().closer) {
       Table* const table = open_.back().table;
       open_.pop_back();
       Deliver(table);
-    } else if (after_element && kind == Kind::kComma) {
-      wanted_ = wanted_ == Wanted::kMoreMembers ? Wanted::kKey : Wanted::kValue;
-    } else if (wanted_ == Wanted::kKey && kind == Kind::kString) {
+    } else if (after_element && kind == JsonKind::kComma) {
+      wanted_ = wanted_ == Expected::kMoreMembers ? Expected::kKey : Expected::kValue;
+    } else if (wanted_ == Expected::kKey && kind == JsonKind::kString) {
       open_.back().key = vm_.heap().Intern(scanner_.text());
-      wanted_ = Wanted::kColon;
-    } else if (wanted_ == Wanted::kColon && kind == Kind::kColon) {
-      wanted_ = Wanted::kValue;
+      wanted_ = Expected::kColon;
+    } else if (wanted_ == Expected::kColon && kind == JsonKind::kColon) {
+      wanted_ = Expected::kValue;
     } else {
-      return wanted_ == Wanted::kValue && TakeValue(kind);
+      return wanted_ == Expected::kValue && TakeValue(kind);
     }
     return true;
   }
 
-  bool TakeValue(Kind kind) {
-    if (kind == Kind::kObjectBegin || kind == Kind::kArrayBegin) {
-      Open(kind == Kind::kObjectBegin);
-    } else if (kind == Kind::kString) {
+  bool TakeValue(JsonKind kind) {
+    if (kind == JsonKind::kObjectBegin || kind == JsonKind::kArrayBegin) {
+      Open(kind == JsonKind::kObjectBegin);
+    } else if (kind == JsonKind::kString) {
       Deliver(vm_.heap().Intern(scanner_.text()));
-    } else if (kind == Kind::kNumber || kind == Kind::kBoolean || kind == Kind::kNull) {
+    } else if (kind == JsonKind::kNumber || kind == JsonKind::kBoolean || kind == JsonKind::kNull) {
       Deliver(scanner_.scalar());
     } else {
       return false;
@@ -86,8 +87,9 @@ class Decoder {
       vm_.Throw(fmt::format("Found too many nested data structures ({}) at character {}",
                             open_.size() + 1, scanner_.offset() + 1));
     }
-    open_.push_back({NewTable(vm_.heap()), object ? Kind::kObjectEnd : Kind::kArrayEnd, 1.0});
-    wanted_ = object ? Wanted::kKey : Wanted::kValue;
+    open_.push_back(
+        {NewTable(vm_.heap()), object ? JsonKind::kObjectEnd : JsonKind::kArrayEnd, 1.0});
+    wanted_ = object ? Expected::kKey : Expected::kValue;
     just_opened_ = true;
   }
 
@@ -95,21 +97,21 @@ class Decoder {
   void Deliver(const Value& value) {
     if (open_.empty()) {
       result_ = value;
-      wanted_ = Wanted::kEnd;
+      wanted_ = Expected::kEnd;
       return;
     }
     Container& container = open_.back();
     container.table->Set(vm_.heap(), container.key, value);
-    const bool array = container.closer == Kind::kArrayEnd;
+    const bool array = container.closer == JsonKind::kArrayEnd;
     if (array) ++container.key.number;
-    wanted_ = array ? Wanted::kMoreElements : Wanted::kMoreMembers;
+    wanted_ = array ? Expected::kMoreElements : Expected::kMoreMembers;
   }
 
   Vm& vm_;
   const int max_depth_;
   JsonScanner scanner_;
   absl::InlinedVector<Container, 8> open_;
-  Wanted wanted_ = Wanted::kValue;
+  Expected wanted_ = Expected::kValue;
   bool just_opened_ = false;
   Value result_;
 };

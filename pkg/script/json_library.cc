@@ -86,7 +86,7 @@ int New(Vm& vm) {
   return vm.Return(made);
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kJsonFunctions[] = {
     {"decode", Decode},
     {"decode_invalid_numbers", Switch<&JsonSettings::decode_invalid_numbers>},
     {"decode_max_depth", Integer<&JsonSettings::decode_max_depth, INT_MAX>},
@@ -101,6 +101,6 @@ constexpr LibraryFunction kFunctions[] = {
 
 }  // namespace
 
-Library JsonLibrary() { return kFunctions; }
+Library JsonLibrary() { return kJsonFunctions; }
 
 }  // namespace kdb::script

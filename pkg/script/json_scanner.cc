@@ -14,14 +14,14 @@ constexpr std::string_view kKindNames[] = {"T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BE
                                            "T_COLON",     "T_COMMA",   "T_STRING",    "T_NUMBER",
                                            "T_BOOLEAN",   "T_NULL",    "T_END"};
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+bool IsJsonDigit(char c) { return c >= '0' && c <= '9'; }
 
 // Whether `text` begins like a number that only a lenient scanner takes.
 bool IsForeignNumber(std::string_view text) {
   const bool negative = text.starts_with('-');
   std::string head(text.substr(negative ? 1 : 0, 3));
   for (char& c : head) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  const bool leading_zero = head.starts_with('0') && IsDigit(head[1]);
+  const bool leading_zero = head.starts_with('0') && IsJsonDigit(head[1]);
   return text.starts_with('+') || leading_zero || head.starts_with("0x") || head == "inf" ||
          head == "nan";
 }
@@ -85,7 +85,7 @@ JsonScanner::Kind JsonScanner::Next() {
   if (AtEnd()) return Kind::kEnd;
   const char first = rest_.front();
   if (first == '"') return ScanString();
-  if (first == '-' || IsDigit(first)) {
+  if (first == '-' || IsJsonDigit(first)) {
     return lenient_ || !IsForeignNumber(rest_) ? ScanNumber() : Error("invalid number");
   }
   const auto* const mark = std::find(kPunctuation.begin(), kPunctuation.end(), first);

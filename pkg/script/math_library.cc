@@ -25,7 +25,7 @@ int ReturnOfTwo(Vm& vm, MathFunctions::Binary function) {
 int Abs(Vm& vm) { return vm.Return(std::abs(NumberArgument(vm, 1))); }
 int Ceil(Vm& vm) { return vm.Return(std::ceil(NumberArgument(vm, 1))); }
 int Floor(Vm& vm) { return vm.Return(std::floor(NumberArgument(vm, 1))); }
-int SquareRoot(Vm& vm) { return vm.Return(std::sqrt(NumberArgument(vm, 1))); }
+int Sqrt(Vm& vm) { return vm.Return(std::sqrt(NumberArgument(vm, 1))); }
 int Degrees(Vm& vm) { return vm.Return(NumberArgument(vm, 1) / (M_PI / 180)); }
 int Radians(Vm& vm) { return vm.Return(NumberArgument(vm, 1) * (M_PI / 180)); }
 
@@ -49,7 +49,7 @@ int Fraction(Vm& vm) {
   return 1 + vm.Return(static_cast<double>(exponent));
 }
 
-int Load(Vm& vm) {
+int Ldexp(Vm& vm) {
   const int64_t exponent = std::clamp<int64_t>(IntegerArgument(vm, 2), -5000, 5000);
   return vm.Return(std::ldexp(NumberArgument(vm, 1), static_cast<int>(exponent)));
 }
@@ -101,7 +101,7 @@ int SeedRandom(Vm& vm) {
   return 0;
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kMathFunctions[] = {
     {"abs", Abs},
     {"acos", Series<&MathFunctions::acos>},
     {"asin", Series<&MathFunctions::asin>},
@@ -115,7 +115,7 @@ constexpr LibraryFunction kFunctions[] = {
     {"floor", Floor},
     {"fmod", Modulo},
     {"frexp", Fraction},
-    {"ldexp", Load},
+    {"ldexp", Ldexp},
     {"log", Series<&MathFunctions::log>},
     {"log10", Series<&MathFunctions::log10>},
     {"max", Max},
@@ -128,13 +128,13 @@ constexpr LibraryFunction kFunctions[] = {
     {"randomseed", SeedRandom},
     {"sin", Series<&MathFunctions::sin>},
     {"sinh", Series<&MathFunctions::sinh>},
-    {"sqrt", SquareRoot},
+    {"sqrt", Sqrt},
     {"tan", Series<&MathFunctions::tan>},
     {"tanh", Series<&MathFunctions::tanh>},
 };
 
 }  // namespace
 
-Library MathLibrary() { return kFunctions; }
+Library MathLibrary() { return kMathFunctions; }
 
 }  // namespace kdb::script

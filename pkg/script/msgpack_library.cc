@@ -24,7 +24,7 @@ class Packer {
  public:
   Packer(Vm& vm, TextBuffer& out) : vm_(vm), out_(out) {}
 
-  void Pack(const Value& value, int depth) {
+  void MsgpackPack(const Value& value, int depth) {
     switch (value.type) {
       case Type::kString:
         return Text(value.string->view());
@@ -117,7 +117,7 @@ class Packer {
     const uint64_t size = table.Length(vm_.heap());
     Header(size, 0x90, 0xDC);
     for (uint64_t i = 1; i <= size; ++i) {
-      Pack(table.Get(vm_.heap(), static_cast<int64_t>(i)), depth + 1);
+      MsgpackPack(table.Get(vm_.heap(), static_cast<int64_t>(i)), depth + 1);
     }
   }
 
@@ -129,8 +129,8 @@ class Packer {
     Header(size, 0x80, 0xDE);
     key = Value();
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) {
-      Pack(key, depth + 1);
-      Pack(value, depth + 1);
+      MsgpackPack(key, depth + 1);
+      MsgpackPack(value, depth + 1);
     }
   }
 
@@ -144,7 +144,7 @@ class Unpacker {
 
   size_t left() const { return data_.size(); }
 
-  Value Unpack(int depth) {
+  Value MsgpackUnpack(int depth) {
     vm_.meter().Spend(1);
     if (depth > kMaxUnpackedDepth) vm_.Throw("stack overflow (in function mp_decode_to_lua_type)");
     const int tag = static_cast<uint8_t>(Take(1)[0]);
@@ -228,7 +228,7 @@ class Unpacker {
   Value Array(uint32_t size, int depth) {
     Table* table = NewTable(vm_.heap());
     for (uint32_t i = 1; i <= size; ++i) {
-      const Value value = Unpack(depth + 1);
+      const Value value = MsgpackUnpack(depth + 1);
       table->Set(vm_.heap(), static_cast<double>(i), value);
     }
     return table;
@@ -237,8 +237,8 @@ class Unpacker {
   Value Map(uint32_t size, int depth) {
     Table* table = NewTable(vm_.heap());
     for (uint32_t i = 0; i < size; ++i) {
-      const Value key = Unpack(depth + 1);
-      const Value value = Unpack(depth + 1);
+      const Value key = MsgpackUnpack(depth + 1);
+      const Value value = MsgpackUnpack(depth + 1);
       vm_.RawSet(table, key, value);
     }
     return table;
@@ -248,7 +248,7 @@ class Unpacker {
   std::string_view data_;
 };
 
-int Pack(Vm& vm) {
+int MsgpackPack(Vm& vm) {
   const int count = vm.argument_count();
   CheckArgument(vm, count > 0, 0, "MessagePack pack needs input.");
   TextBuffer out(vm.heap());
@@ -278,18 +278,20 @@ int UnpackSome(Vm& vm, int64_t limit, int64_t offset) {
   return count + 1;
 }
 
-int Unpack(Vm& vm) { return UnpackSome(vm, 0, 0); }
+int MsgpackUnpack(Vm& vm) { return UnpackSome(vm, 0, 0); }
 int UnpackOne(Vm& vm) { return UnpackSome(vm, 1, IntegerArgument(vm, 2, 0)); }
 int UnpackLimit(Vm& vm) {
   const int64_t offset = IntegerArgument(vm, 3, 0);  // if both are wrong, the error names this one
   return UnpackSome(vm, IntegerArgument(vm, 2), offset);
 }
 
-constexpr LibraryFunction kFunctions[] = {
-    {"pack", Pack}, {"unpack", Unpack}, {"unpack_limit", UnpackLimit}, {"unpack_one", UnpackOne}};
+constexpr LibraryFunction kMsgpackFunctions[] = {{"pack", MsgpackPack},
+                                                 {"unpack", MsgpackUnpack},
+                                                 {"unpack_limit", UnpackLimit},
+                                                 {"unpack_one", UnpackOne}};
 
 }  // namespace
 
-Library MessagePackLibrary() { return kFunctions; }
+Library MessagePackLibrary() { return kMsgpackFunctions; }
 
 }  // namespace kdb::script

@@ -177,13 +177,13 @@ int GlobalReplace(Vm& vm) {
   return 2;
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kPatternFunctions[] = {
     {"find", Find},          {"gfind", GlobalMatch}, {"gmatch", GlobalMatch},
     {"gsub", GlobalReplace}, {"match", Match},
 };
 
 }  // namespace
 
-Library PatternLibrary() { return kFunctions; }
+Library PatternLibrary() { return kPatternFunctions; }
 
 }  // namespace kdb::script

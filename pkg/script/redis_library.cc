@@ -41,7 +41,7 @@ std::string_view ReadCommand(Vm& vm, std::vector<std::string>* numbers,
   return {};
 }
 
-Value Execute(Vm& vm) {
+Value ExecuteCommand(Vm& vm) {
   std::vector<std::string> numbers;
   std::vector<std::string_view> command;
   vm.meter().Spend(kStepsOfCall);
@@ -62,12 +62,12 @@ bool IsError(Vm& vm, const Value& reply) {
 }
 
 int Call(Vm& vm) {
-  const Value reply = Execute(vm);
+  const Value reply = ExecuteCommand(vm);
   if (IsError(vm, reply)) throw ScriptError{reply};
   return vm.Return(reply);
 }
 
-int ProtectedCall(Vm& vm) { return vm.Return(Execute(vm)); }
+int RedisProtectedCall(Vm& vm) { return vm.Return(ExecuteCommand(vm)); }
 
 // An error's text begins with a code: "CODE text", or ERR.
 std::string WithCode(std::string_view text) {
@@ -145,14 +145,14 @@ int SetReplication(Vm&) { return 0; }
 int Breakpoint(Vm& vm) { return vm.Return(Value::Boolean(false)); }
 int Debug(Vm&) { return 0; }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kRedisFunctions[] = {
     {"acl_check_cmd", CheckPermission},
     {"breakpoint", Breakpoint},
     {"call", Call},
     {"debug", Debug},
     {"error_reply", ErrorReply},
     {"log", Log},
-    {"pcall", ProtectedCall},
+    {"pcall", RedisProtectedCall},
     {"replicate_commands", ReplicateCommands},
     {"set_repl", SetReplication},
     {"setresp", SetReplyVersion},
@@ -162,6 +162,6 @@ constexpr LibraryFunction kFunctions[] = {
 
 }  // namespace
 
-Library RedisLibrary() { return kFunctions; }
+Library RedisLibrary() { return kRedisFunctions; }
 
 }  // namespace kdb::script

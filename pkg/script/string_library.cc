@@ -100,13 +100,13 @@ int Sub(Vm& vm) {
   return vm.Return(text.substr(static_cast<size_t>(from - 1), static_cast<size_t>(to - from + 1)));
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kStringFunctions[] = {
     {"byte", Byte},   {"char", Char},  {"dump", Dump},       {"format", Format}, {"len", Length},
     {"lower", Lower}, {"rep", Repeat}, {"reverse", Reverse}, {"sub", Sub},       {"upper", Upper},
 };
 
 }  // namespace
 
-Library StringLibrary() { return kFunctions; }
+Library StringLibrary() { return kStringFunctions; }
 
 }  // namespace kdb::script

@@ -150,7 +150,7 @@ double DecodeNumber(const Field& field, std::string_view bytes) {
 
 bool IsNumber(const Field& field) { return field.content <= Content::kFloat; }
 
-int Pack(Vm& vm) {
+int StructPack(Vm& vm) {
   TextBuffer out(vm.heap());
   int argument = 2;
   ForEachField(vm, TextArgument(vm, 1)->view(), [&](const Field& field) {
@@ -221,7 +221,7 @@ class FieldReader {
   int results_ = 0;
 };
 
-int Unpack(Vm& vm) {
+int StructUnpack(Vm& vm) {
   const std::string_view format = TextArgument(vm, 1)->view();
   const std::string_view data = TextArgument(vm, 2)->view();
   const int64_t position = IntegerArgument(vm, 3, 1);
@@ -248,10 +248,11 @@ int Size(Vm& vm) {
   return vm.Return(static_cast<double>(size));
 }
 
-constexpr LibraryFunction kFunctions[] = {{"pack", Pack}, {"size", Size}, {"unpack", Unpack}};
+constexpr LibraryFunction kStructFunctions[] = {
+    {"pack", StructPack}, {"size", Size}, {"unpack", StructUnpack}};
 
 }  // namespace
 
-Library StructLibrary() { return kFunctions; }
+Library StructLibrary() { return kStructFunctions; }
 
 }  // namespace kdb::script

@@ -122,7 +122,7 @@ int Sort(Vm& vm) {
   return 0;
 }
 
-constexpr LibraryFunction kFunctions[] = {
+constexpr LibraryFunction kTableFunctions[] = {
     {"concat", Concat},  {"foreach", ForEach}, {"foreachi", ForEachIndex},
     {"getn", GetLength}, {"insert", Insert},   {"maxn", LargestKey},
     {"remove", Remove},  {"setn", SetLength},  {"sort", Sort},
@@ -130,6 +130,6 @@ constexpr LibraryFunction kFunctions[] = {
 
 }  // namespace
 
-Library TableLibrary() { return kFunctions; }
+Library TableLibrary() { return kTableFunctions; }
 
 }  // namespace kdb::script

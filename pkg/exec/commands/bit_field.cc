@@ -141,10 +141,10 @@ absl::Status BitField(Call& call) {
   return WriteFields(call, steps);
 }
 
-constexpr ExecutorRow kRows[] = {{"bitfield", BitField}, {"bitfield_ro", BitField}};
+constexpr ExecutorRow kBitFieldRows[] = {{"bitfield", BitField}, {"bitfield_ro", BitField}};
 
 }  // namespace
 
-std::span<const ExecutorRow> BitFieldExecutors() { return kRows; }
+std::span<const ExecutorRow> BitFieldExecutors() { return kBitFieldRows; }
 
 }  // namespace kdb::exec

@@ -10,16 +10,16 @@
 namespace kdb::exec {
 namespace {
 
-enum class Operation : uint8_t { kAnd, kOr, kXor, kNot };
+enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot };
 
 // Of all sources: they are read while the log waits, and one key may be named many times.
 constexpr size_t kMaxSourceBytes = 128 << 20;
 
-std::optional<Operation> OperationOf(std::string_view name) {
-  if (redis::EqualsIgnoreCase(name, "AND")) return Operation::kAnd;
-  if (redis::EqualsIgnoreCase(name, "OR")) return Operation::kOr;
-  if (redis::EqualsIgnoreCase(name, "XOR")) return Operation::kXor;
-  if (redis::EqualsIgnoreCase(name, "NOT")) return Operation::kNot;
+std::optional<BitOperation> OperationOf(std::string_view name) {
+  if (redis::EqualsIgnoreCase(name, "AND")) return BitOperation::kAnd;
+  if (redis::EqualsIgnoreCase(name, "OR")) return BitOperation::kOr;
+  if (redis::EqualsIgnoreCase(name, "XOR")) return BitOperation::kXor;
+  if (redis::EqualsIgnoreCase(name, "NOT")) return BitOperation::kNot;
   return std::nullopt;
 }
 
@@ -29,24 +29,24 @@ void Apply(std::string_view source, std::string& result, Function function) {
 }
 
 // Adds a source to the result of those before it. The shorter one goes on with zeros.
-void Combine(Operation operation, std::string_view source, std::string& result) {
+void CombineBits(BitOperation operation, std::string_view source, std::string& result) {
   result.resize(std::max(result.size(), source.size()), '\0');
   switch (operation) {
-    case Operation::kAnd:
+    case BitOperation::kAnd:
       Apply(source, result, std::bit_and<>());
       std::fill(result.begin() + static_cast<ptrdiff_t>(source.size()), result.end(), '\0');
       return;
-    case Operation::kOr:
+    case BitOperation::kOr:
       return Apply(source, result, std::bit_or<>());
-    case Operation::kXor:
+    case BitOperation::kXor:
       return Apply(source, result, std::bit_xor<>());
-    case Operation::kNot:
+    case BitOperation::kNot:
       return Apply(source, result, [](char from, char) { return static_cast<char>(~from); });
   }
 }
 
 // Replies, and returns false, when the command ends with an error.
-absl::StatusOr<bool> CombineAll(Call& call, Operation operation, std::string* result) {
+absl::StatusOr<bool> CombineAll(Call& call, BitOperation operation, std::string* result) {
   size_t bytes = 0;
   Entry entry;
   for (size_t i = 3; i < call.args.size(); ++i) {
@@ -58,19 +58,19 @@ absl::StatusOr<bool> CombineAll(Call& call, Operation operation, std::string* re
       return false;
     }
     KDB_ASSIGN_OR_RETURN(const std::string_view source, call.keys.Value(entry));
-    if (i == 3 && operation != Operation::kNot) {
+    if (i == 3 && operation != BitOperation::kNot) {
       result->assign(source);
     } else {
-      Combine(operation, source, *result);
+      CombineBits(operation, source, *result);
     }
   }
   return true;
 }
 
 absl::Status BitOp(Call& call) {
-  const std::optional<Operation> operation = OperationOf(call.args[1]);
+  const std::optional<BitOperation> operation = OperationOf(call.args[1]);
   if (!operation) return redis::SyntaxError();
-  if (*operation == Operation::kNot && call.args.size() != 4) {
+  if (*operation == BitOperation::kNot && call.args.size() != 4) {
     return ReplyError(call, "ERR BITOP NOT must be called with a single source key.");
   }
   std::string result;
@@ -87,10 +87,10 @@ absl::Status BitOp(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {{"bitop", BitOp}};
+constexpr ExecutorRow kBitOpRows[] = {{"bitop", BitOp}};
 
 }  // namespace
 
-std::span<const ExecutorRow> BitOpExecutors() { return kRows; }
+std::span<const ExecutorRow> BitOpExecutors() { return kBitOpRows; }
 
 }  // namespace kdb::exec

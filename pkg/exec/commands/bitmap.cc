@@ -157,11 +157,11 @@ absl::Status BitPos(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kBitmapRows[] = {
     {"setbit", SetBit}, {"getbit", GetBit}, {"bitcount", BitCount}, {"bitpos", BitPos}};
 
 }  // namespace
 
-std::span<const ExecutorRow> BitmapExecutors() { return kRows; }
+std::span<const ExecutorRow> BitmapExecutors() { return kBitmapRows; }
 
 }  // namespace kdb::exec

@@ -69,7 +69,7 @@ absl::Status Persist(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kGenericExpireRows[] = {
     {"expire", Expire},
     {"pexpire", PExpire},
     {"expireat", ExpireAt},
@@ -83,6 +83,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> GenericExpireExecutors() { return kRows; }
+std::span<const ExecutorRow> GenericExpireExecutors() { return kGenericExpireRows; }
 
 }  // namespace kdb::exec

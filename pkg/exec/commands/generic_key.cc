@@ -36,12 +36,12 @@ absl::Status TypeOf(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kGenericKeyRows[] = {
     {"del", Del}, {"unlink", Del}, {"exists", Exists}, {"touch", Exists}, {"type", TypeOf},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> GenericKeyExecutors() { return kRows; }
+std::span<const ExecutorRow> GenericKeyExecutors() { return kGenericKeyRows; }
 
 }  // namespace kdb::exec

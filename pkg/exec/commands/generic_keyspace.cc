@@ -191,13 +191,13 @@ absl::Status RandomKey(Call& call) {
   return call.ReplyNull();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kGenericKeyspaceRows[] = {
     {"dbsize", DbSize}, {"flushall", Flush},      {"flushdb", Flush},
     {"keys", Keys},     {"randomkey", RandomKey},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> GenericKeyspaceExecutors() { return kRows; }
+std::span<const ExecutorRow> GenericKeyspaceExecutors() { return kGenericKeyspaceRows; }
 
 }  // namespace kdb::exec

@@ -116,10 +116,10 @@ absl::Status Scan(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {{"scan", Scan}};
+constexpr ExecutorRow kGenericScanRows[] = {{"scan", Scan}};
 
 }  // namespace
 
-std::span<const ExecutorRow> GenericScanExecutors() { return kRows; }
+std::span<const ExecutorRow> GenericScanExecutors() { return kGenericScanRows; }
 
 }  // namespace kdb::exec

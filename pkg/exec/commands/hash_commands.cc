@@ -127,7 +127,7 @@ absl::Status HScan(Call& call) {
                    [&](uint64_t rank) { call.Element(hash->ValueAt(rank)); });
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kHashRows[] = {
     {"hdel", HDel},
     {"hexists", HExists},
     {"hget", HGet},
@@ -148,6 +148,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> HashExecutors() { return kRows; }
+std::span<const ExecutorRow> HashExecutors() { return kHashRows; }
 
 }  // namespace kdb::exec

@@ -102,16 +102,16 @@ absl::Status KdbExpireTime(Call& call) {
   return status;
 }
 
-constexpr ExecutorRow kRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
-                                 {redis::kKdbExpired.name, KdbExpired},
-                                 {redis::kKdbScan.name, KdbScan},
-                                 {redis::kKdbWatch.name, KdbWatch},
-                                 {redis::kKdbFieldExpireTime.name, KdbExpireTime},
-                                 {redis::kKdbExpireTime.name, KdbExpireTime}};
+constexpr ExecutorRow kInternalRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},
+                                         {redis::kKdbExpired.name, KdbExpired},
+                                         {redis::kKdbScan.name, KdbScan},
+                                         {redis::kKdbWatch.name, KdbWatch},
+                                         {redis::kKdbFieldExpireTime.name, KdbExpireTime},
+                                         {redis::kKdbExpireTime.name, KdbExpireTime}};
 
 }  // namespace
 
-std::span<const ExecutorRow> InternalExecutors() { return kRows; }
+std::span<const ExecutorRow> InternalExecutors() { return kInternalRows; }
 
 std::span<const redis::Command* const> InternalCommands() {
   static constexpr const redis::Command* kCommands[] = {

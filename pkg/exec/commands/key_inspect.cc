@@ -99,13 +99,13 @@ absl::Status MemoryUsage(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kKeyInspectRows[] = {
     {"object|encoding", Encoding}, {"object|refcount", RefCount}, {"object|idletime", IdleTime},
     {"object|freq", Frequency},    {"memory|usage", MemoryUsage},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> KeyInspectExecutors() { return kRows; }
+std::span<const ExecutorRow> KeyInspectExecutors() { return kKeyInspectRows; }
 
 }  // namespace kdb::exec

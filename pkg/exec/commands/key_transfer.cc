@@ -104,11 +104,11 @@ absl::Status RenameGeneric(Call& call, bool replaces) {
 absl::Status Rename(Call& call) { return RenameGeneric(call, true); }
 absl::Status RenameNx(Call& call) { return RenameGeneric(call, false); }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kKeyTransferRows[] = {
     {"copy", Copy}, {"move", Move}, {"rename", Rename}, {"renamenx", RenameNx}, {"swapdb", SwapDb}};
 
 }  // namespace
 
-std::span<const ExecutorRow> KeyTransferExecutors() { return kRows; }
+std::span<const ExecutorRow> KeyTransferExecutors() { return kKeyTransferRows; }
 
 }  // namespace kdb::exec

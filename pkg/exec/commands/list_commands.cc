@@ -146,7 +146,7 @@ absl::Status LPos(Call& call) {
   return search.count || found > 0 ? absl::OkStatus() : call.ReplyNull();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kListRows[] = {
     {"lindex", LIndex},
     {"linsert", LInsert},
     {"llen", LLen},
@@ -163,6 +163,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> ListExecutors() { return kRows; }
+std::span<const ExecutorRow> ListExecutors() { return kListRows; }
 
 }  // namespace kdb::exec

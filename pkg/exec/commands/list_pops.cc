@@ -88,7 +88,7 @@ absl::Status RPopLPush(Call& call) {
   return MoveElement(call, /*from_head=*/false, /*to_head=*/true);
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kListPopsRows[] = {
     {"blmove", LMove},
     {"blmpop", MultiPop},
     {"blpop", BlockingPop<true>},
@@ -103,6 +103,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> ListPopExecutors() { return kRows; }
+std::span<const ExecutorRow> ListPopExecutors() { return kListPopsRows; }
 
 }  // namespace kdb::exec

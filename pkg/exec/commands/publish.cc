@@ -41,13 +41,13 @@ absl::Status KdbSetEvents(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {{"publish", Publish},
-                                 {"spublish", Publish},
-                                 {redis::kKdbEvents.name, KdbEvents},
-                                 {redis::kKdbSetEvents.name, KdbSetEvents}};
+constexpr ExecutorRow kPublishRows[] = {{"publish", Publish},
+                                        {"spublish", Publish},
+                                        {redis::kKdbEvents.name, KdbEvents},
+                                        {redis::kKdbSetEvents.name, KdbSetEvents}};
 
 }  // namespace
 
-std::span<const ExecutorRow> PublishExecutors() { return kRows; }
+std::span<const ExecutorRow> PublishExecutors() { return kPublishRows; }
 
 }  // namespace kdb::exec

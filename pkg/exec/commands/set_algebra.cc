@@ -256,7 +256,7 @@ absl::Status ZInterCard(Call& call) {
   return ReplyCount(call, formula);
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kSetAlgebraRows[] = {
     {"sdiff", SetReply<Operation::kDifference>},
     {"sdiffstore", SetStore<Operation::kDifference>},
     {"sinter", SetReply<Operation::kIntersection>},
@@ -275,6 +275,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> SetAlgebraExecutors() { return kRows; }
+std::span<const ExecutorRow> SetAlgebraExecutors() { return kSetAlgebraRows; }
 
 }  // namespace kdb::exec

@@ -94,7 +94,7 @@ absl::Status SScan(Call& call) {
   return ReplyScan(call, *set, cursor, ScanValues::kNever, NoValue);
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kSetRows[] = {
     {"sadd", SAdd},
     {"scard", SCard},
     {"sismember", IsMember<false>},
@@ -109,6 +109,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> SetExecutors() { return kRows; }
+std::span<const ExecutorRow> SetExecutors() { return kSetRows; }
 
 }  // namespace kdb::exec

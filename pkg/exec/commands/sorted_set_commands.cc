@@ -122,7 +122,7 @@ absl::Status PopMembers(Call& call, SortedSet& set, bool lowest, uint64_t count,
 }
 
 template <bool kLowest>
-absl::Status Pop(Call& call) {
+absl::Status PopScored(Call& call) {
   if (call.args.size() > 3) return redis::SyntaxError();
   const bool counted = call.args.size() == 3;
   KDB_ASSIGN_OR_RETURN(uint64_t count, counted ? call.ArgumentsFrom(2).Count() : 1);
@@ -134,7 +134,8 @@ absl::Status Pop(Call& call) {
 }
 
 // Pops from the first key that has members. With a count, they are pairs in an array of their own.
-absl::Status PopFirst(Call& call, redis::ArgSpan keys, bool lowest, std::optional<uint64_t> count) {
+absl::Status PopFirstScored(Call& call, redis::ArgSpan keys, bool lowest,
+                            std::optional<uint64_t> count) {
   KDB_RETURN_IF_ERROR(redis::ParseTimeout(call.command, call.args).status());
   for (const std::string_view key : keys) {
     KDB_ASSIGN_OR_RETURN(const auto set, call.keys.Open<SortedSet>(key));
@@ -149,14 +150,14 @@ absl::Status PopFirst(Call& call, redis::ArgSpan keys, bool lowest, std::optiona
 }
 
 template <bool kLowest>
-absl::Status BlockingPop(Call& call) {
-  return PopFirst(call, call.args.subspan(1, call.args.size() - 2), kLowest, std::nullopt);
+absl::Status BlockingPopScored(Call& call) {
+  return PopFirstScored(call, call.args.subspan(1, call.args.size() - 2), kLowest, std::nullopt);
 }
 
-absl::Status MultiPop(Call& call) {
+absl::Status MultiPopScored(Call& call) {
   const redis::Arguments args = call.ArgumentsFrom(static_cast<size_t>(call.command.key_count_at));
   KDB_ASSIGN_OR_RETURN(const redis::MultiPop pop, redis::ParseMultiPop(args, "MIN", "MAX"));
-  return PopFirst(call, pop.keys, pop.first_end, pop.count);
+  return PopFirstScored(call, pop.keys, pop.first_end, pop.count);
 }
 
 absl::Status ZRandMember(Call& call) {
@@ -172,17 +173,17 @@ absl::Status ZScan(Call& call) {
                    [&](uint64_t rank) { call.Element(redis::FormatScore(set->ScoreAt(rank))); });
 }
 
-constexpr ExecutorRow kRows[] = {
-    {"bzmpop", MultiPop},
-    {"bzpopmax", BlockingPop<false>},
-    {"bzpopmin", BlockingPop<true>},
+constexpr ExecutorRow kSortedSetRows[] = {
+    {"bzmpop", MultiPopScored},
+    {"bzpopmax", BlockingPopScored<false>},
+    {"bzpopmin", BlockingPopScored<true>},
     {"zadd", Add<false>},
     {"zcard", ZCard},
     {"zincrby", Add<true>},
-    {"zmpop", MultiPop},
+    {"zmpop", MultiPopScored},
     {"zmscore", Scores<true>},
-    {"zpopmax", Pop<false>},
-    {"zpopmin", Pop<true>},
+    {"zpopmax", PopScored<false>},
+    {"zpopmin", PopScored<true>},
     {"zrandmember", ZRandMember},
     {"zrank", Rank<false>},
     {"zrem", ZRem},
@@ -193,6 +194,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> SortedSetExecutors() { return kRows; }
+std::span<const ExecutorRow> SortedSetExecutors() { return kSortedSetRows; }
 
 }  // namespace kdb::exec

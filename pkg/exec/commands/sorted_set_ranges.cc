@@ -12,9 +12,9 @@ namespace {
 enum class By : uint8_t { kRank, kScore, kLex };
 
 using Indexes = std::pair<int64_t, int64_t>;
-using Scores = std::pair<redis::ScoreBound, redis::ScoreBound>;
+using ScoreBounds = std::pair<redis::ScoreBound, redis::ScoreBound>;
 using Strings = std::pair<redis::LexBound, redis::LexBound>;
-using Bounds = std::variant<Indexes, Scores, Strings>;
+using Bounds = std::variant<Indexes, ScoreBounds, Strings>;
 
 template <typename Parse>
 absl::StatusOr<Bounds> ParseBoth(std::string_view min, std::string_view max, Parse parse) {
@@ -31,7 +31,7 @@ absl::StatusOr<Bounds> ParseBounds(By by, std::string_view min, std::string_view
 
 // With `reverse`, indexes count from the highest score.
 Ranks PositionsOf(SortedSet& set, const Bounds& bounds, bool reverse = false) {
-  if (const auto* scores = std::get_if<Scores>(&bounds))
+  if (const auto* scores = std::get_if<ScoreBounds>(&bounds))
     return set.Between(scores->first, scores->second);
   if (const auto* strings = std::get_if<Strings>(&bounds))
     return set.Between(strings->first, strings->second);
@@ -149,7 +149,7 @@ absl::Status RemoveRange(Call& call) {
   return call.ReplyCount(positions.size());
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kSortedSetRangesRows[] = {
     {"zcount", Count<By::kScore>},
     {"zlexcount", Count<By::kLex>},
     {"zrange", ZRange},
@@ -166,6 +166,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> SortedSetRangeExecutors() { return kRows; }
+std::span<const ExecutorRow> SortedSetRangeExecutors() { return kSortedSetRangesRows; }
 
 }  // namespace kdb::exec

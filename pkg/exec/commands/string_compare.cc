@@ -186,10 +186,10 @@ absl::Status LongestCommonSubsequence(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {{"delex", DelEx}, {"lcs", LongestCommonSubsequence}};
+constexpr ExecutorRow kStringCompareRows[] = {{"delex", DelEx}, {"lcs", LongestCommonSubsequence}};
 
 }  // namespace
 
-std::span<const ExecutorRow> StringCompareExecutors() { return kRows; }
+std::span<const ExecutorRow> StringCompareExecutors() { return kStringCompareRows; }
 
 }  // namespace kdb::exec

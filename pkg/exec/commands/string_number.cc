@@ -72,7 +72,7 @@ absl::Status IncrByFloat(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kStringNumberRows[] = {
     {"incr", Incr},
     {"decr", Decr},
     {"incrby", IncrBy},
@@ -82,6 +82,6 @@ constexpr ExecutorRow kRows[] = {
 
 }  // namespace
 
-std::span<const ExecutorRow> StringNumberExecutors() { return kRows; }
+std::span<const ExecutorRow> StringNumberExecutors() { return kStringNumberRows; }
 
 }  // namespace kdb::exec

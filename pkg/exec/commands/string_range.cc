@@ -45,10 +45,10 @@ absl::Status SetRange(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {{"append", Append}, {"setrange", SetRange}};
+constexpr ExecutorRow kStringRangeRows[] = {{"append", Append}, {"setrange", SetRange}};
 
 }  // namespace
 
-std::span<const ExecutorRow> StringRangeExecutors() { return kRows; }
+std::span<const ExecutorRow> StringRangeExecutors() { return kStringRangeRows; }
 
 }  // namespace kdb::exec

@@ -77,12 +77,12 @@ absl::Status GetRange(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kStringReadRows[] = {
     {"get", Get}, {"mget", MGet}, {"strlen", StrLen}, {"getrange", GetRange}, {"substr", GetRange},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> StringReadExecutors() { return kRows; }
+std::span<const ExecutorRow> StringReadExecutors() { return kStringReadRows; }
 
 }  // namespace kdb::exec

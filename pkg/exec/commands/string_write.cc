@@ -162,13 +162,13 @@ absl::Status MSetNx(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
+constexpr ExecutorRow kStringWriteRows[] = {
     {"set", Set},       {"setnx", SetNx}, {"setex", SetEx}, {"psetex", PSetEx}, {"getset", GetSet},
     {"getdel", GetDel}, {"getex", GetEx}, {"mset", MSet},   {"msetnx", MSetNx},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> StringWriteExecutors() { return kRows; }
+std::span<const ExecutorRow> StringWriteExecutors() { return kStringWriteRows; }
 
 }  // namespace kdb::exec

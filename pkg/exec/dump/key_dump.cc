@@ -107,10 +107,10 @@ absl::Status Restore(Call& call) {
   return call.ReplyOk();
 }
 
-constexpr ExecutorRow kRows[] = {{"dump", Dump}, {"restore", Restore}};
+constexpr ExecutorRow kKeyDumpRows[] = {{"dump", Dump}, {"restore", Restore}};
 
 }  // namespace
 
-std::span<const ExecutorRow> KeyDumpExecutors() { return kRows; }
+std::span<const ExecutorRow> KeyDumpExecutors() { return kKeyDumpRows; }
 
 }  // namespace kdb::exec

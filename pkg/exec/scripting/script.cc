@@ -19,7 +19,7 @@ namespace kdb::exec {
 namespace {
 
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
-constexpr size_t kHexDigits = 40;
+constexpr size_t kSha1Digits = 40;
 
 std::string ToHex(std::string_view digest) {
   return absl::BytesToHexString({digest.data(), digest.size()});
@@ -94,7 +94,7 @@ absl::Status Eval(Call& call) {
 absl::Status EvalSha(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string digest = ParseDigest(call.args[1]);
-  if (call.args[1].size() != kHexDigits) return ReplyError(call, kNoScript);
+  if (call.args[1].size() != kSha1Digits) return ReplyError(call, kNoScript);
   KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
   std::string text;
   KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
@@ -108,7 +108,7 @@ absl::Status EvalSha(Call& call) {
   return RunScript(call, script, hex, key_count);
 }
 
-absl::Status Load(Call& call) {
+absl::Status ScriptLoad(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   const std::string_view text = call.args[2];
   const std::string digest = DigestOf(text), hex = ToHex(digest);
@@ -123,7 +123,7 @@ absl::Status Load(Call& call) {
   return absl::OkStatus();
 }
 
-absl::Status Exists(Call& call) {
+absl::Status ScriptExists(Call& call) {
   call.reply.Array(call.args.size() - 2);
   std::string text;
   for (const std::string_view hex : call.args.subspan(2)) {
@@ -137,7 +137,7 @@ absl::Status Exists(Call& call) {
   return absl::OkStatus();
 }
 
-absl::Status Flush(Call& call) {
+absl::Status ScriptFlush(Call& call) {
   if (call.args.size() > 3 ||
       (call.args.size() == 3 && !redis::EqualsIgnoreCase(call.args[2], "async") &&
        !redis::EqualsIgnoreCase(call.args[2], "sync"))) {
@@ -174,14 +174,20 @@ absl::Status Help(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kRows[] = {
-    {"eval", Eval},          {"eval_ro", Eval},         {"evalsha", EvalSha},
-    {"evalsha_ro", EvalSha}, {"script|exists", Exists}, {"script|flush", Flush},
-    {"script|help", Help},   {"script|kill", Kill},     {"script|load", Load},
+constexpr ExecutorRow kScriptRows[] = {
+    {"eval", Eval},
+    {"eval_ro", Eval},
+    {"evalsha", EvalSha},
+    {"evalsha_ro", EvalSha},
+    {"script|exists", ScriptExists},
+    {"script|flush", ScriptFlush},
+    {"script|help", Help},
+    {"script|kill", Kill},
+    {"script|load", ScriptLoad},
 };
 
 }  // namespace
 
-std::span<const ExecutorRow> ScriptExecutors() { return kRows; }
+std::span<const ExecutorRow> ScriptExecutors() { return kScriptRows; }
 
 }  // namespace kdb::exec

@@ -155,7 +155,7 @@ absl::Status TakeEvents(const std::vector<std::string>& replies, Values* values)
   return absl::OkStatus();
 }
 
-void Get(LocalCall& call) {
+void ConfigGet(LocalCall& call) {
   std::vector<const Parameter*> found;
   for (const Parameter& p : kParameters) {
     for (std::string_view pattern : call.args.subspan(2)) {
@@ -245,7 +245,7 @@ void ResetStat(LocalCall& call) {
 
 std::span<const LocalRow> ConfigRows() {
   static constexpr LocalRow kRows[] = {
-      {"config|get", Get},
+      {"config|get", ConfigGet},
       {"config|help", ReplyHelp},
       {"config|resetstat", ResetStat},
       {"config|set", Set},

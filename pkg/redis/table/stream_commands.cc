@@ -5,7 +5,7 @@
 namespace kdb::redis {
 namespace {
 
-constexpr std::string_view kVaries = "nondeterministic_output";
+constexpr std::string_view kReplyVaries = "nondeterministic_output";
 
 constexpr KeySpec KeysAfterStreams(int from) {
   return KeysAfter("STREAMS", from, kRO | kAccess, /*last=*/-1, /*limit=*/2);
@@ -41,7 +41,7 @@ constexpr Command kXgroupCommands[] = {
 constexpr Command kXinfoCommands[] = {
     kStreams.Read("xinfo|consumers", 4, Key(2, kRO | kAccess))
         .Level(kStreamLevel)
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .Doc("5.0.0", "key group", "Describes the consumers of a group",
              "O(M log N) for M consumers"),
     kStreams.Read("xinfo|groups", 3, Key(2, kRO | kAccess))
@@ -68,7 +68,7 @@ constexpr Command kStreamCommands[] = {
         .Fast()
         .Grows()
         .Is(kQuick)
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .KeyNotes("UPDATE instead of INSERT because of the optional trimming feature")
         .Doc("5.0.0",
              "key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value "
@@ -77,14 +77,14 @@ constexpr Command kStreamCommands[] = {
     kStreams.Write("xautoclaim", -6, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
         .Fast()
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .Doc("6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]",
              "Looks for idle pending entries, and gives them to a consumer",
              "O(M log N) for a count of M"),
     kStreams.Write("xclaim", -6, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
         .Fast()
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .Doc("5.0.0",
              "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] "
              "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
@@ -110,7 +110,7 @@ constexpr Command kStreamCommands[] = {
         .Doc("5.0.0", "key", "Counts the entries", "O(log N)"),
     kStreams.Read("xpending", -3, Key(1, kRO | kAccess))
         .Level(kStreamLevel)
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .Doc("5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]",
              "Lists the entries that were delivered and not acknowledged",
              "O(log N + M) for M entries looked at"),
@@ -150,7 +150,7 @@ constexpr Command kStreamCommands[] = {
     kStreams.Write("xtrim", -4, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
         .Is(kQuick)
-        .Tips(kVaries)
+        .Tips(kReplyVaries)
         .Doc("5.0.0", "key MAXLEN | MINID [= | ~] threshold [LIMIT count]",
              "Removes the oldest entries", "O(log N)"),
 };
