@@ -48,6 +48,11 @@ build: build-deps  ## release binaries in build/release/bin
 test: test-deps build  ## everything by ctest: labels unit, sim, process
 	@$(CTEST) --test-dir build/release -j $(JOBS)
 
+.PHONY: unit
+unit: build-deps  ## the unit tests alone; PKG=proxy: one package's, compiled so that the next edit takes seconds
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(echo redis-server); fi
+	@scripts/unit.sh $(JOBS) "$(PKG)"
+
 package: build-deps  ## a Debian package of the programs, with systemd units: build/release/eraftkdb_*.deb
 	$(call build_preset,release,binaries)
 	@rm -f build/release/eraftkdb_*.deb

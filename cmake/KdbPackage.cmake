@@ -1,7 +1,7 @@
 include(GoogleTest)
 
 # Most of a source's time goes into the headers and templates that its neighbours use, too. So a batch is far cheaper than its sources
-# one by one, but an edit compiles the whole batch again. `make unit` is for edits, and uses no batches.
+# one by one, but an edit compiles the whole batch again. `make unit PKG=` is for edits: it uses no batches in that package.
 option(KDB_UNITY "Compile the sources of a library several at a time" OFF)
 set(KDB_UNITY_SOURCES 30)
 set(KDB_UNITY_TESTS 16)
@@ -46,6 +46,10 @@ endfunction()
 
 # The test programs that `make unit` builds.
 add_custom_target(unit_tests)
+# Lists the name and folder of each package with unit tests, for scripts/unit.sh.
+set(KDB_UNIT_PACKAGES ${CMAKE_BINARY_DIR}/unit_packages.txt)
+file(WRITE ${KDB_UNIT_PACKAGES} "")
+set(KDB_EDITED "" CACHE STRING "The package that `make unit PKG=` names: its sources compile one by one, and without optimization")
 
 # kdb_glob(OUT pattern...): the package's files. A subfolder belongs to it, unless it has a CMakeLists.txt of its own.
 function(kdb_glob out)
@@ -73,6 +77,12 @@ function(kdb_package name)
   if(NOT ARG_TEST_PRECOMPILED)
     set(ARG_TEST_PRECOMPILED ${ARG_PRECOMPILED})
   endif()
+  set(edited OFF)
+  if(name STREQUAL KDB_EDITED)
+    set(edited ON)
+    set(ARG_SEPARATE ON)
+    set(ARG_SEPARATE_TESTS ON)
+  endif()
   kdb_glob(sources *.cc *.h)
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")
@@ -84,7 +94,14 @@ function(kdb_package name)
   endif()
   if(bodies)
     add_library(kdb_${name} STATIC ${sources})
-    kdb_use_precompiled(kdb_${name} ${ARG_PRECOMPILED})
+    if(edited)
+      # The tests' headers are the ones that are precompiled without optimization. Without it, GCC misses that CHECK never returns.
+      kdb_use_precompiled(kdb_${name} ${ARG_PRECOMPILED}_test)
+      target_link_libraries(kdb_${name} PRIVATE GTest::gmock)
+      target_compile_options(kdb_${name} PRIVATE -Wno-return-type)
+    else()
+      kdb_use_precompiled(kdb_${name} ${ARG_PRECOMPILED})
+    endif()
     if(KDB_UNITY AND NOT ARG_SEPARATE)
       kdb_compile_together(kdb_${name} ${KDB_UNITY_SOURCES} ${CMAKE_SOURCE_DIR} ${bodies})
     endif()
@@ -108,6 +125,8 @@ function(kdb_package name)
     target_link_libraries(${name}_test PRIVATE kdb_${name} ${ARG_TEST_DEPS} GTest::gmock GTest::gtest_main)
     if(ARG_LABEL STREQUAL unit)
       add_dependencies(unit_tests ${name}_test)
+      file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+      file(APPEND ${KDB_UNIT_PACKAGES} "${name} ${folder}\n")
     endif()
     gtest_discover_tests(${name}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
                          TEST_PREFIX ${name}. PROPERTIES LABELS ${ARG_LABEL} TIMEOUT ${KDB_TEST_SECONDS})
