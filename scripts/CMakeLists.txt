@@ -2,6 +2,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME scripts.layering
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layering.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.layering PROPERTIES LABELS unit TIMEOUT 60)
+add_test(NAME scripts.private_names COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/private_names.py ${CMAKE_SOURCE_DIR})
+set_tests_properties(scripts.private_names PROPERTIES LABELS unit TIMEOUT 60)
 add_test(NAME scripts.metrics COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/metrics.py
          WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.metrics PROPERTIES LABELS unit TIMEOUT 60)
@@ -10,7 +12,7 @@ set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT 60)
 # Debian's package prometheus has promtool. It is looked up when the test runs: `make deps` may install it after the build.
 add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT 180)
-foreach(script checks dashboards layering links manual)
+foreach(script checks dashboards layering links manual private_names)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(scripts.${script}_test PROPERTIES LABELS unit TIMEOUT 60)
 endforeach()

@@ -42,7 +42,7 @@ const memberpb::MemberView* Find(const memberpb::ListMembersReply& group, uint64
   return nullptr;
 }
 
-nlohmann::json ToJson(const memberpb::ListMembersReply& group) {
+nlohmann::json MembersToJson(const memberpb::ListMembersReply& group) {
   nlohmann::json members = nlohmann::json::array();
   for (const memberpb::MemberView& view : group.members()) {
     const catalog::Member& member = view.member();
@@ -87,7 +87,7 @@ absl::StatusOr<bool> HasCome(const memberpb::ListMembersReply& group, uint64_t i
 }
 
 std::string FormatMembers(const memberpb::ListMembersReply& group, Output output) {
-  if (output == Output::kJson) return ToJson(group).dump(2) + "\n";
+  if (output == Output::kJson) return MembersToJson(group).dump(2) + "\n";
   constexpr const char* kRow = "  {:<4}{:<24}{:<15}{:>12}  {}\n";
   std::string text = fmt::format("{} of cluster {}, term {}\n", shard::GroupName(group.gid()),
                                  group.cluster_id(), group.term());
@@ -173,7 +173,7 @@ absl::Status MemberCommands::ListAll() {
       troubles.push_back(
           fmt::format("{}: {}", shard::GroupName(gids[i]), std::string(group.status().message())));
     } else if (options_.output == Output::kJson) {
-      known.push_back(ToJson(*group));
+      known.push_back(MembersToJson(*group));
     } else {
       fmt::print("{}", FormatMembers(*group, options_.output));
     }

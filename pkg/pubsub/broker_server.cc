@@ -20,7 +20,7 @@ class Refused final : public net::Handler {
   void OnClosed(const absl::Status&) override {}
 };
 
-size_t BytesOf(const std::vector<pubsubpb::Message>& messages) {
+size_t TotalBytes(const std::vector<pubsubpb::Message>& messages) {
   size_t bytes = 0;
   for (const pubsubpb::Message& message : messages) {
     bytes += message.channel().size() + message.payload().size();
@@ -234,7 +234,7 @@ void BrokerServer::NotePublished() {
 }
 
 void BrokerServer::Publish(std::vector<pubsubpb::Message> messages, uint64_t dropped) {
-  size_t bytes = BytesOf(messages);
+  size_t bytes = TotalBytes(messages);
   if (logged_bytes_.load() + bytes > kMaxLoggedBytes) {
     dropped += std::exchange(messages, {}).size();
     bytes = 0;

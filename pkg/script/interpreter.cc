@@ -51,7 +51,7 @@ void CallFunction(Vm& vm, const Invocation& invocation) {
 }
 
 // The error's own text. Scripts may raise any value.
-std::string TextOf(Vm& vm, const Value& error) {
+std::string TextOfError(Vm& vm, const Value& error) {
   if (!error.is_table()) return fmt::format("ERR {}", Vm::ToText(error));
   const Value text = error.table->Get(vm.heap(), vm.shared().err);
   if (text.is_string() || text.is_number()) return Vm::ToText(text);
@@ -73,7 +73,7 @@ bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
     WriteReplyValue(vm, vm.Top(), invocation.max_reply_bytes, reply);
   } catch (const ScriptError& error) {
     reply.Rewind(begin);
-    ReplyError(vm, invocation.digest, TextOf(vm, error.value), reply);
+    ReplyError(vm, invocation.digest, TextOfError(vm, error.value), reply);
   } catch (const Stopped& stopped) {
     reply.Rewind(begin);
     ReplyError(vm, invocation.digest, stopped.reason, reply);
@@ -91,7 +91,7 @@ absl::StatusOr<std::vector<FunctionInfo>> RegisterFunctions(Vm& vm, const Progra
     vm.meter().Spend(CompileSteps(library.source.size()));
     return RunTopLevel(vm, library);
   } catch (const ScriptError& error) {
-    return RegistrationError(TextOf(vm, error.value));
+    return RegistrationError(TextOfError(vm, error.value));
   }
 }
 

@@ -24,7 +24,7 @@ class Packer {
  public:
   Packer(Vm& vm, TextBuffer& out) : vm_(vm), out_(out) {}
 
-  void MsgpackPack(const Value& value, int depth) {
+  void Pack(const Value& value, int depth) {
     switch (value.type) {
       case Type::kString:
         return Text(value.string->view());
@@ -117,7 +117,7 @@ class Packer {
     const uint64_t size = table.Length(vm_.heap());
     Header(size, 0x90, 0xDC);
     for (uint64_t i = 1; i <= size; ++i) {
-      MsgpackPack(table.Get(vm_.heap(), static_cast<int64_t>(i)), depth + 1);
+      Pack(table.Get(vm_.heap(), static_cast<int64_t>(i)), depth + 1);
     }
   }
 
@@ -129,8 +129,8 @@ class Packer {
     Header(size, 0x80, 0xDE);
     key = Value();
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) {
-      MsgpackPack(key, depth + 1);
-      MsgpackPack(value, depth + 1);
+      Pack(key, depth + 1);
+      Pack(value, depth + 1);
     }
   }
 
@@ -144,7 +144,7 @@ class Unpacker {
 
   size_t left() const { return data_.size(); }
 
-  Value MsgpackUnpack(int depth) {
+  Value Unpack(int depth) {
     vm_.meter().Spend(1);
     if (depth > kMaxUnpackedDepth) vm_.Throw("stack overflow (in function mp_decode_to_lua_type)");
     const int tag = static_cast<uint8_t>(Take(1)[0]);
@@ -228,7 +228,7 @@ class Unpacker {
   Value Array(uint32_t size, int depth) {
     Table* table = NewTable(vm_.heap());
     for (uint32_t i = 1; i <= size; ++i) {
-      const Value value = MsgpackUnpack(depth + 1);
+      const Value value = Unpack(depth + 1);
       table->Set(vm_.heap(), static_cast<double>(i), value);
     }
     return table;
@@ -237,8 +237,8 @@ class Unpacker {
   Value Map(uint32_t size, int depth) {
     Table* table = NewTable(vm_.heap());
     for (uint32_t i = 0; i < size; ++i) {
-      const Value key = MsgpackUnpack(depth + 1);
-      const Value value = MsgpackUnpack(depth + 1);
+      const Value key = Unpack(depth + 1);
+      const Value value = Unpack(depth + 1);
       vm_.RawSet(table, key, value);
     }
     return table;

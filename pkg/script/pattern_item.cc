@@ -7,7 +7,7 @@
 namespace kdb::script {
 namespace {
 
-using Kind = PatternItem::Kind;
+using ItemKind = PatternItem::Kind;
 using namespace std::string_view_literals;
 
 // Adds nothing if `to` is below `from`.
@@ -53,18 +53,18 @@ constexpr std::array<ByteSet, 256> kEscapes = [] {
 
 const ByteSet& Escaped(char c) { return kEscapes[static_cast<uint8_t>(c)]; }
 
-void Set(PatternItem& item, Kind kind, const char* next) {
+void Set(PatternItem& item, ItemKind kind, const char* next) {
   item.kind = kind;
   item.next = next;
 }
 
 void SetError(PatternItem& item, const char* error) {
-  Set(item, Kind::kMalformed, nullptr);
+  Set(item, ItemKind::kMalformed, nullptr);
   item.error = error;
 }
 
 void SetBytes(PatternItem& item, const ByteSet& bytes, const char* next, uint64_t set_steps = 0) {
-  Set(item, Kind::kOne, next);
+  Set(item, ItemKind::kOne, next);
   item.bytes = bytes;
   item.set_steps = set_steps;
 }
@@ -107,17 +107,17 @@ void ParseEscape(const char* text, PatternItem& item) {
   if (*text == '\0') {
     SetError(item, "malformed pattern (ends with '%')");
   } else if (*text >= '0' && *text <= '9') {
-    Set(item, Kind::kCopy, text + 1);
+    Set(item, ItemKind::kCopy, text + 1);
     item.capture = *text - '1';
   } else if (*text == 'b') {
     if (text[1] == '\0' || text[2] == '\0') return SetError(item, "unbalanced pattern");
-    Set(item, Kind::kBalanced, text + 3);
+    Set(item, ItemKind::kBalanced, text + 3);
     item.opener = text[1];
     item.closer = text[2];
   } else if (*text == 'f') {
     if (text[1] != '[') return SetError(item, "missing '[' after '%f' in pattern");
     ParseSet(text + 1, item);
-    if (item.kind == Kind::kOne) item.kind = Kind::kFrontier;
+    if (item.kind == ItemKind::kOne) item.kind = ItemKind::kFrontier;
   } else {
     SetBytes(item, Escaped(*text), text + 1);
   }
@@ -127,10 +127,10 @@ void ParseWithoutRepetition(const char* text, PatternItem& item) {
   if (*text == '%') return ParseEscape(text + 1, item);
   if (*text == '[') return ParseSet(text, item);
   if (*text == '.') return SetBytes(item, Complement({}), text + 1);
-  if (*text == '(' && text[1] == ')') return Set(item, Kind::kPosition, text + 2);
-  if (*text == '(') return Set(item, Kind::kOpen, text + 1);
-  if (*text == ')') return Set(item, Kind::kClose, text + 1);
-  if (*text == '$' && text[1] == '\0') return Set(item, Kind::kAtEnd, text + 1);
+  if (*text == '(' && text[1] == ')') return Set(item, ItemKind::kPosition, text + 2);
+  if (*text == '(') return Set(item, ItemKind::kOpen, text + 1);
+  if (*text == ')') return Set(item, ItemKind::kClose, text + 1);
+  if (*text == '$' && text[1] == '\0') return Set(item, ItemKind::kAtEnd, text + 1);
   SetBytes(item, kLiterals[static_cast<uint8_t>(*text)], text + 1);
 }
 
@@ -138,14 +138,14 @@ void ParseWithoutRepetition(const char* text, PatternItem& item) {
 
 void ParsePatternItem(const char* text, PatternItem& item) {
   ParseWithoutRepetition(text, item);
-  if (item.kind != Kind::kOne) return;
+  if (item.kind != ItemKind::kOne) return;
   const char suffix = *item.next;
   if (suffix == '?') {
-    Set(item, Kind::kOptional, item.next + 1);
+    Set(item, ItemKind::kOptional, item.next + 1);
   } else if (suffix == '-') {
-    Set(item, Kind::kShortest, item.next + 1);
+    Set(item, ItemKind::kShortest, item.next + 1);
   } else if (suffix == '*' || suffix == '+') {
-    Set(item, Kind::kLongest, item.next + 1);
+    Set(item, ItemKind::kLongest, item.next + 1);
     item.least = suffix == '+' ? 1 : 0;
   }
 }

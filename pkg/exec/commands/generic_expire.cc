@@ -8,7 +8,7 @@ namespace kdb::exec {
 namespace {
 
 constexpr int64_t kNoKey = -2;
-constexpr int64_t kNoExpiry = -1;
+constexpr int64_t kTtlWithoutExpiry = -1;
 
 absl::Status ExpireGeneric(Call& call, redis::ExpireUnit unit) {
   KDB_ASSIGN_OR_RETURN(redis::ExpireRequest request,
@@ -39,7 +39,7 @@ absl::Status TtlGeneric(Call& call, redis::ExpireUnit unit) {
   Entry entry;
   KDB_RETURN_IF_ERROR(call.keys.Find(call.args[1], &entry));
   if (!entry.found() || !entry.head().expire_ms) {
-    call.reply.Integer(entry.found() ? kNoExpiry : kNoKey);
+    call.reply.Integer(entry.found() ? kTtlWithoutExpiry : kNoKey);
     return absl::OkStatus();
   }
   const int64_t expire_ms = *entry.head().expire_ms;

@@ -35,7 +35,7 @@ struct Formula {
 };
 
 // Returns whether to go on.
-using Visit = absl::FunctionRef<bool(std::string_view member, double score)>;
+using VisitMember = absl::FunctionRef<bool(std::string_view member, double score)>;
 
 // Infinities of both signs, or one with the weight 0, give 0 in Redis.
 double ZeroIfNan(double score) { return std::isnan(score) ? 0 : score; }
@@ -45,7 +45,7 @@ double Combine(Aggregate aggregate, double so_far, double next) {
   return (aggregate == Aggregate::kMin ? next < so_far : next > so_far) ? next : so_far;
 }
 
-void Unite(const Formula& formula, Work& work, Visit visit) {
+void Unite(const Formula& formula, Work& work, VisitMember visit) {
   using Next = std::tuple<std::string_view, size_t, uint64_t>;  // order key, source, rank
   std::priority_queue<Next, std::vector<Next>, std::greater<>> heap;
   const auto steps =
@@ -72,7 +72,7 @@ void Unite(const Formula& formula, Work& work, Visit visit) {
 }
 
 // Keeps the members of the first source that all others have, or that none has.
-void Filter(const Formula& formula, Visit visit) {
+void Filter(const Formula& formula, VisitMember visit) {
   const bool in_all = formula.operation == Operation::kIntersection;
   const Source& first = formula.sources.front();
   for (uint64_t rank = 0; rank < first.members->size(); ++rank) {
@@ -89,7 +89,7 @@ void Filter(const Formula& formula, Visit visit) {
 }
 
 // Redis adds scores from the smallest source to the largest, and rounding shows that order.
-void Evaluate(Call& call, Formula& formula, Visit visit) {
+void Evaluate(Call& call, Formula& formula, VisitMember visit) {
   if (formula.operation != Operation::kDifference) {
     std::ranges::stable_sort(formula.sources, {},
                              [](const Source& s) { return s.members->size(); });

@@ -80,7 +80,7 @@ absl::StatusOr<Query> ParseQuery(redis::Arguments args, std::optional<Query> fix
   return query;
 }
 
-Ranks Select(SortedSet& set, const Query& query) {
+Ranks SelectRanks(SortedSet& set, const Query& query) {
   const Ranks all = PositionsOf(set, query.bounds, query.reverse);
   if (query.by == By::kRank) return all;
   const auto offset = static_cast<uint64_t>(query.offset);
@@ -95,7 +95,7 @@ absl::Status ReplyRange(Call& call, std::optional<Query> fixed) {
   KDB_ASSIGN_OR_RETURN(const Query query,
                        ParseQuery(call.ArgumentsFrom(2), fixed, /*stores=*/false));
   KDB_ASSIGN_OR_RETURN(const auto set, call.keys.Open<SortedSet>(call.args[1]));
-  const Ranks positions = Select(*set, query);
+  const Ranks positions = SelectRanks(*set, query);
   call.Expect(positions.size());
   call.reply.Array(positions.size() * (query.with_scores && !call.resp3() ? 2 : 1));
   for (uint64_t i = 0; i < positions.size(); ++i) {
@@ -120,7 +120,7 @@ absl::Status ZRangeStore(Call& call) {
                        ParseQuery(call.ArgumentsFrom(3), std::nullopt, /*stores=*/true));
   KDB_ASSIGN_OR_RETURN(const auto source, call.keys.Open<SortedSet>(call.args[2]));
   KDB_ASSIGN_OR_RETURN(const auto target, call.keys.Create<SortedSet>(call.args[1]));
-  const Ranks positions = Select(*source, query);
+  const Ranks positions = SelectRanks(*source, query);
   target->Expect(positions.size());
   for (uint64_t i = positions.first; i < positions.last; ++i) {
     const auto [member, score] = source->At(i);

@@ -120,7 +120,7 @@ class Lcs {
   std::vector<Match> matches_;
 };
 
-void ReplyRange(Call& call, size_t begin, size_t length) {
+void ReplyMatchRange(Call& call, size_t begin, size_t length) {
   call.reply.Array(2);
   call.reply.Integer(static_cast<int64_t>(begin));
   call.reply.Integer(static_cast<int64_t>(begin + length - 1));
@@ -136,8 +136,8 @@ void ReplyMatches(Call& call, const Lcs& lcs, const LcsOptions& options) {
   call.reply.Array(matches.size());
   for (const Match& match : matches) {
     call.reply.Array(options.with_match_length ? 3 : 2);
-    ReplyRange(call, match.a, match.length);
-    ReplyRange(call, match.b, match.length);
+    ReplyMatchRange(call, match.a, match.length);
+    ReplyMatchRange(call, match.b, match.length);
     if (options.with_match_length) call.reply.Integer(static_cast<int64_t>(match.length));
   }
   call.reply.Bulk("len");

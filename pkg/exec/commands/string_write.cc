@@ -37,7 +37,7 @@ absl::StatusOr<bool> Allows(const Call& call, const SetOptions& options, Entry& 
   return equal == if_equal;
 }
 
-absl::Status Set(Call& call) {
+absl::Status SetCommand(Call& call) {
   KDB_ASSIGN_OR_RETURN(SetOptions options, redis::ParseSetOptions(call.args));
   if (options.compares() && call.env.level < 1) return redis::SyntaxError();
   std::optional<int64_t> expire_ms;
@@ -163,8 +163,8 @@ absl::Status MSetNx(Call& call) {
 }
 
 constexpr ExecutorRow kStringWriteRows[] = {
-    {"set", Set},       {"setnx", SetNx}, {"setex", SetEx}, {"psetex", PSetEx}, {"getset", GetSet},
-    {"getdel", GetDel}, {"getex", GetEx}, {"mset", MSet},   {"msetnx", MSetNx},
+    {"set", SetCommand}, {"setnx", SetNx}, {"setex", SetEx}, {"psetex", PSetEx}, {"getset", GetSet},
+    {"getdel", GetDel},  {"getex", GetEx}, {"mset", MSet},   {"msetnx", MSetNx},
 };
 
 }  // namespace

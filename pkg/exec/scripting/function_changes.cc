@@ -27,7 +27,7 @@ absl::Status SaveLibraries(Call& call, LibrarySet set) {
   return call.ReplyOk();
 }
 
-absl::Status SubcommandSyntaxError(const Call& call) {
+absl::Status FunctionSyntaxError(const Call& call) {
   return ClientError(fmt::format(
       "ERR unknown subcommand or wrong number of arguments for '{}'. Try FUNCTION HELP.",
       call.args[1]));
@@ -137,7 +137,7 @@ absl::StatusOr<LibrarySet> RegisterPayload(Environment& env, std::string_view pa
 }
 
 absl::Status FunctionRestore(Call& call) {
-  if (call.args.size() > 4) return SubcommandSyntaxError(call);
+  if (call.args.size() > 4) return FunctionSyntaxError(call);
   redis::Arguments args = call.ArgumentsFrom(3);
   const bool flushes = args.Option("FLUSH"), replaces = args.Option("REPLACE");
   if (!args.done() && !args.Option("APPEND")) {
@@ -164,7 +164,7 @@ absl::Status FunctionDelete(Call& call) {
 }
 
 absl::Status FunctionFlush(Call& call) {
-  if (call.args.size() > 3) return SubcommandSyntaxError(call);
+  if (call.args.size() > 3) return FunctionSyntaxError(call);
   redis::Arguments args = call.ArgumentsFrom(2);
   if (!args.done() && !args.Option("SYNC") && !args.Option("ASYNC")) {
     return ClientError("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");

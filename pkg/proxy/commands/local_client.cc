@@ -13,7 +13,7 @@
 namespace kdb::proxy {
 namespace {
 
-int64_t Seconds(Clock::Duration d) {
+int64_t WholeSeconds(Clock::Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
 }
 
@@ -164,7 +164,7 @@ std::string DescribeClient(const ClientInfo& client, Clock::Duration now) {
       "cmd={} "
       "user={} redir={} resp={} lib-name={} lib-ver={}",
       client.id, client.address, client.local_address, client.fd, client.name,
-      Seconds(now - client.since), Seconds(now - client.last_command_at), Flags(client),
+      WholeSeconds(now - client.since), WholeSeconds(now - client.last_command_at), Flags(client),
       client.database, client.subscriptions[0], client.subscriptions[1], client.subscriptions[2],
       client.queued, client.input_bytes, client.output_bytes,
       client.input_bytes + client.output_bytes, client.last_command, client.login.name(),

@@ -53,7 +53,7 @@ void CheckValues(const std::vector<Call>& calls, const DecidedAt& decided_at, Wo
   }
 }
 
-int64_t Number(const Call& read) {
+int64_t NumberRead(const Call& read) {
   const std::string text = read.results[0].value_or("0");
   int64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);
@@ -62,7 +62,7 @@ int64_t Number(const Call& read) {
 
 // Nobody can tell which INCR took effect, only how many: between two reads of a key to which
 // nothing else is done no more than were not decided before the first.
-void CheckCounters(const std::vector<Call>& calls, const DecidedAt& decided_at, World& world) {
+void CheckLateCounters(const std::vector<Call>& calls, const DecidedAt& decided_at, World& world) {
   std::map<std::string, std::vector<std::pair<int64_t, int64_t>>> under_way;  // from, to
   for (const Call& call : calls) {
     if (call.args[0] != "incr" || call.outcome == Outcome::kNothing) continue;
@@ -80,7 +80,7 @@ void CheckCounters(const std::vector<Call>& calls, const DecidedAt& decided_at, 
       const int64_t most = std::count_if(incrs.begin(), incrs.end(), [&](const auto& incr) {
         return incr.first <= read.ret && incr.second >= before->call;
       });
-      const int64_t more = Number(read) - Number(*before);
+      const int64_t more = NumberRead(read) - NumberRead(*before);
       if (more > most) {
         world.Problem(fmt::format("late write: {} grew by {} where {} INCRs were under way", key,
                                   more, most));
@@ -94,7 +94,7 @@ void CheckCounters(const std::vector<Call>& calls, const DecidedAt& decided_at, 
 
 void CheckLateWrites(const std::vector<Call>& calls, const DecidedAt& decided_at, World& world) {
   CheckValues(calls, decided_at, world);
-  CheckCounters(calls, decided_at, world);
+  CheckLateCounters(calls, decided_at, world);
 }
 
 }  // namespace kdb::sim

@@ -18,7 +18,7 @@
 namespace kdb::sim {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+using SteadyClock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kProgressEvery{10};
 // A cluster that refuses most commands, or does nothing until all is healed, would pass every other
@@ -56,8 +56,8 @@ class Suite {
 
   const ProcessRunner& runner_;
   const SuiteOptions& options_;
-  const Clock::time_point start_ = Clock::now();
-  Clock::time_point last_progress_ = start_;
+  const SteadyClock::time_point start_ = SteadyClock::now();
+  SteadyClock::time_point last_progress_ = start_;
   uint64_t started_ = 0;
   uint64_t ended_ = 0;
   uint64_t operations_ = 0;  // answered
@@ -163,17 +163,17 @@ void Suite::Count(uint64_t number, Result result) {
     fmt::print("FAILED: {}\n{}\n", result.scenario.ToText(), result.Explain());
     failed_.emplace(number, std::move(result));
   }
-  if (Clock::now() - last_progress_ >= kProgressEvery) PrintProgress();
+  if (SteadyClock::now() - last_progress_ >= kProgressEvery) PrintProgress();
   std::fflush(stdout);
 }
 
 void Suite::PrintProgress() {
-  last_progress_ = Clock::now();
+  last_progress_ = SteadyClock::now();
   fmt::print("{} of {}, {} failed\n", ended_, size(), failed_.size());
 }
 
 void Suite::PrintSummary() const {
-  double seconds = std::chrono::duration<double>(Clock::now() - start_).count();
+  double seconds = std::chrono::duration<double>(SteadyClock::now() - start_).count();
   fmt::print("{} runs in {:.0f} s ({:.1f} a second), {:.0f} s simulated; {} failed\n", ended_,
              seconds, static_cast<double>(ended_) / seconds, simulated_seconds_, failed_.size());
   fmt::print("operations: {} answered, {} of them under faults; {} timed out, {} unknown\n",
