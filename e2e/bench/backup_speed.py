@@ -11,7 +11,7 @@ from typing import Any
 from e2e.harness import Test, run
 from e2e.harness.backups import EmptyServers, Tool, run_all
 from e2e.harness.cluster import Cluster, Failure, http, wait_for
-from e2e.harness.redis_client import ArrayClient
+from e2e.harness.redis_client import Client
 
 VALUE_BYTES = 500
 BATCH = 200
@@ -19,7 +19,7 @@ BATCH = 200
 
 def load(test: Test, port: int, numbers: range) -> None:
     """The values are random hex digits."""
-    with ArrayClient(port) as client:
+    with Client(port) as client:
         for first in range(0, len(numbers), BATCH):
             values = test.random.randbytes(VALUE_BYTES // 2 * BATCH).hex()
             pairs = [(f"key:{n:012}", values[i * VALUE_BYTES:(i + 1) * VALUE_BYTES]) for i, n in enumerate(numbers[first:first + BATCH])]

@@ -5,7 +5,7 @@ import io
 import json
 import subprocess
 
-from e2e.harness.redis_client import ArrayClient, Client, ErrorReply, command
+from e2e.harness.redis_client import Client, ErrorReply, command
 
 KEYS = 100_000
 VALUE_BYTES = 64
@@ -29,10 +29,6 @@ class RespConnection(Client):
         self.send(b"".join(command("SET", key, value) for key, value in pairs))
         for _ in pairs:
             self.reply()
-
-
-class ArrayConnection(ArrayClient, RespConnection):
-    """Also reads arrays."""
 
 
 def load_keys(port, count, chunk=500):

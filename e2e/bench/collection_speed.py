@@ -6,7 +6,7 @@ import statistics
 import time
 
 from e2e.bench import cleanup, closed_loop, elements
-from e2e.bench.clients import ArrayConnection, NotMeasured, command
+from e2e.bench.clients import NotMeasured, RespConnection, command
 from e2e.bench.scale import settle
 from e2e.bench.systems import wait_for
 
@@ -84,7 +84,7 @@ def _throughput(systems, sizes, say):
     _fill(systems, sizes.elements, HSET="hash", RPUSH="list", SADD="set", ZADD="zset")
     say(f"all systems hold four collections of {sizes.elements:,} elements")
     for system in systems.values():
-        with ArrayConnection(system.port) as connection:
+        with RespConnection(system.port) as connection:
             connection.run("XGROUP", "CREATE", "stream", "group", "$", "MKSTREAM")
     rows = {}
     chosen = points(sizes.elements)
@@ -119,7 +119,7 @@ def _deletes(systems, sizes, _say):
     commands = {"DEL of a hash": ("DEL", "hash"), "LTRIM to 100 elements": ("LTRIM", "list", middle, middle + 99)}
     figures = {title: {} for title in commands}
     for name, system in systems.items():
-        with ArrayConnection(system.port) as connection:
+        with RespConnection(system.port) as connection:
             if connection.run("EXISTS", "hash") == b":0":
                 _fill({name: system}, sizes.elements, HSET="hash", RPUSH="list")
             for title, words in commands.items():
@@ -132,7 +132,7 @@ def _deletes(systems, sizes, _say):
 def _wake(system):
     """Medians of a push until its waiter has the element, and of a SET. They take turns, each after the same rest."""
     sets, wakes = [], []
-    with ArrayConnection(system.port) as pusher, ArrayConnection(system.port) as waiter:
+    with RespConnection(system.port) as pusher, RespConnection(system.port) as waiter:
         for _ in range(_WAKES):
             waiter.send(command("BLPOP", "jobs", 0))
             wait_for("BLPOP blocks", lambda: b"blocked_clients:1\r" in pusher.run("INFO", "clients"))
@@ -162,7 +162,7 @@ def _aged(system, push, pop, pops, seconds):
 
     elements.fill(system.port, push, key, range(_WAITING), _WAITING)
     young = rate(_WAITING)
-    with ArrayConnection(system.port) as connection:
+    with RespConnection(system.port) as connection:
         for first in range(later, later + pops, _WAITING):
             elements.fill(system.port, push, key, range(first, first + _WAITING), _WAITING)
             connection.run(pop, key, _WAITING)
@@ -176,7 +176,7 @@ def _aged_stream(system, entries, seconds):
     script = f"for i = 1, {per_script} do redis.call('XADD', KEYS[1], 'MAXLEN', '~', {_WAITING}, '*', 'field', i) end return 1"
 
     def rate_after(count):
-        with ArrayConnection(system.port) as connection:
+        with RespConnection(system.port) as connection:
             for _ in range(count // per_script):
                 connection.run("EVAL", script, 1, key)
         settle(system)

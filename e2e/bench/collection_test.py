@@ -5,13 +5,13 @@ import os
 import unittest
 
 from e2e.bench import closed_loop, collection_report, collection_speed, elements, huge, report
-from e2e.bench.clients import ArrayConnection, ErrorReply, NotMeasured, command
+from e2e.bench.clients import ErrorReply, NotMeasured, RespConnection, command
 from e2e.harness import procfs
 
 
 def commands(encoded):
     """Fails if a length in `encoded` is wrong."""
-    connection = ArrayConnection.__new__(ArrayConnection)  # to nobody
+    connection = RespConnection.__new__(RespConnection)  # to nobody
     connection.reader = io.BufferedReader(io.BytesIO(encoded))
     decoded = []
     while connection.reader.peek(1):

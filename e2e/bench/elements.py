@@ -2,7 +2,6 @@
 
 import itertools
 import random
-import re
 
 from e2e.bench.clients import RespConnection, command
 from e2e.bench.closed_loop import Load
@@ -43,10 +42,8 @@ def fill(port, verb, key, numbers, per_command):
 
 def _scan(connection, key, cursor, count):
     """The next cursor, and the numbers of the members."""
-    connection.run("SSCAN", key, cursor, "COUNT", count)  # returns the array's first line
-    cursor, members = connection.reply(), int(connection.reply()[1:])
-    encoded = connection.reader.read(members * len(_ELEMENT["SADD"][1](0)))
-    return cursor, [int(digits) for digits in re.findall(rb"m(\d+)", encoded)]
+    cursor, members = connection.run("SSCAN", key, cursor, "COUNT", count)
+    return cursor, [int(member[1:]) for member in members]
 
 
 def fill_hash_from_sets(port, key, sets, per_scan):

@@ -8,8 +8,9 @@ import threading
 import time
 
 from e2e.bench.clients import NotMeasured, RespConnection, load_keys
-from e2e.bench.systems import http_get, wait_for
+from e2e.bench.systems import wait_for
 from e2e.harness import procfs
+from e2e.harness.cluster import http
 
 KEYS = 1_000_000
 IDLE_CONNECTIONS = 2000
@@ -120,7 +121,7 @@ def _kill_and_time(cluster, names, keys):
 
         def poll_ready():
             for name, process in old.items():
-                if name not in ready and http_get(process["admin"], "/readyz", 1)[0] == 200:
+                if name not in ready and http(process["admin"], "/readyz", 1)[0] == 200:
                     ready[name] = time.monotonic() - start
             return len(ready) == len(old)
 

@@ -6,7 +6,7 @@ import pathlib
 import time
 
 from e2e.bench import cleanup, closed_loop, elements
-from e2e.bench.clients import ArrayConnection, Client, ErrorReply, NotMeasured, RespConnection, command
+from e2e.bench.clients import Client, ErrorReply, NotMeasured, RespConnection, command
 from e2e.bench.scale import settle
 from e2e.bench.systems import PatientKdb
 from e2e.harness import procfs
@@ -62,7 +62,7 @@ def _loaded(cluster, load, ops):
 
 def _warm(cluster, count):
     """Reads every page of the hash and the list."""
-    with ArrayConnection(cluster.port) as connection:
+    with RespConnection(cluster.port) as connection:
         cursor = None
         while cursor != b"0":
             cursor, _ = connection.run("HSCAN", "{h}hash", cursor or 0, "MATCH", "none", "COUNT", _PER_COMMAND)
@@ -121,7 +121,8 @@ def _first_line(port, words):
     with Client(port, PatientKdb.DEADLINE_S) as client:
         began = time.monotonic()
         client.send(command(*words))
-        return client.reply(), time.monotonic() - began
+        is_array = client.reader.peek(1).startswith(b"*")  # its elements may be far too many to read
+        return client.reader.readline().rstrip() if is_array else client.reply(), time.monotonic() - began
 
 
 def _watch_memory(pids, until):

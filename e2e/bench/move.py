@@ -11,6 +11,7 @@ import time
 from e2e.bench import scale
 from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection
 from e2e.harness import procfs
+from e2e.harness.cluster import die_with_parent
 
 CONNECTIONS = 50
 PIPELINES = (1, 16)
@@ -53,7 +54,7 @@ class Writers:
         for name in ("port", "keys", "connections", "pipeline", "rate", "value_bytes"):
             argv += [f"--{name.replace('_', '-')}", str(getattr(self, name))]
         with subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                              preexec_fn=procfs.end_with_parent) as child:
+                              preexec_fn=die_with_parent) as child:
             try:
                 if child.stdout.readline() == "ready\n":
                     action()

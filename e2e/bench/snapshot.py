@@ -10,7 +10,8 @@ import statistics
 import time
 
 from e2e.bench.clients import NotMeasured, RedisBenchmark, RespConnection
-from e2e.bench.systems import http_get, metrics, wait_for
+from e2e.bench.systems import metrics, wait_for
+from e2e.harness.cluster import http
 
 MIB = 1 << 20
 VALUE_BYTES = 64 << 10
@@ -38,7 +39,7 @@ def _wipe(cluster, name):
     lost = data.rename(f"{data}.lost")
     os.kill(old["pid"], signal.SIGKILL)
     wait_for(f"{name} on an empty disk",
-             lambda: cluster.processes()[name]["pid"] not in (0, old["pid"]) and http_get(old["admin"], "/startupz")[0] == 200)
+             lambda: cluster.processes()[name]["pid"] not in (0, old["pid"]) and http(old["admin"], "/startupz")[0] == 200)
     shutil.rmtree(lost)
 
 

@@ -1,5 +1,6 @@
 """The systems under test, each as processes on loopback with its data below one directory."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -7,32 +8,29 @@ import re
 import shutil
 import signal
 import subprocess
-import time
-import urllib.error
-import urllib.request
 
 from e2e.bench.clients import KEYS, NotMeasured, RespConnection, grpc_load, load_keys
-from e2e.harness import procfs
+from e2e.harness import cluster, procfs
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, http
+from e2e.harness.redis_server import DURABLE, RedisServer
 
 _START_TIMEOUT_S = 60
 _STOP_TIMEOUT_S = 30
 
 
-def http_get(address, path, timeout_s=5):
-    """(status, body); status 0 when nobody answers."""
+@contextlib.contextmanager
+def _measuring():
+    """Turns a failure of the harness into a figure that is missing."""
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=timeout_s) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, ""
-    except (urllib.error.URLError, OSError):
-        return 0, ""
+        yield
+    except Failure as error:
+        raise NotMeasured(str(error)) from None
 
 
 def metrics(address):
     """Prometheus text summed over labels: name -> value. Empty when nobody answers."""
     sums = {}
-    for line in http_get(address, "/metrics")[1].splitlines():
+    for line in http(address, "/metrics", timeout=5)[1].splitlines():
         match = re.match(r"([a-zA-Z_:][\w:]*)(?:\{.*\})? (\S+)", line)
         if match and not match[1].endswith("_bucket"):
             sums[match[1]] = sums.get(match[1], 0.0) + float(match[2])
@@ -40,14 +38,8 @@ def metrics(address):
 
 
 def wait_for(what, condition, timeout_s=_START_TIMEOUT_S):
-    deadline = time.monotonic() + timeout_s
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise NotMeasured(f"{what}: not within {timeout_s} s")
-        time.sleep(0.01)
+    with _measuring():
+        return cluster.wait_for(what, condition, timeout_s, step=0.01)
 
 
 class System:
@@ -58,14 +50,20 @@ class System:
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
         self._children = []
+        self._redis = {}
 
     def _spawn(self, name, argv, env=None):
         with open(self.directory / f"{name}.log", "ab") as log:
             # A session of its own, so that Ctrl-C reaches the benchmark only, which then ends all in order.
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                                     env=os.environ | (env or {}), start_new_session=True, preexec_fn=procfs.end_with_parent)
+                                     env=os.environ | (env or {}), start_new_session=True, preexec_fn=die_with_parent)
         self._children.append((name, child))
         return child
+
+    def _start_redis(self, name, program, settings, port):
+        self._redis[name] = RedisServer(program, self.directory / name, settings, port, own_session=True)
+        with _measuring():
+            self._redis[name].start()
 
     def _fresh_directory(self):
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -88,10 +86,12 @@ class System:
                 child.kill()
                 child.wait()
         self._children.clear()
+        while self._redis:
+            self._redis.popitem()[1].stop()
 
     def pids(self):
         """Process name -> pid."""
-        return {name: child.pid for name, child in self._children}
+        return {name: child.pid for name, child in self._children} | {name: server.process.pid for name, server in self._redis.items()}
 
     def cpu_s(self):
         """The CPU time that all servers have used."""
@@ -130,17 +130,7 @@ class Redis(System):
 
     def start(self):
         self._fresh_directory()
-        self._spawn("redis", ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir",
-                              str(self.directory), "--save", "", "--appendonly", "yes", "--appendfsync", "always"])
-        wait_for("redis-server answers", self._answers)
-
-    def _answers(self):
-        self._check_running()
-        try:
-            with RespConnection(self.port) as connection:
-                return connection.run("PING") == b"+PONG"
-        except (OSError, NotMeasured):
-            return False
+        self._start_redis("redis", "redis-server", DURABLE, self.port)
 
     def preload(self):
         load_keys(self.port, KEYS)
@@ -172,9 +162,7 @@ class Kvrocks(Redis):
 
     def start(self):
         self._fresh_directory()
-        self._spawn("kvrocks", [str(self._binary), "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(self.directory),
-                                "--log-dir", "stdout", "--rocksdb.write_options.sync", "yes"])
-        wait_for("kvrocks answers", self._answers)
+        self._start_redis("kvrocks", self._binary, {"log-dir": "stdout", "rocksdb.write_options.sync": "yes"}, self.port)
 
 
 class RedisCluster(System):
@@ -190,12 +178,7 @@ class RedisCluster(System):
     def start(self):
         self._fresh_directory()
         for port in self._ports:
-            directory = self.directory / str(port)
-            directory.mkdir()
-            self._spawn(f"redis-{port}", ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", str(directory),
-                                          "--save", "", "--appendonly", "yes", "--appendfsync", "always",
-                                          "--cluster-enabled", "yes", "--cluster-port", str(port + 2)])
-        wait_for("both redis-servers answer", lambda: self._all_say(b"cluster_state:"))
+            self._start_redis(f"redis-{port}", "redis-server", DURABLE | {"cluster-enabled": "yes", "cluster-port": port + 2}, port)
         with RespConnection(self.port) as connection:
             connection.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
             connection.run("CLUSTER", "MEET", "127.0.0.1", self._ports[1], self._ports[1] + 2)
@@ -207,11 +190,7 @@ class RedisCluster(System):
                 yield connection.run(*words)
 
     def _all_say(self, *lines):
-        self._check_running()
-        try:
-            return all(line in info for info in self._ask_all("CLUSTER", "INFO") for line in lines)
-        except (OSError, NotMeasured):
-            return False
+        return all(line in info for info in self._ask_all("CLUSTER", "INFO") for line in lines)
 
     def keys(self):
         return sum(int(reply[1:]) for reply in self._ask_all("DBSIZE"))
@@ -236,18 +215,18 @@ class Etcd(System):
 
     def start(self):
         self._fresh_directory()
-        cluster = ",".join(f"{name}=http://{peer}" for name, peer in self._peers.items())
+        members = ",".join(f"{name}=http://{peer}" for name, peer in self._peers.items())
         for name, client in self._clients.items():
             self._spawn(name, ["etcd", "--name", name, "--data-dir", str(self.directory / name),
                                "--listen-client-urls", f"http://{client}", "--advertise-client-urls", f"http://{client}",
                                "--listen-peer-urls", f"http://{self._peers[name]}",
                                "--initial-advertise-peer-urls", f"http://{self._peers[name]}",
-                               "--initial-cluster", cluster, "--initial-cluster-state", "new", "--logger", "zap"])
+                               "--initial-cluster", members, "--initial-cluster-state", "new", "--logger", "zap"])
         wait_for("etcd is healthy", self._healthy)
 
     def _healthy(self):
         self._check_running()
-        return all(http_get(client, "/health")[0] == 200 for client in self._clients.values())
+        return all(http(client, "/health")[0] == 200 for client in self._clients.values())
 
     def leader(self):
         leaders = [name for name, client in self._clients.items() if metrics(client).get("etcd_server_is_leader") == 1]
@@ -280,48 +259,36 @@ class Kdb(System):
 
     def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3):
         super().__init__(directory)
-        self._replicas = replicas
-        self._groups = groups
         self.name = name
         self.port = port
-        self._kdbctl = pathlib.Path(build) / "bin" / "kdbctl"
-        self._data = self.directory / "cluster"
         self.healthy_ms = None
+        self._cluster = Cluster(build, self.directory / "cluster", groups=groups, port=port, own_session=True)
+        if replicas != 3:  # an older build may lack the option
+            self._cluster.demo_flags = ["--replicas", str(replicas)]
 
     def start(self, fresh=True, env=None):
         """Sets healthy_ms to the time that kdbctl measured. `env` has settings for all servers."""
         if fresh:
             self._fresh_directory()
-        log = self.directory / "kdbctl.log"
-        log.unlink(missing_ok=True)
-        groups = ["--groups", str(self._groups)] if self._groups > 1 else []  # an older build may lack the option
-        replicas = ["--replicas", str(self._replicas)] if self._replicas != 3 else []
-        self._spawn("kdbctl", [str(self._kdbctl), "demo", "--dir", str(self._data), "--port", str(self.port), *groups, *replicas],
-                    env)
-        healthy = wait_for("kdbctl demo is healthy", lambda: self._said(log, r"healthy after (\d+) ms"), 90 * self._groups)
-        self.healthy_ms = int(healthy[1])
-        wait_for("kdbctl demo is ready", lambda: self._said(log, r"ready: "))
-
-    def _said(self, log, pattern):
-        self._check_running()
-        return re.search(pattern, log.read_text(errors="replace"))
+        self._cluster.env = os.environ | (env or {})
+        with _measuring():
+            self._cluster.start(90 * self._cluster.groups)
+        self.healthy_ms = int(re.findall(r"healthy after (\d+) ms", self._cluster.log.read_text(errors="replace"))[-1])
 
     def stop(self):
-        pids = self.pids() if self._children else {}
+        pids = self.pids()
         super().stop()
+        self._cluster.stop(check=False)
         for name, pid in pids.items():  # only after kdbctl itself was killed
-            if procfs.running(pid):
-                wait_for(f"{name} ends", lambda pid=pid: not procfs.running(pid), _STOP_TIMEOUT_S)
+            wait_for(f"{name} ends", lambda pid=pid: not procfs.running(pid), _STOP_TIMEOUT_S)
 
     def processes(self):
         """The servers as kdbctl lists them."""
-        state = json.loads((self._data / "demo.json").read_text())
-        return {process["name"]: process for process in state["processes"]}
+        return {process["name"]: process for process in self._cluster.processes()}
 
     def ctl(self, *arguments):
         """What kdbctl prints."""
-        meta = ",".join(process["address"] for process in self.processes().values() if process["kind"] == "meta")
-        done = subprocess.run([str(self._kdbctl), "--meta", meta, *arguments], capture_output=True, text=True, check=False)
+        done = subprocess.run(self._cluster.ctl_argv(*arguments), capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise NotMeasured(f"kdbctl {' '.join(arguments)}: {done.stderr.strip()}")
         return done.stdout
@@ -338,10 +305,8 @@ class Kdb(System):
         return json.loads(self.ctl("-o", "json", "member", "list", "1"))["members"]
 
     def pids(self):
-        try:
-            return {name: process["pid"] for name, process in self.processes().items() if process["pid"]}
-        except (FileNotFoundError, KeyError):
-            return {}
+        servers = self.processes() if self._cluster.demo else {}
+        return super().pids() | {name: process["pid"] for name, process in servers.items() if process["pid"]}
 
     def leader(self):
         for name, process in self.processes().items():
@@ -389,8 +354,5 @@ class PatientKdb(Kdb):
             argv[at] = f"{host}:{int(port) + 1}"
         argv[argv.index("--instance") + 1] = "patient"
         self._spawn("patient", [*argv, "--deadline", f"{self.DEADLINE_S}s"], env)
-        wait_for("the patient proxy is ready", lambda: http_get(argv[argv.index("--admin-listen") + 1], "/readyz")[0] == 200)
+        wait_for("the patient proxy is ready", lambda: http(argv[argv.index("--admin-listen") + 1], "/readyz")[0] == 200)
         self.port += 1
-
-    def pids(self):
-        return super().pids() | {name: child.pid for name, child in self._children if name == "patient"}

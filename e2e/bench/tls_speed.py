@@ -2,17 +2,16 @@
 
 import argparse
 import concurrent.futures
-import contextlib
 import socket
 import ssl
 import statistics
 import subprocess
 import time
-from typing import Iterator
 
 from e2e.harness import Test, percentiles, run
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
+from e2e.harness.cluster import Failure, free_ports
 from e2e.harness.redis_client import Client
+from e2e.harness.redis_server import DURABLE, RedisServer
 from e2e.harness.secure_cluster import SecureCluster
 
 POINTS = (("set", 1), ("get", 1), ("set", 16), ("get", 16))  # a command, and the depth of its pipeline
@@ -28,29 +27,21 @@ def rate(options: list[str], command: str, depth: int, requests: int) -> float:
     return float(result.stdout.splitlines()[-1].split(",")[1].strip('"'))
 
 
-@contextlib.contextmanager
-def redis(test: Test, cluster: SecureCluster) -> Iterator[int]:
-    """Yields its plain port; the next one has TLS."""
+def redis(test: Test, cluster: SecureCluster) -> RedisServer:
+    """The port after its plain one has TLS."""
     port, certs = free_ports(2), cluster.certs / "clients"
-    argv = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--tls-port", str(port + 1), "--tls-auth-clients", "no",
-            "--tls-cert-file", str(certs / "tls.crt"), "--tls-key-file", str(certs / "tls.key"), "--dir", str(test.work),
-            "--save", "", "--appendonly", "yes", "--appendfsync", "always"]
-    with subprocess.Popen(argv, stdout=subprocess.DEVNULL, preexec_fn=die_with_parent) as server:
-        try:
-            wait_for("Redis", lambda: subprocess.run(["redis-cli", "-p", str(port), "ping"], capture_output=True, check=False).returncode == 0, 30)
-            yield port
-        finally:
-            server.terminate()
+    tls = {"tls-port": port + 1, "tls-auth-clients": "no", "tls-cert-file": certs / "tls.crt", "tls-key-file": certs / "tls.key"}
+    return RedisServer("redis-server", test.work / "redis", DURABLE | tls, port)
 
 
 def throughput(test: Test, plain: SecureCluster, secure: SecureCluster) -> None:
     with Client(plain.port) as client:
         client.run("ACL", "SETUSER", "app", "on", ">secret", "~key:*", "+@read", "+@write", "+config|get")
     tls = ["--tls", "--cacert", str(plain.ca)]
-    with redis(test, plain) as port:
+    with redis(test, plain) as server:
         setups = {"plain": ["-p", str(plain.port)], "cluster TLS": ["-p", str(secure.port)],
                   "a user": ["-p", str(plain.port), "--user", "app", "-a", "secret"], "client TLS": ["-p", str(plain.port), *tls],
-                  "Redis": ["-p", str(port)], "Redis TLS": ["-p", str(port + 1), *tls]}
+                  "Redis": ["-p", str(server.port)], "Redis TLS": ["-p", str(server.port + 1), *tls]}
         for command, depth in POINTS:
             warm = {name: rate(options, command, depth, 10_000 * depth) for name, options in setups.items()}
             rounds = [{name: rate(options, command, depth, int(warm[name] * test.args.seconds)) for name, options in setups.items()}

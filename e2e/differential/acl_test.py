@@ -4,9 +4,9 @@ import re
 import shlex
 
 from e2e import harness
-from e2e.harness import resp
 from e2e.harness.cluster import Cluster, Failure
-from e2e.harness.reference import REDIS_7_4, RedisServer
+from e2e.harness.redis_client import Client
+from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_4
 
 ROUNDS = 300
 RULES = ("on off nopass resetpass >one >two <one reset clearselectors skip-sanitize-payload sanitize-payload "
@@ -125,12 +125,12 @@ def comparable(args, reply):
 class Both:
     """A connection to each server."""
 
-    def __init__(self, test, addresses):
+    def __init__(self, test, ports):
         self.test = test
-        self.connections = [resp.Connection(address) for address in addresses]
+        self.connections = [Client(port) for port in ports]
 
     def same(self, *args, after=""):
-        ours, theirs = (comparable(args, connection.run(*args)) for connection in self.connections)
+        ours, theirs = (comparable(args, connection.run_typed(*args)) for connection in self.connections)
         if ours != theirs:
             raise Failure(f"{args} {after}\n  ours:  {ours}\n  Redis: {theirs}")
         self.test.add(replies=1)
@@ -156,21 +156,20 @@ def rules_and_verdicts(test, admin):
         admin.same("ACL", "LIST", after=rules)
         for call in test.random.sample(CALLS, 12):
             admin.same("ACL", "DRYRUN", "u", *call.split(), after=user)
-    names = sorted(name.value.decode() for name in admin.connections[1].run("COMMAND", "LIST").value)
+    names = sorted(name.value.decode() for name in admin.connections[1].run_typed("COMMAND", "LIST").value)
     admin.same("ACL", "SETUSER", "u", "reset", *(f"-{name}" for name in names))
     for connection in admin.connections:
-        connection.run("HELLO", "3")
+        connection.run_typed("HELLO", "3")
     admin.same("ACL", "SETUSER", "u", "(+get)", ">one")
     admin.same("ACL", "GETUSER", "u")
     admin.same("ACL", "DELUSER", "u")
 
 
 def main(test):
-    if not REDIS_7_4.exists():
-        raise harness.missing("Redis 7.4")
-    with Cluster(test.build, test.work / "cluster") as cluster, RedisServer(test.work / "redis", REDIS_7_4, "7.4.") as redis:
-        addresses = [("127.0.0.1", cluster.redis_ports()[0]), redis.address]
-        admin, client = Both(test, addresses), Both(test, addresses)
+    reference = RedisServer(redis_7_4(), test.work / "redis", REFERENCE)
+    with Cluster(test.build, test.work / "cluster") as cluster, reference as redis:
+        ports = [cluster.port, redis.port]
+        admin, client = Both(test, ports), Both(test, ports)
         for line in CONVERSATION.strip().splitlines():
             args = [word.replace("\\n", "\n") for word in shlex.split(line.removeprefix("! "))]
             (admin if line.startswith("!") else client).same(*args)

@@ -1,10 +1,9 @@
 """Clients that write and delete keys all the while."""
 
-import contextlib
 import threading
 
-from e2e.harness import resp
 from e2e.harness.cluster import Failure
+from e2e.harness.redis_client import Client, command
 
 LASTING = 2000
 PASSING = 2000
@@ -18,12 +17,12 @@ def key(kind, number):
 class Churn:
     """Writers and deleters of passing keys, until stopped."""
 
-    def __init__(self, addresses, seed_of):
+    def __init__(self, ports, seed_of):
         self.stopped = threading.Event()
         self.changes = 0
         self.errors = []
         self.lock = threading.Lock()
-        self.threads = [threading.Thread(target=self._run, args=(addresses[i % len(addresses)], seed_of()))
+        self.threads = [threading.Thread(target=self._run, args=(ports[i % len(ports)], seed_of()))
                         for i in range(WRITERS)]
 
     def __enter__(self):
@@ -42,9 +41,9 @@ class Churn:
         if not self.changes:
             raise Failure("nothing changed meanwhile, nothing is proved")
 
-    def _run(self, address, rng):
+    def _run(self, port, rng):
         try:
-            with contextlib.closing(resp.Connection(address)) as connection:
+            with Client(port) as connection:
                 self._write(connection, rng)
         except Exception as e:  # a writer sees it
             with self.lock:
@@ -56,8 +55,8 @@ class Churn:
             # Lasting keys are overwritten and get an expiry, too: they stay.
             commands.append([b"SET", key(b"lasting", rng.randrange(LASTING)), b"%d" % rng.randrange(1000)])
             commands.append([b"EXPIRE", key(b"lasting", rng.randrange(LASTING)), b"100000"])
-            connection.send(b"".join(map(resp.encode, commands)))
-            replies = connection.read_replies(len(commands))
+            connection.send(b"".join(command(*args) for args in commands))
+            replies = connection.raw_replies(len(commands))
             with self.lock:
                 self.changes += len(replies)
                 self.errors += [r for r in replies if r.startswith(b"-")]

@@ -3,12 +3,12 @@
 A name, then what is sent; every case runs on a connection of its own.
 """
 
-from e2e.harness.resp import encode
+from e2e.harness.redis_client import command
 
 
 def commands(*lines):
     """Words of each line as a command."""
-    return b"".join(encode(line.encode().split(b" ")) for line in lines)
+    return b"".join(command(*line.encode().split(b" ")) for line in lines)
 
 
 def bulk(size):
@@ -46,7 +46,7 @@ CASES = {
     "client reply off, bad mode": commands("CLIENT REPLY OFF", "CLIENT REPLY MAYBE", "CLIENT REPLY ON"),
     "client names": commands("CLIENT GETNAME", "CLIENT SETNAME a", "CLIENT GETNAME", "HELLO 3", "CLIENT SETNAME b",
                              "CLIENT GETNAME", "RESET", "CLIENT GETNAME"),
-    "client name, taken back": commands("CLIENT SETNAME a") + encode([b"CLIENT", b"SETNAME", b""]) + commands("CLIENT GETNAME"),
+    "client name, taken back": commands("CLIENT SETNAME a") + command(b"CLIENT", b"SETNAME", b"") + commands("CLIENT GETNAME"),
     "client list and kill errors": commands("CLIENT LIST TYPE bogus", "CLIENT LIST ID x", "CLIENT LIST BOGUS", "CLIENT"),
     # --- Pub/sub. With several names PUBSUB CHANNELS and UNSUBSCRIBE tell them in no order.
     "subscribe": commands("SUBSCRIBE p:a p:b p:a", "PSUBSCRIBE p:x*", "SSUBSCRIBE p:s", "GET c:none", "HELLO 3", "PUBLISH p:a x",
@@ -83,15 +83,15 @@ CASES = {
     "hello 3 and back": commands("HELLO 3", "GET c:none", "HELLO 2", "GET c:none", "HELLO", "HELLO 3", "HELLO"),
     "hello of no version": commands("HELLO 1", "HELLO 4", "HELLO 0", "HELLO -1", "HELLO x", "HELLO 3.0", "GET c:none"),
     "hello setname": commands("HELLO 3 SETNAME me", "CLIENT GETNAME", "HELLO 3 setname you", "CLIENT GETNAME"),
-    "hello bad name": encode([b"HELLO", b"3", b"SETNAME", b"a b"]) + commands("CLIENT GETNAME", "GET c:none"),
+    "hello bad name": command(b"HELLO", b"3", b"SETNAME", b"a b") + commands("CLIENT GETNAME", "GET c:none"),
     "hello auth": commands("HELLO 3 AUTH default any", "HELLO 2 AUTH nobody any", "HELLO 2 AUTH default", "GET c:none"),
     "hello auth and name": commands("HELLO 3 AUTH default x SETNAME n", "CLIENT GETNAME"),
     "hello bad options": commands("HELLO 3 BOGUS", "HELLO 3 SETNAME", "HELLO 3 AUTH", "HELLO BOGUS 3"),
     "auth without a password": commands("AUTH x", "AUTH default x", "AUTH nobody x", "AUTH", "AUTH a b c"),
     # --- What is unknown.
     "unknown commands": commands("BOGUS", "bogus a b c", "GETT k", "SUBSCRIBEX a", "|", "get|x"),
-    "unknown with long arguments": encode([b"x" * 300, b"y" * 300]) + encode([b"BOGUS", b"a" * 100, b"b" * 100, b"c"]),
-    "unknown with odd bytes": encode([b"bo\r\ngus", b"\x00\xff"]) + encode([b"", b""]) + encode([b"\x00"]),
+    "unknown with long arguments": command(b"x" * 300, b"y" * 300) + command(b"BOGUS", b"a" * 100, b"b" * 100, b"c"),
+    "unknown with odd bytes": command(b"bo\r\ngus", b"\x00\xff") + command(b"", b"") + command(b"\x00"),
     "unknown subcommands": commands("CLIENT BOGUS", "CONFIG BOGUS x", "COMMAND BOGUS", "CLIENT BOGUS a b"),
     "arity of subcommands": commands("CLIENT ID x", "CONFIG GET", "CONFIG SET a", "COMMAND GETKEYS", "COMMAND COUNT x"),
     "no transaction to end": commands("EXEC", "DISCARD", "exec"),
@@ -124,14 +124,14 @@ CASES = {
     "http post": b"POST / HTTP/1.1\r\nHost: localhost\r\n\r\n",
     "http host": b"Host: localhost\r\nPING\r\n",
     # --- Much at once.
-    "many keys": encode([b"DEL"] + [b"c:m%d" % i for i in range(50_000)]),
-    "many values": encode([b"MSET"] + [b"c:v%d" % (i // 2) for i in range(20_000)])
-                   + encode([b"MGET"] + [b"c:v%d" % i for i in range(10_001)])
-                   + encode([b"UNLINK"] + [b"c:v%d" % i for i in range(10_001)]),
-    "many arguments for one": encode([b"GET"] + [b"k"] * 100_000) + encode([b"SET"] + [b"k"] * 1000) + commands("PING"),
-    "many arguments for nothing": encode([b"BOGUS"] + [b"k"] * 100_000),
-    "a key of 100 kB": encode([b"SET", b"c:" + b"k" * 100_000, b"v"]) + encode([b"GET", b"c:" + b"k" * 100_000])
-                       + encode([b"DEL", b"c:" + b"k" * 100_000]),
+    "many keys": command(b"DEL", *[b"c:m%d" % i for i in range(50_000)]),
+    "many values": command(b"MSET", *[b"c:v%d" % (i // 2) for i in range(20_000)])
+                   + command(b"MGET", *[b"c:v%d" % i for i in range(10_001)])
+                   + command(b"UNLINK", *[b"c:v%d" % i for i in range(10_001)]),
+    "many arguments for one": command(b"GET", *[b"k"] * 100_000) + command(b"SET", *[b"k"] * 1000) + commands("PING"),
+    "many arguments for nothing": command(b"BOGUS", *[b"k"] * 100_000),
+    "a key of 100 kB": command(b"SET", b"c:" + b"k" * 100_000, b"v") + command(b"GET", b"c:" + b"k" * 100_000)
+                       + command(b"DEL", b"c:" + b"k" * 100_000),
 }
 
 # Nothing follows these: the line never ends.

@@ -7,29 +7,24 @@ import threading
 
 from e2e import harness
 from e2e.differential.connection_cases import CASES, PASSWORD_CASES, UNENDED_CASES, commands
-from e2e.harness import resp
+from e2e.harness import instrumented
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, free_ports, http, wait_for
-from e2e.harness.reference import RedisServer
+from e2e.harness.redis_client import Client, command
+from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_0
 
 END = b"$8\r\nthe-end.\r\n"
 GOLDEN = pathlib.Path(__file__).with_name("golden.txt")
 PIPELINE = 100_000
 
 
-def converse(address, data):
+def converse(port, data):
     """What comes back for `data`, and whether the server closed; client ids and the version are blanked."""
-    connection = resp.Connection(address, timeout=10)
-    try:
+    with Client(port, instrumented.seconds(10)) as connection:
         # The sender must not wait for a reader that waits for it.
-        sender = threading.Thread(target=send, args=(connection, data), daemon=True)
-        sender.start()
-        answer, closed = connection.read_until(END)
-    except TimeoutError:
-        answer, closed = connection.unread, "never answered"
-    finally:
-        connection.close()
+        threading.Thread(target=send, args=(connection, data), daemon=True).start()
+        answer, end = connection.read_until(END)
     answer = re.sub(rb"(\$7\r\nversion\r\n)\$\d+\r\n7\.\d+\.\d+", rb"\1V", answer)
-    return re.sub(rb"(\$2\r\nid\r\n:)\d+", rb"\1N", answer), closed
+    return re.sub(rb"(\$2\r\nid\r\n:)\d+", rb"\1N", answer), end
 
 
 def send(connection, data):
@@ -53,14 +48,14 @@ def compare(test, cases, ours, theirs, tail=commands("ECHO the-end.")):
 
 
 def shorten(answer):
-    data, closed = answer
+    data, end = answer
     text = repr(data) if len(data) < 900 else f"{data[:450]!r} ... {data[-400:]!r} ({len(data)} bytes)"
-    return f"{text}, closed: {closed}"
+    return f"{text}, end: {end}"
 
 
-def pipeline(test, address):
+def pipeline(test, port):
     """100,000 commands in one go: answers in order, each its own."""
-    connection = resp.Connection(address)
+    connection = Client(port)
     data, expected = [commands("DEL c:n c:s")], [None]
     for i in range(PIPELINE // 4):
         # A write waits for the reads before it, so a read comes only now and then.
@@ -68,7 +63,7 @@ def pipeline(test, address):
         data.append(commands("INCR c:n", f"ECHO {i}", f"SET c:s {i}", last))
         expected += [b":%d\r\n" % (i + 1), echo(i), b"+OK\r\n", echo(i)]
     threading.Thread(target=send, args=(connection, b"".join(data)), daemon=True).start()
-    for i, (got, want) in enumerate(zip(connection.read_replies(len(expected)), expected)):
+    for i, (got, want) in enumerate(zip(connection.raw_replies(len(expected)), expected)):
         if want is not None and got != want:
             raise Failure(f"reply {i} of the pipeline is {got[:100]!r}, not {want!r}")
     test.add(pipelined=len(expected))
@@ -80,16 +75,16 @@ def echo(number):
     return b"$%d\r\n%s\r\n" % (len(text), text)
 
 
-def golden(test, address):
+def golden(test, port):
     """Rows that Redis 7.0 does not have: golden.txt follows the documentation of the version that has them."""
-    connection = resp.Connection(address)
+    connection = Client(port)
     lines = [line for line in GOLDEN.read_text().splitlines() if line and not line.startswith("#")]
-    for command, want in zip(lines[::2], lines[1::2]):
-        words = [w.encode().decode("unicode_escape").encode("latin-1") for w in command.removeprefix("> ").split(" ")]
-        connection.send(resp.encode(words))
-        got = connection.read_reply().decode("latin-1").encode("unicode_escape").decode()
+    for line, want in zip(lines[::2], lines[1::2]):
+        words = [w.encode().decode("unicode_escape").encode("latin-1") for w in line.removeprefix("> ").split(" ")]
+        connection.send(command(*words))
+        got = connection.raw_reply().decode("latin-1").encode("unicode_escape").decode()
         if not re.fullmatch(want if want.startswith("(?:") else re.escape(want), got):
-            raise Failure(f"{command}\n  gave {got}\n  not  {want}")
+            raise Failure(f"{line}\n  gave {got}\n  not  {want}")
         test.add(golden=1)
     connection.close()
 
@@ -101,7 +96,7 @@ class PasswordProxy:
         self.file = test.work / "passwords"
         self.write(*passwords)
         base = free_ports()
-        self.address = ("127.0.0.1", base)
+        self.port = base
         self.admin = f"127.0.0.1:{base + 1}"
         flags = {"--instance": "proxy-password", "--listen": f"127.0.0.1:{base}", "--admin-listen": self.admin,
                  "--password-file": str(self.file)}
@@ -126,25 +121,25 @@ class PasswordProxy:
 
     def accepts(self, password):
         try:
-            connection = resp.Connection(self.address)
+            connection = Client(self.port)
         except OSError:
             return False
-        reply = connection.run("AUTH", password)
+        reply = connection.run_typed("AUTH", password)
         connection.close()
         return reply.value == b"OK"
 
 
 def passwords(test, proxy, redis):
-    reference = resp.Connection(redis.address)
-    reference.run("ACL", "SETUSER", "default", "resetpass", ">one", ">two")
-    compare(test, PASSWORD_CASES, proxy.address, redis.address, tail=commands("AUTH one", "ECHO the-end."))
-    old = resp.Connection(proxy.address)
-    old.run("AUTH", "one")
+    reference = Client(redis.port)
+    reference.run_typed("ACL", "SETUSER", "default", "resetpass", ">one", ">two")
+    compare(test, PASSWORD_CASES, proxy.port, redis.port, tail=commands("AUTH one", "ECHO the-end."))
+    old = Client(proxy.port)
+    old.run_typed("AUTH", "one")
     proxy.write("two", "three")
     wait_for("the password file is read again", lambda: proxy.accepts("three"), 20)
     if proxy.accepts("one") or not proxy.accepts("two"):
         raise Failure("the new password file does not count as written")
-    if old.run("PING").value != b"PONG":
+    if old.run_typed("PING").value != b"PONG":
         raise Failure("a connection lost its authentication when the file changed")
 
 
@@ -153,10 +148,10 @@ def proxy_argv(state):
 
 
 def main(test):
-    with Cluster(test.build, test.work / "cluster") as cluster, RedisServer(test.work / "redis") as redis:
-        ours = ("127.0.0.1", cluster.redis_ports()[0])
-        compare(test, CASES, ours, redis.address)
-        compare(test, UNENDED_CASES, ours, redis.address, tail=b"")
+    with Cluster(test.build, test.work / "cluster") as cluster, RedisServer(redis_7_0(), test.work / "redis", REFERENCE) as redis:
+        ours = cluster.port
+        compare(test, CASES, ours, redis.port)
+        compare(test, UNENDED_CASES, ours, redis.port, tail=b"")
         golden(test, ours)
         pipeline(test, ours)
         with PasswordProxy(test, proxy_argv(cluster.processes()), ("one", "two")) as proxy:

@@ -6,7 +6,7 @@
 import collections
 
 from e2e.differential import dump, value_args
-from e2e.harness import resp
+from e2e.harness.redis_client import Reply
 
 CLOCK_SECONDS = 60  # of a machine that is busy; generated times are farther apart
 
@@ -155,7 +155,7 @@ def same_infos(args, ours, theirs):
         return same_rows(args, ours, theirs)
     return len(ours.value) == len(theirs.value) and all(
         a == b or name.startswith(OURS_ONLY) or (isinstance(a.value, list) and isinstance(b.value, list)
-                                                 and same_rows(args, resp.Reply("*", [a]), resp.Reply("*", [b])))
+                                                 and same_rows(args, Reply("*", [a]), Reply("*", [b])))
         for name, a, b in zip(map(bytes.lower, args[2:]), ours.value, theirs.value))
 
 

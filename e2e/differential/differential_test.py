@@ -8,9 +8,9 @@ import collections
 from e2e import harness
 from e2e.differential import differences
 from e2e.differential.generator import ELSEWHERE, ROWS, Generator
-from e2e.harness import resp
 from e2e.harness.cluster import Cluster, Failure
-from e2e.harness.reference import RedisServer
+from e2e.harness.redis_client import Client, command, decode, inline_command
+from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_0
 
 PROXIES = 2
 MAX_FAILURES = 20
@@ -21,17 +21,17 @@ class Pair:
     """One client's connection to us, and its twin to Redis."""
 
     def __init__(self, ours, theirs):
-        self.addresses = (ours, theirs)
+        self.ports = (ours, theirs)
         self.connect()
 
     def connect(self):
-        self.ours, self.theirs = (resp.Connection(a) for a in self.addresses)
+        self.ours, self.theirs = (Client(port) for port in self.ports)
 
     def reconnect(self):
         """Both must have closed."""
         for connection in (self.ours, self.theirs):
-            rest, closed = connection.read_until(b"never")
-            if rest or not closed:
+            rest, end = connection.read_until(b"never")
+            if rest or end != "closed":
                 raise Failure(f"after QUIT came {rest!r}")
             connection.close()
         self.connect()
@@ -39,18 +39,18 @@ class Pair:
     def run(self, data, count):
         for connection in (self.ours, self.theirs):
             connection.send(data)
-        return list(zip(self.ours.read_replies(count), self.theirs.read_replies(count)))
+        return list(zip(self.ours.raw_replies(count), self.theirs.raw_replies(count)))
 
 
-def table_rows(address):
+def table_rows(port):
     """Full names of our command table, subcommands too, without those that other tests compare."""
     def names(rows):
         for row in rows:
             yield row.value[0].value
             yield from names(row.value[differences.SUBCOMMANDS].value)
 
-    connection = resp.Connection(address)
-    rows = sorted(name for name in names(connection.run("COMMAND").value) if not name.decode().startswith(ELSEWHERE))
+    connection = Client(port)
+    rows = sorted(name for name in names(connection.run_typed("COMMAND").value) if not name.decode().startswith(ELSEWHERE))
     connection.close()
     return rows
 
@@ -64,15 +64,15 @@ def check_rows(names):
 class Run:
     """Counts of one run."""
 
-    def __init__(self, test, addresses, reference):
+    def __init__(self, test, ports, reference):
         self.test = test
         self.random = test.random
-        names = table_rows(addresses[0])
+        names = table_rows(ports[0])
         check_rows(names)
         self.generator = Generator(self.random, names)
-        self.pairs = [Pair(addresses[i % PROXIES], reference) for i in range(2 * PROXIES)]
+        self.pairs = [Pair(ports[i % PROXIES], reference) for i in range(2 * PROXIES)]
         for pair in self.pairs[PROXIES:]:
-            pair.run(resp.encode([b"HELLO", b"3"]), 1)
+            pair.run(command(b"HELLO", b"3"), 1)
         self.per_row = collections.Counter()
         self.per_reason = collections.Counter()
         self.failures = []
@@ -94,8 +94,8 @@ class Run:
 
     def encode(self, args):
         if not self.random.randrange(10) and sum(map(len, args)) < 10_000:
-            return resp.encode_inline(args)
-        return resp.encode(args)
+            return inline_command(args)
+        return command(*args)
 
     def step(self):
         pair = self.random.choice(self.pairs)
@@ -110,22 +110,22 @@ class Run:
         if any(row == "script|flush" for row, _ in commands):
             # SCRIPT FLUSH does not reach the texts that other proxies keep.
             for other in self.pairs[:PROXIES]:
-                other.run(resp.encode([b"SCRIPT", b"FLUSH"]), 1)
+                other.run(command(b"SCRIPT", b"FLUSH"), 1)
         self.check_keyspace(pair)
 
     def check_keyspace(self, pair):
         """INFO's numbers of keys, with nothing under way: it does not wait for commands before it in a pipeline."""
         args = [b"INFO", b"keyspace"]
         for _ in range(INFO_TRIES):
-            (ours, theirs), = pair.run(resp.encode(args), 1)
+            (ours, theirs), = pair.run(command(*args), 1)
             if b"keyspace_error:TIMEOUT" not in ours:
                 break
             self.test.add(info_timeouts=1)
-        if differences.keyspace_counts(resp.decode(ours)) != differences.keyspace_counts(resp.decode(theirs)):
+        if differences.keyspace_counts(decode(ours)) != differences.keyspace_counts(decode(theirs)):
             self.fail(args, ours, theirs)
 
     def judge(self, row, args, ours, theirs):
-        difference = differences.explain(row, args, resp.decode(ours), resp.decode(theirs))
+        difference = differences.explain(row, args, decode(ours), decode(theirs))
         if difference is not None:
             self.per_reason[difference.reason] += 1
             return
@@ -145,16 +145,16 @@ class Run:
 
 def main(test):
     if test.args.port:
-        addresses = [("127.0.0.1", test.args.port + i) for i in range(PROXIES)]
-        return play(test, addresses)
+        ports = [test.args.port + i for i in range(PROXIES)]
+        return play(test, ports)
     with Cluster(test.build, test.work / "cluster", proxies=PROXIES) as cluster:
-        play(test, [("127.0.0.1", port) for port in cluster.redis_ports()])
+        play(test, cluster.redis_ports())
 
 
-def play(test, addresses):
-    resp.Connection(addresses[0]).run("FLUSHALL")
-    with RedisServer(test.work / "redis") as redis:
-        run = Run(test, addresses, redis.address)
+def play(test, ports):
+    Client(ports[0]).run_typed("FLUSHALL")
+    with RedisServer(redis_7_0(), test.work / "redis", REFERENCE) as redis:
+        run = Run(test, ports, redis.port)
         run.play(test.args.commands)
     for reason, count in sorted(run.per_reason.items()):
         test.say(f"{count:6} differed: {reason}")

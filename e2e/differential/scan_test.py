@@ -5,23 +5,23 @@ Threads write and delete other keys while walks go on; each call of a walk goes 
 
 from e2e import harness
 from e2e.differential.churn import LASTING, Churn, key
-from e2e.harness import resp
 from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.redis_client import Client, command
 
 PROXIES = 2
 
 
 class Walker:
-    def __init__(self, test, addresses):
+    def __init__(self, test, ports):
         self.test = test
         self.random = test.random
-        self.connections = [resp.Connection(a) for a in addresses]
+        self.connections = [Client(port) for port in ports]
 
     def walk(self, *options, between=lambda: None):
         """Every key of a whole walk, and the number of its calls."""
         cursor, keys, calls = b"0", [], 0
         while True:
-            reply = self.random.choice(self.connections).run("SCAN", cursor, *options)
+            reply = self.random.choice(self.connections).run_typed("SCAN", cursor, *options)
             if reply.is_error():
                 raise Failure(f"SCAN {cursor}: {reply.value}")
             cursor, page = reply.value[0].value, [k.value for k in reply.value[1].value]
@@ -46,12 +46,12 @@ class Walker:
         return calls
 
 
-def fill(address):
-    connection = resp.Connection(address)
-    connection.run("FLUSHALL")
+def fill(port):
+    connection = Client(port)
+    connection.run_typed("FLUSHALL")
     names = [key(b"lasting", i) for i in range(LASTING)]
-    connection.send(b"".join(resp.encode([b"SET", name, b"v"]) for name in names))
-    connection.read_replies(len(names))
+    connection.send(b"".join(command(b"SET", name, b"v") for name in names))
+    connection.raw_replies(len(names))
     connection.close()
     return set(names)
 
@@ -102,11 +102,11 @@ def quiet_walk(walker, lasting):
 
 def main(test):
     with Cluster(test.build, test.work / "cluster", proxies=PROXIES) as cluster:
-        addresses = [("127.0.0.1", port) for port in cluster.redis_ports()]
-        lasting = fill(addresses[0])
-        walker = Walker(test, addresses)
+        ports = cluster.redis_ports()
+        lasting = fill(ports[0])
+        walker = Walker(test, ports)
         quiet_walk(walker, lasting)
-        with Churn(addresses, lambda: type(test.random)(test.random.randrange(1 << 32))) as churn:
+        with Churn(ports, lambda: type(test.random)(test.random.randrange(1 << 32))) as churn:
             for what, options, wanted, allowed in checks(lasting):
                 walker.check(what, options, wanted, allowed)
             for _ in range(test.args.transfers):

@@ -8,7 +8,7 @@ import time
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import Cluster, Failure, die_with_parent
 from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
-from e2e.harness.redis_client import ArrayClient, ErrorReply, command
+from e2e.harness.redis_client import Client, ErrorReply, command
 
 LARGEST = 16 * MIB
 ENDLESS = ("EVAL", "while true do end", 0)
@@ -47,7 +47,7 @@ def largest_requests():
 
 def memory(test, cluster):
     over = []
-    with PatientProxy(test, cluster) as proxy, ArrayClient(proxy.port, instrumented.seconds(PATIENCE_S)) as client:
+    with PatientProxy(test, cluster) as proxy, Client(proxy.port, instrumented.seconds(PATIENCE_S)) as client:
         fill_caches(client)
         for title, pipeline, error in largest_requests():
             with PeakMemory(cluster, [proxy]) as peak:
@@ -67,7 +67,7 @@ def memory(test, cluster):
 def slow_scripts(test, cluster):
     """Another client of the same proxy is served long before the scripts end."""
     port = cluster.redis_ports()[0]
-    with ArrayClient(port) as busy, ArrayClient(port) as other:
+    with Client(port) as busy, Client(port) as other:
         began = time.monotonic()
         busy.run(*ENDLESS)
         one = time.monotonic() - began
@@ -88,7 +88,7 @@ def slow_scripts(test, cluster):
 
 def short_lives(test, cluster):
     port = cluster.redis_ports()[0]
-    with ArrayClient(port) as client:
+    with Client(port) as client:
         client.pipeline([("FLUSHALL",), ("CONFIG", "RESETSTAT")])
         argv = ["redis-benchmark", "-p", str(port), "-c", "20", "-P", "32", "-n", "100000000", "-r", "2000000000",
                 "SET", "k:__rand_int__", "v", "PX", "100"]

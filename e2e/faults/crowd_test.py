@@ -12,7 +12,7 @@ import time
 from e2e.harness import instrumented, kv_api_abuse as h2, run
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
 from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
-from e2e.harness.redis_client import ArrayClient, Client, command
+from e2e.harness.redis_client import Client, command
 
 VALUE = os.urandom(16_000_000)
 SET = command("SET", "large", VALUE)
@@ -26,7 +26,7 @@ def expect(what, actual, wanted):
 
 
 def connect(proxy):
-    return ArrayClient(proxy.port, instrumented.seconds(PATIENCE_S))
+    return Client(proxy.port, instrumented.seconds(PATIENCE_S))
 
 
 def together(proxies, clients, each):

@@ -14,7 +14,7 @@ import signal
 
 from e2e.harness import Load, instrumented, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
-from e2e.harness.redis_client import Client
+from e2e.harness.redis_client import Client, ErrorReply
 
 PROGRAMS = ("kdb-kv", "kdb-meta", "kdb-proxy")
 NOT_YET = b"is not available yet: the upgrade of shard group 1 is not finished"
@@ -60,9 +60,9 @@ def transaction(port, key):
     with Client(port, timeout=instrumented.seconds(30)) as client:
         for command in (("MULTI",), ("INCR", key), ("INCR", key), ("EXEC",)):
             reply = client.run(*command)
-            if reply.startswith(b"-"):
+            if isinstance(reply, ErrorReply):
                 return reply
-        return [reply, client.reply(), client.reply()]
+        return reply
 
 
 def check_refused(cluster, when):
@@ -76,7 +76,7 @@ def check_works(cluster):
     def works():
         return [transaction(port, f"t{port}") for port in cluster.redis_ports()]
 
-    expected = [[b"*2", b":1", b":2"]] * len(cluster.redis_ports())
+    expected = [[b":1", b":2"]] * len(cluster.redis_ports())
     last = wait_for("transactions", lambda: (r := works()) and not any(NOT_YET in str(x).encode() for x in r) and r, 10)
     if last != expected:
         raise Failure(f"after the upgrade transactions got {last}")
@@ -136,7 +136,7 @@ def upgrade(test):
 
 def check_works_again(cluster):
     for port in cluster.redis_ports():
-        if (reply := transaction(port, f"t{port}")) != [b"*2", b":3", b":4"]:
+        if (reply := transaction(port, f"t{port}")) != [b":3", b":4"]:
             raise Failure(f"at the end a transaction got {reply!r}")
 
 

@@ -8,7 +8,7 @@ import subprocess
 
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import Failure, wait_for
-from e2e.harness.redis_client import ArrayClient, command
+from e2e.harness.redis_client import Client, command
 from e2e.harness.secure_cluster import SecureCluster
 from e2e.harness.two_groups import OK, QUEUED, expect, slot_of
 
@@ -19,7 +19,7 @@ class Scenes:
         self.cluster = cluster
 
     def connect(self, proxy=0, context=None):
-        return ArrayClient(self.cluster.port + proxy, instrumented.seconds(30), context or self.cluster.client_context())
+        return Client(self.cluster.port + proxy, instrumented.seconds(30), context or self.cluster.client_context())
 
     def tool(self, *argv):
         result = subprocess.run(argv, capture_output=True, text=True, timeout=instrumented.seconds(60), check=False)
@@ -97,7 +97,7 @@ class Scenes:
             first.run("CONFIG", "SET", "maxclients", 1000)
 
     def plain_clients_are_told_why(self):
-        with ArrayClient(self.cluster.port, instrumented.seconds(30)) as plain:
+        with Client(self.cluster.port, instrumented.seconds(30)) as plain:
             expect("a plain client", plain.run("AUTH", "secret"), b"-ERR this port requires TLS")
         expect("a plain call", "requires TLS" in self.ctl("--timeout", "2", "get", "k"), True)
 

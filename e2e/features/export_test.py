@@ -4,18 +4,15 @@ equal its source.
 
 import contextlib
 import json
-import pathlib
-import shutil
 import subprocess
 
-from e2e.harness import missing, run
+from e2e.harness import run
 from e2e.harness.backups import YEAR_2100_MS, Tool, expect_keys, fill, keys_of, run_all
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
-from e2e.harness.redis_client import ArrayClient
+from e2e.harness.cluster import wait_for
+from e2e.harness.redis_client import Client
+from e2e.harness.redis_server import RedisServer, redis_7_0, redis_7_4
 from e2e.harness.two_groups import OK, CheckingClient, expect, slot_of, two_groups
 
-REDIS_7_4 = pathlib.Path(__file__).resolve().parents[2] / "build/tools/redis-7.4/bin/redis-server"
-DEBIAN_REDIS = shutil.which("redis-server")  # 7.0
 ELEMENTS = 5000
 USERS = 200
 
@@ -23,24 +20,9 @@ USERS = 200
 @contextlib.contextmanager
 def redis(program, file):
     """Yields a client of a Redis that has loaded the file."""
-    port, log = free_ports(), file.with_suffix(".log")
-    argv = [program, "--bind", "127.0.0.1", "--port", str(port), "--dir", file.parent, "--dbfilename", file.name, "--save", "",
-            "--sanitize-dump-payload", "yes", "--logfile", log]
-
-    def answers():
-        if process.poll() is not None:
-            raise Failure(f"{program} does not load {file.name}: {log.read_text()[-1000:]}")
-        with contextlib.suppress(OSError), ArrayClient(port) as client:
-            return client.run("PING") == b"+PONG"
-        return False
-
-    with subprocess.Popen(argv, preexec_fn=die_with_parent) as process:
-        try:
-            wait_for("Redis", answers, 60)
-            with ArrayClient(port) as client:
-                yield client
-        finally:
-            process.kill()
+    settings = {"dbfilename": file.name, "save": "", "sanitize-dump-payload": "yes"}
+    with RedisServer(program, file.parent, settings) as server, Client(server.port) as client:
+        yield client
 
 
 def add_edge_cases(test, client):
@@ -111,8 +93,7 @@ def refusals(test, tool):
 
 
 def export(test):
-    if not REDIS_7_4.exists() or DEBIAN_REDIS is None:
-        raise missing("Redis")
+    newer, older = redis_7_4(), redis_7_0()
 
     def exported(name, version, wanted, *flags):
         tool.finish(tool.start("export", name, *flags), 0, f"exported {len(wanted)} keys")
@@ -129,23 +110,23 @@ def export(test):
         run_all(source, [("FLUSHALL",), ("FUNCTION", "FLUSH")])
         tool.run("create")
 
-        with redis(REDIS_7_4, exported("empty.rdb", 10, {})) as loaded:
+        with redis(newer, exported("empty.rdb", 10, {})) as loaded:
             expect("the newest backup", (keys_of(loaded), libraries(loaded)), ({}, []))
 
-        with redis(REDIS_7_4, exported("all.rdb", 12, keys, *first)) as loaded:
+        with redis(newer, exported("all.rdb", 12, keys, *first)) as loaded:
             expect_keys("Redis 7.4", keys_of(loaded), keys)
             expect("its functions", libraries(loaded), functions)
 
         users = {key: value for key, value in keys.items() if key[1].startswith(b"user:")}
-        with redis(REDIS_7_4, exported("users.rdb", 10, users, *first, "--match", "user:*")) as loaded:
+        with redis(newer, exported("users.rdb", 10, users, *first, "--match", "user:*")) as loaded:
             expect_keys("--match", keys_of(loaded), users)
             expect("functions with --match", libraries(loaded), [])
 
         # Redis 7.0 lacks commands that the comparison uses, so it saves what it has loaded, and Redis 7.4 reads that.
         old = exported("old.rdb", 10, keys, *first, "--drop-field-expiry")
-        with redis(DEBIAN_REDIS, old) as loaded:
+        with redis(older, old) as loaded:
             expect("Redis 7.0", loaded.pipeline([("FCALL", "hello", 0), ("SAVE",)]), [b"hello", OK])
-        with redis(REDIS_7_4, old) as loaded:
+        with redis(newer, old) as loaded:
             expect_keys("Redis 7.0", keys_of(loaded), without_field_expiry(keys))
 
         tool.run("import", "all.rdb", "--to", f"127.0.0.1:{cluster.redis_ports()[0]}")

@@ -1,19 +1,18 @@
 """Imports a Redis 7.4 into two shard groups with the manual's commands, while a leader is killed. Then compares key by key."""
 
-import contextlib
 import gzip
 import os
 import pathlib
 import shutil
 import subprocess
 
-from e2e.harness import instrumented, missing, run
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
-from e2e.harness.redis_client import ArrayClient, ErrorReply
+from e2e.harness import instrumented, run
+from e2e.harness.cluster import Failure, die_with_parent, wait_for
+from e2e.harness.redis_client import Client, ErrorReply
+from e2e.harness.redis_server import RedisServer, redis_7_4
 from e2e.harness.two_groups import CheckingClient, expect, two_groups
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REDIS = ROOT / "build/tools/redis-7.4/bin"
 SAMPLES = ROOT / "pkg/rdb/testdata"
 STRINGS = 15_000  # more than the import keeps unanswered
 ELEMENTS = 2500  # three parts
@@ -22,26 +21,11 @@ READS = {b"+string": ("GET",), b"+list": ("LRANGE", 0, -1), b"+set": ("SMEMBERS"
          b"+zset": ("ZRANGE", 0, -1, "WITHSCORES"), b"+stream": ("XRANGE", "-", "+")}
 
 
-@contextlib.contextmanager
-def redis_with_samples(folder):
-    """Yields the port of a Redis that has a key in each encoding, and a function library."""
+def redis_with_samples(program, folder):
+    """Returns a Redis that has a key in each encoding, and a function library."""
     folder.mkdir()
     shutil.copy(SAMPLES / "redis-7.4.rdb", folder / "dump.rdb")
-    port = free_ports()
-    argv = [REDIS / "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", "",
-            "--repl-diskless-sync-delay", "0", "--logfile", "redis.log"]
-
-    def answers():
-        with contextlib.suppress(OSError), ArrayClient(port) as client:
-            return client.run("PING") == b"+PONG"
-        return False
-
-    with subprocess.Popen(argv, preexec_fn=die_with_parent) as process:
-        try:
-            wait_for("Redis", answers, 30)
-            yield port
-        finally:
-            process.terminate()
+    return RedisServer(program, folder, {"save": "", "repl-diskless-sync-delay": 0})
 
 
 def add_large_data(source):
@@ -100,9 +84,8 @@ def manual_commands(redis_port, proxy_port):
 
 
 def import_redis(test):
-    if not REDIS.exists():
-        raise missing("Redis 7.4")
-    env = dict(os.environ, PATH=f"{test.build / 'bin'}:{REDIS}")
+    program = redis_7_4()
+    env = dict(os.environ, PATH=f"{test.build / 'bin'}:{program.parent}")
 
     def start(argv):
         return subprocess.Popen(argv, cwd=test.work, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -113,10 +96,10 @@ def import_redis(test):
         if process.returncode != code or words not in output:
             raise Failure(f"{process.args} ended with {process.returncode}, not with {code} and {words!r}: {output}")
 
-    with (redis_with_samples(test.work / "redis") as port, ArrayClient(port) as theirs,
+    with (redis_with_samples(program, test.work / "redis") as redis, Client(redis.port) as theirs,
           two_groups(test, range(570, 590)) as cluster, CheckingClient(cluster) as ours):
         add_large_data(theirs)
-        fetch, load = manual_commands(port, cluster.redis_ports()[0])
+        fetch, load = manual_commands(redis.port, cluster.redis_ports()[0])
         finish(start(fetch), 0, "")
         file = (test.work / "dump.rdb").read_bytes()
         for content, words in ((file[:-9], "truncated"), (file[:-1] + bytes([file[-1] ^ 1]), "damaged"), (gzip.compress(file), "gunzip"),

@@ -8,7 +8,7 @@ import time
 
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
-from e2e.harness.redis_client import ArrayClient
+from e2e.harness.redis_client import Client
 
 PUBLISH = "redis.call('publish', ARGV[1], ARGV[2])"
 
@@ -19,7 +19,7 @@ def expect(what, found, wanted):
 
 
 def subscriber(cluster, *args):
-    client = ArrayClient(cluster.redis_ports()[1], instrumented.seconds(20))
+    client = Client(cluster.redis_ports()[1], instrumented.seconds(20))
     client.run(*args)
     return client
 
@@ -64,7 +64,7 @@ def scripts_are_known(client):
 
 def many_patterns(cluster, client):
     client.run("CONFIG", "SET", "notify-keyspace-events", "KE$")
-    with ArrayClient(cluster.redis_ports()[1]) as many, subscriber(cluster, "SUBSCRIBE", "__keyevent@0__:set") as listener:
+    with Client(cluster.redis_ports()[1]) as many, subscriber(cluster, "SUBSCRIBE", "__keyevent@0__:set") as listener:
         many.run("PSUBSCRIBE", *(f"__keyspace@0__:user:{n}:*" for n in range(3000)))
         client.run("MSET", *(word for n in range(10_000) for word in (f"user:x{n}", 1)))
         expect("PUBLISH", client.run("PUBLISH", "other", 1), b":0")
@@ -94,7 +94,7 @@ def changes_of_leader(cluster, client):
 def messages(test):
     with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
         cluster.ctl_until_done("rebalance")
-        with ArrayClient(cluster.redis_ports()[0]) as client:
+        with Client(cluster.redis_ports()[0]) as client:
             wait_for("two groups", lambda: client.run("RENAME", "a", "b").startswith(b"-CROSSSLOT"), 20)
             play_all(test, [lambda: scripts_are_known(client), lambda: order(cluster, client), lambda: many_patterns(cluster, client),
                             lambda: changes_of_leader(cluster, client)])

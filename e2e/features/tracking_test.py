@@ -26,8 +26,6 @@ class Cache(CheckingClient):
         while self.reader.peek(1).startswith(b">"):
             self.reader.readline()
             self._invalidate(self.reply(), super().reply())
-        if self.reader.peek(1).startswith(b"%"):
-            return [self.reply() for _ in range(2 * int(self.reader.readline()[1:]))]
         reply = super().reply()
         return None if reply == b"_" else reply
 

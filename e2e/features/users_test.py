@@ -8,7 +8,7 @@ import tarfile
 
 from e2e.harness import run
 from e2e.harness.cluster import Failure, wait_for
-from e2e.harness.redis_client import ArrayClient
+from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import OK, CheckingClient, expect, two_groups
 
 PASSWORD = "correct-horse"
@@ -116,7 +116,7 @@ def tools(test, cluster):
 
 
 def only_users_get_in(cluster, proxy):
-    with ArrayClient(cluster.redis_ports()[proxy]) as client:
+    with Client(cluster.redis_ports()[proxy]) as client:
         wait_for("default is off", lambda: client.pipeline([("RESET",), ("GET", "near")])[1].startswith(b"-NOAUTH"), 20)
         expect("a user", client.pipeline([("AUTH", "app", PASSWORD), ("GET", "near"), ("GET", "far")]), [OK, b"3", NO_KEY])
 
@@ -134,7 +134,7 @@ def outages(cluster):
     cluster.ctl_until_done("user", "delete", "default")
 
     def is_open():
-        with ArrayClient(cluster.redis_ports()[0]) as client:
+        with Client(cluster.redis_ports()[0]) as client:
             return client.run("GET", "far") == b"4"
 
     wait_for("default has all rights again", is_open, 20)

@@ -8,7 +8,7 @@ from typing import Any, Iterable, Optional
 
 from e2e.harness import Test, instrumented
 from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, metric, wait_for
-from e2e.harness.redis_client import ArrayClient, ErrorReply
+from e2e.harness.redis_client import Client, ErrorReply
 
 READS: dict[bytes, tuple[Any, ...]] = {
     b"+string": ("GET",), b"+list": ("LRANGE", 0, -1), b"+set": ("SMEMBERS",), b"+hash": ("HGETALL",),
@@ -94,12 +94,12 @@ class EmptyServers:
     def metric(self, name: str, family: str) -> float:
         return float(metric(self.addresses[name][1], family))
 
-    def client(self) -> ArrayClient:
+    def client(self) -> Client:
         """Starts the proxy if it does not run yet."""
         if "proxy" not in self.processes:
             self.start("proxy")
             wait_for("the proxy's catalog", lambda: http(self.addresses["proxy"][1], "/readyz")[0] == 200, 30)
-        return ArrayClient(self.port, instrumented.seconds(30))
+        return Client(self.port, instrumented.seconds(30))
 
     def ctl(self, *args: str) -> str:
         tls = ["--tls-dir", str(self.certs / "admin")] if self.certs else []
@@ -110,14 +110,14 @@ class EmptyServers:
         return result.stdout
 
 
-def run_all(client: ArrayClient, commands: list[tuple[Any, ...]]) -> list[Any]:
+def run_all(client: Client, commands: list[tuple[Any, ...]]) -> list[Any]:
     replies: list[Any] = client.pipeline(commands)
     if errors := [reply for reply in replies if isinstance(reply, ErrorReply)]:
         raise Failure(f"{len(errors)} errors, such as {errors[0]!r}")
     return replies
 
 
-def fill(client: ArrayClient, elements: int = 1500) -> None:
+def fill(client: Client, elements: int = 1500) -> None:
     """Writes every type, small and large, in two databases, and all that a cluster keeps beside keys."""
     for database in (5, 0):
         commands: list[tuple[Any, ...]] = [("SELECT", database), ("SET", "chunked", "x" * 200_000), ("SET", b"\x00\xff", b"\r\n"),
@@ -133,7 +133,7 @@ def fill(client: ArrayClient, elements: int = 1500) -> None:
                      ("ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@read")])
 
 
-def keys_of(client: ArrayClient, databases: Iterable[int] = range(16)) -> dict[tuple[int, bytes], Any]:
+def keys_of(client: Client, databases: Iterable[int] = range(16)) -> dict[tuple[int, bytes], Any]:
     """Returns every key with its type, expiry and value. It finds them by SCAN, whose index depends on the hash seed."""
     found = {}
     for database in databases:
@@ -157,7 +157,7 @@ def keys_of(client: ArrayClient, databases: Iterable[int] = range(16)) -> dict[t
     return found
 
 
-def rest_of(client: ArrayClient) -> list[Any]:
+def rest_of(client: Client) -> list[Any]:
     """Returns what fill() writes beside keys."""
     sha = hashlib.sha1(SCRIPT.encode()).hexdigest()
     return run_all(client, [("EVALSHA", sha, 0), ("FCALL", "hello", 0), ("CONFIG", "GET", "notify-keyspace-events"), ("ACL", "GETUSER", "app")])

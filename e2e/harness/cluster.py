@@ -94,8 +94,11 @@ def die_with_parent():
 class Cluster:
     """Not thread-safe. Use as a context manager: leaving it ends every process."""
 
-    def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None, groups=1, group_ids=1):
-        """Group 1 gets all slots. Ports are found for `group_ids` groups, or for `groups` if that is more."""
+    def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None, groups=1, group_ids=1, port=None,
+                 own_session=False):
+        """Group 1 gets all slots. Without `port`, ports are reserved for `group_ids` groups, or for `groups` if that is more.
+        With `own_session`, Ctrl-C does not reach the servers.
+        """
         self.build = pathlib.Path(build)
         self.dir = pathlib.Path(directory)
         self.binaries = self.build / binaries
@@ -104,7 +107,8 @@ class Cluster:
         self.env = dict(os.environ, **(env or {}))
         self.groups = groups
         self.demo_flags = []
-        self.port = free_ports(PORTS + GROUP_PORTS * (max(groups, group_ids) - 1))
+        self.port = port or free_ports(PORTS + GROUP_PORTS * (max(groups, group_ids) - 1))
+        self.own_session = own_session
         self.demo = None
         self.ends = collections.Counter()  # by name, since start(): those that are the test's doing
 
@@ -129,7 +133,7 @@ class Cluster:
         argv += self.demo_flags
         with open(self.log, "ab") as log:
             self.demo = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,
-                                         preexec_fn=die_with_parent)
+                                         start_new_session=self.own_session, preexec_fn=die_with_parent)
 
         def said_ready():
             text = self.log.read_bytes()[offset:].decode(errors="replace")

@@ -22,10 +22,11 @@ from e2e.harness import Skip, instrumented, missing, play_all
 from e2e.harness.bystanders import Bystanders, judge_leaderless
 from e2e.harness.cluster import Cluster, Failure, free_ports
 from e2e.harness.prober import Probe, Prober, _Lane
-from e2e.harness.redis_client import Client, command
+from e2e.harness.redis_client import Client, Reply, command, decode
 from e2e.harness.writers import Writers
 
 SERVER = ["cat"]
+ARRAY = b"*3\r\n$1\r\na\r\n%1\r\n+k\r\n:1\r\n*-1\r\n"
 
 
 class Doubling(socketserver.StreamRequestHandler):
@@ -41,6 +42,11 @@ class OneOfEachKind(socketserver.StreamRequestHandler):
 
     def handle(self):
         self.wfile.write(b"+OK\r\n-ERR no\r\n:1\r\n$-1\r\n$0\r\n\r\n$4\r\na\r\nb\r\n")
+
+
+class ThreeArrays(socketserver.StreamRequestHandler):
+    def handle(self):
+        self.wfile.write(ARRAY * 3)
 
 
 class Resetting(socketserver.BaseRequestHandler):
@@ -135,6 +141,18 @@ class ClientTest(unittest.TestCase):
     def test_command(self):
         self.assertEqual(command("SET", b"k", 12), b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2\r\n12\r\n")
 
+    def test_arrays_are_read_as_values_as_types_or_as_bytes(self):
+        with Client(Server(self, ThreeArrays).port) as client:
+            self.assertEqual(client.reply(), [b"a", [b"+k", b":1"], None])
+            self.assertEqual(client.raw_reply(), ARRAY)
+            self.assertEqual(client.read_until(b"never"), (ARRAY, "closed"))
+        self.assertEqual(decode(ARRAY), Reply("*", [Reply("$", b"a"), Reply("%", [Reply("+", b"k"), Reply(":", b"1")]), Reply("*", None)]))
+
+    def test_a_reply_that_is_cut_is_an_error(self):
+        for length in range(len(ARRAY)):
+            with self.assertRaises(ConnectionError):
+                decode(ARRAY[:length])
+
     def test_replies(self):
         with Client(Server(self, OneOfEachKind).port) as client:
             self.assertEqual([client.reply() for _ in range(6)], [b"+OK", b"-ERR no", b":1", None, b"", b"a\r\nb"])
@@ -183,14 +201,14 @@ class ScenesTest(unittest.TestCase):
 
 class WritersTest(unittest.TestCase):
     def writers(self, port):
-        return Writers(port), Churn([("127.0.0.1", port)], random.Random)
+        return Writers(port), Churn([port], random.Random)
 
     def test_broken_connections_are_errors(self):
         for writers in self.writers(Server(self, Resetting).port):
             with writers:
                 for thread in writers.threads:
                     thread.join()
-            with self.assertRaisesRegex(Failure, "got (Connection|BrokenPipe|Closed)"):
+            with self.assertRaisesRegex(Failure, "got (Connection|BrokenPipe)"):
                 writers.check()
 
     def test_no_writes_prove_nothing(self):

@@ -1,17 +1,9 @@
 """What the kernel knows about a process: CPU, memory, context switches, system calls."""
 
-import ctypes
 import os
 import pathlib
-import signal
 
 _TICKS = os.sysconf("SC_CLK_TCK")
-_PR_SET_PDEATHSIG = 1
-
-
-def end_with_parent():
-    """For a child between fork and exec: it gets SIGTERM when the benchmark dies, however that happens."""
-    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)
 
 
 def _stat(pid):

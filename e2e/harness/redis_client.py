@@ -1,6 +1,15 @@
-"""A Redis client of a few lines, for the fault tests and the benchmark. e2e/harness/resp.py knows every kind of reply."""
+"""The Redis client of the tests and benchmarks. It reads a reply as plain values, as a typed tree, or as the bytes that arrived."""
 
+import io
 import socket
+
+from e2e.harness import instrumented
+
+# Kinds of replies, by their first byte.
+LINES = b"+-:,#_("
+BLOBS = b"$=!"
+LISTS = b"*~>%"
+MAP = ord("%")
 
 
 def command(*args):
@@ -9,16 +18,95 @@ def command(*args):
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
+def inline_command(args):
+    """A command as a line, with every argument quoted. `args` are bytes."""
+    def quote(arg):
+        return b'"' + b"".join(b"\\x%02x" % c if c < 32 or c > 126 or c in b'"\\' else b"%c" % c for c in arg) + b'"'
+
+    return b" ".join(quote(a) for a in args) + b"\r\n"
+
+
 class ErrorReply(bytes):
     """The line of an error, with its `-`."""
+
+
+class Reply:
+    """`value` is bytes, None, or a list of replies (a map's keys and values in turn)."""
+
+    __slots__ = ("kind", "value")
+
+    def __init__(self, kind, value):
+        self.kind = kind
+        self.value = value
+
+    def __eq__(self, other):
+        return self.kind == other.kind and self.value == other.value
+
+    def __hash__(self):
+        return hash((self.kind, tuple(self.value) if isinstance(self.value, list) else self.value))
+
+    def __repr__(self):
+        return f"{self.kind}{self.value}"
+
+    def pairs(self):
+        """Of a map, or of an array that stands for one."""
+        return list(zip(self.value[::2], self.value[1::2]))
+
+    def is_error(self):
+        return self.kind == "-"
+
+    def integer(self):
+        return int(self.value) if self.kind == ":" else None
+
+
+def decode(data):
+    """Returns the Reply that `data` holds."""
+    reader = io.BytesIO(data)
+    reply = _typed(reader)
+    if rest := reader.read():
+        raise ValueError(f"{len(rest)} bytes follow the reply")
+    return reply
+
+
+def _head(reader):
+    """Reads a reply's first line. Returns it, and how many bytes or elements follow; None for a line or nil."""
+    line = reader.readline()
+    if not line.endswith(b"\r\n"):
+        raise ConnectionError(f"the server ended the connection: {line!r}")
+    kind = line[0]
+    if kind in LINES:
+        return line, None
+    if kind not in BLOBS and kind not in LISTS:
+        raise ValueError(f"no reply begins with {line[:40]!r}")
+    count = int(line[1:])
+    if count < 0:
+        return line, None
+    return line, 2 * count if kind == MAP else count
+
+
+def _blob(reader, length):
+    """Includes the line end."""
+    data = reader.read(length + 2)
+    if len(data) < length + 2:
+        raise ConnectionError(f"the server ended the connection after {len(data)} of {length} bytes")
+    return data
+
+
+def _typed(reader):
+    line, count = _head(reader)
+    kind = chr(line[0])
+    if count is None:
+        return Reply(kind, line[1:-2] if line[0] in LINES else None)
+    return Reply(kind, _blob(reader, count)[:-2] if line[0] in BLOBS else [_typed(reader) for _ in range(count)])
 
 
 class Client:
     """Blocks; not thread-safe. OSError: the connection broke, or no reply came in time."""
 
-    def __init__(self, port, timeout=60, tls=None):
+    def __init__(self, port, timeout=instrumented.seconds(60), tls=None):
         """`tls` is an ssl.SSLContext."""
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_hostname="127.0.0.1")
         self.reader = self.socket.makefile("rb")
@@ -37,29 +125,48 @@ class Client:
         self.socket.sendall(data)
 
     def reply(self):
-        """A bulk's bytes (None: nil), or the line of any other reply with its first character. Not for arrays."""
-        line = self.reader.readline()
-        if not line.endswith(b"\r\n"):
-            raise ConnectionError(f"the server ended the connection: {line!r}")
-        if not line.startswith(b"$"):
+        """Returns a bulk's bytes, a list, None for nil, or the line of any other reply with its first character."""
+        line, count = _head(self.reader)
+        if line[0] in LINES:
             return ErrorReply(line[:-2]) if line.startswith(b"-") else line[:-2]
-        length = int(line[1:])
-        return None if length < 0 else self.reader.read(length + 2)[:-2]
+        if count is None:
+            return None
+        return _blob(self.reader, count)[:-2] if line[0] in BLOBS else [self.reply() for _ in range(count)]
 
     def run(self, *args):
         self.send(command(*args))
         return self.reply()
 
-
-class ArrayClient(Client):
-    """Also reads arrays, and returns them as lists."""
-
-    def reply(self):
-        if not self.reader.peek(1).startswith(b"*"):
-            return super().reply()
-        count = int(super().reply()[1:])
-        return None if count < 0 else [self.reply() for _ in range(count)]
-
     def pipeline(self, commands):
         self.send(b"".join(command(*args) for args in commands))
         return [self.reply() for _ in commands]
+
+    def run_typed(self, *args):
+        """Returns a Reply, which keeps the kind of each element."""
+        self.send(command(*args))
+        return _typed(self.reader)
+
+    def raw_reply(self):
+        """Returns the next reply as the bytes that arrived."""
+        line, count = _head(self.reader)
+        if count is None:
+            return line
+        return line + (_blob(self.reader, count) if line[0] in BLOBS else b"".join(self.raw_replies(count)))
+
+    def raw_replies(self, count):
+        return [self.raw_reply() for _ in range(count)]
+
+    def read_until(self, tail):
+        """Returns all bytes up to `tail`, and what ended them: "tail", "closed" or "timeout"."""
+        data = bytearray()
+        while not data.endswith(tail):
+            try:
+                piece = self.reader.read1(1 << 20)
+            except ConnectionResetError:
+                piece = b""
+            except TimeoutError:
+                return bytes(data), "timeout"
+            if not piece:
+                return bytes(data), "closed"
+            data += piece
+        return bytes(data), "tail"

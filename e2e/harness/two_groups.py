@@ -6,7 +6,7 @@ import shlex
 
 from e2e.harness import instrumented
 from e2e.harness.cluster import Cluster, Failure, wait_for
-from e2e.harness.redis_client import ArrayClient, ErrorReply
+from e2e.harness.redis_client import Client, ErrorReply
 
 OK, QUEUED = b"+OK", b"+QUEUED"
 SLOTS_PER_DATABASE = 64
@@ -22,7 +22,7 @@ def slot_of(key):
     return binascii.crc_hqx(key.encode(), 0) % 16384 >> 4
 
 
-class CheckingClient(ArrayClient):
+class CheckingClient(Client):
     """Takes commands as lines, which it splits as a shell does."""
 
     def __init__(self, cluster, proxy=0, database=0):

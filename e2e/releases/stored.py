@@ -6,7 +6,7 @@ import time
 from e2e.harness import instrumented
 from e2e.harness.backups import keys_of, run_all
 from e2e.harness.cluster import Failure, wait_for
-from e2e.harness.redis_client import ArrayClient, Client, ErrorReply, command
+from e2e.harness.redis_client import Client, ErrorReply
 from e2e.releases.contents import SCRIPTS, TYPES_DATABASE, collections, flushed, script, unflushed
 
 # Keys all over the slots, so that every group of a small cluster gets some.
@@ -28,19 +28,6 @@ def connect(port):
     return Client(port, timeout=instrumented.seconds(60))
 
 
-def read_array(client):
-    """The next reply, which is an array without arrays in it."""
-    header = client.reply()
-    if not header.startswith(b"*"):
-        raise Failure(f"{header!r} is not an array")
-    return [client.reply() for _ in range(int(header[1:]))]
-
-
-def run_array(client, *words):
-    client.send(command(*words))
-    return read_array(client)
-
-
 def write(port, commands):
     with connect(port) as client:
         for words in commands:
@@ -49,13 +36,13 @@ def write(port, commands):
 
 
 def write_collections(port: int, part: str) -> None:
-    with ArrayClient(port, instrumented.seconds(60)) as client:
+    with Client(port, instrumented.seconds(60)) as client:
         run_all(client, collections(part))
 
 
 def read_collections(port: int) -> dict[str, str]:
     """By key: a hash of its type, its expiries and its elements."""
-    with ArrayClient(port, instrumented.seconds(60)) as client:
+    with Client(port, instrumented.seconds(60)) as client:
         found = keys_of(client, [TYPES_DATABASE])
     return {key.decode(): hashlib.sha256(repr(value).encode()).hexdigest() for (_, key), value in found.items()}
 
@@ -78,7 +65,7 @@ def run_script(client, sha, key):
 
 
 def read_events_setting(client):
-    return run_array(client, "CONFIG", "GET", "notify-keyspace-events")[1].decode()
+    return client.run("CONFIG", "GET", "notify-keyspace-events")[1].decode()
 
 
 def read_stored(port, filler_keys):
@@ -106,7 +93,7 @@ def check_keys(client, keys, others):
 def check_filler(client, keys, step=2000):
     for first in range(0, keys, step):
         numbers = range(first, min(first + step, keys))
-        values = run_array(client, "MGET", *(f"filler:{n}" for n in numbers))
+        values = client.run("MGET", *(f"filler:{n}" for n in numbers))
         compare(f"filler keys from {first}", values, [b"%d" % n for n in numbers])
 
 
@@ -114,13 +101,13 @@ def check_events(port, client, setting):
     """Every group follows the setting, which has the events of expired keys."""
     compare("notify-keyspace-events", read_events_setting(client), setting)
     with connect(port) as subscriber:
-        run_array(subscriber, "SUBSCRIBE", "__keyevent@0__:expired")
+        subscriber.run("SUBSCRIBE", "__keyevent@0__:expired")
         for key in PROBES:
             compare(f"SET {key}", client.run("SET", key, "v", "PX", 1), b"+OK")
         missing = {key.encode() for key in PROBES}
         try:
             while missing:
-                missing.discard(read_array(subscriber)[2])
+                missing.discard(subscriber.reply()[2])
         except TimeoutError:
             raise Failure(f"no event says that these keys expired: {sorted(missing)}") from None
 

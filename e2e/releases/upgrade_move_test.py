@@ -15,7 +15,7 @@ from e2e.faults import upgrade_test
 from e2e.harness import Load, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.releases.contents import JOURNAL_KEYS, filler, flushed, journal_block, unflushed
-from e2e.releases.stored import HALVES, check_stored, compare, connect, read_stored, run_array, slots_by_group, write
+from e2e.releases.stored import HALVES, check_stored, compare, connect, read_stored, slots_by_group, write
 
 LEVEL_WITHOUT_MOVES = 2
 MOVE_TIMEOUT_S = 180
@@ -78,7 +78,7 @@ def move(test, cluster, expected, *words):
 
 def check_data(cluster, expected):
     with connect(cluster.port) as client:
-        of_load = len(run_array(client, "KEYS", "load:*"))
+        of_load = len(client.run("KEYS", "load:*"))
     check_stored(cluster.port, expected, of_load)
 
 
