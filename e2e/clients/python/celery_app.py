@@ -7,6 +7,7 @@ import os
 import sys
 
 import celery
+import celery.exceptions
 
 WAIT_S = 40
 PING_S = 4
@@ -24,7 +25,9 @@ def journal(verb, number):
 @app.task(name="double", bind=True)
 def double(task, number):
     if number % 10 == 1 and task.request.retries == 0:
-        raise task.retry(countdown=0)
+        # A raised Retry is stored after the second attempt is sent, so it could overwrite that attempt's SUCCESS.
+        task.retry(countdown=0, throw=False)
+        raise celery.exceptions.Ignore()
     journal("ran", number)
     return 2 * number
 
