@@ -1,5 +1,6 @@
 """Installs client libraries as their users do, by pip, npm and Maven: into a folder of their own under the build directory."""
 
+import fcntl
 import hashlib
 import os
 import pathlib
@@ -68,7 +69,14 @@ def tool(program, package):
 
 def _install(test, name, manifests, command):
     """The folder, with copies of the manifests. It stays until one of them changes."""
-    folder = test.build / "e2e" / "clients" / name
+    parent = test.build / "e2e" / "clients"
+    parent.mkdir(exist_ok=True)
+    with open(parent / "install.lock", "w") as lock:  # tests that run at once share these folders, and Maven's cache
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return _install_locked(parent / name, manifests, command)
+
+
+def _install_locked(folder, manifests, command):
     done, digest = folder / "installed", hashlib.sha256(b"".join(m.read_bytes() for m in manifests)).hexdigest()
     if done.exists() and done.read_text() == digest:
         return folder
@@ -85,4 +93,4 @@ def _install(test, name, manifests, command):
     said = (result.stdout + result.stderr).strip()
     if reason := UNREACHABLE.search(said):
         raise harness.Skip(f"the package registry cannot be reached: {reason[0].strip()}")
-    raise Failure(f"cannot install {name}'s packages: {said}")
+    raise Failure(f"cannot install {folder.name}'s packages: {said}")

@@ -1,6 +1,8 @@
 """A cluster of real processes on the loopback address, run by `kdbctl demo`."""
 
+import atexit
 import collections
+import contextlib
 import ctypes
 import json
 import os
@@ -18,6 +20,7 @@ from e2e.harness import instrumented
 
 PORTS = 70  # kdbctl demo takes so many from its --port on
 GROUP_PORTS = 20  # and so many more for each group id after 1
+FIRST_PORT, LAST_PORT = 12_400, 32_000  # of tests, below the ephemeral ports
 PR_SET_PDEATHSIG = 1
 
 
@@ -49,23 +52,23 @@ def wait_for(what, condition, timeout, step=0.02):
 
 
 def free_ports(count=PORTS):
-    """The first of `count` ports in a row that nothing listens on, below the ephemeral ones."""
-    rng = random.SystemRandom()
-    for _ in range(1000):
-        base = rng.randrange(12_400, 32_000, PORTS)
-        sockets = []
-        try:
-            for port in range(base, base + count):
-                s = socket.socket()
-                sockets.append(s)
-                s.bind(("127.0.0.1", port))
-            return base
-        except OSError:
-            continue
-        finally:
-            for s in sockets:
-                s.close()
-    raise Failure("no free ports")
+    """Reserves `count` free ports in a row until this process ends, and returns the first.
+
+    Other tests, also of another checkout, cannot take them while a killed server is down.
+    """
+    starts = list(range(FIRST_PORT, LAST_PORT - count, PORTS))
+    random.SystemRandom().shuffle(starts)
+    for first in starts:
+        with contextlib.suppress(OSError), contextlib.ExitStack() as locks:
+            # An abstract socket's name is a lock that needs no file. Like a port, it belongs to the network namespace.
+            for block in range(first, first + count, PORTS):
+                locks.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0kdb-test-ports-{block}")
+            for port in range(first, first + count):
+                with socket.socket() as probe:
+                    probe.bind(("127.0.0.1", port))
+            atexit.register(locks.pop_all().close)
+            return first
+    raise Failure(f"no {count} free ports in a row between {FIRST_PORT} and {LAST_PORT}")
 
 
 def http(address, path, timeout=2):

@@ -20,7 +20,7 @@ from e2e.chaos import verdict
 from e2e.differential.churn import Churn
 from e2e.harness import Skip, instrumented, missing, play_all
 from e2e.harness.bystanders import Bystanders, judge_leaderless
-from e2e.harness.cluster import Cluster, Failure, free_ports
+from e2e.harness.cluster import PORTS, Cluster, Failure, free_ports
 from e2e.harness.prober import Probe, Prober, _Lane
 from e2e.harness.redis_client import Client, Reply, command, decode
 from e2e.harness.writers import Writers
@@ -158,6 +158,15 @@ class ClientTest(unittest.TestCase):
             self.assertEqual([client.reply() for _ in range(6)], [b"+OK", b"-ERR no", b":1", None, b"", b"a\r\nb"])
             with self.assertRaisesRegex(ConnectionError, "ended"):
                 client.reply()
+
+
+class PortsTest(unittest.TestCase):
+    def test_reserved_ports_are_not_given_out_while_nothing_listens(self):
+        first = free_ports(PORTS + 1)
+        for block in (first, first + PORTS):
+            only_block = unittest.mock.patch.multiple("e2e.harness.cluster", FIRST_PORT=block, LAST_PORT=block + PORTS)
+            with only_block, self.assertRaisesRegex(Failure, "no 1 free ports"):
+                free_ports(1)
 
 
 class ProberTest(unittest.TestCase):
