@@ -16,6 +16,7 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
+.PHONY: core-test-deps client-test-deps test-clients test-all
 .PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
 
 help:  ## list the targets
@@ -28,12 +29,17 @@ build-deps:  ## install the missing Debian packages that the build and the demo 
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/packages.txt; fi
 
 deps: build-deps  ## also those of tests, lint and benchmarks; servers among them are left disabled
-	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/dev_packages.txt; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt scripts/dev_packages.txt; fi
 
-test-deps: deps  ## also those that only tests need: pip, npm, Maven, Sidekiq, PHP, and with micromamba Redis 7.4 and SeaweedFS
+core-test-deps: build-deps
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
+
+client-test-deps: core-test-deps
+	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
+
+test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba Redis 7.4 and SeaweedFS
 
 # What a preset's build directory takes its name from: build/release, build/asan, ...
 define build_preset
@@ -45,7 +51,14 @@ endef
 build: build-deps  ## release binaries in build/release/bin
 	$(call build_preset,release)
 
-test: test-deps build  ## everything by ctest: labels unit, sim, process
+test: core-test-deps build  ## unit tests, the simulation, chaos, and the process tests that need only Python and Redis
+	@$(CTEST) --test-dir build/release -j $(JOBS) -LE clients
+
+test-clients: client-test-deps  ## client libraries and frameworks in Python, Go, Java, Node, PHP and Ruby, and backups to S3
+	$(call build_preset,release,binaries)
+	@$(CTEST) --test-dir build/release -j $(JOBS) -L clients
+
+test-all: client-test-deps build  ## both
 	@$(CTEST) --test-dir build/release -j $(JOBS)
 
 .PHONY: unit

@@ -6,13 +6,32 @@ function(python_test name module)
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B -m e2e.${folder}.${module} ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 endfunction()
 
-# process_test(NAME MODULE arguments...) adds the test process.NAME. Exit code 77 means that this machine does not permit it.
-# Only a hang takes as long as the timeout, also on a busy machine. Instrumented programs get KDB_SLOWDOWN times as long.
+# A test that runs beside others takes half of the cores, and at most four.
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR process_test_cores "(${cores} + 1) / 2")
+if(process_test_cores GREATER 4)
+  set(process_test_cores 4)
+endif()
+
+# process_test(NAME MODULE [CLIENTS] [PARALLEL seconds] arguments...) adds the test process.NAME.
+#   CLIENTS   `make test-clients` runs it, and `make test` does not.
+#   PARALLEL  It asserts no time, rate or memory size, so it may run beside others. Long tests start first.
+# Exit code 77 means that this machine does not permit the test. Only a hang takes as long as the timeout.
+# Instrumented programs get KDB_SLOWDOWN times as long, and always run alone.
 function(process_test name module)
-  python_test(process.${name} ${module} --build ${CMAKE_BINARY_DIR} --name ${name} ${ARGN})
+  cmake_parse_arguments(ARG CLIENTS PARALLEL "" ${ARGN})
+  python_test(process.${name} ${module} --build ${CMAKE_BINARY_DIR} --name ${name} ${ARG_UNPARSED_ARGUMENTS})
   math(EXPR seconds "900 * ${KDB_SLOWDOWN}")
-  set_tests_properties(process.${name} PROPERTIES LABELS process RUN_SERIAL ON SKIP_RETURN_CODE 77 TIMEOUT ${seconds}
+  set_tests_properties(process.${name} PROPERTIES LABELS process SKIP_RETURN_CODE 77 TIMEOUT ${seconds}
     ENVIRONMENT KDB_SLOWDOWN=${KDB_SLOWDOWN})
+  if(ARG_CLIENTS)
+    set_property(TEST process.${name} APPEND PROPERTY LABELS clients)
+  endif()
+  if(ARG_PARALLEL AND KDB_SLOWDOWN EQUAL 1)
+    set_tests_properties(process.${name} PROPERTIES PROCESSORS ${process_test_cores} COST ${ARG_PARALLEL})
+  else()
+    set_tests_properties(process.${name} PROPERTIES RUN_SERIAL ON)
+  endif()
 endfunction()
 
 add_subdirectory(harness)

@@ -1,2 +1,2 @@
-process_test(chaos chaos_test)
-process_test(chaos_commands commands_test)
+process_test(chaos chaos_test PARALLEL 200)
+process_test(chaos_commands commands_test PARALLEL 5)

@@ -3,7 +3,24 @@
 if(EXISTS /usr/bin/python3)
   set(Python3_EXECUTABLE /usr/bin/python3)
 endif()
-foreach(client redis_py redis_py_locks django pubsub go_redis rueidis node redisson grpc_go grpc_python
-    sidekiq celery asynq bullmq rq laravel spring_session redis_benchmark rediss)
-  process_test(${client} ${client}_test)
-endforeach()
+process_test(redis_py redis_py_test PARALLEL 5)
+process_test(pubsub pubsub_test)  # an unplanned election would end its subscribers
+process_test(grpc_python grpc_python_test PARALLEL 5)
+process_test(redis_benchmark redis_benchmark_test PARALLEL 5)
+
+# These install their libraries from a registry, or need another language.
+process_test(redis_py_locks redis_py_locks_test CLIENTS PARALLEL 10)
+process_test(django django_test CLIENTS PARALLEL 5)
+process_test(celery celery_test CLIENTS PARALLEL 20)
+process_test(rq rq_test CLIENTS PARALLEL 20)
+process_test(go_redis go_redis_test CLIENTS PARALLEL 5)
+process_test(rueidis rueidis_test CLIENTS PARALLEL 20)
+process_test(grpc_go grpc_go_test CLIENTS PARALLEL 25)
+process_test(asynq asynq_test CLIENTS PARALLEL 20)
+process_test(node node_test CLIENTS PARALLEL 5)
+process_test(bullmq bullmq_test CLIENTS PARALLEL 10)
+process_test(redisson redisson_test CLIENTS PARALLEL 40)
+process_test(spring_session spring_session_test CLIENTS PARALLEL 40)
+process_test(sidekiq sidekiq_test CLIENTS PARALLEL 15)
+process_test(laravel laravel_test CLIENTS PARALLEL 15)
+process_test(rediss rediss_test CLIENTS PARALLEL 15)

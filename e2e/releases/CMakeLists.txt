@@ -1,4 +1,4 @@
 # Today's programs on the data directories that released ones wrote.
-process_test(releases releases_test)
-process_test(upgrade_move upgrade_move_test)
-process_test(kept_backups backup_test)
+process_test(releases releases_test PARALLEL 60)
+process_test(upgrade_move upgrade_move_test PARALLEL 60)
+process_test(kept_backups backup_test PARALLEL 20)
