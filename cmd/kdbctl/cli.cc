@@ -11,16 +11,12 @@
 #include "pkg/ctl/compare.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
 #include "pkg/ctl/recover/recover.h"
+#include "pkg/ctl/standalone/health.h"
 
 namespace kdb {
 namespace {
 
 constexpr std::chrono::seconds kUnreachable{5};
-
-std::string OwnDirectory() {
-  std::error_code error;
-  return std::filesystem::read_symlink("/proc/self/exe", error).parent_path().string();
-}
 
 // One address, or a list of them, which becomes one with commas only.
 const CLI::Validator kAddresses(
@@ -77,6 +73,11 @@ CLI::Validator CountOf(std::chrono::milliseconds unit) {
 
 }  // namespace
 
+std::string OwnDirectory() {
+  std::error_code error;
+  return std::filesystem::read_symlink("/proc/self/exe", error).parent_path().string();
+}
+
 Cli::Cli(CLI::App& app) {
   app.require_subcommand(1);
   app.add_option("--meta", meta_,
@@ -104,6 +105,7 @@ Cli::Cli(CLI::App& app) {
           ->transform(CountOf(std::chrono::seconds(1)))
           ->capture_default_str();
   AddTlsOptions(app);
+  AddStandalone(app);
   AddDemo(app);
   AddCerts(app);
   AddShard(app);
@@ -135,6 +137,21 @@ CLI::App* Cli::Command(CLI::App& parent, const std::string& name, const std::str
 void Cli::AddClusterOption(CLI::App& command) {
   command.add_option("--cluster", cluster_id_,
                      "Cluster id; servers of other clusters refuse the call");
+}
+
+void Cli::AddStandalone(CLI::App& app) {
+  // main runs it. This is for the list of commands, and for options that come before it.
+  Command(
+      app, "standalone", "Run one durable node for Redis clients, in the foreground",
+      [] {
+        return absl::InvalidArgumentError("write standalone first: kdbctl standalone --dir DIR");
+      })
+      ->fallthrough(false)
+      ->prefix_command();
+  CLI::App* health = Command(app, "health", "Check that a standalone could serve a write",
+                             [this] { return ctl::RunHealth(health_dir_, if_running_); });
+  health->add_option("--dir", health_dir_, "Its directory; needed only if several run");
+  health->add_flag("--if-running", if_running_, "Succeed if no standalone runs on this machine");
 }
 
 void Cli::AddDemo(CLI::App& app) {

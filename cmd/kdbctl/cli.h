@@ -21,6 +21,9 @@
 
 namespace kdb {
 
+// The directory of this program, where the servers' programs are, too.
+std::string OwnDirectory();
+
 // Binds options and subcommands to `app`; after a parse, Run calls what was asked for.
 class Cli {
  public:
@@ -34,6 +37,7 @@ class Cli {
                     Action action);
   void AddTlsOptions(CLI::App& app);
   void AddCerts(CLI::App& app);
+  void AddStandalone(CLI::App& app);
   void AddDemo(CLI::App& app);
   void AddShard(CLI::App& app);
   void AddScaling(CLI::App& app);
@@ -77,6 +81,8 @@ class Cli {
   CLI::App* certs_command_ = nullptr;
 
   ctl::CertsArgs certs_;
+  std::string health_dir_;
+  bool if_running_ = false;
   ctl::DemoOptions demo_;
   bool no_supervise_ = false;
   uint64_t gid_ = 0;

@@ -1,17 +1,12 @@
-// kdbctl: the administrator's command line, and a whole cluster on one machine (kdbctl demo).
-
-#include <signal.h>
+// kdbctl: the administrator's command line, and the supervisor of a demo or a standalone.
 
 #include "cmd/kdbctl/cli.h"
+#include "cmd/kdbctl/standalone_main.h"
 #include "cmd/process/process.h"
 
 int main(int argc, char** argv) {
-  kdb::process::BlockSignals();
-  // For the supervisor: its thread waits for ended children.
-  sigset_t chld;
-  sigemptyset(&chld);
-  sigaddset(&chld, SIGCHLD);
-  pthread_sigmask(SIG_BLOCK, &chld, nullptr);
+  if (const auto code = kdb::RunStandaloneOrEntryPoint(argc, argv)) return *code;
+  kdb::BlockKdbctlSignals();
 
   CLI::App app("Administers an ERaftKDB cluster.", "kdbctl");
   app.set_version_flag("--version", std::string("kdbctl ") + kdb::process::kVersion);

@@ -13,3 +13,4 @@ process_test(s3 s3_test CLIENTS)
 process_test(export export_test PARALLEL 10)
 process_test(functions functions_test PARALLEL 5)
 process_test(users users_test PARALLEL 10)
+process_test(standalone standalone_test)  # it chooses its own ports, so other tests cannot reserve theirs beside it

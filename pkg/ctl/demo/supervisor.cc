@@ -22,32 +22,44 @@ namespace {
 constexpr std::chrono::milliseconds kPoll{50};
 
 // In the child, after fork: only async-signal-safe calls.
-[[noreturn]] void Exec(char* const* argv, const char* log_path) {
-  prctl(PR_SET_PDEATHSIG, SIGTERM);
+[[noreturn]] void Exec(const ChildSpec& spec, char* const* argv, char* const* environment,
+                       pid_t parent) {
+  prctl(PR_SET_PDEATHSIG, spec.orphan_signal);
+  if (getppid() != parent) _exit(127);  // it died before that call
   setpgid(0, 0);  // Ctrl-C at the terminal is for the parent, which stops its children in order
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  int log = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+  int log = spec.log_path.empty()
+                ? -1
+                : open(spec.log_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
   if (log >= 0) {
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
   }
   int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
   if (null >= 0) dup2(null, STDIN_FILENO);
-  execv(argv[0], argv);
+  execve(argv[0], argv, environment);
   const char* why = strerrordesc_np(errno);  // strerror may allocate
   (void)!write(STDERR_FILENO, why, strlen(why));
   (void)!write(STDERR_FILENO, "\n", 1);
   _exit(127);
 }
 
+std::vector<char*> NullTerminated(const std::vector<std::string>& words) {
+  std::vector<char*> pointers;
+  for (const std::string& word : words) pointers.push_back(const_cast<char*>(word.c_str()));
+  pointers.push_back(nullptr);
+  return pointers;
+}
+
 pid_t Spawn(const ChildSpec& spec) {
-  std::vector<char*> argv;
-  for (const std::string& arg : spec.argv) argv.push_back(const_cast<char*>(arg.c_str()));
-  argv.push_back(nullptr);
+  const std::vector<char*> argv = NullTerminated(spec.argv);
+  std::vector<char*> environment;
+  if (spec.environment) environment = NullTerminated(*spec.environment);
+  const pid_t parent = getpid();
   pid_t pid = fork();
-  if (pid == 0) Exec(argv.data(), spec.log_path.c_str());
+  if (pid == 0) Exec(spec, argv.data(), spec.environment ? environment.data() : environ, parent);
   return pid;
 }
 
@@ -75,6 +87,11 @@ void Supervisor::Add(std::vector<ChildSpec> specs) {
     state.backoff = options_.first_restart;
     states_.push_back(std::move(state));
   }
+  Wake();
+}
+
+void Supervisor::Wake() {
+  if (thread_.joinable()) pthread_kill(thread_.native_handle(), SIGCHLD);
 }
 
 Supervisor::~Supervisor() {
@@ -85,14 +102,15 @@ Supervisor::~Supervisor() {
 absl::Status Supervisor::Stop() {
   MutexLock lock(mu_);
   stopping_ = true;
+  if (!stopped_) Wake();
   while (!stopped_) stopped_cv_.Wait(mu_);
   std::vector<std::string> bad;
   for (const State& s : states_) {
     if (s.killed) {
       bad.push_back(fmt::format("{} had to be killed", s.child.name));
     } else if (!s.last_end.empty() && s.last_end != "exit code 0" && s.restart_at != Time::max()) {
-      bad.push_back(
-          fmt::format("{} ended with {}: see {}", s.child.name, s.last_end, s.spec.log_path));
+      bad.push_back(fmt::format("{} ended with {}: see {}", s.child.name, s.last_end,
+                                s.spec.log_path.empty() ? "its log" : s.spec.log_path));
     }
   }
   return bad.empty() ? absl::OkStatus()
@@ -157,16 +175,27 @@ void Supervisor::StartDueLocked(Time now) {
 }
 
 void Supervisor::ReapLocked(Time now) {
+  int status = 0;
   for (State& s : states_) {
-    int status = 0;
-    if (s.child.pid == 0 || waitpid(s.child.pid, &status, WNOHANG) != s.child.pid) continue;
-    s.child.pid = 0;
-    s.last_end = DescribeEnd(status);
-    if (now - s.started >= options_.stable_after) s.backoff = options_.first_restart;
-    s.restart_at = options_.restart ? now + s.backoff : Time::max();
-    s.backoff = std::min(s.backoff * 2, options_.last_restart);
-    changed_ = true;
+    if (s.child.pid != 0 && waitpid(s.child.pid, &status, WNOHANG) == s.child.pid) {
+      NoteEndLocked(s, status, now);
+    }
   }
+  if (!options_.reap_orphans) return;
+  for (pid_t pid = 0; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+    for (State& s : states_) {
+      if (s.child.pid == pid) NoteEndLocked(s, status, now);
+    }
+  }
+}
+
+void Supervisor::NoteEndLocked(State& s, int status, Time now) {
+  s.child.pid = 0;
+  s.last_end = DescribeEnd(status);
+  if (now - s.started >= options_.stable_after) s.backoff = options_.first_restart;
+  s.restart_at = options_.restart ? now + s.backoff : Time::max();
+  s.backoff = std::min(s.backoff * 2, options_.last_restart);
+  changed_ = true;
 }
 
 void Supervisor::StopStepLocked(Time now) {

@@ -1,10 +1,12 @@
 // Child processes that are started again when they die, as Kubernetes would.
 #pragma once
 
+#include <signal.h>
 #include <sys/types.h>
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -17,8 +19,10 @@ namespace kdb::ctl {
 struct ChildSpec {
   std::string name;
   std::vector<std::string> argv;  // argv[0]: the program's path
-  std::string log_path;           // stdout and stderr are appended to it
+  std::string log_path;           // stdout and stderr are appended to it; empty: inherited
   int stop_rank = 0;              // lower ones are stopped first
+  std::optional<std::vector<std::string>> environment = {};  // NAME=value; none: inherited
+  int orphan_signal = SIGTERM;  // the child gets it when the supervisor dies
 };
 
 struct SupervisorOptions {
@@ -28,10 +32,11 @@ struct SupervisorOptions {
   // A child that lived so long starts over at first_restart.
   std::chrono::milliseconds stable_after{10'000};
   std::chrono::milliseconds stop_timeout{15'000};  // then SIGKILL
+  bool reap_orphans = false;  // also waits for children that it did not start, as PID 1 must
 };
 
-// Thread-safe. Has one thread, which forks and reaps; the children get SIGTERM if it goes
-// (PR_SET_PDEATHSIG). The caller has blocked SIGCHLD in all threads.
+// Thread-safe. Has one thread, which forks and reaps. The caller has blocked SIGCHLD in all
+// threads.
 class Supervisor {
  public:
   struct Child {
@@ -69,9 +74,12 @@ class Supervisor {
     bool killed = false;
   };
 
+  // Makes the thread look at once.
+  void Wake();
   void Run();
   void StartDueLocked(Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ReapLocked(Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteEndLocked(State& s, int status, Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void StopStepLocked(Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::vector<Child> ChildrenLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 

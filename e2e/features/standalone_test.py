@@ -1,0 +1,156 @@
+"""kdbctl standalone: data survives kills and other ports, passwords count, refusals change nothing, and a backup restores."""
+
+import contextlib
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+from e2e.harness import instrumented, procfs, run
+from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
+from e2e.harness.redis_client import Client
+from e2e.harness.two_groups import OK, expect
+
+SECRET = "correct horse"
+
+
+class Standalone:
+    """A context manager. The servers die with the supervisor."""
+
+    def __init__(self, test, name, port, *args, env=None):
+        self.test, self.dir, self.port = test, test.work / name, port
+        self.log = test.work / f"{self.dir.name}-{test.random.randrange(1 << 32)}.log"
+        own = {key: value for key, value in os.environ.items() if not key.startswith(("KDB_PASSWORD", "KDB_BIND"))}
+        with open(self.log, "wb") as log:
+            self.process = subprocess.Popen([test.build / "bin/kdbctl", "standalone", "--dir", self.dir, "--port", str(port), *args],
+                                            env=own | (env or {}), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            preexec_fn=die_with_parent)
+
+    def __enter__(self):
+        wait_for(f"the start (see {self.log})", lambda: "Ready to accept" in self.output() or self.process.poll() is not None, 30)
+        if self.process.poll() is not None:
+            raise Failure(f"it did not start: {self.output()}")
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+
+    def output(self):
+        return self.log.read_text()
+
+    def exit_code(self):
+        return self.process.wait(instrumented.seconds(30))
+
+    def stop(self):
+        self.process.terminate()
+        expect(f"the exit code (see {self.log})", self.exit_code(), 0)
+
+    def refused(self, words):
+        if self.exit_code() == 0 or words not in self.output() or self.output().count("\n") != 1:
+            raise Failure(f"no refusal in one line with {words!r}: {self.output()}")
+
+    def client(self):
+        return Client(self.port, instrumented.seconds(30))
+
+    def run(self, *commands):
+        with self.client() as client:
+            return client.pipeline(commands)
+
+    def state(self):
+        return json.loads((self.dir / "standalone.json").read_text())
+
+    def servers(self):
+        """Returns their process ids by program."""
+        found = {}
+        for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+            with contextlib.suppress(OSError):
+                name, rest = stat.read_text().split("(", 1)[1].rsplit(")", 1)
+                if int(rest.split()[1]) == self.process.pid:
+                    found[name] = int(stat.parent.name)
+        return found
+
+    def healthy(self):
+        return subprocess.run([self.test.build / "bin/kdbctl", "health", "--dir", self.dir], capture_output=True,
+                              timeout=instrumented.seconds(30), check=False).returncode == 0
+
+
+def files_of(directory):
+    return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in directory.rglob("*")}
+
+
+def first_start(test, port):
+    """Returns the keys that were acknowledged before the kill."""
+    with Standalone(test, "one", port, "--appendonly", "yes", "--save", "") as node, node.client() as client:
+        fill(client, elements=20)
+        keys = keys_of(client)
+        expect("warnings about the password", node.output().count("no password"), 1)
+        Standalone(test, "one", port + 1).refused("is in use by another process")
+        Standalone(test, "never", port).refused(f"port {port} is in use")
+        expect("a directory after a refusal", (test.work / "never").exists(), False)
+        with Standalone(test, "two", port + 1) as other:
+            expect("the keys of a second standalone", other.run(["DBSIZE"]), [b":0"])
+            other.stop()
+
+        for name, pid in node.servers().items():
+            os.kill(pid, signal.SIGKILL)
+            wait_for(f"the restart of {name}", lambda name=name: f"{name} ended with signal 9" in node.output(), 30)
+            wait_for(f"health after the restart of {name}", node.healthy, 30)
+        servers = node.servers()
+        expect("the servers", sorted(servers), ["kdb-kv", "kdb-meta", "kdb-proxy"])
+        os.kill(servers["kdb-kv"], signal.SIGSTOP)
+        expect("health while kdb-kv stands still", node.healthy(), False)
+    wait_for("the end of the servers", lambda: not any(procfs.running(pid) for pid in servers.values()), 10)
+    expect("health after the kill", node.healthy(), False)
+    return keys, node.state()["meta"]
+
+
+def other_ports_and_backup(test, port, keys, old_meta):
+    with socket.create_server(("127.0.0.1", int(old_meta.split(":")[1]))), \
+            Standalone(test, "one", port, "--requirepass", SECRET) as node, node.client() as client:
+        expect("without the password", client.run("GET", "brief")[:7], b"-NOAUTH")
+        expect("AUTH", client.run("AUTH", SECRET), OK)
+        expect("health with a password", node.healthy(), True)
+        expect_keys("after the kill", keys_of(client), keys)
+        shown = [pathlib.Path(f"/proc/{pid}/cmdline").read_text() for pid in (node.process.pid, *node.servers().values())]
+        expect("texts with the password", [text for text in (*shown, node.output()) if SECRET in text], [])
+        tool = Tool(test, test.work / "store", node.state()["meta"])
+        tool.run("create")
+        node.stop()
+    with EmptyServers(test, "cluster", (3,)) as cluster:
+        tool.run("restore", *cluster.flags)
+        with cluster.client() as client:
+            expect_keys("the restored cluster", keys_of(client), keys)
+
+
+def passwords(test, port):
+    file = test.work / "password"
+    file.write_bytes(b"\r\n")
+    before = files_of(test.work / "one")
+    Standalone(test, "one", port, "--password-file", file).refused("has no password")
+    Standalone(test, "one/kv", port).refused("a cluster's server")
+    expect("the files after refusals", files_of(test.work / "one"), before)
+
+    file.write_bytes(b"changed\r\n")
+    with Standalone(test, "one", port, env={"KDB_PASSWORD_FILE": str(file)}) as node:
+        old, new = node.run(["AUTH", SECRET], ["AUTH", "changed"])
+        expect("the old and the new password", (old[:10], new), (b"-WRONGPASS", OK))
+    with Standalone(test, "one", port) as node:
+        expect("after the password was removed", node.run(["GET", "brief"], ["ACL", "SETUSER", "default", "-set"]), [b"v", OK])
+        expect("health without the right to write", node.healthy(), True)
+    node = Standalone(test, "one", port, env={"KDB_PASSWORD": SECRET})
+    expect("a password that would not count", (node.exit_code(), "user delete default" in node.output()), (1, True))
+
+
+def standalone(test):
+    port = free_ports(3)
+    keys, meta = first_start(test, port)
+    other_ports_and_backup(test, port + 2, keys, meta)
+    passwords(test, port)
+
+
+if __name__ == "__main__":
+    run(standalone)

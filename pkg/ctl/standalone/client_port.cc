@@ -1,0 +1,162 @@
+#include "pkg/ctl/standalone/client_port.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <system_error>
+
+#include "pkg/base/host_port.h"
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/ctl/printable.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr timeval kWritePatience{.tv_sec = 3, .tv_usec = 0};
+
+// A TCP socket and the address that it is for. Calls return 0 or errno.
+class Endpoint {
+ public:
+  Endpoint(const std::string& host, const std::string& port) {
+    addrinfo hints{};
+    hints.ai_socktype = SOCK_STREAM;
+    if (::getaddrinfo(host.c_str(), port.c_str(), &hints, &found_) != 0) return;
+    fd_ = ::socket(found_->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    error_ = fd_ < 0 ? errno : 0;
+  }
+  ~Endpoint() {
+    if (fd_ >= 0) ::close(fd_);
+    if (found_ != nullptr) ::freeaddrinfo(found_);
+  }
+  Endpoint(const Endpoint&) = delete;
+  Endpoint& operator=(const Endpoint&) = delete;
+
+  int fd() const { return fd_; }
+
+  int Bind() const {
+    if (error_ != 0) return error_;
+    const int one = 1;
+    ::setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+    return ::bind(fd_, found_->ai_addr, found_->ai_addrlen) == 0 ? 0 : errno;
+  }
+
+  int Connect() const {
+    if (error_ != 0) return error_;
+    ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &kWritePatience, sizeof(kWritePatience));
+    ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &kWritePatience, sizeof(kWritePatience));
+    return ::connect(fd_, found_->ai_addr, found_->ai_addrlen) == 0 ? 0 : errno;
+  }
+
+  // Whether it is an IPv6 socket that also serves IPv4.
+  bool IsDualStack() const {
+    int only = 1;
+    socklen_t size = sizeof(only);
+    return ::getsockopt(fd_, IPPROTO_IPV6, IPV6_V6ONLY, &only, &size) == 0 && only == 0;
+  }
+
+  // Call it after Bind has succeeded.
+  std::string Numeric(uint16_t port) const {
+    char host[NI_MAXHOST] = {};
+    ::getnameinfo(found_->ai_addr, found_->ai_addrlen, host, sizeof(host), nullptr, 0,
+                  NI_NUMERICHOST);
+    return found_->ai_family == AF_INET6 ? fmt::format("[{}]:{}", host, port)
+                                         : fmt::format("{}:{}", host, port);
+  }
+
+ private:
+  addrinfo* found_ = nullptr;
+  int fd_ = -1;
+  int error_ = EADDRNOTAVAIL;  // of the constructor
+};
+
+// One socket for all addresses leaves no room for another on that port.
+std::vector<std::string> WithoutOverlap(const std::vector<std::string>& hosts) {
+  const auto has = [&](std::initializer_list<const char*> names) {
+    return std::find_first_of(hosts.begin(), hosts.end(), names.begin(), names.end()) !=
+           hosts.end();
+  };
+  if (!has({"*", "::", "-::", "::*", "-::*"})) return hosts;
+  if (Endpoint("::", "0").IsDualStack()) return {"::"};
+  return {"0.0.0.0", "-::"};
+}
+
+absl::Status CannotBind(const std::string& host, uint16_t port, int error) {
+  if (error == EADDRINUSE) {
+    return absl::UnavailableError(fmt::format(
+        "port {} is in use: stop the program that has it (Redis?), or choose another --port",
+        port));
+  }
+  return absl::FailedPreconditionError(
+      fmt::format("cannot listen on {}, port {} ({}): choose another {}", Printable(host), port,
+                  std::system_category().message(error), error == EACCES ? "--port" : "--bind"));
+}
+
+std::string EncodeCommand(const std::vector<std::string>& words) {
+  std::string text = fmt::format("*{}\r\n", words.size());
+  for (const std::string& word : words) text += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  return text;
+}
+
+// For a command whose reply is one line.
+absl::Status CallProxy(const Endpoint& proxy, const std::vector<std::string>& words) {
+  const std::string request = EncodeCommand(words);
+  if (::send(proxy.fd(), request.data(), request.size(), MSG_NOSIGNAL) < 0) {
+    return absl::UnavailableError(std::system_category().message(errno));
+  }
+  std::string reply;
+  char buffer[1024];
+  while (reply.find('\r') == reply.npos && reply.size() < sizeof(buffer)) {
+    const ssize_t n = ::recv(proxy.fd(), buffer, sizeof(buffer), 0);
+    if (n <= 0) return absl::UnavailableError(fmt::format("{} got no reply", words[0]));
+    reply.append(buffer, static_cast<size_t>(n));
+  }
+  if (reply.starts_with("+OK") || reply.starts_with("$-1")) return absl::OkStatus();
+  const std::string error = Printable(reply.substr(1, reply.find('\r') - 1));
+  const bool denied = error.starts_with("NOAUTH") || error.starts_with("NOPERM") ||
+                      error.starts_with("WRONGPASS") || error.starts_with("ERR AUTH");
+  return denied ? absl::PermissionDeniedError(error) : absl::FailedPreconditionError(error);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> ListenAddresses(const std::vector<std::string>& hosts,
+                                                         uint16_t port) {
+  std::vector<std::string> addresses;
+  for (const std::string& given : WithoutOverlap(hosts)) {
+    const bool optional = given.starts_with('-');
+    const std::string host = given.substr(optional ? 1 : 0);
+    const Endpoint endpoint(host, std::to_string(port));
+    const int error = endpoint.Bind();
+    if (optional && (error == EADDRNOTAVAIL || error == EAFNOSUPPORT)) continue;
+    if (error != 0) return CannotBind(host, port, error);
+    const std::string address = endpoint.Numeric(port);
+    if (std::find(addresses.begin(), addresses.end(), address) == addresses.end()) {
+      addresses.push_back(address);
+    }
+  }
+  if (addresses.empty()) return CannotBind(hosts.front(), port, EADDRNOTAVAIL);
+  return addresses;
+}
+
+absl::Status ProbeWrite(const std::string& address, const std::string& password) {
+  KDB_ASSIGN_OR_RETURN(HostPort where, ParseAddress(address));
+  // A container has an IPv6 socket for all addresses even if it has no IPv6 address.
+  if (where.host == "::" || where.host == "0.0.0.0") where.host = "127.0.0.1";
+  const Endpoint proxy(where.host, where.port);
+  if (const int error = proxy.Connect(); error != 0) {
+    return absl::UnavailableError(
+        fmt::format("{}: {}", address, std::system_category().message(error)));
+  }
+  if (!password.empty()) KDB_RETURN_IF_ERROR(CallProxy(proxy, {"AUTH", password}));
+  Random random(SystemSeed());
+  const std::string key = fmt::format("kdb-health:{:016x}{:016x}", random.Next(), random.Next());
+  return CallProxy(proxy, {"SET", key, "", "XX"});
+}
+
+}  // namespace kdb::ctl

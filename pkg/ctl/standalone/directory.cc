@@ -1,0 +1,203 @@
+#include "pkg/ctl/standalone/directory.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "pkg/base/status.h"
+#include "pkg/ctl/printable.h"
+#include "pkg/ctl/standalone/plan.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr char kStandaloneJson[] = "/standalone.json";
+constexpr char kStandaloneLock[] = "/standalone.lock";
+constexpr uint64_t kStandaloneFormat = 1;
+constexpr const char* kServerDirs[] = {"/meta", "/kv"};
+
+absl::Status Unusable(const std::string& dir, const std::string& why) {
+  return absl::FailedPreconditionError(fmt::format("{} {}", dir, why));
+}
+
+// Major and minor: patch releases share their formats.
+std::pair<int, int> SeriesOf(const std::string& release) {
+  const std::vector<std::string> parts = absl::StrSplit(release, '.');
+  std::pair<int, int> series;
+  const bool valid = parts.size() >= 2 && absl::SimpleAtoi(parts[0], &series.first) &&
+                     absl::SimpleAtoi(parts[1], &series.second);
+  return valid ? series : std::pair(0, 0);
+}
+
+// None: the directory has no such file.
+absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& fs,
+                                                                   const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(dir + kStandaloneJson));
+  if (!exists) return std::nullopt;
+  KDB_ASSIGN_OR_RETURN(const std::string text, ReadFile(fs, dir + kStandaloneJson));
+  nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) json = nlohmann::json::object();
+  if (json["format"].is_number_unsigned() && json["format"].get<uint64_t>() > kStandaloneFormat) {
+    return Unusable(dir, "was written by a newer release: run that one");
+  }
+  if (!json["release"].is_string() || !json["formed"].is_boolean() ||
+      !json["internal_port"].is_number_unsigned()) {
+    return Unusable(dir + kStandaloneJson,
+                    R"(is damaged: replace its content with {"format": 1, "release": "", )"
+                    R"("formed": true, "internal_port": 0})");
+  }
+  return StandaloneState{.release = json["release"].get<std::string>(),
+                         .formed = json["formed"].get<bool>(),
+                         .internal_port = json["internal_port"].get<uint16_t>()};
+}
+
+absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
+  const std::pair<std::vector<const char*>, const char*> signs[] = {
+      {{"/identity", "/kv/identity", "/meta/identity"},
+       "has the data of a cluster's server: run kdb-kv or kdb-meta on it, or choose an empty "
+       "directory"},
+      {{"/demo.json"}, "belongs to kdbctl demo: run that, or choose an empty directory"},
+      {{"/dump.rdb", "/appendonlydir", "/appendonly.aof"},
+       "has data of Redis, which is not loaded from here: start on an empty directory or volume, "
+       "then load dump.rdb with kdb-backup import"},
+      {{"/kv", "/meta"}, "already has a folder kv or meta: choose an empty directory"}};
+  for (const auto& [names, why] : signs) {
+    for (const char* name : names) {
+      KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(dir + name));
+      if (exists) return Unusable(dir, why);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A server on an emptied directory would wait forever to become a member.
+absl::Status CheckServerDirs(FileSystem& fs, const std::string& dir) {
+  for (const char* name : kServerDirs) {
+    KDB_ASSIGN_OR_RETURN(const bool born, fs.Exists(dir + name + "/birth"));
+    if (!born) {
+      return Unusable(
+          dir + name,
+          "has lost its data: put it back, or restore a backup into an empty directory");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<StandaloneState> InspectStandaloneDir(FileSystem& fs, const std::string& dir,
+                                                     const std::string& release) {
+  KDB_ASSIGN_OR_RETURN(const std::optional<StandaloneState> state, ReadStandaloneState(fs, dir));
+  if (!state) {
+    KDB_RETURN_IF_ERROR(CheckHasNoOtherData(fs, dir));
+    return StandaloneState();
+  }
+  if (SeriesOf(state->release) > SeriesOf(release)) {
+    return Unusable(dir,
+                    fmt::format("was written by release {}, and this is {}: run {} or newer",
+                                Printable(state->release), release, Printable(state->release)));
+  }
+  if (state->formed) KDB_RETURN_IF_ERROR(CheckServerDirs(fs, dir));
+  return *state;
+}
+
+// Also finds servers that run here without a standalone, and files of another user.
+absl::Status CheckServerLocks(FileSystem& fs, const std::string& dir) {
+  for (const char* name : kServerDirs) {
+    const std::string path = dir + name + "/LOCK";
+    KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
+    if (exists) KDB_RETURN_IF_ERROR(fs.Lock(path).status());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<FileLock>> LockStandaloneDir(FileSystem& fs,
+                                                            const std::string& dir) {
+  KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
+  absl::StatusOr<std::unique_ptr<FileLock>> lock = fs.Lock(dir + kStandaloneLock);
+  const absl::Status status = lock.ok() ? CheckServerLocks(fs, dir) : lock.status();
+  if (status.ok()) return lock;
+  if (!absl::IsFailedPrecondition(status)) return status;
+  return absl::UnavailableError(fmt::format(
+      "{} is in use by another process or container: stop that, or choose another directory", dir));
+}
+
+// Adds the cure to an error of the file system.
+absl::Status WithCure(const std::string& dir, const absl::Status& status) {
+  if (absl::IsFailedPrecondition(status) || absl::IsUnavailable(status)) return status;
+  const std::string message(status.message());
+  if (!absl::IsPermissionDenied(status)) {
+    return Unusable(dir, fmt::format("cannot be used ({}): choose another directory", message));
+  }
+  if (message.find("Read-only") != message.npos) {
+    return Unusable(dir, "is on a read-only file system: mount a writable volume there");
+  }
+  struct stat info = {};
+  const bool known =
+      ::stat((dir + kStandaloneLock).c_str(), &info) == 0 || ::stat(dir.c_str(), &info) == 0;
+  const std::string cure = known && info.st_uid != ::geteuid()
+                               ? fmt::format("run as its owner (--user {}), or chown -R it to {}",
+                                             info.st_uid, ::geteuid())
+                               : "make it writable, or choose another directory";
+  return Unusable(dir,
+                  fmt::format("is not writable for user {} ({}): {}", ::geteuid(), message, cure));
+}
+
+}  // namespace
+
+StandaloneDir::StandaloneDir(FileSystem& fs, std::string dir, StandaloneState state,
+                             std::unique_ptr<FileLock> lock)
+    : fs_(&fs), dir_(std::move(dir)), state_(std::move(state)), lock_(std::move(lock)) {}
+
+absl::StatusOr<StandaloneDir> StandaloneDir::Claim(FileSystem& fs, const std::string& dir,
+                                                   const std::string& release) {
+  // The first look keeps the lock file out of foreign directories. Only the second one is reliable.
+  absl::StatusOr<StandaloneState> state = InspectStandaloneDir(fs, dir, release);
+  if (!state.ok()) return WithCure(dir, state.status());
+  absl::StatusOr<std::unique_ptr<FileLock>> lock = LockStandaloneDir(fs, dir);
+  if (!lock.ok()) return WithCure(dir, lock.status());
+  state = InspectStandaloneDir(fs, dir, release);
+  if (!state.ok()) return WithCure(dir, state.status());
+  state->release = release;
+  return StandaloneDir(fs, dir, *std::move(state), *std::move(lock));
+}
+
+absl::StatusOr<StandaloneState> StandaloneDir::OfRunning(FileSystem& fs, const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(const std::optional<StandaloneState> state, ReadStandaloneState(fs, dir));
+  if (!state || fs.Lock(dir + kStandaloneLock).ok()) {
+    return absl::UnavailableError(fmt::format("no standalone runs in {}", dir));
+  }
+  return *state;
+}
+
+absl::Status StandaloneDir::Begin(uint16_t internal_port) {
+  state_.internal_port = internal_port;
+  KDB_RETURN_IF_ERROR(Save());
+  if (state_.formed) return absl::OkStatus();
+  for (const char* name : kServerDirs) KDB_RETURN_IF_ERROR(RemoveTree(*fs_, dir_ + name));
+  return absl::OkStatus();
+}
+
+absl::Status StandaloneDir::MarkFormed() {
+  return std::exchange(state_.formed, true) ? absl::OkStatus() : Save();
+}
+
+absl::Status StandaloneDir::Save() {
+  const InternalPorts ports{state_.internal_port};
+  // The addresses are for people and their scripts.
+  const nlohmann::json json{{"format", kStandaloneFormat}, {"release", state_.release},
+                            {"formed", state_.formed},     {"internal_port", state_.internal_port},
+                            {"meta", ports.meta()},        {"kv_api", ports.kv_api()}};
+  const std::string path = dir_ + kStandaloneJson, text = json.dump(2) + "\n";
+  // A restart then needs no room here, which matters on a full disk.
+  if (const auto old = ReadFile(*fs_, path); old.ok() && *old == text) return absl::OkStatus();
+  const absl::Status status = WriteFileDurably(*fs_, path, text);
+  return status.ok() ? status : WithCure(dir_, status);
+}
+
+}  // namespace kdb::ctl

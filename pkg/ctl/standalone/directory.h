@@ -1,0 +1,55 @@
+// The directory of a standalone. Other files in it, such as lost+found, are left alone.
+//
+//   standalone.lock  held while a standalone runs here
+//   standalone.json  {"format": 1, "release": "0.4.0", "formed": true, "internal_port": 12306, ...}
+//   meta/, kv/       the servers' data directories (pkg/datadir/FORMAT.md)
+//
+// standalone.json is replaced atomically. It is written before the servers first start, and gets
+// "formed" before the proxy first starts. So a directory that is not formed has no client's data,
+// and the next start begins again. "release" is the last one that ran; older ones refuse to start.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "pkg/env/file_system.h"
+
+namespace kdb::ctl {
+
+struct StandaloneState {
+  std::string release;
+  bool formed = false;
+  uint16_t internal_port = 0;  // the base of InternalPorts; 0: it never ran
+};
+
+// Not thread-safe.
+class StandaloneDir {
+ public:
+  // Checks the directory, creates it if need be, and locks it. UNAVAILABLE: it is in use.
+  // FAILED_PRECONDITION: it cannot be used, and the message says what to do. No data is changed.
+  static absl::StatusOr<StandaloneDir> Claim(FileSystem& fs, const std::string& dir,
+                                             const std::string& release);
+  // The state of the standalone that runs in `dir`. UNAVAILABLE: none does.
+  static absl::StatusOr<StandaloneState> OfRunning(FileSystem& fs, const std::string& dir);
+
+  const StandaloneState& state() const { return state_; }
+  // Call it before the servers start. It removes what an unfinished first start has left.
+  absl::Status Begin(uint16_t internal_port);
+  // Call it before the proxy starts.
+  absl::Status MarkFormed();
+
+ private:
+  StandaloneDir(FileSystem& fs, std::string dir, StandaloneState state,
+                std::unique_ptr<FileLock> lock);
+  absl::Status Save();
+
+  FileSystem* fs_;
+  std::string dir_;
+  StandaloneState state_;
+  std::unique_ptr<FileLock> lock_;
+};
+
+}  // namespace kdb::ctl

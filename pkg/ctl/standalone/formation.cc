@@ -1,0 +1,114 @@
+#include "pkg/ctl/standalone/formation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <numeric>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/ctl/demo/probe.h"
+#include "pkg/shard/slot.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr uint64_t kOnlyGroup = 1;
+// Short, because a signal is noticed only between calls. All calls may be repeated.
+constexpr std::chrono::milliseconds kFormationCall{2000};
+
+bool HasMemberAt(const catalog::Group& group, const std::string& address) {
+  return std::any_of(group.members().begin(), group.members().end(),
+                     [&](const catalog::Member& member) { return member.address() == address; });
+}
+
+}  // namespace
+
+Formation::Formation(const InternalPorts& ports, Retry retry)
+    : ports_(ports),
+      retry_(std::move(retry)),
+      meta_({.seeds = {ports.meta()}, .max_backoff = std::chrono::milliseconds(40)},
+            Random(SystemSeed())) {}
+
+// gRPC would pause after a refused connection, so this asks by HTTP.
+absl::Status Formation::AwaitStarted() {
+  KDB_RETURN_IF_ERROR(retry_([&] { return ProbeHttp(ports_.meta_admin(), "/startupz"); }));
+  return retry_([&] { return ProbeHttp(ports_.kv_admin(), "/startupz"); });
+}
+
+absl::Status Formation::Found() {
+  KDB_RETURN_IF_ERROR(AwaitStarted());
+  KDB_RETURN_IF_ERROR(retry_([&]() -> absl::Status {
+    KDB_ASSIGN_OR_RETURN(cluster_id_, meta_.Bootstrap({ports_.meta()}, kFormationCall));
+    return absl::OkStatus();
+  }));
+  KDB_RETURN_IF_ERROR(retry_([&] { return ProbeHttp(ports_.meta_admin(), "/readyz"); }));
+  KDB_RETURN_IF_ERROR(
+      retry_([&] { return meta_.Join(kOnlyGroup, {ports_.kv()}, kFormationCall); }));
+  std::vector<uint32_t> slots(shard::kSlots);
+  std::iota(slots.begin(), slots.end(), 0);
+  return retry_([&] { return meta_.Move(kOnlyGroup, slots, kFormationCall); });
+}
+
+absl::Status Formation::Resume() {
+  KDB_RETURN_IF_ERROR(AwaitStarted());
+  KDB_RETURN_IF_ERROR(retry_([&] { return CheckMember(0, ports_.meta()); }));
+  KDB_RETURN_IF_ERROR(retry_([&] { return CheckMember(kOnlyGroup, ports_.kv()); }));
+  return retry_([&] { return CheckCatalog(); });
+}
+
+// It does not ask for readiness: a server with a full disk is not ready, but must take deletions.
+absl::Status Formation::CheckMember(uint64_t gid, const std::string& address) {
+  KDB_ASSIGN_OR_RETURN(const shardpb::StatusReply status,
+                       std::move(admin_.Status({address}, kFormationCall).front()));
+  if (status.role() == "quarantined") {
+    return absl::DataLossError(fmt::format(
+        "the data is damaged; restore a backup into an empty directory ({})", status.trouble()));
+  }
+  if (status.leader() == 0) return absl::UnavailableError(address + " has no leader yet");
+  if (gid == 0) cluster_id_ = status.cluster_id();
+  if (status.cluster_id() != cluster_id_) {
+    return absl::DataLossError(
+        "the folders kv and meta are from different standalones: put the matching ones together");
+  }
+  memberpb::ListMembersRequest list;
+  list.set_gid(gid);
+  memberpb::ListMembersReply group;
+  std::string hint;
+  KDB_RETURN_IF_ERROR(admin_.ListMembers(address, list, kFormationCall, &group, &hint));
+  for (const memberpb::MemberView& view : group.members()) {
+    if (view.member().id() != status.member_id() || view.member().address() == address) continue;
+    memberpb::ChangeMembersRequest change;
+    change.set_gid(gid);
+    change.mutable_update()->set_id(status.member_id());
+    change.mutable_update()->set_address(address);
+    memberpb::ChangeMembersReply reply;
+    return admin_.ChangeMembers(address, change, kFormationCall, &reply, &hint);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Formation::CheckCatalog() {
+  KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(kFormationCall));
+  const auto& groups = reply.catalog().groups();
+  const bool current = HasMemberAt(reply.catalog().meta(), ports_.meta()) &&
+                       std::any_of(groups.begin(), groups.end(), [&](const catalog::Group& group) {
+                         return HasMemberAt(group, ports_.kv());
+                       });
+  return current ? absl::OkStatus()
+                 : absl::UnavailableError("the catalog does not have the servers' new ports yet");
+}
+
+absl::StatusOr<metapb::UsersReply> Formation::Users() {
+  absl::StatusOr<metapb::UsersReply> users;
+  KDB_RETURN_IF_ERROR(retry_([&] {
+    users = meta_.ListUsers(kFormationCall);
+    return users.status();
+  }));
+  return users;
+}
+
+}  // namespace kdb::ctl

@@ -1,0 +1,46 @@
+// Makes a cluster of a standalone's meta and kv server, or brings it back after a restart.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "pkg/ctl/standalone/plan.h"
+#include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/meta_client.h"
+
+namespace kdb::ctl {
+
+// Not thread-safe. Both servers have been started.
+class Formation {
+ public:
+  // Repeats a step until it is OK. It gives up on DATA_LOSS, and when the start is over.
+  using Retry = std::function<absl::Status(absl::FunctionRef<absl::Status()> step)>;
+
+  Formation(const InternalPorts& ports, Retry retry);
+
+  // For servers on empty directories: one group that owns all slots.
+  absl::Status Found();
+  // Waits for both leaders. If the servers have other ports than before, it records those.
+  absl::Status Resume();
+
+  // These are valid after Found or Resume.
+  const std::string& cluster_id() const { return cluster_id_; }
+  absl::StatusOr<metapb::UsersReply> Users();
+
+ private:
+  absl::Status AwaitStarted();
+  absl::Status CheckMember(uint64_t gid, const std::string& address);
+  absl::Status CheckCatalog();
+
+  const InternalPorts ports_;
+  const Retry retry_;
+  rpc::MetaClient meta_;
+  rpc::AdminClient admin_;
+  std::string cluster_id_;
+};
+
+}  // namespace kdb::ctl

@@ -1,0 +1,79 @@
+#include "pkg/ctl/standalone/health.h"
+
+#include <fmt/format.h>
+
+#include <fstream>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/ctl/demo/probe.h"
+#include "pkg/ctl/standalone/arguments.h"
+#include "pkg/ctl/standalone/client_port.h"
+#include "pkg/ctl/standalone/directory.h"
+#include "pkg/env/file_system.h"
+
+namespace kdb::ctl {
+namespace {
+
+// A container's health check does not know the container's command, so this looks it up.
+absl::StatusOr<std::string> FindStandaloneDir() {
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, NewPosixFileSystem()->List("/proc"));
+  std::vector<std::string> dirs;
+  for (const std::string& pid : names) {
+    if (pid.find_first_not_of("0123456789") != pid.npos) continue;
+    std::ifstream file(fmt::format("/proc/{}/cmdline", pid));
+    std::vector<std::string> argv;
+    for (std::string word; std::getline(file, word, '\0');) argv.push_back(word);
+    const auto args = StandaloneArgumentsOf(argv);
+    if (!args) continue;
+    const absl::StatusOr<StandaloneOptions> options = ParseStandaloneArguments(*args, {});
+    if (!options.ok() || options->dir.empty()) continue;  // that process is about to end
+    const std::string& dir = options->dir;
+    dirs.push_back(dir.starts_with('/') ? dir : fmt::format("/proc/{}/cwd/{}", pid, dir));
+  }
+  if (dirs.empty()) return absl::NotFoundError("no standalone runs here");
+  if (dirs.size() > 1) return absl::InvalidArgumentError("several standalones run: give --dir");
+  return dirs.front();
+}
+
+}  // namespace
+
+void StandaloneHealth::Watch(Target target) {
+  MutexLock lock(mu_);
+  target_ = std::move(target);
+}
+
+absl::Status StandaloneHealth::Check() {
+  Target target;
+  {
+    MutexLock lock(mu_);
+    if (!target_) return absl::UnavailableError("it is starting");
+    target = *target_;
+  }
+  if (target.may_write) {
+    absl::Status written = ProbeWrite(target.address, target.password);
+    if (!absl::IsPermissionDenied(written)) return written;
+    // The user default was redefined. More tries would only fill the ACL log.
+    target.may_write = false;
+    Watch(target);
+  }
+  KDB_RETURN_IF_ERROR(ProbeHttp(target.ports.kv_admin(), "/readyz"));
+  return ProbeHttp(target.ports.proxy_admin(), "/readyz");
+}
+
+absl::Status RunHealth(const std::string& dir, bool if_running) {
+  const absl::StatusOr<std::string> found = dir.empty() ? FindStandaloneDir() : dir;
+  if (if_running && absl::IsNotFound(found.status())) {
+    fmt::print("not checked: no standalone runs here\n");
+    return absl::OkStatus();
+  }
+  KDB_RETURN_IF_ERROR(found.status());
+  KDB_ASSIGN_OR_RETURN(const StandaloneState state,
+                       StandaloneDir::OfRunning(*NewPosixFileSystem(), *found));
+  KDB_RETURN_IF_ERROR(ProbeHttp(InternalPorts{state.internal_port}.supervisor(), "/readyz"));
+  fmt::print("healthy\n");
+  return absl::OkStatus();
+}
+
+}  // namespace kdb::ctl

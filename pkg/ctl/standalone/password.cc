@@ -1,0 +1,159 @@
+#include "pkg/ctl/standalone/password.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "pkg/acl/user.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/base/text.h"
+#include "pkg/ctl/printable.h"
+#include "pkg/env/errno_status.h"
+#include "pkg/rpc/edit_users.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr size_t kMaxPasswordFileBytes = 64 << 10;
+
+struct PasswordSource {
+  std::string name;
+  std::string value;
+  bool is_file = false;
+};
+
+std::string VariableOf(const Variables& variables, const std::string& name) {
+  const auto it = variables.find(name);
+  return it == variables.end() ? "" : it->second;
+}
+
+// Reads in sequence, because the file may be a pipe.
+absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  std::string content(kMaxPasswordFileBytes + 1, '\0');
+  size_t size = 0;
+  ssize_t n = fd < 0 ? -1 : 1;
+  while (n > 0 && size < content.size()) {
+    n = ::read(fd, content.data() + size, content.size() - size);
+    if (n > 0) size += static_cast<size_t>(n);
+  }
+  const int error = errno;
+  if (fd >= 0) ::close(fd);
+  if (n < 0) {
+    return absl::InvalidArgumentError(fmt::format("{}; name a file that user {} can read",
+                                                  std::system_category().message(error),
+                                                  ::geteuid()));
+  }
+  if (size > kMaxPasswordFileBytes) {
+    return absl::InvalidArgumentError("it is larger than 64 KiB; name the file with the password");
+  }
+  content.resize(size);
+  return content;
+}
+
+absl::StatusOr<std::vector<std::string>> PasswordsOf(const PasswordSource& source) {
+  std::string content = source.value;
+  if (source.is_file) {
+    KDB_ASSIGN_OR_RETURN(content, ReadPasswordFile(source.value));
+  }
+  KDB_ASSIGN_OR_RETURN(const std::string_view text, TextOf(content));
+  std::vector<std::string> passwords;
+  for (const std::string_view line : LinesOf(text)) {
+    if (!Trim(line).empty()) passwords.emplace_back(line);
+  }
+  if (passwords.empty()) {
+    return absl::InvalidArgumentError("it has no password; put one in, or remove the setting");
+  }
+  if (passwords.size() > 1 && !source.is_file) {
+    return absl::InvalidArgumentError("it has several lines; use a password without a line break");
+  }
+  return passwords;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions& options,
+                                                         const Variables& variables) {
+  const PasswordSource sources[] = {
+      {"--requirepass", options.password, false},
+      {"--password-file", options.password_file, true},
+      {"KDB_PASSWORD", VariableOf(variables, "KDB_PASSWORD"), false},
+      {"KDB_PASSWORD_FILE", VariableOf(variables, "KDB_PASSWORD_FILE"), true}};
+  std::vector<std::string> chosen;
+  std::string chosen_from;
+  for (const PasswordSource& source : sources) {
+    if (source.value.empty()) continue;
+    absl::StatusOr<std::vector<std::string>> passwords = PasswordsOf(source);
+    if (!passwords.ok()) {
+      // A value without a slash may be a password in the wrong setting.
+      const bool show = source.is_file && source.value.find('/') != std::string::npos;
+      return WithContext(show ? source.name + " " + Printable(source.value) : source.name,
+                         passwords.status());
+    }
+    if (!chosen.empty() && chosen != *passwords) {
+      return absl::InvalidArgumentError(fmt::format(
+          "{} and {} give different passwords: remove one of them", chosen_from, source.name));
+    }
+    chosen = *std::move(passwords);
+    chosen_from = source.name;
+  }
+  return chosen;
+}
+
+std::string NoPasswordWarning(const Variables& variables, bool loopback_only) {
+  std::string unread;
+  for (const auto& [name, value] : variables) {
+    if (!name.starts_with("REDIS") && !name.starts_with("VALKEY")) continue;
+    const bool secret = name.find("PASS") != name.npos || value.find("requirepass") != value.npos;
+    if (secret && !value.empty()) unread = fmt::format(" ({} is not read)", Printable(name));
+  }
+  return fmt::format("no password{}: {} can read and change all data; set KDB_PASSWORD", unread,
+                     loopback_only ? "every user of this machine" : "anyone who reaches the port");
+}
+
+absl::StatusOr<std::string> CheckDefaultUser(const metapb::UsersReply& users, bool has_password,
+                                             const std::string& meta_address) {
+  const catalog::User* stored = rpc::FindUser(users, acl::kDefaultUser);
+  if (stored == nullptr) return std::string();
+  KDB_ASSIGN_OR_RETURN(const acl::User user,
+                       acl::User::Parse(stored->rules(), acl::Source::kStored));
+  const std::string cure = fmt::format("kdbctl --meta {} user delete default", meta_address);
+  const bool open = user.enabled() && user.nopass();
+  if (open && has_password) {
+    return absl::FailedPreconditionError(fmt::format(
+        "the password would not count, because ACL SETUSER gave the user default nopass: start "
+        "once without a password, and run {}",
+        cure));
+  }
+  if (open) return std::string("no password: ACL SETUSER gave the user default nopass");
+  if (!has_password) {
+    return fmt::format(
+        "the user default keeps the rules and passwords of ACL SETUSER; to undo "
+        "that, run {}",
+        cure);
+  }
+  return fmt::format(
+      "the given password does not count, because ACL SETUSER has redefined the user default; to "
+      "undo that, run {}",
+      cure);
+}
+
+absl::StatusOr<std::string> SharePasswords(const std::vector<std::string>& passwords) {
+  const int fd = ::memfd_create("passwords", 0);
+  if (fd < 0) return ErrnoStatus(errno, "memfd_create", "passwords");
+  const std::string text = fmt::format("{}\n", fmt::join(passwords, "\n"));
+  if (::write(fd, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
+    return ErrnoStatus(errno, "write", "passwords");
+  }
+  return fmt::format("/proc/self/fd/{}", fd);
+}
+
+}  // namespace kdb::ctl

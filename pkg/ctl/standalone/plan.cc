@@ -1,0 +1,135 @@
+#include "pkg/ctl/standalone/plan.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <signal.h>
+
+#include <algorithm>
+
+namespace kdb::ctl {
+namespace {
+
+constexpr uint64_t kLeastMemory = 96 << 20;
+constexpr uint64_t kMetaAndSupervisorMemory = 24 << 20;
+// From here on, the servers' default limits for values fit.
+constexpr uint64_t kAmpleMemory = 1 << 30;
+
+// The only voter waits 10 to 20 ticks after a restart. A shorter tick costs CPU while idle.
+constexpr char kStandaloneTick[] = "--tick=20ms";
+
+std::string FlagName(const std::string& flag) { return flag.substr(0, flag.find('=')); }
+
+// Appends `extra` to `defaults`, and drops the defaults that it names.
+std::vector<std::string> WithOverrides(std::vector<std::string> defaults,
+                                       const std::vector<std::string>& extra) {
+  for (const std::string& flag : extra) {
+    std::erase_if(defaults, [&](const std::string& d) { return FlagName(d) == FlagName(flag); });
+  }
+  defaults.insert(defaults.end(), extra.begin(), extra.end());
+  return defaults;
+}
+
+ChildSpec StandaloneChild(const StandalonePlan& plan, const std::string& name, int stop_rank,
+                          uint64_t memory, const std::vector<std::string>& fixed,
+                          const std::vector<std::string>& flags) {
+  ChildSpec spec;
+  spec.name = name;
+  spec.stop_rank = stop_rank;
+  spec.orphan_signal = SIGKILL;  // a draining server would keep the next start from its ports
+  spec.argv = {plan.options.binaries + "/" + name, "--log-level=" + plan.options.log_level};
+  spec.argv.insert(spec.argv.end(), fixed.begin(), fixed.end());
+  spec.argv.insert(spec.argv.end(), flags.begin(), flags.end());
+  Variables variables = plan.variables;
+  variables.erase("KDB_PASSWORD");
+  if (memory != 0) variables["KDB_MEMORY_LIMIT"] = std::to_string(memory);
+  spec.environment.emplace();
+  for (const auto& [key, value] : variables) {
+    spec.environment->push_back(fmt::format("{}={}", key, value));
+  }
+  return spec;
+}
+
+}  // namespace
+
+std::vector<uint16_t> InternalPorts::All() const {
+  std::vector<uint16_t> ports;
+  for (int offset = 0; offset <= 60; offset += 10) {
+    ports.push_back(static_cast<uint16_t>(base + offset));
+  }
+  return ports;
+}
+
+std::vector<InternalPorts> InternalPortChoices(uint16_t preferred, uint16_t last,
+                                               uint16_t client_port) {
+  std::vector<InternalPorts> choices = {{preferred}, {last}};
+  // Above the demo's ports, and below those that Linux gives to outgoing connections.
+  for (int i = 0; i < 100; ++i) {
+    choices.push_back({static_cast<uint16_t>(12'600 + i / 10 * 100 + i % 10)});
+  }
+  std::erase_if(choices, [client_port](const InternalPorts& ports) {
+    const std::vector<uint16_t> all = ports.All();
+    return ports.base == 0 || std::find(all.begin(), all.end(), client_port) != all.end();
+  });
+  return choices;
+}
+
+absl::StatusOr<MemoryShares> ShareMemory(uint64_t limit, uint64_t max_memory) {
+  if (limit != 0 && limit < kLeastMemory) {
+    return absl::FailedPreconditionError(
+        fmt::format("the memory limit is {} MiB, but the servers need {} MiB: raise it",
+                    limit >> 20, kLeastMemory >> 20));
+  }
+  uint64_t total = max_memory == 0 ? limit : std::max(max_memory, kLeastMemory);
+  if (limit != 0) total = std::min(total, limit);
+  if (total == 0) return MemoryShares();
+  const uint64_t rest = total - kMetaAndSupervisorMemory;
+  // A large value is in memory many times on its way through the proxy, the log and the engine.
+  const uint64_t max_value = limit != 0 && limit < kAmpleMemory ? limit / 64 >> 20 << 20 : 0;
+  return MemoryShares{.kv = rest - rest / 4, .proxy = rest / 4, .max_value = max_value};
+}
+
+uint64_t DiskFullPercent(const FileSystem::Space& space) {
+  constexpr uint64_t kKeepFree = 2ull << 30;
+  const uint64_t total = std::max<uint64_t>(space.total_bytes, 1);
+  return 100 - std::clamp<uint64_t>((100 * kKeepFree + total - 1) / total, 1, 8);
+}
+
+ChildSpec StandalonePlan::Meta() const {
+  return StandaloneChild(*this, "kdb-meta", /*stop_rank=*/2, /*memory=*/0,
+                         {"--data-dir=" + options.dir + "/meta", "--listen=" + ports.meta(),
+                          "--admin-listen=" + ports.meta_admin()},
+                         {kStandaloneTick});
+}
+
+ChildSpec StandalonePlan::Kv() const {
+  // A leader that steps down for a slow disk has no successor here.
+  std::vector<std::string> defaults = {kStandaloneTick, "--fsync-stall=60s",
+                                       fmt::format("--disk-warn={}", disk_full_percent - 4),
+                                       fmt::format("--disk-full={}", disk_full_percent)};
+  if (memory.max_value != 0) {
+    defaults.push_back(fmt::format("--op-memory={}", 3 * memory.max_value));
+    defaults.push_back(fmt::format("--max-in-flight={}", 2 * memory.max_value));
+  }
+  return StandaloneChild(*this, "kdb-kv", /*stop_rank=*/1, memory.kv,
+                         {"--data-dir=" + options.dir + "/kv", "--listen=" + ports.kv(),
+                          "--admin-listen=" + ports.kv_admin(), "--meta=" + ports.meta()},
+                         WithOverrides(defaults, options.kv_flags));
+}
+
+ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
+  std::vector<std::string> fixed = {
+      fmt::format("--listen={}", fmt::join(listen, ",")), "--admin-listen=" + ports.proxy_admin(),
+      "--meta=" + ports.meta(), "--kv=" + ports.kv(), "--cluster=" + cluster_id};
+  if (!password_path.empty()) fixed.push_back("--password-file=" + password_path);
+  // `docker stop` kills after 10 s, and the other servers stop after this one.
+  std::vector<std::string> defaults = {"--drain=3s", "--kv-listen=" + ports.kv_api()};
+  if (memory.max_value != 0) {
+    defaults.push_back(fmt::format("--max-bulk={}", memory.max_value));
+    defaults.push_back(fmt::format("--max-request={}", 2 * memory.max_value));
+    defaults.push_back(fmt::format("--max-queued={}", 2 * memory.max_value));
+  }
+  return StandaloneChild(*this, "kdb-proxy", /*stop_rank=*/0, memory.proxy, fixed,
+                         WithOverrides(defaults, options.proxy_flags));
+}
+
+}  // namespace kdb::ctl

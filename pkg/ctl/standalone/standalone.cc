@@ -1,0 +1,240 @@
+#include "pkg/ctl/standalone/standalone.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/host_port.h"
+#include "pkg/base/status.h"
+#include "pkg/ctl/demo/probe.h"
+#include "pkg/ctl/demo/supervisor.h"
+#include "pkg/ctl/standalone/client_port.h"
+#include "pkg/ctl/standalone/directory.h"
+#include "pkg/ctl/standalone/formation.h"
+#include "pkg/ctl/standalone/health.h"
+#include "pkg/ctl/standalone/password.h"
+#include "pkg/ctl/standalone/plan.h"
+#include "pkg/ctl/terminal.h"
+#include "pkg/env/errno_status.h"
+#include "pkg/obs/admin_http.h"
+#include "pkg/obs/log.h"
+
+namespace kdb::ctl {
+namespace {
+
+constexpr const char* kStandaloneServers[] = {"kdb-meta", "kdb-kv", "kdb-proxy"};
+constexpr std::chrono::milliseconds kStartStep{10};
+constexpr std::chrono::milliseconds kWatchStep{250};
+constexpr std::chrono::seconds kReportWaitEvery{10};
+// The servers of a standalone that was just killed may still hold the directory and the ports.
+constexpr std::chrono::milliseconds kPredecessorGrace{1000};
+constexpr size_t kMostDeaths = 5;
+constexpr std::chrono::seconds kDeathWindow{60};
+
+class Standalone {
+ public:
+  Standalone(const StandaloneOptions& options, const StandaloneHost& host)
+      : release_(host.release), memory_limit_(host.memory_limit) {
+    plan_.options = options;
+    plan_.variables = host.variables;
+  }
+
+  absl::Status Run() {
+    KDB_RETURN_IF_ERROR(Prepare());
+    if (::dup2(STDOUT_FILENO, STDERR_FILENO) < 0) return ErrnoStatus(errno, "dup2", "stdout");
+    Introduce();
+    supervisor_ = std::make_unique<Supervisor>(SupervisorOptions{.reap_orphans = ::getpid() == 1},
+                                               std::vector{plan_.Meta(), plan_.Kv()}, nullptr);
+    absl::Status status = Start();
+    if (status.ok()) status = Watch();
+    logger_->info("stopping");
+    const absl::Status stopped = supervisor_->Stop();
+    // A server that is still starting dies of SIGTERM, which is no failure.
+    if (absl::IsCancelled(status)) return absl::OkStatus();
+    return status.ok() ? stopped : status;
+  }
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+  static Time Now() { return std::chrono::steady_clock::now(); }
+
+  // Does everything that can be refused, before a server starts.
+  absl::Status Prepare() {
+    KDB_ASSIGN_OR_RETURN(passwords_, ChoosePasswords(plan_.options, plan_.variables));
+    KDB_ASSIGN_OR_RETURN(plan_.memory, ShareMemory(memory_limit_, plan_.options.max_memory));
+    for (const char* name : kStandaloneServers) {
+      const std::string program = plan_.options.binaries + "/" + name;
+      if (::access(program.c_str(), X_OK) == 0) continue;
+      return absl::NotFoundError(
+          fmt::format("cannot run {} ({}): build it, or give its directory with --binaries",
+                      program, std::system_category().message(errno)));
+    }
+    const Time deadline = Now() + kPredecessorGrace;
+    absl::Status claimed = Claim();
+    while (absl::IsUnavailable(claimed) && Now() < deadline && !WaitForSignal(5 * kStartStep)) {
+      claimed = Claim();
+    }
+    KDB_RETURN_IF_ERROR(claimed);
+    KDB_RETURN_IF_ERROR(ReserveInternalPorts());
+    KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, fs_->DiskSpace(plan_.options.dir));
+    plan_.disk_full_percent = DiskFullPercent(space);
+    if (!passwords_.empty()) {
+      KDB_ASSIGN_OR_RETURN(plan_.password_path, SharePasswords(passwords_));
+    }
+    return dir_->Begin(plan_.ports.base);
+  }
+
+  absl::Status Claim() {
+    KDB_ASSIGN_OR_RETURN(plan_.listen, ListenAddresses(plan_.options.bind, plan_.options.port));
+    KDB_ASSIGN_OR_RETURN(dir_, StandaloneDir::Claim(*fs_, plan_.options.dir, release_));
+    return absl::OkStatus();
+  }
+
+  // The supervisor's own port reserves the others against standalones that start at the same time.
+  absl::Status ReserveInternalPorts() {
+    for (const InternalPorts& ports : InternalPortChoices(
+             plan_.options.internal_port, dir_->state().internal_port, plan_.options.port)) {
+      const std::vector<uint16_t> all = ports.All();
+      if (!std::all_of(all.begin(), all.end(), [](auto p) { return ProbePortFree(p).ok(); })) {
+        continue;
+      }
+      auto http = obs::AdminHttp::Start(ports.supervisor(), metrics_,
+                                        {.live = absl::OkStatus,
+                                         .ready = [this] { return health_.Check(); },
+                                         .started = absl::OkStatus});
+      if (!http.ok()) continue;
+      http_ = *std::move(http);
+      plan_.ports = ports;
+      return absl::OkStatus();
+    }
+    return absl::UnavailableError(
+        "no ports on 127.0.0.1 are free for the servers: choose some with --internal-port");
+  }
+
+  void Introduce() const {
+    const StandaloneOptions& options = plan_.options;
+    logger_->info("ERaftKDB {}, data in {}; for kdbctl and kdb-backup: --meta {}", release_,
+                  options.dir, plan_.ports.meta());
+    if (options.internal_port != 0 && options.internal_port != plan_.ports.base) {
+      logger_->warn("the internal ports from {} on are in use, so they begin at {}",
+                    options.internal_port, plan_.ports.base);
+    }
+    for (const std::string& note : options.notes) logger_->info("{}", note);
+    if (plan_.memory.max_value != 0) {
+      logger_->info("with {} MiB of memory, a value can have {} MiB", memory_limit_ >> 20,
+                    plan_.memory.max_value >> 20);
+    }
+  }
+
+  // The proxy starts last, so a client that can connect can also write.
+  absl::Status Start() {
+    Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
+    KDB_RETURN_IF_ERROR(dir_->state().formed ? formation.Resume() : formation.Found());
+    KDB_RETURN_IF_ERROR(dir_->MarkFormed());
+    KDB_ASSIGN_OR_RETURN(const metapb::UsersReply users, formation.Users());
+    KDB_ASSIGN_OR_RETURN(const std::string redefined,
+                         CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
+    supervisor_->Add({plan_.Proxy(formation.cluster_id())});
+    health_.Watch({.ports = plan_.ports,
+                   .address = plan_.listen.front(),
+                   .password = passwords_.empty() ? "" : passwords_.front(),
+                   .may_write = !HasProxyFlag("--client-tls")});
+    KDB_RETURN_IF_ERROR(Retry([this] {
+      absl::Status health = health_.Check();
+      if (!absl::IsFailedPrecondition(health)) return health;
+      logger_->warn("writes fail: {}", std::string(health.message()));
+      return absl::OkStatus();
+    }));
+    if (!redefined.empty()) {
+      logger_->warn("{}", redefined);
+    } else if (passwords_.empty() && !HasProxyFlag("--password-file")) {
+      const bool local = std::all_of(plan_.listen.begin(), plan_.listen.end(), IsLoopback);
+      logger_->warn("{}", NoPasswordWarning(plan_.variables, local));
+    }
+    logger_->info("Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
+                  (Now() - started_) / std::chrono::milliseconds(1));
+    return absl::OkStatus();
+  }
+
+  bool HasProxyFlag(const char* prefix) const {
+    const std::vector<std::string>& flags = plan_.options.proxy_flags;
+    return std::any_of(flags.begin(), flags.end(),
+                       [prefix](const std::string& flag) { return flag.starts_with(prefix); });
+  }
+
+  // It has no deadline: a restart takes as long as the log needs.
+  absl::Status Retry(absl::FunctionRef<absl::Status()> step) {
+    Time report_at = Now() + kReportWaitEvery;
+    for (;;) {
+      absl::Status status = step();
+      if (status.ok() || absl::IsDataLoss(status)) return status;
+      for (const char* name : kStandaloneServers) {
+        if (supervisor_->LastEnd(name).empty()) continue;
+        return absl::UnavailableError(fmt::format("{} at its start", DeathOf(name)));
+      }
+      if (Now() >= report_at) {
+        logger_->warn("still starting: {}", std::string(status.message()));
+        report_at = Now() + kReportWaitEvery;
+      }
+      if (WaitForSignal(kStartStep)) return absl::CancelledError("interrupted");
+    }
+  }
+
+  absl::Status Watch() {
+    std::map<std::string, int> restarts;
+    std::deque<Time> deaths;
+    while (!WaitForSignal(kWatchStep)) {
+      for (const Supervisor::Child& child : supervisor_->children()) {
+        for (int& seen = restarts[child.name]; seen < child.restarts; ++seen) {
+          logger_->error("{}, and was started again", DeathOf(child.name));
+          deaths.push_back(Now());
+        }
+      }
+      while (!deaths.empty() && Now() - deaths.front() > kDeathWindow) deaths.pop_front();
+      if (deaths.size() >= kMostDeaths) {
+        return absl::UnavailableError(fmt::format("servers ended {} times within {} s: see above",
+                                                  deaths.size(), kDeathWindow.count()));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  std::string DeathOf(const std::string& name) const {
+    const std::string end = supervisor_->LastEnd(name);
+    const bool memory = end == "signal 9" && memory_limit_ != 0;
+    return fmt::format("{} ended with {}{}", name, end,
+                       memory ? " (out of memory? raise the limit)" : "");
+  }
+
+  const Time started_ = Now();
+  const std::string release_;
+  const uint64_t memory_limit_;
+  const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
+  const obs::Logger logger_ = obs::NewLogger("standalone", "", obs::LogFormat::kText);
+  StandalonePlan plan_;
+  std::vector<std::string> passwords_;
+  std::optional<StandaloneDir> dir_;
+  obs::Registry metrics_;
+  StandaloneHealth health_;
+  std::unique_ptr<obs::AdminHttp> http_;
+  std::unique_ptr<Supervisor> supervisor_;
+};
+
+}  // namespace
+
+absl::Status RunStandalone(const StandaloneOptions& options, const StandaloneHost& host) {
+  return Standalone(options, host).Run();
+}
+
+}  // namespace kdb::ctl
