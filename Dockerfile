@@ -25,13 +25,24 @@ RUN set -e \
  && cp --dereference /etc/os-release /etc/debian_version etc/ \
  && echo 'hosts: files dns' >etc/nsswitch.conf \
  && echo 'kdb:x:65532:65532::/:/none' >etc/passwd \
- && echo 'kdb:x:65532:' >etc/group
+ && echo 'kdb:x:65532:' >etc/group \
+ && ln -s kdbctl usr/local/bin/kdb-entrypoint \
+ && install -d -m 1777 data
 
 FROM scratch
 COPY --from=files /image/ /
 ENV PATH=/usr/local/bin
 USER 65532:65532
-CMD ["kdbctl", "--help"]
+
+# Only a standalone reads these. With these internal ports, kdbctl finds its servers without arguments.
+ENV KDB_BIND=* KDB_INTERNAL_PORT=12306
+# A new volume gets the mode of /data, so any user can write to it.
+VOLUME /data
+EXPOSE 6379
+HEALTHCHECK --interval=5s --timeout=5s --start-period=2m CMD ["kdbctl", "health", "--if-running"]
+# The entry point runs any program that is named. It gives arguments of redis-server to a standalone.
+ENTRYPOINT ["kdb-entrypoint"]
+CMD ["kdbctl", "standalone", "--dir", "/data"]
 
 ARG VERSION
 ARG REVISION

@@ -16,7 +16,7 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
-.PHONY: core-test-deps client-test-deps test-clients test-all
+.PHONY: core-test-deps client-test-deps test-clients test-all image-test
 .PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
 
 help:  ## list the targets
@@ -78,6 +78,9 @@ package-test: deps package  ## install it in a clean Debian and run a cluster fr
 image: build-deps  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; BASE=IMAGE to start from (debian:bookworm-slim)
 	$(call build_preset,release,binaries kdb-operator)
 	@scripts/image.sh build/release $(IMAGE)
+
+image-test: image  ## run it as a standalone: a session, a kill, another host name and user, health
+	@scripts/image_test.sh $(IMAGE)
 
 release: export PATH := $(PATH):$(CURDIR)/build/tools
 release: package image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
