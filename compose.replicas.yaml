@@ -1,6 +1,6 @@
 # Three replicas on one machine, to watch a failover. Run `make image` first, then:
 #
-#   export COMPOSE_FILE=manifests/compose-replicas.yaml
+#   export COMPOSE_FILE=compose.replicas.yaml
 #   docker compose up --wait
 #   docker compose exec proxy kdbctl status
 #   docker compose kill kv-1
