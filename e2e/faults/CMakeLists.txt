@@ -25,6 +25,6 @@ process_test(far far_test)
 process_test(damage damage_test PARALLEL 30)
 process_test(hash_check hash_check_test)  # races with the restart of a server
 process_test(digest digest_test)
-process_test(slow_disk slow_disk_test PARALLEL 10 --rounds 2)
+process_test(slow_disk slow_disk_test --rounds 2)  # no command may time out
 process_test(disk disk_test PARALLEL 45)
 process_test(descriptors descriptors_test)

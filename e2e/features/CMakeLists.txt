@@ -1,5 +1,5 @@
 # One feature a test, on real processes.
-process_test(tls tls_test PARALLEL 20)
+process_test(tls tls_test)  # no command may be slow or refused
 process_test(client_tls client_tls_test PARALLEL 10)
 process_test(messages messages_test)  # an unplanned election would end its subscribers
 process_test(blocking blocking_test --limit-ms 8000)
