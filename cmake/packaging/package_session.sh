@@ -77,7 +77,7 @@ sed -i 's/^#KDB_STORE=/KDB_STORE=/' /etc/eraftkdb/archive.env
 start kdb-archive
 await 60 kdb-backup export /tmp/archived.rdb --store /mnt/backups
 grep -qa greeting /tmp/archived.rdb || fail "the archive lacks a key"
-kill "${pid[kdb-archive]}"
+stop kdb-archive
 
 # The proxy's settings let it start without meta.
 for server in kdb-proxy kdb-kv kdb-meta; do stop "$server"; done
