@@ -27,7 +27,7 @@ catalog::BirthCertificate Birth() {
   return birth;
 }
 
-std::string Message(const absl::Status& status) { return std::string(status.message()); }
+std::string MessageOf(const absl::Status& status) { return std::string(status.message()); }
 
 class Peers final : public raftnode::Transport {
  public:
@@ -80,8 +80,8 @@ TEST_F(GroupViewTest, AMemberThatCameLaterIsLetInUnderOneName) {
   view_.Connect(transport);
   EXPECT_TRUE(view_.Admit({5, "u5", "h5:1"}).ok());
   EXPECT_THAT(transport.addresses, ElementsAre("h1:1", "h2:1", "h3:1", "h5:1"));
-  EXPECT_THAT(Message(view_.Admit({5, "u6", "h5:1"})), HasSubstr("has directory u5, not u6"));
-  EXPECT_THAT(Message(view_.Admit({2, "u5", "h5:1"})), HasSubstr("has directory u2, not u5"));
+  EXPECT_THAT(MessageOf(view_.Admit({5, "u6", "h5:1"})), HasSubstr("has directory u5, not u6"));
+  EXPECT_THAT(MessageOf(view_.Admit({2, "u5", "h5:1"})), HasSubstr("has directory u2, not u5"));
   Lead(raft::Role::kFollower, 5);
   EXPECT_EQ(view_.LeaderAddress(), "h5:1");
 }
@@ -121,8 +121,8 @@ TEST_F(GroupViewTest, WhoWasRemovedIsRefusedByName) {
   view_.ForgetRemoved();
   for (raft::NodeId id : {2, 4}) {
     const std::string uuid = "u" + std::to_string(id);
-    EXPECT_THAT(Message(view_.Admit({id, uuid, "h:1"})), HasSubstr("was removed from group 7"));
-    EXPECT_THAT(Message(view_.CheckMember(id, uuid)), HasSubstr("was removed from group 7"));
+    EXPECT_THAT(MessageOf(view_.Admit({id, uuid, "h:1"})), HasSubstr("was removed from group 7"));
+    EXPECT_THAT(MessageOf(view_.CheckMember(id, uuid)), HasSubstr("was removed from group 7"));
   }
 }
 
@@ -150,19 +150,19 @@ constexpr char kStop[] = "this member was removed from group 7: stop this server
 
 TEST_F(GroupViewTest, KnowsThatItWasRemovedByItsLogOrByOthers) {
   std::vector<std::string> said;
-  view_.OnRemoved([&](const absl::Status& why) { said.push_back(Message(why)); });
+  view_.OnRemoved([&](const absl::Status& why) { said.push_back(MessageOf(why)); });
   view_.SetMembership(view_.membership());
   EXPECT_THAT(said, ElementsAre());
   raftnode::Membership without_it = view_.membership();
   without_it.members.erase(1);
   GroupView told(Birth(), 1, obs::NullLogger());
-  told.OnRemoved([&](const absl::Status& why) { said.push_back(Message(why)); });
+  told.OnRemoved([&](const absl::Status& why) { said.push_back(MessageOf(why)); });
   for (int i = 0; i < 2; ++i) {  // again: once said is enough
     view_.SetMembership(without_it);
     told.NoteRemoved();
   }
   EXPECT_THAT(said, ElementsAre(kKeepRunning, kStop));
-  EXPECT_EQ(Message(told.Ready({}, 5)), kStop);
+  EXPECT_EQ(MessageOf(told.Ready({}, 5)), kStop);
 }
 
 // Its own log may be ahead of that of the leader that removed it and then lost power: that one
@@ -171,24 +171,24 @@ TEST_F(GroupViewTest, AServerMayBeStoppedWhenAnotherMemberSaysThatItWasRemoved) 
   raftnode::Membership without_it = view_.membership();
   without_it.members.erase(1);
   view_.SetMembership(without_it);
-  EXPECT_EQ(Message(view_.Ready({}, 5)), kKeepRunning);
+  EXPECT_EQ(MessageOf(view_.Ready({}, 5)), kKeepRunning);
   view_.NoteRemoved();
-  EXPECT_EQ(Message(view_.Ready({}, 5)), kStop);
+  EXPECT_EQ(MessageOf(view_.Ready({}, 5)), kStop);
 }
 
 TEST_F(GroupViewTest, LetsInOnlySoMany) {
   raft::NodeId id = 10;
   absl::Status status;
   for (; status.ok() && id < 100; ++id) status = view_.Admit({id, "u", "h"});
-  EXPECT_THAT(Message(status), HasSubstr("rejected member"));
+  EXPECT_THAT(MessageOf(status), HasSubstr("rejected member"));
   EXPECT_LE(view_.Peers().size(), 2 + GroupView::kMaxNewcomers);
 }
 
 TEST_F(GroupViewTest, KnowsMembersByIdAndDirectory) {
   EXPECT_TRUE(view_.CheckMember(2, "u2").ok());
-  EXPECT_THAT(Message(view_.CheckMember(9, "u2")),
+  EXPECT_THAT(MessageOf(view_.CheckMember(9, "u2")),
               HasSubstr("member 9 does not belong to group 7"));
-  EXPECT_THAT(Message(view_.CheckMember(2, "u9")), HasSubstr("has directory u2, not u9"));
+  EXPECT_THAT(MessageOf(view_.CheckMember(2, "u9")), HasSubstr("has directory u2, not u9"));
 }
 
 TEST_F(GroupViewTest, ItsOwnAddressIsNoHint) {
@@ -202,10 +202,10 @@ TEST_F(GroupViewTest, ItsOwnAddressIsNoHint) {
 
 TEST_F(GroupViewTest, IsStartedWhenTheLogIsReplayed) {
   raft::RaftStatus status;
-  EXPECT_THAT(Message(view_.Started(status)), HasSubstr("being opened"));
+  EXPECT_THAT(MessageOf(view_.Started(status)), HasSubstr("being opened"));
   view_.SetReplayTarget(10);
   status.applied = 9;
-  EXPECT_THAT(Message(view_.Started(status)), HasSubstr("applied 9 of 10"));
+  EXPECT_THAT(MessageOf(view_.Started(status)), HasSubstr("applied 9 of 10"));
   status.applied = 10;
   EXPECT_TRUE(view_.Started(status).ok());
 }
@@ -213,32 +213,32 @@ TEST_F(GroupViewTest, IsStartedWhenTheLogIsReplayed) {
 TEST_F(GroupViewTest, SaysWhyItIsNotReady) {
   raft::RaftStatus status;
   status.id = 1;
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("not a voter"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("not a voter"));
   raftnode::Membership without_it = view_.membership();
   without_it.members.erase(1);
   const raftnode::Membership with_it = view_.membership();
   view_.SetMembership(without_it);
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("removed from group 7"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("removed from group 7"));
   view_.SetMembership(with_it);
   status.conf.voters = {1, 2};
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("no leader"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("no leader"));
   status.leader = 2;
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("does not serve yet"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("does not serve yet"));
   status.leader_commit = 3;
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("3 committed entries"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("3 committed entries"));
   status.caught_up = true;
   EXPECT_TRUE(view_.Ready(status, 5).ok());
   status.leader_commit = 100;  // its own log ends far below
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("100 committed entries"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("100 committed entries"));
   status.leader_commit = 0;  // a leader of an earlier release
   status.commit = 6;
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("6 committed entries"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("6 committed entries"));
   status.applied = 1;
   EXPECT_TRUE(view_.Ready(status, 5).ok());
   status.applied = 7;  // the copy's commit index is older
   EXPECT_TRUE(view_.Ready(status, 5).ok());
   view_.SetDegraded("the disk is full", true);
-  EXPECT_THAT(Message(view_.Ready(status, 5)), HasSubstr("the disk is full"));
+  EXPECT_THAT(MessageOf(view_.Ready(status, 5)), HasSubstr("the disk is full"));
   EXPECT_EQ(view_.DiskTrouble(), "the disk is full");
   view_.SetDegraded("", false);
   view_.SetDisk({.level = raftnode::DiskLevel::kWarn, .quorum_full = false, .text = "86 % used"});

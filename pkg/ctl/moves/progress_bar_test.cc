@@ -8,7 +8,7 @@ namespace kdb::ctl {
 namespace {
 
 using std::chrono::seconds;
-using testing::EndsWith;
+using ::testing::EndsWith;
 
 TEST(ProgressBar, RedrawsOneLineOnATerminal) {
   FakeTerminal terminal;

@@ -7,8 +7,8 @@
 namespace kdb::ctl {
 namespace {
 
-using testing::ElementsAre;
-using testing::HasSubstr;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 std::string ListError(const std::vector<std::string>& items) {
   const absl::Status status = ParseGroups(items).status();

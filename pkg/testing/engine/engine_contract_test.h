@@ -31,7 +31,7 @@ class EngineUnderTest {
 };
 
 class EngineContract
-    : public testing::TestWithParam<std::function<std::unique_ptr<EngineUnderTest>()>> {
+    : public ::testing::TestWithParam<std::function<std::unique_ptr<EngineUnderTest>()>> {
  protected:
   Engine& engine() { return under_test_->engine(); }
   void Put(std::string_view key, std::string_view value) {
