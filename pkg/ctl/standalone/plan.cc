@@ -9,10 +9,9 @@
 namespace kdb::ctl {
 namespace {
 
-constexpr uint64_t kLeastMemory = 96 << 20;
+constexpr uint64_t kLeastMemory = 120 << 20;  // a little under 128 MB
 constexpr uint64_t kMetaAndSupervisorMemory = 24 << 20;
-// From here on, the servers' default limits for values fit.
-constexpr uint64_t kAmpleMemory = 1 << 30;
+constexpr uint64_t kDefaultMaxValue = 16 << 20;
 
 // The only voter waits 10 to 20 ticks after a restart. A shorter tick costs CPU while idle.
 constexpr char kStandaloneTick[] = "--tick=20ms";
@@ -76,15 +75,16 @@ std::vector<InternalPorts> InternalPortChoices(uint16_t preferred, uint16_t last
 absl::StatusOr<MemoryShares> ShareMemory(uint64_t limit, uint64_t max_memory) {
   if (limit != 0 && limit < kLeastMemory) {
     return absl::FailedPreconditionError(
-        fmt::format("the memory limit is {} MiB, but the servers need {} MiB: raise it",
-                    limit >> 20, kLeastMemory >> 20));
+        fmt::format("the memory limit is only {} MiB: raise it to 128 MiB or more", limit >> 20));
   }
   uint64_t total = max_memory == 0 ? limit : std::max(max_memory, kLeastMemory);
   if (limit != 0) total = std::min(total, limit);
   if (total == 0) return MemoryShares();
   const uint64_t rest = total - kMetaAndSupervisorMemory;
   // A large value is in memory many times on its way through the proxy, the log and the engine.
-  const uint64_t max_value = limit != 0 && limit < kAmpleMemory ? limit / 64 >> 20 << 20 : 0;
+  // So each MiB of a value takes 32 MiB, beyond the 96 MiB that small values need under load.
+  uint64_t max_value = limit == 0 ? 0 : std::max<uint64_t>((limit >> 25) - 3, 1) << 20;
+  if (max_value >= kDefaultMaxValue) max_value = 0;
   return MemoryShares{.kv = rest - rest / 4, .proxy = rest / 4, .max_value = max_value};
 }
 
@@ -102,13 +102,16 @@ ChildSpec StandalonePlan::Meta() const {
 }
 
 ChildSpec StandalonePlan::Kv() const {
-  // A leader that steps down for a slow disk has no successor here.
-  std::vector<std::string> defaults = {kStandaloneTick, "--fsync-stall=60s",
+  // A leader that steps down for a slow disk has no successor here. A start reads whole log
+  // segments, so small ones save time and memory.
+  std::vector<std::string> defaults = {kStandaloneTick, "--fsync-stall=60s", "--segment-size=4MiB",
                                        fmt::format("--disk-warn={}", disk_full_percent - 4),
                                        fmt::format("--disk-full={}", disk_full_percent)};
   if (memory.max_value != 0) {
     defaults.push_back(fmt::format("--op-memory={}", 3 * memory.max_value));
     defaults.push_back(fmt::format("--max-in-flight={}", 2 * memory.max_value));
+    // A restart applies the unflushed log at once. If that did not fit, no start would succeed.
+    defaults.push_back(fmt::format("--flush-log={}", 4 * memory.max_value + (4 << 20)));
   }
   return StandaloneChild(*this, "kdb-kv", /*stop_rank=*/1, memory.kv,
                          {"--data-dir=" + options.dir + "/kv", "--listen=" + ports.kv(),
@@ -127,6 +130,8 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
     defaults.push_back(fmt::format("--max-bulk={}", memory.max_value));
     defaults.push_back(fmt::format("--max-request={}", 2 * memory.max_value));
     defaults.push_back(fmt::format("--max-queued={}", 2 * memory.max_value));
+    defaults.push_back(fmt::format("--max-input-total={}", 4 * memory.max_value));
+    defaults.push_back(fmt::format("--max-output-total={}", 2 * memory.max_value + (16 << 20)));
   }
   return StandaloneChild(*this, "kdb-proxy", /*stop_rank=*/0, memory.proxy, fixed,
                          WithOverrides(defaults, options.proxy_flags));
