@@ -1,0 +1,100 @@
+#include "pkg/ctl/standalone/arguments.h"
+
+#include <gmock/gmock.h>
+
+namespace kdb::ctl {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::Optional;
+using ::testing::Pair;
+
+absl::StatusOr<StandaloneOptions> ParseWithDir(std::vector<std::string> args,
+                                               const Variables& variables = {}) {
+  args.insert(args.begin(), {"--dir", "d"});
+  return ParseStandaloneArguments(args, variables);
+}
+
+TEST(StandaloneArguments, ListenOnLoopbackUnlessAsked) {
+  EXPECT_THAT(ParseWithDir({})->bind, ElementsAre("127.0.0.1", "-::1"));
+  EXPECT_EQ(ParseWithDir({})->port, 6379);
+  EXPECT_THAT(ParseWithDir({}, {{"KDB_BIND", "*"}})->bind, ElementsAre("*"));
+  EXPECT_THAT(ParseWithDir({"--bind", "10.0.0.1 -::1", "a"}, {{"KDB_BIND", "*"}})->bind,
+              ElementsAre("10.0.0.1", "-::1", "a"));
+}
+
+TEST(StandaloneArguments, TakeThoseOfRedis) {
+  const auto options =
+      ParseWithDir({"--PORT=7000", "--appendonly", "yes", "--save", "", "--save", "60", "1",
+                    "--maxmemory", "256MB", "--loglevel warning", "--maxclients", "50"});
+  ASSERT_TRUE(options.ok()) << options.status();
+  EXPECT_EQ(options->port, 7000);
+  EXPECT_EQ(options->max_memory, 256u << 20);
+  EXPECT_EQ(options->log_level, "warn");
+  EXPECT_THAT(options->proxy_flags, ElementsAre("--max-clients=50"));
+  EXPECT_THAT(options->notes,
+              ElementsAre(HasSubstr("--appendonly has no effect"), HasSubstr("--save"),
+                          HasSubstr("--save"), HasSubstr("no key is ever evicted")));
+}
+
+TEST(StandaloneArguments, FindThePasswordInEverySpelling) {
+  EXPECT_EQ(ParseWithDir({"--requirepass", "a b"})->password, "a b");
+  EXPECT_EQ(ParseWithDir({"--requirepass", "--x"})->password, "--x");
+  EXPECT_EQ(ParseWithDir({"--requirepass", "-h"})->password, "-h");
+  EXPECT_EQ(ParseWithDir({"--requirepass=a=B"})->password, "a=B");
+  EXPECT_EQ(ParseWithDir({"--requirepass \"a b\""})->password, "a b");
+  EXPECT_THAT(ParseWithDir({"--requirepass", "a", "--requirepass=b"})->secrets,
+              ElementsAre(Pair(3, 0), Pair(4, 14)));
+}
+
+TEST(StandaloneArguments, AreRefusedWithTheCauseButWithoutThePassword) {
+  const std::pair<std::vector<std::string>, const char*> cases[] = {
+      {{"--requirepass"}, "is a variable empty?"},
+      {{"--requirepass", "top", "secret"}, "in quotes"},
+      {{"--requirepass:secret"}, "not an option"},
+      {{"--requirepasssecret"}, "not an option"},
+      {{"--appendonly yes --requirepass secret"}, "its own argument"},
+      {{"--appendonly", "yes", "-requirepass", "secret"}, "its own argument"},
+      {{"--password", "secret"}, "KDB_PASSWORD"},
+      {{"--masterauth", "secret"}, "run a cluster"},
+      {{"--user", "default", "on", ">secret"}, "ACL SETUSER"},
+      {{"--save", "", "/etc/redis.conf"}, "configuration file"},
+      {{"secret"}, "needs one value"},
+      {{"--port", "0"}, "from 1 to 65535"},
+      {{"--port", "65536"}, "from 1 to 65535"},
+      {{"--maxmemory", "99999999999gb"}, "must be a size"},
+      {{"--password-file", ""}, "needs a file"},
+      {{"--bind"}, "needs an address"}};
+  for (const auto& [args, words] : cases) {
+    const absl::Status status = ParseWithDir(args).status();
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << args[0];
+    EXPECT_THAT(status.ToString(), HasSubstr(words));
+    EXPECT_THAT(status.ToString(), Not(HasSubstr("secret")));
+  }
+}
+
+TEST(StandaloneArguments, NeedADirectoryExceptForHelp) {
+  EXPECT_THAT(ParseStandaloneArguments({}, {}).status().ToString(), HasSubstr("--dir is required"));
+  EXPECT_TRUE(ParseStandaloneArguments({"-h"}, {})->help);
+}
+
+TEST(StandaloneArguments, AreFoundInACommandLine) {
+  EXPECT_THAT(StandaloneArgumentsOf({"/bin/kdbctl", "standalone", "--dir", "d"}),
+              Optional(ElementsAre("--dir", "d")));
+  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "kdbctl", "standalone", "--dir", "d"}),
+              Optional(ElementsAre("--dir", "d")));
+  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint}), Optional(ElementsAre("--dir", "/data")));
+  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "/usr/bin/redis-server", "--port", "1"}),
+              Optional(ElementsAre("--dir", "/data", "--port", "1")));
+  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "--save", ""}),
+              Optional(ElementsAre("--dir", "/data", "--save", "")));
+  EXPECT_EQ(StandaloneArgumentsOf({kEntryPoint, "kdb-kv", "--help"}), std::nullopt);
+  EXPECT_EQ(StandaloneArgumentsOf({kEntryPoint, "kdbctl", "--help"}), std::nullopt);
+  EXPECT_EQ(StandaloneArgumentsOf({"redis-server", "--port", "1"}), std::nullopt);
+  EXPECT_EQ(StandaloneArgumentsOf({}), std::nullopt);
+}
+
+}  // namespace
+}  // namespace kdb::ctl

@@ -1,0 +1,102 @@
+#include "pkg/ctl/standalone/directory.h"
+
+#include <gmock/gmock.h>
+
+#include "pkg/testing/disk/memory_file_system.h"
+
+namespace kdb::ctl {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class StandaloneDirTest : public ::testing::Test {
+ protected:
+  void Put(const std::string& path, const std::string& content = "x") {
+    ASSERT_TRUE(CreateDirs(fs_, ParentOf(path)).ok());
+    ASSERT_TRUE(WriteFileDurably(fs_, path, content).ok());
+  }
+
+  void RunOnce(const std::string& release, bool formed = true) {
+    auto dir = StandaloneDir::Claim(fs_, "d", release);
+    ASSERT_TRUE(dir.ok()) << dir.status();
+    ASSERT_TRUE(dir->Begin(12600).ok());
+    for (const char* name : {"d/kv/birth", "d/kv/LOCK", "d/meta/birth"}) Put(name);
+    ASSERT_TRUE(!formed || dir->MarkFormed().ok());
+  }
+
+  std::string Refusal(const std::string& dir = "d", const std::string& release = "0.4.0") {
+    return StandaloneDir::Claim(fs_, dir, release).status().ToString();
+  }
+
+  MemoryFileSystem fs_;
+};
+
+TEST_F(StandaloneDirTest, KeepsItsDataAndPortsOverACrash) {
+  Put("d/lost+found/1");
+  RunOnce("0.4.0");
+  fs_.Crash();
+  auto dir = StandaloneDir::Claim(fs_, "d", "0.4.0");
+  ASSERT_TRUE(dir.ok()) << dir.status();
+  EXPECT_TRUE(dir->state().formed);
+  EXPECT_EQ(dir->state().internal_port, 12600);
+  ASSERT_TRUE(dir->Begin(12601).ok());
+  EXPECT_TRUE(*fs_.Exists("d/kv/birth"));
+  EXPECT_TRUE(*fs_.Exists("d/lost+found/1"));
+  EXPECT_EQ(StandaloneDir::OfRunning(fs_, "d")->internal_port, 12601);
+}
+
+TEST_F(StandaloneDirTest, BeginsAgainAfterAnUnfinishedFirstStart) {
+  RunOnce("0.4.0", /*formed=*/false);
+  auto dir = StandaloneDir::Claim(fs_, "d", "0.4.0");
+  ASSERT_TRUE(dir.ok() && dir->Begin(12600).ok());
+  EXPECT_THAT(*fs_.List("d"), ElementsAre("standalone.json"));
+}
+
+TEST_F(StandaloneDirTest, IsInUseWhileAStandaloneOrAServerRuns) {
+  RunOnce("0.4.0");
+  EXPECT_TRUE(absl::IsUnavailable(StandaloneDir::OfRunning(fs_, "d").status()));
+  for (const char* path : {"d/standalone.lock", "d/kv/LOCK"}) {
+    const auto lock = fs_.Lock(path);
+    EXPECT_THAT(Refusal(), HasSubstr("UNAVAILABLE: d is in use"));
+  }
+  EXPECT_EQ(Refusal(), "OK");
+}
+
+TEST_F(StandaloneDirTest, LeavesOtherDataAlone) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"member/identity", "a cluster's server"},
+      {"debian/kv/identity", "a cluster's server"},
+      {"demo/demo.json", "kdbctl demo"},
+      {"redis/dump.rdb", "kdb-backup import"},
+      {"home/meta/thesis", "already has a folder"}};
+  for (const auto& [path, words] : cases) {
+    Put(path);
+    const std::string dir = path.substr(0, path.find('/'));
+    EXPECT_THAT(Refusal(dir), HasSubstr(words));
+    EXPECT_EQ(fs_.List(dir)->size(), 1u);
+  }
+}
+
+TEST_F(StandaloneDirTest, OpensInNewerReleasesButNotInOlderOnes) {
+  RunOnce("0.9.0");
+  RunOnce("0.10.2");
+  EXPECT_THAT(Refusal("d", "0.9.0"), HasSubstr("run 0.10.2 or newer"));
+  EXPECT_EQ(Refusal("d", "0.10.1"), "OK");
+  Put("d/standalone.json", R"({"format": 2})");
+  EXPECT_THAT(Refusal(), HasSubstr("a newer release"));
+}
+
+TEST_F(StandaloneDirTest, NamesDamage) {
+  RunOnce("0.4.0");
+  ASSERT_TRUE(RemoveTree(fs_, "d/meta").ok());
+  EXPECT_THAT(Refusal(), HasSubstr("d/meta has lost its data"));
+  for (const char* text : {"", "[]", R"({"release": 1})"}) {
+    Put("d/standalone.json", text);
+    EXPECT_THAT(Refusal(), HasSubstr("standalone.json is damaged"));
+  }
+  EXPECT_TRUE(*fs_.Exists("d/kv/birth"));
+}
+
+}  // namespace
+}  // namespace kdb::ctl
