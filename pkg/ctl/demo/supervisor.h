@@ -74,7 +74,7 @@ class Supervisor {
     bool killed = false;
   };
 
-  // Makes the thread look at once.
+  // Wakes the thread, so that it checks the children now.
   void Wake();
   void Run();
   void StartDueLocked(Time now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -22,6 +22,9 @@ constexpr char kStandaloneJson[] = "/standalone.json";
 constexpr char kStandaloneLock[] = "/standalone.lock";
 constexpr uint64_t kStandaloneFormat = 1;
 constexpr const char* kServerDirs[] = {"/meta", "/kv"};
+constexpr int kMostSetAside = 100;
+constexpr char kNewStandaloneJson[] =
+    R"({"format": 1, "release": "", "formed": true, "internal_port": 0})";
 
 absl::Status Unusable(const std::string& dir, const std::string& why) {
   return absl::FailedPreconditionError(fmt::format("{} {}", dir, why));
@@ -50,8 +53,7 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
   if (!json["release"].is_string() || !json["formed"].is_boolean() ||
       !json["internal_port"].is_number_unsigned()) {
     return Unusable(dir + kStandaloneJson,
-                    R"(is damaged: replace its content with {"format": 1, "release": "", )"
-                    R"("formed": true, "internal_port": 0})");
+                    fmt::format("is damaged: replace its content with {}", kNewStandaloneJson));
   }
   return StandaloneState{.release = json["release"].get<std::string>(),
                          .formed = json["formed"].get<bool>(),
@@ -59,6 +61,12 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
 }
 
 absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(const bool was_ours, fs.Exists(dir + kStandaloneLock));
+  KDB_ASSIGN_OR_RETURN(const bool has_data, fs.Exists(dir + "/kv/birth"));
+  if (was_ours && has_data) {
+    return Unusable(dir + kStandaloneJson,
+                    fmt::format("is missing: create it with {}", kNewStandaloneJson));
+  }
   const std::pair<std::vector<const char*>, const char*> signs[] = {
       {{"/identity", "/kv/identity", "/meta/identity"},
        "has the data of a cluster's server: run kdb-kv or kdb-meta on it, or choose an empty "
@@ -80,11 +88,12 @@ absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
 // A server on an emptied directory would wait forever to become a member.
 absl::Status CheckServerDirs(FileSystem& fs, const std::string& dir) {
   for (const char* name : kServerDirs) {
-    KDB_ASSIGN_OR_RETURN(const bool born, fs.Exists(dir + name + "/birth"));
-    if (!born) {
-      return Unusable(
-          dir + name,
-          "has lost its data: put it back, or restore a backup into an empty directory");
+    for (const char* part : {"/birth", "/log_created", "/log"}) {
+      KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(dir + name + part));
+      if (exists) continue;
+      return Unusable(dir + name,
+                      "has lost its data: put it back, or start on an empty directory and import "
+                      "an export of a backup");
     }
   }
   return absl::OkStatus();
@@ -150,9 +159,13 @@ absl::Status WithCure(const std::string& dir, const absl::Status& status) {
 
 }  // namespace
 
-StandaloneDir::StandaloneDir(FileSystem& fs, std::string dir, StandaloneState state,
-                             std::unique_ptr<FileLock> lock)
-    : fs_(&fs), dir_(std::move(dir)), state_(std::move(state)), lock_(std::move(lock)) {}
+StandaloneDir::StandaloneDir(FileSystem& fs, std::string dir, std::string release,
+                             StandaloneState state, std::unique_ptr<FileLock> lock)
+    : fs_(&fs),
+      dir_(std::move(dir)),
+      release_(std::move(release)),
+      state_(std::move(state)),
+      lock_(std::move(lock)) {}
 
 absl::StatusOr<StandaloneDir> StandaloneDir::Claim(FileSystem& fs, const std::string& dir,
                                                    const std::string& release) {
@@ -163,8 +176,7 @@ absl::StatusOr<StandaloneDir> StandaloneDir::Claim(FileSystem& fs, const std::st
   if (!lock.ok()) return WithCure(dir, lock.status());
   state = InspectStandaloneDir(fs, dir, release);
   if (!state.ok()) return WithCure(dir, state.status());
-  state->release = release;
-  return StandaloneDir(fs, dir, *std::move(state), *std::move(lock));
+  return StandaloneDir(fs, dir, release, *std::move(state), *std::move(lock));
 }
 
 absl::StatusOr<StandaloneState> StandaloneDir::OfRunning(FileSystem& fs, const std::string& dir) {
@@ -179,12 +191,35 @@ absl::Status StandaloneDir::Begin(uint16_t internal_port) {
   state_.internal_port = internal_port;
   KDB_RETURN_IF_ERROR(Save());
   if (state_.formed) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const bool may_have_keys, fs_->Exists(dir_ + "/kv/birth"));
+  if (may_have_keys) return SetAside();
   for (const char* name : kServerDirs) KDB_RETURN_IF_ERROR(RemoveTree(*fs_, dir_ + name));
   return absl::OkStatus();
 }
 
+// Moves meta first: while kv is still there, a start after a crash deletes nothing.
+absl::Status StandaloneDir::SetAside() {
+  for (int number = 1; number <= kMostSetAside && set_aside_.empty(); ++number) {
+    const std::string folder = fmt::format("{}/unfinished-{}", dir_, number);
+    KDB_ASSIGN_OR_RETURN(const bool taken, fs_->Exists(folder));
+    if (!taken) set_aside_ = folder;
+  }
+  if (set_aside_.empty()) return Unusable(dir_, "has too many folders unfinished-*: remove them");
+  KDB_RETURN_IF_ERROR(CreateDirs(*fs_, set_aside_));
+  for (const char* name : kServerDirs) {
+    KDB_ASSIGN_OR_RETURN(const bool exists, fs_->Exists(dir_ + name));
+    if (!exists) continue;
+    KDB_RETURN_IF_ERROR(fs_->Rename(dir_ + name, set_aside_ + name));
+    KDB_RETURN_IF_ERROR(fs_->SyncDir(set_aside_));
+    KDB_RETURN_IF_ERROR(fs_->SyncDir(dir_));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status StandaloneDir::MarkFormed() {
-  return std::exchange(state_.formed, true) ? absl::OkStatus() : Save();
+  state_.formed = true;
+  state_.release = release_;
+  return Save();
 }
 
 absl::Status StandaloneDir::Save() {

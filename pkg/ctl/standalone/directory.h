@@ -3,10 +3,12 @@
 //   standalone.lock  held while a standalone runs here
 //   standalone.json  {"format": 1, "release": "0.4.0", "formed": true, "internal_port": 12306, ...}
 //   meta/, kv/       the servers' data directories (pkg/datadir/FORMAT.md)
+//   unfinished-N/    meta/ and kv/ of a first start that did not finish
 //
 // standalone.json is replaced atomically. It is written before the servers first start, and gets
 // "formed" before the proxy first starts. So a directory that is not formed has no client's data,
-// and the next start begins again. "release" is the last one that ran; older ones refuse to start.
+// unless somebody copied it there, and the next start begins again. "release" is the last one whose
+// servers started; older ones refuse the directory.
 #pragma once
 
 #include <cstdint>
@@ -36,18 +38,23 @@ class StandaloneDir {
   static absl::StatusOr<StandaloneState> OfRunning(FileSystem& fs, const std::string& dir);
 
   const StandaloneState& state() const { return state_; }
-  // Call it before the servers start. It removes what an unfinished first start has left.
+  // Call it before the servers start. It clears away what an unfinished first start has left.
   absl::Status Begin(uint16_t internal_port);
+  // The folder that Begin has moved those files to. Empty if they could not hold any data.
+  const std::string& set_aside() const { return set_aside_; }
   // Call it before the proxy starts.
   absl::Status MarkFormed();
 
  private:
-  StandaloneDir(FileSystem& fs, std::string dir, StandaloneState state,
+  StandaloneDir(FileSystem& fs, std::string dir, std::string release, StandaloneState state,
                 std::unique_ptr<FileLock> lock);
+  absl::Status SetAside();
   absl::Status Save();
 
   FileSystem* fs_;
   std::string dir_;
+  std::string release_;  // of this program
+  std::string set_aside_;
   StandaloneState state_;
   std::unique_ptr<FileLock> lock_;
 };

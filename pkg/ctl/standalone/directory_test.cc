@@ -21,7 +21,10 @@ class StandaloneDirTest : public ::testing::Test {
     auto dir = StandaloneDir::Claim(fs_, "d", release);
     ASSERT_TRUE(dir.ok()) << dir.status();
     ASSERT_TRUE(dir->Begin(12600).ok());
-    for (const char* name : {"d/kv/birth", "d/kv/LOCK", "d/meta/birth"}) Put(name);
+    for (const char* name : {"/birth", "/LOCK", "/log_created", "/log/1"}) {
+      Put(std::string("d/kv") + name);
+      Put(std::string("d/meta") + name);
+    }
     ASSERT_TRUE(!formed || dir->MarkFormed().ok());
   }
 
@@ -48,9 +51,28 @@ TEST_F(StandaloneDirTest, KeepsItsDataAndPortsOverACrash) {
 
 TEST_F(StandaloneDirTest, BeginsAgainAfterAnUnfinishedFirstStart) {
   RunOnce("0.4.0", /*formed=*/false);
+  ASSERT_TRUE(RemoveTree(fs_, "d/kv").ok());
   auto dir = StandaloneDir::Claim(fs_, "d", "0.4.0");
   ASSERT_TRUE(dir.ok() && dir->Begin(12600).ok());
   EXPECT_THAT(*fs_.List("d"), ElementsAre("standalone.json"));
+}
+
+TEST_F(StandaloneDirTest, NeverDeletesAFolderThatMayHaveKeys) {
+  RunOnce("0.4.0", /*formed=*/false);
+  RunOnce("0.4.0", /*formed=*/false);
+  auto dir = StandaloneDir::Claim(fs_, "d", "0.4.0");
+  ASSERT_TRUE(dir.ok() && dir->Begin(12600).ok());
+  EXPECT_EQ(dir->set_aside(), "d/unfinished-2");
+  for (const char* path : {"d/unfinished-1/kv/log/1", "d/unfinished-2/meta/log/1"}) {
+    EXPECT_TRUE(*fs_.Exists(path)) << path;
+  }
+  EXPECT_FALSE(*fs_.Exists("d/kv"));
+}
+
+TEST_F(StandaloneDirTest, AFailedUpgradeLeavesTheWayBackOpen) {
+  RunOnce("0.4.0");
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.5.0")->Begin(12600).ok());
+  EXPECT_EQ(Refusal("d", "0.4.0"), "OK");
 }
 
 TEST_F(StandaloneDirTest, IsInUseWhileAStandaloneOrAServerRuns) {
@@ -89,12 +111,16 @@ TEST_F(StandaloneDirTest, OpensInNewerReleasesButNotInOlderOnes) {
 
 TEST_F(StandaloneDirTest, NamesDamage) {
   RunOnce("0.4.0");
+  ASSERT_TRUE(RemoveTree(fs_, "d/kv/log").ok());
+  EXPECT_THAT(Refusal(), HasSubstr("d/kv has lost its data"));
   ASSERT_TRUE(RemoveTree(fs_, "d/meta").ok());
   EXPECT_THAT(Refusal(), HasSubstr("d/meta has lost its data"));
   for (const char* text : {"", "[]", R"({"release": 1})"}) {
     Put("d/standalone.json", text);
     EXPECT_THAT(Refusal(), HasSubstr("standalone.json is damaged"));
   }
+  ASSERT_TRUE(fs_.Remove("d/standalone.json").ok());
+  EXPECT_THAT(Refusal(), HasSubstr("standalone.json is missing: create it with {"));
   EXPECT_TRUE(*fs_.Exists("d/kv/birth"));
 }
 

@@ -66,7 +66,8 @@ absl::Status Formation::CheckMember(uint64_t gid, const std::string& address) {
                        std::move(admin_.Status({address}, kFormationCall).front()));
   if (status.role() == "quarantined") {
     return absl::DataLossError(fmt::format(
-        "the data is damaged; restore a backup into an empty directory ({})", status.trouble()));
+        "the data is damaged; start on an empty directory and import an export of a backup ({})",
+        status.trouble()));
   }
   if (status.leader() == 0) return absl::UnavailableError(address + " has no leader yet");
   if (gid == 0) cluster_id_ = status.cluster_id();

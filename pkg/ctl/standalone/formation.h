@@ -17,7 +17,7 @@ namespace kdb::ctl {
 // Not thread-safe. Both servers have been started.
 class Formation {
  public:
-  // Repeats a step until it is OK. It gives up on DATA_LOSS, and when the start is over.
+  // Repeats a step until it is OK. It gives up on DATA_LOSS, a signal, or a server's death.
   using Retry = std::function<absl::Status(absl::FunctionRef<absl::Status()> step)>;
 
   Formation(const InternalPorts& ports, Retry retry);

@@ -110,7 +110,7 @@ ChildSpec StandalonePlan::Kv() const {
   if (memory.max_value != 0) {
     defaults.push_back(fmt::format("--op-memory={}", 3 * memory.max_value));
     defaults.push_back(fmt::format("--max-in-flight={}", 2 * memory.max_value));
-    // A restart applies the unflushed log at once. If that did not fit, no start would succeed.
+    // A restart holds the whole unflushed log in memory, so that must fit under the limit.
     defaults.push_back(fmt::format("--flush-log={}", 4 * memory.max_value + (4 << 20)));
   }
   return StandaloneChild(*this, "kdb-kv", /*stop_rank=*/1, memory.kv,

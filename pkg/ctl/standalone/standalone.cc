@@ -130,6 +130,10 @@ class Standalone {
       logger_->warn("the internal ports from {} on are in use, so they begin at {}",
                     options.internal_port, plan_.ports.base);
     }
+    if (!dir_->set_aside().empty()) {
+      logger_->warn("the first start did not finish, so it begins again; its files are in {}",
+                    dir_->set_aside());
+    }
     for (const std::string& note : options.notes) logger_->info("{}", note);
     if (plan_.memory.max_value != 0) {
       logger_->info("with {} MiB of memory, a value can have {} MiB", memory_limit_ >> 20,
