@@ -6,7 +6,7 @@ services:
     ports:
       - "127.0.0.1:${KDB_HOST_PORT:-6379}:6379"
     environment:
-      KDB_PASSWORD: ${KDB_PASSWORD:-}
+      KDB_PASSWORD: ${KDB_PASSWORD:-}  # keep it in .env: a shell without it would remove the password
     volumes:
       - data:/data
     restart: unless-stopped

@@ -58,7 +58,8 @@ start --volume "$name:/data" --hostname second "$image" redis-server --appendonl
 expect "without the password" "$(redis get greeting)" 'NOAUTH*'
 expect "after the kill" "$(REDISCLI_AUTH=s3cret redis mget greeting counter)" $'hello\n1'
 expect "health with a password" "$(docker exec "$name" kdbctl health)" healthy
-expect "the password in logs and arguments" "$({ docker logs "$name" 2>&1 && docker top "$name"; } | grep -c s3cret || true)" 0
+shown=$(docker logs "$name" 2>&1 && docker top "$name")
+expect "the password in logs and arguments" "$(grep -c s3cret <<<"$shown" || true)" 0
 docker stop "$name" >/dev/null
 expect "the exit code after a stop" "$(state ExitCode)" 0
 
@@ -66,6 +67,10 @@ echo "image test: another user, a read-only root and 128 MiB"
 start --volume "$name-user:/data" --user 1234 --read-only --cap-drop ALL --memory 128m "$image" --save ""
 expect "SET as another user" "$(redis set greeting hello)" OK
 expect "the log" "$(docker logs "$name")" '*with 128 MiB of memory*'
+
+echo "image test: the password variable of another image"
+docker rm --force --volumes "$name-second" >/dev/null
+expect "the refusal" "$(timeout 20 docker run --name "$name-second" --env REDIS_PASSWORD=s3cret "$image" 2>&1 || true)" '*set KDB_PASSWORD'
 
 echo "image test: the other programs"
 for program in kdb-kv kdb-meta kdb-proxy kdb-operator kdb-backup kdbctl; do

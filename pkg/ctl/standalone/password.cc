@@ -108,14 +108,20 @@ absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions
   return chosen;
 }
 
-std::string NoPasswordWarning(const Variables& variables, bool loopback_only) {
-  std::string unread;
+std::string UnreadPasswordVariable(const Variables& variables) {
   for (const auto& [name, value] : variables) {
     if (!name.starts_with("REDIS") && !name.starts_with("VALKEY")) continue;
-    const bool secret = name.find("PASS") != name.npos || value.find("requirepass") != value.npos;
-    if (secret && !value.empty()) unread = fmt::format(" ({} is not read)", Printable(name));
+    const bool secret = name.ends_with("PASSWORD") || name.ends_with("PASSWORD_FILE") ||
+                        name.ends_with("PASS") || value.find("requirepass") != value.npos;
+    if (secret && !value.empty()) return Printable(name);
   }
-  return fmt::format("no password{}: {} can read and change all data; set KDB_PASSWORD", unread,
+  return "";
+}
+
+std::string NoPasswordWarning(const Variables& variables, bool loopback_only) {
+  const std::string unread = UnreadPasswordVariable(variables);
+  return fmt::format("no password{}: {} can read and change all data; set KDB_PASSWORD",
+                     unread.empty() ? "" : " (" + unread + " is not read)",
                      loopback_only ? "every user of this machine" : "anyone who reaches the port");
 }
 

@@ -15,7 +15,10 @@ namespace kdb::ctl {
 absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions& options,
                                                          const Variables& variables);
 
-// The line for a standalone without a password. It names a variable that other images would read.
+// Returns the name of a variable from which other images take their password, or nothing.
+std::string UnreadPasswordVariable(const Variables& variables);
+
+// The line for a standalone without a password. It names such a variable.
 std::string NoPasswordWarning(const Variables& variables, bool loopback_only);
 
 // A user named "default" in the catalog overrides the password. Returns a warning about that, or

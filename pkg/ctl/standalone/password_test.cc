@@ -49,6 +49,11 @@ TEST(StandalonePassword, OfOtherImagesIsNamedInTheWarning) {
               HasSubstr("REDIS_ARGS is not read"));
 }
 
+TEST(StandalonePassword, IsNotTakenForASwitchOfAnotherImage) {
+  EXPECT_EQ(UnreadPasswordVariable({{"REDIS_PASSWORD", ""}, {"REDIS_BYPASS_CACHE", "1"}}), "");
+  EXPECT_EQ(UnreadPasswordVariable({{"VALKEY_PASSWORD_FILE", "/p"}}), "VALKEY_PASSWORD_FILE");
+}
+
 TEST(StandalonePassword, IsNotOverriddenInSilence) {
   metapb::UsersReply users;
   EXPECT_EQ(*CheckDefaultUser(users, true, "m:1"), "");

@@ -97,6 +97,11 @@ class Standalone {
 
   absl::Status Claim() {
     KDB_ASSIGN_OR_RETURN(plan_.listen, ListenAddresses(plan_.options.bind, plan_.options.port));
+    const std::string unread = UnreadPasswordVariable(plan_.variables);
+    if (!unread.empty() && !HasPassword() && !IsLocal()) {
+      return absl::InvalidArgumentError(fmt::format(
+          "{} is not read, and the port would be open to anyone: set KDB_PASSWORD", unread));
+    }
     KDB_ASSIGN_OR_RETURN(dir_, StandaloneDir::Claim(*fs_, plan_.options.dir, release_));
     return absl::OkStatus();
   }
@@ -162,14 +167,16 @@ class Standalone {
     }));
     if (!redefined.empty()) {
       logger_->warn("{}", redefined);
-    } else if (passwords_.empty() && !HasProxyFlag("--password-file")) {
-      const bool local = std::all_of(plan_.listen.begin(), plan_.listen.end(), IsLoopback);
-      logger_->warn("{}", NoPasswordWarning(plan_.variables, local));
+    } else if (!HasPassword()) {
+      logger_->warn("{}", NoPasswordWarning(plan_.variables, IsLocal()));
     }
     logger_->info("Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
                   (Now() - started_) / std::chrono::milliseconds(1));
     return absl::OkStatus();
   }
+
+  bool HasPassword() const { return !passwords_.empty() || HasProxyFlag("--password-file"); }
+  bool IsLocal() const { return std::all_of(plan_.listen.begin(), plan_.listen.end(), IsLoopback); }
 
   bool HasProxyFlag(const char* prefix) const {
     const std::vector<std::string>& flags = plan_.options.proxy_flags;
