@@ -11,7 +11,7 @@
 namespace kdb::controller {
 
 struct BackupAge {
-  const char* of;       // "backup", "archive" or "verification"
+  const char* of = "";  // "backup", "archive" or "verification"
   int64_t time_s = 0;   // Unix time of the last success; 0: never
   int64_t limit_s = 0;  // it is overdue at a greater age; 0: never
 };

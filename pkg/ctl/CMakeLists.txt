@@ -8,4 +8,4 @@ kdb_package(ctl PRECOMPILED network
 target_link_options(kdb_ctl INTERFACE LINKER:--gc-sections)
 # kdbctl waits for servers most of the time, so it is barely optimized, to compile faster. No server may link this library: the
 # linker could pick its slower copies of shared templates.
-target_compile_options(kdb_ctl PRIVATE $<$<CONFIG:Release>:-Og>)
+target_compile_options(kdb_ctl BEFORE PRIVATE $<$<CONFIG:Release>:-Og>)
