@@ -120,6 +120,7 @@ TEST_F(StandaloneDirTest, NamesDamage) {
     EXPECT_THAT(Refusal(), HasSubstr("standalone.json is damaged"));
   }
   ASSERT_TRUE(fs_.Remove("d/standalone.json").ok());
+  Put("d/standalone.lock");
   EXPECT_THAT(Refusal(), HasSubstr("standalone.json is missing: create it with {"));
   EXPECT_TRUE(*fs_.Exists("d/kv/birth"));
 }
