@@ -15,7 +15,7 @@ bool IsWayAround(std::string_view name) {
   return std::find(std::begin(kWaysAround), std::end(kWaysAround), name) != std::end(kWaysAround);
 }
 
-// At the name `redis`: reads on as long as it is clear what it is for.
+// Starts at the name `redis` or `server`, and reads on as long as its use is clear.
 bool FollowUse(Lexer& lexer, std::vector<std::string>* commands) {
   lexer.Next();
   if (lexer.token() != '.') return false;
@@ -42,7 +42,8 @@ std::optional<std::vector<std::string>> CalledCommands(std::string_view source) 
       if (lexer.token() != kName) continue;
       const std::string_view name = lexer.current().name;
       if (IsWayAround(name)) return std::nullopt;
-      if (name == "redis" && !FollowUse(lexer, &commands)) return std::nullopt;
+      const bool is_redis = name == "redis" || name == "server";
+      if (is_redis && !FollowUse(lexer, &commands)) return std::nullopt;
     }
   } catch (const SyntaxError&) {
     return std::nullopt;

@@ -15,6 +15,7 @@ TEST(CalledCommands, AreNamedByTheText) {
               Optional(ElementsAre("get", "DEL")));
   EXPECT_THAT(CalledCommands("#!lua flags=no-writes\nreturn redis.call([[ping]])"),
               Optional(ElementsAre("ping")));
+  EXPECT_THAT(CalledCommands("return server.call('set', 1, 2)"), Optional(ElementsAre("set")));
   EXPECT_THAT(CalledCommands("-- redis.call('set')\nreturn redis.sha1hex('redis.call')"),
               Optional(IsEmpty()));
 }
@@ -32,6 +33,7 @@ TEST(CalledCommands, AreUnknownIfTheTextCanHideThem) {
            "return loadstring(ARGV[1])()",
            "return 'unfinished",
            "return redis",
+           "local s = server return s.call('set', 'k', 1)",
        }) {
     EXPECT_EQ(CalledCommands(script), std::nullopt) << script;
   }

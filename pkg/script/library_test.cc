@@ -82,6 +82,12 @@ TEST(LibraryTest, LoadDoesNotCatchALimit) {
               testing::HasSubstr("needs more than 1000000 steps"));
 }
 
+TEST(LibraryTest, ServerIsASecondNameOfRedisFromLevel8) {
+  EXPECT_EQ(Evaluate("tostring(server == redis)", kDigestLevel).result, "true");
+  EXPECT_EQ(Evaluate("server", kUserLevel).result,
+            "Script attempted to access nonexistent global variable 'server'");
+}
+
 TEST(LibraryTest, LoadRaisesBelowLevel4) {
   EXPECT_EQ(Evaluate(kRaisingReader, 3).result, "boom");
   EXPECT_EQ(Evaluate(kTableReader, 3).result, "reader function must return a string");

@@ -38,6 +38,14 @@ Table* AddLibrary(Heap& heap, Table* globals, std::string_view name, Library fun
 
 int UnknownGlobal(Vm& vm) {
   const std::string name = Vm::ToText(vm.Argument(2));
+  // Valkey's name for `redis`. It is no field of the globals, so scripts take the same memory.
+  if (name == "server" && vm.apply_level >= kDigestLevel && vm.Argument(1).is_table()) {
+    const Value redis = vm.Argument(1).table->Get(vm.heap(), vm.heap().Intern("redis"));
+    if (!redis.is_nil()) {
+      vm.Push(redis);
+      return 1;
+    }
+  }
   vm.Throw("Script attempted to access nonexistent global variable '" + name + "'");
 }
 
