@@ -69,6 +69,11 @@ absl::Status Selector::Apply(std::string_view rule, Source source) {
     return AddChannels(rule.substr(1), source);
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
     return AddCommands(rule, source);
+  } else if (source == Source::kPerson && is("alldbs")) {
+    // Valkey lists it for every user. It changes nothing here, so it is never stored.
+  } else if (source == Source::kPerson && (is("resetdbs") || rule.starts_with("db="))) {
+    return absl::InvalidArgumentError(
+        "Valkey's db= and resetdbs are not supported: a user has all databases");
   } else {
     return BadSyntax();
   }
