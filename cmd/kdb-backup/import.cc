@@ -31,12 +31,14 @@ class Importer {
   explicit Importer(const ImportFlags& flags) : flags_(flags) {}
 
   absl::Status Check() {
+    KDB_ASSIGN_OR_RETURN(databases_, backup::DatabaseChoice::Parse(flags_.databases, UINT64_MAX));
     KDB_RETURN_IF_ERROR(OpenFile());
     KDB_ASSIGN_OR_RETURN(limits_, Connect());
     const auto now = std::chrono::system_clock::now().time_since_epoch();
-    rdb::Input in = Read("checking");
-    KDB_ASSIGN_OR_RETURN(survey_,
-                         backup::SurveyFile(in, limits_, now / std::chrono::milliseconds(1)));
+    const backup::SurveyOptions options{
+        .limits = limits_, .databases = databases_, .now_ms = now / std::chrono::milliseconds(1)};
+    const auto open = [this](uint64_t offset) { return Read("checking", offset); };
+    KDB_ASSIGN_OR_RETURN(survey_, backup::SurveyFile(open, options));
     Print(stdout, "{}", backup::Describe(survey_));
     if (!survey_.obstacles.empty() && !flags_.skip) {
       return absl::FailedPreconditionError(
@@ -48,12 +50,17 @@ class Importer {
 
   absl::Status Load() {
     const steady_clock::time_point start = steady_clock::now();
-    rdb::Input in = Read("importing");
-    KDB_RETURN_IF_ERROR(backup::LoadFile(
-        in, survey_, {.limits = limits_, .replaces_libraries = flags_.replace}, *target_));
+    rdb::Input in = Read("importing", 0);
+    backup::LoadOptions options{.skips_refused_libraries = flags_.skip};
+    if (flags_.replace) options.existing = backup::Existing::kReplace;
+    if (flags_.keep_existing) options.existing = backup::Existing::kKeep;
+    KDB_ASSIGN_OR_RETURN(const backup::Loaded loaded,
+                         backup::LoadFile(in, survey_, options, *target_));
+    for (const std::string& warning : loaded.warnings) Print(stdout, "warning: {}\n", warning);
+    if (flags_.keep_existing) Print(stdout, "existing keys that were kept: {}\n", loaded.kept_keys);
     const std::chrono::duration<double> took = steady_clock::now() - start;
-    Print(stdout, "imported {} keys in {:.1f} s\n", survey_.keys() - survey_.expired_keys,
-          took.count());
+    Print(stdout, "imported {} keys in {:.1f} s\n",
+          survey_.keys() - survey_.expired_keys - loaded.kept_keys, took.count());
     return absl::OkStatus();
   }
 
@@ -82,11 +89,13 @@ class Importer {
     target_ = std::make_unique<backup::Pipeline>(*connection_);
     KDB_ASSIGN_OR_RETURN(const auto limits,
                          backup::GreetTarget(*target_, flags_.password, flags_.user));
-    if (!flags_.replace) KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_));
+    if (!flags_.replace && !flags_.keep_existing) {
+      KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_, databases_));
+    }
     return limits;
   }
 
-  rdb::Input Read(const char* activity) const {
+  rdb::Input Read(const char* activity, uint64_t offset) const {
     auto show = [activity, total = std::max<uint64_t>(file_bytes_, 1),
                  shown = steady_clock::now()](uint64_t bytes) mutable {
       if (steady_clock::now() - shown < kProgressInterval) return;
@@ -94,7 +103,7 @@ class Importer {
       Print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
             total >> 20);
     };
-    return {backup::FileSource(*file_, show), {.string_bytes = limits_.argument_bytes}};
+    return {backup::FileSource(*file_, offset, show), {.string_bytes = limits_.element_bytes()}};
   }
 
   const ImportFlags& flags_;
@@ -103,6 +112,7 @@ class Importer {
   uint64_t file_bytes_ = 0;
   std::unique_ptr<backup::Connection> connection_;
   std::unique_ptr<backup::Pipeline> target_;
+  backup::DatabaseChoice databases_;
   backup::TargetLimits limits_;
   backup::Survey survey_;
 };
@@ -119,8 +129,9 @@ absl::Status Import(const ImportFlags& flags) {
     return WithOutcome(status, "Nothing was written.");
   }
   if (const absl::Status status = importer.Load(); !status.ok()) {
-    return WithOutcome(status,
-                       "The import is incomplete. Remove the cause, and repeat it with --replace.");
+    return WithOutcome(
+        status, fmt::format("The import is incomplete. Remove the cause, and repeat it with {}.",
+                            flags.keep_existing ? "--keep-existing" : "--replace"));
   }
   return absl::OkStatus();
 }

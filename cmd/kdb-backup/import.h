@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "pkg/tls/files.h"
@@ -15,7 +16,9 @@ struct ImportFlags {
   std::string password;
   bool tls = false;
   tls::ClientFiles tls_files;
+  std::vector<std::string> databases;
   bool replace = false;
+  bool keep_existing = false;
   bool skip = false;
 };
 

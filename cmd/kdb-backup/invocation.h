@@ -46,6 +46,8 @@ struct BackupFlags {
   std::vector<std::string> groups;
   bool full = false;
   bool drop_field_expiry = false;
+  std::vector<std::string> databases;
+  std::string server;  // that an export is for
   bool deep = false;
   bool dry_run = false;
 };

@@ -23,6 +23,15 @@ std::string RefuseBlank(const std::string& value) {
   return Trim(value).empty() ? "the value is empty" : "";
 }
 
+void AddDatabases(CLI::App& verb, std::vector<std::string>& databases) {
+  verb.add_option("--db", databases,
+                  "Only these databases, such as 3 or 0,3; 3=5 puts the keys of 3 into 5. Leaves "
+                  "out function libraries")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(RefuseBlank);
+}
+
 CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
   CLI::App* verb =
       app.add_subcommand("import", "Check an RDB file of Redis or Valkey, and load it");
@@ -37,10 +46,15 @@ CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
       ->envname("KDB_CACERT");
   verb->add_option("--cert", flags.tls_files.certificate, "File with a client certificate");
   verb->add_option("--key", flags.tls_files.key, "File with its key");
-  verb->add_flag(
+  AddDatabases(*verb, flags.databases);
+  CLI::Option* replace = verb->add_flag(
       "--replace", flags.replace,
       "Import into a cluster that has data; overwrite keys and libraries of the same name");
-  verb->add_flag("--skip", flags.skip, "Leave out the keys that cannot be imported");
+  verb->add_flag(
+          "--keep-existing", flags.keep_existing,
+          "Import into a cluster that has data; keep its keys and libraries of the same name")
+      ->excludes(replace);
+  verb->add_flag("--skip", flags.skip, "Leave out the keys and libraries that cannot be imported");
   return verb;
 }
 
@@ -179,6 +193,10 @@ class Verbs {
     rdb.add_option("FILE", flags_.file, "The file to write, such as dump.rdb")->required();
     rdb.add_option("--match", flags_.match, "Only the keys that match this, as in KEYS")
         ->check(RefuseBlank);
+    AddDatabases(rdb, flags_.databases);
+    rdb.add_option("--for", flags_.server,
+                   "The server that will load the file; rare entries of streams depend on it")
+        ->check(CLI::IsMember({"eraftkdb", "redis-7", "redis-8.8", "valkey-9.1"}));
     rdb.add_flag("--drop-field-expiry", flags_.drop_field_expiry,
                  "Leave out the expiry of hash fields, which needs Redis 7.4 to load");
     AddPoint(rdb);

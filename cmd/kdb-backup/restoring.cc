@@ -48,9 +48,15 @@ absl::StatusOr<backup::Choice> ChoiceOrWindows(Invocation& run, backup::Reposito
   return backup::PointFinder(repository, inventory).WithWindows(choice.status());
 }
 
+rdb::Padding PaddingFor(const std::string& server) {
+  if (server.empty()) return rdb::Padding::kUnknown;
+  return server == "eraftkdb" || server == "redis-7" ? rdb::Padding::kPadded
+                                                     : rdb::Padding::kUnpadded;
+}
+
 absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repository,
                                   const backup::Point& point, const backup::ReplayOptions& replay,
-                                  File& file) {
+                                  const backup::DatabaseChoice& databases, File& file) {
   uint64_t offset = 0;
   uint64_t total = 0;
   for (const backup::GroupPoint& group : point.groups) total += group.mark.keys();
@@ -65,6 +71,8 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
   backup::RdbExport rdb(
       sink, {.now_ms = now_ms,
              .match = run.flags().match,
+             .databases = databases,
+             .padding = PaddingFor(run.flags().server),
              .drop_field_expiry = drop,
              .rewrite_start = [&](std::string_view bytes) { return file.WriteAt(0, bytes); }});
   writer = &rdb;
@@ -75,7 +83,7 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
   }
   KDB_RETURN_IF_ERROR(rdb.Finish());
   KDB_RETURN_IF_ERROR(file.Sync());
-  if (rdb.expiring_fields() > 0) {
+  if (rdb.expiring_fields() > 0 && (drop || run.flags().server != "eraftkdb")) {
     run.logger()->warn("{} fields of hashes expire{}", rdb.expiring_fields(),
                        drop ? ", but not in the file"
                             : ", so the file needs Redis 7.4 or later. For an older one or for "
@@ -110,6 +118,8 @@ absl::Status RestoreVerb(Invocation& run) {
 }
 
 absl::Status ExportVerb(Invocation& run) {
+  KDB_ASSIGN_OR_RETURN(const auto databases,
+                       backup::DatabaseChoice::Parse(run.flags().databases, backup::kDatabases));
   const std::string& path = run.flags().file;
   std::error_code unknown;  // Open reports it
   if (const auto status = std::filesystem::status(path, unknown);
@@ -132,7 +142,7 @@ absl::Status ExportVerb(Invocation& run) {
   const RemovedOnSignal on_signal(part);
   KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(part, OpenMode::kCreateNew));
   const absl::StatusOr<uint64_t> keys =
-      WriteRdb(run, *repository, point, scratch->options(), *file);
+      WriteRdb(run, *repository, point, scratch->options(), databases, *file);
   if (!keys.ok()) {
     fs.Remove(part).IgnoreError();  // its name says that it is not whole
     return keys.status();

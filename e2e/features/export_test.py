@@ -76,12 +76,41 @@ def bad_days(test, tool, first):
     expect("the exit code without output", code, 1)
 
 
+def one_database(tool, client, to, first, keys):
+    """Puts database 15 back and makes a copy of it, and then fills a gap. No other key changes."""
+    run_all(client, [("SELECT", 15), ("FLUSHDB",), ("SELECT", 0), ("SET", "user:1", "newer"), ("RPUSH", f"list{ELEMENTS}", "newer")])
+    wanted = keys_of(client) | {(target, name): value for (database, name), value in keys.items() if database == 15 for target in (15, 9)}
+    tool.run("export", "--db", "15", "one.rdb", *first)
+    tool.run("import", "one.rdb", *to, "--db", "15")
+    tool.run("import", "all.rdb", *to, "--db", "15=9,14")
+    run_all(client, [("SELECT", 0), ("DEL", f"set{ELEMENTS}", "user:2")])
+    tool.finish(tool.start("import", "all.rdb", *to, "--keep-existing"), 0, "imported 2 keys")
+    expect_keys("--db and --keep-existing", keys_of(client), wanted)
+
+
+def largest_elements(tool, client, to):
+    """No payload of RESTORE holds these. Neither FLUSHALL nor the import minds a library of Valkey."""
+    large = b"x" * (16 << 20)
+    for words in (("FLUSHALL",), ("RPUSH", "list", "first", large), ("PEXPIREAT", "list", YEAR_2100_MS),
+                  ("XADD", "stream", "1-1", "f", b"v" * 16378), ("XADD", "stream", "2-1", "a", large),
+                  ("FUNCTION", "LOAD", "#!lua name=valkey\nserver.register_function('hi', function() return server.call('ping') end)")):
+        run_all(client, [words])  # one at a time, so that each has its whole deadline
+    keys = keys_of(client)
+    tool.run("create")
+    tool.refused('the key "stream"', "export", "large.rdb")
+    tool.run("export", "large.rdb", "--for", "eraftkdb")
+    client.check("FLUSHALL", OK)
+    tool.run("import", "large.rdb", *to)
+    expect_keys("the largest elements", keys_of(client), keys)
+    client.check("FCALL hi 0", b"+PONG")
+
+
 def refusals(test, tool):
     """A failed export leaves the file of an earlier one as it was."""
     before = (test.work / "all.rdb").read_bytes()
     tool.refused("not a regular file", "export", test.work)
     tool.refused("no-folder", "export", "no-folder/dump.rdb")
-    for flag in ("--at", "--backup", "--match"):  # pgbackrest#919 took the newest backup for a time that it could not read
+    for flag in ("--at", "--backup", "--match", "--db"):  # pgbackrest#919 took the newest backup for a time that it could not read
         process = tool.start("export", "all.rdb", flag, "")
         expect(f"an empty {flag}", ("the value is empty" in process.communicate()[0], process.returncode != 0), (True, True))
     for piece in tool.objects("pieces"):
@@ -129,9 +158,12 @@ def export(test):
         with redis(newer, old) as loaded:
             expect_keys("Redis 7.0", keys_of(loaded), without_field_expiry(keys))
 
-        tool.run("import", "all.rdb", "--to", f"127.0.0.1:{cluster.redis_ports()[0]}")
+        to = ("--to", f"127.0.0.1:{cluster.redis_ports()[0]}")
+        tool.run("import", "all.rdb", *to)
         expect_keys("after the import", keys_of(source), keys)
         expect("the imported functions", libraries(source), functions)
+        one_database(tool, source, to, first, keys)
+        largest_elements(tool, source, to)
         bad_days(test, tool, first)
         refusals(test, tool)
         test.add(keys=len(keys))

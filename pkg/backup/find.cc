@@ -38,6 +38,12 @@ bool IsSubcommand(const wire::CommandArgs& args, std::string_view word) {
          (is_command("function") || is_command("script") || is_command("xgroup"));
 }
 
+// Database 0 goes without saying, except where the command is about the database.
+std::string DatabaseNote(std::string_view name, int database) {
+  if (name == "FLUSHALL" || (database == 0 && name != "FLUSHDB")) return "";
+  return " (database " + std::to_string(database) + ")";
+}
+
 // Returns the text of the entry's first command that matches.
 std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindOptions& options) {
   const std::optional<wire::Batch> batch = BatchOf(entry);
@@ -46,15 +52,17 @@ std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindO
     return redis::GlobMatch(options.argument, argument);
   };
   for (const wire::Op& op : batch->ops) {
-    for (const wire::CommandArgs& args : op.commands) {
+    for (size_t i = 0; i < op.commands.size(); ++i) {
+      const wire::CommandArgs& args = op.commands[i];
       if (!redis::EqualsIgnoreCase(args[0], options.command)) continue;
       const auto shown = options.argument.empty() || IsSubcommand(args, options.argument)
                              ? args.begin() + 1
                              : std::find_if(args.begin() + 1, args.end(), matches);
       const std::string name = absl::CHexEscape(absl::AsciiStrToUpper(options.command));
+      const std::string where = DatabaseNote(name, op.database(i));
       if (shown != args.end())
-        return name + " " + absl::CHexEscape(std::string(shown->substr(0, kShownBytes)));
-      if (options.argument.empty()) return name;
+        return name + " " + absl::CHexEscape(std::string(shown->substr(0, kShownBytes))) + where;
+      if (options.argument.empty()) return name + where;
     }
   }
   return std::nullopt;

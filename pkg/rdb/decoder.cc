@@ -225,7 +225,8 @@ std::optional<Kind> KindOf(Type type, Dialect dialect) {
   return std::nullopt;
 }
 
-absl::StatusOr<Decoded> DecodeValue(Input& in, Type type, Dialect dialect, Sink sink) {
+absl::StatusOr<Decoded> DecodeValue(Input& in, Type type, Dialect dialect, Sink sink,
+                                    Container container) {
   const std::optional<Kind> kind = KindOf(type, dialect);
   if (!kind) {
     return absl::UnimplementedError(fmt::format("a value of the unknown type {} at offset {}",
@@ -242,7 +243,7 @@ absl::StatusOr<Decoded> DecodeValue(Input& in, Type type, Dialect dialect, Sink 
     decoded.module_type = ModuleTypeName(in.Length());
     SkipModuleData(in);
   } else if (kind == Kind::kStream) {
-    DecodeStream(in, type, while_complete);
+    DecodeStream(in, type, container, while_complete);
   } else {
     ValueDecoder(in, dialect, while_complete).Decode(type, *kind);
   }

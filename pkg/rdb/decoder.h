@@ -14,6 +14,10 @@ namespace kdb::rdb {
 // Returns nullopt for an unknown type. Nothing tells where such a value ends.
 std::optional<Kind> KindOf(Type type, Dialect dialect);
 
+// RESTORE runs in the log, so the rules for a payload are fixed. In a file, a stream may state a
+// wrong length, and its entries may have more fields.
+enum class Container : uint8_t { kPayload, kFile };
+
 struct Decoded {
   uint64_t elements = 0;  // 0: the value is an empty collection, or it was skipped
   // A string passed the input's limit. The sink got no element from there on.
@@ -27,7 +31,8 @@ struct Decoded {
 // The sink may get elements before damage is found. It must itself reject a member or field that
 // comes twice, because finding one takes memory. The decoder keeps one string or packed container
 // at a time, and for a stream the names and the pending entries of one group.
-absl::StatusOr<Decoded> DecodeValue(Input& in, Type type, Dialect dialect, Sink sink);
+absl::StatusOr<Decoded> DecodeValue(Input& in, Type type, Dialect dialect, Sink sink,
+                                    Container container = Container::kPayload);
 
 // Returns the name of nine characters in the id of a module's type.
 std::string ModuleTypeName(uint64_t id);

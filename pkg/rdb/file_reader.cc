@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kFileHeaderBytes = 9;
 constexpr int kFirstVersionWithChecksum = 5;
+constexpr size_t kTransferMarkBytes = 40;
 
 absl::Status AppendOnlyFile() {
   return absl::InvalidArgumentError(
@@ -50,6 +51,12 @@ absl::Status NotAnRdbFile(std::string_view start) {
 
 void SkipLengths(Input& in, int count) {
   for (; count > 0; --count) in.Length();
+}
+
+// A transfer without a disk ends with this mark. `redis-cli --rdb -` cannot cut it off a pipe.
+bool IsTransferMark(std::string_view text) {
+  return text.size() == kTransferMarkBytes &&
+         text.find_first_not_of("0123456789abcdef") == text.npos;
 }
 
 bool IsVersionText(std::string_view text) {
@@ -118,9 +125,10 @@ void FileReader::ReadEnd() {
   if (has_checksum_ && stated != computed) {
     in_.Fail(absl::DataLossError("its checksum does not match its content"));
   }
-  const std::string_view rest = in_.Peek();
+  std::string rest;
+  while (in_.ok() && rest.size() <= kTransferMarkBytes && !in_.Peek().empty()) in_.Append(1, &rest);
   if (rest.starts_with('*')) in_.Fail(AppendOnlyFile());
-  in_.Require(rest.empty(), "more bytes follow the end mark");
+  in_.Require(rest.empty() || IsTransferMark(rest), "more bytes follow the end mark");
 }
 
 bool FileReader::ReadItem() {

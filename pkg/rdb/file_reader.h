@@ -34,12 +34,15 @@ class FileReader {
   explicit FileReader(Input& in) : in_(in) {}
 
   // Returns the next record, which is valid until the next call. After a key, call ReadValue first.
-  // kEnd comes only if the checksum is right and no byte follows it.
+  // kEnd comes only if the checksum is right and no other data follows it.
   absl::StatusOr<const Record*> Next();
-  absl::StatusOr<Decoded> ReadValue(Sink sink) { return DecodeValue(in_, type_, dialect_, sink); }
+  absl::StatusOr<Decoded> ReadValue(Sink sink) {
+    return DecodeValue(in_, type_, dialect_, sink, Container::kFile);
+  }
 
   // Names the server that wrote the file, such as "Redis 7.4.7". Valid after the first record.
   const std::string& origin() const { return origin_; }
+  Dialect dialect() const { return dialect_; }
   // Valid after kEnd. Redis can be set to write no checksum.
   bool has_checksum() const { return has_checksum_; }
 

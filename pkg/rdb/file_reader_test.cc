@@ -144,6 +144,33 @@ TEST(FileReader, NamesOtherKindsOfFiles) {
   EXPECT_THAT(ErrorOf(FileOf("") + FileOf("")), HasSubstr("more bytes follow"));
 }
 
+TEST(FileReader, IgnoresTheMarkOfAPipedTransfer) {
+  const std::string file = TestFile("redis-7.4.rdb");
+  const std::string mark = "0123456789abcdef0123456789abcdef01234567";
+  for (const size_t chunk_bytes : {1, 1000}) {
+    EXPECT_EQ(ReadAll(file + mark, chunk_bytes).value().keys, TestFile("redis-7.4.txt"));
+  }
+  for (const std::string& rest : {mark + "8", mark.substr(1), mark.substr(1) + "g"}) {
+    EXPECT_THAT(ErrorOf(file + rest), HasSubstr("more bytes follow")) << rest;
+  }
+}
+
+TEST(FileReader, CountsTheEntriesOfAStreamWithAWrongLength) {
+  const std::vector<std::string_view> fields = {"f", "v"};
+  StreamEncoder encoder;
+  encoder.Add(StreamEntry{{5, 0}, fields});
+  std::string value;
+  encoder.Finish(value);
+  // The length; the last, first and deleted id; the entries added; the groups.
+  const std::string counters = "\1\5\0\5\0\0\0\1\0"s;
+  ASSERT_TRUE(value.ends_with(counters));
+  const std::string start = "\x13\1x" + value.substr(0, value.size() - counters.size());
+  const std::string right = ReadAll(FileOf(start + counters)).value().keys;
+  for (const std::string& wrong : {"\3\5\0\5\0\0\0\1\0"s, "\0\5\0\5\0\0\0\0\0"s}) {
+    EXPECT_EQ(ReadAll(FileOf(start + wrong)).value().keys, right);
+  }
+}
+
 TEST(FileReader, JudgesTypesAndNotTheVersion) {
   EXPECT_TRUE(ReadAll(FileOf("\0\1k\1v"s, "REDIS0099")).ok());
   EXPECT_EQ(ErrorOf(FileOf("\x63\1k\1v")), "unknown type 99 at offset 9");

@@ -14,8 +14,8 @@ namespace {
 // the node's field names.
 class NodeReader {
  public:
-  NodeReader(Input& in, StreamId node_id, std::string_view listpack)
-      : in_(in), node_id_(node_id), items_(Packing::kListpack, listpack) {}
+  NodeReader(Input& in, StreamId node_id, std::string_view listpack, int64_t max_fields)
+      : in_(in), node_id_(node_id), max_fields_(max_fields), items_(Packing::kListpack, listpack) {}
 
   void Read(absl::FunctionRef<void(const StreamEntry&)> visit) {
     int64_t live = Count();
@@ -55,7 +55,7 @@ class NodeReader {
     out.clear();
     std::string text;
     for (int64_t i = 0; i < fields * per_field && Check(items_.Next(&text)); ++i) {
-      if (i / per_field == kMaxEntryFields) {
+      if (i / per_field == max_fields_) {
         in_.NoteOversized();
         return false;
       }
@@ -75,6 +75,7 @@ class NodeReader {
 
   Input& in_;
   const StreamId node_id_;
+  const int64_t max_fields_;
   PackedReader items_;
   std::vector<std::string> names_;
   std::vector<std::string> texts_;
@@ -83,7 +84,8 @@ class NodeReader {
 
 class StreamDecoder {
  public:
-  StreamDecoder(Input& in, Type type, Sink sink) : in_(in), type_(type), sink_(sink) {}
+  StreamDecoder(Input& in, Type type, Container container, Sink sink)
+      : in_(in), type_(type), in_file_(container == Container::kFile), sink_(sink) {}
 
   void Decode() {
     Repeat([this] { ReadNode(); });
@@ -119,7 +121,8 @@ class StreamDecoder {
     if (!in_.Require(text_.size() == 2 * sizeof(uint64_t), "an invalid id of a stream")) return;
     const StreamId id{LoadBig<uint64_t>(text_.data()), LoadBig<uint64_t>(text_.data() + 8)};
     if (!in_.String(&text_)) return;
-    NodeReader(in_, id, text_).Read([this](const StreamEntry& entry) {
+    const int64_t max_fields = in_file_ ? kMaxEntryFieldsInFile : kMaxEntryFields;
+    NodeReader(in_, id, text_, max_fields).Read([this](const StreamEntry& entry) {
       in_.Require(entry.id > top_id_, "entries of a stream out of order");
       if (length_++ == 0) first_id_ = entry.id;
       top_id_ = entry.id;
@@ -128,7 +131,10 @@ class StreamDecoder {
   }
 
   void ReadInfo() {
-    const uint64_t length = in_.Length();
+    uint64_t length = in_.Length();
+    // Early builds of Redis 5 miscounted after XDEL, and later servers save that count again.
+    const bool recounts = in_file_ && length != length_;
+    if (recounts) length = length_;
     in_.Require(length == length_ || in_.oversized() != oversized_before_,
                 "a wrong length of a stream");
     info_.last_id = LengthId();
@@ -137,6 +143,9 @@ class StreamDecoder {
       LengthId();  // the first entry's id
       info_.max_deleted_id = LengthId();
       info_.entries_added = in_.Length();
+    }
+    if (recounts && (info_.entries_added < length || info_.entries_added > INT64_MAX)) {
+      info_.entries_added = length;
     }
     in_.Require(info_.last_id >= top_id_ && info_.entries_added >= length &&
                     info_.entries_added <= INT64_MAX,
@@ -234,6 +243,7 @@ class StreamDecoder {
 
   Input& in_;
   const Type type_;
+  const bool in_file_;
   const Sink sink_;
   const uint64_t oversized_before_ = in_.oversized();
   std::string text_;
@@ -247,6 +257,8 @@ class StreamDecoder {
 
 }  // namespace
 
-void DecodeStream(Input& in, Type type, Sink sink) { StreamDecoder(in, type, sink).Decode(); }
+void DecodeStream(Input& in, Type type, Container container, Sink sink) {
+  StreamDecoder(in, type, container, sink).Decode();
+}
 
 }  // namespace kdb::rdb

@@ -1,6 +1,7 @@
 // The part of DecodeValue that reads streams.
 #pragma once
 
+#include "pkg/rdb/decoder.h"
 #include "pkg/rdb/element.h"
 #include "pkg/rdb/format.h"
 #include "pkg/rdb/input.h"
@@ -9,12 +10,14 @@ namespace kdb::rdb {
 
 // An entry with more fields counts as oversized. This bounds the decoder's memory.
 inline constexpr int64_t kMaxEntryFields = 1 << 17;
+// The same in a file. It is more than one XADD of 32 MiB can have.
+inline constexpr int64_t kMaxEntryFieldsInFile = 3 << 20;
 
 // `type` is one of the five for streams. Errors go to in.status().
 //
 // Redis 8 has two things that 7.4 lacks. The ids of idempotent producers are dropped. An entry that
 // XNACK released becomes pending for the consumer with the empty name, as Redis's XPENDING shows
 // it.
-void DecodeStream(Input& in, Type type, Sink sink);
+void DecodeStream(Input& in, Type type, Container container, Sink sink);
 
 }  // namespace kdb::rdb

@@ -4,9 +4,10 @@
 
 namespace kdb::backup {
 
-rdb::Input::Source FileSource(const File& file, std::function<void(uint64_t bytes)> on_progress) {
+rdb::Input::Source FileSource(const File& file, uint64_t offset,
+                              std::function<void(uint64_t bytes)> on_progress) {
   constexpr size_t kChunkBytes = 64 << 10;
-  return [&file, on_progress = std::move(on_progress), offset = uint64_t{0},
+  return [&file, on_progress = std::move(on_progress), offset,
           chunk = std::string(kChunkBytes, '\0')]() mutable -> absl::StatusOr<std::string_view> {
     on_progress(offset);
     const absl::StatusOr<size_t> count = file.ReadAt(offset, chunk.size(), chunk.data());

@@ -9,8 +9,9 @@
 
 namespace kdb::backup {
 
-// Reads `file` from its start; the file must outlive the source. `on_progress` gets the number of
+// Reads `file` from `offset` on; the file must outlive the source. `on_progress` gets the number of
 // bytes that have been consumed, before each read.
-rdb::Input::Source FileSource(const File& file, std::function<void(uint64_t bytes)> on_progress);
+rdb::Input::Source FileSource(const File& file, uint64_t offset,
+                              std::function<void(uint64_t bytes)> on_progress);
 
 }  // namespace kdb::backup

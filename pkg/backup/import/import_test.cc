@@ -7,8 +7,10 @@
 
 #include "pkg/backup/import/loader.h"
 #include "pkg/backup/import/target.h"
+#include "pkg/base/status.h"
 #include "pkg/rdb/describe_test.h"
 #include "pkg/rdb/output.h"
+#include "pkg/rdb/stream_decoder.h"
 
 namespace kdb::backup {
 namespace {
@@ -53,23 +55,51 @@ std::string FileWith(const std::string& items) {
   return "REDIS0012" + items + "\xFF" + std::string(8, '\0');
 }
 
+std::string Encoded(std::string_view text) {
+  std::string bytes;
+  rdb::AppendString(bytes, text);
+  return bytes;
+}
+
+std::string StreamWith(const std::vector<std::string_view>& fields) {
+  rdb::StreamEncoder encoder;
+  encoder.Add(rdb::StreamEntry{{5, 1}, fields});
+  std::string item = "\x15\1x";
+  encoder.Finish(item);
+  return item;
+}
+
 class Import : public ::testing::Test {
  protected:
   // Returns what the user sees after the first pass.
   std::string Check(const std::string& file) {
-    rdb::Input in(file, {.string_bytes = options_.limits.argument_bytes});
-    absl::StatusOr<Survey> survey = SurveyFile(in, options_.limits, /*now_ms=*/1000);
+    const auto open = [&](uint64_t offset) { return Open(file, offset); };
+    absl::StatusOr<Survey> survey = SurveyFile(open, checks_);
     if (!survey.ok()) return std::string(survey.status().message());
     survey_ = *std::move(survey);
     return Describe(survey_);
   }
   absl::Status Load(const std::string& file) {
     EXPECT_THAT(Check(file), HasSubstr("written by"));
-    rdb::Input in(file, {.string_bytes = options_.limits.argument_bytes});
-    return LoadFile(in, survey_, options_, target_);
+    rdb::Input in = Open(file, 0);
+    KDB_ASSIGN_OR_RETURN(loaded_, LoadFile(in, survey_, options_, target_));
+    return absl::OkStatus();
+  }
+  rdb::Input Open(std::string_view file, uint64_t offset) const {
+    return {file.substr(offset), {.string_bytes = checks_.limits.element_bytes()}};
+  }
+  void Choose(const Words& words) {
+    checks_.databases = DatabaseChoice::Parse(words, UINT64_MAX).value();
+  }
+  Words CommandNames() const {
+    Words names;
+    for (const Words& command : proxy_.commands) names.push_back(command[0]);
+    return names;
   }
 
+  SurveyOptions checks_{.now_ms = 1000};
   LoadOptions options_;
+  Loaded loaded_;
   Survey survey_;
   FakeProxy proxy_;
   Pipeline target_{proxy_};
@@ -96,14 +126,14 @@ TEST_F(Import, ListsAndOmitsWhatTheClusterCannotTake) {
 }
 
 TEST_F(Import, OmitsAllOfAKeyWithAnOversizedElement) {
-  options_ = {.limits = {.key_bytes = 3, .argument_bytes = 300}, .parts = {.elements = 1}};
+  checks_.limits = {.key_bytes = 3, .argument_bytes = 300};
+  options_.parts.elements = 1;
   std::string items = "\0\4na\ne\1v"s + "\1\1l\3\1x\1y";
   rdb::AppendString(items, std::string(301, 'z'));
-  items += "\4\1h\1";  // the field and its value fit one by one, but not together
-  for (int i = 0; i < 2; ++i) rdb::AppendString(items, std::string(200, 'z'));
+  items += "\0\1s"s + Encoded(std::string(601, 'z'));
   ASSERT_TRUE(Load(FileWith(items + "\0\1k\1v"s)).ok());
   EXPECT_THAT(Describe(survey_), HasSubstr("a name of more than 3 bytes: 1 (\"na\\x0ae\")"));
-  EXPECT_THAT(Describe(survey_), HasSubstr("max-bulk (300 bytes): 2 (\"l\", \"h\")"));
+  EXPECT_THAT(Describe(survey_), HasSubstr("max-bulk (300 bytes): 2 (\"l\", \"s\")"));
   EXPECT_THAT(proxy_.commands, ElementsAre(Words{"SET", "k", "v"}));
 }
 
@@ -114,6 +144,7 @@ TEST_F(Import, SaysWhatToDoAboutABadFile) {
   file.back() = static_cast<char>(file.back() ^ 1);
   EXPECT_THAT(Check(file), HasSubstr("damaged: its checksum does not match its content; copy"));
   EXPECT_THAT(Check(FileWith("\2\1s\2\1m\1m")), HasSubstr("\"s\" at offset 9 has a member twice"));
+  EXPECT_THAT(Check(FileWith("\x10\1h\1x")), HasSubstr("the key \"h\" has a damaged container"));
   EXPECT_THAT(Check(FileWith("\x63")), HasSubstr("delete such keys at the source"));
 }
 
@@ -153,11 +184,129 @@ TEST_F(Import, KeepsEveryElementWhenEachIsAPart) {
   EXPECT_GT(found, 20);
 }
 
+TEST_F(Import, SendsLargeElementsInCommandsOfTheirType) {
+  checks_.limits.argument_bytes = 300;
+  const std::string large(300, 'z');
+  const std::string text = Encoded(large);
+  const std::string list = "\xFD\7\0\0\0\1\1l\2\1p"s + text;
+  const std::string sets = "\2\1s\1" + text + "\3\1z\1" + text + "\xFF";
+  const std::string hash = "\x16\1h\1\x09" + text + text;
+  ASSERT_EQ(Load(FileWith(list + sets + hash)), absl::OkStatus());
+  const std::vector<Words> expected = {
+      {"RESTORE", "l", "0", rdb::Sealed("\1\1\1p", 10), "REPLACE", "ABSTTL"},
+      {"RPUSH", "l", large},
+      {"PEXPIREAT", "l", "7000"},
+      {"DEL", "s"},
+      {"SADD", "s", large},
+      {"DEL", "z"},
+      {"ZADD", "z", "-inf", large},
+      {"DEL", "h"},
+      {"HSET", "h", large, large},
+      {"HPEXPIREAT", "h", "9", "FIELDS", "1", large}};
+  EXPECT_EQ(proxy_.commands, expected);
+}
+
+TEST_F(Import, SendsAnEntryWithVeryManyFieldsAsXadd) {
+  const std::vector<std::string_view> fields(2 * rdb::kMaxEntryFields + 2, "f");
+  ASSERT_EQ(Load(FileWith(StreamWith(fields))), absl::OkStatus());
+  ASSERT_THAT(CommandNames(), ElementsAre("DEL", "XADD", "RESTORE"));
+  EXPECT_EQ(proxy_.commands[1][2], "5-1");
+  EXPECT_EQ(proxy_.commands[1].size(), 3 + fields.size());
+}
+
+TEST_F(Import, FindsAMemberTwiceAnywhereInALargeCollection) {
+  constexpr int kMembers = 50;
+  checks_.compared_members = 8;
+  std::string items = "\0\1k\1v\2\1s"s;
+  rdb::AppendLength(items, kMembers + 1);
+  for (int i = 0; i < kMembers; ++i) items += Encoded(std::to_string(i));
+  EXPECT_THAT(Check(FileWith(items + Encoded("new"))), HasSubstr("keys in database 0: 2"));
+  for (int i = 0; i < kMembers; ++i) {
+    EXPECT_THAT(Check(FileWith(items + Encoded(std::to_string(i)))), HasSubstr("member twice"))
+        << i;
+  }
+}
+
+TEST_F(Import, ChoosesAndRenamesDatabases) {
+  Choose({"3", "20=0", "7"});
+  ASSERT_EQ(Load(FileWith("\xF5\1f\0\1k\1p\xFE\3\0\1k\1q\xFE\x14\0\1k\1r"s)), absl::OkStatus());
+  EXPECT_THAT(proxy_.commands, ElementsAre(Words{"SELECT", "3"}, Words{"SET", "k", "q"},
+                                           Words{"SELECT", "0"}, Words{"SET", "k", "r"}));
+  EXPECT_THAT(Describe(survey_), HasSubstr("database 7: 0\nkeys in database 20: 1, for database 0\n"
+                                           "keys and libraries that --db leaves out: 2\n"));
+}
+
+TEST_F(Import, RefusesAChoiceOfDatabasesThatCannotWork) {
+  for (const auto& [words, why] : std::map<Words, std::string>{{{"db3"}, "give a number"},
+                                                               {{"3="}, "give a number"},
+                                                               {{"-1"}, "give a number"},
+                                                               {{"16=0"}, "0 to 15"},
+                                                               {{"0=16"}, "0 to 15"},
+                                                               {{"1=2", "2"}, "already gets"},
+                                                               {{"1=2", "1=3"}, "chosen twice"}}) {
+    EXPECT_THAT(DatabaseChoice::Parse(words, kDatabases).status().ToString(), HasSubstr(why));
+  }
+}
+
+TEST_F(Import, NeedsOnlyTheChosenDatabasesEmpty) {
+  Choose({"0=3"});
+  EXPECT_EQ(RequireEmpty(target_, checks_.databases), absl::OkStatus());
+  EXPECT_THAT(proxy_.commands,
+              ElementsAre(Words{"SELECT", "3"}, Words{"DBSIZE"}, Words{"SELECT", "0"}));
+}
+
+TEST_F(Import, KeepsExistingKeysWhole) {
+  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
+  checks_.limits.argument_bytes = 300;
+  const std::string busy = "-BUSYKEY Target key name already exists.\r\n";
+  proxy_.replies = {{0, "-ERR Library 'f' already exists\r\n"},
+                    {1, "$-1\r\n"},
+                    {2, busy},
+                    {3, busy},
+                    {4, ":1\r\n"}};
+  const std::string existing =
+      "\xF5\1f\0\1k\1v\1\1l\1\1p\1\1m\3\1p\1q\1r\1\1n\2"s + Encoded(std::string(300, 'z')) + "\1p";
+  ASSERT_EQ(Load(FileWith(existing + "\1\1o\2\1p\1q")), absl::OkStatus());
+  ASSERT_THAT(CommandNames(),
+              ElementsAre("FUNCTION", "SET", "RESTORE", "RESTORE", "EXISTS", "RESTORE", "RESTORE"));
+  EXPECT_EQ(proxy_.commands[1].back(), "NX");
+  for (const size_t first : {2, 3, 5}) EXPECT_EQ(proxy_.commands[first][4], "ABSTTL");
+  EXPECT_EQ(proxy_.commands[6][4], "APPEND");
+  EXPECT_EQ(loaded_.kept_keys, 4u);
+}
+
+TEST_F(Import, NamesAnIncompleteKeyThatARepetitionWouldKeep) {
+  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
+  proxy_.replies[1] = "-OOM the disk is full\r\n";
+  EXPECT_THAT(Load(FileWith("\1\1l\2\1p\1q\0\1k\1v"s)).ToString(),
+              HasSubstr("\"l\" in database 0 may be incomplete"));
+}
+
 TEST_F(Import, WritesNoKeyIfALibraryIsRefused) {
-  proxy_.replies[0] = "-ERR Library 'greetings' already exists\r\n";
+  proxy_.replies[0] = "-ERR Engine 'js' not found\r\n";
   EXPECT_EQ(Load(SavedFile("redis-7.4.rdb")).message(),
-            "the cluster refused \"#!lua name=greetings\": ERR Library 'greetings' already exists");
+            "the cluster refused \"#!lua name=greetings\": ERR Engine 'js' not found; pass --skip "
+            "to leave that library out");
   EXPECT_EQ(proxy_.commands.size(), 1u);
+}
+
+TEST_F(Import, SkipsALibraryOnlyForItsOwnFault) {
+  options_.skips_refused_libraries = true;
+  proxy_.replies = {{0, "-ERR Engine 'js' not found\r\n"}, {2, "-TIMEOUT no leader\r\n"}};
+  const std::string file = FileWith("\xF5\1f\0\1k\1v"s);
+  ASSERT_EQ(Load(file), absl::OkStatus());
+  EXPECT_THAT(CommandNames(), ElementsAre("FUNCTION", "SET"));
+  EXPECT_THAT(loaded_.warnings, ElementsAre(HasSubstr("Engine 'js'")));
+  EXPECT_THAT(Load(file).ToString(), HasSubstr("TIMEOUT"));
+}
+
+TEST_F(Import, AcceptsAnExistingLibraryOnlyWithTheSameCode) {
+  const std::string exists = "-ERR Library 'lib' already exists\r\n";
+  const std::string list = "*1\r\n*2\r\n$12\r\nlibrary_code\r\n$1\r\nf\r\n";
+  proxy_.replies = {{0, exists}, {1, list}, {2, exists}, {3, list}};
+  EXPECT_EQ(Load(FileWith("\xF5\1f")), absl::OkStatus());
+  EXPECT_EQ(proxy_.commands[1], (Words{"FUNCTION", "LIST", "LIBRARYNAME", "lib", "WITHCODE"}));
+  EXPECT_THAT(Load(FileWith("\xF5\1g")).ToString(), HasSubstr("already exists, with other code"));
 }
 
 TEST_F(Import, BoundsItsQueueAndNamesTheKeyThatFailed) {
@@ -174,7 +323,8 @@ TEST_F(Import, BoundsItsQueueAndNamesTheKeyThatFailed) {
 
 TEST_F(Import, RefusesATargetWithAKeyInAnyDatabase) {
   proxy_.replies[31] = ":7\r\n";
-  EXPECT_THAT(std::string(RequireEmpty(target_).message()), HasSubstr("(keys in database 15: 7)"));
+  EXPECT_THAT(std::string(RequireEmpty(target_, {}).message()),
+              HasSubstr("(keys in database 15: 7)"));
 }
 
 TEST_F(Import, TakesTheLimitOfTheProxy) {

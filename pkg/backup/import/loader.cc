@@ -1,9 +1,13 @@
 #include "pkg/backup/import/loader.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "pkg/backup/import/large_element.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -14,50 +18,118 @@ std::string ExpiryArgument(const rdb::Record& key) {
   return std::to_string(key.expire_ms ? std::max<int64_t>(*key.expire_ms, 1) : 0);
 }
 
+// Returns the name in the error "ERR Library 'NAME' already exists".
+std::optional<std::string> ExistingLibrary(std::string_view error) {
+  constexpr std::string_view kStart = "ERR Library '", kEnd = "' already exists";
+  if (!error.starts_with(kStart) || !error.ends_with(kEnd)) return std::nullopt;
+  return std::string(error.substr(kStart.size(), error.size() - kStart.size() - kEnd.size()));
+}
+
 class Loader {
  public:
   Loader(rdb::Input& in, const Survey& survey, const LoadOptions& options, Pipeline& target)
       : reader_(in), survey_(survey), options_(options), target_(target) {}
 
-  absl::Status Run() {
+  absl::StatusOr<Loaded> Run() {
     while (true) {
       KDB_ASSIGN_OR_RETURN(const rdb::Record* record, reader_.Next());
-      if (record->what == rdb::Record::What::kEnd) return target_.Drain();
+      if (record->what == rdb::Record::What::kEnd) break;
       if (record->what == rdb::Record::What::kKey) KDB_RETURN_IF_ERROR(LoadKey(*record));
       if (record->what == rdb::Record::What::kLibrary) KDB_RETURN_IF_ERROR(LoadLibrary(*record));
     }
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    return std::move(loaded_);
   }
 
  private:
-  // Libraries precede the keys in a file. So if the cluster refuses one, no key is written.
+  // How far the current collection has come.
+  enum class Stage : uint8_t { kAbsent, kPartial, kDone };
+
+  bool keeps() const { return options_.existing == Existing::kKeep; }
+
+  // Redis writes libraries before the keys. So if the cluster refuses one, no key is written.
   absl::Status LoadLibrary(const rdb::Record& library) {
-    if (survey_.Omits(library, options_.limits)) return absl::OkStatus();
-    args_ = {"FUNCTION", "LOAD"};
-    if (options_.replaces_libraries) args_.emplace_back("REPLACE");
-    args_.emplace_back(library.text);
+    if (survey_.Omits(library)) return absl::OkStatus();
     const std::string_view code = library.text;
-    KDB_RETURN_IF_ERROR(target_.Post(args_, code.substr(0, code.find('\n'))));
-    return target_.Drain();
+    const absl::StatusOr<resp::Reply> answer =
+        options_.existing == Existing::kReplace
+            ? target_.Call({"FUNCTION", "LOAD", "REPLACE", code})
+            : target_.Call({"FUNCTION", "LOAD", code});
+    KDB_RETURN_IF_ERROR(answer.status());
+    const resp::Reply& reply = *answer;
+    if (reply.type != resp::Reply::Type::kError) return absl::OkStatus();
+    const std::string refusal = fmt::format("the cluster refused {}: {}",
+                                            QuoteKey(code.substr(0, code.find('\n'))), reply.text);
+    if (const std::optional<std::string> name = ExistingLibrary(reply.text)) {
+      if (keeps()) return absl::OkStatus();
+      // FLUSHALL leaves the libraries of an earlier import.
+      KDB_ASSIGN_OR_RETURN(const bool same, HasLibrary(*name, code));
+      return same ? absl::OkStatus() : absl::AbortedError(refusal + ", with other code");
+    }
+    // Other errors, such as -TIMEOUT, are not the library's fault.
+    if (!reply.text.starts_with("ERR ")) return absl::AbortedError(refusal);
+    if (!options_.skips_refused_libraries) {
+      return absl::AbortedError(refusal + "; pass --skip to leave that library out");
+    }
+    loaded_.warnings.push_back("left out a library: " + refusal);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> HasLibrary(std::string_view name, std::string_view code) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply list,
+                         target_.Call({"FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE"}));
+    if (list.type == resp::Reply::Type::kError) {
+      return absl::AbortedError(fmt::format("the cluster refused FUNCTION LIST: {}", list.text));
+    }
+    return std::ranges::any_of(list.elements, [code](const resp::Reply& library) {
+      return std::ranges::find(library.elements, code, &resp::Reply::text) !=
+             library.elements.end();
+    });
   }
 
   absl::Status LoadKey(const rdb::Record& key) {
-    if (survey_.Omits(key, options_.limits)) {
+    if (survey_.Omits(key)) {
       return reader_.ReadValue([](const rdb::Element&) { return absl::OkStatus(); }).status();
     }
-    KDB_RETURN_IF_ERROR(Select(key.database));
+    KDB_RETURN_IF_ERROR(Select(survey_.options.databases.TargetOf(key.database).value()));
     if (key.kind == rdb::Kind::kString) {
       const auto set = [&](const rdb::Element& value) {
         return Set(key, std::get<rdb::Text>(value));
       };
       return reader_.ReadValue(set).status();
     }
+    absl::Status status = LoadCollection(key);
+    if (status.ok() || !keeps() || stage_ != Stage::kPartial) return status;
+    return {status.code(),
+            fmt::format("{}\nThe key {} in database {} may be incomplete. If so, delete it first: "
+                        "--keep-existing would keep it.",
+                        std::string(status.message()), QuoteKey(key.text), database_)};
+  }
+
+  absl::Status LoadCollection(const rdb::Record& key) {
+    stage_ = Stage::kAbsent;
+    const TargetLimits& limits = survey_.options.limits;
     const auto restore = [&](const Part& part) { return Restore(key, part); };
-    PartLimits limits = options_.parts;
-    limits.bytes = std::min(limits.bytes, options_.limits.argument_bytes / 2);
-    ValueParts parts(key.kind, limits, restore);
-    const auto add = [&](const rdb::Element& element) { return parts.Add(element); };
+    PartLimits part_limits = options_.parts;
+    part_limits.bytes = std::min(part_limits.bytes, limits.payload_bytes() / 2);
+    ValueParts parts(key.kind, part_limits, restore);
+    const auto add = [&](const rdb::Element& element) -> absl::Status {
+      if (stage_ == Stage::kDone) return absl::OkStatus();
+      if (!NeedsOwnCommand(element, limits)) return parts.Add(element);
+      KDB_RETURN_IF_ERROR(parts.Flush());
+      if (stage_ == Stage::kAbsent) KDB_RETURN_IF_ERROR(BeginWithoutPayload(key));
+      if (stage_ == Stage::kDone) return absl::OkStatus();
+      return PostElement(key.text, key.kind, element, target_);
+    };
     KDB_RETURN_IF_ERROR(reader_.ReadValue(add).status());
-    return parts.Finish();
+    KDB_RETURN_IF_ERROR(parts.Finish());
+    if (stage_ != Stage::kPartial) return absl::OkStatus();
+    if (key.expire_ms) {  // no last part has set it
+      const std::string expiry = ExpiryArgument(key);
+      args_ = {"PEXPIREAT", key.text, expiry};
+      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text));
+    }
+    return Complete();
   }
 
   absl::Status Select(uint64_t database) {
@@ -69,20 +141,67 @@ class Loader {
     return target_.Drain();
   }
 
+  uint64_t& KeptLike(const rdb::Record& key) {
+    return survey_.HasExpired(key) ? kept_expired_keys_ : loaded_.kept_keys;
+  }
+
   absl::Status Set(const rdb::Record& key, rdb::Text value) {
     const std::string expiry = ExpiryArgument(key);
     args_ = {"SET", key.text, value.bytes};
     if (key.expire_ms) args_.insert(args_.end(), {"PXAT", expiry});
-    return target_.Post(args_, key.text);
+    if (keeps()) args_.emplace_back("NX");
+    return target_.Post(args_, key.text, 1, &KeptLike(key));
   }
 
   // Only the last part has the expiry. Otherwise the key could expire between two parts, and come
   // back with the later ones alone.
   absl::Status Restore(const rdb::Record& key, const Part& part) {
+    if (stage_ == Stage::kDone) return absl::OkStatus();
     const std::string expiry = part.is_last ? ExpiryArgument(key) : "0";
-    args_ = {"RESTORE", key.text, expiry, part.payload, part.is_first ? "REPLACE" : "APPEND",
-             "ABSTTL"};
-    return target_.Post(args_, key.text, part.elements);
+    args_ = {"RESTORE", key.text, expiry, part.payload};
+    if (stage_ == Stage::kPartial || !keeps()) {
+      args_.insert(args_.end(), {stage_ == Stage::kPartial ? "APPEND" : "REPLACE", "ABSTTL"});
+      stage_ = Stage::kPartial;
+      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements));
+      return part.is_last ? Complete() : absl::OkStatus();
+    }
+    args_.emplace_back("ABSTTL");
+    uint64_t& kept = KeptLike(key);
+    if (part.is_last) {
+      stage_ = Stage::kDone;
+      return target_.Post(args_, key.text, part.elements, &kept);
+    }
+    // The other parts must wait for the answer, or they would go into an existing key.
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    const uint64_t kept_before = kept;
+    stage_ = Stage::kPartial;
+    KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements, &kept));
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    if (kept != kept_before) stage_ = Stage::kDone;
+    return absl::OkStatus();
+  }
+
+  absl::Status BeginWithoutPayload(const rdb::Record& key) {
+    if (!keeps()) {
+      stage_ = Stage::kPartial;
+      args_ = {"DEL", key.text};
+      return target_.Post(args_, key.text);
+    }
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target_.Call({"EXISTS", key.text}));
+    if (reply.type == resp::Reply::Type::kError) {
+      return absl::AbortedError(
+          fmt::format("the cluster refused {}: {}", QuoteKey(key.text), reply.text));
+    }
+    stage_ = reply.integer == 0 ? Stage::kPartial : Stage::kDone;
+    if (stage_ == Stage::kDone) ++KeptLike(key);
+    return absl::OkStatus();
+  }
+
+  // When existing keys are kept, at most one collection may be incomplete at a time.
+  absl::Status Complete() {
+    if (keeps()) KDB_RETURN_IF_ERROR(target_.Drain());
+    stage_ = Stage::kDone;
+    return absl::OkStatus();
   }
 
   rdb::FileReader reader_;
@@ -90,13 +209,16 @@ class Loader {
   const LoadOptions& options_;
   Pipeline& target_;
   uint64_t database_ = 0;
+  Stage stage_ = Stage::kAbsent;
   std::vector<std::string_view> args_;
+  Loaded loaded_;
+  uint64_t kept_expired_keys_ = 0;
 };
 
 }  // namespace
 
-absl::Status LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
-                      Pipeline& target) {
+absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
+                                Pipeline& target) {
   return Loader(in, survey, options, target).Run();
 }
 

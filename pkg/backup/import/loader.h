@@ -1,7 +1,11 @@
 // The second pass of an import: it writes the keys and function libraries of an RDB file.
 #pragma once
 
-#include "absl/status/status.h"
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
 #include "pkg/backup/import/pipeline.h"
 #include "pkg/backup/import/survey.h"
 #include "pkg/backup/import/value_parts.h"
@@ -9,15 +13,28 @@
 
 namespace kdb::backup {
 
-struct LoadOptions {
-  TargetLimits limits;  // those that the survey used
-  PartLimits parts = {};
-  bool replaces_libraries = false;
+// What becomes of a key or a library whose name the cluster already has.
+enum class Existing : uint8_t {
+  kUnexpected,  // the target had no keys. A key is replaced; a library must have the same code
+  kReplace,
+  kKeep,
 };
 
-// `survey` is that of the same file, and `target` has database 0 selected. Each key replaces one of
-// the same name, so a failed import can be repeated. On success, all writes are acknowledged.
-absl::Status LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
-                      Pipeline& target);
+struct LoadOptions {
+  PartLimits parts = {};
+  Existing existing = Existing::kUnexpected;
+  bool skips_refused_libraries = false;
+};
+
+struct Loaded {
+  uint64_t kept_keys = 0;  // without those that have expired in the file
+  std::vector<std::string> warnings;
+};
+
+// `survey` is that of the same file, and `target` has database 0 selected. On success, all writes
+// are acknowledged. After an error, `target` is unusable. A failed import can be repeated; with
+// Existing::kKeep that would keep an incomplete collection, so the error names it.
+absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
+                                Pipeline& target);
 
 }  // namespace kdb::backup

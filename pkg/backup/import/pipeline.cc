@@ -10,7 +10,7 @@ namespace kdb::backup {
 namespace {
 
 constexpr size_t kSendBytes = 64 << 10;
-constexpr size_t kMaxReplyBytes = 1 << 20;
+constexpr size_t kMaxReplyBytes = 32 << 20;  // the largest has the code of a library
 
 }  // namespace
 
@@ -49,7 +49,12 @@ absl::Status Pipeline::AwaitUntil(uint64_t unanswered_bytes) {
   while (unanswered_bytes_ > unanswered_bytes) {
     KDB_ASSIGN_OR_RETURN(const resp::Reply reply, NextReply());
     const Unanswered& command = unanswered_.front();
-    if (reply.type == resp::Reply::Type::kError) {
+    const bool is_error = reply.type == resp::Reply::Type::kError;
+    const bool exists =
+        reply.type == resp::Reply::Type::kNull || (is_error && reply.text.starts_with("BUSYKEY"));
+    if (exists && command.declined != nullptr) {
+      ++*command.declined;
+    } else if (is_error) {
       return absl::AbortedError(
           fmt::format("the cluster refused {}: {}", QuoteKey(command.subject), reply.text));
     }
@@ -60,11 +65,11 @@ absl::Status Pipeline::AwaitUntil(uint64_t unanswered_bytes) {
 }
 
 absl::Status Pipeline::Post(std::span<const std::string_view> args, std::string_view subject,
-                            uint64_t elements) {
+                            uint64_t elements, uint64_t* declined) {
   const size_t before = unsent_.size();
   Encode(args);
   const uint64_t bytes = unsent_.size() - before + elements * kBytesPerElement;
-  unanswered_.push_back({std::string(subject), bytes});
+  unanswered_.push_back({std::string(subject), bytes, declined});
   unanswered_bytes_ += bytes;
   // Waiting for a quarter of the queue lets the next commands go out in large writes.
   if (unanswered_bytes_ > kMaxUnansweredBytes) return AwaitUntil(kMaxUnansweredBytes / 4 * 3);

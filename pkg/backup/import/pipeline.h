@@ -28,8 +28,9 @@ class Pipeline {
 
   // Queues a command that writes `elements` elements. It may wait for earlier replies. The first
   // error reply ends a later call with ABORTED, and the message names that command's `subject`.
+  // With `declined`, a null or BUSYKEY is no error, and adds 1 to it when the reply arrives.
   absl::Status Post(std::span<const std::string_view> args, std::string_view subject,
-                    uint64_t elements = 1);
+                    uint64_t elements = 1, uint64_t* declined = nullptr);
   // Waits until all commands are answered.
   absl::Status Drain();
   // Drains, and runs one command. The reply may be an error. It is valid until the next call.
@@ -39,6 +40,7 @@ class Pipeline {
   struct Unanswered {
     std::string subject;
     uint64_t bytes;
+    uint64_t* declined;
   };
 
   void Encode(std::span<const std::string_view> args);

@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <functional>
-
+#include "pkg/backup/import/duplicates.h"
+#include "pkg/backup/import/large_element.h"
 #include "pkg/backup/import/value_parts.h"
 #include "pkg/base/status.h"
 
@@ -13,19 +12,22 @@ namespace {
 
 constexpr size_t kMaxExamples = 5;
 constexpr size_t kMaxModules = 100;
-// A file with a right checksum has no duplicates, unless a faulty program wrote it. To keep memory
-// bounded, only the first members of a huge collection are compared.
-constexpr size_t kMaxComparedMembers = 1 << 20;
+
+bool IsChosen(const rdb::Record& record, const DatabaseChoice& databases) {
+  if (record.what == rdb::Record::What::kLibrary) return databases.takes_all();
+  return databases.TargetOf(record.database).has_value();
+}
 
 // Returns the reason that the record alone gives for leaving it out.
-std::optional<std::string> ObstacleOf(const rdb::Record& record, const TargetLimits& limits) {
+std::optional<std::string> ObstacleOf(const rdb::Record& record, const SurveyOptions& options) {
+  const TargetLimits& limits = options.limits;
   if (record.what == rdb::Record::What::kLibrary) {
-    if (!record.oversized) return std::nullopt;
+    if (!record.oversized && record.text.size() <= limits.argument_bytes) return std::nullopt;
     return "function libraries that are too large";
   }
   if (record.kind == rdb::Kind::kModule) return "keys of a module's type";
   if (record.kind == rdb::Kind::kArray) return "keys of the type array";
-  if (record.database >= kDatabases)
+  if (options.databases.TargetOf(record.database) >= kDatabases)
     return fmt::format("keys in databases above {}", kDatabases - 1);
   if (record.oversized || record.text.size() > limits.key_bytes) {
     return fmt::format("keys with a name of more than {} bytes", limits.key_bytes);
@@ -42,8 +44,17 @@ std::optional<std::string_view> UniqueNameOf(rdb::Kind kind, const rdb::Element&
 
 class Surveyor {
  public:
-  Surveyor(rdb::Input& in, const TargetLimits& limits, int64_t now_ms)
-      : reader_(in), limits_(limits), now_ms_(now_ms) {}
+  Surveyor(const OpenInput& open, const SurveyOptions& options)
+      : open_(open),
+        options_(options),
+        in_(open(0)),
+        reader_(in_),
+        members_(options.compared_members) {
+    survey_.options = options;
+    for (const auto& [source, target] : options.databases.targets()) {
+      survey_.keys_by_database[source] = 0;
+    }
+  }
 
   absl::StatusOr<Survey> Run() {
     while (true) {
@@ -70,35 +81,74 @@ class Surveyor {
 
  private:
   void SurveyLibrary(const rdb::Record& record) {
-    const std::optional<std::string> reason = ObstacleOf(record, limits_);
+    if (!IsChosen(record, options_.databases)) {
+      ++survey_.unchosen;
+      return;
+    }
+    const std::optional<std::string> reason = ObstacleOf(record, options_);
     ++(reason ? survey_.obstacles[*reason].count : survey_.libraries);
   }
 
-  absl::Status SurveyKey(const rdb::Record& record) {
-    hashes_.clear();
-    PartBound bound;
-    const auto inspect = [&](const rdb::Element& element) {
-      bound.Add(element);
-      const std::optional<std::string_view> name = UniqueNameOf(record.kind, element);
-      if (name && hashes_.size() < kMaxComparedMembers) {
-        hashes_.push_back(std::hash<std::string_view>()(*name));
-      }
+  absl::StatusOr<rdb::Decoded> ReadValue(const rdb::Record& key, rdb::Sink sink) {
+    absl::StatusOr<rdb::Decoded> decoded = reader_.ReadValue(sink);
+    if (!absl::IsDataLoss(decoded.status())) return decoded;
+    return absl::DataLossError(fmt::format("the key {} has {}", QuoteKey(key.text),
+                                           std::string(decoded.status().message())));
+  }
+
+  void NoteMember(rdb::Kind kind, const rdb::Element& element) {
+    if (const std::optional<std::string_view> name = UniqueNameOf(kind, element))
+      members_.Add(*name);
+  }
+
+  // Call it after the members were noted once. Only a faulty program writes a member twice.
+  absl::Status RequireUniqueMembers(const rdb::Record& key) {
+    const auto note = [&](const rdb::Element& element) {
+      NoteMember(key.kind, element);
       return absl::OkStatus();
     };
-    KDB_ASSIGN_OR_RETURN(const rdb::Decoded decoded, reader_.ReadValue(inspect));
-    std::ranges::sort(hashes_);
-    if (std::ranges::adjacent_find(hashes_) != hashes_.end()) {
-      return absl::DataLossError(fmt::format("the key {} at offset {} has a member twice",
-                                             QuoteKey(record.text), record.offset));
+    while (members_.NeedsAnotherRound()) {
+      rdb::Input again = open_(key.offset);
+      const auto type = static_cast<rdb::Type>(again.Byte());
+      again.SkipString();
+      KDB_RETURN_IF_ERROR(again.status());
+      if (rdb::KindOf(type, reader_.dialect()) != key.kind) {
+        return absl::DataLossError("it changed while it was read");
+      }
+      KDB_RETURN_IF_ERROR(rdb::DecodeValue(again, type, reader_.dialect(), note).status());
     }
-    std::optional<std::string> reason = ObstacleOf(record, limits_);
-    const bool too_large = decoded.oversized || (record.kind != rdb::Kind::kString &&
-                                                 bound.bytes() > limits_.argument_bytes);
+    if (!members_.found()) return absl::OkStatus();
+    return absl::DataLossError(
+        fmt::format("the key {} at offset {} has a member twice", QuoteKey(key.text), key.offset));
+  }
+
+  absl::Status SurveyKey(const rdb::Record& record) {
+    if (!IsChosen(record, options_.databases)) {
+      ++survey_.unchosen;
+      return ReadValue(record, [](const rdb::Element&) { return absl::OkStatus(); }).status();
+    }
+    const TargetLimits& limits = options_.limits;
+    members_.Reset();
+    PartBound bound;
+    bool fits = true;
+    const auto inspect = [&](const rdb::Element& element) {
+      if (NeedsOwnCommand(element, limits)) {
+        fits = fits && FitsOwnCommand(element, limits);
+      } else {
+        bound.Add(element);
+      }
+      NoteMember(record.kind, element);
+      return absl::OkStatus();
+    };
+    KDB_ASSIGN_OR_RETURN(const rdb::Decoded decoded, ReadValue(record, inspect));
+    KDB_RETURN_IF_ERROR(RequireUniqueMembers(record));
+    std::optional<std::string> reason = ObstacleOf(record, options_);
+    const bool too_large = decoded.oversized || !fits || bound.bytes() > limits.payload_bytes();
     if (reason && record.kind == rdb::Kind::kModule && survey_.obstacles.size() < kMaxModules) {
       reason = "keys of the module type " + decoded.module_type;
     } else if (!reason && too_large) {
       reason = fmt::format("keys with a string or an element too large for max-bulk ({} bytes)",
-                           limits_.argument_bytes);
+                           limits.argument_bytes);
       survey_.oversized_values.insert(record.offset);
     }
     if (reason) {
@@ -106,16 +156,17 @@ class Surveyor {
       if (++obstacle.count <= kMaxExamples) obstacle.examples.push_back(QuoteKey(record.text));
     } else if (decoded.elements > 0) {
       ++survey_.keys_by_database[record.database];
-      if (record.expire_ms && *record.expire_ms <= now_ms_) ++survey_.expired_keys;
+      if (survey_.HasExpired(record)) ++survey_.expired_keys;
     }
     return absl::OkStatus();
   }
 
+  const OpenInput& open_;
+  const SurveyOptions& options_;
+  rdb::Input in_;
   rdb::FileReader reader_;
-  const TargetLimits limits_;
-  const int64_t now_ms_;
+  DuplicateFinder members_;
   Survey survey_;
-  std::vector<size_t> hashes_;
 };
 
 absl::Status WithAdvice(const absl::Status& status) {
@@ -145,13 +196,13 @@ uint64_t Survey::keys() const {
   return sum;
 }
 
-bool Survey::Omits(const rdb::Record& record, const TargetLimits& limits) const {
-  return ObstacleOf(record, limits) ||
+bool Survey::Omits(const rdb::Record& record) const {
+  return !IsChosen(record, options.databases) || ObstacleOf(record, options) ||
          (record.what == rdb::Record::What::kKey && oversized_values.contains(record.offset));
 }
 
-absl::StatusOr<Survey> SurveyFile(rdb::Input& in, const TargetLimits& limits, int64_t now_ms) {
-  absl::StatusOr<Survey> survey = Surveyor(in, limits, now_ms).Run();
+absl::StatusOr<Survey> SurveyFile(const OpenInput& open, const SurveyOptions& options) {
+  absl::StatusOr<Survey> survey = Surveyor(open, options).Run();
   if (!survey.ok()) return WithAdvice(survey.status());
   return survey;
 }
@@ -159,7 +210,12 @@ absl::StatusOr<Survey> SurveyFile(rdb::Input& in, const TargetLimits& limits, in
 std::string Describe(const Survey& survey) {
   std::string text = fmt::format("written by: {}\n", survey.origin);
   for (const auto& [database, count] : survey.keys_by_database) {
-    text += fmt::format("keys in database {}: {}\n", database, count);
+    const uint64_t target = survey.options.databases.TargetOf(database).value_or(database);
+    text += fmt::format("keys in database {}: {}{}\n", database, count,
+                        target == database ? "" : fmt::format(", for database {}", target));
+  }
+  if (survey.unchosen > 0) {
+    text += fmt::format("keys and libraries that --db leaves out: {}\n", survey.unchosen);
   }
   if (survey.expired_keys > 0) {
     text += fmt::format("keys that have already expired: {}\n", survey.expired_keys);

@@ -1,7 +1,9 @@
 // The first pass of an import: it checks a whole RDB file, and finds what the cluster cannot take.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -10,17 +12,32 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/backup/database_choice.h"
 #include "pkg/rdb/file_reader.h"
 
 namespace kdb::backup {
-
-inline constexpr uint64_t kDatabases = 16;
 
 // The defaults are those of a proxy.
 struct TargetLimits {
   size_t key_bytes = 1 << 20;
   size_t argument_bytes = 16 << 20;
+
+  // The servers restore no string above the default, even if the proxy would pass it.
+  size_t payload_bytes() const { return std::min<size_t>(argument_bytes, 16 << 20); }
+  // Bounds the texts of one element together. A proxy does not report its max-request.
+  size_t element_bytes() const { return 2 * argument_bytes; }
 };
+
+struct SurveyOptions {
+  TargetLimits limits = {};
+  DatabaseChoice databases = {};  // with chosen ones, function libraries are left out
+  int64_t now_ms = 0;
+  // A collection with more members is read several times, to find a member that it has twice.
+  size_t compared_members = 4 << 20;
+};
+
+// Returns the file from `offset` on. Its strings are limited to TargetLimits::element_bytes().
+using OpenInput = std::function<rdb::Input(uint64_t offset)>;
 
 // Keys or libraries that cannot be imported for one reason.
 struct Obstacle {
@@ -29,12 +46,15 @@ struct Obstacle {
 };
 
 struct Survey {
+  SurveyOptions options;
   std::string origin;
   bool has_checksum = false;
   // These count what can be imported.
-  std::map<uint64_t, uint64_t> keys_by_database;
+  std::map<uint64_t, uint64_t> keys_by_database;  // by its number in the file
   uint64_t expired_keys = 0;
   uint64_t libraries = 0;
+
+  uint64_t unchosen = 0;  // keys and libraries
 
   std::map<std::string, Obstacle> obstacles;  // by reason
   std::set<std::string> modules_with_data;    // outside of keys; an import ignores that data
@@ -43,11 +63,14 @@ struct Survey {
 
   uint64_t keys() const;
   // Whether the import leaves out this key or library.
-  bool Omits(const rdb::Record& record, const TargetLimits& limits) const;
+  bool Omits(const rdb::Record& record) const;
+  bool HasExpired(const rdb::Record& key) const {
+    return key.expire_ms && *key.expire_ms <= options.now_ms;
+  }
 };
 
-// Reads `in` to its end. An error says why the file is unusable, and what to do.
-absl::StatusOr<Survey> SurveyFile(rdb::Input& in, const TargetLimits& limits, int64_t now_ms);
+// Reads the file to its end. An error says why the file is unusable, and what to do.
+absl::StatusOr<Survey> SurveyFile(const OpenInput& open, const SurveyOptions& options);
 
 // Returns lines for the user about what the file holds and what cannot be imported.
 std::string Describe(const Survey& survey);

@@ -58,22 +58,22 @@ absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view pass
   const int64_t bytes =
       reply.elements.size() == 2 ? resp::ParseInteger(reply.elements[1].text).value_or(0) : 0;
   if (bytes <= 0) return absl::FailedPreconditionError("the proxy does not report its max-bulk");
-  // The servers restore no string above the default, even if the proxy would pass it.
   TargetLimits limits;
-  limits.argument_bytes = std::min(limits.argument_bytes, static_cast<size_t>(bytes));
+  limits.argument_bytes = static_cast<size_t>(bytes);
   limits.key_bytes = std::min(limits.key_bytes, limits.argument_bytes);
   return limits;
 }
 
-absl::Status RequireEmpty(Pipeline& target) {
+absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases) {
   for (uint64_t database = 0; database < kDatabases; ++database) {
+    if (!databases.IsTarget(database)) continue;
     KDB_RETURN_IF_ERROR(Ask(target, {"SELECT", std::to_string(database)}).status());
     KDB_ASSIGN_OR_RETURN(const resp::Reply size, Ask(target, {"DBSIZE"}));
     if (size.integer == 0) continue;
     return absl::FailedPreconditionError(fmt::format(
-        "the target is not empty (keys in database {}: {}); empty it with FLUSHALL, or pass "
-        "--replace to overwrite the keys that the file also has",
-        database, size.integer));
+        "the target is not empty (keys in database {}: {}); empty it with {}, or pass "
+        "--replace to overwrite the keys that the file also has, or --keep-existing to keep them",
+        database, size.integer, databases.takes_all() ? "FLUSHALL" : "FLUSHDB"));
   }
   return Ask(target, {"SELECT", "0"}).status();
 }

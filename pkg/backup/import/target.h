@@ -14,7 +14,8 @@ namespace kdb::backup {
 absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
                                          std::string_view user = {});
 
-// Returns FAILED_PRECONDITION if a database has a key. It leaves database 0 selected.
-absl::Status RequireEmpty(Pipeline& target);
+// Returns FAILED_PRECONDITION if a database that the import may write to has a key. It leaves
+// database 0 selected.
+absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases);
 
 }  // namespace kdb::backup

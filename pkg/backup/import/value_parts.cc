@@ -19,17 +19,20 @@ absl::Status ValueParts::Add(const rdb::Element& element) {
   return absl::OkStatus();
 }
 
+absl::Status ValueParts::Flush() {
+  return elements_ > 0 ? EmitPart(/*is_last=*/false) : absl::OkStatus();
+}
+
 absl::Status ValueParts::Finish() {
   return elements_ > 0 ? EmitPart(/*is_last=*/true) : absl::OkStatus();
 }
 
 absl::Status ValueParts::EmitPart(bool is_last) {
   const std::string payload = encoder_->Finish();
-  const Part part{payload, elements_, is_first_, is_last};
+  const Part part{payload, elements_, is_last};
   encoder_.emplace(kind_);
   elements_ = 0;
   bytes_ = 0;
-  is_first_ = false;
   return emit_(part);
 }
 

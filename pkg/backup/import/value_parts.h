@@ -1,4 +1,4 @@
-// Cuts a collection of any size into payloads for RESTORE. The first part replaces the key, and
+// Cuts a collection of any size into payloads for RESTORE. The first part creates the key, and
 // RESTORE ... APPEND adds each of the others.
 #pragma once
 
@@ -23,7 +23,6 @@ struct PartLimits {
 struct Part {
   std::string_view payload;
   uint64_t elements = 0;
-  bool is_first = false;
   bool is_last = false;
 };
 
@@ -36,7 +35,9 @@ class ValueParts {
       : kind_(kind), limits_(limits), emit_(emit), encoder_(kind) {}
 
   absl::Status Add(const rdb::Element& element);
-  // Emits the last part. An empty collection has none.
+  // Emits the elements so far, if there are any. It cannot come after a stream's counters.
+  absl::Status Flush();
+  // Emits the last part, unless no element is left for it.
   absl::Status Finish();
 
  private:
@@ -50,7 +51,6 @@ class ValueParts {
   std::optional<rdb::PayloadEncoder> encoder_;
   uint64_t elements_ = 0;
   size_t bytes_ = 0;
-  bool is_first_ = true;
 
   // A part of a stream repeats the counters, the group and the consumer that it continues.
   std::optional<rdb::StreamInfo> info_;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "pkg/backup/import/survey.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/dump/key_export.h"
 #include "pkg/exec/keyspace/encoding.h"
@@ -23,8 +24,11 @@ class RdbExport::Impl {
         file_(std::move(sink), options_.rewrite_start ? Sink(options_.rewrite_start) : Sink()) {}
 
   absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots) {
-    if (TakesAll()) KDB_RETURN_IF_ERROR(KeepNewestLibraries(state));
-    exec::KeyExport out(state, file_, {options_.now_ms, options_.drop_field_expiry});
+    if (TakesAll() && options_.databases.takes_all()) {
+      KDB_RETURN_IF_ERROR(KeepNewestLibraries(state));
+    }
+    exec::KeyExport out(state, file_,
+                        {options_.now_ms, options_.drop_field_expiry, options_.padding});
     for (const shard::Slot slot : slots) {
       // Redis refuses a file that has a key twice.
       if (slot >= shard::kSlots || added_[slot]) {
@@ -56,15 +60,31 @@ class RdbExport::Impl {
            (TakesAll() || redis::GlobMatch(options_.match, key.substr(exec::kKeyPrefixBytes)));
   }
 
+  absl::Status AddKey(std::string_view record_key, std::string_view head, exec::KeyExport& out) {
+    const uint64_t source = exec::DatabaseOfRecord(record_key);
+    const std::optional<uint64_t> target = options_.databases.TargetOf(source);
+    if (!target) return absl::OkStatus();
+    const absl::StatusOr<bool> written = out.Add(record_key, head, static_cast<uint8_t>(*target));
+    if (absl::IsInvalidArgument(written.status())) {
+      return absl::InvalidArgumentError(fmt::format(
+          "the key {} in database {}: {}; name the server that will load the file with --for",
+          QuoteKey(record_key.substr(exec::kKeyPrefixBytes)), source,
+          std::string(written.status().message())));
+    }
+    KDB_RETURN_IF_ERROR(written.status());
+    keys_ += *written ? 1 : 0;
+    return absl::OkStatus();
+  }
+
   absl::Status AddSlot(const storage::Reader& state, shard::Slot slot, exec::KeyExport& out) {
     exec::SlotAudit audit;
     const kv::KeyRange range = kv::RecordsOfSlot(slot);
     const std::unique_ptr<storage::Iterator> records = state.NewScan(range.lower, range.upper);
     for (records->SeekToFirst(); records->Valid(); records->Next()) {
       audit.Add(records->key(), records->value());
-      if (!IsWantedHead(records->key())) continue;
-      KDB_ASSIGN_OR_RETURN(const bool written, out.Add(records->key(), records->value()));
-      keys_ += written ? 1 : 0;
+      if (IsWantedHead(records->key())) {
+        KDB_RETURN_IF_ERROR(AddKey(records->key(), records->value(), out));
+      }
     }
     KDB_RETURN_IF_ERROR(records->status());
 

@@ -10,6 +10,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "pkg/backup/database_choice.h"
+#include "pkg/rdb/padding.h"
 #include "pkg/shard/slot.h"
 #include "pkg/storage/engine.h"
 
@@ -26,8 +28,13 @@ class RdbExport {
   using Sink = absl::AnyInvocable<absl::Status(std::string_view)>;
   struct Options {
     int64_t now_ms = 0;  // keys and fields that have expired by then are left out
-    // A pattern as in KEYS; empty: all keys. With a pattern the file has no function libraries.
+    // A pattern as in KEYS; empty: all keys. With a pattern or chosen databases, the file has no
+    // function libraries.
     std::string match = {};
+    DatabaseChoice databases = {};
+    // That of the server that will load the file. If it is unknown, a key that depends on it is
+    // INVALID_ARGUMENT.
+    rdb::Padding padding = rdb::Padding::kUnknown;
     // Writes the fields of hashes without their expiry, and so keeps the file at version 10.
     bool drop_field_expiry = false;
     // Overwrites the file's first bytes, to raise its version. Without it, a field's expiry that is

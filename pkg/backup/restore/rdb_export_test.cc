@@ -228,6 +228,36 @@ TEST_F(RdbExportTest, APatternTakesItsKeysAndNoLibrary) {
   EXPECT_THAT(libraries_, IsEmpty());
 }
 
+TEST_F(RdbExportTest, ChoosesAndRenamesDatabases) {
+  for (const uint8_t database : {0, 3, 4})
+    group_.Run(fmt::format("RPUSH k {}", database), database);
+  group_.SetLibrary(1, "code");
+  const DatabaseChoice databases = DatabaseChoice::Parse(Lines{"3", "4=0"}, kDatabases).value();
+  ASSERT_EQ(Export({.databases = databases}), absl::OkStatus());
+  EXPECT_THAT(keys_, ElementsAre(Key("0 k"), Key("3 k")));
+  EXPECT_THAT(keys_["0 k"], ElementsAre("list 0 '4'"));
+  EXPECT_THAT(libraries_, IsEmpty());
+}
+
+TEST_F(RdbExportTest, ATextOfADisputedSizeNeedsToKnowTheServer) {
+  for (const size_t bytes : {16'377, 16'379})
+    group_.Run("XADD near * f " + std::string(bytes, 'v'));
+  ASSERT_EQ(Export(), absl::OkStatus());
+  group_.Run(
+      fmt::format("XADD s 1-1 {} 7 g {}", std::string(16'378, 'f'), std::string(2'097'146, 'v')));
+  EXPECT_THAT(Export().ToString(),
+              HasSubstr("\"s\" in database 0: its entry 1-1 has a text of 16378 bytes"));
+
+  using std::string_literals::operator""s;
+  for (const auto& [padding, start] : std::map<rdb::Padding, std::string>{
+           {rdb::Padding::kPadded, "\0\xFF\xFF"s}, {rdb::Padding::kUnpadded, "\x7F\xFF"}}) {
+    ASSERT_EQ(Export({.padding = padding}), absl::OkStatus());
+    EXPECT_TRUE(keys_["0 s"] == group_.Dumped("s"));
+    EXPECT_NE(file_.find("ffff" + start), file_.npos);
+    EXPECT_NE(file_.find("vvvv" + start + "\xFF"), file_.npos);
+  }
+}
+
 TEST_F(RdbExportTest, TakesEachSlotFromItsGroupAndTheNewestLibrariesOnce) {
   ExportedGroup newer;
   group_.Run("MSET a first b first");

@@ -211,6 +211,13 @@ TEST_F(ArchiveTest, FindNamesTheLastMomentBeforeACommand) {
   EXPECT_EQ(Search("incr").size(), 20);
 }
 
+TEST_F(ArchiveTest, FindNamesTheDatabaseOfAFlush) {
+  Begin();
+  cluster_.Run("FLUSHDB");
+  Pass(2);
+  EXPECT_EQ(Search("flushdb").at(0).text, "FLUSHDB (database 0)");
+}
+
 TEST_F(ArchiveTest, FindIgnoresTheCaseOfASubcommandButNotOfAKey) {
   Begin();
   cluster_.Run("SCRIPT FLUSH");

@@ -1,7 +1,10 @@
 #include "pkg/exec/dump/key_export.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/coding.h"
@@ -32,14 +35,16 @@ rdb::StreamId ExportedId(StreamId id) { return {id.ms, id.sequence}; }
 // Writes one key. Like a collection, it throws an Interruption at an error.
 class KeyWriter {
  public:
-  KeyWriter(Environment& env, rdb::FileWriter& file, std::string_view record_key, const Head& head)
+  KeyWriter(Environment& env, rdb::FileWriter& file, std::string_view record_key, const Head& head,
+            uint8_t database)
       : env_(env),
         file_(file),
         out_(file.buffer()),
         keys_(env, redis::FindCommand("dump")),
         partition_(SlotOfRecord(record_key), DatabaseOfRecord(record_key)),
         key_(record_key.substr(kKeyPrefixBytes)),
-        head_(head) {}
+        head_(head),
+        database_(database) {}
 
   void WriteString() {
     Begin(rdb::Type::kString);
@@ -111,14 +116,14 @@ class KeyWriter {
     return expiring;
   }
 
-  void WriteStream() {
+  void WriteStream(rdb::Padding padding) {
     const std::unique_ptr<Stream> stream = Open<Stream>();
     Begin(rdb::Type::kStream2);
     // The number of nodes comes before them, so they are built twice.
     uint64_t nodes = 0;
-    ForEachNode(*stream, [&](std::string_view) { ++nodes; });
+    ForEachNode(*stream, padding, [&](std::string_view) { ++nodes; });
     rdb::AppendLength(out_, nodes);
-    ForEachNode(*stream, [&](std::string_view node) {
+    ForEachNode(*stream, padding, [&](std::string_view node) {
       out_.append(node);
       Drain();
     });
@@ -138,9 +143,7 @@ class KeyWriter {
   static void Require(const absl::Status& status) {
     if (!status.ok()) Work::Fail(status);
   }
-  void Begin(rdb::Type type) {
-    Require(file_.BeginKey(partition_.database, key_, type, head_.expire_ms));
-  }
+  void Begin(rdb::Type type) { Require(file_.BeginKey(database_, key_, type, head_.expire_ms)); }
   void Drain() { Require(file_.Drain()); }
   void Text(std::string_view bytes) {
     rdb::AppendString(out_, bytes);
@@ -156,12 +159,17 @@ class KeyWriter {
     return *std::move(collection);
   }
 
-  static void ForEachNode(Stream& stream, absl::FunctionRef<void(std::string_view)> take) {
+  static void ForEachNode(Stream& stream, rdb::Padding padding,
+                          absl::FunctionRef<void(std::string_view)> take) {
     rdb::StreamNode node;
     std::string bytes;
+    bool disputed = false;
     const auto finish = [&] {
       bytes.clear();
       node.Finish(bytes);
+      if (std::exchange(disputed, false) && padding == rdb::Padding::kUnpadded) {
+        bytes = rdb::WithoutPadding(bytes);
+      }
       take(bytes);
     };
     std::vector<std::string_view> fields;
@@ -172,6 +180,13 @@ class KeyWriter {
       const rdb::StreamEntry entry{ExportedId(id), fields};
       if (!node.HasRoomFor(entry)) finish();
       node.Add(entry);
+      const auto text = std::ranges::find_if(fields, rdb::HasDisputedSize);
+      if (text == fields.end()) continue;
+      disputed = true;
+      if (padding != rdb::Padding::kUnknown) continue;
+      Work::Fail(absl::InvalidArgumentError(fmt::format(
+          "its entry {}-{} has a text of {} bytes, which servers encode in different ways", id.ms,
+          id.sequence, text->size())));
     }
     if (!node.empty()) finish();
   }
@@ -213,6 +228,7 @@ class KeyWriter {
   const Partition partition_;
   const std::string_view key_;
   const Head& head_;
+  const uint8_t database_;  // in the file
 };
 
 }  // namespace
@@ -220,6 +236,7 @@ class KeyWriter {
 KeyExport::KeyExport(const storage::Reader& state, rdb::FileWriter& file, Options options)
     : file_(file),
       drop_field_expiry_(options.drop_field_expiry),
+      padding_(options.padding),
       counts_(std::make_unique<NoCounts>()),
       env_{.reader = state,
            .owned = {},
@@ -228,11 +245,12 @@ KeyExport::KeyExport(const storage::Reader& state, rdb::FileWriter& file, Option
            .max_op_bytes = SIZE_MAX,
            .now_ms = options.now_ms} {}
 
-absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_view record_value) {
+absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_view record_value,
+                                    uint8_t database) {
   Head head;
   if (!DecodeHead(record_value, &head)) return BadHead(record_value);
   if (Expired(env_, head)) return false;
-  KeyWriter writer(env_, file_, record_key, head);
+  KeyWriter writer(env_, file_, record_key, head, database);
   try {
     switch (head.type) {
       case Type::kString:
@@ -251,7 +269,7 @@ absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_vie
         expiring_fields_ += writer.WriteHash(drop_field_expiry_);
         break;
       case Type::kStream:
-        writer.WriteStream();
+        writer.WriteStream(padding_);
         break;
     }
   } catch (const Interruption& interruption) {

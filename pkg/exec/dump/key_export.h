@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/exec/executor.h"
 #include "pkg/rdb/file_writer.h"
+#include "pkg/rdb/padding.h"
 #include "pkg/storage/engine.h"
 
 namespace kdb::exec {
@@ -19,13 +20,16 @@ class KeyExport {
   struct Options {
     int64_t now_ms = 0;              // keys and fields that have expired by then are left out
     bool drop_field_expiry = false;  // the other fields are written without their expiry
+    rdb::Padding padding = rdb::Padding::kUnknown;
   };
 
   // `state` and `file` outlive this.
   KeyExport(const storage::Reader& state, rdb::FileWriter& file, Options options);
 
-  // Takes the record of a head in `state`. Returns false if the key has expired.
-  absl::StatusOr<bool> Add(std::string_view record_key, std::string_view record_value);
+  // Takes the record of a head in `state`. The file has the key in `database`. Returns false if the
+  // key has expired, and INVALID_ARGUMENT if it needs to know the padding.
+  absl::StatusOr<bool> Add(std::string_view record_key, std::string_view record_value,
+                           uint8_t database);
 
   // Counts the written fields that have an expiry in `state`.
   uint64_t expiring_fields() const { return expiring_fields_; }
@@ -33,6 +37,7 @@ class KeyExport {
  private:
   rdb::FileWriter& file_;
   const bool drop_field_expiry_;
+  const rdb::Padding padding_;
   const std::unique_ptr<KeyCounts> counts_;
   Environment env_;
   uint64_t expiring_fields_ = 0;
