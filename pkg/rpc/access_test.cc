@@ -13,6 +13,7 @@
 #include "pkg/rpc/channel.h"
 #include "pkg/rpc/server.h"
 #include "pkg/testing/tls/test_authority.h"
+#include "pkg/testing/tls/test_chain.h"
 #include "proto/backup.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/recovery.grpc.pb.h"
@@ -153,6 +154,27 @@ TEST_F(AccessTest, OnlyMetaServersJoinMetasRaft) {
   EXPECT_EQ(Usable(ca_.Require(Role::kKv)), ReadsAnd({"Meta/Report"}));
   // A dialling server would stop at the meta server's role, so this asks the table.
   EXPECT_FALSE(CheckAccess(&RuleOf(net::Service::kRaft), Role::kKv, Role::kMeta).ok());
+}
+
+TEST_F(AccessTest, AnIntermediateCanBeTheOnlyTrustedCa) {
+  const testing::TestChain chain;
+  const auto policy = [](const tls::Pem& pem, tls::Use use = tls::Use::kCluster) {
+    return tls::Policy{tls::Mode::kRequire, testing::TestAuthority::CredentialsOf(pem, use)};
+  };
+  const int64_t expiry = chain.now + 86400;
+  Serve(policy(chain.Issue(Role::kKv, expiry)));
+  const tls::Pem backup = chain.Issue(Role::kBackup, expiry);
+  EXPECT_EQ(Usable(policy(backup)), ReadsAnd(BackupCallsAnd({})));
+  EXPECT_EQ(Open(net::Service::kCommands, policy(chain.Issue(Role::kProxy, expiry))),
+            absl::OkStatus());
+  EXPECT_TRUE(absl::IsUnimplemented(
+      Call(*Channel(policy(backup, tls::Use::kDialing)), "/kdb.shardpb.Admin/Status")));
+
+  // Another intermediate of the same root is not trusted.
+  const testing::TestChain sibling{.root = chain.root};
+  tls::Pem foreign = sibling.Issue(Role::kAdmin, expiry);
+  foreign.authorities += backup.authorities;
+  EXPECT_THAT(Usable(policy(foreign)), ::testing::IsEmpty());
 }
 
 TEST_F(AccessTest, StrangersGetNothing) {

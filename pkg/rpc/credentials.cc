@@ -12,6 +12,7 @@
 #include "pkg/base/check.h"
 #include "pkg/base/mutex.h"
 #include "pkg/rpc/guard.h"
+#include "pkg/tls/chain.h"
 #include "pkg/tls/credentials.h"
 
 namespace kdb::rpc {
@@ -64,7 +65,8 @@ class ReloadingCredentials final : public grpc::ServerCredentials {
     }
     const tls::Pem& pem = context->pem();
     const grpc_ssl_pem_key_cert_pair own{pem.key.c_str(), pem.certificate.c_str()};
-    *config = grpc_ssl_server_certificate_config_create(pem.authorities.c_str(), &own, 1);
+    *config = grpc_ssl_server_certificate_config_create(tls::MarkedAuthorities(*context).c_str(),
+                                                        &own, 1);
     return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_NEW;
   }
 
@@ -133,13 +135,14 @@ std::shared_ptr<grpc::ChannelCredentials> ChannelCredentials(
   namespace experimental = grpc::experimental;
   if (context == nullptr) return grpc::InsecureChannelCredentials();
   const tls::Pem& pem = context->pem();
+  const std::string authorities = tls::MarkedAuthorities(*context);
   if (context->use() == tls::Use::kDialing) {
-    return grpc::SslCredentials({pem.authorities, pem.key, pem.certificate});
+    return grpc::SslCredentials({authorities, pem.key, pem.certificate});
   }
   const grpc::GrpcLibraryCodegen library;  // the options need gRPC to be initialized
   experimental::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(std::make_shared<experimental::StaticDataCertificateProvider>(
-      pem.authorities, std::vector<experimental::IdentityKeyCertPair>{{pem.key, pem.certificate}}));
+      authorities, std::vector<experimental::IdentityKeyCertPair>{{pem.key, pem.certificate}}));
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();
   options.set_check_call_host(false);

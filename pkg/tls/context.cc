@@ -11,6 +11,7 @@
 #include "pkg/base/check.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/tls/chain.h"
 #include "pkg/tls/openssl.h"
 #include "pkg/tls/stream.h"
 
@@ -28,13 +29,14 @@ absl::Status BadFile(std::string_view file, std::string_view why) {
   return absl::InvalidArgumentError(fmt::format("{}: {}", file, why));
 }
 
-absl::Status CheckDates(const CertificateInfo& certificate, int64_t now) {
+absl::Status CheckDates(const CertificateInfo& certificate, int64_t now,
+                        const std::string& subject = "") {
   if (now >= certificate.not_after) {
-    return BadFile(kCertificateFile, "expired on " + FormatTime(certificate.not_after));
+    return BadFile(kCertificateFile, subject + "expired on " + FormatTime(certificate.not_after));
   }
   if (now < certificate.not_before) {
-    return BadFile(kCertificateFile, fmt::format("is not valid before {}; is the clock right?",
-                                                 FormatTime(certificate.not_before)));
+    return BadFile(kCertificateFile, fmt::format("{}is not valid before {}; is the clock right?",
+                                                 subject, FormatTime(certificate.not_before)));
   }
   return absl::OkStatus();
 }
@@ -112,12 +114,18 @@ absl::Status Context::SetOwn(const Pem& pem, int64_t now) {
       return BadFile(kCertificateFile, TakeError());
     }
   }
-  return absl::OkStatus();
+  if (use_ != Use::kClients) return absl::OkStatus();
+  // Clients need the first intermediate. A higher one may be a cross-certificate that they skip.
+  const std::vector<CertificateInfo> issuers = IssuersOf(*this, now);
+  if (issuers.empty()) return absl::OkStatus();
+  return CheckDates(issuers[0], now, fmt::format("the intermediate {} ", issuers[0].subject));
 }
 
 absl::Status Context::SetAuthorities(const std::string& pem, int64_t now) {
   const auto bundle = ParseCertificates(pem);
   if (!bundle.ok()) return WithContext(kAuthoritiesFile, bundle.status());
+  // An intermediate is trusted without its root.
+  KDB_CHECK(X509_STORE_set_flags(SSL_CTX_get_cert_store(native_), X509_V_FLAG_PARTIAL_CHAIN) == 1);
   for (const X509Ptr& certificate : *bundle) {
     // Java and Go pick their client certificate by the list of names.
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(native_), certificate.get()) != 1 ||

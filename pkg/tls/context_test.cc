@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_replace.h"
 #include "pkg/testing/tls/test_authority.h"
+#include "pkg/testing/tls/test_chain.h"
+#include "pkg/tls/chain.h"
 
 namespace kdb::tls {
 namespace {
@@ -74,6 +76,33 @@ TEST_F(ContextTest, AnExpiredAuthorityInTheBundleDoesNoHarm) {
   const int64_t long_ago = TestAuthority::Now() - 1'000'000;
   pem_.authorities.insert(0, NewAuthority("old", long_ago, std::chrono::hours(1))->certificate);
   EXPECT_GT(TestAuthority::Load(pem_)->authority_expiry(), TestAuthority::Now());
+}
+
+TEST_F(ContextTest, AnIntermediateCanBeTheOnlyAuthority) {
+  const testing::TestChain chain;
+  const auto context = TestAuthority::Load(chain.Issue(Role::kKv, chain.now + 5000));
+  EXPECT_EQ(context->authority_expiry(), chain.now + 5000);
+}
+
+TEST_F(ContextTest, ClientsNeedOneValidCopyOfTheIntermediate) {
+  const testing::TestChain chain;
+  Pem pem = chain.Issue(Role::kProxy, chain.now - 1);
+  pem.authorities.clear();
+  EXPECT_THAT(Refusal(pem, {.use = Use::kClients}),
+              ::testing::ContainsRegex("tls.crt: the intermediate .*CN=middle expired on"));
+  pem.certificate += testing::Reissued(chain.middle, chain.root, chain.now + 5000);
+  const auto issuers = IssuersOf(*TestAuthority::Load(pem, Use::kClients), chain.now);
+  ASSERT_EQ(issuers.size(), 1u);
+  EXPECT_EQ(issuers[0].not_after, chain.now + 5000);
+}
+
+TEST(RenewalDue, IsThirtyDaysOrAQuarterOfTheLifeBeforeTheEnd) {
+  constexpr int64_t kDay = 86400;
+  CertificateInfo certificate;
+  for (const auto& [life, due] : {std::pair(365, 335), std::pair(44, 33)}) {
+    certificate.not_after = life * kDay;
+    EXPECT_EQ(RenewalDue(certificate), due * kDay);
+  }
 }
 
 TEST_F(ContextTest, RefusesAnotherRoleOrDomain) {

@@ -121,6 +121,14 @@ std::string ToPem(const EVP_PKEY& key) {
   });
 }
 
+std::string ToTrustedPem(X509& certificate) {
+  return Printed([&](BIO* bio) {
+    return X509_add1_trust_object(&certificate, OBJ_nid2obj(NID_server_auth)) == 1 &&
+           X509_add1_trust_object(&certificate, OBJ_nid2obj(NID_client_auth)) == 1 &&
+           PEM_write_bio_X509_AUX(bio, &certificate) == 1;
+  });
+}
+
 std::vector<std::string> UrisOf(const X509& certificate) {
   return AlternativeNames(certificate, /*uris=*/true);
 }

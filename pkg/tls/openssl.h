@@ -36,12 +36,14 @@ absl::StatusOr<KeyPtr> ParseKey(std::string_view pem);
 
 std::string ToPem(const X509& certificate);
 std::string ToPem(const EVP_PKEY& key);
+// Marks the certificate as trusted for servers and clients, and returns it in OpenSSL's own form.
+std::string ToTrustedPem(X509& certificate);
 
 std::vector<std::string> UrisOf(const X509& certificate);
 CertificateInfo Describe(const X509& certificate);
 
 // Verifies `leaf` for `purpose`, such as X509_PURPOSE_SSL_SERVER, at time `now`; 0 ignores dates.
-// Returns the chain from the leaf to its root, or UNAUTHENTICATED with OpenSSL's reason.
+// Returns the chain from the leaf to a trusted CA, or UNAUTHENTICATED with OpenSSL's reason.
 absl::StatusOr<std::vector<CertificateInfo>> VerifyChain(X509_STORE& roots, X509& leaf,
                                                          STACK_OF(X509) * intermediates,
                                                          int purpose, int64_t now);

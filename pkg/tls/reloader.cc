@@ -2,15 +2,36 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/tls/chain.h"
 #include "pkg/tls/files.h"
 
 namespace kdb::tls {
 namespace {
 
 std::string LabelOf(Use use) { return use == Use::kCluster ? "cluster" : "clients"; }
+
+// Publishes the first expiry among the certificates, unless there are none.
+void PublishExpiry(obs::Registry& metrics, const obs::Labels& labels,
+                   const std::vector<CertificateInfo>& certificates) {
+  if (certificates.empty()) return;
+  int64_t expiry = INT64_MAX;
+  int64_t due = INT64_MAX;
+  for (const CertificateInfo& certificate : certificates) {
+    expiry = std::min(expiry, certificate.not_after);
+    due = std::min(due, RenewalDue(certificate));
+  }
+  metrics
+      .AddGauge("kdb_tls_expiry_timestamp_seconds", "When the certificate in use expires", labels)
+      .Set(static_cast<double>(expiry));
+  metrics
+      .AddGauge("kdb_tls_renewal_due_timestamp_seconds",
+                "When the certificate in use should have been renewed", labels)
+      .Set(static_cast<double>(due));
+}
 
 }  // namespace
 
@@ -74,14 +95,25 @@ void Reloader::Publish(const Context& context) {
   std::vector<obs::Labels> series{labels("own", context.own())};
   for (const CertificateInfo& ca : context.authorities()) series.push_back(labels("ca", ca));
   fingerprints_.Set(series);
-  auto expiry = [&](const char* kind, int64_t seconds) {
-    metrics_
-        .AddGauge("kdb_tls_expiry_timestamp_seconds", "When the certificate in use expires",
-                  {{"use", use_}, {"kind", kind}})
-        .Set(static_cast<double>(seconds));
-  };
-  expiry("own", context.own().not_after);
-  if (context.authority_expiry() != 0) expiry("ca", context.authority_expiry());
+
+  const int64_t now = clock_.WallMillis() / 1000;
+  std::vector<CertificateInfo> own{context.own()};
+  std::vector<CertificateInfo> authorities = IssuersOf(context, now);
+  // For clients, ca.crt has nothing to do with the own certificate.
+  if (context.use() != Use::kCluster) {
+    own.insert(own.end(), authorities.begin(), authorities.end());
+    authorities = context.authorities();
+    std::erase_if(authorities, [now](const CertificateInfo& ca) { return ca.not_after <= now; });
+  }
+  for (const CertificateInfo& certificate : own) {
+    if (certificate.not_after > now) continue;
+    logger_->warn(
+        "{}: {} in tls.crt expired on {}; clients that need it will fail, and if none does, remove "
+        "it",
+        dir_, certificate.subject, FormatTime(certificate.not_after));
+  }
+  PublishExpiry(metrics_, {{"use", use_}, {"kind", "own"}}, own);
+  PublishExpiry(metrics_, {{"use", use_}, {"kind", "ca"}}, authorities);
 }
 
 void PublishMode(obs::Registry& metrics, Use use, const std::string& mode) {

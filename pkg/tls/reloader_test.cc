@@ -9,6 +9,7 @@
 
 #include "pkg/testing/temporary_directory.h"
 #include "pkg/testing/tls/test_authority.h"
+#include "pkg/testing/tls/test_chain.h"
 
 namespace kdb::tls {
 namespace {
@@ -72,6 +73,32 @@ TEST_F(ReloaderTest, KeepsTheOldFilesUntilTheNewOnesAreWhole) {
   EXPECT_EQ(InUse(), second_);
   EXPECT_EQ(Failing(), 0);
   EXPECT_EQ(Fingerprints(), 2u);  // the new certificate and the CA
+}
+
+TEST_F(ReloaderTest, ExpiryCountsTheChainForClients) {
+  const auto gauge = [&](const char* name) {
+    return static_cast<int64_t>(
+        metrics_.AddGauge(name, "", {{"use", "clients"}, {"kind", "own"}}).Value());
+  };
+  const testing::TestChain chain;
+  Pem pem = chain.Issue(Role::kProxy, chain.now + 36'400);  // it lives 40,000 s
+  Save(pem);
+  ASSERT_EQ(Open(Use::kClients), "");
+  EXPECT_EQ(gauge("kdb_tls_expiry_timestamp_seconds"), chain.now + 36'400);
+  EXPECT_EQ(gauge("kdb_tls_renewal_due_timestamp_seconds"), chain.now + 26'400);
+
+  Pem expired = chain.Issue(Role::kProxy, chain.now - 1);
+  expired.authorities = pem.authorities;
+  Save(expired);
+  reloader_->Check();
+  EXPECT_EQ(InUse(), pem);
+
+  const KeyPair old_root = NewAuthority("old", chain.now).value();
+  pem.certificate += testing::Reissued(chain.root, old_root, chain.now - 1);
+  Save(pem);
+  reloader_->Check();
+  EXPECT_EQ(InUse(), pem);
+  EXPECT_THAT(log_.str(), ::testing::HasSubstr("CN=root in tls.crt expired on"));
 }
 
 TEST_F(ReloaderTest, StaysInItsDomain) {

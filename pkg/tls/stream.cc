@@ -150,6 +150,12 @@ Stream::Result Stream::Read(std::span<char> space) {
       input_state_ = Failure();
     }
   }
+  // OpenSSL refuses a renegotiation with an alert, and the peer waits for it. If the socket is
+  // full, the next Write sends it.
+  if (input_state_ == State::kOk && sealed_ == 0 && !output_.empty() &&
+      Flush(0) == State::kBroken) {
+    input_state_ = State::kBroken;
+  }
   buffered_ = input_state_ != State::kOk || (!starved_ && SSL_has_pending(ssl_) == 1);
   if (have > 0) return {have};
   return {0, input_state_ == State::kOk ? State::kWantRead : input_state_};

@@ -1,13 +1,17 @@
 #include "pkg/tls/stream.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
 
 #include "pkg/testing/tls/test_authority.h"
+#include "pkg/tls/openssl.h"
 
 namespace kdb::tls {
 namespace {
@@ -60,6 +64,24 @@ TEST_F(StreamTest, BothSidesKnowTheOthersRole) {
   ASSERT_TRUE(Connect());
   EXPECT_EQ(server_->PeerRole().value(), Role::kProxy);
   EXPECT_EQ(client_->PeerRole().value(), Role::kKv);
+}
+
+TEST_F(StreamTest, ARenegotiationGetsItsAlertWithoutAWrite) {
+  Pem pem = ca_.Issue(Role::kProxy);
+  pem.authorities.clear();
+  server_ = Stream::Accept(Authority::CredentialsOf(pem, Use::kClients), fds_[0]);
+  const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_client_method()));
+  SSL_CTX_set_max_proto_version(context.get(), TLS1_2_VERSION);
+  const Owned<SSL, SSL_free> client(SSL_new(context.get()));
+  ASSERT_EQ(fcntl(fds_[1], F_SETFL, O_NONBLOCK), 0);
+  SSL_set_fd(client.get(), fds_[1]);
+  for (int round = 0; round < 4 && SSL_connect(client.get()) != 1; ++round) server_->Handshake();
+  ASSERT_EQ(SSL_renegotiate(client.get()), 1);
+  ASSERT_EQ(SSL_get_error(client.get(), SSL_do_handshake(client.get())), SSL_ERROR_WANT_READ);
+  EXPECT_EQ(StateOfRead(*server_), State::kWantRead);
+  ERR_clear_error();
+  EXPECT_LE(SSL_do_handshake(client.get()), 0);
+  EXPECT_EQ(TakeError(), "no renegotiation");
 }
 
 TEST_F(StreamTest, TellsOfBytesThatTheSocketNoLongerHas) {
