@@ -32,6 +32,8 @@ RUN set -e \
 FROM scratch
 COPY --from=files /image/ /
 ENV PATH=/usr/local/bin
+# OpenSSL would look for the public CAs below /usr/lib/ssl, which the image lacks.
+ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
 USER 65532:65532
 
 # Only a standalone reads these. With these internal ports, kdbctl finds its servers without arguments.
