@@ -8,8 +8,8 @@ from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait
 
 
 @contextlib.contextmanager
-def proxy(test, cluster, announce_host=None):
-    """Yields its Redis port. With `announce_host` it announces that name instead of its socket's address."""
+def proxy(test, cluster, announce_host=None, crashes=False):
+    """Yields its Redis port. With `announce_host` it announces that name instead of its socket's address. With `crashes` it ends by SIGKILL."""
     port = free_ports(2)
     admin = f"127.0.0.1:{port + 1}"
     meta = ",".join(server["address"] for server in cluster.processes("meta"))
@@ -21,6 +21,8 @@ def proxy(test, cluster, announce_host=None):
     try:
         wait_for(f"a proxy in cluster mode (see {path})", lambda: http(admin, "/readyz")[0] == 200, 60)
         yield port
+        if crashes:
+            return
         process.terminate()
         if process.wait(instrumented.seconds(30)) != 0:
             raise Failure(f"the proxy in cluster mode ended with {process.returncode}, see {path}")
