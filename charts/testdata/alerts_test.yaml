@@ -496,7 +496,9 @@ tests:
     input_series:
       - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="fresh", pod="a"}', values: 9000000x90}
       - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="old", pod="b"}', values: 2500000x90}
-      - {series: 'kdb_cluster_certificate_expiry_timestamp_seconds{cluster_namespace="shop", cluster_name="admin"}', values: 2500000x90}
+      - {series: 'kdb_tls_expiry_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="short", pod="c"}', values: 86400x90}
+      - {series: 'kdb_tls_renewal_due_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="short", pod="c"}', values: 64800x90}
+      - {series: 'kdb_cluster_certificate_renewal_due_timestamp_seconds{cluster_namespace="shop", cluster_name="admin"}', values: 1x90}
       - {series: 'kdb_tls_reload_failing{pod="a"}', values: 1x3 0x20}
       - {series: 'kdb_tls_reload_failing{pod="b"}', values: 1x20}
     alert_rule_test:
@@ -506,12 +508,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: old}
             exp_annotations:
-              summary: "old: a certificate expires within 30 days. Renew it."
+              summary: "old: a certificate expires soon. Renew it."
               description: After that, new connections fail.
               runbook_url: docs/alerts.md#kdbcertificateexpires
           - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: admin}
             exp_annotations:
-              summary: "admin: a certificate expires within 30 days. Renew it."
+              summary: "admin: a certificate expires soon. Renew it."
               description: After that, new connections fail.
               runbook_url: docs/alerts.md#kdbcertificateexpires
       - eval_time: 15m

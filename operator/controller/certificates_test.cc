@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/controller/tls_fixture_test.h"
-#include "pkg/tls/openssl.h"
+#include "pkg/testing/tls/test_chain.h"
 
 namespace kdb::controller {
 namespace {
@@ -13,15 +13,6 @@ using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::SizeIs;
-
-// Returns the CA's certificate with another expiry. tls::Issue makes nothing that outlives its CA.
-std::string WithExpiry(const tls::KeyPair& ca, int64_t not_after) {
-  const auto chain = tls::ParseCertificates(ca.certificate);
-  X509* certificate = chain->front().get();
-  ASN1_TIME_set(X509_getm_notAfter(certificate), not_after);
-  X509_sign(certificate, tls::ParseKey(ca.key)->get(), EVP_sha256());
-  return tls::ToPem(*certificate);
-}
 
 class CertificatesTest : public TlsFixture {
  protected:
@@ -250,12 +241,15 @@ TEST_F(CertificatesTest, TheUsersCaMayChangeWithoutOverlap) {
 TEST_F(CertificatesTest, ACaThatExpiresFirstIsReported) {
   const tls::KeyPair ca = NewCa();
   GiveAll(ca);
-  WriteSecret("trust", {{"ca.crt", WithExpiry(ca, Now() + 60 * 86400)}});
+  WriteSecret("trust", {{"ca.crt", testing::Reissued(ca, ca, Now() + 60 * 86400)}});
   Json spec = Json::parse(kUsersSecrets);
   spec["tls"]["clusterSecrets"]["trust"] = "trust";
   Install(spec.dump());
   EXPECT_THAT(Message("Secure"), HasSubstr("outlives its CA"));
-  clock_.now += days(31);
+  clock_.now += days(44);  // more than a quarter of its life is left
+  Round();
+  EXPECT_NE(Condition("Secure"), "False CertificateExpiring");
+  clock_.now += days(2);
   Round();
   EXPECT_EQ(Condition("Secure"), "False CertificateExpiring");
   EXPECT_THAT(Message("Secure"), HasSubstr("the CA of the certificate"));
@@ -285,6 +279,24 @@ TEST_F(CertificatesTest, ABadSecretOfTheUsersNeverReachesAPod) {
   expect_refusal("CertificateInvalid", "the Secret kv: ca.crt");
   Delete(kube::kSecret, "kv");
   expect_refusal("SecretMissing", "no Secret kv");
+}
+
+TEST_F(CertificatesTest, APublicCertificateGivesItsHostAndItsIntermediatesExpiry) {
+  const tls::KeyPair middle = NewCa();
+  const tls::KeyPair leaf =
+      tls::Issue(middle, {.name = "db", .hosts = {"db.example.com"}}, Now()).value();
+  const std::string intermediate = testing::Reissued(middle, NewCa(), Now() + 20 * 86400);
+  WriteSecret("public", {{"tls.crt", leaf.certificate + intermediate}, {"tls.key", leaf.key}});
+  Install(R"({"tls": {"hosts": ["*.example.com", "db.example.com"]}})");
+  EXPECT_THAT(FilesOf("my-connection")["tlsUri"], HasSubstr("@my-proxy.shop.svc:6379"));
+  PatchSpec(R"({"tls": {"clientsSecretName": "public"}})");
+  Finish();
+  EXPECT_THAT(FilesOf("my-connection")["tlsUri"], HasSubstr("@db.example.com:6379"));
+  EXPECT_THAT(FilesOf("my-connection")["uri"], HasSubstr("@my-proxy.shop.svc:6379"));
+  clock_.now += days(16);
+  Round();
+  EXPECT_EQ(Condition("Secure"), "False CertificateExpiring");
+  EXPECT_THAT(Message("Secure"), HasSubstr("the CA of the certificate for clients expires"));
 }
 
 TEST_F(CertificatesTest, OnlyTheClientCaSecretDemandsCertificatesOfClients) {

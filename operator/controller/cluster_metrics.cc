@@ -52,6 +52,8 @@ ClusterMetrics::ClusterMetrics(obs::Registry& registry)
                         "1 while the operator changes nothing in a KDBCluster")),
       expiry_(AddFamily(registry, "kdb_cluster_certificate_expiry_timestamp_seconds",
                         "When the first certificate of a KDBCluster expires, as Unix time")),
+      renewal_due_(AddFamily(registry, "kdb_cluster_certificate_renewal_due_timestamp_seconds",
+                             "When a certificate of a KDBCluster should have been renewed")),
       backup_time_(
           AddFamily(registry, "kdb_cluster_backup_timestamp_seconds",
                     "Time of the newest backup, archived second or verification; 0: none")),
@@ -88,7 +90,10 @@ void ClusterMetrics::Update(const tasks::Scope& scope, const kube::Json& status)
   set(proxies_ready_, {}, ReadyProxies(scope));
   set(paused_, {}, cluster.paused ? 1 : 0);
   const int64_t expires_s = scope.memory.certificates.expires_s;
-  if (expires_s != 0 && !cluster.hibernate) set(expiry_, {}, expires_s);
+  if (expires_s != 0 && !cluster.hibernate) {
+    set(expiry_, {}, expires_s);
+    set(renewal_due_, {}, scope.memory.certificates.due_s);
+  }
   for (const BackupAge& age : BackupAges(scope)) {
     set(backup_time_, {{"of", age.of}}, age.time_s);
     if (age.limit_s != 0) set(backup_max_age_, {{"of", age.of}}, age.limit_s);

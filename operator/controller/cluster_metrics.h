@@ -35,6 +35,7 @@ class ClusterMetrics {
   Family& proxies_ready_;
   Family& paused_;
   Family& expiry_;
+  Family& renewal_due_;
   Family& backup_time_;
   Family& backup_max_age_;
   Family& window_start_;

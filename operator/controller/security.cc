@@ -17,8 +17,6 @@ namespace {
 
 using Gaps = std::vector<tasks::Problem>;
 
-constexpr int64_t kExpiryWarningSeconds = int64_t{30} * 24 * 3600;
-
 void FindServerGaps(const tasks::Scope& scope, const api::PodTls& wanted, Gaps* gaps) {
   if (wanted.step == api::TlsStep::kOff) {
     gaps->push_back({"ClusterTLSOff",
@@ -74,11 +72,8 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   const tasks::Outcome outcome = pass.Of("certificates");
   if (!outcome.done()) gaps.push_back({outcome.reason, outcome.message});
   const tasks::Certificates& certificates = scope.memory.certificates;
-  if (certificates.expires_s != 0 &&
-      certificates.expires_s - scope.wall_millis / 1000 < kExpiryWarningSeconds) {
-    gaps.push_back(
-        {"CertificateExpiring", fmt::format("{} expires at {}", certificates.expires_first,
-                                            Timestamp(certificates.expires_s * 1000))});
+  if (certificates.expires_s != 0 && scope.wall_millis / 1000 > certificates.due_s) {
+    gaps.push_back({"CertificateExpiring", certificates.due_first});
   }
   const api::PodTls wanted = tasks::WantedTls(scope);
   FindServerGaps(scope, wanted, &gaps);

@@ -213,18 +213,22 @@ Desired ClientPolicy(const Cluster& cluster) {
                        Json::array({clients, InsidersRule(cluster), MetricsRule(cluster)}));
 }
 
-Desired ConnectionSecret(const Cluster& cluster, const std::string& password,
-                         const std::string& ca) {
+Desired ConnectionSecret(const Cluster& cluster, const std::string& password, const std::string& ca,
+                         const std::string& tls_host) {
   const std::string host = fmt::format("{}.{}.svc", ProxyName(cluster), cluster.ns);
   const std::string login = password.empty() ? "" : "default:" + kube::UrlEncoded(password) + "@";
-  const std::string place = fmt::format("://{}{}:{}", login, host, kRedisPort);
+  const auto uri = [&](const char* scheme, const std::string& name) {
+    const bool ipv6 = name.find(':') != name.npos;
+    return fmt::format("{}://{}{}:{}", scheme, login, ipv6 ? "[" + name + "]" : name, kRedisPort);
+  };
+  const std::string tls_uri = uri("rediss", tls_host.empty() ? host : tls_host);
   const bool only_tls = cluster.pod_tls.clients == api::ClientTls::kRequired;
   Json texts{{"host", host},
              {"port", std::to_string(kRedisPort)},
-             {"uri", (only_tls ? "rediss" : "redis") + place}};
+             {"uri", only_tls ? tls_uri : uri("redis", host)}};
   if (!password.empty()) texts.update({{"username", "default"}, {"password", password}});
   if (cluster.pod_tls.ServesClients()) {
-    texts["tlsUri"] = "rediss" + place;
+    texts["tlsUri"] = tls_uri;
     if (!ca.empty()) texts["ca.crt"] = ca;
   }
   return Owned(kube::kSecret, cluster, cluster.name + "-connection", Labels(cluster, ""),

@@ -31,8 +31,9 @@ Desired NetworkPolicy(const api::Cluster& cluster);
 // Admits only the peers of `clientsFrom` to the client ports of the proxies.
 Desired ClientPolicy(const api::Cluster& cluster);
 // Tells applications how to connect. An empty password: they need none. `ca` may be empty.
+// Addresses with TLS have `tls_host`, or the Service if that is empty.
 Desired ConnectionSecret(const api::Cluster& cluster, const std::string& password,
-                         const std::string& ca = "");
+                         const std::string& ca = "", const std::string& tls_host = "");
 Desired CertificatesSecret(const api::Cluster& cluster, const Files& files);
 
 // What a cluster has unless its spec says otherwise.

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/tls/chain.h"
 
 namespace kdb::tasks {
 namespace {
@@ -161,17 +163,37 @@ absl::Status UpdateOwnClients(const api::Cluster& cluster, const CertificateSour
   return absl::OkStatus();
 }
 
-void NoteExpiry(int64_t expires_s, std::string what, Certificates* certificates) {
-  if (certificates->expires_s != 0 && certificates->expires_s <= expires_s) return;
-  certificates->expires_s = expires_s;
-  certificates->expires_first = std::move(what);
+void NoteExpiry(const tls::CertificateInfo& certificate, const std::string& what,
+                Certificates* certificates) {
+  const bool first = certificates->expires_s == 0;
+  if (first || certificate.not_after < certificates->expires_s)
+    certificates->expires_s = certificate.not_after;
+  if (!first && certificates->due_s <= tls::RenewalDue(certificate)) return;
+  certificates->due_s = tls::RenewalDue(certificate);
+  certificates->due_first =
+      fmt::format("{} expires at {}", what, tls::FormatTime(certificate.not_after));
 }
 
-// Returns the fingerprint; empty: there is no such certificate.
-std::string NoteCertificate(const std::string& owner, Certificates* certificates) {
-  const auto chain = CertificatesIn(FileOf(certificates->files, owner + ".crt"));
+// Notes the certificate and the CAs above it. Returns the fingerprint; empty: there is no such
+// certificate.
+std::string NoteCertificate(const api::Cluster& cluster, const std::string& owner, int64_t now_s,
+                            Certificates* certificates) {
+  const tls::Pem pem = PemOf(certificates->files, owner);
+  const auto chain = CertificatesIn(pem.certificate);
   if (chain.empty()) return "";
-  NoteExpiry(chain[0].not_after, "the certificate for " + owner, certificates);
+  const std::string name = "the certificate for " + owner;
+  NoteExpiry(chain[0], name, certificates);
+  const auto context = tls::Context::Load(pem, ExpectationOf(cluster, owner), now_s);
+  // An intermediate that has expired makes the load fail, and must still be reported.
+  const auto issuers = context.ok()
+                           ? tls::IssuersOf(**context, now_s)
+                           : std::vector<tls::CertificateInfo>(chain.begin() + 1, chain.end());
+  for (const tls::CertificateInfo& issuer : issuers) {
+    NoteExpiry(issuer, "the CA of " + name, certificates);
+    if (issuer.not_after >= chain[0].not_after) continue;
+    certificates->warning = fmt::format("{} outlives its CA, which expires at {}", name,
+                                        tls::FormatTime(issuer.not_after));
+  }
   return chain[0].fingerprint;
 }
 
@@ -179,14 +201,8 @@ void DescribeServers(const api::Cluster& cluster, int64_t now_s, Certificates* c
   const Files& files = certificates->files;
   const std::set<std::string> authorities = FingerprintsIn(FileOf(files, kTrustFile));
   for (const std::string& role : RolesWith(cluster.backup.has_value())) {
-    certificates->expected[role] = {NoteCertificate(role, certificates), authorities};
-    const auto context =
-        tls::Context::Load(PemOf(files, role), ExpectationOf(cluster, role), now_s);
-    if (!context.ok() || (*context)->authority_expiry() >= (*context)->own().not_after) continue;
-    const int64_t end = (*context)->authority_expiry();
-    NoteExpiry(end, "the CA of the certificate for " + role, certificates);
-    certificates->warning = fmt::format(
-        "the certificate for {} outlives its CA, which expires at {}", role, tls::FormatTime(end));
+    certificates->expected[role] = {NoteCertificate(cluster, role, now_s, certificates),
+                                    authorities};
   }
   certificates->rotation = FileOf(files, kRotationFile);
 }
@@ -224,12 +240,25 @@ absl::Status UpdateCertificates(const api::Cluster& cluster, const CertificateSo
   return absl::OkStatus();
 }
 
+std::string OtherTlsHost(const api::Cluster& cluster, const Files& files) {
+  const auto host = std::ranges::find_if(
+      cluster.tls.hosts, [](const std::string& name) { return !name.starts_with('*'); });
+  if (host == cluster.tls.hosts.end()) return "";
+  const auto chain = CertificatesIn(FileOf(files, "clients.crt"));
+  const std::string service = resources::ClientHosts(cluster).front();
+  const auto covers = [&](const std::string& name) {
+    return name == service || name == "*" + service.substr(service.find('.'));
+  };
+  return chain.empty() || std::ranges::any_of(chain[0].hosts, covers) ? "" : *host;
+}
+
 Certificates DescribeFiles(const api::Cluster& cluster, Files files, const api::PodTls& in_use,
                            int64_t now_s) {
   Certificates certificates{.files = std::move(files)};
   if (in_use.step != api::TlsStep::kOff) DescribeServers(cluster, now_s, &certificates);
   if (in_use.ServesClients()) {
-    certificates.expected["proxy"].for_clients = NoteCertificate(kClients, &certificates);
+    certificates.expected["proxy"].for_clients =
+        NoteCertificate(cluster, kClients, now_s, &certificates);
     if (certificates.rotation.empty()) {
       certificates.rotation = FileOf(certificates.files, kClientsRotationFile);
     }

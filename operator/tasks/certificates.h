@@ -43,8 +43,9 @@ struct Certificates {
   std::map<std::string, LoadedCertificates> expected = {};  // in pods, by role
   std::string rotation = {};                                // a step, WaitingForClients, or empty
   bool waits_for_pods = false;
-  int64_t expires_s = 0;  // 0: nothing is in use
-  std::string expires_first = {};
+  int64_t expires_s = 0;       // 0: nothing is in use
+  int64_t due_s = 0;           // the first tls::RenewalDue
+  std::string due_first = {};  // names that certificate and its expiry
   std::string warning = {};
 };
 
@@ -58,6 +59,10 @@ tls::Expectation ExpectationOf(const api::Cluster& cluster, const std::string& r
 // loaded the files as they are now.
 absl::Status UpdateCertificates(const api::Cluster& cluster, const CertificateSource& source,
                                 int64_t now_s, bool loaded, resources::Files* files);
+
+// Returns the first of spec.tls.hosts if the clients' certificate lacks the Service's name, as a
+// public CA's does. Otherwise it returns empty text.
+std::string OtherTlsHost(const api::Cluster& cluster, const resources::Files& files);
 
 // Only the certificates that `in_use` needs count.
 Certificates DescribeFiles(const api::Cluster& cluster, resources::Files files,

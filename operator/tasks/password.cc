@@ -91,7 +91,8 @@ Outcome ApplyConnection(Scope& scope) {
   // KeepCertificates has failed and says why. Applications must not lose their CA meanwhile.
   if (scope.pod_tls.ServesClients() && !files.contains("clients.crt")) return Done();
   const std::string ca = FileOf(files, resources::kClientsCaFile);
-  return ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, scope.password, ca)});
+  return ApplyAll(scope, {resources::ConnectionSecret(scope.cluster, scope.password, ca,
+                                                      OtherTlsHost(scope.cluster, files))});
 }
 
 }  // namespace kdb::tasks

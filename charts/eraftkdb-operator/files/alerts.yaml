@@ -400,17 +400,19 @@ groups:
           runbook_url: docs/alerts.md#kdbclientsrefused
 
       # Open connections outlive their certificates, so nothing else shows an expiry in time. The operator also sees its own certificate.
+      # Servers of 0.3.0 report only the expiry.
       - alert: KdbCertificateExpires
         expr: |
           min by (namespace, app_kubernetes_io_instance) (
-            kdb_tls_expiry_timestamp_seconds
-            or label_replace(label_replace(kdb_cluster_certificate_expiry_timestamp_seconds,
+            kdb_tls_renewal_due_timestamp_seconds
+            or (kdb_tls_expiry_timestamp_seconds - 30 * 86400)
+            or label_replace(label_replace(kdb_cluster_certificate_renewal_due_timestamp_seconds,
               "namespace", "$1", "cluster_namespace", "(.*)"), "app_kubernetes_io_instance", "$1", "cluster_name", "(.*)")
-          ) - time() < 30 * 86400
+          ) < time()
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.app_kubernetes_io_instance }}: a certificate expires within 30 days. Renew it."
+          summary: "{{ $labels.app_kubernetes_io_instance }}: a certificate expires soon. Renew it."
           description: After that, new connections fail.
           runbook_url: docs/alerts.md#kdbcertificateexpires
 
