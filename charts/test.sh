@@ -52,6 +52,20 @@ certified() {
   done
 }
 
+# named: the clients' Certificate has the Service's names beside tls.hosts. Without them, the proxies announce the first host.
+named() {
+  local both only values="certManager.clientsIssuer.name=b,tls.hosts={db.example.com,other.example.com},config.proxy.redis-mode=cluster"
+  both=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values")
+  only=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values,certManager.onlyHosts=true")
+  if [[ $both == *"- my-proxy.shop.svc"*"- db.example.com"* && $both != *cluster-announce* &&
+    $only != *my-proxy.shop* && $only == *"cluster-announce: db.example.com:6379"* ]]; then
+    echo "ok      eraftkdb, the names for clients"
+  else
+    echo "FAILED  eraftkdb, the names for clients"
+    failed=1
+  fi
+}
+
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb eraftkdb-operator || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb --values testdata/cluster-all.yaml || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb-operator --values testdata/operator-all.yaml || failed=1
@@ -67,4 +81,5 @@ monitored PodMonitor eraftkdb-operator
 monitored PrometheusRule eraftkdb-operator
 monitored PodMonitor eraftkdb
 certified
+named
 exit "$failed"

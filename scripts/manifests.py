@@ -46,8 +46,10 @@ CHART_VALUES: Schema = {
     "certManager": {
         "type": "object",
         "additionalProperties": False,
-        "properties": {issuer: {"type": "object", "additionalProperties": {"type": "string"}}
-                       for issuer in ("clusterIssuer", "clientsIssuer")},
+        "properties": {
+            **{issuer: {"type": "object", "additionalProperties": {"type": "string"}} for issuer in ("clusterIssuer", "clientsIssuer")},
+            "onlyHosts": {"type": "boolean"},
+        },
     },
     "podMonitor": {
         "type": "object",

@@ -102,12 +102,14 @@ tls:
   # Demands certificates from clients.
   # clientCASecretName: applications-ca
 
-# Let cert-manager issue the certificates. Each value is an issuerRef, such as {kind: ClusterIssuer, name: company}.
+# Let cert-manager issue the certificates. Each value is an issuerRef, such as {kind: Issuer, name: kdb-ca}.
 certManager:
-  # For the servers. It sets tls.clusterSecrets.
+  # For the servers. Whoever can use this issuer can get the role admin, so do not share it. It sets tls.clusterSecrets.
   clusterIssuer: {}
-  # For the certificate that clients see. It has the names in tls.hosts, or else those of the Service. It sets tls.clientsSecretName.
+  # For the certificate that clients see. It has the names in tls.hosts and those of the Service. It sets tls.clientsSecretName.
   clientsIssuer: {}
+  # Leaves out the names of the Service, which a public issuer refuses.
+  onlyHosts: false
 
 # Backups while the cluster serves. They are on if `store` has a url or a claimName.
 backup:

@@ -16,11 +16,16 @@ spec:
   secretName: {{ $name }}-tls-{{ $role }}
   issuerRef: {{- toYaml $issuer | nindent 4 }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
-  # The alert for expiry fires 30 days ahead.
+  # The alert for expiry fires at most 30 days ahead. cert-manager renews a shorter certificate with a third of its life left.
   renewBefore: 1080h
   {{- if eq $role "clients" }}
   {{- $service := printf "%s-proxy.%s" $name $.Release.Namespace }}
-  {{- $hosts := ($.Values.tls).hosts | default (list (printf "%s.svc" $service) (printf "%s.svc.cluster.local" $service) $service (printf "%s-proxy" $name)) }}
+  {{- $hosts := ($.Values.tls).hosts | default list }}
+  {{- if not $.Values.certManager.onlyHosts }}
+  {{- $hosts = concat (list (printf "%s.svc" $service) (printf "%s.svc.cluster.local" $service) $service (printf "%s-proxy" $name)) $hosts | uniq }}
+  {{- else if not $hosts }}
+  {{- fail "certManager.onlyHosts needs a name in tls.hosts" }}
+  {{- end }}
   {{- $fields := dict }}
   {{- range $hosts }}
   {{- $field := regexMatch "^[0-9.]+$|:" . | ternary "ipAddresses" "dnsNames" }}

@@ -18,6 +18,14 @@
 {{- end }}
 {{- if (.Values.certManager).clientsIssuer }}
 {{- $_ := merge $spec (dict "tls" (dict "clientsSecretName" (printf "%s-tls-clients" $name))) }}
+{{- /* Cluster clients check the announced name against the certificate. The first name wins, after the user's own setting. */}}
+{{- if and .Values.certManager.onlyHosts (eq (get (($spec.config).proxy | default dict) "redis-mode") "cluster") }}
+{{- range ($spec.tls).hosts }}
+{{- if not (hasPrefix "*" .) }}
+{{- $_ := merge $spec.config.proxy (dict "cluster-announce" (printf (contains ":" . | ternary "[%s]:6379" "%s:6379") .)) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- include "cluster.prune" $spec }}
 apiVersion: kdb.eraft.io/v1alpha1
