@@ -52,6 +52,7 @@ class Importer {
     const steady_clock::time_point start = steady_clock::now();
     rdb::Input in = Read("importing", 0);
     backup::LoadOptions options{.skips_refused_libraries = flags_.skip};
+    options.report = [](const std::string& line) { Print(stdout, "{}\n", line); };
     if (flags_.replace) options.existing = backup::Existing::kReplace;
     if (flags_.keep_existing) options.existing = backup::Existing::kKeep;
     KDB_ASSIGN_OR_RETURN(const backup::Loaded loaded,

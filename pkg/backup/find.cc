@@ -1,5 +1,7 @@
 #include "pkg/backup/find.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -60,8 +62,10 @@ std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindO
                              : std::find_if(args.begin() + 1, args.end(), matches);
       const std::string name = absl::CHexEscape(absl::AsciiStrToUpper(options.command));
       const std::string where = DatabaseNote(name, op.database(i));
-      if (shown != args.end())
-        return name + " " + absl::CHexEscape(std::string(shown->substr(0, kShownBytes))) + where;
+      if (shown != args.end()) {
+        return fmt::format("{} {}{}", name,
+                           absl::CHexEscape(std::string(shown->substr(0, kShownBytes))), where);
+      }
       if (options.argument.empty()) return name + where;
     }
   }

@@ -190,7 +190,7 @@ TEST_F(Import, SendsLargeElementsInCommandsOfTheirType) {
   const std::string text = Encoded(large);
   const std::string list = "\xFD\7\0\0\0\1\1l\2\1p"s + text;
   const std::string sets = "\2\1s\1" + text + "\3\1z\1" + text + "\xFF";
-  const std::string hash = "\x16\1h\1\x09" + text + text;
+  const std::string hash = "\x16\1h\1\x09" + text + "\1v";
   ASSERT_EQ(Load(FileWith(list + sets + hash)), absl::OkStatus());
   const std::vector<Words> expected = {
       {"RESTORE", "l", "0", rdb::Sealed("\1\1\1p", 10), "REPLACE", "ABSTTL"},
@@ -201,9 +201,19 @@ TEST_F(Import, SendsLargeElementsInCommandsOfTheirType) {
       {"DEL", "z"},
       {"ZADD", "z", "-inf", large},
       {"DEL", "h"},
-      {"HSET", "h", large, large},
+      {"HSET", "h", large, "v"},
       {"HPEXPIREAT", "h", "9", "FIELDS", "1", large}};
   EXPECT_EQ(proxy_.commands, expected);
+}
+
+TEST_F(Import, CountsTheKeyAndTheFramingOfALargeElement) {
+  checks_.limits.argument_bytes = 300;
+  // HSET h FIELD VALUE has 37 bytes beside these two.
+  const std::string hash = "\4\1h\1" + Encoded(std::string(300, 'f'));
+  EXPECT_THAT(Check(FileWith(hash + Encoded(std::string(263, 'v')))),
+              HasSubstr("keys in database 0: 1"));
+  EXPECT_THAT(Check(FileWith(hash + Encoded(std::string(264, 'v')))),
+              HasSubstr("max-bulk (300 bytes): 1 (\"h\")"));
 }
 
 TEST_F(Import, SendsAnEntryWithVeryManyFieldsAsXadd) {
@@ -262,24 +272,57 @@ TEST_F(Import, KeepsExistingKeysWhole) {
   proxy_.replies = {{0, "-ERR Library 'f' already exists\r\n"},
                     {1, "$-1\r\n"},
                     {2, busy},
-                    {3, busy},
-                    {4, ":1\r\n"}};
+                    {3, ":0\r\n"},
+                    {4, busy},
+                    {5, ":1\r\n"},
+                    {6, ":2\r\n"},
+                    {7, ":0\r\n"}};
   const std::string existing =
       "\xF5\1f\0\1k\1v\1\1l\1\1p\1\1m\3\1p\1q\1r\1\1n\2"s + Encoded(std::string(300, 'z')) + "\1p";
   ASSERT_EQ(Load(FileWith(existing + "\1\1o\2\1p\1q")), absl::OkStatus());
-  ASSERT_THAT(CommandNames(),
-              ElementsAre("FUNCTION", "SET", "RESTORE", "RESTORE", "EXISTS", "RESTORE", "RESTORE"));
+  ASSERT_THAT(CommandNames(), ElementsAre("FUNCTION", "SET", "RESTORE", "EXISTS", "RESTORE",
+                                          "EXISTS", "LLEN", "EXISTS", "RESTORE", "RESTORE"));
   EXPECT_EQ(proxy_.commands[1].back(), "NX");
-  for (const size_t first : {2, 3, 5}) EXPECT_EQ(proxy_.commands[first][4], "ABSTTL");
-  EXPECT_EQ(proxy_.commands[6][4], "APPEND");
+  for (const size_t first : {2, 4, 8}) EXPECT_EQ(proxy_.commands[first][4], "ABSTTL");
+  EXPECT_EQ(proxy_.commands[9][4], "APPEND");
   EXPECT_EQ(loaded_.kept_keys, 4u);
 }
 
 TEST_F(Import, NamesAnIncompleteKeyThatARepetitionWouldKeep) {
   options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
-  proxy_.replies[1] = "-OOM the disk is full\r\n";
+  proxy_.replies = {{0, ":0\r\n"}, {2, "-OOM the disk is full\r\n"}};
   EXPECT_THAT(Load(FileWith("\1\1l\2\1p\1q\0\1k\1v"s)).ToString(),
               HasSubstr("\"l\" in database 0 may be incomplete"));
+}
+
+TEST_F(Import, NeverAdvisesToDeleteAKeyThatMayBeTheUsers) {
+  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
+  proxy_.replies[0] = "-TIMEOUT no leader\r\n";
+  EXPECT_EQ(Load(FileWith("\1\1l\2\1p\1q")).message(),
+            "the cluster refused \"l\": TIMEOUT no leader");
+  EXPECT_THAT(CommandNames(), ElementsAre("EXISTS"));
+}
+
+TEST_F(Import, NamesACollectionBeforeItsFirstPartAndAfterItsLast) {
+  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
+  Words lines;
+  options_.report = [&](const std::string& line) {
+    lines.push_back(fmt::format("{} {} {}", proxy_.commands.size(), proxy_.answered, line));
+  };
+  proxy_.replies[0] = ":0\r\n";
+  ASSERT_EQ(Load(FileWith("\1\1l\2\1p\1q")), absl::OkStatus());
+  EXPECT_THAT(lines,
+              ElementsAre("1 1 writing \"l\" in database 0", "3 3 finished \"l\" in database 0"));
+}
+
+TEST_F(Import, WarnsOfAKeptCollectionThatIsShorterThanInTheFile) {
+  options_ = {.parts = {.elements = 1}, .existing = Existing::kKeep};
+  Words lines;
+  options_.report = [&](const std::string& line) { lines.push_back(line); };
+  proxy_.replies = {{0, ":1\r\n"}, {1, ":2\r\n"}, {2, ":1\r\n"}, {3, ":2\r\n"}};
+  ASSERT_EQ(Load(FileWith("\1\1l\3\1p\1q\1r\2\1s\2\1p\1q")), absl::OkStatus());
+  EXPECT_THAT(CommandNames(), ElementsAre("EXISTS", "LLEN", "EXISTS", "SCARD"));
+  EXPECT_THAT(lines, ElementsAre(HasSubstr("\"l\" in database 0, whose length is 2, but 3 in")));
 }
 
 TEST_F(Import, WritesNoKeyIfALibraryIsRefused) {

@@ -13,7 +13,8 @@ namespace kdb::backup {
 // It is never true of a stream's counters, groups, consumers and pending entries.
 bool NeedsOwnCommand(const rdb::Element& element, const TargetLimits& limits);
 // Whether the proxy takes that command, or the SET of a string.
-bool FitsOwnCommand(const rdb::Element& element, const TargetLimits& limits);
+bool FitsOwnCommand(std::string_view key, rdb::Kind kind, const rdb::Element& element,
+                    const TargetLimits& limits);
 
 // Adds the element to the end of the collection, which it creates if needed.
 absl::Status PostElement(std::string_view key, rdb::Kind kind, const rdb::Element& element,

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "pkg/backup/import/large_element.h"
 #include "pkg/base/status.h"
 
@@ -23,6 +24,23 @@ std::optional<std::string> ExistingLibrary(std::string_view error) {
   constexpr std::string_view kStart = "ERR Library '", kEnd = "' already exists";
   if (!error.starts_with(kStart) || !error.ends_with(kEnd)) return std::nullopt;
   return std::string(error.substr(kStart.size(), error.size() - kStart.size() - kEnd.size()));
+}
+
+std::string_view LengthCommandOf(rdb::Kind kind) {
+  if (kind == rdb::Kind::kList) return "LLEN";
+  if (kind == rdb::Kind::kSet) return "SCARD";
+  if (kind == rdb::Kind::kHash) return "HLEN";
+  return kind == rdb::Kind::kStream ? "XLEN" : "ZCARD";
+}
+
+// Whether that command counts the element.
+bool AddsToLength(const rdb::Element& element, int64_t now_ms) {
+  if (const auto* field = std::get_if<rdb::Field>(&element)) {
+    return !field->expire_ms || std::cmp_greater(*field->expire_ms, now_ms);
+  }
+  return std::holds_alternative<rdb::Text>(element) ||
+         std::holds_alternative<rdb::Scored>(element) ||
+         std::holds_alternative<rdb::StreamEntry>(element);
 }
 
 class Loader {
@@ -46,6 +64,11 @@ class Loader {
   enum class Stage : uint8_t { kAbsent, kPartial, kDone };
 
   bool keeps() const { return options_.existing == Existing::kKeep; }
+
+  // Unlike QuoteKey, it gives the whole name, because the user may have to delete the key.
+  std::string FullName(const rdb::Record& key) const {
+    return fmt::format("\"{}\" in database {}", absl::CHexEscape(std::string(key.text)), database_);
+  }
 
   // Redis writes libraries before the keys. So if the cluster refuses one, no key is written.
   absl::Status LoadLibrary(const rdb::Record& library) {
@@ -100,20 +123,22 @@ class Loader {
     }
     absl::Status status = LoadCollection(key);
     if (status.ok() || !keeps() || stage_ != Stage::kPartial) return status;
-    return {status.code(),
-            fmt::format("{}\nThe key {} in database {} may be incomplete. If so, delete it first: "
-                        "--keep-existing would keep it.",
-                        std::string(status.message()), QuoteKey(key.text), database_)};
+    return {status.code(), fmt::format("{}\nThe key {} may be incomplete. If so, delete it first: "
+                                       "--keep-existing would keep it.",
+                                       std::string(status.message()), FullName(key))};
   }
 
   absl::Status LoadCollection(const rdb::Record& key) {
     stage_ = Stage::kAbsent;
+    found_existing_ = false;
+    int64_t length = 0;
     const TargetLimits& limits = survey_.options.limits;
     const auto restore = [&](const Part& part) { return Restore(key, part); };
     PartLimits part_limits = options_.parts;
     part_limits.bytes = std::min(part_limits.bytes, limits.payload_bytes() / 2);
     ValueParts parts(key.kind, part_limits, restore);
     const auto add = [&](const rdb::Element& element) -> absl::Status {
+      if (AddsToLength(element, survey_.options.now_ms)) ++length;
       if (stage_ == Stage::kDone) return absl::OkStatus();
       if (!NeedsOwnCommand(element, limits)) return parts.Add(element);
       KDB_RETURN_IF_ERROR(parts.Flush());
@@ -123,13 +148,14 @@ class Loader {
     };
     KDB_RETURN_IF_ERROR(reader_.ReadValue(add).status());
     KDB_RETURN_IF_ERROR(parts.Finish());
+    if (found_existing_) return WarnIfShorter(key, length);
     if (stage_ != Stage::kPartial) return absl::OkStatus();
     if (key.expire_ms) {  // no last part has set it
       const std::string expiry = ExpiryArgument(key);
       args_ = {"PEXPIREAT", key.text, expiry};
       KDB_RETURN_IF_ERROR(target_.Post(args_, key.text));
     }
-    return Complete();
+    return Complete(key);
   }
 
   absl::Status Select(uint64_t database) {
@@ -163,7 +189,7 @@ class Loader {
       args_.insert(args_.end(), {stage_ == Stage::kPartial ? "APPEND" : "REPLACE", "ABSTTL"});
       stage_ = Stage::kPartial;
       KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements));
-      return part.is_last ? Complete() : absl::OkStatus();
+      return part.is_last ? Complete(key) : absl::OkStatus();
     }
     args_.emplace_back("ABSTTL");
     uint64_t& kept = KeptLike(key);
@@ -172,34 +198,63 @@ class Loader {
       return target_.Post(args_, key.text, part.elements, &kept);
     }
     // The other parts must wait for the answer, or they would go into an existing key.
-    KDB_RETURN_IF_ERROR(target_.Drain());
+    KDB_RETURN_IF_ERROR(BeginUnlessExisting(key));
+    if (stage_ == Stage::kDone) return absl::OkStatus();
     const uint64_t kept_before = kept;
-    stage_ = Stage::kPartial;
     KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements, &kept));
     KDB_RETURN_IF_ERROR(target_.Drain());
-    if (kept != kept_before) stage_ = Stage::kDone;
+    if (kept == kept_before) return absl::OkStatus();
+    stage_ = Stage::kDone;
+    options_.report(fmt::format("kept {}, which a client has just created", FullName(key)));
     return absl::OkStatus();
   }
 
   absl::Status BeginWithoutPayload(const rdb::Record& key) {
-    if (!keeps()) {
-      stage_ = Stage::kPartial;
-      args_ = {"DEL", key.text};
-      return target_.Post(args_, key.text);
-    }
+    if (keeps()) return BeginUnlessExisting(key);
+    stage_ = Stage::kPartial;
+    args_ = {"DEL", key.text};
+    return target_.Post(args_, key.text);
+  }
+
+  absl::Status BeginUnlessExisting(const rdb::Record& key) {
     KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target_.Call({"EXISTS", key.text}));
     if (reply.type == resp::Reply::Type::kError) {
       return absl::AbortedError(
           fmt::format("the cluster refused {}: {}", QuoteKey(key.text), reply.text));
     }
-    stage_ = reply.integer == 0 ? Stage::kPartial : Stage::kDone;
-    if (stage_ == Stage::kDone) ++KeptLike(key);
+    found_existing_ = reply.integer != 0;
+    stage_ = found_existing_ ? Stage::kDone : Stage::kPartial;
+    if (found_existing_) {
+      ++KeptLike(key);
+    } else {
+      options_.report("writing " + FullName(key));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status WarnIfShorter(const rdb::Record& key, int64_t length) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                         target_.Call({LengthCommandOf(key.kind), key.text}));
+    if (reply.type == resp::Reply::Type::kError) {
+      // No import of this file has made a key of another type.
+      if (reply.text.starts_with("WRONGTYPE")) return absl::OkStatus();
+      options_.report(
+          fmt::format("warning: kept {}, whose length is unknown: {}", FullName(key), reply.text));
+    } else if (reply.integer < length) {
+      options_.report(fmt::format(
+          "warning: kept {}, whose length is {}, but {} in the file; if an interrupted import "
+          "left it, delete it and import again",
+          FullName(key), reply.integer, length));
+    }
     return absl::OkStatus();
   }
 
   // When existing keys are kept, at most one collection may be incomplete at a time.
-  absl::Status Complete() {
-    if (keeps()) KDB_RETURN_IF_ERROR(target_.Drain());
+  absl::Status Complete(const rdb::Record& key) {
+    if (keeps()) {
+      KDB_RETURN_IF_ERROR(target_.Drain());
+      options_.report("finished " + FullName(key));
+    }
     stage_ = Stage::kDone;
     return absl::OkStatus();
   }
@@ -210,6 +265,7 @@ class Loader {
   Pipeline& target_;
   uint64_t database_ = 0;
   Stage stage_ = Stage::kAbsent;
+  bool found_existing_ = false;  // EXISTS has found the current collection
   std::vector<std::string_view> args_;
   Loaded loaded_;
   uint64_t kept_expired_keys_ = 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,9 @@ struct LoadOptions {
   PartLimits parts = {};
   Existing existing = Existing::kUnexpected;
   bool skips_refused_libraries = false;
+  // With Existing::kKeep, it gets a line before and after each collection that takes several
+  // commands. The process may be killed in between, so it must show the line at once.
+  std::function<void(const std::string&)> report = [](const std::string&) {};
 };
 
 struct Loaded {

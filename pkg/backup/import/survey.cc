@@ -133,7 +133,7 @@ class Surveyor {
     bool fits = true;
     const auto inspect = [&](const rdb::Element& element) {
       if (NeedsOwnCommand(element, limits)) {
-        fits = fits && FitsOwnCommand(element, limits);
+        fits = fits && FitsOwnCommand(record.text, record.kind, element, limits);
       } else {
         bound.Add(element);
       }

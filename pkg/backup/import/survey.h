@@ -24,7 +24,7 @@ struct TargetLimits {
 
   // The servers restore no string above the default, even if the proxy would pass it.
   size_t payload_bytes() const { return std::min<size_t>(argument_bytes, 16 << 20); }
-  // Bounds the texts of one element together. A proxy does not report its max-request.
+  // Bounds the whole command for one element. A proxy does not report its max-request.
   size_t element_bytes() const { return 2 * argument_bytes; }
 };
 
