@@ -287,12 +287,15 @@ TEST_F(CertificatesTest, APublicCertificateGivesItsHostAndItsIntermediatesExpiry
       tls::Issue(middle, {.name = "db", .hosts = {"db.example.com"}}, Now()).value();
   const std::string intermediate = testing::Reissued(middle, NewCa(), Now() + 20 * 86400);
   WriteSecret("public", {{"tls.crt", leaf.certificate + intermediate}, {"tls.key", leaf.key}});
-  Install(R"({"tls": {"hosts": ["*.example.com", "db.example.com"]}})");
+  Install(R"({"tls": {"hosts": ["*.example.com", "other.example.com", "db.example.com"]}})");
   EXPECT_THAT(FilesOf("my-connection")["tlsUri"], HasSubstr("@my-proxy.shop.svc:6379"));
   PatchSpec(R"({"tls": {"clientsSecretName": "public"}})");
   Finish();
   EXPECT_THAT(FilesOf("my-connection")["tlsUri"], HasSubstr("@db.example.com:6379"));
   EXPECT_THAT(FilesOf("my-connection")["uri"], HasSubstr("@my-proxy.shop.svc:6379"));
+  PatchSpec(R"({"tls": {"hosts": ["other.example.com"]}})");
+  Finish();
+  EXPECT_THAT(FilesOf("my-connection")["tlsUri"], HasSubstr("@my-proxy.shop.svc:6379"));
   clock_.now += days(16);
   Round();
   EXPECT_EQ(Condition("Secure"), "False CertificateExpiring");

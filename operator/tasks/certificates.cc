@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "pkg/base/status.h"
 #include "pkg/tls/chain.h"
 
@@ -56,6 +57,15 @@ std::string Bundle(const std::string& first, const std::string& second = "") {
 
 bool IsHalfSpent(const tls::CertificateInfo& certificate, int64_t now_s) {
   return now_s >= certificate.not_before + (certificate.not_after - certificate.not_before) / 2;
+}
+
+// A wildcard stands for one label.
+bool CoversHost(const tls::CertificateInfo& certificate, const std::string& host) {
+  const size_t dot = host.find('.');
+  const std::string wildcard = dot == std::string::npos ? host : "*" + host.substr(dot);
+  return std::ranges::any_of(certificate.hosts, [&](const std::string& name) {
+    return absl::EqualsIgnoreCase(name, host) || absl::EqualsIgnoreCase(name, wildcard);
+  });
 }
 
 void SetPair(const std::string& owner, const std::string& certificate, const std::string& key,
@@ -241,15 +251,12 @@ absl::Status UpdateCertificates(const api::Cluster& cluster, const CertificateSo
 }
 
 std::string OtherTlsHost(const api::Cluster& cluster, const Files& files) {
-  const auto host = std::ranges::find_if(
-      cluster.tls.hosts, [](const std::string& name) { return !name.starts_with('*'); });
-  if (host == cluster.tls.hosts.end()) return "";
   const auto chain = CertificatesIn(FileOf(files, "clients.crt"));
-  const std::string service = resources::ClientHosts(cluster).front();
-  const auto covers = [&](const std::string& name) {
-    return name == service || name == "*" + service.substr(service.find('.'));
-  };
-  return chain.empty() || std::ranges::any_of(chain[0].hosts, covers) ? "" : *host;
+  if (chain.empty() || CoversHost(chain[0], resources::ClientHosts(cluster).front())) return "";
+  for (const std::string& host : cluster.tls.hosts) {
+    if (!host.starts_with('*') && CoversHost(chain[0], host)) return host;
+  }
+  return "";
 }
 
 Certificates DescribeFiles(const api::Cluster& cluster, Files files, const api::PodTls& in_use,

@@ -60,8 +60,8 @@ tls::Expectation ExpectationOf(const api::Cluster& cluster, const std::string& r
 absl::Status UpdateCertificates(const api::Cluster& cluster, const CertificateSource& source,
                                 int64_t now_s, bool loaded, resources::Files* files);
 
-// Returns the first of spec.tls.hosts if the clients' certificate lacks the Service's name, as a
-// public CA's does. Otherwise it returns empty text.
+// Returns the first of spec.tls.hosts that the clients' certificate covers, if it lacks the
+// Service's name, as a public CA's does. Otherwise it returns empty text.
 std::string OtherTlsHost(const api::Cluster& cluster, const resources::Files& files);
 
 // Only the certificates that `in_use` needs count.
