@@ -52,12 +52,14 @@ certified() {
   done
 }
 
-# named: the clients' Certificate has the Service's names beside tls.hosts. Without them, the proxies announce the first host.
+# named: onlyHosts=false adds the Service's names to tls.hosts. With true, the proxies announce the first host. Unset, it does neither.
 named() {
-  local both only values="certManager.clientsIssuer.name=b,tls.hosts={db.example.com,other.example.com},config.proxy.redis-mode=cluster"
-  both=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values")
+  local plain both only values="certManager.clientsIssuer.name=b,tls.hosts={db.example.com,other.example.com},config.proxy.redis-mode=cluster"
+  plain=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values")
+  both=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values,certManager.onlyHosts=false")
   only=$("$helm" template my eraftkdb "$kubernetes" --namespace shop --set "$values,certManager.onlyHosts=true")
-  if [[ $both == *"- my-proxy.shop.svc"*"- db.example.com"* && $both != *cluster-announce* &&
+  if [[ $plain == *dnsNames:*"- db.example.com"* && $plain != *my-proxy.shop* && $plain != *cluster-announce* &&
+    $both == *"- my-proxy.shop.svc"*"- db.example.com"* && $both != *cluster-announce* &&
     $only != *my-proxy.shop* && $only == *"cluster-announce: db.example.com:6379"* ]]; then
     echo "ok      eraftkdb, the names for clients"
   else

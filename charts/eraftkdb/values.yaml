@@ -106,10 +106,11 @@ tls:
 certManager:
   # For the servers. Whoever can use this issuer can get the role admin, so do not share it. It sets tls.clusterSecrets.
   clusterIssuer: {}
-  # For the certificate that clients see. It has the names in tls.hosts and those of the Service. It sets tls.clientsSecretName.
+  # For the certificate that clients see. It has the names in tls.hosts, or else those of the Service. It sets tls.clientsSecretName.
   clientsIssuer: {}
-  # Leaves out the names of the Service, which a public issuer refuses.
-  onlyHosts: false
+  # false adds the names of the Service to tls.hosts. A public issuer refuses them: true leaves them out, and
+  # announces the first host to cluster clients. Unset, it does neither.
+  # onlyHosts: false
 
 # Backups while the cluster serves. They are on if `store` has a url or a claimName.
 backup:

@@ -21,10 +21,12 @@ spec:
   {{- if eq $role "clients" }}
   {{- $service := printf "%s-proxy.%s" $name $.Release.Namespace }}
   {{- $hosts := ($.Values.tls).hosts | default list }}
-  {{- if not $.Values.certManager.onlyHosts }}
-  {{- $hosts = concat (list (printf "%s.svc" $service) (printf "%s.svc.cluster.local" $service) $service (printf "%s-proxy" $name)) $hosts | uniq }}
-  {{- else if not $hosts }}
+  {{- if and $.Values.certManager.onlyHosts (not $hosts) }}
   {{- fail "certManager.onlyHosts needs a name in tls.hosts" }}
+  {{- end }}
+  {{- /* Unset is not false: the issuer may be public, and would stop renewing if it got the Service's names. */}}
+  {{- if or (not $hosts) (eq (toString $.Values.certManager.onlyHosts) "false") }}
+  {{- $hosts = concat (list (printf "%s.svc" $service) (printf "%s.svc.cluster.local" $service) $service (printf "%s-proxy" $name)) $hosts | uniq }}
   {{- end }}
   {{- $fields := dict }}
   {{- range $hosts }}
