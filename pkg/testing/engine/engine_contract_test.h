@@ -163,7 +163,7 @@ TEST_P(EngineContract, KeepsTheSystemRecord) {
 // the flushed one.
 TEST_P(EngineContract, ACrashKeepsAPrefixOfTheWritesAndAllThatWasFlushed) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
     under_test_ = GetParam()();
     Random random(seed);
     std::vector<Model> history(1);
@@ -346,7 +346,7 @@ class OverlayModel {
 
 TEST_P(EngineContract, AnOverlayBehavesAsAPlainMap) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
     under_test_ = GetParam()();
     OverlayModel model(engine(), seed);
     for (int step = 0; step < 500 && !HasFatalFailure(); ++step) model.Step();
