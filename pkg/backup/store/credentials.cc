@@ -1,6 +1,7 @@
 #include "pkg/backup/store/credentials.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,8 @@ constexpr size_t kMaxSecretBytes = 64 << 10;
 constexpr size_t kMaxStsAnswerBytes = 256 << 10;
 // A role's credentials are renewed this long before they expire.
 constexpr int64_t kRenewalMarginMs = 5 * 60 * 1000;
+// While they are still valid, renewals are at least this far apart.
+constexpr std::chrono::seconds kRenewalPause{10};
 
 absl::Status BadCredentials(std::string_view why) {
   return absl::FailedPreconditionError(fmt::format("S3 credentials: {}", why));
@@ -89,8 +92,57 @@ class FileCredentials final : public CredentialSource {
   const std::string directory_;
 };
 
+// Keeps a role's credentials, and renews them shortly before they expire.
+class RoleCredentials : public CredentialSource {
+ public:
+  absl::StatusOr<Credentials> Get(Transport& transport, const Clock& clock) final {
+    {
+      MutexLock lock(mu_);
+      const int64_t left_ms = cached_ ? cached_->expires_ms - clock.WallMillis() : 0;
+      const bool due = left_ms <= kRenewalMarginMs && clock.Monotonic() >= next_renewal_;
+      if (cached_ && left_ms > 0 && !due) return cached_->credentials;
+      if (left_ms > 0) next_renewal_ = clock.Monotonic() + kRenewalPause;
+    }
+    const absl::StatusOr<AssumedRole> renewed = FetchOneLineEach(transport);
+    MutexLock lock(mu_);
+    if (renewed.ok()) {
+      cached_ = *renewed;
+      return renewed->credentials;
+    }
+    // If renewals keep failing, the error is returned once these have expired.
+    if (cached_ && clock.WallMillis() < cached_->expires_ms) return cached_->credentials;
+    const bool passes = absl::IsUnavailable(renewed.status());
+    return absl::Status(
+        passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kPermissionDenied,
+        fmt::format("cannot {}: {}", Task(), std::string(renewed.status().message())));
+  }
+
+  void Forget() final {
+    MutexLock lock(mu_);
+    cached_.reset();
+  }
+
+ private:
+  virtual absl::StatusOr<AssumedRole> Fetch(Transport& transport) const = 0;
+  // Describes Fetch, to follow the word "cannot".
+  virtual std::string Task() const = 0;
+
+  absl::StatusOr<AssumedRole> FetchOneLineEach(Transport& transport) const {
+    KDB_ASSIGN_OR_RETURN(AssumedRole role, Fetch(transport));
+    for (std::string* value :
+         {&role.credentials.key_id, &role.credentials.secret, &role.credentials.session_token}) {
+      KDB_ASSIGN_OR_RETURN(*value, OneLine(*value, "each value of the answer"));
+    }
+    return role;
+  }
+
+  Mutex mu_;
+  std::optional<AssumedRole> cached_ ABSL_GUARDED_BY(mu_);
+  Clock::Duration next_renewal_ ABSL_GUARDED_BY(mu_) = {};
+};
+
 // Exchanges the token of a Kubernetes service account for a role's credentials.
-class WebIdentity final : public CredentialSource {
+class WebIdentity final : public RoleCredentials {
  public:
   struct Role {
     std::string token_file;
@@ -101,36 +153,11 @@ class WebIdentity final : public CredentialSource {
   WebIdentity(Role role, const S3Settings& settings)
       : role_(std::move(role)), url_(settings.sts_url), ca_file_(settings.sts_ca_file) {}
 
-  absl::StatusOr<Credentials> Get(Transport& transport, const Clock& clock) override {
-    {
-      MutexLock lock(mu_);
-      if (cached_ && clock.WallMillis() + kRenewalMarginMs < cached_->expires_ms) {
-        return cached_->credentials;
-      }
-    }
-    KDB_ASSIGN_OR_RETURN(const std::string token, ReadToken());
-    const absl::StatusOr<AssumedRole> assumed = Assume(transport, token);
-    if (!assumed.ok()) {
-      const bool passes = absl::IsUnavailable(assumed.status());
-      return absl::Status(
-          passes ? absl::StatusCode::kUnavailable : absl::StatusCode::kPermissionDenied,
-          fmt::format("cannot assume the role {} at {}: {}", role_.arn, url_,
-                      std::string(assumed.status().message())));
-    }
-    MutexLock lock(mu_);
-    cached_ = *assumed;
-    return assumed->credentials;
-  }
-
-  void Forget() override {
-    MutexLock lock(mu_);
-    cached_.reset();
-  }
-
   absl::StatusOr<std::string> ReadToken() const { return ReadSecret(*fs_, role_.token_file, true); }
 
  private:
-  absl::StatusOr<AssumedRole> Assume(Transport& transport, const std::string& token) const {
+  absl::StatusOr<AssumedRole> Fetch(Transport& transport) const override {
+    KDB_ASSIGN_OR_RETURN(const std::string token, ReadToken());
     const std::string form = fmt::format(
         "Action=AssumeRoleWithWebIdentity&RoleArn={}&RoleSessionName={}&Version=2011-06-15"
         "&WebIdentityToken={}",
@@ -142,32 +169,93 @@ class WebIdentity final : public CredentialSource {
                               .max_answer_bytes = kMaxStsAnswerBytes};
     KDB_ASSIGN_OR_RETURN(const HttpAnswer answer, transport.Send(request));
     if (!answer.ok()) return ErrorOf(answer, {token});
-    KDB_ASSIGN_OR_RETURN(AssumedRole assumed, ParseAssumedRole(answer.body));
-    for (std::string* value : {&assumed.credentials.key_id, &assumed.credentials.secret,
-                               &assumed.credentials.session_token}) {
-      KDB_ASSIGN_OR_RETURN(*value, OneLine(*value, "each value of the answer"));
-    }
-    return assumed;
+    return ParseAssumedRole(answer.body);
+  }
+
+  std::string Task() const override {
+    return fmt::format("assume the role {} at {}", role_.arn, url_);
   }
 
   const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
   const Role role_;
   const std::string url_;
   const std::string ca_file_;
-
-  Mutex mu_;
-  std::optional<AssumedRole> cached_ ABSL_GUARDED_BY(mu_);
 };
 
-absl::StatusOr<std::unique_ptr<CredentialSource>> FindWebIdentity(const S3Settings& settings,
-                                                                  Variables variables) {
+// Asks the platform's agent, as with EKS Pod Identity.
+class ContainerIdentity final : public RoleCredentials {
+ public:
+  ContainerIdentity(std::string url, Variables variables)
+      : url_(std::move(url)),
+        token_file_(variables("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")),
+        token_(variables("AWS_CONTAINER_AUTHORIZATION_TOKEN")) {}
+
+  // The platform replaces the file before its token expires.
+  absl::StatusOr<std::string> ReadToken() const {
+    return token_file_.empty() ? OneLine(token_, "AWS_CONTAINER_AUTHORIZATION_TOKEN")
+                               : ReadSecret(*fs_, token_file_, true);
+  }
+
+ private:
+  absl::StatusOr<AssumedRole> Fetch(Transport& transport) const override {
+    KDB_ASSIGN_OR_RETURN(const std::string token, ReadToken());
+    HttpRequest request{.method = "GET",
+                        .url = url_,
+                        .max_answer_bytes = kMaxStsAnswerBytes,
+                        .direct = url_.starts_with("http:")};
+    if (!token.empty()) request.headers.push_back("Authorization: " + token);
+    KDB_ASSIGN_OR_RETURN(const HttpAnswer answer, transport.Send(request));
+    if (!answer.ok()) return AgentErrorOf(answer, token);
+    return ParseContainerRole(answer.body);
+  }
+
+  std::string Task() const override {
+    return fmt::format("get credentials from {}", AuthorityOf(url_));
+  }
+
+  const std::unique_ptr<FileSystem> fs_ = NewPosixFileSystem();
+  const std::string url_;
+  const std::string token_file_;
+  const std::string token_;
+};
+
+// Plain HTTP shows the token and the keys, so AWS allows it only for hosts on the same machine.
+bool IsSafeForKeys(std::string_view url) {
+  if (!url.starts_with("http://") && !url.starts_with("https://")) return false;
+  std::string_view host = AuthorityOf(url);
+  if (host.find('@') != host.npos) return false;
+  if (url.starts_with("https://")) return true;
+  if (!host.ends_with(']')) host = host.substr(0, host.rfind(':'));
+  if (host.starts_with("127.")) return host.find_first_not_of("0123456789.") == host.npos;
+  return host == "localhost" || host == "[::1]" || host == "169.254.170.2" ||
+         host == "169.254.170.23" || host == "[fd00:ec2::23]";
+}
+
+absl::StatusOr<std::unique_ptr<CredentialSource>> FindContainerIdentity(Variables variables) {
+  constexpr const char* kUriName = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
+  KDB_ASSIGN_OR_RETURN(std::string url, OneLine(variables(kUriName), kUriName));
+  if (url.empty()) {
+    return BadCredentials(fmt::format(
+        "none found; give --s3-credentials, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+        "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or {}",
+        kUriName));
+  }
+  if (!IsSafeForKeys(url)) {
+    return BadCredentials(fmt::format(
+        "{} must be https://, or http:// with a loopback address or that of the EKS or ECS agent, "
+        "and have no user",
+        kUriName));
+  }
+  auto source = std::make_unique<ContainerIdentity>(std::move(url), variables);
+  KDB_RETURN_IF_ERROR(source->ReadToken().status());
+  return source;
+}
+
+absl::StatusOr<std::unique_ptr<CredentialSource>> FindRole(const S3Settings& settings,
+                                                           Variables variables) {
   WebIdentity::Role role{variables("AWS_WEB_IDENTITY_TOKEN_FILE"), variables("AWS_ROLE_ARN"),
                          variables("AWS_ROLE_SESSION_NAME")};
-  if (role.token_file.empty() || role.arn.empty()) {
-    return BadCredentials(
-        "none found; give --s3-credentials, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-        "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN");
-  }
+  if (role.token_file.empty() || role.arn.empty()) return FindContainerIdentity(variables);
   if (role.session_name.empty()) role.session_name = "kdb-backup";
   auto source = std::make_unique<WebIdentity>(std::move(role), settings);
   KDB_RETURN_IF_ERROR(source->ReadToken().status());
@@ -189,7 +277,7 @@ absl::StatusOr<std::unique_ptr<CredentialSource>> FindCredentials(const std::str
   KDB_ASSIGN_OR_RETURN(fixed.secret, OneLine(variables(kSecretName), kSecretName));
   KDB_ASSIGN_OR_RETURN(fixed.session_token,
                        OneLine(variables(kSessionTokenName), kSessionTokenName));
-  if (fixed.key_id.empty() && fixed.secret.empty()) return FindWebIdentity(settings, variables);
+  if (fixed.key_id.empty() && fixed.secret.empty()) return FindRole(settings, variables);
   if (fixed.key_id.empty() || fixed.secret.empty()) {
     return BadCredentials(fmt::format("set both {} and {}", kKeyIdName, kSecretName));
   }

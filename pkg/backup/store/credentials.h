@@ -1,5 +1,5 @@
-// Where the keys for S3 come from: files, the environment, or a web identity token. No source
-// asks a cloud's metadata address.
+// Where the keys for S3 come from: files, the environment, a web identity token, or the endpoint
+// for containers that the environment names. No source guesses a cloud's metadata address.
 #pragma once
 
 #include <memory>

@@ -104,10 +104,55 @@ TEST_F(CredentialsTest, ReportsTheErrorOfStsWithoutTheToken) {
   const std::string refusal = S3Error(400, "InvalidIdentityToken", "bad jwt+1").body;
   transport_.answers = {HttpAnswer{400, "<ErrorResponse>" + refusal + "</ErrorResponse>"},
                         HttpAnswer{503}, HttpAnswer{200, "<html/>"}};
-  EXPECT_TRUE(
-      Fails(Get().status(), StatusCode::kPermissionDenied, "InvalidIdentityToken: bad ***"));
+  EXPECT_TRUE(Fails(Get().status(), StatusCode::kUnavailable, "InvalidIdentityToken: bad ***"));
   EXPECT_TRUE(Fails(Get().status(), StatusCode::kUnavailable, "HTTP 503"));
   EXPECT_TRUE(Fails(Get().status(), StatusCode::kPermissionDenied, "no credentials"));
+}
+
+TEST_F(CredentialsTest, UsesValidCredentialsWhileTheirRenewalFails) {
+  FindRole();
+  transport_.answers = {Assumed("first"), HttpAnswer{403}};
+  EXPECT_EQ(Get().value().key_id, "first");
+  clock_.wall_ms = 56 * 60'000;
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Get().value().key_id, "first");
+  EXPECT_EQ(transport_.sent.size(), 2);
+  clock_.elapsed += std::chrono::minutes(1);
+  EXPECT_EQ(Get().value().key_id, "first");
+  EXPECT_EQ(transport_.sent.size(), 3);
+  clock_.wall_ms = 60 * 60'000;
+  EXPECT_TRUE(Fails(Get().status(), StatusCode::kPermissionDenied, "HTTP 403"));
+}
+
+TEST_F(CredentialsTest, PodIdentityAsksTheAgentWithTheNewestToken) {
+  Write("token", "jwt1\n");
+  ASSERT_EQ(Find("", {{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1:1/v1/credentials"},
+                       {"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", directory_ / "token"}}}),
+            absl::OkStatus());
+  transport_.answers = {HttpAnswer{200, R"({"AccessKeyId": "id", "SecretAccessKey": "s",
+                                            "Token": "t", "Expiration": "1970-01-01T01:00:00Z"})"},
+                        HttpAnswer{400, "no role for jwt2"}, HttpAnswer{429},
+                        HttpAnswer{200, R"({"AccessKeyId": 1})"}, HttpAnswer{200, "<html>"}};
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Get().value(), (Credentials{"id", "s", "t"}));
+  EXPECT_EQ(transport_.sent.at(0).line, "GET http://127.0.0.1:1/v1/credentials");
+  EXPECT_THAT(transport_.sent.at(0).headers, ElementsAre("Authorization: jwt1"));
+  EXPECT_TRUE(transport_.sent.at(0).direct);
+  Write("token", "jwt2");
+  clock_.wall_ms = 60 * 60'000;
+  EXPECT_TRUE(Fails(Get().status(), StatusCode::kPermissionDenied, "400 no role for ***"));
+  EXPECT_THAT(transport_.sent.at(1).headers, ElementsAre("Authorization: jwt2"));
+  EXPECT_TRUE(Fails(Get().status(), StatusCode::kUnavailable, "429"));
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_TRUE(Fails(Get().status(), StatusCode::kPermissionDenied, "no credentials"));
+  }
+}
+
+TEST_F(CredentialsTest, PodIdentityRefusesPlainTextToOtherHosts) {
+  for (const char* url : {"http://agent.invalid/", "http://127.0.0.1.invalid/", "127.0.0.1",
+                          "http://localhost:x@agent.invalid/", "file:///keys"}) {
+    EXPECT_TRUE(Fails(Find("", {{{"AWS_CONTAINER_CREDENTIALS_FULL_URI", url}}}),
+                      StatusCode::kFailedPrecondition, "must be https://"))
+        << url;
+  }
 }
 
 }  // namespace

@@ -33,9 +33,10 @@ inline ::testing::AssertionResult Fails(const absl::Status& status, StatusCode c
 }
 
 // Sorted.
-inline std::vector<std::string> NamesIn(Store& store, std::string_view folder) {
+inline std::vector<std::string> NamesIn(Store& store, std::string_view folder,
+                                        const Selection& selection = {}) {
   std::vector<std::string> names;
-  const absl::Status listed = store.List(folder, [&](const Object& object) {
+  const absl::Status listed = store.ListSome(folder, selection, [&](const Object& object) {
     names.push_back(object.name);
     return absl::OkStatus();
   });
@@ -73,11 +74,13 @@ class FakeTransport final : public Transport {
     std::vector<std::string> headers;
     std::string body;
     Credentials credentials;
+    bool direct = false;
   };
 
   absl::StatusOr<HttpAnswer> Send(const HttpRequest& request) override {
     sent.push_back({request.method + " " + request.url, request.headers, std::string(request.body),
-                    request.credentials == nullptr ? Credentials() : *request.credentials});
+                    request.credentials == nullptr ? Credentials() : *request.credentials,
+                    request.direct});
     absl::StatusOr<HttpAnswer> answer = answers.front();
     if (answers.size() > 1) answers.pop_front();
     return answer;

@@ -7,8 +7,11 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "fmt/format.h"
+#include "pkg/backup/store/signature.h"
 #include "pkg/base/check.h"
+#include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
 
 namespace kdb::store {
@@ -23,7 +26,7 @@ constexpr long kBufferBytes = 256 << 10;
 constexpr size_t kMaxErrorBodyBytes = 64 << 10;
 // A Content-Length above this is not trusted with memory before the bytes arrive.
 constexpr size_t kMaxReservedBytes = 256 << 20;
-constexpr size_t kMaxIdleConnections = 16;
+constexpr size_t kMaxIdleConnections = 64;
 
 struct CurlDeleter {
   void operator()(CURL* curl) const { curl_easy_cleanup(curl); }
@@ -58,15 +61,24 @@ size_t OnAnswerBytes(char* data, size_t size, size_t count, void* context) {
   return bytes;
 }
 
+size_t OnAnswerHeader(char* data, size_t size, size_t count, void* context) {
+  const absl::string_view name = "x-amz-bucket-region:";
+  const absl::string_view line(data, size * count);
+  if (absl::StartsWithIgnoreCase(line, name)) {
+    static_cast<HttpAnswer*>(context)->bucket_region =
+        std::string(absl::StripAsciiWhitespace(line.substr(name.size())));
+  }
+  return line.size();
+}
+
 CurlHeaders HeadersOf(const HttpRequest& request) {
+  const std::vector<std::string> lines = request.credentials == nullptr
+                                             ? request.headers
+                                             : SignedHeaders(request, SystemClock().WallMillis());
   CurlHeaders headers;
-  const auto add = [&](const std::string& header) {
-    headers.reset(curl_slist_append(headers.release(), header.c_str()));
+  for (const std::string& line : lines) {
+    headers.reset(curl_slist_append(headers.release(), line.c_str()));
     KDB_CHECK(headers != nullptr, "out of memory");
-  };
-  for (const std::string& header : request.headers) add(header);
-  if (request.credentials != nullptr && !request.credentials->session_token.empty()) {
-    add("x-amz-security-token: " + request.credentials->session_token);
   }
   return headers;
 }
@@ -95,11 +107,7 @@ void SetRequest(CURL* curl, const HttpRequest& request) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, request.ca_file.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
-  if (request.credentials != nullptr) {
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, fmt::format("aws:amz:{}:s3", request.region).c_str());
-    curl_easy_setopt(curl, CURLOPT_USERNAME, request.credentials->key_id.c_str());
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, request.credentials->secret.c_str());
-  }
+  if (request.direct) curl_easy_setopt(curl, CURLOPT_PROXY, "");
 }
 
 absl::Status CurlError(CURLcode code, std::string_view detail) {
@@ -126,6 +134,8 @@ absl::StatusOr<HttpAnswer> Perform(CURL* curl, const HttpRequest& request) {
   curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail.data());
   curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, OnAnswerBytes);
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &download);
+  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, OnAnswerHeader);
+  curl_easy_setopt(curl, CURLOPT_HEADERDATA, &download.answer);
   const CURLcode code = curl_easy_perform(curl);
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &download.answer.code);
   curl_easy_reset(curl);  // forgets the pointers into this frame, and keeps the connection
@@ -173,6 +183,11 @@ absl::StatusOr<std::unique_ptr<Transport>> NewCurlTransport() {
     return absl::InternalError(fmt::format("libcurl: {}", curl_easy_strerror(kInitialized)));
   }
   return std::make_unique<CurlTransport>();
+}
+
+std::string_view AuthorityOf(std::string_view url) {
+  url.remove_prefix(url.find("://") + 3);
+  return url.substr(0, url.find_first_of("/?#"));
 }
 
 std::string PercentEncoded(std::string_view text, std::string_view keep) {

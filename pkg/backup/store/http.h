@@ -23,10 +23,11 @@ struct HttpRequest {
   std::string method = {};
   // Signatures cover the URL as it is, so it must be encoded and its query sorted.
   std::string url = {};
-  std::vector<std::string> headers = {};
+  std::vector<std::string> headers = {};  // each is "name: value"
   std::string_view body = {};
   std::string ca_file = {};     // empty: the system's CAs
   size_t max_answer_bytes = 0;  // for the body of a successful answer
+  bool direct = false;          // no proxy may see it
 
   // If set, the request is signed for S3 in `region`.
   const Credentials* credentials = nullptr;
@@ -35,7 +36,8 @@ struct HttpRequest {
 
 struct HttpAnswer {
   long code = 0;
-  std::string body = {};  // an error's body may be cut off
+  std::string body = {};           // an error's body may be cut off
+  std::string bucket_region = {};  // from the header x-amz-bucket-region
 
   bool ok() const { return code / 100 == 2; }
 };
@@ -54,6 +56,9 @@ class Transport {
 
 // Uses libcurl, and keeps connections open between requests.
 absl::StatusOr<std::unique_ptr<Transport>> NewCurlTransport();
+
+// Returns HOST[:PORT] of a URL that has a scheme.
+std::string_view AuthorityOf(std::string_view url);
 
 // Encodes all but RFC 3986's unreserved characters and those in `keep`, as signatures require.
 std::string PercentEncoded(std::string_view text, std::string_view keep = "");

@@ -39,6 +39,8 @@ absl::StatusOr<std::unique_ptr<Store>> OpenS3(const Options& options) {
   parts.clock = std::make_unique<SystemClock>();
   parts.sleep = [](Clock::Duration pause) { std::this_thread::sleep_for(pause); };
   parts.seed = SystemSeed();
+  parts.patient = options.patient;
+  parts.warn = options.warn;
   return std::make_unique<S3Store>(std::move(settings), std::move(parts));
 }
 
@@ -65,7 +67,8 @@ absl::Status CheckDirectory(const Options& options) {
     return refuse(", without control characters such as a newline");
   }
   if (!options.s3_endpoint.empty() || !options.s3_region.empty() || !options.s3_cacert.empty() ||
-      !options.s3_credentials.empty()) {
+      !options.s3_credentials.empty() || options.s3_virtual_host ||
+      !options.s3_encryption.empty() || !options.s3_kms_key.empty()) {
     return absl::InvalidArgumentError(fmt::format(
         "the store {} is a directory, but an --s3 flag is set: write s3://BUCKET/PREFIX",
         location));

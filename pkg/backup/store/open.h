@@ -1,6 +1,7 @@
 // Chooses the store that a location names.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -19,11 +20,23 @@ struct Options {
   // A PEM file with the CAs of the endpoint. Empty: AWS_CA_BUNDLE, else the system's.
   std::string s3_cacert = {};
   // A directory with the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally,
-  // AWS_SESSION_TOKEN. Empty: these environment variables, else a web identity token.
+  // AWS_SESSION_TOKEN. Empty: these environment variables, else a web identity token, else the
+  // endpoint for containers.
   std::string s3_credentials = {};
+  // The bucket's name goes before the endpoint's host, not into its path.
+  bool s3_virtual_host = false;
+  // The server encrypts new objects: AES256, aws:kms or aws:kms:dsse. Empty: as the bucket says.
+  std::string s3_encryption = {};
+  // It implies aws:kms. Empty: the account's default key.
+  std::string s3_kms_key = {};
 
   // The caller is going to write, so a directory that does not exist yet counts as empty.
   bool create = false;
+  // Once S3 has answered, calls wait through an outage of minutes. False suits a caller that
+  // repeats its work anyway.
+  bool patient = true;
+  // Any thread calls it now and then during such a wait.
+  std::function<void(const std::string&)> warn = [](const std::string&) {};
 };
 
 // Checks the options, and does no network I/O. The error says what is wrong with them.

@@ -31,6 +31,14 @@ TEST(Open, SaysWhatIsWrongWithALocation) {
       {{"s3://b", "http://id:hunter2@127.0.0.1:1"}, "without a user"},
       {{"s3://b", "http://127.0.0.1:1", "eu west"}, "region must be"},
       {{"s3://b", "http://127.0.0.1:1", "r", "/missing/ca.pem"}, "/missing/ca.pem"},
+      {{.location = "b/p", .s3_kms_key = "k"}, "an --s3 flag is set"},
+      {{.location = "s3://b", .s3_endpoint = "http://127.0.0.1:1", .s3_virtual_host = true},
+       "not an IP address"},
+      {{.location = "s3://B_", .s3_endpoint = "http://localhost", .s3_virtual_host = true},
+       "no capital"},
+      {{.location = "s3://b", .s3_encryption = "kms"}, "AES256, aws:kms or"},
+      {{.location = "s3://b", .s3_encryption = "AES256", .s3_kms_key = "k"}, "not AES256"},
+      {{.location = "s3://b", .s3_kms_key = "k\r\nx: y"}, "without spaces"},
   };
   for (const auto& [options, words] : kCases) {
     const absl::Status status = Open(options).status();
@@ -47,6 +55,21 @@ TEST(S3Settings, AnEndpointTakesTheBucketInItsPath) {
   EXPECT_EQ(Resolved({"s3://b/p", "https://host:9000/"}).bucket_url, "https://host:9000/b");
   EXPECT_EQ(Resolved({"s3://b"}, {{{"AWS_ENDPOINT_URL", "http://[::1]:1"}}}).bucket_url,
             "http://[::1]:1/b");
+}
+
+TEST(S3Settings, AVirtualHostBeginsWithTheBucket) {
+  const Options options{
+      .location = "s3://b/p", .s3_endpoint = "https://host:9000/", .s3_virtual_host = true};
+  EXPECT_EQ(Resolved(options).bucket_url, "https://b.host:9000");
+}
+
+TEST(S3Settings, AKmsKeyImpliesItsKindOfEncryption) {
+  EXPECT_THAT(Resolved({"s3://b"}).put_headers, IsEmpty());
+  EXPECT_THAT(Resolved({.location = "s3://b", .s3_encryption = "AES256"}).put_headers,
+              ElementsAre("x-amz-server-side-encryption: AES256"));
+  EXPECT_THAT(Resolved({.location = "s3://b", .s3_kms_key = "alias/k\n"}).put_headers,
+              ElementsAre("x-amz-server-side-encryption: aws:kms",
+                          "x-amz-server-side-encryption-aws-kms-key-id: alias/k"));
 }
 
 TEST(S3Settings, WithoutAnEndpointTheRegionNamesTheHost) {

@@ -1,6 +1,7 @@
 #include "pkg/backup/store/s3_answers.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <pugixml.hpp>
 #include <utility>
@@ -23,16 +24,25 @@ constexpr std::pair<std::string_view, Code> kErrorCodes[] = {
     {"NoSuchKey", Code::kNotFound},
     {"ExpiredToken", Code::kUnauthenticated},
     {"TokenRefreshRequired", Code::kUnauthenticated},
+    {"FileImmutable", Code::kPermissionDenied},
+    {"ObjectLockedByBucketPolicy", Code::kPermissionDenied},
     {"InsufficientCapacity", Code::kResourceExhausted},
     {"QuotaExceeded", Code::kResourceExhausted},
     {"XMinioAdminBucketQuotaExceeded", Code::kResourceExhausted},
     {"XMinioStorageFull", Code::kResourceExhausted},
     {"BadDigest", Code::kUnavailable},
+    {"BandwidthLimitExceeded", Code::kUnavailable},
     {"IDPCommunicationError", Code::kUnavailable},
     {"IncompleteBody", Code::kUnavailable},
+    {"InternalError", Code::kUnavailable},
+    {"InvalidIdentityToken", Code::kUnavailable},  // STS may not have the issuer's keys yet
     {"OperationAborted", Code::kUnavailable},
+    {"PriorRequestNotComplete", Code::kUnavailable},
+    {"RequestLimitExceeded", Code::kUnavailable},
     {"RequestTimeout", Code::kUnavailable},
-    {"Throttling", Code::kUnavailable},
+    {"RequestTimeoutException", Code::kUnavailable},
+    {"SlowDown", Code::kUnavailable},
+    {"TooManyRequestsException", Code::kUnavailable},
     {"XAmzContentSHA256Mismatch", Code::kUnavailable},
 };
 
@@ -40,6 +50,8 @@ Code StatusCodeOf(long http, std::string_view error_code) {
   for (const auto& [name, code] : kErrorCodes) {
     if (name == error_code) return code;
   }
+  // Such as ThrottlingException, RequestThrottled and KMS.ThrottlingException.
+  if (error_code.find("Throttl") != error_code.npos) return Code::kUnavailable;
   if (http == 507) return Code::kResourceExhausted;
   if (http == 408 || http == 429 || (http >= 500 && http != 501)) return Code::kUnavailable;
   return http == 401 || http == 403 ? Code::kPermissionDenied : Code::kFailedPrecondition;
@@ -71,6 +83,31 @@ std::optional<int64_t> MillisOf(const char* rfc3339) {
 
 absl::Status BadListing(std::string_view why) {
   return absl::FailedPreconditionError(fmt::format("the answer is not a listing of S3: {}", why));
+}
+
+// Empty unless `object` has a string of that name.
+std::string JsonText(const nlohmann::json& object, const char* name) {
+  const auto found = object.find(name);
+  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+absl::StatusOr<AssumedRole> RoleOf(Credentials credentials, const char* expiration) {
+  const std::optional<int64_t> expires_ms = MillisOf(expiration);
+  if (credentials.key_id.empty() || credentials.secret.empty() || !expires_ms) {
+    return absl::FailedPreconditionError("the answer has no credentials");
+  }
+  return AssumedRole{std::move(credentials), *expires_ms};
+}
+
+std::string AdviceOn(const HttpAnswer& answer, std::string_view code) {
+  if (code == "SecondLevelDomainForbidden" || code == "PathStyleDomainForbidden") {
+    return " (this server needs --s3-virtual-host)";
+  }
+  if (code == "RequestTimeTooSkewed") return " (set this machine's clock)";
+  if (answer.code / 100 != 3 && code != "AuthorizationHeaderMalformed") return "";
+  if (answer.bucket_region.empty()) return " (check --s3-region and --s3-endpoint)";
+  return fmt::format(" (the bucket is in {}: check --s3-region and --s3-endpoint)",
+                     Quoted(answer.bucket_region, {}));
 }
 
 }  // namespace
@@ -107,13 +144,16 @@ absl::StatusOr<AssumedRole> ParseAssumedRole(std::string_view xml) {
   pugi::xml_document document;
   const pugi::xml_node node =
       RootOf(document, xml).child("AssumeRoleWithWebIdentityResult").child("Credentials");
-  Credentials credentials{node.child_value("AccessKeyId"), node.child_value("SecretAccessKey"),
-                          node.child_value("SessionToken")};
-  const std::optional<int64_t> expires_ms = MillisOf(node.child_value("Expiration"));
-  if (credentials.key_id.empty() || credentials.secret.empty() || !expires_ms) {
-    return absl::FailedPreconditionError("the answer has no credentials");
-  }
-  return AssumedRole{std::move(credentials), *expires_ms};
+  return RoleOf({node.child_value("AccessKeyId"), node.child_value("SecretAccessKey"),
+                 node.child_value("SessionToken")},
+                node.child_value("Expiration"));
+}
+
+absl::StatusOr<AssumedRole> ParseContainerRole(std::string_view json) {
+  const nlohmann::json root = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
+  return RoleOf(
+      {JsonText(root, "AccessKeyId"), JsonText(root, "SecretAccessKey"), JsonText(root, "Token")},
+      JsonText(root, "Expiration").c_str());
 }
 
 absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string_view> secrets) {
@@ -127,10 +167,12 @@ absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string
   if (const std::string message = error.child_value("Message"); !message.empty()) {
     text += ": " + Quoted(message, secrets);
   }
-  if (answer.code / 100 == 3 || code == "AuthorizationHeaderMalformed") {
-    text += " (check --s3-region and --s3-endpoint)";
-  }
-  return {StatusCodeOf(answer.code, code), text};
+  return {StatusCodeOf(answer.code, code), text + AdviceOn(answer, code)};
+}
+
+absl::Status AgentErrorOf(const HttpAnswer& answer, std::string_view token) {
+  return {StatusCodeOf(answer.code, ""),
+          fmt::format("HTTP {} {}", answer.code, Quoted(answer.body, {token}))};
 }
 
 }  // namespace kdb::store

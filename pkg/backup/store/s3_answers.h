@@ -1,4 +1,4 @@
-// Reads the XML answers of S3 and STS.
+// Reads the answers of S3, and of the services that give out credentials.
 #pragma once
 
 #include <cstdint>
@@ -27,10 +27,14 @@ struct AssumedRole {
   int64_t expires_ms = 0;
 };
 absl::StatusOr<AssumedRole> ParseAssumedRole(std::string_view xml);
+// The same from the endpoint for containers, as with EKS Pod Identity.
+absl::StatusOr<AssumedRole> ParseContainerRole(std::string_view json);
 
 // Converts an answer that is not OK to an error of store.h. UNAVAILABLE is worth another attempt,
 // and so is UNAUTHENTICATED with new credentials. The message has the server's error code and
 // text, without any of `secrets`.
 absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string_view> secrets);
+// The same for the endpoint for containers, whose errors are plain text or JSON.
+absl::Status AgentErrorOf(const HttpAnswer& answer, std::string_view token);
 
 }  // namespace kdb::store

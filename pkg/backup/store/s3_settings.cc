@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "fmt/format.h"
+#include "pkg/backup/store/http.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 
@@ -81,6 +82,40 @@ std::string BucketUrl(std::string_view endpoint, std::string_view bucket, std::s
                   : fmt::format("https://{}/{}", AwsHost("s3", region), bucket);
 }
 
+absl::StatusOr<std::string> VirtualHostUrl(std::string endpoint, const std::string& bucket) {
+  if (!HasOnlyAlnumAnd(bucket, "-.") || std::ranges::any_of(bucket, absl::ascii_isupper)) {
+    return absl::InvalidArgumentError(
+        "--s3-virtual-host needs a bucket whose name has no capital letter and no underscore");
+  }
+  const std::string_view host = AuthorityOf(endpoint);
+  if (host.starts_with('[') || host.find_first_not_of("0123456789.:") == host.npos) {
+    return absl::InvalidArgumentError(
+        "--s3-virtual-host needs an endpoint with a host name, not an IP address");
+  }
+  return endpoint.insert(endpoint.find("://") + 3, bucket + ".");
+}
+
+absl::StatusOr<std::vector<std::string>> EncryptionHeaders(const Options& options) {
+  const std::string key(absl::StripAsciiWhitespace(options.s3_kms_key));
+  std::string kind(absl::StripAsciiWhitespace(options.s3_encryption));
+  if (kind.empty() && !key.empty()) kind = "aws:kms";
+  std::vector<std::string> headers;
+  if (kind.empty()) return headers;
+  if (kind != "AES256" && kind != "aws:kms" && kind != "aws:kms:dsse") {
+    return absl::InvalidArgumentError("--s3-encryption is AES256, aws:kms or aws:kms:dsse");
+  }
+  headers.push_back("x-amz-server-side-encryption: " + kind);
+  if (key.empty()) return headers;
+  if (kind == "AES256") {
+    return absl::InvalidArgumentError("--s3-kms-key needs --s3-encryption aws:kms, not AES256");
+  }
+  if (!std::ranges::all_of(key, absl::ascii_isgraph)) {
+    return absl::InvalidArgumentError("--s3-kms-key is a key's id, alias or ARN, without spaces");
+  }
+  headers.push_back("x-amz-server-side-encryption-aws-kms-key-id: " + key);
+  return headers;
+}
+
 }  // namespace
 
 absl::StatusOr<S3Settings> S3SettingsOf(const Options& options, Variables variables) {
@@ -108,6 +143,10 @@ absl::StatusOr<S3Settings> S3SettingsOf(const Options& options, Variables variab
       FirstSet(options.s3_endpoint, variables, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
   KDB_ASSIGN_OR_RETURN(const std::string endpoint, CheckedEndpoint(s3, "S3"));
   settings.bucket_url = BucketUrl(endpoint, settings.bucket, settings.region);
+  if (options.s3_virtual_host && !endpoint.empty()) {
+    KDB_ASSIGN_OR_RETURN(settings.bucket_url, VirtualHostUrl(endpoint, settings.bucket));
+  }
+  KDB_ASSIGN_OR_RETURN(settings.put_headers, EncryptionHeaders(options));
 
   const std::string sts = FirstSet("", variables, {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"});
   KDB_ASSIGN_OR_RETURN(settings.sts_url, CheckedEndpoint(sts, "STS"));

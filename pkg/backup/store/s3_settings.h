@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -21,6 +22,7 @@ struct S3Settings {
   std::string prefix = {};      // of all keys: empty, or with a slash at its end
   std::string region = {};
   std::string ca_file = {};
+  std::vector<std::string> put_headers = {};  // these ask for encryption
   // Where a web identity token is exchanged for credentials.
   std::string sts_url = {};
   std::string sts_ca_file = {};

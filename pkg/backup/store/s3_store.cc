@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "fmt/format.h"
+#include "pkg/backup/store/signature.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 
@@ -20,6 +21,9 @@ constexpr size_t kMaxPageBytes = 8 << 20;
 constexpr int kMaxPages = 100'000;
 // PUT and DELETE are answered without a body, or with a short one.
 constexpr size_t kMaxReceiptBytes = 64 << 10;
+constexpr std::chrono::seconds kWarnEvery{30};
+// StopWaiting takes at most this long to end a pause.
+constexpr Clock::Duration kLongestSleep = std::chrono::seconds(1);
 
 absl::StatusOr<std::string> DigestOf(const EVP_MD* algorithm, std::string_view bytes) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest = {};
@@ -60,9 +64,7 @@ absl::StatusOr<std::string> S3Store::Attempt(HttpRequest request) {
 }
 
 absl::StatusOr<std::string> S3Store::Call(HttpRequest request) {
-  // S3 requires this header, and older versions of libcurl do not add it.
-  KDB_ASSIGN_OR_RETURN(const std::string sha256, DigestOf(EVP_sha256(), request.body));
-  request.headers.push_back("x-amz-content-sha256: " + absl::BytesToHexString(sha256));
+  request.headers.push_back(ContentHashHeader(request.body));
   request.region = settings_.region;
   request.ca_file = settings_.ca_file;
 
@@ -70,18 +72,38 @@ absl::StatusOr<std::string> S3Store::Call(HttpRequest request) {
   Random random(parts_.seed + static_cast<uint64_t>(start.count()));
   Clock::Duration pause = kFirstPause;
   bool renewed = false;
-  for (int attempt = 1;; ++attempt, pause *= 2) {
+  for (int attempt = 1;; ++attempt, pause = std::min<Clock::Duration>(2 * pause, kLongestPause)) {
     absl::StatusOr<std::string> body = Attempt(request);
+    if (body.ok() || absl::IsNotFound(body.status())) answered_ = true;
     const bool renews = absl::IsUnauthenticated(body.status()) && !std::exchange(renewed, true);
     if (renews) parts_.credentials->Forget();
     if (!renews && !absl::IsUnavailable(body.status())) return body;
-    if (attempt == kMaxAttempts ||
-        (attempt > 1 && parts_.clock->Monotonic() - start >= kRetryFor)) {
+    const Clock::Duration passed = parts_.clock->Monotonic() - start;
+    const Clock::Duration wait = pause / 2 + Clock::Duration(random.Uniform(pause.count() / 2));
+    if (attempt < kMaxAttempts && (attempt == 1 || passed < kRetryFor)) {
+      parts_.sleep(wait);
+      continue;
+    }
+    // Then the other calls give up too, rather than wait as long again.
+    if (passed >= kPatience) answered_ = false;
+    if (passed >= kPatience || !patient_ || !answered_) {
       return absl::Status(
           body.status().code(),
           fmt::format("{} ({} attempts)", std::string(body.status().message()), attempt));
     }
-    parts_.sleep(pause / 2 + Clock::Duration(random.Uniform(pause.count() / 2)));
+    WaitForStore(body.status(), wait);
+  }
+}
+
+void S3Store::WaitForStore(const absl::Status& error, Clock::Duration pause) {
+  const Clock::Duration now = parts_.clock->Monotonic();
+  Clock::Duration due = next_warning_;
+  if (now >= due && next_warning_.compare_exchange_strong(due, now + kWarnEvery)) {
+    parts_.warn(fmt::format("waiting up to {} minutes for the store: {}", kPatience.count(),
+                            std::string(error.message())));
+  }
+  for (; pause > Clock::Duration::zero() && patient_; pause -= kLongestSleep) {
+    parts_.sleep(std::min(pause, kLongestSleep));
   }
 }
 
@@ -93,6 +115,7 @@ absl::Status S3Store::Put(std::string_view name, std::string_view content) {
       .method = "PUT", .url = UrlOf(name), .body = content, .max_answer_bytes = kMaxReceiptBytes};
   request.headers = {"Content-MD5: " + absl::Base64Escape(md5),
                      "Content-Type: application/octet-stream"};
+  for (const std::string& header : settings_.put_headers) request.headers.push_back(header);
   const absl::Status status = Call(std::move(request)).status();
   return status.ok() ? status : Failed("write", name, WithoutNotFound(status));
 }
@@ -113,15 +136,17 @@ absl::Status S3Store::Delete(std::string_view name) {
                                                  : Failed("delete", name, status);
 }
 
-absl::StatusOr<ListingPage> S3Store::FetchPage(std::string_view start, bool only_top,
-                                               std::string_view token) {
-  const std::string prefix = settings_.prefix + std::string(start);
+absl::StatusOr<ListingPage> S3Store::FetchPage(const Listing& listing, std::string_view token) {
+  const std::string prefix = settings_.prefix + listing.start;
   // The parameters are in alphabetical order.
   std::string url = settings_.bucket_url + "/?";
   if (!token.empty()) url += fmt::format("continuation-token={}&", PercentEncoded(token));
-  if (only_top) url += "delimiter=%2F&";
+  if (listing.only_top) url += "delimiter=%2F&";
   url += "list-type=2";
   if (!prefix.empty()) url += "&prefix=" + PercentEncoded(prefix);
+  if (!listing.after.empty() && token.empty()) {
+    url += "&start-after=" + PercentEncoded(settings_.prefix + listing.after);
+  }
   KDB_ASSIGN_OR_RETURN(const std::string xml,
                        Call({.method = "GET", .url = url, .max_answer_bytes = kMaxPageBytes}));
   KDB_ASSIGN_OR_RETURN(ListingPage page, ParseListing(xml));
@@ -137,30 +162,39 @@ absl::StatusOr<ListingPage> S3Store::FetchPage(std::string_view start, bool only
   return page;
 }
 
-absl::Status S3Store::ForEachPage(std::string_view start, bool only_top,
+absl::Status S3Store::ForEachPage(const Listing& listing,
                                   absl::FunctionRef<absl::Status(ListingPage&)> take) {
   std::string token;
   for (int pages = 0; pages < kMaxPages; ++pages) {
-    absl::StatusOr<ListingPage> page = FetchPage(start, only_top, token);
+    absl::StatusOr<ListingPage> page = FetchPage(listing, token);
     if (absl::IsNotFound(page.status())) {  // the server took the request for an object's
       page = absl::FailedPreconditionError(fmt::format(
           "{} (--s3-endpoint must not name the bucket)", std::string(page.status().message())));
     }
-    if (!page.ok()) return Failed("list", start, page.status());
+    if (!page.ok()) return Failed("list", listing.start, page.status());
     KDB_RETURN_IF_ERROR(take(*page));
     if (page->next_token.empty()) return absl::OkStatus();
     token = std::move(page->next_token);
   }
-  return Failed("list", start,
+  return Failed("list", listing.start,
                 absl::OutOfRangeError(fmt::format("it has more than {} pages", kMaxPages)));
 }
 
 absl::Status S3Store::List(std::string_view folder, Visitor visit) {
+  return ListSome(folder, {}, visit);
+}
+
+absl::Status S3Store::ListSome(std::string_view folder, const Selection& selection, Visitor visit) {
   KDB_RETURN_IF_ERROR(CheckName(folder));
-  return ForEachPage(std::string(folder) + "/", /*only_top=*/false, [&](ListingPage& page) {
+  const std::string inside = std::string(folder) + "/";
+  Listing listing{.start = inside + selection.prefix};
+  if (!selection.after.empty()) listing.after = inside + selection.after;
+  return ForEachPage(listing, [&](ListingPage& page) {
     for (Object& object : page.objects) {
       object.name.erase(0, settings_.prefix.size());
-      if (CheckName(object.name).ok()) KDB_RETURN_IF_ERROR(visit(object));
+      // A server may ignore start-after.
+      if (object.name > listing.after && CheckName(object.name).ok())
+        KDB_RETURN_IF_ERROR(visit(object));
     }
     return absl::OkStatus();
   });
@@ -176,7 +210,7 @@ absl::StatusOr<std::vector<std::string>> S3Store::Folders() {
     }
     return absl::OkStatus();
   };
-  KDB_RETURN_IF_ERROR(ForEachPage("", /*only_top=*/true, take));
+  KDB_RETURN_IF_ERROR(ForEachPage({.only_top = true}, take));
   return std::vector(folders.begin(), folders.end());
 }
 

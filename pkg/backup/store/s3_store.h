@@ -1,6 +1,7 @@
 // A store whose objects are in a bucket of S3, or of a server that speaks its protocol.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -23,6 +24,10 @@ class S3Store final : public Store {
   static constexpr int kMaxAttempts = 6;
   static constexpr std::chrono::milliseconds kFirstPause{200};
   static constexpr std::chrono::seconds kRetryFor{25};
+  // A patient store that has had an answer goes on for this long instead: its settings are right.
+  static constexpr std::chrono::minutes kPatience{10};
+  static constexpr std::chrono::seconds kLongestPause{20};
+  static constexpr int kWidth = 32;
 
   struct Parts {
     std::unique_ptr<Transport> transport;
@@ -30,6 +35,9 @@ class S3Store final : public Store {
     std::unique_ptr<Clock> clock;
     std::function<void(Clock::Duration)> sleep;
     uint64_t seed = 0;  // varies the pauses
+    // See Options.
+    bool patient = true;
+    std::function<void(const std::string&)> warn = [](const std::string&) {};
   };
 
   S3Store(S3Settings settings, Parts parts);
@@ -38,9 +46,20 @@ class S3Store final : public Store {
   absl::StatusOr<std::string> Get(std::string_view name, size_t max_bytes) override;
   absl::Status Delete(std::string_view name) override;
   absl::Status List(std::string_view folder, Visitor visit) override;
+  absl::Status ListSome(std::string_view folder, const Selection& selection,
+                        Visitor visit) override;
   absl::StatusOr<std::vector<std::string>> Folders() override;
+  int width() const override { return kWidth; }
+  void StopWaiting() override { patient_ = false; }
 
  private:
+  // Both names are without the store's prefix.
+  struct Listing {
+    std::string start = {};
+    std::string after = {};
+    bool only_top = false;  // keys are grouped by their next part
+  };
+
   std::string UrlOf(std::string_view name) const;
   // Puts the operation and the object before the error's message.
   absl::Status Failed(std::string_view verb, std::string_view name,
@@ -48,14 +67,16 @@ class S3Store final : public Store {
   // Both return the body of a successful answer. Call signs and retries.
   absl::StatusOr<std::string> Call(HttpRequest request);
   absl::StatusOr<std::string> Attempt(HttpRequest request);
-  // `start` is empty or ends with a slash. With `only_top`, keys are grouped by their next part.
-  absl::StatusOr<ListingPage> FetchPage(std::string_view start, bool only_top,
-                                        std::string_view token);
-  absl::Status ForEachPage(std::string_view start, bool only_top,
+  void WaitForStore(const absl::Status& error, Clock::Duration pause);
+  absl::StatusOr<ListingPage> FetchPage(const Listing& listing, std::string_view token);
+  absl::Status ForEachPage(const Listing& listing,
                            absl::FunctionRef<absl::Status(ListingPage&)> take);
 
   const S3Settings settings_;
   const Parts parts_;
+  std::atomic<bool> patient_ = parts_.patient;
+  std::atomic<bool> answered_ = false;  // since a call last ran out of patience
+  std::atomic<Clock::Duration> next_warning_ = Clock::Duration::zero();
 };
 
 }  // namespace kdb::store

@@ -18,18 +18,26 @@ class CountedCredentials final : public CredentialSource {
 
 class S3StoreTest : public ::testing::Test {
  protected:
-  S3StoreTest() {
+  S3StoreTest() { Make(); }
+
+  void Make(bool patient = true, std::vector<std::string> put_headers = {}) {
     auto transport = std::make_unique<FakeTransport>();
     auto clock = std::make_unique<SetClock>();
     http_ = transport.get();
     const auto sleep = [this, &elapsed = clock->elapsed](Clock::Duration pause) {
       pauses_.push_back(pause);
       elapsed += pause + attempt_takes_;
+      slept_ += pause;
+      if (slept_ >= stop_after_) store_->StopWaiting();
     };
     store_ = std::make_unique<S3Store>(
-        S3Settings{.bucket = "b", .bucket_url = "http://s3/b", .prefix = "p &+/"},
+        S3Settings{.bucket = "b",
+                   .bucket_url = "http://s3/b",
+                   .prefix = "p &+/",
+                   .put_headers = std::move(put_headers)},
         S3Store::Parts{std::move(transport), std::make_unique<CountedCredentials>(),
-                       std::move(clock), sleep});
+                       std::move(clock), sleep, 0, patient,
+                       [this](const std::string& text) { warnings_.push_back(text); }});
   }
 
   static std::string Key(std::string_view name) {
@@ -48,6 +56,9 @@ class S3StoreTest : public ::testing::Test {
   FakeTransport* http_ = nullptr;
   std::vector<Clock::Duration> pauses_;
   Clock::Duration attempt_takes_{0};
+  Clock::Duration slept_{0};
+  Clock::Duration stop_after_ = Clock::Duration::max();
+  std::vector<std::string> warnings_;
   std::unique_ptr<S3Store> store_;
 };
 
@@ -110,6 +121,10 @@ TEST_F(S3StoreTest, DoesNotRetryWhatWillNotChange) {
       {HttpAnswer{404, "not found"}, StatusCode::kFailedPrecondition, "HTTP 404"},
       {S3Error(403, "InvalidAccessKeyId"), StatusCode::kPermissionDenied, "InvalidAccessKeyId"},
       {S3Error(301, "PermanentRedirect"), StatusCode::kFailedPrecondition, "--s3-region"},
+      {HttpAnswer{301, "", "eu-west-1"}, StatusCode::kFailedPrecondition, "is in eu-west-1"},
+      {S3Error(403, "SecondLevelDomainForbidden"), StatusCode::kPermissionDenied, "-virtual-host"},
+      {S3Error(403, "PathStyleDomainForbidden"), StatusCode::kPermissionDenied, "-virtual-host"},
+      {S3Error(409, "FileImmutable"), StatusCode::kPermissionDenied, "FileImmutable"},
       {S3Error(403, "QuotaExceeded"), StatusCode::kResourceExhausted, "QuotaExceeded"},
       {HttpAnswer{507}, StatusCode::kResourceExhausted, "507"},
       {HttpAnswer{501}, StatusCode::kFailedPrecondition, "501"},
@@ -149,6 +164,66 @@ TEST_F(S3StoreTest, GivesUpSoonerWhenAttemptsAreSlow) {
   http_->answers = {absl::UnavailableError("stalled")};
   attempt_takes_ = S3Store::kRetryFor;
   EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "stalled (2 attempts)"));
+}
+
+TEST_F(S3StoreTest, RetriesThrottlingWhateverItsStatus) {
+  for (const char* code : {"ThrottlingException", "KMS.ThrottlingException", "RequestThrottled",
+                           "RequestLimitExceeded", "SlowDown"}) {
+    http_->answers = {S3Error(400, code), HttpAnswer{200}};
+    EXPECT_EQ(store_->Put("a", ""), absl::OkStatus()) << code;
+  }
+}
+
+TEST_F(S3StoreTest, RidesOutMinutesOfOutageOnceTheStoreHasAnswered) {
+  http_->answers.assign(25, S3Error(503, "SlowDown"));
+  http_->answers.push_front(Page(Key("a/1"), "t"));
+  http_->answers.push_back(Page(Key("a/2")));
+  EXPECT_THAT(NamesIn(*store_, "a"), ElementsAre("a/1", "a/2"));
+  EXPECT_GT(slept_, std::chrono::minutes(3));
+  EXPECT_LT(slept_, 25 * S3Store::kLongestPause);
+  EXPECT_THAT(warnings_.at(0), HasSubstr("SlowDown"));
+  EXPECT_LT(warnings_.size(), 15);
+}
+
+TEST_F(S3StoreTest, WaitsOnlyOnceForAStoreThatStaysAway) {
+  http_->answers = {HttpAnswer{200}, HttpAnswer{503}};
+  ASSERT_EQ(store_->Put("a", ""), absl::OkStatus());
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "attempts"));
+  EXPECT_GE(slept_, S3Store::kPatience);
+  EXPECT_LE(slept_, S3Store::kPatience + S3Store::kLongestPause);
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "(6 attempts)"));
+}
+
+TEST_F(S3StoreTest, StopWaitingEndsAPause) {
+  http_->answers = {HttpAnswer{200}, HttpAnswer{503}};
+  ASSERT_EQ(store_->Put("a", ""), absl::OkStatus());
+  stop_after_ = std::chrono::minutes(1);
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable));
+  EXPECT_LE(slept_, stop_after_ + std::chrono::seconds(1));
+}
+
+TEST_F(S3StoreTest, AnImpatientStoreLeavesOutagesToItsCaller) {
+  Make(/*patient=*/false);
+  http_->answers = {HttpAnswer{200}, HttpAnswer{503}};
+  ASSERT_EQ(store_->Put("a", ""), absl::OkStatus());
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kUnavailable, "(6 attempts)"));
+}
+
+TEST_F(S3StoreTest, TheServerChoosesTheNamesOfASelection) {
+  http_->answers = {Page(Key("a/10") + Key("a/12"))};
+  EXPECT_THAT(NamesIn(*store_, "a", {.prefix = "1", .after = "11"}), ElementsAre("a/12"));
+  EXPECT_EQ(http_->sent.at(0).line,
+            "GET http://s3/b/?list-type=2&prefix=p%20%26%2B%2Fa%2F1"
+            "&start-after=p%20%26%2B%2Fa%2F11");
+}
+
+// S3 refuses a GET that has the header.
+TEST_F(S3StoreTest, OnlyUploadsAskForEncryption) {
+  const std::string header = "x-amz-server-side-encryption: AES256";
+  Make(/*patient=*/true, {header});
+  ASSERT_TRUE(store_->Put("a", "").ok() && store_->Get("a", 1).ok());
+  EXPECT_THAT(http_->sent.at(0).headers, ::testing::Contains(header));
+  EXPECT_THAT(http_->sent.at(1).headers, Not(::testing::Contains(header)));
 }
 
 TEST_F(S3StoreTest, RenewsExpiredCredentialsOnce) {

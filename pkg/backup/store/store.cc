@@ -36,4 +36,11 @@ absl::Status CheckName(std::string_view name) {
                   absl::CHexEscape(std::string(name.substr(0, kMaxNameBytes)))));
 }
 
+absl::Status Store::ListSome(std::string_view folder, const Selection& selection, Visitor visit) {
+  return List(folder, [&](const Object& object) {
+    const std::string_view name = std::string_view(object.name).substr(folder.size() + 1);
+    return selection.Has(name) ? visit(object) : absl::OkStatus();
+  });
+}
+
 }  // namespace kdb::store

@@ -62,6 +62,12 @@ TEST_P(StoreContract, ListVisitsEverythingBelowTheFolder) {
   EXPECT_THAT(NamesIn(*store_, "missing"), IsEmpty());
 }
 
+TEST_P(StoreContract, ListSomeChoosesByPrefixAndOrder) {
+  for (const char* name : {"a/10", "a/11", "a/12", "a/2", "ab/12"}) Put(name);
+  EXPECT_THAT(NamesIn(*store_, "a", {.prefix = "1"}), ElementsAre("a/10", "a/11", "a/12"));
+  EXPECT_THAT(NamesIn(*store_, "a", {.after = "11"}), ElementsAre("a/12", "a/2"));
+}
+
 TEST_P(StoreContract, ListGivesSizeAndTime) {
   Put("a/1", "four");
   Object seen;
