@@ -61,6 +61,15 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
   return absl::OkStatus();
 }
 
+void PrintFinding(const backup::Finding& finding) {
+  Print(stdout, "{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
+        fmt::join(finding.groups, ", "),
+        finding.before_ms
+            ? fmt::format("before it: {}--at {}", finding.untimed ? "--allow-stale " : "",
+                          backup::FormatTime(*finding.before_ms))
+            : "nothing before it can be restored");
+}
+
 }  // namespace
 
 absl::Status ListVerb(Invocation& run) {
@@ -93,15 +102,8 @@ absl::Status FindVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(*repository));
   if (inventory.marks.empty())
     return absl::NotFoundError("the store has no archived log; kdb-backup archive writes it");
+  options.found = PrintFinding;
   KDB_ASSIGN_OR_RETURN(const auto findings, backup::FindCommands(*repository, inventory, options));
-  for (const backup::Finding& finding : findings) {
-    Print(stdout, "{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
-          fmt::join(finding.groups, ", "),
-          finding.before_ms
-              ? fmt::format("before it: {}--at {}", finding.untimed ? "--allow-stale " : "",
-                            backup::FormatTime(*finding.before_ms))
-              : "nothing before it can be restored");
-  }
   if (!findings.empty()) return absl::OkStatus();
   return absl::NotFoundError(
       fmt::format("no such command in the log up to {}. The commands of a script are not in it: "

@@ -27,11 +27,13 @@ Invocation::Invocation(BackupFlags flags)
   process::LimitGrpcLog(obs::NullLogger());  // a failed call names its cause
 }
 
-absl::StatusOr<store::Store*> Invocation::OpenStore(bool writes) {
+absl::StatusOr<store::Store*> Invocation::OpenStore(bool writes, bool patient) {
   store::Options options = flags_.store;
   options.create = writes;
-  KDB_ASSIGN_OR_RETURN(store_, store::Open(options));
-  return store_.get();
+  options.patient = patient;
+  options.warn = [logger = logger_](const std::string& text) { logger->warn("{}", text); };
+  KDB_ASSIGN_OR_RETURN(auto store, store::Open(options));
+  return stores_.emplace_back(std::move(store)).get();
 }
 
 absl::StatusOr<std::unique_ptr<backup::Repository>> Invocation::OpenRepository() {

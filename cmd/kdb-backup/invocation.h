@@ -32,6 +32,7 @@ struct BackupFlags {
   std::string at;
   bool allow_stale = false;
   std::string scratch;
+  int keep_free = 0;  // percent
   bool any_architecture = false;
   bool allow_mismatch = false;
 
@@ -62,7 +63,8 @@ class Invocation {
   const obs::Logger& logger() const { return logger_; }
   obs::Registry& metrics() { return metrics_; }
 
-  absl::StatusOr<store::Store*> OpenStore(bool writes = false);
+  // The store lives as long as this object. For `patient`, see store::Options.
+  absl::StatusOr<store::Store*> OpenStore(bool writes = false, bool patient = true);
   // Takes the cluster of --cluster, or the only one that the store has.
   absl::StatusOr<std::unique_ptr<backup::Repository>> OpenRepository();
   // The policy follows the files of --tls-dir.
@@ -83,7 +85,7 @@ class Invocation {
   const SystemClock clock_;
   const obs::Logger logger_;
   obs::Registry metrics_;
-  std::unique_ptr<store::Store> store_;
+  std::vector<std::unique_ptr<store::Store>> stores_;
   std::map<std::string, std::variant<std::string, uint64_t>> report_;
   std::unique_ptr<Executor> tls_thread_;
   std::unique_ptr<Periodic> tls_check_;

@@ -95,6 +95,14 @@ class Verbs {
                    "Directory with the files AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (default: "
                    "the environment)")
         ->envname("KDB_S3_CREDENTIALS");
+    app.add_flag("--s3-virtual-host", store.s3_virtual_host,
+                 "Put the bucket's name before the endpoint's host, not into its path")
+        ->envname("KDB_S3_VIRTUAL_HOST");
+    app.add_option("--s3-encryption", store.s3_encryption,
+                   "Have the server encrypt new objects: AES256, aws:kms or aws:kms:dsse")
+        ->envname("KDB_S3_ENCRYPTION");
+    app.add_option("--s3-kms-key", store.s3_kms_key, "The key for aws:kms, which it implies")
+        ->envname("KDB_S3_KMS_KEY");
     app.add_option("--cluster", flags_.cluster,
                    "Id of the backed-up cluster, if the store has several")
         ->envname("KDB_CLUSTER");
@@ -130,6 +138,9 @@ class Verbs {
     app.add_option("--scratch", flags_.scratch, "Directory with room for the largest group")
         ->envname("TMPDIR")
         ->capture_default_str();
+    app.add_option("--keep-free", flags_.keep_free, "Percent of that disk that must stay free")
+        ->envname("KDB_KEEP_FREE")
+        ->check(CLI::Range(0, 99));
     app.add_flag(
            "--any-architecture", flags_.any_architecture,
            "Replay on another kind of processor than the servers had. INCRBYFLOAT, and floating "

@@ -42,6 +42,7 @@ absl::StatusOr<std::unique_ptr<Scratch>> Scratch::Open(const Invocation& run) {
   };
   scratch->options_.any_architecture = flags.any_architecture;
   scratch->options_.allow_mismatch = flags.allow_mismatch;
+  scratch->options_.keep_free_percent = flags.keep_free;
   scratch->options_.logger = run.logger();
   scratch->options_.progress = PrintedProgress();
   return scratch;

@@ -22,6 +22,8 @@ namespace {
 
 using std::chrono::seconds;
 
+constexpr size_t kMaxPruneErrorBytes = 1000;  // in the report
+
 absl::StatusOr<std::optional<backup::PruneOptions>> RetentionOf(const BackupFlags& flags) {
   if (flags.keep.empty()) return std::nullopt;
   backup::PruneOptions options{.dry_run = flags.dry_run};
@@ -37,6 +39,10 @@ absl::Status PruneAndTell(backup::Repository& repository, const backup::PruneOpt
   for (const std::string& id : pruned.backups) Print(stdout, "{} backup {}\n", deleted, id);
   Print(stdout, "kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
         pruned.objects);
+  if (pruned.refused > 0) {
+    Print(stdout, "the store refused to delete {} objects; the next prune tries again: {}\n",
+          pruned.refused, std::string(pruned.first_refusal.message()));
+  }
   return absl::OkStatus();
 }
 
@@ -56,27 +62,31 @@ absl::Status CreateAndTell(Invocation& run, backup::Servers& servers,
   return absl::OkStatus();
 }
 
-// Runs the archiver's steps, each on a thread of its own.
+// Runs the archiver's steps, each on a thread of its own. They are repeated anyway, so only a
+// backup waits through an outage, with `patient_store`.
 class ArchiveThreads {
  public:
   ArchiveThreads(Invocation& run, backup::RpcServers& servers, backup::Repository& repository,
-                 seconds interval, std::optional<backup::PruneOptions> retention)
+                 store::Store& patient_store, seconds interval,
+                 std::optional<backup::PruneOptions> retention)
       : run_(run),
         servers_(servers),
         repository_(repository),
+        patient_store_(patient_store),
         interval_(interval),
         retention_(retention) {
     archiver_.KeepLog();
     MarkStep();
-    UploadStep();
     marks_.emplace(*mark_thread_, seconds(1), [this] { MarkStep(); });
     keeps_.emplace(*keep_thread_, kKeepLogEvery, [this] { KeepStep(); });
+    UploadStep();  // the first one lists the store, and marks must not wait for that
     uploads_.emplace(*upload_thread_, interval, [this] { UploadStep(); });
     backups_.emplace(*backup_thread_, seconds(1), [this] { BackupStep(); });
   }
 
   // Archives all that was written so far.
   absl::Status Stop() {
+    patient_store_.StopWaiting();
     marks_.reset();
     uploads_.reset();
     MarkStep();
@@ -127,7 +137,10 @@ class ArchiveThreads {
     run_.logger()->info("taking a backup: {}", why);
     backoff_ = std::min(2 * backoff_, kLongestBackoff);
     backuppb::Manifest manifest;
-    KDB_RETURN_IF_ERROR(CreateAndTell(run_, servers_, repository_, &manifest));
+    backup::Repository patient(patient_store_, repository_.cluster_id());
+    const absl::Status created = CreateAndTell(run_, servers_, patient, &manifest);
+    metrics_.uploaded.Increment(static_cast<double>(patient.uploaded_bytes()));
+    KDB_RETURN_IF_ERROR(created);
     backoff_ = interval_;
     return archiver_.WhyBackUp().status();  // the metrics show the new backup at once
   }
@@ -135,6 +148,7 @@ class ArchiveThreads {
   Invocation& run_;
   backup::RpcServers& servers_;
   backup::Repository& repository_;
+  store::Store& patient_store_;
   const seconds interval_;
   const std::optional<backup::PruneOptions> retention_;
   backup::ArchiveMetrics metrics_{run_.metrics()};
@@ -176,17 +190,25 @@ absl::Status CreateVerb(Invocation& run) {
   run.Note("time", backup::FormatTime(manifest.mark().time_ms()));
   run.Note("bytes", backup::BytesOf(manifest));
   run.Note("uploaded", manifest.uploaded_bytes());
+  // The backup is complete. A failure from here on would make a scheduler take it again.
   if (retention) {
     // The mark has the cluster's time, so a clock that is ahead here deletes nothing early.
     const int64_t now_ms = std::min(run.clock().WallMillis(),
                                     manifest.mark().time_ms() + (run.clock().Monotonic() - began) /
                                                                     std::chrono::milliseconds(1));
     const absl::Status pruned = PruneAndTell(repository, *retention, now_ms);
-    if (!pruned.ok()) return WithContext("the backup is complete, but prune failed", pruned);
+    if (!pruned.ok()) {
+      run.logger()->warn("the backup is complete, but prune failed: {}",
+                         std::string(pruned.message()));
+      run.Note("pruneError", std::string(pruned.message().substr(0, kMaxPruneErrorBytes)));
+    }
   }
   if (run.flags().report.empty()) return absl::OkStatus();
-  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(repository));
-  run.NoteWindow(inventory);
+  if (const auto inventory = backup::ReadInventory(repository); inventory.ok()) {
+    run.NoteWindow(*inventory);
+  } else {
+    run.logger()->warn("the report has no window: {}", std::string(inventory.status().message()));
+  }
   return absl::OkStatus();
 }
 
@@ -196,7 +218,8 @@ absl::Status ArchiveVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const seconds interval, backup::ParseDuration(run.flags().interval));
   if (interval < seconds(1) || interval > seconds(120))
     return absl::InvalidArgumentError("--interval is 1s to 2m");
-  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore(/*writes=*/true));
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore(/*writes=*/true, /*patient=*/false));
+  KDB_ASSIGN_OR_RETURN(store::Store * patient_store, run.OpenStore(/*writes=*/true));
   std::unique_ptr<obs::AdminHttp> http;
   if (!run.flags().http.empty()) {
     auto fine = [] { return absl::OkStatus(); };
@@ -205,7 +228,7 @@ absl::Status ArchiveVerb(Invocation& run) {
   }
   KDB_ASSIGN_OR_RETURN(const auto servers, run.Connect());
   backup::Repository repository(*store, servers->Catalog().cluster_id());
-  ArchiveThreads threads(run, *servers, repository, interval, retention);
+  ArchiveThreads threads(run, *servers, repository, *patient_store, interval, retention);
   process::WaitForSignal(*run.logger());
   return threads.Stop();
 }

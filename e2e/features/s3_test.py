@@ -4,6 +4,7 @@ fail, with wrong settings, and with a store that hangs or is gone while the arch
 
 import collections
 import contextlib
+import datetime
 import itertools
 import json
 import socket
@@ -149,6 +150,33 @@ def outages(test, tool, weed, relay, source):
     expect_restored(test, tool, source, "after-outages", *weed.flags)
 
 
+def long_waits(test, tool, weed, relay, source):
+    """An outage outlasts the first six attempts of a backup, and a restarted archive waits as long for its first listing."""
+    with Relay(weed.ports["s3.port"]) as held:
+        held.set(lambda method, path: Fault.HELD)
+        archive = tool.start("archive", "--interval", "1s", "--s3-endpoint", held.endpoint)
+        wait_for("the archive's first request", lambda: held.seen, 60, step=0.1)
+        meanwhile = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=3)
+        attempts = collections.Counter()
+
+        def rule(method, path):
+            attempts[path] += method == "PUT"
+            if method == "PUT" and max(attempts.values()) <= 6:
+                return Fault.BUSY
+            return Fault.DENIED if method == "DELETE" else None
+
+        relay.set(rule)
+        output = tool.run("create", "--full", "--keep", "0s", "--s3-endpoint", relay.endpoint)
+        for words in ("waiting up to 10 minutes", "the backup is complete, but prune failed"):
+            expect(output, words in output, True)
+        held.set()
+        archive.terminate()
+        tool.finish(archive)
+    tool.run("verify", "--deep", "--at", meanwhile.isoformat(), *weed.flags)
+    relay.set(lambda method, path: Fault.MOVED)
+    tool.refused("the bucket is in elsewhere-1", "list", "--s3-endpoint", relay.endpoint)
+
+
 def s3(test):
     with contextlib.ExitStack() as stack:
         weed = stack.enter_context(Seaweed(test.work / "seaweed", https=True))
@@ -166,7 +194,7 @@ def s3(test):
         giving_up = tool.start("list", "--s3-endpoint", f"http://127.0.0.1:{refusing.getsockname()[1]}")
 
         wrong_settings(test, tool, weed)
-        for scene in (paged_listings, retries, outages):
+        for scene in (paged_listings, retries, outages, long_waits):
             test.say(scene.__name__)
             scene(test, tool, weed, relay, source)
         tool.finish(giving_up, 1, "attempts)")

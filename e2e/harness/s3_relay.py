@@ -10,6 +10,8 @@ from typing import Any, Callable, Optional
 class Fault(enum.Enum):
     BUSY = enum.auto()  # HTTP 503
     THROTTLED = enum.auto()  # HTTP 429
+    DENIED = enum.auto()  # HTTP 403
+    MOVED = enum.auto()  # HTTP 301, to the region "elsewhere-1"
     CLOSED = enum.auto()  # the request does not reach the server
     UNANSWERED = enum.auto()  # the server carries it out, and its answer is lost
     CUT = enum.auto()  # half of the answer arrives
@@ -68,12 +70,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         if fault in (Fault.BUSY, Fault.THROTTLED):
             status, answer = 503 if fault == Fault.BUSY else 429, b"<Error><Code>SlowDown</Code></Error>"
+        elif fault in (Fault.DENIED, Fault.MOVED):
+            status, answer = 403 if fault == Fault.DENIED else 301, b""
         else:
             status, answer = self.forward(bytes([body[0] ^ 1]) + body[1:] if fault == Fault.DAMAGED else body)
         if fault == Fault.UNANSWERED:
             return
         self.send_response(status)
         self.send_header("Content-Length", str(len(answer)))
+        if fault == Fault.MOVED:
+            self.send_header("X-Amz-Bucket-Region", "elsewhere-1")
         self.end_headers()
         self.wfile.write(answer[:len(answer) // 2] if fault == Fault.CUT else answer)
 

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -31,12 +32,12 @@ class SteppedClock final : public Clock {
  public:
   Duration Monotonic() const override { return passed_; }
   int64_t WallMillis() const override {
-    return 1'800'000'000'000 + passed_ / std::chrono::milliseconds(1);
+    return 1'800'000'000'000 + Monotonic() / std::chrono::milliseconds(1);
   }
-  void Advance(Duration time) { passed_ += time; }
+  void Advance(Duration time) { passed_ = Monotonic() + time; }
 
  private:
-  Duration passed_{0};
+  std::atomic<Duration> passed_ = Duration::zero();
 };
 
 // The clock of another machine.

@@ -4,13 +4,14 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <map>
-#include <span>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/entry.h"
@@ -70,26 +71,6 @@ std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindO
     }
   }
   return std::nullopt;
-}
-
-absl::Status SearchSegment(Repository& repository, uint64_t gid, const LogSpan& span,
-                           const FindOptions& options, std::deque<Hit>& hits) {
-  backuppb::Segment segment;
-  const absl::Status read = repository.Read(Repository::NameOf(gid, span), &segment);
-  if (!read.ok()) return absl::IsNotFound(read) ? absl::OkStatus() : read;  // pruned just now
-  for (const raftpb::Entry& entry : segment.entries()) {
-    const bool seen = !hits.empty() && hits.back().timeline == span.timeline &&
-                      entry.index() <= hits.back().index;
-    if (entry.type() != 0 || seen) continue;
-    const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
-    if (!decoded.ok() || decoded->leader_time_ms < options.since_ms) continue;
-    if (std::optional<std::string> text = MatchEntry(*decoded, options)) {
-      hits.push_back(
-          {span.timeline, gid, entry.index(), decoded->leader_time_ms, *std::move(text)});
-      if (hits.size() > options.limit) hits.pop_front();
-    }
-  }
-  return absl::OkStatus();
 }
 
 std::vector<Hits> JoinHits(Hits hits) {
@@ -154,41 +135,162 @@ absl::Status PlaceAmongMarks(Repository& repository, const Inventory& inventory,
   return absl::OkStatus();
 }
 
+absl::StatusOr<Finding> FindingOf(Repository& repository, const Inventory& inventory,
+                                  const Hits& parts) {
+  Finding finding;
+  finding.time_ms = parts[0].time_ms;
+  finding.text = parts[0].text;
+  for (const Hit& hit : parts) finding.groups.push_back(hit.gid);
+  std::ranges::sort(finding.groups);
+  KDB_RETURN_IF_ERROR(PlaceAmongMarks(repository, inventory, parts, finding));
+  return finding;
+}
+
+// Reads the logs of all groups and timelines backwards, at about the same pace.
+class LogSearch {
+ public:
+  LogSearch(Repository& repository, const Inventory& inventory, const FindOptions& options)
+      : repository_(repository), inventory_(inventory), options_(options) {}
+
+  absl::StatusOr<std::vector<Finding>> Run() {
+    KDB_RETURN_IF_ERROR(ListLogs());
+    Requests<absl::StatusOr<std::string>> objects(repository_.width());
+    std::deque<Log*> asked;
+    for (uint64_t done = 0; findings_.size() < options_.limit;) {
+      for (Log* log = NextToAsk(); log != nullptr; log = NextToAsk()) {
+        const LogSpan& span = log->spans[log->asked];
+        if (!objects.HasRoom(span.bytes)) break;
+        objects.Add(span.bytes, [this, name = Repository::NameOf(log->gid, span)] {
+          return repository_.Fetch(name);
+        });
+        ++log->asked;
+        asked.push_back(log);
+      }
+      if (asked.empty()) break;
+      KDB_RETURN_IF_ERROR(Search(*asked.front(), objects.Next()));
+      asked.pop_front();
+      KDB_RETURN_IF_ERROR(ReportWholeCommands());
+      options_.progress("searching the log", ++done, segments_);
+    }
+    std::ranges::reverse(findings_);
+    std::ranges::stable_sort(findings_, {}, &Finding::time_ms);
+    return std::move(findings_);
+  }
+
+ private:
+  // Of one group in one timeline.
+  struct Log {
+    uint64_t gid = 0;
+    std::vector<LogSpan> spans = {};  // the newest first
+    size_t asked = 0;
+    size_t searched = 0;
+    int64_t reached_ms = INT64_MAX;                       // no entry that is left is later
+    std::vector<std::pair<uint64_t, int64_t>> hits = {};  // index and time
+  };
+
+  absl::Status ListLogs() {
+    KDB_ASSIGN_OR_RETURN(const auto groups, repository_.ListLog());
+    for (const auto& [gid, spans] : groups) {
+      std::map<uint64_t, std::vector<LogSpan>> timelines;
+      for (const LogSpan& span : spans) {
+        if (span.modified_ms + kOneCommandMs >= options_.since_ms)
+          timelines[span.timeline].push_back(span);
+      }
+      for (auto& [timeline, log] : timelines) {
+        std::ranges::stable_sort(log, std::greater(), &LogSpan::last);
+        segments_ += log.size();
+        logs_.push_back({.gid = gid, .spans = std::move(log)});
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  bool IsFull(const Log& log) const { return log.hits.size() >= options_.limit; }
+
+  // The times of the objects only choose the order, because a copy of a store has other ones. Each
+  // log's newest segment comes first: until it is read, no hit is known to be the newest.
+  Log* NextToAsk() {
+    Log* next = nullptr;
+    auto time = [](const Log& log) { return log.spans[log.asked].modified_ms; };
+    for (Log& log : logs_) {
+      if (log.asked == log.spans.size() || IsFull(log)) continue;
+      if (log.asked == 0) return &log;
+      if (next == nullptr || time(log) > time(*next)) next = &log;
+    }
+    return next;
+  }
+
+  absl::Status Search(Log& log, const absl::StatusOr<std::string>& object) {
+    const LogSpan& span = log.spans[log.searched++];
+    if (IsFull(log) || absl::IsNotFound(object.status())) return absl::OkStatus();  // or pruned
+    KDB_RETURN_IF_ERROR(object.status());
+    backuppb::Segment segment;
+    KDB_RETURN_IF_ERROR(repository_.Decode(Repository::NameOf(log.gid, span), *object, &segment));
+    for (int i = segment.entries_size(); i-- > 0 && !IsFull(log);) {
+      const raftpb::Entry& entry = segment.entries(i);
+      if (entry.type() != 0) continue;
+      const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+      if (!decoded.ok()) continue;
+      log.reached_ms = decoded->leader_time_ms;
+      if (decoded->leader_time_ms < options_.since_ms) continue;
+      std::optional<std::string> text = MatchEntry(*decoded, options_);
+      const std::pair<uint64_t, int64_t> place(entry.index(), decoded->leader_time_ms);
+      // Segments may overlap.
+      if (!text || std::ranges::find(log.hits, place) != log.hits.end()) continue;
+      log.hits.push_back(place);
+      open_.push_back({span.timeline, log.gid, place.first, place.second, *std::move(text)});
+    }
+    return absl::OkStatus();
+  }
+
+  // Removes and returns the hits that no earlier one can belong to, not even one yet to be found.
+  Hits TakeWholeCommands() {
+    int64_t reached_ms = INT64_MIN;
+    for (const Log& log : logs_) {
+      if (log.searched < log.spans.size() && !IsFull(log))
+        reached_ms = std::max(reached_ms, log.reached_ms);
+    }
+    std::ranges::sort(open_, {}, [](const Hit& hit) { return std::pair(hit.time_ms, hit.index); });
+    auto first = open_.begin();
+    for (; first != open_.end() && first->time_ms - kOneCommandMs <= reached_ms; ++first)
+      reached_ms = std::max(reached_ms, first->time_ms);
+    Hits whole(first, open_.end());
+    open_.erase(first, open_.end());
+    return whole;
+  }
+
+  absl::Status ReportWholeCommands() {
+    std::vector<Hits> commands = JoinHits(TakeWholeCommands());
+    std::ranges::reverse(commands);
+    commands.resize(std::min(commands.size(), options_.limit - findings_.size()));
+    Requests<absl::StatusOr<Finding>> placed(repository_.width());
+    for (const Hits& parts : commands) {
+      placed.Add(inventory_.marks.size() * sizeof(MarkSpan),
+                 [this, &parts] { return FindingOf(repository_, inventory_, parts); });
+    }
+    while (!placed.empty()) {
+      KDB_ASSIGN_OR_RETURN(Finding finding, placed.Next());
+      options_.found(finding);
+      findings_.push_back(std::move(finding));
+    }
+    return absl::OkStatus();
+  }
+
+  Repository& repository_;
+  const Inventory& inventory_;
+  const FindOptions& options_;
+  std::vector<Log> logs_;
+  uint64_t segments_ = 0;
+  Hits open_;                      // not reported yet
+  std::vector<Finding> findings_;  // the newest first
+};
+
 }  // namespace
 
 absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
                                                   const Inventory& inventory,
                                                   const FindOptions& options) {
-  KDB_ASSIGN_OR_RETURN(auto logs, repository.ListLog());
-  uint64_t total = 0;
-  for (auto& [gid, spans] : logs) {
-    std::erase_if(spans, [&](const LogSpan& span) {
-      return span.modified_ms + kOneCommandMs < options.since_ms;
-    });
-    total += spans.size();
-  }
-  Hits all;
-  uint64_t done = 0;
-  for (const auto& [gid, spans] : logs) {
-    std::deque<Hit> hits;
-    for (const LogSpan& span : spans) {
-      KDB_RETURN_IF_ERROR(SearchSegment(repository, gid, span, options, hits));
-      options.progress("searching the log", ++done, total);
-    }
-    all.insert(all.end(), hits.begin(), hits.end());
-  }
-  const std::vector<Hits> commands = JoinHits(std::move(all));
-  std::vector<Finding> findings;
-  for (const Hits& parts : std::span(commands).last(std::min(commands.size(), options.limit))) {
-    Finding& finding = findings.emplace_back();
-    finding.time_ms = parts[0].time_ms;
-    finding.text = parts[0].text;
-    for (const Hit& hit : parts) finding.groups.push_back(hit.gid);
-    std::ranges::sort(finding.groups);
-    KDB_RETURN_IF_ERROR(PlaceAmongMarks(repository, inventory, parts, finding));
-  }
-  std::ranges::stable_sort(findings, {}, &Finding::time_ms);
-  return findings;
+  return LogSearch(repository, inventory, options).Run();
 }
 
 }  // namespace kdb::backup

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,14 +12,6 @@
 
 namespace kdb::backup {
 
-struct FindOptions {
-  std::string command;   // in any case
-  std::string argument;  // a glob that one of its arguments must match; empty: none must
-  int64_t since_ms = 0;
-  size_t limit = 20;  // the newest ones are returned
-  Progress progress = NoProgress;
-};
-
 // One command of a client. It may have run in several groups.
 struct Finding {
   int64_t time_ms = 0;  // log time, moved between the marks around it if it is not there
@@ -26,6 +19,15 @@ struct Finding {
   std::vector<uint64_t> groups;
   std::optional<int64_t> before_ms;  // the last restorable time that has none of its effects
   bool untimed = false;              // that is the time of an untimed mark
+};
+
+struct FindOptions {
+  std::string command;   // in any case
+  std::string argument;  // a glob that one of its arguments must match; empty: none must
+  int64_t since_ms = 0;
+  size_t limit = 20;  // the search goes back in time, and ends when it has found this many
+  Progress progress = NoProgress;
+  std::function<void(const Finding&)> found = [](const Finding&) {};  // gets each one at once
 };
 
 // Oldest first. Commands in transactions are found; those that a script runs are not in the log.

@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/backup/requests.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
 namespace {
+
+// The manifest of about a terabyte.
+constexpr uint64_t kLargeManifestBytes = 8 << 20;
 
 int64_t TimeOfBackup(const BackupSummary& backup) { return backup.mark.time_ms(); }
 
@@ -55,6 +59,16 @@ std::vector<Window> JoinWindows(const Inventory& inventory, bool with_stale, boo
   return windows;
 }
 
+absl::StatusOr<BackupSummary> ReadSummary(Repository& repository, const std::string& id) {
+  KDB_ASSIGN_OR_RETURN(const backuppb::Manifest manifest, ReadManifest(repository, id));
+  const auto& retired = manifest.catalog().retired();
+  return BackupSummary{.id = id,
+                       .mark = manifest.mark(),
+                       .retired = {retired.begin(), retired.end()},
+                       .bytes = BytesOf(manifest),
+                       .uploaded_bytes = manifest.uploaded_bytes()};
+}
+
 }  // namespace
 
 absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const std::string& id) {
@@ -67,16 +81,15 @@ absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const st
 absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
   Inventory inventory;
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> ids, repository.ListBackups());
+  Requests<absl::StatusOr<BackupSummary>> summaries(repository.width());
   for (const std::string& id : ids) {
-    const absl::StatusOr<backuppb::Manifest> manifest = ReadManifest(repository, id);
-    const absl::Status& read = manifest.status();
+    summaries.Add(kLargeManifestBytes, [&repository, id] { return ReadSummary(repository, id); });
+  }
+  while (!summaries.empty()) {
+    absl::StatusOr<BackupSummary> summary = summaries.Next();
+    const absl::Status read = summary.status();
     if (read.ok()) {
-      const auto& retired = manifest->catalog().retired();
-      inventory.backups.push_back({.id = id,
-                                   .mark = manifest->mark(),
-                                   .retired = {retired.begin(), retired.end()},
-                                   .bytes = BytesOf(*manifest),
-                                   .uploaded_bytes = manifest->uploaded_bytes()});
+      inventory.backups.push_back(*std::move(summary));
     } else if (absl::IsDataLoss(read) || absl::IsUnimplemented(read)) {
       inventory.damaged.push_back(read);
     } else if (!absl::IsNotFound(read)) {  // else it was pruned just now

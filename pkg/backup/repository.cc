@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "pkg/backup/envelope.h"
+#include "pkg/backup/requests.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 
@@ -50,6 +51,11 @@ std::optional<std::array<Number, 4>> NumbersAndTimelineOf(const std::string& nam
   return (*numbers)[3] > 0 ? numbers : std::nullopt;
 }
 
+// Takes GID/FIRST-LAST-TIMELINE.
+LogSpan LogSpanOf(const std::array<uint64_t, 4>& numbers, const store::Object& object) {
+  return {numbers[1], numbers[2], object.modified_ms, numbers[3], object.bytes};
+}
+
 }  // namespace
 
 bool Repository::IsBackupId(std::string_view name) {
@@ -81,7 +87,14 @@ std::string Repository::NameOf(const MarkSpan& span) {
 }
 
 absl::Status Repository::Put(const std::string& name, std::string_view bytes) {
-  KDB_RETURN_IF_ERROR(store_.Put(Path(name), bytes));
+  const absl::Status put = store_.Put(Path(name), bytes);
+  // A bucket with a retention period refuses to replace an object, as when an answer was lost or
+  // two files are equal. An old expired copy does not count: its time protects the pieces.
+  if (absl::IsPermissionDenied(put) && !name.starts_with(kExpired)) {
+    const absl::StatusOr<std::string> there = store_.Get(Path(name), bytes.size());
+    if (there.ok() && *there == bytes) return absl::OkStatus();
+  }
+  KDB_RETURN_IF_ERROR(put);
   uploaded_ += bytes.size();
   return absl::OkStatus();
 }
@@ -96,7 +109,16 @@ absl::Status Repository::Write(const std::string& name,
 }
 
 absl::Status Repository::Read(const std::string& name, google::protobuf::MessageLite* message) {
-  KDB_ASSIGN_OR_RETURN(const std::string bytes, store_.Get(Path(name), kMaxObjectBytes));
+  KDB_ASSIGN_OR_RETURN(const std::string bytes, Fetch(name));
+  return Decode(name, bytes, message);
+}
+
+absl::StatusOr<std::string> Repository::Fetch(const std::string& name) {
+  return store_.Get(Path(name), kMaxObjectBytes);
+}
+
+absl::Status Repository::Decode(const std::string& name, std::string_view bytes,
+                                google::protobuf::MessageLite* message) const {
   const absl::Status status = Unwrap(bytes, message);
   return status.ok() ? status : WithContext(Path(name), status);
 }
@@ -118,9 +140,10 @@ absl::StatusOr<std::string> Repository::ReadPiece(const backuppb::Piece& piece) 
   return absl::DataLossError(fmt::format("{} is damaged: its SHA-256 is not its name", path));
 }
 
-absl::Status Repository::List(std::string_view folder, store::Store::Visitor visit) {
+absl::Status Repository::List(std::string_view folder, store::Store::Visitor visit,
+                              const store::Selection& selection) {
   const std::string path = Path(folder);
-  return store_.List(path, [&](const store::Object& object) {
+  return store_.ListSome(path, selection, [&](const store::Object& object) {
     return visit({object.name.substr(path.size() + 1), object.bytes, object.modified_ms});
   });
 }
@@ -148,7 +171,7 @@ absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
   std::map<uint64_t, std::vector<LogSpan>> logs;
   KDB_RETURN_IF_ERROR(List("log", [&](const store::Object& object) {
     if (const auto n = NumbersAndTimelineOf<uint64_t>(object.name)) {
-      logs[(*n)[0]].push_back({(*n)[1], (*n)[2], object.modified_ms, (*n)[3]});
+      logs[(*n)[0]].push_back(LogSpanOf(*n, object));
     }
     return absl::OkStatus();
   }));
@@ -157,16 +180,55 @@ absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
   return logs;
 }
 
-absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarks() {
+// Numbers in names have no leading zeros, so the store cannot list a range of them. It can list
+// those that have the same first digits.
+absl::StatusOr<std::vector<LogSpan>> Repository::ListLogNear(uint64_t gid, uint64_t timeline,
+                                                             uint64_t index) {
+  const std::string folder = fmt::format("log/{}", gid);
+  std::vector<LogSpan> spans;
+  for (uint64_t digits = index / 1000, step = 1000;; digits /= 100, step *= 100) {
+    spans.clear();
+    const bool all = digits < 2;
+    for (uint64_t near = all ? digits + 1 : digits - 1; near <= digits + 1; ++near) {
+      auto take = [&](const store::Object& object) {
+        const auto n = NumbersAndTimelineOf<uint64_t>(fmt::format("{}/{}", gid, object.name));
+        if (n && (*n)[3] == timeline && (all || (*n)[1] / step == near))
+          spans.push_back(LogSpanOf(*n, object));
+        return absl::OkStatus();
+      };
+      KDB_RETURN_IF_ERROR(List(folder, take, {.prefix = all ? "" : std::to_string(near)}));
+    }
+    std::ranges::sort(spans, {}, &LogSpan::first);
+    if (all || (!spans.empty() && spans[0].first <= index)) return spans;
+  }
+}
+
+absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarksIn(std::string_view folder,
+                                                              int64_t since_ms) {
   std::vector<MarkSpan> spans;
+  auto take = [&](const store::Object& object) {
+    if (const auto n = NumbersAndTimelineOf<int64_t>(object.name)) {
+      spans.push_back({(*n)[0], (*n)[1], (*n)[2], folder == kStaleMarksFolder,
+                       folder == kUntimedMarksFolder, static_cast<uint64_t>((*n)[3])});
+    }
+    return absl::OkStatus();
+  };
+  // Times from 2001 to 2286 have 13 digits, so their names are in their order.
+  constexpr int64_t kFirstOf13Digits = 1'000'000'000'000;
+  const std::string after = since_ms < kFirstOf13Digits ? "" : std::to_string(since_ms);
+  KDB_RETURN_IF_ERROR(List(folder, take, {.after = after}));
+  return spans;
+}
+
+absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarks(int64_t since_ms) {
+  Requests<absl::StatusOr<std::vector<MarkSpan>>> listings(width());
   for (const std::string_view folder : {kMarksFolder, kStaleMarksFolder, kUntimedMarksFolder}) {
-    KDB_RETURN_IF_ERROR(List(folder, [&](const store::Object& object) {
-      if (const auto n = NumbersAndTimelineOf<int64_t>(object.name)) {
-        spans.push_back({(*n)[0], (*n)[1], (*n)[2], folder == kStaleMarksFolder,
-                         folder == kUntimedMarksFolder, static_cast<uint64_t>((*n)[3])});
-      }
-      return absl::OkStatus();
-    }));
+    listings.Add(0, [this, folder, since_ms] { return ListMarksIn(folder, since_ms); });
+  }
+  std::vector<MarkSpan> spans;
+  while (!listings.empty()) {
+    KDB_ASSIGN_OR_RETURN(const std::vector<MarkSpan> some, listings.Next());
+    spans.insert(spans.end(), some.begin(), some.end());
   }
   std::ranges::sort(spans, {}, &MarkSpan::first_ms);
   return spans;

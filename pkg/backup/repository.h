@@ -21,6 +21,7 @@ struct LogSpan {
   uint64_t last = 0;
   int64_t modified_ms = 0;
   uint64_t timeline = 0;
+  uint64_t bytes = 0;  // of its object, if it was listed
 };
 
 // An object of marks. The log is archived without a hole from the time `chain_ms` up to them.
@@ -46,6 +47,8 @@ class Repository {
 
   const std::string& cluster_id() const { return cluster_id_; }
   uint64_t uploaded_bytes() const { return uploaded_; }
+  // For Requests.
+  int width() const { return store_.width(); }
 
   static bool IsBackupId(std::string_view name);
   static std::string BackupName(std::string_view id);
@@ -57,6 +60,10 @@ class Repository {
 
   absl::Status Write(const std::string& name, const google::protobuf::MessageLite& message);
   absl::Status Read(const std::string& name, google::protobuf::MessageLite* message);
+  // The two halves of Read. An object that is fetched ahead waits compressed.
+  absl::StatusOr<std::string> Fetch(const std::string& name);
+  absl::Status Decode(const std::string& name, std::string_view bytes,
+                      google::protobuf::MessageLite* message) const;
   absl::Status Delete(const std::string& name) { return store_.Delete(Path(name)); }
 
   absl::StatusOr<backuppb::Piece> WritePiece(const std::string& backup, std::string_view content);
@@ -64,18 +71,24 @@ class Repository {
   absl::StatusOr<std::string> ReadPiece(const backuppb::Piece& piece);
 
   // The objects' names are relative to `folder`. The lists below skip names of another form.
-  absl::Status List(std::string_view folder, store::Store::Visitor visit);
+  absl::Status List(std::string_view folder, store::Store::Visitor visit,
+                    const store::Selection& selection = {});
   // Returns the sizes by name.
   absl::StatusOr<std::map<std::string, uint64_t>> ListPieces();
   // These are in ascending order, and the log by timeline first.
   absl::StatusOr<std::vector<std::string>> ListBackups();
   absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> ListLog();
-  absl::StatusOr<std::vector<MarkSpan>> ListMarks();
+  // Returns the segments that begin around `index` and at `index` + 1. Among them is the last one
+  // that begins by `index`, if there is one.
+  absl::StatusOr<std::vector<LogSpan>> ListLogNear(uint64_t gid, uint64_t timeline, uint64_t index);
+  // It may leave out those that begin before `since_ms`.
+  absl::StatusOr<std::vector<MarkSpan>> ListMarks(int64_t since_ms = 0);
   absl::StatusOr<std::vector<int64_t>> ListUsers();
 
  private:
   std::string Path(std::string_view name) const { return cluster_id_ + "/" + std::string(name); }
   absl::Status Put(const std::string& name, std::string_view bytes);
+  absl::StatusOr<std::vector<MarkSpan>> ListMarksIn(std::string_view folder, int64_t since_ms);
 
   store::Store& store_;
   const std::string cluster_id_;

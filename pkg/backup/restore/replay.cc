@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "pkg/backup/envelope.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/restore/log_applier.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/architecture.h"
@@ -23,6 +24,19 @@ namespace {
 
 // The default of op-memory on a small server.
 constexpr size_t kLeastOpMemory = 48 << 20;
+
+absl::Status CheckRoom(uint64_t bytes, const ReplayOptions& options) {
+  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
+  const uint64_t kept = space.total_bytes / 100 * options.keep_free_percent;
+  if (kept <= space.available_bytes && bytes <= space.available_bytes - kept)
+    return absl::OkStatus();
+  const std::string reserve =
+      kept == 0 ? "" : fmt::format(" and must keep {} MiB (--keep-free)", kept >> 20);
+  return absl::ResourceExhaustedError(
+      fmt::format("it needs {} in {}, which has {} MiB free{}; choose another --scratch",
+                  bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), options.dir,
+                  space.available_bytes >> 20, reserve));
+}
 
 // Checks that each name is a plain file name, and that the files fit.
 absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
@@ -40,11 +54,8 @@ absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
         fmt::format("its manifest is damaged: {}", std::string(valid.message())));
   }
   const uint64_t bytes = snapshot::TotalBytes(manifest);
-  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
-  if (bytes <= space.available_bytes) return bytes;
-  return absl::ResourceExhaustedError(
-      fmt::format("it needs {} MiB in {}, which has {} MiB free; choose another --scratch",
-                  (bytes >> 20) + 1, options.dir, space.available_bytes >> 20));
+  KDB_RETURN_IF_ERROR(CheckRoom(bytes, options));
+  return bytes;
 }
 
 absl::Status Download(Repository& repository, const backuppb::GroupBackup& group,
@@ -52,13 +63,18 @@ absl::Status Download(Repository& repository, const backuppb::GroupBackup& group
   if (group.files().empty()) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const uint64_t total, CheckFiles(group, options));
   const std::string activity = fmt::format("downloading group {}", group.gid());
+  Requests<absl::StatusOr<std::string>> contents(repository.width());
+  for (const backuppb::CheckpointFile& file : group.files()) {
+    for (const backuppb::Piece& piece : file.pieces())
+      contents.Add(piece.bytes(), [&repository, &piece] { return repository.ReadPiece(piece); });
+  }
   uint64_t done = 0;
   for (const backuppb::CheckpointFile& file : group.files()) {
     KDB_ASSIGN_OR_RETURN(const auto out,
                          options.fs.Open(options.dir + "/" + file.name(), OpenMode::kCreateNew));
     uint64_t offset = 0;
-    for (const backuppb::Piece& piece : file.pieces()) {
-      KDB_ASSIGN_OR_RETURN(const std::string content, repository.ReadPiece(piece));
+    for (int i = 0; i < file.pieces_size(); ++i) {
+      KDB_ASSIGN_OR_RETURN(const std::string content, contents.Next());
       KDB_RETURN_IF_ERROR(out->WriteAt(offset, content));
       offset += content.size();
       options.progress(activity, done += content.size(), total);
@@ -73,21 +89,31 @@ absl::Status Download(Repository& repository, const backuppb::GroupBackup& group
 // Gives each segment of the group's replay to `visit`, until that returns false.
 absl::Status ForEachSegment(Repository& repository, const GroupPoint& group,
                             absl::FunctionRef<bool(backuppb::Segment&)> visit) {
+  const uint64_t gid = group.mark.gid();
+  Requests<absl::StatusOr<std::string>> objects(repository.width());
+  for (const backuppb::Piece& piece : group.backup.log())
+    objects.Add(piece.bytes(), [&repository, &piece] { return repository.ReadPiece(piece); });
+  for (const LogSpan& span : group.log) {
+    objects.Add(span.bytes, [&repository, gid, &span] {
+      return repository.Fetch(Repository::NameOf(gid, span));
+    });
+  }
   backuppb::Segment segment;
-  for (const backuppb::Piece& piece : group.backup.log()) {
-    KDB_ASSIGN_OR_RETURN(const std::string content, repository.ReadPiece(piece));
+  for (int i = 0; i < group.backup.log_size(); ++i) {
+    KDB_ASSIGN_OR_RETURN(const std::string content, objects.Next());
     KDB_RETURN_IF_ERROR(Unwrap(content, &segment));
     if (!visit(segment)) return absl::OkStatus();
   }
   for (const LogSpan& span : group.log) {
-    KDB_RETURN_IF_ERROR(repository.Read(Repository::NameOf(group.mark.gid(), span), &segment));
+    KDB_ASSIGN_OR_RETURN(const std::string content, objects.Next());
+    KDB_RETURN_IF_ERROR(repository.Decode(Repository::NameOf(gid, span), content, &segment));
     if (!visit(segment)) break;
   }
   return absl::OkStatus();
 }
 
 // A checkpoint does not say what op-memory its servers had. The next stamp is the best guess.
-size_t GuessOpMemory(Repository& repository, const GroupPoint& group) {
+absl::StatusOr<size_t> GuessOpMemory(Repository& repository, const GroupPoint& group) {
   std::optional<size_t> stamped;
   auto look = [&](const backuppb::Segment& segment) {
     for (const raftpb::Entry& entry : segment.entries()) {
@@ -101,13 +127,14 @@ size_t GuessOpMemory(Repository& repository, const GroupPoint& group) {
     }
     return true;
   };
-  // The replay reads the same objects, and reports their errors.
-  ForEachSegment(repository, group, look).IgnoreError();
+  // The replay reads the same objects, and reports a damaged one with the ways out.
+  const absl::Status read = ForEachSegment(repository, group, look);
+  if (!absl::IsDataLoss(read) && !absl::IsNotFound(read)) KDB_RETURN_IF_ERROR(read);
   return stamped.value_or(kLeastOpMemory);
 }
 
 absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplier& applier,
-                      const Progress& progress) {
+                      const ReplayOptions& options) {
   const std::string activity = fmt::format("replaying the log of group {}", group.mark.gid());
   const uint64_t first = applier.index();
   const uint64_t last = group.mark.index();
@@ -115,7 +142,8 @@ absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplie
   KDB_RETURN_IF_ERROR(applied);
   KDB_RETURN_IF_ERROR(ForEachSegment(repository, group, [&](backuppb::Segment& segment) {
     applied = applier.Apply(std::move(segment), last);
-    progress(activity, applier.index() - first, last - first);
+    if (applied.ok() && options.keep_free_percent > 0) applied = CheckRoom(0, options);
+    options.progress(activity, applier.index() - first, last - first);
     return applied.ok();
   }));
   if (!applied.ok() || applier.index() == last) return applied;
@@ -186,14 +214,16 @@ absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository&
     KDB_ASSIGN_OR_RETURN(replayed->engine_, options.open_engine(options.dir));
     KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
                          storage::ReadSystemRecord(*replayed->engine_));
-    const size_t op_memory =
-        system.apply_level < kDigestLevel ? GuessOpMemory(repository, group) : SIZE_MAX;
+    size_t op_memory = SIZE_MAX;
+    if (system.apply_level < kDigestLevel) {
+      KDB_ASSIGN_OR_RETURN(op_memory, GuessOpMemory(repository, group));
+    }
     KDB_ASSIGN_OR_RETURN(const auto applier,
                          LogApplier::Open(point.catalog, group.mark.gid(), *replayed->engine_,
                                           options.compare_hashes, {}, op_memory));
     applier->Expect(group.checks);
     if (options.allow_mismatch) applier->GoOnAfterDifference();
-    const absl::Status applied = ApplyLog(repository, group, *applier, options.progress);
+    const absl::Status applied = ApplyLog(repository, group, *applier, options);
     if (!applied.ok()) return AdviseOn(applied, repository, point, group, *applier);
     WarnOfDoubts(*applier, group.mark.gid(), options.logger);
     replayed->hashes_compared_ = applier->hashes_compared();

@@ -24,6 +24,7 @@ struct ReplayOptions {
   // With the verdicts in the log, which come from the live replicas. Below kDigestLevel they are
   // always compared.
   bool compare_hashes = false;
+  int keep_free_percent = 0;  // of the disk of `dir`; a replay fails rather than use it
   Progress progress = NoProgress;
   obs::Logger logger = obs::NullLogger();  // warns of a state that was not checked, or differs
 };

@@ -24,6 +24,10 @@ constexpr uint64_t kLeastLogForBackup = 1 << 30;
 // The metrics wait this long for the marks that follow a backup.
 constexpr int64_t kUploadLagMs = 30'000;
 constexpr int64_t kWrongClockMs = 1000;
+// No object of marks covers a longer time.
+constexpr int64_t kLongestSpanMs = int64_t{Archiver::kMaxWaitingMarks} * kLongestMarkGap.count();
+// After a longer pause, Resume lists all marks.
+constexpr int64_t kShortPauseMs = 3'600'000;
 
 // A group of the catalog that has slots, and is not in `mark`, keeps its place in `before`.
 void AddStaleGroups(const backuppb::Mark& before, const catalog::Catalog& catalog,
@@ -44,6 +48,12 @@ bool HasDigests(const backuppb::Mark& mark) {
   return std::ranges::all_of(mark.groups(), [](const backuppb::GroupMark& group) {
     return group.apply_level() >= kDigestLevel || !HasSlots(group);
   });
+}
+
+void ExtendRun(const MarkSpan& span, std::optional<MarkSpan>& run) {
+  if (span.stale || span.untimed) return;
+  if (!run || span.first_ms - run->last_ms > kLongestMarkGap.count()) run = span;
+  run->last_ms = span.last_ms;
 }
 
 }  // namespace
@@ -117,15 +127,14 @@ void Archiver::KeepOrderLocked(backuppb::Mark& mark) {
   if (shift_ms > kLongestMarkGap.count()) run_.reset();  // it ends in the future
 }
 
-void Archiver::ExtendRunLocked(const MarkSpan& span) {
-  if (span.stale || span.untimed) return;
-  if (!run_ || span.first_ms - run_->last_ms > kLongestMarkGap.count()) run_ = span;
-  run_->last_ms = span.last_ms;
-}
-
 // Goes on with the chain of the newest marks. Whether the servers still have its log shows later.
 absl::Status Archiver::Resume() {
-  KDB_ASSIGN_OR_RETURN(const std::vector<MarkSpan> spans, parts_.repository.ListMarks());
+  const int64_t since_ms = ClusterNowMs() - kShortPauseMs - kLongestSpanMs;
+  KDB_ASSIGN_OR_RETURN(std::vector<MarkSpan> spans, parts_.repository.ListMarks(since_ms));
+  const bool has_newest = !spans.empty() && spans.back().last_ms > since_ms + kLongestSpanMs;
+  if (!has_newest) {
+    KDB_ASSIGN_OR_RETURN(spans, parts_.repository.ListMarks());
+  }
   if (spans.empty()) return absl::OkStatus();
   const MarkSpan last = *std::ranges::max_element(spans, {}, &MarkSpan::last_ms);
   backuppb::Marks marks;
@@ -145,8 +154,9 @@ absl::Status Archiver::Resume() {
     chain_ms_ = last.chain_ms;
     timeline_ = last.timeline;
     for (const MarkSpan& span : spans) {
-      if (span.chain_ms == last.chain_ms) ExtendRunLocked(span);
+      if (span.chain_ms == last.chain_ms) ExtendRun(span, run_);
     }
+    run_is_cut_ = has_newest && last.chain_ms < since_ms;
     // Another archive may have uploaded newer marks since these were taken. If the cluster has gone
     // back instead, the next mark shows that too.
     while (!waiting_.empty() && log_.GroupThatWentBack({&waiting_[0].mark, 1})) {
@@ -156,6 +166,24 @@ absl::Status Archiver::Resume() {
   }
   latest_ms_ = last.last_ms;
   for (Waiting& each : waiting_) KeepOrderLocked(each.mark);
+  return absl::OkStatus();
+}
+
+// Only the metrics need it, so the uploads do not wait for this listing.
+absl::Status Archiver::FindStartOfRun() {
+  {
+    MutexLock lock(mu_);
+    if (!run_is_cut_) return absl::OkStatus();
+  }
+  KDB_ASSIGN_OR_RETURN(const std::vector<MarkSpan> spans, parts_.repository.ListMarks());
+  MutexLock lock(mu_);
+  run_is_cut_ = false;
+  if (!run_) return absl::OkStatus();
+  std::optional<MarkSpan> whole;
+  for (const MarkSpan& span : spans) {
+    if (span.chain_ms == run_->chain_ms && span.first_ms <= run_->first_ms) ExtendRun(span, whole);
+  }
+  if (whole && whole->last_ms >= run_->first_ms) run_->first_ms = whole->first_ms;
   return absl::OkStatus();
 }
 
@@ -345,7 +373,7 @@ absl::Status Archiver::UploadMarks(const Batch& batch) {
     last_span_ = span;
     if (span.last_ms > last_uploaded_.time_ms()) last_uploaded_ = *marks.marks().rbegin();
     MutexLock lock(mu_);
-    ExtendRunLocked(span);
+    ExtendRun(span, run_);
   }
   return absl::OkStatus();
 }
@@ -383,6 +411,7 @@ absl::Status Archiver::RefreshBackups() {
 }
 
 absl::StatusOr<std::string> Archiver::WhyBackUp() {
+  KDB_RETURN_IF_ERROR(FindStartOfRun());
   KDB_RETURN_IF_ERROR(RefreshBackups());
   std::string id;
   KnownBackup backup;

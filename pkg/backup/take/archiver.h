@@ -66,6 +66,7 @@ class Archiver {
 
   void TellOfClocks(const backuppb::Mark& mark);
   absl::Status Resume();
+  absl::Status FindStartOfRun();
   absl::Status StartChain(const backuppb::Mark& first, bool went_back);
   absl::Status BreakChain(const Waiting& newest, bool went_back, const std::string& why);
   absl::Status UploadUsers(const Batch& batch);
@@ -79,7 +80,6 @@ class Archiver {
   absl::StatusOr<bool> IsOfOtherHistory(const std::string& id, const backuppb::Mark& backup,
                                         const backuppb::Mark& newest, uint64_t timeline);
   void KeepOrderLocked(backuppb::Mark& mark) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void ExtendRunLocked(const MarkSpan& span) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PublishLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Parts parts_;
@@ -112,6 +112,7 @@ class Archiver {
   int64_t latest_ms_ ABSL_GUARDED_BY(mu_) =
       0;  // no mark of this archive or an earlier one is later
   std::optional<MarkSpan> run_ ABSL_GUARDED_BY(mu_);  // the newest marks without a gap
+  bool run_is_cut_ ABSL_GUARDED_BY(mu_) = false;      // Resume has not listed its older marks
   std::optional<int64_t> chain_ms_ ABSL_GUARDED_BY(mu_);
   uint64_t timeline_ ABSL_GUARDED_BY(mu_) = 0;
   backuppb::Mark chain_start_ ABSL_GUARDED_BY(mu_);  // empty if an earlier process began the chain

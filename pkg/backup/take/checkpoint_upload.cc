@@ -101,8 +101,10 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
   if (before.member_uuid() == group->member_uuid()) {
     for (const backuppb::CheckpointFile& file : before.files()) known[file.name()] = &file;
   }
-  for (int number = 0; number < manifest.files_size(); ++number) {
-    backuppb::CheckpointFile file;
+  Requests<absl::Status> puts(parts_.repository.width(), [this] { KeepAlive(); });
+  absl::Status copied;
+  for (int number = 0; copied.ok() && number < manifest.files_size(); ++number) {
+    backuppb::CheckpointFile& file = *group->add_files();
     file.set_name(manifest.files(number).name());
     file.set_bytes(manifest.files(number).bytes());
     const auto checksum = checkpoint.reply.checksums().find(file.name());
@@ -114,29 +116,40 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
       *file.mutable_pieces() = same->second->pieces();
       Advance(file.bytes());
     } else {
-      KDB_RETURN_IF_ERROR(UploadFile(checkpoint, number, &file));
+      copied = UploadFile(checkpoint, number, &file, puts);
     }
-    *group->add_files() = std::move(file);
+  }
+  if (!copied.ok() && !absl::IsAborted(copied)) return copied;
+  while (!puts.empty()) KDB_RETURN_IF_ERROR(puts.Next());
+  if (!copied.ok()) {
+    group->mutable_files()->RemoveLast();
+    return copied;
   }
   open_.erase(group->gid());
   return absl::OkStatus();
 }
 
 absl::Status CheckpointUpload::UploadFile(const Checkpoint& checkpoint, int number,
-                                          backuppb::CheckpointFile* file) {
+                                          backuppb::CheckpointFile* file,
+                                          Requests<absl::Status>& puts) {
   uint32_t crc = 0;
-  piece_.clear();
+  std::string piece;
   for (uint64_t offset = 0; offset < file->bytes();) {
     const uint64_t bytes =
         std::min<uint64_t>({kPartBytes, parts_.piece_bytes, file->bytes() - offset});
     KDB_ASSIGN_OR_RETURN(const std::string part, ReadPatiently(checkpoint, number, offset, bytes));
     crc = ExtendCrc32c(crc, part);
-    piece_ += part;
+    if (piece.empty())
+      piece.reserve(std::min<uint64_t>(parts_.piece_bytes, file->bytes() - offset));
+    piece += part;
     offset += bytes;
-    if (piece_.size() >= parts_.piece_bytes || offset == file->bytes()) {
-      KDB_ASSIGN_OR_RETURN(*file->add_pieces(),
-                           parts_.repository.WritePiece(parts_.backup_id, piece_));
-      piece_.clear();
+    if (piece.size() >= parts_.piece_bytes || offset == file->bytes()) {
+      const size_t size = piece.size();
+      puts.Add(size, [this, written = file->add_pieces(), content = std::exchange(piece, {})] {
+        KDB_ASSIGN_OR_RETURN(*written, parts_.repository.WritePiece(parts_.backup_id, content));
+        return absl::OkStatus();
+      });
+      while (!puts.HasRoom(parts_.piece_bytes)) KDB_RETURN_IF_ERROR(puts.Next());
     }
     Advance(bytes);
   }

@@ -8,6 +8,7 @@
 
 #include "pkg/backup/progress.h"
 #include "pkg/backup/repository.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/servers.h"
 #include "pkg/base/clock.h"
 
@@ -50,7 +51,9 @@ class CheckpointUpload {
                                             uint64_t bytes);
   absl::StatusOr<std::string> ReadPart(const Checkpoint& checkpoint, int file, uint64_t offset,
                                        uint64_t bytes);
-  absl::Status UploadFile(const Checkpoint& checkpoint, int number, backuppb::CheckpointFile* file);
+  // `file` has its pieces once `puts` is empty.
+  absl::Status UploadFile(const Checkpoint& checkpoint, int number, backuppb::CheckpointFile* file,
+                          Requests<absl::Status>& puts);
   void Advance(uint64_t bytes);
 
   const Parts parts_;
@@ -59,7 +62,6 @@ class CheckpointUpload {
   uint64_t total_bytes_ = 0;
   uint64_t done_bytes_ = 0;
   bool expired_ = false;
-  std::string piece_;  // all files share its memory
 };
 
 }  // namespace kdb::backup

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -14,6 +15,7 @@
 #include "pkg/backup/envelope.h"
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/take/checkpoint_upload.h"
 #include "pkg/backup/take/log_fetcher.h"
 #include "pkg/backup/take/marker.h"
@@ -111,7 +113,7 @@ class Creator {
     manifest.set_id(id_);
     KDB_ASSIGN_OR_RETURN(*manifest.mutable_mark(), AwaitMark(/*exact=*/true));
     *manifest.mutable_catalog() = servers_.Catalog();
-    KDB_RETURN_IF_ERROR(KeepOrder(*manifest.mutable_mark()));
+    KDB_RETURN_IF_ERROR(AwaitStore(files, [&] { return KeepOrder(*manifest.mutable_mark()); }));
     for (const backuppb::GroupMark& mark : manifest.mark().groups()) {
       if (!kept_.contains(mark.gid())) return absl::AbortedError("a group has joined");
       backuppb::GroupBackup& group = *manifest.add_groups();
@@ -131,6 +133,16 @@ class Creator {
         manifest.set_uploaded_bytes(manifest.uploaded_bytes() + piece.bytes());
     });
     return manifest;
+  }
+
+  // The store may take minutes. Meanwhile the members must keep their checkpoints and their log.
+  absl::Status AwaitStore(CheckpointUpload& files, std::function<absl::Status()> request) {
+    Requests<absl::Status> requests(repository_.width(), [&] {
+      files.KeepAlive();
+      RenewKeep();
+    });
+    requests.Add(0, std::move(request));
+    return requests.Next();
   }
 
   // The newest backup must have the latest time, also if the store has times from a wrong clock.
@@ -196,7 +208,10 @@ class Creator {
       const absl::StatusOr<backuppb::Segment> segment = log_.Fetch(group.gid(), done + 1, last);
       if (IsFinal(segment.status())) return segment.status();
       if (!segment.ok()) return absl::AbortedError(segment.status().message());
-      KDB_ASSIGN_OR_RETURN(*group.add_log(), repository_.WritePiece(id_, Wrap(*segment)));
+      KDB_RETURN_IF_ERROR(AwaitStore(files, [&] {
+        KDB_ASSIGN_OR_RETURN(*group.add_log(), repository_.WritePiece(id_, Wrap(*segment)));
+        return absl::OkStatus();
+      }));
       done += segment->entries_size();
       options_.progress(fmt::format("copying the log of group {}", group.gid()), done - checkpoint,
                         last - checkpoint);

@@ -1,15 +1,20 @@
 #include "pkg/backup/take/log_copier.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "pkg/backup/marks.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/base/crc32c.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
 namespace {
+
+// A full segment, and its object.
+constexpr uint64_t kReadSegmentBytes = 16 << 20;
 
 uint32_t ChecksumOfEntry(const raftpb::Entry& entry) {
   return ExtendCrc32c(static_cast<uint32_t>(entry.term()), entry.data());
@@ -26,38 +31,65 @@ void LogCopier::Start(uint64_t timeline, const backuppb::Mark& first) {
 }
 
 absl::Status LogCopier::Resume(uint64_t timeline, const backuppb::Mark& last) {
-  Start(timeline, last);
-  StoredLog log(repository_, timeline);
-  KDB_ASSIGN_OR_RETURN(const auto* stored, log.Spans());
-  // The log of a group without slots may have been left out.
-  for (const backuppb::GroupMark& group : last.groups()) {
-    if (HasSlots(group)) continue;
-    const auto spans = stored->find(group.gid());
-    const bool has_log = spans != stored->end() && !spans->second.empty();
-    Tail tail = TailOf(group.gid());
-    tail.index = std::min(tail.index, has_log ? spans->second.back().last : 0);
-    SetTail(group.gid(), tail);
+  timeline_ = timeline;
+  std::set<uint64_t> gids;
+  for (const backuppb::GroupMark& group : last.groups()) gids.insert(group.gid());
+  const catalog::Catalog catalog = servers_.Catalog();
+  for (const catalog::Group& group : catalog.groups()) gids.insert(group.gid());
+  Requests<absl::StatusOr<Tail>> found(repository_.width());
+  for (const uint64_t gid : gids) {
+    found.Add(kReadSegmentBytes,
+              [this, gid, &last] { return StoredTail(gid, FindMark(last, gid)); });
   }
-  for (const auto& [gid, spans] : *stored) {
-    Tail tail = TailOf(gid);
+  // Until all are known, the members keep all of their log.
+  std::map<uint64_t, Tail> tails;
+  for (const uint64_t gid : gids) {
+    KDB_ASSIGN_OR_RETURN(tails[gid], found.Next());
+  }
+  MutexLock lock(mu_);
+  tails_ = std::move(tails);
+  return absl::OkStatus();
+}
+
+// `last` is null for a group that the last mark lacks.
+absl::StatusOr<LogCopier::Tail> LogCopier::StoredTail(uint64_t gid,
+                                                      const backuppb::GroupMark* last) const {
+  Tail tail;
+  if (last != nullptr) tail = {.index = last->index(), .reached = *last};
+  uint64_t listed = tail.index;
+  KDB_ASSIGN_OR_RETURN(std::vector<LogSpan> spans, repository_.ListLogNear(gid, timeline_, listed));
+  auto list_near = [&](uint64_t index) {
+    if (std::exchange(listed, index) == index) return absl::OkStatus();
+    KDB_ASSIGN_OR_RETURN(spans, repository_.ListLogNear(gid, timeline_, index));
+    return absl::OkStatus();
+  };
+  // The log of a group without slots may have been left out.
+  if (last != nullptr && !HasSlots(*last))
+    tail.index = std::min(tail.index, spans.empty() ? 0 : spans.back().last);
+  do {
+    KDB_RETURN_IF_ERROR(list_near(tail.index));
     for (const LogSpan& span : spans) {
       if (span.first <= tail.index + 1) tail.index = std::max(tail.index, span.last);
     }
-    if (tail.index > tail.reached.index()) {
-      tail.reached.Clear();
-      tail.reached.set_index(tail.index);
-    }
-    // A segment may have only the empty entries of new leaders.
-    for (uint64_t index = tail.index; index > 0 && tail.anchor == 0;) {
-      KDB_ASSIGN_OR_RETURN(const backuppb::Segment segment, log.Around(gid, index));
-      if (segment.entries().empty()) break;
-      MoveAnchor(segment, tail);
-      index = std::min(index, segment.entries(0).index()) - 1;
-    }
-    tail.unconfirmed = tail.anchor != 0 && !HasFingerprint(tail.reached);
-    SetTail(gid, tail);
+  } while (tail.index != listed);
+  if (tail.index > tail.reached.index()) {
+    tail.reached.Clear();
+    tail.reached.set_index(tail.index);
   }
-  return absl::OkStatus();
+  // A segment may have only the empty entries of new leaders.
+  for (uint64_t index = tail.index; index > 0 && tail.anchor == 0;) {
+    KDB_RETURN_IF_ERROR(list_near(index));
+    const auto around = std::ranges::find_if(
+        spans, [&](const LogSpan& span) { return span.first <= index && index <= span.last; });
+    if (around == spans.end()) break;
+    backuppb::Segment segment;
+    KDB_RETURN_IF_ERROR(repository_.Read(Repository::NameOf(gid, *around), &segment));
+    if (segment.entries().empty()) break;
+    MoveAnchor(segment, tail);
+    index = std::min(index, segment.entries(0).index()) - 1;
+  }
+  tail.unconfirmed = tail.anchor != 0 && !HasFingerprint(tail.reached);
+  return tail;
 }
 
 std::optional<uint64_t> LogCopier::GroupThatWentBack(std::span<const backuppb::Mark> marks) const {

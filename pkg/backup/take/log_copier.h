@@ -19,11 +19,12 @@ class LogCopier {
  public:
   // Both outlive the copier.
   LogCopier(Servers& servers, Repository& repository)
-      : repository_(repository), fetcher_(servers, 0) {}
+      : servers_(servers), repository_(repository), fetcher_(servers, 0) {}
 
   // Begins a chain at `first`.
   void Start(uint64_t timeline, const backuppb::Mark& first);
-  // Goes on after `last`, and after any log that the store has beyond it.
+  // Goes on after `last`, and after any log that the store has beyond it. It lists only the log
+  // around there.
   absl::Status Resume(uint64_t timeline, const backuppb::Mark& last);
 
   // Returns a group that is behind the chain or an earlier one of these marks, if there is one.
@@ -53,11 +54,13 @@ class LogCopier {
     bool unconfirmed = false;  // `reached` cannot tell another history at the same index
   };
 
+  absl::StatusOr<Tail> StoredTail(uint64_t gid, const backuppb::GroupMark* last) const;
   static void MoveAnchor(const backuppb::Segment& segment, Tail& tail);
   static bool Agrees(const raftpb::Entry& entry, const Tail& tail);
   Tail TailOf(uint64_t gid) const;
   void SetTail(uint64_t gid, const Tail& tail, uint64_t bytes = 0);
 
+  Servers& servers_;
   Repository& repository_;
   LogFetcher fetcher_;
   uint64_t timeline_ = 0;

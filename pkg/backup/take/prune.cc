@@ -9,6 +9,7 @@
 
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/requests.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 
@@ -66,9 +67,11 @@ class Pruner {
     const Backups all(inventory.backups);
     const size_t expired = CountExpired(inventory, Before(options_.keep));
     if (expired > 0) KDB_RETURN_IF_ERROR(CheckOneIsWhole(all.subspan(expired)));
-    // A full store keeps its backups for now. The deletions below make room for the next prune.
+    // A full or locked store keeps its backups for now. The deletions below make room for the next
+    // prune, and remove an expired copy that it could not replace.
     absl::Status expiry = ExpireAll(all.first(expired));
-    if (!expiry.ok() && !absl::IsResourceExhausted(expiry)) return expiry;
+    const bool locked = absl::IsPermissionDenied(expiry);
+    if (!expiry.ok() && !locked && !absl::IsResourceExhausted(expiry)) return expiry;
     const Backups kept = all.subspan(pruned_.backups.size());
     pruned_.kept_backups = kept.size();
     if (!kept.empty()) KDB_RETURN_IF_ERROR(PruneArchive(kept, inventory.marks));
@@ -77,7 +80,14 @@ class Pruner {
     }
     KDB_RETURN_IF_ERROR(PruneExpired());
     KDB_RETURN_IF_ERROR(PrunePieces());
+    KDB_RETURN_IF_ERROR(FinishDeletions());
     if (expiry.ok()) return pruned_;
+    if (locked) {
+      return WithContext(
+          "the store refuses to delete a backup; make --keep longer than its retention period, or "
+          "do not prune",
+          expiry);
+    }
     return WithContext("the store is full; while no backup is being taken, prune with --grace 0s",
                        expiry);
   }
@@ -87,7 +97,24 @@ class Pruner {
 
   absl::Status Delete(const std::string& name) {
     ++pruned_.objects;
-    return options_.dry_run ? absl::OkStatus() : repository_.Delete(name);
+    if (options_.dry_run) return absl::OkStatus();
+    deletions_.Add(0, [this, name] { return repository_.Delete(name); });
+    return deletions_.HasRoom(0) ? absl::OkStatus() : FinishDeletion();
+  }
+
+  // No kept backup needs any of these objects, so one that stays does no harm.
+  absl::Status FinishDeletion() {
+    absl::Status deleted = deletions_.Next();
+    if (!absl::IsPermissionDenied(deleted)) return deleted;
+    --pruned_.objects;
+    ++pruned_.refused;
+    pruned_.first_refusal.Update(deleted);
+    return absl::OkStatus();
+  }
+
+  absl::Status FinishDeletions() {
+    while (!deletions_.empty()) KDB_RETURN_IF_ERROR(FinishDeletion());
+    return absl::OkStatus();
   }
 
   // Else the backups that have expired may be the last ones that can be restored.
@@ -129,6 +156,7 @@ class Pruner {
     for (const MarkSpan& span : marks) {
       if (span.last_ms < oldest_ms) KDB_RETURN_IF_ERROR(Delete(Repository::NameOf(span)));
     }
+    KDB_RETURN_IF_ERROR(FinishDeletions());
     KDB_ASSIGN_OR_RETURN(const auto logs, repository_.ListLog());
     const std::map<uint64_t, int64_t> starts = TimelineStarts(marks, oldest_ms);
     for (const auto& [gid, spans] : logs) {
@@ -183,6 +211,7 @@ class Pruner {
   const PruneOptions& options_;
   std::set<std::string> needed_;  // pieces
   Pruned pruned_;
+  Requests<absl::Status> deletions_{repository_.width()};
 };
 
 }  // namespace

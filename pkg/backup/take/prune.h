@@ -25,10 +25,14 @@ struct Pruned {
   std::vector<std::string> backups;  // their ids
   size_t kept_backups = 0;
   uint64_t objects = 0;  // all but manifests
+  // Further objects that the store refused to delete, as it does for a retention period.
+  uint64_t refused = 0;
+  absl::Status first_refusal;
 };
 
 // Keeps what restores any time since `now_ms` - keep, and always the newest backup. It deletes
-// nothing while a manifest is damaged.
+// nothing while a manifest is damaged. If the store is full or refuses to delete a backup, it does
+// the rest of its work, and then fails.
 absl::StatusOr<Pruned> Prune(Repository& repository, int64_t now_ms, const PruneOptions& options);
 
 }  // namespace kdb::backup
