@@ -118,13 +118,16 @@ backup:
   #   url: s3://backups/shop
   #   endpoint: https://s3.example.com
   #   region: eu-west-1
+  #   virtualHost: true            # BUCKET.HOST instead of HOST/BUCKET
+  #   encryption: aws:kms          # or AES256
+  #   kmsKey: alias/backups
   #   credentialsSecretName: s3    # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   #   caSecretName: s3-ca          # with ca.crt
-  #   serviceAccountName: backups  # for a web identity instead of credentials
+  #   serviceAccountName: backups  # for a web or pod identity instead of credentials
   #   claimName: backups           # a claim of yours instead of S3
   # Full backups, in UTC. Empty: none.
   schedule: "0 2 * * *"
-  # How far back a restore can go.
+  # How far back a restore can go. Empty: nothing is deleted.
   keep: 14d
   # Upload the log all the time, so that any second can be restored.
   archive: true

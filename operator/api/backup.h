@@ -19,6 +19,9 @@ struct BackupStore {
   std::string ca_secret;
   std::string service_account;
   std::string claim;
+  bool virtual_host = false;
+  std::string encryption;
+  std::string kms_key;
 
   bool IsSet() const { return !url.empty() || !claim.empty(); }
 };
@@ -36,7 +39,7 @@ struct Backup {
   BackupPods pods;
   std::string schedule;  // empty: none
   std::string verify_schedule;
-  std::string keep;
+  std::string keep;  // empty: nothing is deleted
   bool archive = true;
   std::chrono::seconds max_age{0};
   std::chrono::seconds max_verify_age{0};

@@ -78,6 +78,9 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
     if (age.limit_s != 0 && overdue) return Overdue(scope, age);
   }
   if (!outcome.done()) return {"Unknown", outcome.reason, outcome.message};
+  if (!record.prune_trouble.empty()) {
+    return {"True", "Recent", "old backups were not deleted: " + record.prune_trouble};
+  }
   return {"True", "Recent", "status.backup says what can be restored"};
 }
 

@@ -225,6 +225,16 @@ TEST_F(BackupTest, AJobThatCannotStartMakesRoomWhenTheSpecIsCorrected) {
   EXPECT_THAT(api_.NamesOf(kube::kJob), ElementsAre(running));
 }
 
+TEST_F(BackupTest, AFailedPruneIsShownButFailsNoBackup) {
+  StartWith(kNoArchive);
+  const std::string job = Fire("my-backup");
+  EndJobPod(StartJobPod(job), true, Json{{"time", Ago(0)}, {"pruneError", "denied"}}.dump());
+  EndJob(job, true);
+  Pass();
+  EXPECT_EQ(Condition("BackupHealthy"), "True Recent");
+  EXPECT_THAT(Message("BackupHealthy"), HasSubstr("not deleted: denied"));
+}
+
 TEST_F(BackupTest, AWrongScheduleIsNamedAndStopsNothingElse) {
   api_.refusals["my-backup"] = absl::InvalidArgumentError("spec.schedule: expected 5 fields");
   StartWith();
@@ -244,6 +254,8 @@ TEST_F(BackupTest, BackupsHibernateWithTheCluster) {
   EXPECT_EQ(Condition("BackupHealthy"), "Unknown Hibernated");
   EXPECT_EQ(Gauge("kdb_cluster_backup_max_age_seconds"), -1);
   PatchSpec(R"({"hibernate": false})");
+  for (int i = 0; i < 3; ++i) Pass();
+  EXPECT_EQ(Get(kube::kCronJob, "my-backup")["spec"]["suspend"], true) << "no server runs yet";
   Converge();
   EXPECT_EQ(Get(kube::kCronJob, "my-backup")["spec"]["suspend"], false);
   EXPECT_TRUE(Has(kube::kPod, "my-archive-0"));

@@ -160,6 +160,19 @@ TEST_F(RestoreTest, AFailureShowsItsCauseAndACorrectedStoreIsTriedAtOnce) {
   Complete();
 }
 
+TEST_F(RestoreTest, RepeatedEvictionsAreReported) {
+  Begin();
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+    Patch(kube::kPod, StartJobPod(kJob, "Failed"),
+          {{"status", {{"reason", "Evicted"}, {"message", "low on ephemeral-storage"}}}});
+    Pass();
+  }
+  EXPECT_EQ(Condition("Stalled"), "True RestoreEvicted");
+  EXPECT_THAT(Message("Ready"), HasSubstr("low on ephemeral-storage"));
+  Complete();
+}
+
 TEST_F(RestoreTest, AMissingKeyIsNamedBeforeTheJobIsMade) {
   Patch(kube::kSecret, "s3", {{"data", {{"AWS_ACCESS_KEY_ID", nullptr}}}});
   CreateCluster(RestoreSpec());

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
+#include "operator/resources/quantity.h"
 #include "operator/resources/tls.h"
 #include "pkg/base/crc32c.h"
 
@@ -21,6 +22,10 @@ using kube::Json;
 constexpr char kBackupMemoryLimit[] = "1Gi";
 constexpr char kStoreDir[] = "/store";
 constexpr char kScratchDir[] = "/scratch";
+// The kubelet evicts pods when less of the node's disk is free, and the Job ignores an eviction.
+constexpr char kKeepFreePercent[] = "15";
+// A request for all that a Job may need would fit on no node with a small disk.
+constexpr uint64_t kScratchRequestMiB = 1024;
 constexpr char kCredentialsDir[] = "/etc/eraftkdb-store";
 constexpr char kStoreCaDir[] = "/etc/eraftkdb-store-ca";
 // Without it, the cluster autoscaler never removes the node of a pod that has an emptyDir.
@@ -71,6 +76,9 @@ void AddS3Store(const api::BackupStore& store, Json* spec) {
   AddVariable("KDB_STORE", store.url, spec);
   AddVariable("KDB_S3_ENDPOINT", store.endpoint, spec);
   AddVariable("KDB_S3_REGION", store.region, spec);
+  if (store.virtual_host) AddVariable("KDB_S3_VIRTUAL_HOST", "true", spec);
+  AddVariable("KDB_S3_ENCRYPTION", store.encryption, spec);
+  AddVariable("KDB_S3_KMS_KEY", store.kms_key, spec);
   if (!store.credentials_secret.empty()) {
     AddVariable("KDB_S3_CREDENTIALS", kCredentialsDir, spec);
     AddVolume("kdb-store", kCredentialsDir, true,
@@ -86,12 +94,25 @@ void AddS3Store(const api::BackupStore& store, Json* spec) {
   }
 }
 
+// No group is larger than all volumes together. A pod above its limit fails by its own fault.
+void LimitScratch(const api::Cluster& cluster, Json* resources) {
+  constexpr char kName[] = "ephemeral-storage";
+  const uint64_t volume_mib = ParseQuantity(cluster.shard.storage_size).value_or(0) >> 20;
+  const bool is_set = kube::PartAt(*resources, "/requests").contains(kName) ||
+                      kube::PartAt(*resources, "/limits").contains(kName);
+  if (volume_mib == 0 || is_set) return;
+  (*resources)["requests"][kName] = fmt::format("{}Mi", kScratchRequestMiB);
+  (*resources)["limits"][kName] =
+      fmt::format("{}Mi", kScratchRequestMiB + volume_mib * cluster.shard_groups);
+}
+
 // The archive itself needs no room, so it gets no claim. Its directory is for an export by hand.
 void AddScratch(const api::BackupPods& pods, const std::string& verb, Json* spec) {
   if (verb == "create") return;
   Json volume;
   if (pods.scratch_size.empty() || verb == "archive") {
     volume["emptyDir"] = Json::object();
+    AddVariable("KDB_KEEP_FREE", kKeepFreePercent, spec);
   } else {
     Json& claim = volume["ephemeral"]["volumeClaimTemplate"]["spec"];
     claim["accessModes"] = Json::array({"ReadWriteOnce"});
@@ -168,6 +189,9 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   if (run.verb == "archive") pod["metadata"]["annotations"][kEvictableAnnotation] = "kdb-scratch";
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
+  if (pods.scratch_size.empty() && (run.verb == "verify" || run.verb == "restore")) {
+    LimitScratch(cluster, &pod["spec"]["containers"][0]["resources"]);
+  }
   if (!pods.store.service_account.empty()) {
     pod["spec"]["serviceAccountName"] = pods.store.service_account;
   }
@@ -200,10 +224,15 @@ Json WithDeadline(Json job, std::chrono::seconds max_age) {
   return job;
 }
 
+std::vector<std::string> WithKeep(const api::Backup& backup, std::vector<std::string> flags) {
+  if (!backup.keep.empty()) flags.insert(flags.begin(), "--keep=" + backup.keep);
+  return flags;
+}
+
 Json CreateTemplate(const api::Cluster& cluster, const api::Backup& backup,
                     const std::string& cluster_id) {
   const Invocation run{.verb = "create",
-                       .flags = {"--keep=" + backup.keep},
+                       .flags = WithKeep(backup, {}),
                        .role = api::kBackupRole,
                        .cluster_id = cluster_id,
                        .location = BackupLocation(backup, cluster_id)};
@@ -252,7 +281,7 @@ Desired VerifySchedule(const api::Cluster& cluster, const api::Backup& backup,
 Desired ArchiveDeployment(const api::Cluster& cluster, const api::Backup& backup,
                           const std::string& cluster_id) {
   const Invocation run{.verb = "archive",
-                       .flags = {"--keep=" + backup.keep, fmt::format("--http=:{}", kAdminPort)},
+                       .flags = WithKeep(backup, {fmt::format("--http=:{}", kAdminPort)}),
                        .role = api::kBackupRole,
                        .cluster_id = cluster_id,
                        .location = BackupLocation(backup, cluster_id)};

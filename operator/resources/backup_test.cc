@@ -47,10 +47,44 @@ TEST_F(BackupObjectsTest, VariablesNameTheStoreAsTheUserWroteIt) {
   EXPECT_THAT(ArgumentsOf(VerifyPod()),
               ::testing::ElementsAre("verify", "--report=/dev/termination-log", "--deep"));
   EXPECT_THAT(VariablesOf(VerifyPod()),
-              ::testing::ElementsAre(
-                  "KDB_CLUSTER=id", "KDB_STORE=s3://b/$$(HOME); x --y", "KDB_S3_ENDPOINT=https://e",
-                  "KDB_S3_REGION=r", "KDB_S3_CREDENTIALS=/etc/eraftkdb-store",
-                  "KDB_S3_CACERT=/etc/eraftkdb-store-ca/ca.crt", "TMPDIR=/scratch"));
+              ::testing::ElementsAre("KDB_CLUSTER=id", "KDB_STORE=s3://b/$$(HOME); x --y",
+                                     "KDB_S3_ENDPOINT=https://e", "KDB_S3_REGION=r",
+                                     "KDB_S3_CREDENTIALS=/etc/eraftkdb-store",
+                                     "KDB_S3_CACERT=/etc/eraftkdb-store-ca/ca.crt",
+                                     "KDB_KEEP_FREE=15", "TMPDIR=/scratch"));
+}
+
+TEST_F(BackupObjectsTest, AStoreMayHaveAVirtualHostAndEncryption) {
+  Parse(R"({"backup": {"store": {"url": "s3://b", "virtualHost": true, "encryption": "aws:kms",
+      "kmsKey": "alias/k"}}})");
+  EXPECT_THAT(VariablesOf(VerifyPod()),
+              ::testing::IsSupersetOf({"KDB_S3_VIRTUAL_HOST=true", "KDB_S3_ENCRYPTION=aws:kms",
+                                       "KDB_S3_KMS_KEY=alias/k"}));
+}
+
+TEST_F(BackupObjectsTest, AnEmptyKeepPrunesNothing) {
+  for (const std::string keep : {"", "3d"}) {
+    Parse(R"({"backup": {"store": {"url": "s3://b"}, "keep": ")" + keep + R"("}})");
+    for (const Desired& each :
+         {BackupSchedule(cluster_, backup_, "id"), ArchiveDeployment(cluster_, backup_, "id")}) {
+      EXPECT_EQ(each.object.dump().find("--keep=" + keep) == std::string::npos, keep.empty());
+    }
+  }
+}
+
+TEST_F(BackupObjectsTest, AJobOnTheNodesDiskHasALimitUnlessTheUserSetsOne) {
+  auto storage = [this](const std::string& settings) {
+    Parse(R"({"shards": {"count": 2, "storage": {"size": "10Gi"}},
+              "backup": {"store": {"url": "s3://b"})" +
+          settings + "}}");
+    const kube::Json resources = VerifyPod()["spec"]["containers"][0]["resources"];
+    return kube::TextAt(resources, "/requests/ephemeral-storage") + " to " +
+           kube::TextAt(resources, "/limits/ephemeral-storage");
+  };
+  EXPECT_EQ(storage(""), "1024Mi to 21504Mi");
+  EXPECT_EQ(storage(R"(, "resources": {"limits": {"ephemeral-storage": "5Gi"}})"), "5Gi to 5Gi");
+  EXPECT_EQ(storage(R"(, "resources": {"requests": {"ephemeral-storage": "99Gi"}})"), "99Gi to ");
+  EXPECT_EQ(storage(R"(, "scratch": {"size": "5Gi"})"), " to ");
 }
 
 TEST_F(BackupObjectsTest, TheArchivesPodCanExportButHoldsNoScratchClaim) {
@@ -111,7 +145,7 @@ TEST_F(BackupObjectsTest, TheRestoreNamesEveryServer) {
                              "--group=1=my-shard-1-0.my-shard-1.shop.svc:8088",
                              "--group=2=my-shard-2-0.my-shard-2.shop.svc:8088", "--backup=b1"));
   EXPECT_THAT(VariablesOf(job.object["spec"]["template"]),
-              ::testing::ElementsAre("KDB_STORE=/store", "TMPDIR=/scratch"));
+              ::testing::ElementsAre("KDB_STORE=/store", "KDB_KEEP_FREE=15", "TMPDIR=/scratch"));
 }
 
 // zalando/postgres-operator#1470 and mariadb-operator#1507: a long name stops all backups.

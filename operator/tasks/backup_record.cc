@@ -41,6 +41,7 @@ BackupRecord RecordIn(const kube::Json& status, const std::string& location) {
 void NoteBackup(const kube::Json& job, const kube::Json& report, BackupRecord* record) {
   const int64_t time_s =
       std::max(SecondsAt(report, "/time"), SecondsAt(job, "/metadata/creationTimestamp"));
+  if (time_s >= record->newest_s) record->prune_trouble = kube::TextAt(report, "/pruneError");
   record->newest_s = std::max(record->newest_s, time_s);
   const int64_t from_s = SecondsAt(report, "/from"), to_s = SecondsAt(report, "/to");
   if (from_s == 0 || to_s <= record->to_s) return;

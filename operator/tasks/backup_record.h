@@ -28,7 +28,8 @@ struct BackupRecord {
   // The status does not keep these.
   std::string archive_trouble = {};  // why the archive gave no answer
   std::optional<int64_t> archive_gaps = {};
-  std::string job_trouble = {};  // why a Job that has not finished does not run
+  std::string job_trouble = {};    // why a Job that has not finished does not run
+  std::string prune_trouble = {};  // of the Job that took the newest backup
 };
 
 // Returns status.backup; null without a location.

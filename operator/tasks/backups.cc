@@ -1,8 +1,10 @@
 // Keeps the objects of spec.backup, and runs KDBBackups. Nothing here touches a server or a store.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "operator/resources/backup.h"
 #include "operator/tasks/jobs.h"
@@ -16,6 +18,15 @@ namespace {
 // A cluster that is being founded or restored has nothing to back up.
 bool HasData(const Scope& scope) {
   return !scope.cluster_id.empty() && !scope.roster.founding && !scope.awaits_restore;
+}
+
+// `create` needs meta, and a leader in each group that has slots. It needs no proxy.
+bool CanBeBackedUp(const Scope& scope) {
+  if (!scope.catalog) return false;
+  return std::ranges::all_of(SlotOwners(*scope.catalog), [&](uint64_t gid) {
+    const std::vector<const Server*> group = scope.Group(gid);
+    return std::ranges::any_of(group, [](const Server* server) { return server->Leads(); });
+  });
 }
 
 Outcome CheckBackupCertificate(const Scope& scope) {
@@ -51,7 +62,14 @@ Outcome KeepIf(Scope& scope, bool wanted, const resources::Desired& desired) {
                 : DeleteOwned(scope, desired.kind, kube::NameOf(desired.object));
 }
 
-Outcome KeepSchedule(Scope& scope, const std::string& verb, const resources::Desired& cron) {
+// A CronJob that is resumed starts the run that it missed at once, so it waits for the servers.
+Outcome KeepSchedule(Scope& scope, const std::string& verb, resources::Desired cron) {
+  const kube::Object present =
+      scope.store.Get(kube::kCronJob, scope.cluster.ns, kube::NameOf(cron.object));
+  if (present != nullptr && kube::At<bool>(*present, "/spec/suspend", false) &&
+      !CanBeBackedUp(scope)) {
+    cron.object["spec"]["suspend"] = true;
+  }
   Outcome worst = KeepIf(scope, !kube::TextAt(cron.object, "/spec/schedule").empty(), cron);
   const kube::Json job =
       scope.cluster.hibernate ? kube::Json() : kube::PartAt(cron.object, "/spec/jobTemplate");
@@ -111,6 +129,9 @@ RequestState AdvanceRequest(Scope& scope, const kube::Json& request) {
   if (cluster.hibernate) return {"Pending", "the cluster hibernates"};
   if (!HasData(scope)) return {"Pending", "the cluster is being created"};
   Outcome outcome = CheckBackupInputs(scope, *cluster.backup);
+  if (outcome.done() && !CanBeBackedUp(scope)) {
+    return {"Pending", "meta or a shard group has no leader"};
+  }
   if (outcome.done()) outcome = CreateOnce(scope, wanted);
   return outcome.done() ? StateOfRequest(scope, wanted.object)
                         : RequestState{"Pending", outcome.message};

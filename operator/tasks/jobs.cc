@@ -74,6 +74,7 @@ JobState StateOfPods(const std::vector<kube::Object>& pods) {
     if (phase == "Succeeded") state.report = ReportIn(EndOfContainer(*pod));
     if (phase == "Running" || phase == "Succeeded") state.phase = JobState::Phase::kRunning;
     if (phase == "Failed") {
+      if (kube::TextAt(*pod, "/status/reason") == "Evicted") ++state.evictions;
       state.trouble = fmt::format("pod {}: {}", kube::NameOf(*pod), ErrorOfPod(*pod));
     } else if (const auto problem = ProblemOf(*pod)) {
       state.trouble = problem->message;

@@ -21,6 +21,8 @@ namespace {
 
 // Finer steps would change the status in every pass.
 constexpr uint64_t kProgressStepMiB = 256;
+// The Job does not count evictions as failures, so it would start over without end.
+constexpr int kTooManyEvictions = 3;
 
 kube::Object ConfigMapNamed(const Scope& scope, const std::string& name) {
   return scope.store.Get(kube::kConfigMap, scope.cluster.ns, name);
@@ -142,6 +144,12 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
                             state.trouble, scope.cluster.ns, name));
   }
   const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
+  if (state.evictions >= kTooManyEvictions) {
+    return Fail("RestoreEvicted",
+                fmt::format("{} pods of the Job {} were evicted{}; give it room with "
+                            "spec.restore.scratch.size or spec.restore.resources",
+                            state.evictions, name, trouble));
+  }
   if (runs) {
     return Wait("Restoring", fmt::format("the Job {} {}{}", name, RestoreProgress(scope), trouble));
   }

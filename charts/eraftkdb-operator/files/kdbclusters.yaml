@@ -526,6 +526,8 @@ spec:
                             has(self.url) || !(has(self.endpoint) || has(self.region) || has(self.credentialsSecretName) ||
                             has(self.caSecretName))
                           message: "endpoint, region and the Secrets are for S3: set url, such as s3://bucket/prefix"
+                        - rule: has(self.url) || !(has(self.virtualHost) || has(self.encryption) || has(self.kmsKey))
+                          message: "virtualHost, encryption and kmsKey are for S3: set url, such as s3://bucket/prefix"
                       properties:
                         url:
                           description: The bucket and an optional prefix, such as s3://backups/shop.
@@ -546,6 +548,18 @@ spec:
                           type: string
                           minLength: 1
                           maxLength: 64
+                        virtualHost:
+                          description: Put the bucket's name before the endpoint's host, not into its path.
+                          type: boolean
+                        encryption:
+                          description: The server encrypts new objects in this way. If it is not set, the bucket's default applies.
+                          type: string
+                          enum: [AES256, "aws:kms", "aws:kms:dsse"]
+                        kmsKey:
+                          description: Id, alias or ARN of the key for aws:kms, which it implies.
+                          type: string
+                          minLength: 1
+                          maxLength: 2048
                         credentialsSecretName:
                           description: Name of a Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and optionally AWS_SESSION_TOKEN.
                           type: string
@@ -557,7 +571,7 @@ spec:
                           minLength: 1
                           maxLength: 253
                         serviceAccountName:
-                          description: The service account of the pods, for a platform that gives them a web identity instead of credentials.
+                          description: The service account of the pods, for a platform that gives them a web identity or a pod identity instead of credentials.
                           type: string
                           minLength: 1
                           maxLength: 253
@@ -572,12 +586,12 @@ spec:
                       maxLength: 128
                       default: 0 2 * * *
                     keep:
-                      description: How far back a restore can go, such as 36h or 14d. The newest backup always stays.
+                      description: How far back a restore can go, such as 36h or 14d. The newest backup always stays. Empty means that nothing is deleted.
                       type: string
                       maxLength: 8
                       default: 14d
-                      x-kubernetes-validations: &age
-                        - rule: self.matches('^[1-9][0-9]{0,4}[dhms]$')
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([1-9][0-9]{0,4}[dhms])?$')
                           message: "not a duration: write it like 90m, 36h or 14d"
                     archive:
                       description: Upload the log all the time, so that any second can be restored.
@@ -593,7 +607,9 @@ spec:
                       type: string
                       maxLength: 8
                       default: 26h
-                      x-kubernetes-validations: *age
+                      x-kubernetes-validations: &age
+                        - rule: self.matches('^[1-9][0-9]{0,4}[dhms]$')
+                          message: "not a duration: write it like 90m, 36h or 14d"
                     maxVerifyAge:
                       description: The same for the last verification, if there is a verifySchedule.
                       type: string
