@@ -79,6 +79,10 @@ void AddS3Store(const api::BackupStore& store, Json* spec) {
   if (store.virtual_host) AddVariable("KDB_S3_VIRTUAL_HOST", "true", spec);
   AddVariable("KDB_S3_ENCRYPTION", store.encryption, spec);
   AddVariable("KDB_S3_KMS_KEY", store.kms_key, spec);
+  // An older image would ignore the variables and upload without encryption. It refuses the flags.
+  Json& args = (*spec)["containers"][0]["args"];
+  if (!store.encryption.empty()) args.push_back(Unexpanded("--s3-encryption=" + store.encryption));
+  if (!store.kms_key.empty()) args.push_back(Unexpanded("--s3-kms-key=" + store.kms_key));
   if (!store.credentials_secret.empty()) {
     AddVariable("KDB_S3_CREDENTIALS", kCredentialsDir, spec);
     AddVolume("kdb-store", kCredentialsDir, true,

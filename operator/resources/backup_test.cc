@@ -60,6 +60,8 @@ TEST_F(BackupObjectsTest, AStoreMayHaveAVirtualHostAndEncryption) {
   EXPECT_THAT(VariablesOf(VerifyPod()),
               ::testing::IsSupersetOf({"KDB_S3_VIRTUAL_HOST=true", "KDB_S3_ENCRYPTION=aws:kms",
                                        "KDB_S3_KMS_KEY=alias/k"}));
+  EXPECT_THAT(VerifyPod().dump(),
+              ::testing::HasSubstr(R"("--s3-encryption=aws:kms","--s3-kms-key=alias/k")"));
 }
 
 TEST_F(BackupObjectsTest, AnEmptyKeepPrunesNothing) {

@@ -144,7 +144,7 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
                             state.trouble, scope.cluster.ns, name));
   }
   const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
-  if (state.evictions >= kTooManyEvictions) {
+  if (!runs && state.evictions >= kTooManyEvictions) {
     return Fail("RestoreEvicted",
                 fmt::format("{} pods of the Job {} were evicted{}; give it room with "
                             "spec.restore.scratch.size or spec.restore.resources",

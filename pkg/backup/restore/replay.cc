@@ -31,7 +31,10 @@ absl::Status CheckRoom(uint64_t bytes, const ReplayOptions& options) {
   if (kept <= space.available_bytes && bytes <= space.available_bytes - kept)
     return absl::OkStatus();
   const std::string reserve =
-      kept == 0 ? "" : fmt::format(" and must keep {} MiB (--keep-free)", kept >> 20);
+      kept == 0
+          ? ""
+          : fmt::format(" and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
+                        kept >> 20);
   return absl::ResourceExhaustedError(
       fmt::format("it needs {} in {}, which has {} MiB free{}; choose another --scratch",
                   bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), options.dir,
