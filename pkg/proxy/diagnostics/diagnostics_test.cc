@@ -89,7 +89,13 @@ TEST_F(DiagnosticsTest, ASlowCommandIsALatencySpike) {
   options_.deadline = std::chrono::milliseconds(10);
   Start();
   Client client(server_->port());
-  Expect(client, "CONFIG SET latency-monitor-threshold 5", "+OK\r\n");
+  // Commands time out until the proxy has its first catalog.
+  std::string reply = "-TIMEOUT";
+  for (int tries = 0; tries < 10'000 && reply.starts_with("-TIMEOUT"); ++tries) {
+    client.Send("CONFIG SET latency-monitor-threshold 5\r\n");
+    reply = client.ReadLine();
+  }
+  ASSERT_EQ(reply, "+OK");
   // The shard never answers this write, and its deadline passes.
   client.Send("SET stall 1\r\n");
   EXPECT_EQ(client.ReadLine().front(), '-');
