@@ -177,7 +177,7 @@ TEST_F(S3StoreTest, RetriesThrottlingWhateverItsStatus) {
 TEST_F(S3StoreTest, RidesOutMinutesOfOutageOnceTheStoreHasAnswered) {
   http_->answers.assign(25, S3Error(503, "SlowDown"));
   http_->answers.push_front(Page(Key("a/1"), "t"));
-  http_->answers.push_back(Page(Key("a/2")));
+  http_->answers.emplace_back(Page(Key("a/2")));
   EXPECT_THAT(NamesIn(*store_, "a"), ElementsAre("a/1", "a/2"));
   EXPECT_GT(slept_, std::chrono::minutes(3));
   EXPECT_LT(slept_, 25 * S3Store::kLongestPause);

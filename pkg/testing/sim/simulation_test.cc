@@ -52,7 +52,7 @@ TEST(SimulationDeterminismTest, SameTraceWithDrawnCommandsAndLulls) {
 }
 
 TEST(SimulationDeterminismTest, SameTraceWithBackups) {
-  const Scenario scenario = *Scenario::FromSeed(1).With(
+  const Scenario scenario = *Scenario::FromSeed(4).With(
       "backups=1 moves=1 shards=2 upgrades=0 faults=transfer log-hold=1073741824 time=4s "
       "calls=500");
   const Report report = sim::Run(scenario, false);
