@@ -178,7 +178,7 @@ class LogSearch {
   }
 
  private:
-  // Of one group in one timeline.
+  // Holds one group's log in one timeline.
   struct Log {
     uint64_t gid = 0;
     std::vector<LogSpan> spans = {};  // the newest first

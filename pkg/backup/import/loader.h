@@ -14,7 +14,7 @@
 
 namespace kdb::backup {
 
-// What becomes of a key or a library whose name the cluster already has.
+// Decides what happens if the cluster already has a key or a library of the same name.
 enum class Existing : uint8_t {
   kUnexpected,  // the target had no keys. A key is replaced; a library must have the same code
   kReplace,

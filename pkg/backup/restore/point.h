@@ -27,7 +27,7 @@ struct GroupPoint {
   backuppb::GroupBackup backup;    // empty for a group that is newer: its whole log is replayed
   std::vector<LogSpan> log;        // leads from the backup's mark to `mark`
   std::vector<shard::Slot> slots;  // that it supplies; never empty
-  // What the servers had on the way, by index and without claims. The replay must have it too.
+  // The replay must match these earlier marks. They are sorted by index, and have no claims.
   std::vector<backuppb::GroupMark> checks;
 };
 

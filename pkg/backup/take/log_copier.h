@@ -41,7 +41,7 @@ class LogCopier {
   uint64_t uploaded(uint64_t gid) const { return TailOf(gid).index; }
   // The members must keep the entries after this one.
   uint64_t needed_after(uint64_t gid) const;
-  // Of all log so far, before compression.
+  // Returns the size of all log so far, before compression.
   uint64_t bytes() const;
 
  private:

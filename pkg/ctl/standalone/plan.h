@@ -1,4 +1,4 @@
-// What a standalone runs: its three servers, with their ports, memory and arguments.
+// Describes a standalone's three servers: their ports, memory and arguments.
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 
 namespace kdb::ctl {
 
-// What the process knows about itself.
+// Describes this process and its environment.
 struct StandaloneHost {
   std::string release;
   Variables variables;
