@@ -24,5 +24,7 @@ inline constexpr uint32_t kStreamLevel = 6;
 inline constexpr uint32_t kUserLevel = 7;
 // The running digest. Each entry has its own meter, and an expiry step carries its budget.
 inline constexpr uint32_t kDigestLevel = 8;
+// Large keys are copied and shortened in steps. Streams trim by bytes, and take ids from the clock.
+inline constexpr uint32_t kStepLevel = 9;
 
 }  // namespace kdb

@@ -79,6 +79,9 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
     case Interruption::Cause::kLate:
       call.env.gave_up = true;
       return ReplyError(call, "ERR the command took too long");
+    case Interruption::Cause::kCopy:
+      call.env.undo = call.env.met_copy = true;
+      return ReplyError(call, "ERR the key is being copied");
     case Interruption::Cause::kEngine:
       break;
   }

@@ -26,6 +26,8 @@ using SlotSet = std::bitset<shard::kSlots>;
 
 class Outbox;        // outbox.h
 class ScriptRunner;  // script_runner.h
+class UsedKeys;      // used_keys.h
+struct Step;         // steps.h
 
 // Exact numbers of keys per slot, kept by the shard (design 2: DBSIZE is cheap and exact). A key
 // whose time has come counts until it is deleted.
@@ -55,6 +57,12 @@ struct Limits {
   size_t chunk_bytes = 16 << 10;
   // A page of a tree is split when it is larger.
   size_t page_bytes = 1 << 10;
+  // A command that runs in steps ends a step after this much work (work.h): about 4 ms.
+  int64_t work_per_step = 400'000;
+  // A removal of up to this many elements takes one step, unless they are huge.
+  uint64_t elements_at_once = 10'000;
+  // A copy lapses this long after its last step. That outlasts an election.
+  int64_t copy_lease_ms = 3'000;
 };
 
 // Counts what the ops of one batch have used so far (budget.h).
@@ -104,7 +112,9 @@ struct Environment {
   uint8_t database = 0;
   // The name and the rules of the user that scripts run as (wire::Op). Empty: it has all rights.
   std::string_view user = {};
-  int64_t max_work = INT64_MAX;  // steps that the next command may spend on collections
+  int64_t max_work = INT64_MAX;   // steps that the next command may spend on collections
+  Step* step = nullptr;           // set if the next command may leave work for a later entry
+  UsedKeys* used_keys = nullptr;  // set if the op's proxy asks which keys its scripts use
   // The op may be sent again in a later entry, and its proxy then adds the texts of its scripts.
   bool may_defer = false;
   bool has_script_texts = false;
@@ -121,6 +131,8 @@ struct Environment {
   bool undo = false;
   // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
   bool met_frozen = false;
+  // Set together with `undo` by a command that would change a key that is being copied.
+  bool met_copy = false;
   // Set together with `undo` by a SORT that needed a key of another group.
   bool met_elsewhere = false;
   // Set together with `undo` by a script that lacks its text or the subscribers; the same holds.
@@ -133,7 +145,7 @@ struct Environment {
 
 // Runs one resolved command (redis::Resolve) and appends exactly one reply to `reply`. Errors of
 // the command are RESP errors in the reply; a non-OK status is the engine's, and nothing may be
-// kept then.
+// kept then. A command that sets Step::next has no reply yet.
 absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
                      Environment& env, resp::ReplyWriter& reply);
 

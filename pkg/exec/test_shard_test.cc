@@ -138,7 +138,8 @@ void TestShard::Recover() {
     const auto kind = KindOfRecord(it->key());
     if (kind == RecordKind::kHead) counts_.AddKeys(slot, 1);
     const Partition partition(slot, DatabaseOfRecord(it->key()));
-    if (kind == RecordKind::kGarbage) expiries_.SetGarbage(partition, true);
+    if (kind == RecordKind::kGarbage || kind == RecordKind::kCopies)
+      expiries_.SetGarbage(partition, true);
     if (kind == RecordKind::kFieldExpiry) expiries_.LowerFields(partition, 0);
     if (kind != RecordKind::kExpiry) continue;
     counts_.AddExpires(slot, 1);

@@ -19,7 +19,7 @@ inline constexpr int64_t kStepsPerElement = 10;  // visited, or compared in a so
 // Ends a command in the middle. Execute catches it, so it never leaves this package. Collections
 // write only when they are saved, and so nothing is half written.
 struct Interruption {
-  enum class Cause : uint8_t { kSteps, kMemory, kReply, kLate, kEngine };
+  enum class Cause : uint8_t { kSteps, kMemory, kReply, kLate, kCopy, kEngine };
   Cause cause;
   absl::Status status = absl::OkStatus();  // for kEngine
 };

@@ -117,7 +117,7 @@ absl::StatusOr<Payload> EntryExecutor::ExecuteStampedBatch(std::string_view body
 absl::StatusOr<Payload> EntryExecutor::ExecuteBatch(std::string_view bytes,
                                                     const BatchStamp& stamp) {
   auto header = wire::DecodeBatchHeader(bytes);
-  const bool too_new = wire::HasDatabases(bytes) && system_.apply_level < kCollectionLevel;
+  const bool too_new = system_.apply_level < wire::LevelOfBatch(bytes);
   if (!header.ok() || too_new) return Refuse(wire::BatchCode::kMalformed);
   // Without a session a write could apply twice: only reads do without one, and they are not
   // logged.
@@ -175,7 +175,8 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
                   {.slots = &state_.slots,
                    .max_written_bytes = parts_.rules.max_batch_written_bytes,
                    .log_time_ms = &system_.log_time_ms,
-                   .refused = moves ? &state_.sessions.Refused(batch.header.session) : nullptr});
+                   .refused = moves ? &state_.sessions.Refused(batch.header.session) : nullptr,
+                   .may_step = batch.header.may_step});
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs
   if (!meter_) parts_.carried.meter.emplace(parts_.overlay);

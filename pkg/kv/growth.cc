@@ -10,11 +10,13 @@
 namespace kdb::kv {
 namespace {
 
-// All or nothing, as of a transaction that has such a command.
+// A transaction grows if one of its commands does. A large RENAME needs room for a whole copy.
 bool MayGrow(const wire::Op& op, const storage::Reader& state) {
   return std::any_of(op.commands.begin(), op.commands.end(), [&](const wire::CommandArgs& args) {
     const redis::Command* command = nullptr;
-    return exec::ResolveOnShard(args, &command).ok() && exec::MayGrow(*command, args, state);
+    if (!exec::ResolveOnShard(args, &command).ok()) return false;
+    return exec::MayGrow(*command, args, state) ||
+           (command->is(redis::kCopiesInSteps) && !op.cursor.empty());
   });
 }
 

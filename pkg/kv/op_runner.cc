@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
@@ -12,6 +13,8 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/scripting/used_keys.h"
+#include "pkg/exec/steps.h"
 #include "pkg/kv/moves/importer.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
@@ -56,11 +59,17 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
   const size_t published_before = env_.usage.published_bytes;
   if (op.resume && !holds_batch_) SetRefused(op, false);
-  KDB_RETURN_IF_ERROR(Judge(op, room));
+  std::optional<exec::UsedKeys> used;
+  if (op.reports_keys) env_.used_keys = &used.emplace();
+  const absl::Status judged = Judge(op, room);
+  env_.used_keys = nullptr;
+  KDB_RETURN_IF_ERROR(judged);
+  const std::string report = used ? used->Report() : std::string();
+  result_.script_keys = report;
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
   // A script or a SORT may use any key, so no later op may pass it.
-  if (result_.code == wire::ResultCode::kDeferred ||
+  if (wire::HoldsSession(result_.code) ||
       (result_.code == wire::ResultCode::kFrozen && scope_.refused != nullptr && HasScript(op))) {
     HoldSession();
   }
@@ -152,8 +161,9 @@ void OpRunner::AnswerFrozen() {
 }
 
 void OpRunner::AnswerStopped() {
-  result_.code = env_.defers ? wire::ResultCode::kDeferred : wire::ResultCode::kFrozen;
-  reply_.clear();
+  AnswerFrozen();
+  if (env_.defers) result_.code = wire::ResultCode::kDeferred;
+  if (env_.met_copy && env_.may_defer && scope_.may_step) result_.code = wire::ResultCode::kHeld;
 }
 
 // It follows CheckKeys. A short new key takes about 900 bytes until it is written, and an op may
@@ -223,15 +233,17 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
       command->route == redis::Route::kAllGroups && !op.slots.empty() && env_.level >= kMoveLevel;
   if (narrowed) env_.owned = claimed_;
   rides_ = bounded;
-  const absl::Status executed =
-      Execute(*command, args, std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX), reply);
+  const size_t reply_limit = std::min(room, bounded ? kBoundedReplyBytes : SIZE_MAX);
+  const bool steps = scope_.may_step && env_.may_defer && redis::RunsInSteps(*command);
+  const absl::Status executed = steps ? ExecuteStep(op, *command, reply_limit, reply)
+                                      : Execute(*command, args, reply_limit, reply);
   rides_ = false;
   if (narrowed) env_.owned = ownership_.owned;
   KDB_RETURN_IF_ERROR(executed);
   const bool too_much = !env_.undo && redis::RunsScript(*command) && TakesTooMuchMemory();
   if ((env_.undo || too_much) && before.has_value()) before->RollBack();
   if (too_much) FailForMemory(op.resp_version);
-  if (env_.met_frozen || env_.defers) AnswerStopped();
+  if (Stopped()) AnswerStopped();
   if (env_.gave_up) {
     result_.code = wire::ResultCode::kLate;
     reply_.clear();
@@ -243,12 +255,26 @@ absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
   return absl::OkStatus();
 }
 
+absl::Status OpRunner::ExecuteStep(const wire::Op& op, const redis::Command& command,
+                                   size_t reply_limit, resp::ReplyWriter& reply) {
+  exec::Step step{.cursor = op.cursor};
+  env_.step = &step;
+  const absl::Status executed = Execute(command, op.commands.front(), reply_limit, reply);
+  env_.step = nullptr;
+  if (!step.next.empty()) {
+    result_.code = wire::ResultCode::kUnfinished;
+    reply_ = std::move(step.next);
+  }
+  return executed;
+}
+
 absl::Status OpRunner::Execute(const redis::Command& command, const wire::CommandArgs& args,
                                size_t reply_limit, resp::ReplyWriter& reply) {
   env_.limits.max_reply_bytes = std::min(limits_.max_reply_bytes, reply_limit);
   env_.reply_too_large = false;
   env_.undo = false;
   env_.met_frozen = false;
+  env_.met_copy = false;
   env_.defers = false;
   env_.gave_up = false;
   env_.max_work = MaxWork();

@@ -17,7 +17,7 @@
 
 namespace kdb::kv {
 
-inline constexpr size_t kResultCodes = static_cast<size_t>(wire::ResultCode::kPublished) + 1;
+inline constexpr size_t kResultCodes = static_cast<size_t>(wire::kLastResultCode) + 1;
 using ResultCounts = std::array<uint64_t, kResultCodes>;
 
 // Beyond it a read that rides the log is answered by_index.
@@ -31,6 +31,7 @@ struct WriteScope {
   size_t max_written_bytes = SIZE_MAX;  // by the writer's meter; then no command begins any more
   int64_t* log_time_ms = nullptr;       // the state's: kdb.own may raise it
   RefusedSlots* refused = nullptr;      // the session's; nullptr below the level of moves
+  bool may_step = false;                // the batch's: its proxy knows `unfinished` and `held`
 };
 
 // Not thread-safe. A batch is trusted in nothing: what cannot be executed is a result, never an
@@ -61,7 +62,9 @@ class OpRunner {
   // Marks the op's slots as refused for its session, or lifts that.
   void SetRefused(const wire::Op& op, bool refused);
   void AnswerFrozen();
-  // Sets the result of an op that a script has asked to be sent again.
+  // Whether the last command has asked for its op to be sent again.
+  bool Stopped() const { return env_.met_frozen || env_.met_copy || env_.defers; }
+  // Sets the result of such an op.
   void AnswerStopped();
   // Refuses all later ops of the session until they resume, in a later batch.
   void HoldSession();
@@ -76,6 +79,9 @@ class OpRunner {
   // The command, if it may run; else nullptr, and the result says why.
   const redis::Command* Admit(const wire::Op& op, const wire::CommandArgs& args);
   absl::Status RunSingle(const wire::Op& op, size_t room);
+  // Executes the next step of a command that may take several.
+  absl::Status ExecuteStep(const wire::Op& op, const redis::Command& command, size_t reply_limit,
+                           resp::ReplyWriter& reply);
   // `reply_limit`: for what reads.
   absl::Status Execute(const redis::Command& command, const wire::CommandArgs& args,
                        size_t reply_limit, resp::ReplyWriter& reply);

@@ -75,7 +75,7 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
       result_.code = wire::ResultCode::kLate;
       return;
     case QueueEnd::kUndone:
-      if (env_.met_frozen || env_.defers) return AnswerStopped();
+      if (Stopped()) return AnswerStopped();
       result_.code = wire::ResultCode::kFailed;
       return;
   }

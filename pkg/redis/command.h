@@ -66,6 +66,9 @@ enum Trait : uint32_t {
   // The reply shows whether the first key changed. Client caches with NOLOOP need that.
   kAlwaysChanges = 1u << 24,      // it changed unless the reply is an error or a null
   kChangesUnlessZero = 1u << 25,  // the same, and a reply of 0 means no change
+  // Outside transactions and scripts, these take several log entries for a large key.
+  kCopiesInSteps = 1u << 26,   // only the last step changes a key
+  kRemovesInSteps = 1u << 27,  // each step changes the key
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -229,6 +232,10 @@ struct Command {
   Pop pop = Pop::kNone;
   int timeout_at = 0;  // the argument of a blocking command; negative: from the end
   KeyFinder find_keys = nullptr;
+  // Tells a client how to stay within the limits of memory and steps. Empty: use fewer elements.
+  std::string_view advice = {};
+  // The read that does the same if the call stores nothing: "georadius_ro".
+  std::string_view read_form = {};
 
   bool has_keys() const { return first_key != 0 || key_count_at != 0 || find_keys != nullptr; }
   bool is(Trait trait) const { return (traits & trait) != 0; }
@@ -241,6 +248,10 @@ inline bool Writes(const Command& command) {
 
 inline bool ReadsStreams(const Command& command) {
   return command.pop == Pop::kStream || command.pop == Pop::kStreamGroup;
+}
+
+inline bool RunsInSteps(const Command& command) {
+  return command.is(kCopiesInSteps) || command.is(kRemovesInSteps);
 }
 
 // Whether a proxy may try the command's keys one after the other, and so in different groups.

@@ -1,6 +1,7 @@
 #include "pkg/routing/client_lanes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "pkg/base/mutant.h"
 
@@ -42,6 +43,10 @@ void ClientOrder::Abandon() {
 }
 
 void ClientOrder::Withdraw() { state()->withdrawn = true; }
+
+void ClientOrder::ReportScriptKeys(ScriptKeysListener listener) {
+  state()->script_keys = std::move(listener);
+}
 
 bool ClientOrder::idle() const {
   return state_.get() == nullptr || (state_->lanes.empty() && state_->parked == 0);

@@ -52,6 +52,7 @@ struct ClientState {
   uint64_t first_parked_barrier = UINT64_MAX;  // the same among those that are barriers
   uint64_t last_turn = 0;  // the last of the router's deferrals in which its op used up an entry
   absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
+  ScriptKeysListener script_keys;      // may be null
 
   Lane* Find(uint64_t gid);
   Lane& FindOrAdd(uint64_t gid);

@@ -7,12 +7,16 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
+#include "pkg/redis/script_keys.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::routing {
 
 struct ClientState;
+
+using ScriptKeysListener = absl::AnyInvocable<void(const redis::ScriptKeys& keys)>;
 
 // A counted reference within one thread: std::shared_ptr's atomic counters cost as much as the rest
 // of a command's bookkeeping.
@@ -53,6 +57,9 @@ class ClientOrder {
   void Abandon();
   // Commands that were not sent yet are dropped with their `done`. The others are still answered.
   void Withdraw();
+  // From now on, `listener` gets the keys that a command's scripts have used, before its `done`.
+  // Groups below kStepLevel report none. Null ends it. The listener must not call the router.
+  void ReportScriptKeys(ScriptKeysListener listener);
   // Nothing of the client is on its way: another router may take it over.
   bool idle() const;
   // For the router.

@@ -148,10 +148,10 @@ void GroupSession::SendReadBatch(ReadBatch& batch) {
   int64_t log_now = log_time_.At(now);
   for (const OpPtr& op : batch.ops) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
-    encoder_.Add(*op, log_now, now, /*resume=*/false);
+    encoder_.Add(*op, log_now, now, /*resume=*/false, apply_level_);
   }
   batch.outstanding = true;
-  leader_.link()->SendRead(batch.id, encoder_.Finish({}));
+  leader_.link()->SendRead(batch.id, encoder_.Finish({.may_step = apply_level_ >= kStepLevel}));
   leader_.Expect();
 }
 

@@ -32,6 +32,8 @@ const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
     return redis::FindCommand("select");
   // Below that level the group would run the script with all rights.
   if (op.user != nullptr && apply_level_ < kUserLevel) return op.command;
+  // Its slot has moved here, and this session has not heard the group's level yet.
+  if (!op.cursor.empty() && apply_level_ < kStepLevel) return op.command;
   if (op.transaction == nullptr) return nullptr;
   for (const QueuedCommand& queued : op.transaction->commands) {
     if (queued.command->level > apply_level_) return queued.command;

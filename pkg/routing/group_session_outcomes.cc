@@ -117,7 +117,7 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
                   std::none_of(op.slots.begin(), op.slots.end(),
                                [&unserved](shard::Slot slot) { return unserved[slot]; })));
     NoteSlots(op.slots, result.code);
-    const bool deferred = result.code == wire::ResultCode::kDeferred;
+    const bool deferred = wire::HoldsSession(result.code);
     deferring_ |= deferred;
     if (deferred || (frozen && op.has_script())) {
       refused_.set();

@@ -118,12 +118,13 @@ void GroupSession::Encode(WriteBatch& batch, bool resume) {
   for (shard::Slot slot : batch.lifts) encoder_.AddLift(slot);
   for (const OpPtr& op : batch.ops) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
-    encoder_.Add(*op, log_now, now, op->resumes, apply_level_ >= kBudgetLevel);
+    encoder_.Add(*op, log_now, now, op->resumes, apply_level_);
   }
   wire::BatchHeader header;
   header.session = window_.session();
   header.seq = batch.seq;
   header.ack_below = window_.ack_below();
+  header.may_step = apply_level_ >= kStepLevel;
   batch.bytes = encoder_.Finish(header);
 }
 

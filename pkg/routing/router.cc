@@ -159,10 +159,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
       if (op->state == OpState::kReading && routes_.BehindParked(*op)) {
         return TakeBack(std::move(op));
       }
-      if (result.reply.starts_with('-')) NoteScriptError(*op, result.reply);
-      LeaveGroup(*op);
-      Answer(*op, PartEnd::kReply, std::string(result.reply));
-      return Release(std::move(op));
+      return OnReply(std::move(op), result);
     case wire::ResultCode::kLate: {
       const uint64_t gid = op->gid;
       LeaveGroup(*op);
@@ -177,7 +174,28 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
       return OnRefused(std::move(op), result);
     case wire::ResultCode::kDeferred:
       return OnDeferred(std::move(op), /*first=*/true);
+    case wire::ResultCode::kUnfinished:
+      return OnUnfinished(std::move(op), result.reply);
+    case wire::ResultCode::kHeld:
+      op->met_copy = true;
+      return OnDeferred(std::move(op), /*first=*/false);
   }
+}
+
+void Router::OnReply(OpPtr op, const wire::Result& result) {
+  if (result.reply.starts_with('-')) NoteScriptError(*op, result.reply);
+  ClientState* client = op->client;
+  if (!result.script_keys.empty() && client != nullptr && !client->gone && client->script_keys) {
+    client->script_keys(redis::DecodeScriptKeys(result.script_keys));
+  }
+  LeaveGroup(*op);
+  if (op->partly_executed() && result.reply.starts_with('-')) {
+    metrics_.unknowns.Increment();
+    Answer(*op, PartEnd::kUnknown, PartlyText(result.reply.substr(1, result.reply.find('\r') - 1)));
+  } else {
+    Answer(*op, PartEnd::kReply, std::string(result.reply));
+  }
+  Release(std::move(op));
 }
 
 void Router::AnswerBehindFence(ShardOp& op) {

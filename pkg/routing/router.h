@@ -196,6 +196,8 @@ class Router final {
   void OnBlocked(OpPtr op);
   // The group has left the op for a later entry. `first`: the others only follow this one.
   void OnDeferred(OpPtr op, bool first);
+  // The group has executed one step of the op.
+  void OnUnfinished(OpPtr op, std::string_view cursor);
   // `op` was the last that fitted into an entry: other clients go before its client.
   void NoteTurn(const ShardOp& op);
   // It cannot be known whether the op was executed.
@@ -215,6 +217,8 @@ class Router final {
   void Flush();
   void ReadAgain(OpPtr op);
   void AnswerBehindFence(ShardOp& op);
+  // The op has its final result from the group.
+  void OnReply(OpPtr op, const wire::Result& result);
   // It is at no group any more.
   void Leave(ShardOp& op);
   // The same, and its client's next ops there go on.
@@ -234,6 +238,8 @@ class Router final {
   void ExpireOps();
   void AnswerTimeout(ShardOp& op);
   void AnswerLate(ShardOp& op, uint64_t gid);
+  // Answers with the text of a TIMEOUT, or UNKNOWN if earlier steps were executed.
+  void AnswerNotExecuted(ShardOp& op, std::string text);
   // What it waits for.
   Awaited AwaitedBy(const ShardOp& op) const;
   // Frees unwanted ops in the queue that holds `op`, perhaps `op` itself.
@@ -253,6 +259,8 @@ class Router final {
   void OnRefused(OpPtr op, const wire::Result& result);
   // Closes the slots of a logged op that was refused; with `pause`, at least until the next retry.
   void CloseSlots(const ShardOp& op, bool pause);
+  // Keeps the op from its group until the next retry.
+  void Rest(ShardOp& op, Clock::Duration pause);
   // Asks the op's group about each of its slots: `moved` does not say which one it means.
   void Probe(const ShardOp& op);
   void SendProbe(shard::Slot slot);

@@ -1,4 +1,6 @@
 // Ops that were not answered in time.
+#include <utility>
+
 #include "pkg/routing/router.h"
 
 namespace kdb::routing {
@@ -31,8 +33,7 @@ void Router::AnswerTimeout(ShardOp& op) {
     metrics_.unknowns.Increment();
     Answer(op, PartEnd::kUnknown, UnansweredText(where, options_.deadline));
   } else {
-    metrics_.timeouts.Increment();
-    Answer(op, PartEnd::kTimeout, TimeoutText(AwaitedBy(op), where, options_.deadline));
+    AnswerNotExecuted(op, TimeoutText(AwaitedBy(op), where, options_.deadline));
   }
   op.args.Clear();
   op.transaction = nullptr;
@@ -41,13 +42,22 @@ void Router::AnswerTimeout(ShardOp& op) {
 // What the group says of an op is definite, whatever became of earlier sends.
 void Router::AnswerLate(ShardOp& op, uint64_t gid) {
   if (op.answered) return;
+  AnswerNotExecuted(op, LateText(Whereabouts(op, gid), gid, options_.deadline));
+}
+
+void Router::AnswerNotExecuted(ShardOp& op, std::string text) {
+  if (op.partly_executed()) {
+    metrics_.unknowns.Increment();
+    return Answer(op, PartEnd::kUnknown, PartlyText(text));
+  }
   metrics_.timeouts.Increment();
-  Answer(op, PartEnd::kTimeout, LateText(Whereabouts(op, gid), gid, options_.deadline));
+  Answer(op, PartEnd::kTimeout, std::move(text));
 }
 
 Awaited Router::AwaitedBy(const ShardOp& op) const {
   if (op.state != OpState::kParked) {
     if (!groups_.at(op.gid).session->has_leader()) return Awaited::kLeader;
+    if (op.met_copy) return Awaited::kCopy;
     return op.state == OpState::kTurn ? Awaited::kTurn : Awaited::kAnswer;
   }
   if (table_ == nullptr) return Awaited::kCatalog;
@@ -56,7 +66,9 @@ Awaited Router::AwaitedBy(const ShardOp& op) const {
     if (routes_[slot].owner.gid == 0) return Awaited::kOwner;
     if (routes_[slot].draining != 0) return Awaited::kFormerOwner;
   }
-  return Awaited::kTransfer;
+  if (op.met_copy) return Awaited::kCopy;
+  const bool follows = op.client != nullptr && op.client->first_parked_barrier < op.number;
+  return follows ? Awaited::kTurn : Awaited::kTransfer;
 }
 
 // Whoever holds the op may come across it only when the trouble is over. Queues are more or less in

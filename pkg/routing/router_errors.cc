@@ -24,6 +24,8 @@ std::string What(Awaited awaited, std::string_view where) {
       return fmt::format("{} is moving, and no group accepted its commands", where);
     case Awaited::kLeader:
       return fmt::format("no leader for {}", where);
+    case Awaited::kCopy:
+      return fmt::format("a key of {} is being renamed or copied, and that did not end", where);
     case Awaited::kTurn:
       return fmt::format(
           "the command for {} had to wait for earlier commands on this connection, which were not "

@@ -23,6 +23,7 @@ enum class Awaited : uint8_t {
   kFormerOwner,  // the slot moved; its former group has yet to answer older commands
   kTransfer,     // the owner refuses the slot: frozen, or not its own yet
   kLeader,       // of its group
+  kCopy,         // a RENAME, COPY or MOVE of a key that it writes
   kTurn,         // answers to older commands of its connection
   kAnswer,       // sent, or about to be
 };
@@ -57,5 +58,7 @@ inline constexpr char kDiskFullReply[] =
 inline constexpr char kMalformedReply[] =
     "-ERR the shard group does not understand this proxy's request\r\n";
 inline constexpr char kRefusedReply[] = "-ERR a shard group refused a command without slots\r\n";
+inline constexpr char kLongCursorReply[] =
+    "-ERR the members at the ends of the range are too long for steps; send the command again\r\n";
 
 }  // namespace kdb::routing

@@ -1,9 +1,10 @@
 // Ops that a group did not execute because a slot is frozen, has moved, or has not arrived yet,
-// or because their log entry was full. README.md has the rules.
+// because their log entry was full, or because a large key takes steps. README.md has the rules.
 #include <algorithm>
 #include <utility>
 
 #include "pkg/routing/router.h"
+#include "pkg/wire/limits.h"
 
 namespace kdb::routing {
 namespace {
@@ -38,10 +39,14 @@ void Router::OnRefused(OpPtr op, const wire::Result& result) {
       moved ? table_->group(result.gid) == nullptr : result.code == wire::ResultCode::kNotOwner;
   if (lost && catalog_wanted_) catalog_wanted_();
   if (op->state == OpState::kLogged) CloseSlots(*op, /*pause=*/NamesTheCause(*op));
-  op->refused_by = op->gid;
   if (op->refusals <= kQuickRetries) ++op->refusals;
-  ArmRefusedTimer(op->refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);
+  Rest(*op, op->refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);
   TakeBack(std::move(op));
+}
+
+void Router::Rest(ShardOp& op, Clock::Duration pause) {
+  op.refused_by = op.gid;
+  ArmRefusedTimer(pause);
 }
 
 void Router::OnBlocked(OpPtr op) {
@@ -56,7 +61,25 @@ void Router::OnDeferred(OpPtr op, bool first) {
   if (first) AddScriptTexts(*op);  // a missing one may be the cause
   op->deferred = true;
   CloseSlots(*op, /*pause=*/false);
+  // It also rests if it only followed another such op. Otherwise each would cost all clients a
+  // trip.
+  if (op->met_copy) Rest(*op, kSlowRetry);
   TakeBack(std::move(op));
+}
+
+// Each step gets the whole deadline, so a key of any size can be finished.
+void Router::OnUnfinished(OpPtr op, std::string_view cursor) {
+  if (op->answered) return Drop(std::move(op));
+  op->cursor = cursor;
+  op->met_copy = false;
+  if (op->bytes() > wire::kMaxRequestBytes) {
+    return OnReply(std::move(op), {.code = wire::ResultCode::kFailed, .reply = kLongCursorReply});
+  }
+  deadlines_.Remove(*op);
+  op->deadline = clock_.Monotonic() + options_.deadline;
+  deadlines_.Insert(*op);
+  NoteTurn(*op);
+  OnDeferred(std::move(op), /*first=*/false);
 }
 
 void Router::NoteTurn(const ShardOp& op) {

@@ -98,6 +98,8 @@ struct ShardOp {
   // For its EVALSHAs, by their places in the transaction. They are sent if the group lacks one.
   std::vector<std::pair<size_t, ScriptTexts::Text>> script_texts;
   ScriptUser user;
+  // Where the next step begins, once the group has answered `unfinished`.
+  std::string cursor;
   // Sorted. Empty for an op of SubmitToGroup, and for a keyless one while no slot has an owner.
   Slots slots;
   OpState state = OpState::kParked;
@@ -114,6 +116,7 @@ struct ShardOp {
   bool rode = false;
   // The group left it for a later entry. No later op of its client may pass it, on any slot.
   bool deferred = false;
+  bool met_copy = false;  // it has waited for a key that is being copied; it rests between tries
   bool resumes = false;   // it was last encoded with the resume bit
   bool probe = false;     // no client's command: it asks whether its slot has moved
   bool probed = false;    // probes have asked whether its slots are really apart
@@ -148,6 +151,8 @@ struct ShardOp {
 
   bool writes() const { return redis::Writes(*command); }
   bool rides() const { return state == OpState::kLogged && !writes(); }
+  // Earlier steps have changed its key, so no error may say that nothing was executed.
+  bool partly_executed() const { return !cursor.empty() && command->is(redis::kRemovesInSteps); }
   // It may walk over all keys, or is a script that did not fit its batch: nobody else should wait
   // behind it.
   bool walks() const {
@@ -177,7 +182,8 @@ struct ShardOp {
   size_t bytes() const {
     const size_t rules = user == nullptr ? 0 : user->size();
     if (transaction != nullptr) return rules + transaction->bytes;
-    return rules + args.bytes() + (for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0);
+    const size_t named = for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0;
+    return rules + args.bytes() + named + cursor.size();
   }
   size_t cost() const { return sizeof(ShardOp) + bytes(); }
 };

@@ -14,15 +14,18 @@ constexpr size_t kKeptArguments = 4096;  // room for more is freed after the op
 }  // namespace
 
 void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume,
-                    bool may_defer) {
+                    uint32_t level) {
   using std::chrono::duration_cast;
   using std::chrono::milliseconds;
   scratch_.resp_version = op.resp_version;
   scratch_.user = op.user == nullptr ? std::string_view() : *op.user;
   scratch_.resume = resume;
-  scratch_.may_defer = may_defer && !op.slots.empty();
+  scratch_.may_defer = op.state == OpState::kLogged && level >= kBudgetLevel && !op.slots.empty();
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
+  scratch_.cursor = op.cursor;
+  scratch_.reports_keys = level >= kStepLevel && op.client != nullptr &&
+                          op.client->script_keys != nullptr && op.has_command(redis::IsEval);
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
   if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
   AddCommands(op);

@@ -42,9 +42,8 @@ struct WriteBatch {
 class OpEncoder {
  public:
   // With not_after in log time, which is `log_now_ms` at `now`; 0: unknown, no not_after.
-  // `may_defer`: the batch is logged, and its group knows how.
-  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume,
-           bool may_defer = false);
+  // `level` is the group's apply level.
+  void Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, bool resume, uint32_t level);
   // A probe that resumes `slot`.
   void AddLift(shard::Slot slot);
   // The batch of what was added since the last.

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/check.h"
 #include "pkg/base/coding.h"
 #include "pkg/base/status.h"
@@ -12,6 +15,7 @@ namespace {
 
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kExtendedVersion = 2;
+constexpr uint8_t kStepVersion = 3;
 constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
@@ -31,6 +35,10 @@ constexpr uint8_t kNoRoom = 0x20;
 constexpr uint8_t kMayDefer = 0x40;
 constexpr uint8_t kHasScriptTexts = 0x80;
 
+// The second byte of an extended op has these beside the kind.
+constexpr uint8_t kHasCursor = 0x04;
+constexpr uint8_t kReportsKeys = 0x08;
+
 // The fewest bytes of each repeated part: bounds what a count may claim before anything is
 // allocated.
 constexpr size_t kMinOpBytes = 1 + 8 + 1 + 1 + 1;
@@ -42,11 +50,13 @@ absl::Status Malformed(std::string_view what) {
   return absl::InvalidArgumentError(fmt::format("batch: {}", what));
 }
 
-bool IsExtended(const Op& op) {
+// Returns the first version that can encode the op. Above version 1 the op is extended.
+uint8_t LeastVersion(const Op& op) {
+  if (!op.cursor.empty() || op.reports_keys) return kStepVersion;
   bool any = !op.user.empty();
   for (const Watch& watch : op.watches) any |= watch.database != 0;
   for (size_t i = 0; i < op.commands.size(); ++i) any |= op.database(i) != 0;
-  return any;
+  return any ? kExtendedVersion : kVersion;
 }
 
 uint8_t OpBits(const Op& op) {
@@ -85,16 +95,23 @@ bool ReadDatabase(StrictReader& in, uint8_t* database) {
   return *database < kDatabases;
 }
 
-bool ReadOp(StrictReader& in, Op* op, bool* any_extended) {
+// Puts the op's real kind into `*bits`.
+bool ReadExtension(StrictReader& in, uint8_t* bits, Op* op) {
+  const auto more = in.Little<uint8_t>();
+  if ((more & ~(kKindMask | kHasCursor | kReportsKeys)) != 0) return false;
+  *bits = (*bits & ~kKindMask) | (more & kKindMask);
+  op->user = in.LengthPrefixed();
+  op->reports_keys = (more & kReportsKeys) != 0;
+  if ((more & kHasCursor) == 0) return true;
+  op->cursor = in.LengthPrefixed();
+  return !op->cursor.empty();
+}
+
+// Raises `*version` to the op's least one.
+bool ReadOp(StrictReader& in, Op* op, uint8_t* version) {
   auto bits = in.Little<uint8_t>();
   const bool extended = (bits & kKindMask) == kExtended;
-  if (extended) {
-    const auto kind = in.Little<uint8_t>();
-    if (kind >= kExtended) return false;
-    bits = (bits & ~kKindMask) | kind;
-    op->user = in.LengthPrefixed();
-    *any_extended = true;
-  }
+  if (extended && !ReadExtension(in, &bits, op)) return false;
   if (!SetOpBits(bits, op)) return false;
   op->not_after_ms = in.Little<int64_t>();
   size_t slots = in.Count(sizeof(uint16_t));
@@ -113,14 +130,18 @@ bool ReadOp(StrictReader& in, Op* op, bool* any_extended) {
     if (extended && !ReadDatabase(in, &op->databases.emplace_back())) return false;
     if (!ReadCommand(in, &op->commands.emplace_back())) return false;
   }
-  return in.ok() && (!extended || IsExtended(*op));
+  if (!extended) return in.ok();
+  const uint8_t least = LeastVersion(*op);
+  *version = std::max(*version, least);
+  return in.ok() && least > kVersion;
 }
 
 bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
   const bool extended = (in.Little<uint8_t>() & kKindMask) == kExtended;
   if (extended) {
-    in.Little<uint8_t>();
+    const auto more = in.Little<uint8_t>();
     in.LengthPrefixed();
+    if ((more & kHasCursor) != 0) in.LengthPrefixed();
   }
   in.Little<int64_t>();
   for (size_t slots = in.Count(sizeof(uint16_t)); slots > 0; --slots) in.Little<uint16_t>();
@@ -143,17 +164,22 @@ bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
 void BatchBuilder::Start() {
   body_.assign(kHeadBytes, '\0');
   ops_ = 0;
-  extended_ = false;
+  least_version_ = kVersion;
 }
 
 void BatchBuilder::AddOp(const Op& op) {
   if (body_.empty()) Start();
-  const bool extended = IsExtended(op);
+  const uint8_t version = LeastVersion(op);
+  const bool extended = version > kVersion;
   AppendLittle(body_, static_cast<uint8_t>(OpBits(op) | (extended ? kExtended : 0)));
   if (extended) {
-    AppendLittle(body_, static_cast<uint8_t>(op.kind));
+    auto more = static_cast<uint8_t>(op.kind);
+    if (!op.cursor.empty()) more |= kHasCursor;
+    if (op.reports_keys) more |= kReportsKeys;
+    AppendLittle(body_, more);
     AppendLengthPrefixed(body_, op.user);
-    extended_ = true;
+    if (!op.cursor.empty()) AppendLengthPrefixed(body_, op.cursor);
+    least_version_ = std::max(least_version_, version);
   }
   AppendLittle(body_, op.not_after_ms);
   AppendVarint(body_, op.slots.size());
@@ -178,7 +204,8 @@ void BatchBuilder::AddOp(const Op& op) {
 std::string BatchBuilder::Finish(const BatchHeader& header) {
   if (body_.empty()) Start();
   char* head = body_.data();
-  StoreLittle(head, extended_ ? kExtendedVersion : kVersion);
+  KDB_CHECK(header.may_step || least_version_ < kStepVersion, "an op needs version 3");
+  StoreLittle(head, header.may_step ? kStepVersion : least_version_);
   StoreLittle(head + kSessionAt, header.session);
   StoreLittle(head + kSeqAt, header.seq);
   StoreLittle(head + kAckBelowAt, header.ack_below);
@@ -192,18 +219,20 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version != kVersion && version != kExtendedVersion) {
+  if (version < kVersion || version > kStepVersion) {
     return Malformed(fmt::format("version {} is unknown", version));
   }
   BatchHeader header;
   header.session = LoadLittle<uint64_t>(bytes.data() + kSessionAt);
   header.seq = LoadLittle<uint64_t>(bytes.data() + kSeqAt);
   header.ack_below = LoadLittle<uint64_t>(bytes.data() + kAckBelowAt);
+  header.may_step = version == kStepVersion;
   return header;
 }
 
-bool HasDatabases(std::string_view bytes) {
-  return bytes.starts_with(static_cast<char>(kExtendedVersion));
+uint32_t LevelOfBatch(std::string_view bytes) {
+  if (bytes.starts_with(static_cast<char>(kStepVersion))) return kStepLevel;
+  return bytes.starts_with(static_cast<char>(kExtendedVersion)) ? kCollectionLevel : kFirstLevel;
 }
 
 bool AllCommands(std::string_view bytes, CommandTest holds) {
@@ -222,12 +251,14 @@ absl::StatusOr<Batch> DecodeBatch(std::string_view bytes) {
   StrictReader in(bytes.substr(kHeadBytes));
   if (ops > in.rest().size() / kMinOpBytes) return Malformed("more ops than bytes");
   batch.ops.reserve(ops);
-  bool extended = false;
+  uint8_t version = kVersion;
   for (uint32_t i = 0; i < ops; ++i) {
-    if (!ReadOp(in, &batch.ops.emplace_back(), &extended))
+    if (!ReadOp(in, &batch.ops.emplace_back(), &version))
       return Malformed(fmt::format("op {} is malformed", i));
   }
-  if (extended != HasDatabases(bytes)) return Malformed("its ops are not of its version");
+  if (!batch.header.may_step && version != static_cast<uint8_t>(bytes[0])) {
+    return Malformed("its ops are not of its version");
+  }
   if (!in.done()) return Malformed("bytes are left over");
   return batch;
 }

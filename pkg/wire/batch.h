@@ -45,6 +45,9 @@ struct Op {
   // A database other than 0 or a user needs version 2 of the batch, and so apply level 5.
   absl::InlinedVector<uint8_t, 1> databases;  // by command; missing ones are 0
   std::string_view user = {};                 // "NAME RULES" for its scripts; empty: all rights
+  // These two need BatchHeader::may_step.
+  std::string_view cursor = {};  // from the op's last kUnfinished; empty in its first step
+  bool reports_keys = false;     // the result shall name the keys that the op's scripts have used
 
   uint8_t database(size_t command) const {
     return command < databases.size() ? databases[command] : 0;
@@ -57,6 +60,8 @@ struct BatchHeader {
   uint64_t session = 0;
   uint64_t seq = 0;        // 1, 2, 3... within the session
   uint64_t ack_below = 0;  // replies of batches below it are not needed any more
+  // The proxy knows the results kUnfinished and kHeld. This is version 3, and needs kStepLevel.
+  bool may_step = false;
 };
 
 struct Batch {
@@ -78,15 +83,15 @@ class BatchBuilder {
  private:
   std::string body_;
   size_t ops_ = 0;
-  bool extended_ = false;  // some op needs version 2
+  uint8_t least_version_ = 1;  // that has all fields of the ops
 };
 
 // INVALID_ARGUMENT on anything BatchBuilder does not write. Views point into `bytes`.
 absl::StatusOr<Batch> DecodeBatch(std::string_view bytes);
 // The head alone, cheaply.
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes);
-// Whether the batch is of version 2, which releases before apply level 5 cannot decode.
-bool HasDatabases(std::string_view bytes);
+// Returns the apply level that the batch's version needs. Earlier releases cannot decode it.
+uint32_t LevelOfBatch(std::string_view bytes);
 using CommandTest = absl::FunctionRef<bool(std::string_view name, size_t arguments)>;
 // Whether `holds` for each command, cheaply: nothing is allocated. False when the bytes
 // cannot be followed to their end.
@@ -104,7 +109,17 @@ enum class ResultCode : uint8_t {
   // Not executed in this entry. All later ops of the session get kFrozen until they resume.
   kDeferred = 7,
   kPublished = 8,  // as kReply, and the op has published a message at this group
+  // After these two, the later ops of the session get kFrozen, as after kDeferred.
+  kUnfinished = 9,  // one step was executed; reply: the cursor for the next
+  kHeld = 10,       // not executed: it would change a key that is being copied
 };
+inline constexpr ResultCode kLastResultCode = ResultCode::kHeld;
+
+// Whether the op must be sent again, ahead of all later ops of its client.
+inline bool HoldsSession(ResultCode code) {
+  return code == ResultCode::kDeferred || code == ResultCode::kUnfinished ||
+         code == ResultCode::kHeld;
+}
 
 struct Result {
   ResultCode code = ResultCode::kReply;
@@ -112,6 +127,8 @@ struct Result {
   uint64_t gid = 0;
   uint64_t epoch = 0;
   std::string_view addresses = {};  // comma-separated, of kMoved's group where known
+  // For Op::reports_keys: an encoded redis::ScriptKeys. Only kReply and kPublished have it.
+  std::string_view script_keys = {};
 };
 
 // What became of a batch as a whole.

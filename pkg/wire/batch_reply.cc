@@ -21,6 +21,7 @@ constexpr size_t kResultsAt = 26;
 constexpr size_t kHeadBytes = 30;
 
 constexpr size_t kMinResultBytes = 1;
+constexpr uint8_t kHasScriptKeys = 0x80;  // in the byte of a result's code
 constexpr size_t kLargeReplyBytes = 1 << 20;
 
 absl::Status Malformed(std::string_view what) {
@@ -36,14 +37,33 @@ void StoreHead(const BatchReply& head, uint32_t results, char* out) {
   StoreLittle(out + kResultsAt, results);
 }
 
+bool IsReply(ResultCode code) {
+  return code == ResultCode::kReply || code == ResultCode::kPublished;
+}
+
+void AppendCode(const Result& result, std::string& out) {
+  const auto code = static_cast<uint8_t>(result.code);
+  if (result.script_keys.empty() || !IsReply(result.code)) return AppendLittle(out, code);
+  AppendLittle(out, static_cast<uint8_t>(code | kHasScriptKeys));
+  AppendLengthPrefixed(out, result.script_keys);
+}
+
+bool ReadCode(StrictReader& in, Result* result) {
+  const auto byte = in.Little<uint8_t>();
+  result->code = static_cast<ResultCode>(byte & ~kHasScriptKeys);
+  if (!in.ok() || result->code > kLastResultCode) return false;
+  if ((byte & kHasScriptKeys) == 0) return true;
+  result->script_keys = in.LengthPrefixed();
+  return IsReply(result->code) && !result->script_keys.empty();
+}
+
 bool ReadResult(StrictReader& in, Result* result) {
-  auto code = in.Little<uint8_t>();
-  if (!in.ok() || code > static_cast<uint8_t>(ResultCode::kPublished)) return false;
-  result->code = static_cast<ResultCode>(code);
+  if (!ReadCode(in, result)) return false;
   switch (result->code) {
     case ResultCode::kReply:
     case ResultCode::kFailed:
     case ResultCode::kPublished:
+    case ResultCode::kUnfinished:
       result->reply = in.LengthPrefixed();
       break;
     case ResultCode::kMoved:
@@ -58,6 +78,7 @@ bool ReadResult(StrictReader& in, Result* result) {
     case ResultCode::kLate:
     case ResultCode::kByIndex:
     case ResultCode::kDeferred:
+    case ResultCode::kHeld:
       break;
   }
   return in.ok();
@@ -75,11 +96,12 @@ void BatchReplyBuilder::Start(uint64_t session, uint64_t seq, int64_t log_time_m
 }
 
 void BatchReplyBuilder::AddResult(const Result& result) {
-  AppendLittle(body_, static_cast<uint8_t>(result.code));
+  AppendCode(result, body_);
   switch (result.code) {
     case ResultCode::kReply:
     case ResultCode::kFailed:
     case ResultCode::kPublished:
+    case ResultCode::kUnfinished:
       AppendLengthPrefixed(body_, result.reply);
       break;
     case ResultCode::kMoved:
@@ -94,6 +116,7 @@ void BatchReplyBuilder::AddResult(const Result& result) {
     case ResultCode::kLate:
     case ResultCode::kByIndex:
     case ResultCode::kDeferred:
+    case ResultCode::kHeld:
       break;
   }
   ++results_;
@@ -101,11 +124,11 @@ void BatchReplyBuilder::AddResult(const Result& result) {
 
 void BatchReplyBuilder::AddResult(Result result, std::string* reply) {
   const bool large = reply->size() >= kLargeReplyBytes && reply->size() > body_.size();
-  if (!large || (result.code != ResultCode::kReply && result.code != ResultCode::kPublished)) {
+  if (!large || !IsReply(result.code)) {
     result.reply = *reply;
     return AddResult(result);
   }
-  AppendLittle(body_, static_cast<uint8_t>(result.code));
+  AppendCode(result, body_);
   AppendVarint(body_, reply->size());
   reply->insert(0, body_);
   body_ = std::exchange(*reply, {});

@@ -12,6 +12,12 @@ namespace {
 
 absl::Status SameKey() { return ClientError("ERR source and destination objects are the same"); }
 
+// Within a partition, a renamed collection keeps its pages.
+absl::StatusOr<bool> ReadyToTransfer(Call& call, Entry& source, const Entry& target) {
+  if (source.partition() == target.partition()) return true;
+  return call.keys.CopyAhead(source, target);
+}
+
 absl::Status Move(Call& call) {
   KDB_ASSIGN_OR_RETURN(const uint8_t database,
                        redis::ParseDatabase(call.args[2], DatabasesOf(call.env)));
@@ -21,6 +27,8 @@ absl::Status Move(Call& call) {
   if (!source.found()) return call.ReplyInteger(0);
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], database, &target));
   if (target.found()) return call.ReplyInteger(0);
+  KDB_ASSIGN_OR_RETURN(const bool ready, ReadyToTransfer(call, source, target));
+  if (!ready) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(call.keys.Move(source, target));
   return call.ReplyInteger(1);
 }
@@ -34,6 +42,8 @@ absl::Status Copy(Call& call) {
   if (!source.found()) return call.ReplyInteger(0);
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], options.database, &target));
   if (target.found() && !options.replaces) return call.ReplyInteger(0);
+  KDB_ASSIGN_OR_RETURN(const bool ready, call.keys.CopyAhead(source, target));
+  if (!ready) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(call.keys.Copy(source, target));
   return call.ReplyInteger(1);
 }
@@ -87,19 +97,14 @@ absl::Status RenameGeneric(Call& call, bool replaces) {
   Entry source;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
   if (!source.found()) return ReplyError(call, "ERR no such key");
-  bool renamed = false;
-  if (call.args[1] != call.args[2]) {
-    Entry target;
-    KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], &target));
-    renamed = replaces || !target.found();
-    if (renamed) KDB_RETURN_IF_ERROR(call.keys.Rename(source, target));
-  }
-  if (replaces) {
-    call.reply.Ok();
-  } else {
-    call.reply.Integer(renamed ? 1 : 0);
-  }
-  return absl::OkStatus();
+  if (call.args[1] == call.args[2]) return replaces ? call.ReplyOk() : call.ReplyInteger(0);
+  Entry target;
+  KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], &target));
+  if (target.found() && !replaces) return call.ReplyInteger(0);
+  KDB_ASSIGN_OR_RETURN(const bool ready, ReadyToTransfer(call, source, target));
+  if (!ready) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(call.keys.Rename(source, target));
+  return replaces ? call.ReplyOk() : call.ReplyInteger(1);
 }
 absl::Status Rename(Call& call) { return RenameGeneric(call, true); }
 absl::Status RenameNx(Call& call) { return RenameGeneric(call, false); }

@@ -1,9 +1,12 @@
 // The commands that read, count, store or remove a range of a sorted set. Each finds the positions
 // of its range first, in O(log n), whatever the range holds and whatever LIMIT skips.
 #include <algorithm>
+#include <bit>
 #include <variant>
 
+#include "pkg/base/coding.h"
 #include "pkg/exec/call.h"
+#include "pkg/exec/steps.h"
 #include "pkg/exec/types/collection.h"
 
 namespace kdb::exec {
@@ -137,16 +140,56 @@ absl::Status Count(Call& call) {
   return call.ReplyCount(PositionsOf(*set, bounds).size());
 }
 
+// A removal goes on between two members, because ranks shift while other clients write.
+void AppendPlace(const SortedSet::Scored& scored, std::string& out) {
+  AppendLittle(out, std::bit_cast<uint64_t>(scored.score));
+  AppendLengthPrefixed(out, scored.member);
+}
+
+SortedSet::Scored ReadPlace(ByteReader& in) {
+  const auto score = std::bit_cast<double>(in.Little<uint64_t>());
+  return {in.LengthPrefixed(), score};
+}
+
+absl::StatusOr<Ranks> RanksLeft(SortedSet& set, std::string_view place) {
+  ByteReader in(place);
+  const SortedSet::Scored first = ReadPlace(in), last = ReadPlace(in);
+  if (!in.done()) return BadCursor();
+  const uint64_t begin = set.PositionOf(first.member, first.score);
+  const uint64_t end = set.PositionOf(std::string(last.member) + '\0', last.score);
+  return Ranks{begin, std::max(begin, end)};
+}
+
+// Removes `positions`, or as many as fit into one step.
+absl::Status RemovePositions(Call& call, Removal& removal, SortedSet& set, Ranks positions) {
+  if (positions.size() == 0) return call.ReplyCount(removal.removed());
+  if (positions.size() == set.size()) {
+    set.Clear();
+    call.keys.Save(set, call.command.name);
+    return call.ReplyCount(removal.removed() + positions.size());
+  }
+  auto remove_first = [&] { set.Remove(set.At(positions.first).member); };
+  const uint64_t left = removal.Run(set.generation(), positions.size(), remove_first);
+  std::string place;
+  if (left > 0) {
+    AppendPlace(set.At(positions.first), place);
+    AppendPlace(set.At(positions.first + left - 1), place);
+  }
+  call.keys.Save(set, call.command.name);
+  if (left == 0) return call.ReplyCount(removal.removed());
+  removal.Pause(place);
+  return absl::OkStatus();
+}
+
 template <By kBy>
 absl::Status RemoveRange(Call& call) {
   KDB_ASSIGN_OR_RETURN(const Bounds bounds, ParseBounds(kBy, call.args[2], call.args[3]));
+  KDB_ASSIGN_OR_RETURN(Removal removal, Removal::Open(call.keys, call.args[1]));
+  if (removal.lost_value()) return call.ReplyCount(removal.removed());
   KDB_ASSIGN_OR_RETURN(const auto set, call.keys.Open<SortedSet>(call.args[1]));
-  const Ranks positions = PositionsOf(*set, bounds);
-  if (positions.size() > 0) {
-    set->Erase(positions);
-    call.keys.Save(*set, call.command.name);
-  }
-  return call.ReplyCount(positions.size());
+  KDB_ASSIGN_OR_RETURN(const Ranks positions, removal.continues() ? RanksLeft(*set, removal.place())
+                                                                  : PositionsOf(*set, bounds));
+  return RemovePositions(call, removal, *set, positions);
 }
 
 constexpr ExecutorRow kSortedSetRangesRows[] = {

@@ -85,13 +85,20 @@ absl::Status CreateConsumer(Call& call) {
 }
 
 absl::Status DeleteConsumer(Call& call) {
+  KDB_ASSIGN_OR_RETURN(Removal removal, Removal::Open(call.keys, call.args[2]));
+  if (removal.lost_value()) return call.ReplyCount(removal.removed());
   KDB_ASSIGN_OR_RETURN(const auto stream, OpenForGroups(call));
+  if (removal.continues() && !stream->FindGroup(call.args[3])) {
+    return call.ReplyCount(removal.removed());
+  }
   KDB_ASSIGN_OR_RETURN(const Stream::Group group, NamedGroup(call, *stream));
   const std::optional<Stream::Consumer> consumer = stream->FindConsumer(group, call.args[4]);
-  if (!consumer) return call.ReplyInteger(0);
-  const uint64_t pending = stream->Remove(group, *consumer);
-  call.keys.Save(*stream, "xgroup-delconsumer");
-  return call.ReplyCount(pending);
+  if (!consumer) return call.ReplyCount(removal.removed());
+  const bool finished = stream->Remove(group, *consumer, removal);
+  call.keys.Save(*stream, finished ? "xgroup-delconsumer" : "");
+  if (finished) return call.ReplyCount(removal.removed());
+  removal.Pause({});
+  return absl::OkStatus();
 }
 
 constexpr ExecutorRow kXgroupRows[] = {

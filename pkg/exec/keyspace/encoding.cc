@@ -8,7 +8,8 @@
 namespace kdb::exec {
 namespace {
 
-constexpr uint8_t kTypeMask = 0x0F;
+constexpr uint8_t kTypeMask = 0x07;
+constexpr uint8_t kHasMark = 0x08;
 constexpr uint8_t kHasExpiry = 0x10;
 constexpr uint8_t kHasGeneration = 0x20;
 constexpr uint8_t kHasFieldTimes = 0x20;  // the same bit in the tag of a hash
@@ -61,9 +62,14 @@ void EncodeHead(const Head& head, std::string* out) {
   if (head.expire_ms) tag |= kHasExpiry;
   if (head.apart()) tag |= kHasGeneration;
   if (head.fields.count > 0) tag |= kHasFieldTimes;
+  if (head.mark.id != 0) tag |= kHasMark;
   AppendLittle(*out, tag);
   AppendVarint(*out, head.rev);
   if (head.expire_ms) AppendLittle(*out, *head.expire_ms);
+  if (head.mark.id != 0) {
+    AppendVarint(*out, head.mark.id);
+    AppendVarint(*out, static_cast<uint64_t>(head.mark.until_ms));
+  }
   if (head.fields.count > 0) AppendFieldTimes(head.fields, *out);
   if (head.apart()) {
     AppendVarint(*out, head.generation);
@@ -82,6 +88,10 @@ bool DecodeHead(std::string_view bytes, Head* head) {
   if (head->type < Type::kString || head->type > kNewestType) return false;
   head->rev = in.Varint();
   if (tag & kHasExpiry) head->expire_ms = in.Little<int64_t>();
+  if (tag & kHasMark) {
+    head->mark = {in.Varint(), static_cast<int64_t>(in.Varint())};
+    if (head->mark.id == 0 || head->type == Type::kString) return false;
+  }
   if (head->type == Type::kHash && (tag & kHasFieldTimes) != 0) {
     if (!ReadFieldTimes(in, &head->fields)) return false;
   } else if (tag & kHasGeneration) {
@@ -99,8 +109,9 @@ bool IsPlainString(char tag) {
 
 absl::Status BadHead(std::string_view bytes) {
   const uint8_t tag = bytes.empty() ? 0 : static_cast<uint8_t>(bytes[0]);
-  const bool newer =
-      (tag & kVersionMask) > kVersion1 || (tag & kTypeMask) > static_cast<uint8_t>(kNewestType);
+  const auto type = static_cast<Type>(tag & kTypeMask);
+  const bool newer = (tag & kVersionMask) > kVersion1 || type > kNewestType ||
+                     ((tag & kHasMark) != 0 && type <= Type::kString);
   if (!newer) return DamageError(fmt::format("a key's head of {} bytes is damaged", bytes.size()));
   return absl::UnimplementedError(
       fmt::format("a key's head of {} bytes is damaged, or was written by a newer release (then "

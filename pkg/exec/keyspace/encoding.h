@@ -36,6 +36,12 @@ struct FieldTimes {
   bool all = false;  // every field has one, so the key ends at last_ms
 };
 
+// Marks a collection that is being copied in steps. Any change of its pages removes the mark.
+struct CopyMark {
+  uint64_t id = 0;       // a value of the group's rev; 0: the head has no mark
+  int64_t until_ms = 0;  // commands that would change a page wait until then
+};
+
 struct Head {
   Type type = Type::kString;
   uint64_t rev = 0;
@@ -44,6 +50,7 @@ struct Head {
   size_t bytes_apart = 0;    // of a string in such records
   std::string_view payload;  // a string, or a tree's root; it points into the decoded bytes
   FieldTimes fields = {};
+  CopyMark mark = {};
 
   bool apart() const { return generation != 0; }
   // Of a string.
@@ -69,6 +76,7 @@ enum class RecordKind : uint8_t {
   kFieldExpiry = 6,
   kDeletion = 7,
   kDatabase = 8,
+  kCopies = 9,
 };
 
 // The records of one database in one slot. A slot alone stands for its part of database 0.

@@ -87,6 +87,10 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   Entry& entry = collection.entry_;
   KDB_RETURN_IF_ERROR(FindForWrite(key, database, &entry));
   if (!entry.found_ || entry.head_.fields.count == 0) return 1;
+  if (IsBeingCopied(env_, entry.head_)) {  // the fields stay hidden until a later step
+    env_.expiries->LowerFields(entry.partition_, entry.head_.fields.first_ms);
+    return 1;
+  }
   collection.tree_.Open(entry.partition_, entry.head_.payload);
   collection.OpenFields(entry.head_.fields);
   size_t used = 0;
@@ -101,6 +105,7 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   head.rev = Rev();
   head.payload = payload;
   head.fields = collection.field_times();
+  head.mark = {};
   WriteHead(entry, head);
   Tell(redis::kHashEvents, "hexpired", entry);
   return std::min(used, limit);

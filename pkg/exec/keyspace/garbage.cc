@@ -6,6 +6,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/open_copies.h"
 
 namespace kdb::exec {
 namespace {
@@ -14,17 +15,6 @@ constexpr size_t kMostLeavesAtOnce = 8;
 
 absl::Status BadGarbage(Partition partition) {
   return DamageError("a garbage record of slot " + std::to_string(partition.slot) + " is damaged");
-}
-
-std::string Encode(const Garbage& garbage) {
-  std::string out;
-  AppendVarint(out, garbage.generation);
-  for (const Subtree& subtree : garbage.subtrees) {
-    AppendLittle(out, subtree.height);
-    AppendVarint(out, subtree.page);
-    AppendVarint(out, subtree.count);
-  }
-  return out;
 }
 
 std::string KeyOf(Partition partition, uint64_t number) {
@@ -86,6 +76,7 @@ absl::Status DeletePages(Environment& env, Partition partition, Garbage& garbage
 }
 
 absl::Status Collect(Environment& env, Partition partition, size_t* pages) {
+  KDB_ASSIGN_OR_RETURN(const bool copying, DiscardLapsedCopies(env, partition));
   KDB_ASSIGN_OR_RETURN(uint64_t depth, Depth(env.reader, partition));
   while (depth > 0 && *pages > 0) {
     const std::string key = KeyOf(partition, depth);
@@ -98,14 +89,25 @@ absl::Status Collect(Environment& env, Partition partition, size_t* pages) {
       env.writer->Delete(key);
       SetDepth(env, partition, --depth);
     } else {
-      env.writer->Put(key, Encode(garbage));
+      env.writer->Put(key, EncodeGarbage(garbage));
     }
   }
-  env.expiries->SetGarbage(partition, depth > 0);
+  env.expiries->SetGarbage(partition, depth > 0 || copying);
   return absl::OkStatus();
 }
 
 }  // namespace
+
+std::string EncodeGarbage(const Garbage& garbage) {
+  std::string out;
+  AppendVarint(out, garbage.generation);
+  for (const Subtree& subtree : garbage.subtrees) {
+    AppendLittle(out, subtree.height);
+    AppendVarint(out, subtree.page);
+    AppendVarint(out, subtree.count);
+  }
+  return out;
+}
 
 bool DecodeGarbage(std::string_view bytes, Garbage* garbage) {
   ByteReader in(bytes);
@@ -125,7 +127,7 @@ absl::Status Discard(Environment& env, Partition partition, const Garbage& garba
     return absl::OkStatus();
   }
   KDB_ASSIGN_OR_RETURN(const uint64_t depth, Depth(env.reader, partition));
-  env.writer->Put(KeyOf(partition, depth + 1), Encode(garbage));
+  env.writer->Put(KeyOf(partition, depth + 1), EncodeGarbage(garbage));
   SetDepth(env, partition, depth + 1);
   env.expiries->SetGarbage(partition, true);
   return absl::OkStatus();
@@ -144,7 +146,8 @@ absl::Status DiscardTree(Environment& env, Partition partition, std::string_view
 absl::Status LookForGarbage(const storage::Reader& reader, shard::Slot slot, ExpiryBounds& bounds) {
   for (const Partition partition : PartitionsOf(slot)) {
     KDB_ASSIGN_OR_RETURN(const uint64_t depth, Depth(reader, partition));
-    bounds.SetGarbage(partition, depth > 0);
+    KDB_ASSIGN_OR_RETURN(const OpenCopies copies, ReadOpenCopies(reader, partition));
+    bounds.SetGarbage(partition, depth > 0 || !copies.empty());
   }
   return absl::OkStatus();
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct Garbage {
   uint64_t generation = 0;
   std::vector<Subtree> subtrees = {};
 };
+std::string EncodeGarbage(const Garbage& garbage);
 // False: the bytes are damaged.
 bool DecodeGarbage(std::string_view bytes, Garbage* garbage);
 
@@ -24,7 +26,7 @@ absl::Status Discard(Environment& env, Partition partition, const Garbage& garba
 // Discards all pages below a head's root.
 absl::Status DiscardTree(Environment& env, Partition partition, std::string_view payload);
 
-// Tells `bounds` if the slot has garbage: after a start, and when the slot becomes owned.
+// Tells `bounds` if the slot has garbage or open copies: after a start, and when it becomes owned.
 absl::Status LookForGarbage(const storage::Reader& reader, shard::Slot slot, ExpiryBounds& bounds);
 // Deletes about `pages` pages of owned slots, without reading leaves. True: there may be more.
 absl::StatusOr<bool> CollectGarbage(Environment& env, size_t pages);

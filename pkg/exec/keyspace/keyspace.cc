@@ -24,6 +24,7 @@ absl::Status WrongType() {
 
 absl::Status Keyspace::Load(std::string_view key, uint8_t database, Entry* entry) const {
   entry->user_key_ = key;
+  entry->copied_ = false;
   entry->partition_ = PartitionOf(key, database);
   HeadKey(entry->partition_, key, &entry->head_key_);
   KDB_ASSIGN_OR_RETURN(entry->found_, env_.reader.Get(entry->head_key_, &entry->record_));

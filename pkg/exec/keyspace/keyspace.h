@@ -41,7 +41,8 @@ class Entry {
   std::string head_key_;
   std::string record_;  // the head's bytes
   Head head_;
-  std::string value_;  // the chunks that were read, or the payload of a copy
+  std::string value_;    // the chunks that were read, or the payload of a copy
+  bool copied_ = false;  // CopyAhead has put that payload there
 };
 
 // Commands do not see keys and fields that expire at this time or earlier.
@@ -64,8 +65,14 @@ inline bool Expired(const Environment& env, const Head& head) {
          (head.fields.all && Expired(env, head.fields.last_ms));
 }
 
+// Whether changes of the key's pages must wait for a copy.
+inline bool IsBeingCopied(const Environment& env, const Head& head) {
+  return head.mark.until_ms > env.now_ms;
+}
+
 // For one command. Errors are the engine's, DATA_LOSS for a record that cannot be read, or
-// WrongType. Strings are in keyspace.cc, collections and copies in keyspace_values.cc.
+// WrongType. Strings are in keyspace.cc, collections and copies in keyspace_values.cc, and the
+// steps of a large copy in keyspace_steps.cc.
 class Keyspace {
  public:
   // `command` names the key events. Without one, only expired keys may be deleted.
@@ -113,6 +120,9 @@ class Keyspace {
   void SetExpiry(Entry& entry, std::optional<int64_t> expire_ms);
   void Erase(const Entry& entry);
 
+  // Call it before Copy, or before Rename and Move across partitions. In a command that may run in
+  // steps, it copies the next pages. False: the command has asked for another step, and must end.
+  absl::StatusOr<bool> CopyAhead(Entry& from, const Entry& to);
   // These give the value and the expiry of `from`, which was found, to the key of `to`, which is as
   // StoreString needs it. A collection's pages are copied unless they stay in their partition.
   absl::Status Copy(Entry& from, Entry& to);
@@ -158,6 +168,8 @@ class Keyspace {
   // The payload that `from` would have in partition `to`.
   absl::StatusOr<std::string_view> PayloadIn(Partition to, Entry& from);
   absl::Status Transfer(Entry& from, Entry& to);
+  // Rewrites the head with this mark. Clients notice no change, not even with WATCH.
+  void SetMark(const Entry& entry, const CopyMark& mark);
   // Replaces the entry's value, whatever its type.
   void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms,
              const FieldTimes& fields = {});

@@ -1,5 +1,6 @@
 // Keyspace opens and saves collections, and gives values of any type to other keys.
 #include "pkg/exec/keyspace/keyspace.h"
+#include "pkg/exec/keyspace/tree_copy.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/exec/types/collection.h"
 #include "pkg/exec/types/stream.h"
@@ -36,6 +37,7 @@ absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& c
   collection.replaces_ = replaces;
   collection.tree_.Open(entry.partition_, continues ? entry.head_.payload : std::string_view());
   if (continues && entry.head_.fields.count > 0) collection.OpenFields(entry.head_.fields);
+  if (continues && IsBeingCopied(env_, entry.head_)) collection.tree_.Freeze();
   return absl::OkStatus();
 }
 
@@ -83,7 +85,8 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
                     .rev = Rev(),
                     .expire_ms = entry.head_.expire_ms,
                     .payload = payload,
-                    .fields = collection.field_times()});
+                    .fields = collection.field_times(),
+                    .mark = collection.tree_.changed() ? CopyMark() : entry.head_.mark});
 }
 
 void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
@@ -112,7 +115,9 @@ void Keyspace::SaveRestored(Collection& collection, std::optional<int64_t> expir
 
 absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) {
   if (from.is_string()) return Value(from);
-  from.value_ = CopyTree(work_, from.partition_, to, from.head_.payload);
+  if (from.copied_) return from.value_;
+  Garbage pages;
+  from.value_ = CopyTree(work_, from.partition_, to, from.head_.payload, &pages);
   return from.value_;
 }
 

@@ -7,6 +7,7 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/garbage.h"
+#include "pkg/exec/keyspace/open_copies.h"
 
 namespace kdb::exec {
 
@@ -31,7 +32,14 @@ void SlotAudit::Add(std::string_view key, std::string_view value) {
     case RecordKind::kPage:
       return AddPage(key, value);
     case RecordKind::kGarbage:
-      return AddGarbage(key, value);
+      // Record 0 is the depth of the stack, which reads as garbage without subtrees.
+      if (Garbage garbage; DecodeGarbage(value, &garbage)) AddGarbage(key, garbage);
+      return;
+    case RecordKind::kCopies:
+      if (OpenCopies copies; DecodeOpenCopies(value, &copies)) {
+        for (const OpenCopy& copy : copies) AddGarbage(key, copy.pages);
+      }
+      return;
     case RecordKind::kDatabase:
       if (DatabaseRecord record; DecodeDatabase(value, &record)) other_keys_ += record.keys;
       return;
@@ -70,10 +78,7 @@ void SlotAudit::AddPage(std::string_view key, std::string_view value) {
   pages_ += HashOf(DatabaseOfRecord(key), generation, {PageReader(value).height(), number, count});
 }
 
-// Record 0 is the depth of the stack, which reads as garbage without subtrees.
-void SlotAudit::AddGarbage(std::string_view key, std::string_view value) {
-  Garbage garbage;
-  if (!DecodeGarbage(value, &garbage)) return;
+void SlotAudit::AddGarbage(std::string_view key, const Garbage& garbage) {
   for (const Subtree& subtree : garbage.subtrees) {
     page_owners_ += HashOf(DatabaseOfRecord(key), garbage.generation, subtree);
   }

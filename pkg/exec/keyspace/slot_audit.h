@@ -10,6 +10,8 @@
 
 namespace kdb::exec {
 
+struct Garbage;  // garbage.h
+
 // Not thread-safe.
 class SlotAudit {
  public:
@@ -23,7 +25,7 @@ class SlotAudit {
  private:
   void AddHead(std::string_view key, std::string_view value);
   void AddPage(std::string_view key, std::string_view value);
-  void AddGarbage(std::string_view key, std::string_view value);
+  void AddGarbage(std::string_view key, const Garbage& garbage);
   // Notes the page's children, and returns the number of elements below it.
   uint64_t AddChildren(uint8_t database, uint64_t generation, std::string_view page);
 

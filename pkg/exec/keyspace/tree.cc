@@ -14,44 +14,6 @@ constexpr size_t kBytesPerLoadedEntry = 56;
 constexpr size_t kMostCachedByTree = 1 << 20;
 constexpr size_t kMostCachedByCommand = 8 << 20;
 
-// Estimates a tree's bytes from below, by the smallest of some elements that lie far apart.
-size_t LeastBytes(Work& work, Partition partition, std::string_view payload) {
-  constexpr uint64_t kSamples = 16;
-  constexpr uint64_t kWorthSampling = 10'000;
-  Tree tree(work);
-  tree.Open(partition, payload);
-  if (tree.size() < kWorthSampling) return 0;
-  size_t least = SIZE_MAX;
-  for (uint64_t i = 0; i <= kSamples; ++i) {
-    least = std::min(least, EntryBytes(0, tree.At((tree.size() - 1) * i / kSamples)));
-  }
-  return least * tree.size();
-}
-
-struct TreeCopy {
-  void CopyChildren(std::string_view page, uint64_t number) {
-    PageReader reader(page);
-    std::string child, key;
-    for (PageEntry entry; reader.height() > 0 && reader.Next(&entry);) {
-      const Subtree subtree{static_cast<uint8_t>(reader.height() - 1), entry.child};
-      const absl::Status read = ReadPage(work.env().reader, from, old_generation, subtree, &child);
-      if (!read.ok()) Work::Fail(read);
-      work.SpendOnPage(2 * child.size());
-      work.Hold(child.size() + storage::Overlay::kRecordBytes);
-      PageKey(to, new_generation, entry.child, &key);
-      work.env().writer->Insert(key, child);
-      CopyChildren(child, entry.child);
-    }
-    if (!reader.ok()) Work::Fail(BadPage(from, old_generation, number));
-  }
-
-  Work& work;
-  Partition from{0};
-  Partition to{0};
-  uint64_t old_generation = 0;
-  uint64_t new_generation = 0;
-};
-
 }  // namespace
 
 void Tree::Open(Partition partition, std::string_view payload) {
@@ -176,18 +138,6 @@ std::optional<uint64_t> Tree::Find(std::string_view key) {
   const auto [leaf, index] = path_.back();
   if (index < leaf->items.size() && leaf->items[index].key == key) return rank;
   return std::nullopt;
-}
-
-std::string CopyTree(Work& work, Partition from, Partition to, std::string_view payload) {
-  TreeRoot root;
-  if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
-  work.Expect(LeastBytes(work, from, payload));
-  TreeCopy copy{work, from, to, root.generation, ++*work.env().rev};
-  copy.CopyChildren(root.page, 0);
-  root.generation = copy.new_generation;
-  std::string copied;
-  AppendRoot(root, copied);
-  return copied;
 }
 
 }  // namespace kdb::exec

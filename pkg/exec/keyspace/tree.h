@@ -35,8 +35,12 @@ class Tree {
 
   // `payload` is that of a head, and outlives the tree. An empty one starts a new tree.
   void Open(Partition partition, std::string_view payload);
+  // From now on, a change throws an Interruption with the cause kCopy.
+  void Freeze() { frozen_ = true; }
 
   uint64_t size() const { return size_; }
+  uint64_t generation() const { return meta_.generation; }
+  bool changed() const { return root_.pinned; }
   // The element is valid until the next call. Neighbouring ranks cost O(1).
   const PageEntry& At(uint64_t rank);
   // Counts the elements with a smaller key.
@@ -114,6 +118,7 @@ class Tree {
   uint64_t last_stored_page_ = 0;  // higher numbers are not in the engine yet
   Node root_;
   uint64_t size_ = 0;
+  bool frozen_ = false;
   size_t cached_ = 0;  // the memory of nodes that are not pinned
 
   // From the root to the last element that was used; empty after a change.
@@ -127,8 +132,5 @@ class Tree {
   std::vector<uint64_t> dropped_pages_;
   std::vector<Subtree> dropped_subtrees_;
 };
-
-// Copies the pages of a head's payload into a new generation, and returns the copy's payload.
-std::string CopyTree(Work& work, Partition from, Partition to, std::string_view payload);
 
 }  // namespace kdb::exec

@@ -30,6 +30,7 @@ std::string_view Tree::Own(std::string_view bytes) {
 }
 
 void Tree::Pin(Node& node) {
+  if (frozen_) throw Interruption{Interruption::Cause::kCopy};
   if (std::exchange(node.pinned, true)) return;
   Uncache(node);
   if (node.page != nullptr) pinned_pages_.push_back(std::move(node.page));

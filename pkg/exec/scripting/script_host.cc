@@ -10,6 +10,7 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/scripting/proxy_commands.h"
 #include "pkg/exec/scripting/script_runner.h"
+#include "pkg/exec/scripting/used_keys.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_writer.h"
@@ -121,6 +122,7 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   if (stopped_by_ == Reach::kHere) return;
   env_.undo = true;
   env_.met_frozen = stopped_by_ == Reach::kFrozen;
+  env_.met_copy = stopped_by_ == Reach::kCopied;
   env_.defers = stopped_by_ == Reach::kNextEntry;
   reply.Rewind(reply_begin);
   if (stopped_by_ == Reach::kSpread) {
@@ -169,6 +171,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
     meter.TrySpend(AnswerProxyCommand(env_, *command, args, writer));
     return absl::OkStatus();
   }
+  if (env_.used_keys != nullptr) env_.used_keys->Note(*command, args);
   return ExecuteInLogTime(*command, args, meter, writer);
 }
 
@@ -200,8 +203,10 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
   env_.max_work = outer_work;
   env_.metered = false;
-  if (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere)) {
+  if (env_.met_copy ||
+      (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere))) {
     stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
+    if (env_.met_copy) stopped_by_ = Reach::kCopied;
     env_.undo = false;  // Finish sets it
     meter.Exhaust(kNotHere);
   }

@@ -32,8 +32,8 @@ class ScriptHost final : public script::Host {
 
  private:
   // Where the things are that a command needs. kSpread: it looks at all keys, and other groups have
-  // some. kNextEntry: it needs the subscribers.
-  enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry };
+  // some. kNextEntry: it needs the subscribers. kCopied: it writes a key that is being copied.
+  enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry, kCopied };
 
   // The error of a command that a script may not call; empty: it may.
   std::string_view Judge(std::span<const std::string_view> args, script::Meter& meter,

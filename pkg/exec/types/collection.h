@@ -33,6 +33,8 @@ class Collection {
 
   virtual uint64_t size() const { return tree_.size(); }
   bool empty() const { return tree_.size() == 0; }
+  // Tells this value from those that replace it. It is 0 until the value outgrows its head.
+  uint64_t generation() const { return tree_.generation(); }
   void Clear() { tree_.Erase(0, tree_.size()); }
 
   // OBJECT ENCODING: the form that Redis would give the same elements.

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/exec/steps.h"
 #include "pkg/exec/types/collection.h"
 #include "pkg/redis/stream_id.h"
 
@@ -84,8 +85,8 @@ class Stream final : public Collection {
   std::optional<Consumer> FindConsumer(const Group& group, std::string_view name);
   // Adds the consumer, or stores its changes.
   void Put(const Group& group, Consumer& consumer);
-  // Returns how many pending entries went with it.
-  uint64_t Remove(const Group& group, const Consumer& consumer);
+  // Removes its pending entries, and then the consumer. False: the step was full before that.
+  bool Remove(const Group& group, const Consumer& consumer, Removal& removal);
 
   // The pending entries by id. With a consumer, only its own.
   Ranks Pendings(const Group& group, const Consumer* consumer = nullptr,

@@ -119,14 +119,14 @@ void Stream::Put(const Group& group, Consumer& consumer) {
 }
 
 // The consumer's own list is erased last. The loop takes a record from before it in each round.
-uint64_t Stream::Remove(const Group& group, const Consumer& consumer) {
+bool Stream::Remove(const Group& group, const Consumer& consumer, Removal& removal) {
   const Ranks own = Pendings(group, &consumer);
-  for (uint64_t left = own.size(); left > 0; --left) {
+  const uint64_t left = removal.Run(generation(), own.size(), [&] {
     EraseRecord(WithId(Prefix(Section::kPending, group.number), IdAt(own.first)));
-  }
-  tree_.Erase(own.first - own.size(), own.first);
-  EraseRecord(Prefix(Section::kConsumers, group.number) + consumer.name);
-  return own.size();
+  });
+  tree_.Erase(own.first - (own.size() - left), own.first);
+  if (left == 0) EraseRecord(Prefix(Section::kConsumers, group.number) + consumer.name);
+  return left == 0;
 }
 
 // --- Pending entries.

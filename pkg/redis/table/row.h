@@ -65,6 +65,8 @@ class Row {
   constexpr Row ScriptSteps(uint32_t steps) const { return Set(&Command::script_steps, steps); }
   constexpr Row Reaches(Reach reach) const { return Set(&Command::reach, reach); }
   constexpr Row Pops(Pop pop) const { return Set(&Command::pop, pop); }
+  constexpr Row Advice(std::string_view advice) const { return Set(&Command::advice, advice); }
+  constexpr Row ReadForm(std::string_view name) const { return Set(&Command::read_form, name); }
   constexpr Row Blocks(int timeout_at) const {
     return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
   }

@@ -139,14 +139,17 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key member [member ...]", "Removes members", "O(M log N) for M arguments"),
     kSortedSets.Write("zremrangebylex", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Is(kRemovesInSteps)
         .Doc("2.8.9", "key min max", "Removes the members between two strings",
              "O(M log N) for M elements"),
     kSortedSets.Write("zremrangebyrank", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Is(kRemovesInSteps)
         .Doc("2.0.0", "key start stop", "Removes the members between two ranks",
              "O(M log N) for M elements"),
     kSortedSets.Write("zremrangebyscore", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Is(kRemovesInSteps)
         .Doc("1.2.0", "key min max", "Removes the members between two scores",
              "O(M log N) for M elements"),
     kSortedSets.Read("zrevrange", -4, Key(1, kRO | kAccess))

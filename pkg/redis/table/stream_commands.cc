@@ -23,6 +23,7 @@ constexpr Command kXgroupCommands[] = {
         .Doc("6.2.0", "key group consumer", "Adds a consumer to a group", "O(log N)"),
     kStreams.Write("xgroup|delconsumer", 5, Key(2, kRW | kDelete))
         .Level(kStreamLevel)
+        .Is(kRemovesInSteps)
         .Doc("5.0.0", "key group consumer", "Removes a consumer and its pending entries",
              "O(M log N) for M pending entries"),
     kStreams.Write("xgroup|destroy", 4, Key(2, kRW | kDelete))

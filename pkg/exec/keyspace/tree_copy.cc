@@ -1,0 +1,89 @@
+#include "pkg/exec/keyspace/tree_copy.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "pkg/exec/keyspace/tree.h"
+#include "pkg/exec/steps.h"
+
+namespace kdb::exec {
+namespace {
+
+// Estimates a tree's bytes from below, by the smallest of some elements that lie far apart.
+size_t LeastBytes(Work& work, Partition partition, std::string_view payload) {
+  constexpr uint64_t kSamples = 16;
+  constexpr uint64_t kWorthSampling = 10'000;
+  Tree tree(work);
+  tree.Open(partition, payload);
+  if (tree.size() < kWorthSampling) return 0;
+  size_t least = SIZE_MAX;
+  for (uint64_t i = 0; i <= kSamples; ++i) {
+    least = std::min(least, EntryBytes(0, tree.At((tree.size() - 1) * i / kSamples)));
+  }
+  return least * tree.size();
+}
+
+struct TreeCopy {
+  // Returns whether all pages below `page` are copied. It adds the finished subtrees to `done`.
+  bool CopyChildren(std::string_view page, uint64_t number) {
+    PageReader reader(page);
+    for (PageEntry entry; reader.height() > 0 && reader.Next(&entry);) {
+      const Subtree subtree{static_cast<uint8_t>(reader.height() - 1), entry.child, entry.count};
+      if (subtree.count <= skipped) {
+        skipped -= subtree.count;
+      } else if (!CopySubtree(subtree)) {
+        return false;
+      }
+      done.push_back(subtree);
+    }
+    if (!reader.ok()) Work::Fail(BadPage(from, old_generation, number));
+    return true;
+  }
+
+  bool CopySubtree(const Subtree& subtree) {
+    if (has_written && StepIsFull(work)) return false;
+    std::string page, key;
+    const absl::Status read = ReadPage(work.env().reader, from, old_generation, subtree, &page);
+    if (!read.ok()) Work::Fail(read);
+    work.SpendOnPage(2 * page.size());
+    work.Hold(page.size() + storage::Overlay::kRecordBytes);
+    const size_t before = done.size();
+    if (!CopyChildren(page, subtree.page)) return false;
+    done.resize(before);
+    PageKey(to, new_generation, subtree.page, &key);
+    work.env().writer->Insert(key, page);
+    has_written = true;
+    return true;
+  }
+
+  Work& work;
+  Partition from{0};
+  Partition to{0};
+  uint64_t old_generation = 0;
+  uint64_t new_generation = 0;
+  uint64_t skipped = 0;  // elements that earlier steps have copied, and this one has yet to pass
+  bool has_written = false;
+  std::vector<Subtree> done = {};
+};
+
+}  // namespace
+
+std::string CopyTree(Work& work, Partition from, Partition to, std::string_view payload,
+                     Garbage* done) {
+  TreeRoot root;
+  if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
+  if (work.env().step == nullptr) work.Expect(LeastBytes(work, from, payload));
+  if (done->generation == 0) done->generation = ++*work.env().rev;
+  TreeCopy copy{work, from, to, root.generation, done->generation};
+  for (const Subtree& subtree : done->subtrees) copy.skipped += subtree.count;
+  const bool finished = copy.CopyChildren(root.page, 0);
+  done->subtrees = std::move(copy.done);
+  if (!finished) return {};
+  root.generation = done->generation;
+  std::string copied;
+  AppendRoot(root, copied);
+  return copied;
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,27 @@
+#include "pkg/exec/scripting/used_keys.h"
+
+#include "pkg/redis/changed_keys.h"
+#include "pkg/redis/script_keys.h"
+
+namespace kdb::exec {
+
+void UsedKeys::Note(const redis::Command& command, std::span<const std::string_view> args) {
+  const bool writes = (command.flags & redis::kWrite) != 0;
+  incomplete_ |= writes && !command.has_keys();
+  if (incomplete_ || (!writes && (command.flags & redis::kReadonly) == 0)) return;
+  List& list = writes ? written_ : read_;
+  redis::KeyPositions(command, args, &positions_);
+  for (const int at : positions_) {
+    const std::string_view key = args[static_cast<size_t>(at)];
+    if (list.keys.emplace(key).second) redis::AddToKeyList(list.bytes, key);
+    incomplete_ = read_.bytes.size() + written_.bytes.size() > kMaxBytes;
+    if (incomplete_) return;
+  }
+}
+
+std::string UsedKeys::Report() const {
+  if (incomplete_) return redis::EncodeScriptKeys({.incomplete = true});
+  return redis::EncodeScriptKeys({.read = read_.bytes, .written = written_.bytes});
+}
+
+}  // namespace kdb::exec
