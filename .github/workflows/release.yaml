@@ -77,7 +77,7 @@ jobs:
             (cd "$architecture" && sha256sum --check SHA256SUMS && rm SHA256SUMS && cp -- * ../dist)
           done
           (cd dist && sha256sum -- *) >SHA256SUMS
-      - name: Push the image
+      - name: Push the image and the charts
         env:
           REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
@@ -89,9 +89,14 @@ jobs:
             docker push "$IMAGE-$architecture"
           done
           docker buildx imagetools create --tag "$IMAGE" "$IMAGE-amd64" "$IMAGE-arm64"
+          # The charts get a path of their own, because one of them has the image's name and tag.
+          helm registry login --username "$REGISTRY_USER" --password-stdin "$REGISTRY" <<<"$REGISTRY_PASSWORD"
+          for chart in eraftkdb-operator eraftkdb; do
+            helm push "dist/$chart-${IMAGE##*:}.tgz" "oci://${IMAGE%:*}/charts"
+          done
       - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes \
-            --notes "Image for amd64 and arm64: \`$IMAGE\`" dist/* SHA256SUMS
+            --notes "Image for amd64 and arm64: \`$IMAGE\`. Charts: \`oci://${IMAGE%:*}/charts\`" dist/* SHA256SUMS
