@@ -136,6 +136,25 @@ def departures(scene):
         scene.client.check("LPOP left", b"b")
 
 
+def put_back_expiry(scene):
+    """The stopped group keeps a pop under way while its client leaves."""
+    scene.client.transaction("RPUSH {far}expiring a", "EXPIRE {far}expiring 1000")
+    scene.await_tries(1)
+    waiter = scene.connect(1)
+    leader = [scene.cluster.leader(2)["name"]]
+    scene.cluster.signal(leader, signal.SIGSTOP)
+    try:
+        waiter.send(command("BLPOP", "{far}expiring", 0))
+        scene.await_blocked(1, 1)
+        waiter.close()
+        scene.await_blocked(1, 0)
+    finally:
+        scene.cluster.signal(leader, signal.SIGCONT)
+    scene.await_tries(1)
+    wait_for("the element", lambda: scene.client.run("LLEN", "{far}expiring") == b":1", 30)
+    expect("it has a time to live", int(scene.client.run("TTL", "{far}expiring")[1:]) > 0, True)
+
+
 def await_quiet_logs(cluster):
     def commits():
         return [cluster.leader(gid)["commit"] for gid in (1, 2)]
@@ -226,7 +245,8 @@ def blocking(test):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with two_groups(test) as cluster:
-        scenes = (wake_up, oldest_first, timeouts, several_groups, unblock, departures, killed_leader, moved_slot, crowd, drain)
+        scenes = (wake_up, oldest_first, timeouts, several_groups, unblock, departures, put_back_expiry, killed_leader, moved_slot,
+                  crowd, drain)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 

@@ -55,8 +55,7 @@ void Request::ReadStreamOptions(redis::ArgSpan args) {
   if (const std::optional<std::string_view> group = read->group) {
     AppendLittle(group_, SipHash24({}, *group));
   } else {
-    needs_cursors_ =
-        std::ranges::any_of(read->ids, [](std::string_view id) { return id == "$" || id == "+"; });
+    needs_cursors_ = std::ranges::any_of(read->ids, [](std::string_view id) { return id == "$"; });
   }
 }
 
@@ -82,8 +81,11 @@ const redis::Command& Request::TriedCommand() const {
 std::shared_ptr<const Request> Request::WithCursors(std::string_view reply) const {
   const std::vector<std::string> ids =
       absl::StrSplit(std::string(reply.substr(1, reply.find('\r') - 1)), ' ');
-  std::vector<std::string_view> args(args_.begin(), args_.end() - static_cast<ptrdiff_t>(keys_));
-  args.insert(args.end(), ids.begin(), ids.end());
+  std::vector<std::string_view> args(args_.begin(), args_.end());
+  for (size_t i = 0; i < std::min(ids.size(), keys_); ++i) {
+    std::string_view& id = args[first_key_ + keys_ + i];
+    if (id != "+") id = ids[i];  // "+" asks for the last entry in every try
+  }
   return std::make_shared<const Request>(command_, args, mode_);
 }
 
@@ -97,7 +99,11 @@ std::vector<std::string> Request::Cut(size_t first, size_t last) const {
   std::vector<std::string> args(args_.begin(), key_at(0));
   if (command_.key_count_at != 0) args.back() = std::to_string(last - first);
   args.insert(args.end(), key_at(first), key_at(last));
-  args.insert(args.end(), key_at(keys_), args_.end());
+  if (redis::ReadsStreams(command_)) {
+    args.insert(args.end(), key_at(keys_ + first), key_at(keys_ + last));  // their ids
+  } else {
+    args.insert(args.end(), key_at(keys_), args_.end());
+  }
   return args;
 }
 

@@ -3,17 +3,19 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "pkg/base/clock.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/parse.h"
 #include "pkg/routing/router.h"
 
 namespace kdb::blocking {
 
-// Immutable, so threads may share it.
+// Threads may share it. Only the waiters' thread may use the expiry; all else is immutable.
 class Request {
  public:
   // `command` pops (redis::Pop).
@@ -25,7 +27,7 @@ class Request {
   // The keys that it pops from, in order. A command with bad arguments may have none.
   size_t keys() const { return keys_; }
   std::string_view key(size_t number) const { return args_[first_key_ + number]; }
-  // The queues that it waits in: one for each key, and for XREADGROUP one for flushes.
+  // The queues that it waits in: one for each key in order, then for XREADGROUP one for flushes.
   struct QueueId {
     // It begins with the signal that a leader sends. Each consumer group has a name of its own.
     std::string name;
@@ -36,11 +38,13 @@ class Request {
   bool waits() const { return waits_; }
   int64_t timeout_ms() const { return timeout_ms_; }  // 0: none
 
+  // It has "$", and no try has told where its streams end.
+  bool needs_cursors() const { return needs_cursors_; }
   // The command that a try runs. The first try of XREAD also asks where the streams end.
   const redis::Command& TriedCommand() const;
   // Whether the reply says where the streams end, which means that they had no new entries.
   bool IsCursors(std::string_view reply) const { return needs_cursors_ && reply.starts_with('+'); }
-  // The request for later tries, with the ids of such a reply in place of "$" and "+".
+  // The request for later tries, with the ids of such a reply in place of "$".
   std::shared_ptr<const Request> WithCursors(std::string_view reply) const;
 
   // The arguments with only the keys in [first, last).
@@ -48,6 +52,9 @@ class Request {
   // The command that puts the elements of `reply` back. It is empty if the reply has none, or if
   // they are safe in another list or in their stream.
   std::vector<std::string> Undo(std::string_view reply) const;
+  // When the key that it popped from was due to expire; monotonic. Unset: never, or not known.
+  std::optional<Clock::Duration> expiry() const { return expiry_; }
+  void NoteExpiry(Clock::Duration at) const { expiry_ = at; }
 
  private:
   void ReadStreamOptions(redis::ArgSpan args);
@@ -62,6 +69,7 @@ class Request {
   int64_t timeout_ms_ = 0;
   bool needs_cursors_ = false;
   std::string group_;  // the hash of its name; empty but for XREADGROUP
+  mutable std::optional<Clock::Duration> expiry_;
 };
 
 // Whether the command may wait for elements.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,18 @@ class Shards {
                       routing::ReplyDone done) = 0;
   virtual uint64_t OwnerOf(shard::Slot slot) const = 0;
 };
+
+// As Router::SubmitTransaction, without watched keys.
+using SubmitTransaction =
+    std::function<void(std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
+                       routing::ClientOrder& client, routing::ReplyDone done)>;
+
+inline SubmitTransaction TransactionsOf(routing::Router& router) {
+  return [&router](std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
+                   routing::ClientOrder& client, routing::ReplyDone done) {
+    router.SubmitTransaction(std::move(commands), {}, mode, client, std::move(done));
+  };
+}
 
 class RouterShards final : public Shards {
  public:

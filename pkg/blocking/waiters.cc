@@ -39,7 +39,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   const bool waits = request->waits() && !draining_;
   if (waits && places_ + request->keys() > kMaxAwaitedKeys) {
     return done(fmt::format("-ERR the clients of this proxy would wait for more than {} keys; "
-                            "nothing was executed\r\n",
+                            "nothing was executed. Wait for fewer keys, or add proxies\r\n",
                             kMaxAwaitedKeys),
                 parts_.clock.Monotonic());
   }
@@ -53,6 +53,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
   // A newcomer lets older clients have their turn first.
   for (const Place& place : waiter.places) {
     if (!place.queue->ready || place.queue->asleep == 1) continue;
+    if (BeginsHealthy(waiter, *place.queue)) continue;
     place.queue->has_untried = true;
     return;
   }
@@ -60,14 +61,18 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
 }
 
 void Waiters::Enter(Waiter& waiter) {
-  for (const auto& [name, wakes_all] : waiter.request->Queues()) {
-    Queue& queue = queues_.try_emplace(name, Queue{name, wakes_all}).first->second;
+  const std::vector<Request::QueueId> ids = waiter.request->Queues();
+  for (size_t key = 0; key < ids.size(); ++key) {
+    const auto& [name, wakes_all] = ids[key];
+    const bool of_key = key < waiter.request->keys();
+    Queue& queue = queues_.try_emplace(name, Queue{name, wakes_all, of_key}).first->second;
     if (!queue.waiters.empty() && queue.waiters.back() == &waiter) continue;  // named twice
-    waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter)});
+    waiter.places.push_back({&queue, queue.waiters.insert(queue.waiters.end(), &waiter), key});
     ++queue.asleep;
+    if (queue.waiters.size() == 1) CountKey(queue);
   }
   places_ += waiter.places.size();
-  blocked_gauge_.Set(static_cast<double>(++blocked_));
+  Count(waiter, !waiter.request->needs_cursors());
   const std::chrono::milliseconds timeout{waiter.request->timeout_ms()};
   if (timeout.count() == 0) return;
   waiter.deadline = parts_.clock.Monotonic() + std::min(timeout, kLongestTimeout);
@@ -75,15 +80,39 @@ void Waiters::Enter(Waiter& waiter) {
   Arm();
 }
 
+void Waiters::Count(Waiter& waiter, bool blocked) {
+  if (std::exchange(waiter.counted, blocked) == blocked) return;
+  auto step = [blocked](std::atomic<size_t>& count) { return blocked ? ++count : --count; };
+  if (waiter.request->timeout_ms() != 0) step(counts_.with_timeout);
+  blocked_gauge_.Set(static_cast<double>(step(counts_.clients)));
+}
+
+// A stream has one queue for XREAD, and one for each consumer group.
+void Waiters::CountKey(const Queue& queue) {
+  if (!queue.of_key) return;
+  const std::string signal = SignalOf(queue.name);
+  bool others = false, other_groups = false;
+  for (auto at = queues_.lower_bound(signal);
+       !other_groups && at != queues_.end() && at->first.starts_with(signal); ++at) {
+    if (&at->second == &queue || at->second.waiters.empty()) continue;
+    others = true;
+    other_groups = at->first != signal;
+  }
+  auto step = [&queue](std::atomic<size_t>& count) { queue.waiters.empty() ? --count : ++count; };
+  if (!others) step(counts_.keys);
+  if (!other_groups && queue.name != signal) step(counts_.group_keys);
+}
+
 Waiters::Done Waiters::Remove(Waiter& waiter) {
   EndTurn(waiter);
   const auto node = waiters_.extract(waiter.client);  // keeps it alive until the end
   deadlines_.erase({waiter.deadline, waiter.client});
   places_ -= waiter.places.size();
-  if (!waiter.places.empty()) blocked_gauge_.Set(static_cast<double>(--blocked_));
+  Count(waiter, false);
   for (const Place& place : waiter.places) {
     place.queue->waiters.erase(place.at);
     if (waiter.current == nullptr) --place.queue->asleep;
+    if (place.queue->waiters.empty()) CountKey(*place.queue);
   }
   for (const Place& place : waiter.places) {
     place.queue->waiters.empty() ? Rest(*place.queue) : Pump(*place.queue);
@@ -205,7 +234,8 @@ void Waiters::Pump(Queue& queue) {
   if (queue.turns > 0) return;
   for (Waiter* waiter : queue.waiters) {
     if (queue.turns == queue.batch || queue.asleep == 0) return;
-    if (waiter->current == nullptr) StartTry(*waiter, &queue);
+    if (waiter->current != nullptr) continue;
+    StartTry(*waiter, BeginsStalled(*waiter, queue) ? nullptr : &queue);
   }
 }
 
@@ -227,6 +257,7 @@ void Waiters::Arm() {
   Clock::Duration due = Clock::Duration::max();
   if (!deadlines_.empty()) due = deadlines_.begin()->first;
   if (!lingering_.empty()) due = std::min(due, lingering_.front().first);
+  if (!turns_.empty()) due = std::min(due, turns_.front().first);
   if (due >= armed_) return;
   const Clock::Duration now = parts_.clock.Monotonic();
   armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
@@ -241,6 +272,7 @@ void Waiters::OnTime() {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     Unblock(deadlines_.extract(deadlines_.begin()).value().second, /*with_error=*/false);
   }
+  FindStalls(now);
   std::vector<pubsub::Change> unused;
   while (!lingering_.empty() && lingering_.front().first <= now) {
     Queue& queue = *lingering_.front().second;

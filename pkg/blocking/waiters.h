@@ -28,9 +28,19 @@ namespace kdb::blocking {
 inline constexpr size_t kMaxAwaitedKeys = 200'000;
 // Leaders keep signalling a key this long after its last client left: workers come back at once.
 inline constexpr std::chrono::seconds kLinger{5};
+// A group that takes longer to answer a turn counts as stalled, until that answer comes.
+inline constexpr std::chrono::milliseconds kStallAfter{100};
 
-// Not thread-safe, but for Deliver and blocked(): it is used on `executor`. Queues of keys are in
-// waiters.cc, tries in waiters_tries.cc.
+// For INFO. Any thread may read them.
+struct WaiterCounts {
+  std::atomic<size_t> clients = 0;
+  std::atomic<size_t> with_timeout = 0;
+  std::atomic<size_t> keys = 0;        // distinct ones
+  std::atomic<size_t> group_keys = 0;  // those of them that XREADGROUP waits for
+};
+
+// Not thread-safe, but for Deliver and the counts: it is used on `executor`. Queues of keys are in
+// waiters.cc, tries in waiters_tries.cc, and stalled groups in waiters_stalls.cc.
 class Waiters final : public pubsub::Receiver {
  public:
   // All outlive it. `receiver` is its number at the uplink.
@@ -41,6 +51,8 @@ class Waiters final : public pubsub::Receiver {
     Executor& executor;
     const Clock& clock;
     obs::Registry& metrics;
+    // Without it, a key that is put back may lose its time to live.
+    SubmitTransaction submit_transaction = nullptr;
   };
   // Gets one reply. `since` is when the client stopped waiting, for its latency.
   using Done = absl::AnyInvocable<void(std::string reply, Clock::Duration since)>;
@@ -65,7 +77,9 @@ class Waiters final : public pubsub::Receiver {
   // Drops all clients, and uses none of its parts but the executor from now on.
   void Stop();
 
-  size_t blocked() const { return blocked_.load(std::memory_order_relaxed); }
+  // XREAD with "$" counts only once its ids are fixed: an entry may be skipped until then.
+  size_t blocked() const { return counts_.clients.load(); }
+  const WaiterCounts& counts() const { return counts_; }
   void Deliver(std::vector<pubsub::Happening> happenings) override;
 
  private:
@@ -74,6 +88,7 @@ class Waiters final : public pubsub::Receiver {
   struct Queue {
     std::string name;  // this and the next are as in Request::QueueId
     bool wakes_all = false;
+    bool of_key = true;  // false for the queue of flushes
     std::list<Waiter*> waiters = {};
     size_t asleep = 0;     // waiters without a try under way
     uint64_t signals = 0;  // so far
@@ -88,6 +103,7 @@ class Waiters final : public pubsub::Receiver {
   struct Place {
     Queue* queue = nullptr;
     std::list<Waiter*>::iterator at;
+    size_t key = 0;        // its number in the request
     uint64_t signals = 0;  // of the queue, when the last try began
   };
   // Runs the command on its keys, in order, one shard group at a time.
@@ -98,7 +114,10 @@ class Waiters final : public pubsub::Receiver {
     routing::ClientOrder order = {};
     size_t first = 0;  // the keys under way are [first, last)
     size_t last = 0;
-    bool key_by_key = false;  // owners have changed under it
+    bool key_by_key = false;                             // owners or types have changed under it
+    bool reads_expiry = false;                           // the keys under way went in a transaction
+    uint64_t group = 0;                                  // their owner
+    Clock::Duration stalls_at = Clock::Duration::max();  // set only while a turn awaits a reply
   };
   // Shared by its waiter and the router's callback, either of which may end first.
   using TryRef = std::shared_ptr<Try>;
@@ -112,10 +131,14 @@ class Waiters final : public pubsub::Receiver {
     TryRef current = nullptr;
     Queue* turn = nullptr;  // the queue that started the current try
     bool found_empty = false;
+    bool counted = false;  // in counts_
     Ending ending = Ending::kNotYet;
   };
 
   void Enter(Waiter& waiter);
+  void Count(Waiter& waiter, bool blocked);
+  // The queue has got its first client, or lost its last one.
+  void CountKey(const Queue& queue);
   // Removes the waiter. The returned function has not been called.
   Done Remove(Waiter& waiter);
   void End(Waiter& waiter, Ending ending);
@@ -130,12 +153,27 @@ class Waiters final : public pubsub::Receiver {
   void OnTime();
 
   void StartTry(Waiter& waiter, Queue* turn);
-  void Send(const TryRef& attempt);
+  void Send(Waiter& waiter);
   Waiter* WaiterOf(const TryRef& attempt);
   void OnReply(const TryRef& attempt, std::string reply);
   void OnEmpty(Waiter& waiter);
   void OnTimeout(Waiter& waiter, std::string reply);
   static void EndTurn(Waiter& waiter);
+
+  uint64_t OwnerOf(const Waiter& waiter, size_t key) const;
+  bool Stalled(uint64_t group) const;
+  // Whether the waiter's first key is in a stalled group, and the queue's key is not. Its try must
+  // not take the queue's turn.
+  bool BeginsStalled(const Waiter& waiter, const Queue& queue) const;
+  // The reverse. It need not wait for the queue's turns.
+  bool BeginsHealthy(const Waiter& waiter, const Queue& queue) const;
+  static const Place& PlaceIn(const Waiter& waiter, const Queue& queue);
+  // Call it when a try has been sent to a group.
+  void WatchTurn(Waiter& waiter);
+  void FindStalls(Clock::Duration now);
+  // The waiter has a turn, and its try is at a stalled group.
+  void YieldTurn(Waiter& waiter);
+  void EndStall(const TryRef& attempt);
 
   const Parts parts_;
   obs::Gauge& blocked_gauge_;
@@ -147,15 +185,17 @@ class Waiters final : public pubsub::Receiver {
   std::unordered_map<uint64_t, Waiter> waiters_;  // by client
   std::map<std::string, Queue> queues_;           // those of one signal are neighbours
   size_t places_ = 0;
-  std::atomic<size_t> blocked_ = 0;
+  WaiterCounts counts_;
   bool draining_ = false;
 
   // Names whose registration the uplink has yet to confirm, by the number of its ticket.
   std::unordered_map<uint64_t, pubsub::Changes> registering_;
   uint64_t last_ticket_ = 0;
 
-  std::set<std::pair<Clock::Duration, uint64_t>> deadlines_;  // with their clients
-  std::deque<std::pair<Clock::Duration, Queue*>> lingering_;  // until then
+  std::set<std::pair<Clock::Duration, uint64_t>> deadlines_;          // with their clients
+  std::deque<std::pair<Clock::Duration, Queue*>> lingering_;          // until then
+  std::deque<std::pair<Clock::Duration, std::weak_ptr<Try>>> turns_;  // by when they stall
+  std::map<uint64_t, std::weak_ptr<Try>> stalled_;  // by group: the try that it has not answered
   Clock::Duration armed_ = Clock::Duration::max();
 };
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 
 #include "pkg/redis/databases.h"
@@ -25,6 +26,10 @@ constexpr char kJob[] = "*2\r\n$1\r\nq\r\n$3\r\njob\r\n";
 // It plays the shard groups and the uplink. The key "far" has another owner than all others.
 class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
  protected:
+  explicit WaitersTest(bool transactions = false)
+      : waiters_({*this, *this, 0, executor_, clock_, metrics_,
+                  transactions ? Transactions() : nullptr}) {}
+
   void Block(uint64_t client, std::string_view line) {
     const std::vector<std::string_view> args = redis::Words(line);
     waiters_.Block(
@@ -54,6 +59,11 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     sent_.pop_front();
     done(reply);
     executor_.RunReady();
+  }
+  void AnswerNewest(const std::string& reply) {
+    ASSERT_FALSE(sent_.empty());
+    std::rotate(sent_.begin(), sent_.end() - 1, sent_.end());
+    Answer(reply);
   }
   void AnswerAll(const std::string& reply) {
     for (int most = 100; most > 0 && !sent_.empty(); --most) Answer(reply);
@@ -85,9 +95,22 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   std::vector<pubsub::Ticket> tickets_;
   int interests_ = 0;
   std::map<uint64_t, std::string> replies_;
-  Waiters waiters_{{*this, *this, 0, executor_, clock_, metrics_}};
+  Waiters waiters_;
 
  private:
+  // A transaction shows as its commands, with semicolons between them.
+  SubmitTransaction Transactions() {
+    return [this](const std::vector<routing::QueuedCommand>& commands, routing::ClientMode,
+                  routing::ClientOrder&, routing::ReplyDone done) {
+      std::string line;
+      for (const routing::QueuedCommand& queued : commands) {
+        for (size_t i = 0; i < queued.args.size(); ++i) {
+          line.append(i > 0 ? " " : line.empty() ? "" : "; ").append(queued.args[i]);
+        }
+      }
+      sent_.emplace_back(line, std::move(done));
+    };
+  }
   void Submit(const redis::Command&, const std::vector<std::string_view>& args, routing::ClientMode,
               routing::ClientOrder&, routing::ReplyDone done) override {
     std::string line;
@@ -257,6 +280,115 @@ TEST_F(WaitersTest, RefusesTooManyKeys) {
   EXPECT_THAT(replies_[1], StartsWith("-ERR the clients of this proxy would wait for more than"));
 }
 
+TEST_F(WaitersTest, AStalledGroupDoesNotHoldUpTheQueueOfAnother) {
+  for (uint64_t client = 1; client <= 3; ++client) Sleep(client, "blpop far q 0");
+  Sleep(4, "blpop q 0");
+  Signal("q");
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 0"));
+  Pass(kStallAfter);
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 0", "blpop far 0", "blpop far 0", "blpop q 0"));
+  AnswerNewest(kJob);
+  EXPECT_THAT(replies_, ElementsAre(Pair(4, kJob)));
+  Answer(kNull);
+  AnswerNewest(kJob);
+  EXPECT_EQ(replies_[1], kJob) << "the others go on when the group is back";
+}
+
+TEST_F(WaitersTest, ATurnThatStallsAfterItsKeyIsPassedOn) {
+  Sleep(1, "blpop q far 1000");
+  Sleep(2, "blpop q far 2000");
+  Sleep(3, "blpop q 3000");
+  Signal("q");
+  Answer(kNull);
+  Pass(kStallAfter);
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 1000")) << "q was found empty";
+  Signal("q");
+  Signal("q");
+  AnswerNewest(kNull);
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 1000", "blpop far 2000", "blpop q 3000"));
+}
+
+TEST_F(WaitersTest, OnlyNewcomersWithAHealthyFirstKeyPassAStalledQueue) {
+  Sleep(1, "blpop far 1000");
+  Sleep(2, "blpop far 2000");
+  Signal("far");
+  Block(3, "blpop q far 3000");
+  Pass(kStallAfter);
+  Block(4, "blpop q far 4000");
+  Block(5, "blpop far 5000");
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 1000", "blpop q 3000", "blpop q 4000"));
+}
+
+TEST_F(WaitersTest, CountsClientsTimeoutsAndDistinctKeys) {
+  auto counts = [&all = waiters_.counts()] {
+    return std::vector<size_t>{all.clients, all.with_timeout, all.keys, all.group_keys};
+  };
+  Sleep(1, "blpop a b a 0");
+  Sleep(2, "blpop b 5");
+  Sleep(3, "xread block 5000 streams s 0");
+  Sleep(4, "xreadgroup group g ann block 0 streams s >");
+  Sleep(5, "xreadgroup group h ann block 0 streams s >");
+  EXPECT_THAT(counts(), ElementsAre(5, 2, 3, 1));
+  for (const uint64_t client : {1, 4}) waiters_.Cancel(client);
+  EXPECT_THAT(counts(), ElementsAre(3, 2, 2, 1));
+  waiters_.Cancel(5);
+  EXPECT_THAT(counts(), ElementsAre(2, 2, 2, 0));
+  Pass(seconds(5));
+  EXPECT_THAT(counts(), ElementsAre(0, 0, 0, 0));
+}
+
+class ExpiringPopsTest : public WaitersTest {
+ protected:
+  ExpiringPopsTest() : WaitersTest(/*transactions=*/true) {}
+};
+
+TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
+  Block(1, "blpop {q}none q {q}later 0");
+  EXPECT_THAT(Sent(),
+              ElementsAre("pttl {q}none; pttl q; pttl {q}later; blpop {q}none q {q}later 0"));
+  waiters_.Cancel(1);
+  Answer(std::string("*4\r\n:-2\r\n:5000\r\n:7\r\n") + kJob);
+  EXPECT_THAT(Sent(), ElementsAre("lpush q job; pexpire q 5000 NX"));
+}
+
+TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {
+  Block(1, "blpop q 0");
+  waiters_.Cancel(1);
+  Answer(std::string("*2\r\n:-1\r\n") + kJob);
+  EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
+}
+
+TEST_F(ExpiringPopsTest, TheTimeRunsOnUntilAReplyIsPutBack) {
+  const std::vector<std::string_view> args = redis::Words("blpop q 0");
+  const auto request =
+      std::make_shared<Request>(*redis::FindCommand("blpop"), args, resp::Version::kResp2);
+  waiters_.Block(1, request,
+                 [this](std::string reply, Clock::Duration) { replies_[1] = std::move(reply); });
+  Answer(std::string("*2\r\n:5000\r\n") + kJob);
+  EXPECT_EQ(replies_[1], kJob);
+  Pass(seconds(2));
+  waiters_.PutBack(*request, kJob);
+  Pass(seconds(3));
+  waiters_.PutBack(*request, kJob);
+  EXPECT_THAT(Sent(), ElementsAre("lpush q job; pexpire q 3000 NX"));
+}
+
+TEST_F(ExpiringPopsTest, ErrorsAndNullsAreThoseOfThePop) {
+  Block(1, "blpop q 0");
+  Answer("*2\r\n:9\r\n-WRONGTYPE\r\n");
+  Block(2, "blpop q 0");
+  Answer("-UNKNOWN\r\n");
+  Block(3, "blpop q 0");
+  Answer("*2\r\n:-2\r\n*-1\r\n");
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, "-WRONGTYPE\r\n"), Pair(2, "-UNKNOWN\r\n")));
+}
+
+TEST_F(ExpiringPopsTest, KeysOfSeveralSlotsAndMovesNeedNoTransaction) {
+  Block(1, "blpop a b 0");
+  Block(2, "blmove c d left left 0");
+  EXPECT_THAT(Sent(), ElementsAre("blpop a b 0", "blmove c d left left 0"));
+}
+
 TEST(Request, UndoRestoresTheOrderAndTheScores) {
   auto undo = [](std::string_view line, std::string_view reply) {
     const std::vector<std::string_view> args = redis::Words(line);
@@ -281,6 +413,37 @@ TEST_F(WaitersTest, TheEndOfAStreamIsFixedByTheFirstTry) {
   Answer("+7-1 5-0\r\n");
   Confirm();
   EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s t 7-1 5-0"));
+}
+
+TEST_F(WaitersTest, AReaderCountsAsBlockedOnlyOnceItsIdsAreFixed) {
+  Block(1, "xread block 0 streams s $");
+  Block(2, "xread block 0 streams s $");
+  EXPECT_EQ(waiters_.blocked(), 0u);
+  Answer("+7-1\r\n");
+  waiters_.Cancel(2);
+  EXPECT_EQ(waiters_.blocked(), 1u);
+}
+
+TEST_F(WaitersTest, APlusAsksForTheLastEntryInEveryTry) {
+  Block(1, "xread block 0 streams s t + $");
+  Answer("+3-0 5-0\r\n");
+  Confirm();
+  Block(2, "xread block 0 streams u +");
+  EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s t + 5-0", "xread block 0 streams u +"));
+}
+
+TEST_F(WaitersTest, AStreamThatBecomesAnotherTypeIsPassedOver) {
+  Sleep(1, "xread block 0 streams s t 1 2");
+  for (const char* reply : {kNull, kEntries}) {
+    EXPECT_THAT(replies_, IsEmpty());
+    Signal("s", redis::Awaited::kStream);
+    Answer("-WRONGTYPE\r\n");
+    EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams s 1"));
+    Answer("-WRONGTYPE\r\n");
+    EXPECT_THAT(Sent(), ElementsAre("xread block 0 streams t 2"));
+    Answer(reply);
+  }
+  EXPECT_THAT(replies_, ElementsAre(Pair(1, kEntries)));
 }
 
 TEST_F(WaitersTest, AnEntryWakesEveryReader) {

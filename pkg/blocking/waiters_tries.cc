@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "pkg/base/mutant.h"
+#include "pkg/blocking/expiring_pops.h"
 #include "pkg/blocking/waiters.h"
 #include "pkg/shard/database.h"
 
@@ -26,31 +27,45 @@ void Waiters::StartTry(Waiter& waiter, Queue* turn) {
   if (turn != nullptr) ++turn->turns;
   waiter.current =
       std::make_shared<Try>(Try{waiter.client, waiter.request, parts_.clock.Monotonic()});
-  Send(waiter.current);
+  Send(waiter);
 }
 
 void Waiters::EndTurn(Waiter& waiter) {
   if (waiter.turn != nullptr) --std::exchange(waiter.turn, nullptr)->turns;
 }
 
+uint64_t Waiters::OwnerOf(const Waiter& waiter, size_t key) const {
+  const Request& request = *waiter.request;
+  if (key >= request.keys()) return 0;
+  return parts_.shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
+}
+
 // Sends the keys from `first` on that have one owner. The reply is posted: it may come at once.
-void Waiters::Send(const TryRef& attempt) {
+void Waiters::Send(Waiter& waiter) {
+  const TryRef attempt = waiter.current;
   const Request& request = *attempt->request;
-  auto owner = [&](size_t key) {
-    return parts_.shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
-  };
+  const size_t first = attempt->first;
   size_t& last = attempt->last;
-  last = std::min(attempt->first + 1, request.keys());
-  if (redis::ReadsStreams(request.command())) last = request.keys();
-  while (!attempt->key_by_key && last < request.keys() && owner(last) == owner(attempt->first))
-    ++last;
-  parts_.shards.Submit(request.TriedCommand(), Views(request.Cut(attempt->first, last)),
-                       request.mode(), attempt->order,
-                       [self = self_, &executor = parts_.executor, attempt](std::string reply) {
-                         executor.Post([self, attempt, reply = std::move(reply)]() mutable {
-                           if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
-                         });
-                       });
+  last = std::min(first + 1, request.keys());
+  attempt->group = OwnerOf(waiter, first);
+  if (!attempt->key_by_key) {
+    if (redis::ReadsStreams(request.command())) last = request.keys();
+    while (last < request.keys() && OwnerOf(waiter, last) == attempt->group) ++last;
+  }
+  auto done = [self = self_, &executor = parts_.executor, attempt](std::string reply) {
+    executor.Post([self, attempt, reply = std::move(reply)]() mutable {
+      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
+    });
+  };
+  attempt->reads_expiry = parts_.submit_transaction && ReadsExpiry(request, first, last);
+  if (attempt->reads_expiry) {
+    parts_.submit_transaction(PopWithExpiry(request, first, last), request.mode(), attempt->order,
+                              std::move(done));
+  } else {
+    parts_.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),
+                         attempt->order, std::move(done));
+  }
+  WatchTurn(waiter);
 }
 
 Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
@@ -59,29 +74,34 @@ Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
 }
 
 void Waiters::OnReply(const TryRef& attempt, std::string reply) {
+  EndStall(attempt);
+  const Request& request = *attempt->request;
+  const size_t keys = attempt->last - attempt->first;
+  if (attempt->reads_expiry) {
+    const std::optional<std::chrono::milliseconds> left = TakeExpiry(keys, reply);
+    // A key of another type has a time to live too, but gives no element.
+    if (left && !reply.starts_with('-')) request.NoteExpiry(parts_.clock.Monotonic() + *left);
+  }
   Waiter* waiter = WaiterOf(attempt);
   if (waiter == nullptr) {
-    return PutBack(*attempt->request,
-                   KDB_MUTANT(late_element_dropped) ? std::string_view() : reply);
+    return PutBack(request, KDB_MUTANT(late_element_dropped) ? std::string_view() : reply);
   }
-  const Request& request = *attempt->request;
   if (request.IsCursors(reply)) {
     waiter->request = request.WithCursors(reply);
+    Count(*waiter, !waiter->places.empty());
     return OnEmpty(*waiter);
   }
   // As in Redis, a client keeps waiting for a key that has become something else meanwhile.
   const bool apart = redis::PopsKeysApart(request.command());
-  const bool one_stream = request.command().pop == redis::Pop::kStream && request.keys() == 1;
-  const bool other_type =
-      waiter->found_empty && (apart || one_stream) && reply.starts_with("-WRONGTYPE");
-  if (apart && (other_type || reply.starts_with("-CROSSSLOT")) &&
-      attempt->last - attempt->first > 1) {
+  const bool other_type = waiter->found_empty && reply.starts_with("-WRONGTYPE") &&
+                          (apart || request.command().pop == redis::Pop::kStream);
+  if (keys > 1 && (other_type || (apart && reply.starts_with("-CROSSSLOT")))) {
     attempt->key_by_key = true;
-    return Send(attempt);
+    return Send(*waiter);
   }
   if (other_type || FoundNothing(reply)) {
     attempt->first = attempt->last;
-    return attempt->first < attempt->request->keys() ? Send(attempt) : OnEmpty(*waiter);
+    return attempt->first < request.keys() ? Send(*waiter) : OnEmpty(*waiter);
   }
   if (reply.starts_with("-TIMEOUT")) return OnTimeout(*waiter, std::move(reply));
   if (waiter->turn != nullptr)
@@ -117,9 +137,10 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
   EndTurn(waiter);
   if (turn != nullptr) Pump(*turn);
   parts_.executor.PostAfter(kPauseAfterTimeout, [self = self_, attempt = waiter.current] {
-    if (*self == nullptr || (*self)->WaiterOf(attempt) == nullptr) return;
+    Waiter* still = *self == nullptr ? nullptr : (*self)->WaiterOf(attempt);
+    if (still == nullptr) return;
     attempt->first = 0;
-    (*self)->Send(attempt);
+    (*self)->Send(*still);
   });
 }
 
@@ -128,12 +149,21 @@ void Waiters::PutBack(const Request& request, std::string_view reply) {
   if (args.empty() || *self_ == nullptr) return;
   auto order = std::make_unique<routing::ClientOrder>();
   routing::ClientOrder& client = *order;
-  parts_.shards.Submit(
-      *redis::FindCommand(args[0]), Views(args), request.mode(), client,
-      [self = self_, order = std::move(order)](const std::string& result) {
-        if (*self == nullptr) return;
-        (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
-      });
+  auto done = [self = self_, order = std::move(order)](const std::string& result) {
+    if (*self == nullptr) return;
+    const bool failed = result.starts_with('-') || result.starts_with("*2\r\n-");
+    (failed ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
+  };
+  const std::optional<Clock::Duration> expiry = request.expiry();
+  if (!expiry) {
+    return parts_.shards.Submit(*redis::FindCommand(args[0]), Views(args), request.mode(), client,
+                                std::move(done));
+  }
+  const auto left =
+      std::chrono::ceil<std::chrono::milliseconds>(*expiry - parts_.clock.Monotonic());
+  if (left.count() <= 0) return;  // the elements would have expired with their key
+  parts_.submit_transaction(UndoWithExpiry(request, args, left), request.mode(), client,
+                            std::move(done));
 }
 
 }  // namespace kdb::blocking
