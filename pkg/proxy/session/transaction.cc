@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "pkg/base/free_memory.h"
 #include "pkg/redis/databases.h"
 #include "pkg/resp/reply_reader.h"
 
@@ -35,7 +36,7 @@ std::string_view Transaction::Run(const redis::Command& command) {
 void Transaction::Fail() {
   if (!open_) return;
   failed_ = true;
-  commands_ = {};
+  FreeCapacity(commands_);
   bytes_ = 0;
 }
 
@@ -59,12 +60,12 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
     database_ = redis::ParseDatabase(args[1]).value_or(queued.database);
   queued.args.Reserve(args.size(), bytes);
   for (std::string_view arg : args) queued.args.Add(arg);
-  if (commands_.size() >= kMaxQueuedCommands || !Fits(sizeof(queued) + queued.args.bytes())) {
+  if (!Fits(kBytesPerQueuedCommand + queued.args.bytes())) {
     Fail();
     return fmt::format(
-        "-ERR the transaction is too large: at most {} commands and {} MiB; EXEC will run "
-        "nothing\r\n",
-        kMaxQueuedCommands, kMaxQueuedBytes >> 20);
+        "-ERR the transaction is too large: its commands take more than {} MiB, and EXEC will run "
+        "nothing; pass fewer keys or jobs to each call, or use a pipeline without MULTI\r\n",
+        kMaxQueuedBytes >> 20);
   }
   commands_.push_back(std::move(queued));
   return "+QUEUED\r\n";
@@ -81,7 +82,8 @@ std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
     std::pair key(database, std::move(keys[i]));
     if (watches_.contains(key)) continue;
     if (!Fits(sizeof(routing::WatchedKey) + key.second.size())) {
-      return fmt::format("-ERR the watched keys take more than {} MiB\r\n", kMaxQueuedBytes >> 20);
+      return fmt::format("-ERR the watched keys take more than {} MiB; watch fewer keys\r\n",
+                         kMaxQueuedBytes >> 20);
     }
     watches_.emplace(std::move(key), static_cast<uint64_t>(reply->elements[i].integer));
   }

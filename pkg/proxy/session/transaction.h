@@ -16,11 +16,12 @@
 
 namespace kdb::proxy {
 
-// A shard group runs a transaction as one step, and all others wait for it: some 100 ms for so
-// many.
-inline constexpr size_t kMaxQueuedCommands = 10'000;
 // Of queued commands and watched keys, with what keeping them takes.
 inline constexpr size_t kMaxQueuedBytes = 32 << 20;
+// A command takes this beside its arguments: its QueuedCommand, its place among the replies of
+// EXEC, and the allocator's rounding.
+inline constexpr size_t kBytesPerQueuedCommand = 128;
+static_assert(sizeof(routing::QueuedCommand) + sizeof(std::string) <= kBytesPerQueuedCommand);
 
 // Not thread-safe.
 class Transaction {

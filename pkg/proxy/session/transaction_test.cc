@@ -6,6 +6,7 @@
 namespace kdb::proxy {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
@@ -33,10 +34,13 @@ TEST_F(TransactionTest, KeepsCopiesOfItsCommands) {
   EXPECT_EQ(commands[0].args[2], "1");
 }
 
-TEST_F(TransactionTest, HasABoundOfCommands) {
-  for (size_t i = 0; i < kMaxQueuedCommands; ++i) ASSERT_EQ(Queue({"get", "a"}), "+QUEUED\r\n");
-  EXPECT_THAT(Queue({"get", "a"}), StartsWith("-ERR the transaction is too large"));
-  EXPECT_TRUE(transaction_.failed());
+TEST_F(TransactionTest, SmallCommandsAreLimitedByTheirMemoryAlone) {
+  const std::string key(20, 'k'), value(150, 'v');
+  for (int i = 0; i < 100'000; ++i) ASSERT_EQ(Queue({"set", key, value}), "+QUEUED\r\n");
+  for (size_t i = 100'000; !transaction_.failed(); ++i) {
+    ASSERT_LE(i * kBytesPerQueuedCommand, kMaxQueuedBytes);
+    Queue({"ping"});
+  }
   EXPECT_EQ(transaction_.commands(), 0u) << "nothing is kept in vain";
   EXPECT_EQ(Queue({"get", "a"}), "+QUEUED\r\n");
   EXPECT_EQ(transaction_.commands(), 0u);
@@ -45,7 +49,9 @@ TEST_F(TransactionTest, HasABoundOfCommands) {
 TEST_F(TransactionTest, HasABoundOfBytes) {
   const std::string half(kMaxQueuedBytes / 2, 'v');
   EXPECT_EQ(Queue({"set", "a", half}), "+QUEUED\r\n");
-  EXPECT_THAT(Queue({"set", "a", half}), HasSubstr("at most 10000 commands and 32 MiB"));
+  EXPECT_THAT(Queue({"set", "a", half}),
+              AllOf(StartsWith("-ERR the transaction is too large"), HasSubstr("32 MiB"),
+                    HasSubstr("pass fewer keys or jobs")));
   EXPECT_TRUE(transaction_.failed());
 }
 
