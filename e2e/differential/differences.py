@@ -199,7 +199,7 @@ def info_text(reply):
     return reply.value.decode("latin-1").removeprefix("txt:")
 
 
-INFO_OURS = {"eraftkdb_version"}
+INFO_OURS = {"eraftkdb_version", "expired_subkeys", "total_blocking_keys", "total_blocking_keys_on_nokey"}  # Redis 7.0 lacks them
 INFO_BY_USE = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # whose fields tell what was done
 
 
@@ -259,7 +259,7 @@ DIFFERENCES = [
                "are of 7.2, and so is that RESET takes back NO-EVICT", same_client),
     Difference(("client|list",), "the connections are each server's own; lib-name and lib-ver are of 7.2", same_client_fields),
     Difference(("client|help", "command|help", "config|help", "memory|help", "object|help", "pubsub|help", "script|help",
-                "latency|help", "slowlog|help"),
+                "latency|help", "slowlog|help", "module|help"),
                "the subcommands that we have, in our words", own_help),
     Difference(("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
     Difference(value_args.FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),

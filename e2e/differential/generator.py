@@ -287,7 +287,7 @@ class Generator:
         return [self.pick(*names) for _ in range(self.pick(1, 1, 2, 3))]
 
     def config_changes(self):
-        changes = ([b"maxclients", b"10000"], [b"bogus", b"1"], [b"databases", b"3"],
+        changes = ([b"maxclients", b"10000"], [b"bogus", b"1"], [b"databases", b"3"], [b"maxmemory-policy", b"noeviction"],
                    [b"MaxClients", b"x"], [b"maxclients", b"0"], [b"maxclients", b"-1"], [b"maxclients"], [b"maxclients", b""])
         return list(itertools.chain.from_iterable(self.pick(*changes) for _ in range(self.pick(1, 1, 2))))
 
@@ -445,6 +445,9 @@ ROWS = {
     "memory|help": Form(1),
     "memory|usage": Form(1, G.key, G.usage_options),
     "mget": Form(3, G.keys),
+    "module": fixed(1, G.bogus),
+    "module|help": Form(1),
+    "module|list": Form(1),
     "monitor": fixed(1, collection_args.words("x")),  # a monitor's lines would come between the replies
     "move": Form(1, G.key, G.database),
     "mset": Form(3, G.key_values),

@@ -120,11 +120,26 @@ TEST(UserTest, StoredRulesMayNameCommandsOfANewerRelease) {
 }
 
 TEST(UserTest, RulesMayNameCommandsThatOnlyRedisHas) {
-  EXPECT_TRUE(User::Parse("-debug +module|list -config|rewrite").ok());
+  EXPECT_TRUE(User::Parse("-debug +module|load -config|rewrite").ok());
   for (const redis::Command* command : redis::AllCommands()) {
     EXPECT_FALSE(IsAbsentCommand(command->name));
     for (const redis::Command& below : command->subcommands) {
       EXPECT_FALSE(IsAbsentCommand(below.name));
+    }
+  }
+}
+
+// Rules are parsed at any apply level, and MODULE was absent before kStepLevel.
+TEST(UserTest, RulesAboutModulesCoverNoEarlierCommand) {
+  for (const std::string name : {"module", "module|list", "module|load", "module|nosuch"}) {
+    const User allowed = User::Parse("-@all +" + name, Source::kStored).value();
+    const User denied = User::Parse("+@all -" + name, Source::kStored).value();
+    for (const std::string_view line : {"memory help", "role", "config help", "time"}) {
+      const std::vector<std::string_view> args = SplitRules(line);
+      const redis::Command* command = nullptr;
+      ASSERT_TRUE(redis::Resolve(args, &command).ok());
+      EXPECT_TRUE(allowed.Check(*command, args)) << name << " " << line;
+      EXPECT_FALSE(denied.Check(*command, args)) << name << " " << line;
     }
   }
 }

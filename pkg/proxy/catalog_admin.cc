@@ -141,7 +141,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   }
 
   static absl::Status TooMany() {
-    return absl::ResourceExhaustedError("too many calls to meta are waiting");
+    return absl::ResourceExhaustedError("too many calls to meta are waiting; try again later");
   }
 
   template <typename Call>

@@ -51,9 +51,11 @@ void ClientList::Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(b
       });
 }
 
-size_t ClientList::blocked() {
+BlockedCounts ClientList::blocked() {
   MutexLock lock(mu_);
-  return threads_.empty() ? 0 : threads_.front()->waiters().blocked();
+  if (threads_.empty()) return {};
+  const blocking::WaiterCounts& counts = threads_.front()->waiters().counts();
+  return {counts.clients, counts.with_timeout, counts.keys, counts.group_keys};
 }
 
 void ClientList::Visit(uint64_t id, Visitor visit, absl::AnyInvocable<void(size_t)> done) {

@@ -16,7 +16,7 @@ class ClientList final : public ClientDirectory {
   // They outlive this, or are taken back by SetThreads({}).
   void SetThreads(std::vector<IoThread*> threads);
   void Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) override;
-  size_t blocked() override;
+  BlockedCounts blocked() override;
   void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) override;
   void Kill(std::function<bool(const ClientInfo&)> matches,
             absl::AnyInvocable<void(size_t)> done) override;

@@ -26,6 +26,14 @@ struct TrackingCounts {
   std::atomic<int64_t> prefixes{0};
 };
 
+// A copy of blocking::WaiterCounts.
+struct BlockedCounts {
+  size_t clients = 0;
+  size_t with_timeout = 0;
+  size_t keys = 0;
+  size_t group_keys = 0;
+};
+
 // Thread-safe. The plain fields are constant.
 struct ProxyInfo {
   std::string version;  // of ERaftKDB
@@ -45,6 +53,7 @@ struct ProxyInfo {
   routing::ScriptTexts scripts;
   TrackingCounts tracking;
   mutable ClientPause pause;
+  mutable std::atomic<size_t> paused_clients{0};
   mutable SlowLog slow_log;
   // CONFIG RESETSTAT sets these to 0.
   mutable std::atomic<uint64_t> connections_received{0};
@@ -62,7 +71,7 @@ class ClientDirectory {
   virtual void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) = 0;
   // `done` learns whether the client was blocked. It may be called on any thread.
   virtual void Unblock(uint64_t id, bool with_error, absl::AnyInvocable<void(bool)> done) = 0;
-  virtual size_t blocked() = 0;
+  virtual BlockedCounts blocked() = 0;
   // Closes the connections that match, and gives `done` their number. Both run on any thread.
   virtual void Kill(std::function<bool(const ClientInfo&)> matches,
                     absl::AnyInvocable<void(size_t)> done) = 0;

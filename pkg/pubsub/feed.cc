@@ -145,9 +145,9 @@ void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request)
   size_t bytes = held_bytes_;
   for (const auto& [_, group] : groups_) bytes += group.feed->bytes();
   if (bytes > 0 && bytes + request.ByteSizeLong() > kMaxPublishingBytes) {
-    return OnHappening(Outcome{
-        .ticket = ticket,
-        .error = "TIMEOUT too many messages of this proxy wait to be published; this one was not"});
+    return OnHappening(Outcome{.ticket = ticket,
+                               .error = "TIMEOUT too many messages of this proxy wait to be "
+                                        "published; this one was not. Send it again later"});
   }
   Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
 }

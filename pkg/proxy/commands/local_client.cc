@@ -23,7 +23,7 @@ std::string Flags(const ClientInfo& c) {
   if (c.monitor) flags += 'O';
   if (c.subscribed()) flags += 'P';
   if (c.queued >= 0) flags += 'x';
-  if (c.blocked) flags += 'b';
+  if (c.blocked || c.paused) flags += 'b';
   if (c.tracking.on) flags += 't';
   if (c.tracking.redirect_broken) flags += 'R';
   if (c.tracking.broadcast) flags += 'B';

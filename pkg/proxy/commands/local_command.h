@@ -46,6 +46,7 @@ struct ClientInfo {
   Login login;
   bool authenticated = false;
   bool blocked = false;
+  bool paused = false;  // CLIENT PAUSE holds its command back
   ReplyMode reply_mode = ReplyMode::kOn;
   bool no_evict = false;
   bool no_touch = false;
@@ -85,9 +86,11 @@ class LocalCall {
   // The answer comes later; Done may be called on any thread, or dropped with the server. The
   // version is the present one.
   virtual Done Later() = 0;
-  // Runs a read without arguments at every shard group. `done` is called on the connection's thread
-  // within kShardsPatience (local_shards.h), also when no answer came, or dropped with the thread.
-  virtual void AskShards(const redis::Command& command, ShardsDone done) = 0;
+  // Runs a read at every shard group; `args` begins with its name. `done` is called on the
+  // connection's thread within kShardsPatience (local_shards.h), also when no answer came, or
+  // dropped with the thread.
+  virtual void AskShards(const redis::Command& command, std::vector<std::string_view> args,
+                         ShardsDone done) = 0;
   // Runs a command at the shard groups that its row routes it to, in database 0. `done` gets one
   // reply, or is dropped with the connection.
   virtual void TellShards(const redis::Command& command, std::vector<std::string_view> args,

@@ -171,7 +171,7 @@ void ConfigGet(LocalCall& call) {
     values.emplace_back(p->name, p->get == nullptr ? std::string() : p->get(call.proxy));
   }
   if (!asks) return WriteValues(values, call.reply);
-  call.AskShards(redis::kKdbEvents,
+  call.AskShards(redis::kKdbEvents, {redis::kKdbEvents.name},
                  [values = std::move(values), version = call.client.version,
                   done = call.Later()](const std::vector<std::string>& replies) mutable {
                    std::string out;
@@ -195,14 +195,18 @@ struct Change {
 };
 
 // The error's text, or empty. `args` are names and values in turn.
-std::string ParseChanges(std::span<const std::string_view> args, std::vector<Change>* changes) {
+std::string ParseChanges(const ProxyContext& proxy, std::span<const std::string_view> args,
+                         std::vector<Change>* changes) {
   for (size_t i = 0; i < args.size(); i += 2) {
     const Parameter* p = Find(args[i]);
     if (p == nullptr) {
       return fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'",
                          args[i]);
     }
-    if (p->set == nullptr) return Failure(args[i], "can't set immutable config");
+    // Libraries set what they rely on, such as noeviction. The present value changes nothing.
+    if (p->set == nullptr && !redis::EqualsIgnoreCase(args[i + 1], p->get(proxy))) {
+      return Failure(args[i], "can't set immutable config");
+    }
     bool repeated = std::any_of(changes->begin(), changes->end(),
                                 [p](const Change& c) { return c.parameter == p; });
     if (repeated) return Failure(args[i], "duplicate parameter");
@@ -216,9 +220,10 @@ void Set(LocalCall& call) {
   std::span<const std::string_view> args = call.args.subspan(2);
   if (args.size() % 2 != 0) return call.reply.Error("ERR syntax error");
   std::vector<Change> changes;
-  if (std::string error = ParseChanges(args, &changes); !error.empty())
+  if (std::string error = ParseChanges(call.proxy, args, &changes); !error.empty())
     return call.reply.Error(error);
   for (const Change& change : changes) {
+    if (change.parameter->set == nullptr) continue;
     std::string why = change.parameter->set(call.proxy, change.value);
     if (!why.empty()) return call.reply.Error(Failure(change.parameter->name, why));
   }

@@ -54,6 +54,16 @@ TEST_F(LocalConfigTest, SetRefusesInRedissWords) {
   EXPECT_EQ(info_.max_clients.load(), 10000u);
 }
 
+TEST_F(LocalConfigTest, SetAcceptsThePresentValueOfAFixedParameter) {
+  EXPECT_EQ(Run({"config", "set", "maxmemory-policy", "NoEviction", "appendonly", "yes", "save", "",
+                 "maxmemory", "0", "timeout", "0", "maxclients", "50"}),
+            "+OK\r\n");
+  EXPECT_EQ(info_.max_clients.load(), 50u);
+  EXPECT_TRUE(Run({"config", "set", "appendonly", "no"}).starts_with("-ERR CONFIG SET failed"));
+}
+
+TEST_F(LocalConfigTest, ThereAreNoModules) { EXPECT_EQ(Run({"module", "list"}), "*0\r\n"); }
+
 TEST_F(LocalConfigTest, SetChecksEveryNameBeforeItChangesAnything) {
   Run({"config", "set", "maxclients", "50", "bogus", "1"});
   EXPECT_EQ(info_.max_clients.load(), 10000u);

@@ -52,13 +52,14 @@ class ScriptedClients final : public ClientDirectory {
   void Unblock(uint64_t id, bool /*with_error*/, absl::AnyInvocable<void(bool)> done) override {
     done(id == 7);
   }
-  size_t blocked() override { return 0; }
+  BlockedCounts blocked() override { return blocked_counts; }
   void List(absl::AnyInvocable<void(std::vector<ClientInfo>)> done) override { done(clients); }
   void Kill(std::function<bool(const ClientInfo&)> matches,
             absl::AnyInvocable<void(size_t)> done) override {
     done(std::erase_if(clients, matches));
   }
   std::vector<ClientInfo> clients;
+  BlockedCounts blocked_counts;
 };
 
 class LocalCommandTest : public ::testing::Test {
@@ -92,6 +93,7 @@ class LocalCommandTest : public ::testing::Test {
   // What the shards say: to AskShards, at once.
   std::vector<std::string> shard_replies_{"*2\r\n:5\r\n:1\r\n", "*2\r\n:7\r\n:2\r\n"};
   std::vector<std::string> expired_replies_{":3\r\n", ":4\r\n"};
+  std::vector<std::string> expired_field_replies_{":10\r\n", ":20\r\n"};
   std::vector<std::string> told_;  // with TellShards
   std::string told_reply_ = "+OK\r\n";
   Passwords open_{"", obs::NullLogger()};
@@ -115,8 +117,10 @@ class LocalCommandTest::Call final : public LocalCall {
     deferred_ = true;
     return [&test = test_](std::string reply) { test.later_ = std::move(reply); };
   }
-  void AskShards(const redis::Command& asked, ShardsDone done) override {
+  void AskShards(const redis::Command& asked, std::vector<std::string_view> with,
+                 ShardsDone done) override {
     EXPECT_EQ(asked.route, redis::Route::kAllGroups);
+    if (with.back() == "fields") return done(test_.expired_field_replies_);
     done(asked.name == "kdb.expired" ? test_.expired_replies_ : test_.shard_replies_);
   }
   void TellShards(const redis::Command&, std::vector<std::string_view> args, Done done) override {

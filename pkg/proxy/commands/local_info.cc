@@ -19,7 +19,7 @@ struct Facts {
   const ProxyContext& proxy;
   const CommandUsage& usage;
   const Traffic& rate;
-  std::optional<int64_t> expired_keys;
+  const ExpiredCounts& expired;
 };
 
 struct Section {
@@ -55,11 +55,14 @@ std::string ServerSection(const Facts& facts) {
 
 // The largest buffers are left out, because they take a look at each client. CLIENT LIST has them.
 std::string ClientsSection(const Facts& facts) {
+  const ProxyInfo& info = facts.proxy.info;
+  const BlockedCounts blocked = facts.proxy.clients.blocked();
   return fmt::format(
       "# Clients\r\nconnected_clients:{}\r\ncluster_connections:0\r\nmaxclients:{}\r\n"
-      "blocked_clients:{}\r\ntracking_clients:{}\r\nclients_in_timeout_table:0\r\n",
-      facts.proxy.info.connected.load(), facts.proxy.info.max_clients.load(),
-      facts.proxy.clients.blocked(), facts.proxy.info.tracking.clients.load());
+      "blocked_clients:{}\r\ntracking_clients:{}\r\nclients_in_timeout_table:{}\r\n"
+      "total_blocking_keys:{}\r\ntotal_blocking_keys_on_nokey:{}\r\n",
+      info.connected.load(), info.max_clients.load(), blocked.clients + info.paused_clients.load(),
+      info.tracking.clients.load(), blocked.with_timeout, blocked.keys, blocked.group_keys);
 }
 
 size_t ResidentBytes() {
@@ -110,10 +113,12 @@ std::string PersistenceSection(const Facts&) {
          "module_fork_in_progress:0\r\n";
 }
 
-// expired_keys is left out while some shard group cannot report it.
 std::string ExpiryAndTrackingFields(const Facts& facts) {
   const TrackingCounts& tracking = facts.proxy.info.tracking;
-  return (facts.expired_keys ? fmt::format("expired_keys:{}\r\n", *facts.expired_keys) : "") +
+  auto line = [](std::string_view name, std::optional<int64_t> count) {
+    return count ? fmt::format("{}:{}\r\n", name, *count) : "";
+  };
+  return line("expired_subkeys", facts.expired.fields) + line("expired_keys", facts.expired.keys) +
          fmt::format(
              "tracking_total_keys:{}\r\ntracking_total_items:{}\r\ntracking_total_prefixes:{}\r\n",
              tracking.keys.load(), tracking.items.load(), tracking.prefixes.load());
@@ -256,11 +261,10 @@ bool InfoWants(const std::vector<std::string>& arguments, std::string_view secti
 }
 
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments,
-                         std::optional<int64_t> expired_keys) {
+                         const std::vector<std::string>& arguments, const ExpiredCounts& expired) {
   const CommandUsage used = usage.Get();
   const Traffic rate = usage.Rate(proxy.clock.Monotonic());
-  const Facts facts{proxy, used, rate, expired_keys};
+  const Facts facts{proxy, used, rate, expired};
   std::string text;
   for (const Section& section : kSections) {
     if (!InfoWants(arguments, section.name)) continue;
@@ -273,6 +277,7 @@ std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
 std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies) {
   int64_t sum = 0;
   for (const std::string& bytes : replies) {
+    if (bytes.starts_with("-ERR wrong number of arguments")) continue;
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
     if (!reply || !bytes.starts_with(':')) return std::nullopt;
     sum += reply->integer;

@@ -12,6 +12,12 @@
 
 namespace kdb::proxy {
 
+// Sums over all shard groups. Each is unset while some group cannot report it.
+struct ExpiredCounts {
+  std::optional<int64_t> keys = {};
+  std::optional<int64_t> fields = {};
+};
+
 // Whether INFO with these lower-case arguments shows `section`: "all" and "everything" show all;
 // none and "default" all but those of each command, commandstats and latencystats.
 bool InfoWants(const std::vector<std::string>& arguments, std::string_view section);
@@ -19,9 +25,9 @@ bool InfoWants(const std::vector<std::string>& arguments, std::string_view secti
 // Server\r\nname:value\r\n...", an empty line between two. Counts of commands and bytes are as of a
 // quarter of a second ago at most.
 std::string InfoSections(const ProxyContext& proxy, const UsageTotals& usage,
-                         const std::vector<std::string>& arguments,
-                         std::optional<int64_t> expired_keys);
+                         const std::vector<std::string>& arguments, const ExpiredCounts& expired);
 // Adds up the groups' replies to redis::kKdbExpired. Returns nothing if one of them is an error.
+// A group below kStepLevel counts no fields, and refuses the argument: that is 0.
 std::optional<int64_t> SumOfExpired(const std::vector<std::string>& replies);
 // "# Keyspace" from each group's reply to redis::kKdbKeyspace. avg_ttl is 0, Redis's "not known".
 std::string KeyspaceSection(const std::vector<std::string>& replies);

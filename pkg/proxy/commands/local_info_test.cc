@@ -55,13 +55,13 @@ constexpr char kFields[] = R"(
 # Server
 redis_version eraftkdb_version redis_mode os arch_bits multiplexing_api process_id run_id tcp_port server_time_usec uptime_in_seconds uptime_in_days
 # Clients
-connected_clients cluster_connections maxclients blocked_clients tracking_clients clients_in_timeout_table
+connected_clients cluster_connections maxclients blocked_clients tracking_clients clients_in_timeout_table total_blocking_keys total_blocking_keys_on_nokey
 # Memory
 used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human total_system_memory total_system_memory_human used_memory_scripts number_of_cached_scripts maxmemory maxmemory_human maxmemory_policy lazyfree_pending_objects lazyfreed_objects active_defrag_running mem_replication_backlog mem_clients_slaves
 # Persistence
 loading async_loading rdb_bgsave_in_progress rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status module_fork_in_progress
 # Stats
-total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks total_error_replies expired_keys tracking_total_keys tracking_total_items tracking_total_prefixes
+total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks total_error_replies expired_subkeys expired_keys tracking_total_keys tracking_total_items tracking_total_prefixes
 # Replication
 role connected_slaves master_failover_state repl_backlog_active
 # CPU
@@ -87,6 +87,22 @@ TEST_F(LocalInfoTest, ExpiredKeysAreTheSumOfAllGroupsOrLeftOut) {
   EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_keys:7\r\n"));
   expired_replies_ = {"-TIMEOUT no answer\r\n"};
   EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_keys")));
+}
+
+TEST_F(LocalInfoTest, AGroupOfAnEarlierReleaseHasNoExpiredSubkeys) {
+  EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_subkeys:30\r\n"));
+  expired_field_replies_[0] = "-ERR wrong number of arguments for 'kdb.expired' command\r\n";
+  EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_subkeys:20\r\n"));
+  expired_field_replies_ = {"-TIMEOUT no answer\r\n"};
+  EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_subkeys")));
+}
+
+TEST_F(LocalInfoTest, TellsOfBlockedAndPausedClients) {
+  clients_.blocked_counts = {.clients = 4, .with_timeout = 3, .keys = 2, .group_keys = 1};
+  info_.paused_clients = 10;
+  EXPECT_THAT(Run({"info", "clients"}),
+              HasSubstr("blocked_clients:14\r\ntracking_clients:0\r\nclients_in_timeout_table:3\r\n"
+                        "total_blocking_keys:2\r\ntotal_blocking_keys_on_nokey:1\r\n"));
 }
 
 TEST_F(LocalInfoTest, LatencyHistogramsAreCumulative) {
@@ -191,9 +207,10 @@ TEST_F(LocalInfoTest, DoesNotAskMetaWhenNobodyWantsItsSection) {
 
 TEST_F(LocalInfoTest, EveryLineIsAFieldOrAHeading) {
   Users users(open_, obs::NullLogger(), [] {});
-  for (absl::string_view line : absl::StrSplit(
-           InfoSections({info_, users, denials_, catalog_, clock_, clients_}, usage_, {"all"}, 1),
-           "\r\n")) {
+  for (absl::string_view line :
+       absl::StrSplit(InfoSections({info_, users, denials_, catalog_, clock_, clients_}, usage_,
+                                   {"all"}, {1, 2}),
+                      "\r\n")) {
     EXPECT_TRUE(line.empty() || line.substr(0, 2) == "# " || line.find(':') != line.npos) << line;
   }
 }

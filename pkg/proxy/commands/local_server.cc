@@ -25,14 +25,14 @@ struct PendingInfo {
   resp::Version version;
   LocalCall::Done done;
   int awaited;
-  std::optional<int64_t> expired_keys = {};
+  ExpiredCounts expired = {};
   std::string keyspace = {};
   std::string meta = {};
 };
 
 void Arrive(PendingInfo& info) {
   if (--info.awaited > 0) return;
-  std::string text = InfoSections(info.proxy, info.usage, info.sections, info.expired_keys);
+  std::string text = InfoSections(info.proxy, info.usage, info.sections, info.expired);
   for (const std::string* section : {&info.keyspace, &info.meta}) {
     if (section->empty()) continue;
     if (!text.empty()) text.append("\r\n");
@@ -49,21 +49,28 @@ void Info(LocalCall& call) {
   const bool wants_meta = InfoWants(sections, "meta");
   const bool wants_keyspace = InfoWants(sections, "keyspace");
   const bool wants_stats = InfoWants(sections, "stats");
-  const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 1 : 0);
+  const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 2 : 0);
   auto info = std::make_shared<PendingInfo>(PendingInfo{
       call.proxy, call.usage, std::move(sections), call.client.version, call.Later(), awaited});
   call.CollectCounts([info] { Arrive(*info); });
   if (wants_stats) {
-    call.AskShards(redis::kKdbExpired, [info](const std::vector<std::string>& replies) {
-      info->expired_keys = SumOfExpired(replies);
-      Arrive(*info);
-    });
+    call.AskShards(redis::kKdbExpired, {redis::kKdbExpired.name},
+                   [info](const std::vector<std::string>& replies) {
+                     info->expired.keys = SumOfExpired(replies);
+                     Arrive(*info);
+                   });
+    call.AskShards(redis::kKdbExpired, {redis::kKdbExpired.name, "fields"},
+                   [info](const std::vector<std::string>& replies) {
+                     info->expired.fields = SumOfExpired(replies);
+                     Arrive(*info);
+                   });
   }
   if (wants_keyspace) {
-    call.AskShards(redis::kKdbKeyspace, [info](const std::vector<std::string>& replies) {
-      info->keyspace = KeyspaceSection(replies);
-      Arrive(*info);
-    });
+    call.AskShards(redis::kKdbKeyspace, {redis::kKdbKeyspace.name},
+                   [info](const std::vector<std::string>& replies) {
+                     info->keyspace = KeyspaceSection(replies);
+                     Arrive(*info);
+                   });
   }
   if (wants_meta) {
     call.AskMeta([info](const absl::StatusOr<metapb::QueryReply>& meta) {
@@ -74,6 +81,9 @@ void Info(LocalCall& call) {
 }
 
 void Command(LocalCall& call) { redis::AppendCommandReply(call.command, call.args, call.reply); }
+
+// No module can be loaded.
+void ModuleList(LocalCall& call) { call.reply.Array(0); }
 
 }  // namespace
 
@@ -89,6 +99,8 @@ std::span<const LocalRow> ServerRows() {
       {"command|list", Command},
       {"info", Info},
       {"memory|help", ReplyHelp},
+      {"module|help", ReplyHelp},
+      {"module|list", ModuleList},
       {"object|help", ReplyHelp},
       {"xgroup|help", ReplyHelp},
       {"xinfo|help", ReplyHelp},

@@ -6,7 +6,7 @@
 namespace kdb::proxy {
 
 void AskAllShards(routing::Router& router, Executor& executor, const redis::Command& command,
-                  routing::RepliesDone done) {
+                  const std::vector<std::string_view>& args, routing::RepliesDone done) {
   // Shared by the answer and the timer; null when one of them came.
   auto waiting = std::make_shared<routing::RepliesDone>(std::move(done));
   auto finish = [waiting](std::vector<std::string> replies) {
@@ -14,7 +14,7 @@ void AskAllShards(routing::Router& router, Executor& executor, const redis::Comm
   };
   executor.PostAfter(kShardsPatience,
                      [finish] { finish({"-TIMEOUT not every shard group answered in time\r\n"}); });
-  router.SubmitToAll(command, {command.name}, resp::Version::kResp2, /*client=*/nullptr, finish);
+  router.SubmitToAll(command, args, resp::Version::kResp2, /*client=*/nullptr, finish);
 }
 
 void AskMeta(CatalogAdmin& catalog, Executor& executor, CatalogAdmin::QueryDone done) {

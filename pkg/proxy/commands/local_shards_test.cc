@@ -12,7 +12,7 @@ class LocalShardsTest : public routing::RouterFixture {
  protected:
   void Ask() {
     AskAllShards(
-        *router_, *executor_, *redis::FindCommand("dbsize"),
+        *router_, *executor_, *redis::FindCommand("dbsize"), {"dbsize"},
         [this](std::vector<std::string> replies) { asked_.push_back(std::move(replies)); });
   }
 

@@ -85,8 +85,10 @@ absl::Status MergePrefixes(const std::vector<std::string>& existing,
   for (const std::string& prefix : existing) bytes += prefix.size();
   for (const std::string& prefix : wanted) bytes += prefix.size();
   if (existing.size() + wanted.size() > kMaxTrackingPrefixes || bytes > kMaxTrackingPrefixBytes) {
-    return BadTracking(fmt::format("too many prefixes: a client may have {}, of {} KiB together",
-                                   kMaxTrackingPrefixes, kMaxTrackingPrefixBytes >> 10));
+    return BadTracking(
+        fmt::format("too many prefixes: a client may have {}, of {} KiB together; use shorter "
+                    "prefixes that cover several",
+                    kMaxTrackingPrefixes, kMaxTrackingPrefixBytes >> 10));
   }
   for (size_t i = 0; i < wanted.size(); ++i) {
     KDB_RETURN_IF_ERROR(CheckOverlap(wanted[i], existing, "an existing"));

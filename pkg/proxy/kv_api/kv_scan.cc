@@ -116,7 +116,8 @@ std::string_view CommonPrefix(const KvScan& scan) {
 absl::StatusOr<KvScan> ParseScan(const kv::v1::ScanRequest& request) {
   // A shard that returns fewer than were asked for would be taken to have no more.
   if (request.limit() > redis::kMaxScanLimit) {
-    return absl::InvalidArgumentError(fmt::format("limit is over {}", redis::kMaxScanLimit));
+    return absl::InvalidArgumentError(
+        fmt::format("limit is over {}; read several pages", redis::kMaxScanLimit));
   }
   KvScan scan;
   scan.limit = request.limit() == 0 ? kDefaultLimit : request.limit();

@@ -32,8 +32,10 @@ class Session::Call final : public LocalCall {
       });
     };
   }
-  void AskShards(const redis::Command& command, ShardsDone done) override {
-    AskAllShards(session_.thread_.router(), session_.thread_.executor(), command, std::move(done));
+  void AskShards(const redis::Command& asked, std::vector<std::string_view> with,
+                 ShardsDone done) override {
+    AskAllShards(session_.thread_.router(), session_.thread_.executor(), asked, with,
+                 std::move(done));
   }
   void TellShards(const redis::Command& told, std::vector<std::string_view> with,
                   Done done) override {

@@ -74,6 +74,18 @@ constexpr Command kConfigSubcommands[] = {
              "O(N) with N the number of settings"),
 };
 
+constexpr Command kModuleSubcommands[] = {
+    kServer.Other("module|help", 2)
+        .Level(kStepLevel)
+        .Flags(kLoading | kStale)
+        .Doc("5.0.0", "", "Describes the subcommands"),
+    kServer.Other("module|list", 2)
+        .Level(kStepLevel)
+        .Flags(kAdmin | kNoScript)
+        .Tips("nondeterministic_output_order")
+        .Doc("4.0.0", "", "Returns the loaded modules: there are none"),
+};
+
 constexpr Command kServerCommands[] = {
     kServer.Other("command", -1)
         .Level(kFirstLevel)
@@ -117,6 +129,10 @@ constexpr Command kServerCommands[] = {
         .Acl(acl::kDangerous)
         .Tips("nondeterministic_output request_policy:all_shards response_policy:special")
         .Doc("1.0.0", "[section [section ...]]", "Describes the server and the cluster"),
+    kServer.Other("module", -2)
+        .Level(kStepLevel)
+        .With(kModuleSubcommands)
+        .Doc("4.0.0", "", "Commands about modules", "Depends on the subcommand"),
     kServer.Other("role", 1)
         .Level(kFirstLevel)
         .Fast()
