@@ -155,5 +155,16 @@ TEST_F(ProxyServerTest, TheLargestRequestFitsABatchAndItsFrame) {
   EXPECT_EQ(client.Read(5), "+OK\r\n");
 }
 
+TEST_F(ProxyServerTest, ExecStopsWhenTheProxysOwnRepliesAreTooMuch) {
+  options_.max_output_bytes = 1 << 16;
+  Start();
+  Client client(server_->port()), other(server_->port());
+  Expect(client, "MULTI\r\nCOMMAND DOCS\r\nCOMMAND DOCS\r\nCONFIG SET maxclients 77",
+         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n");
+  client.Send("EXEC\r\n");
+  EXPECT_EQ(client.Read(1), "");
+  Expect(other, "CONFIG GET maxclients", "*2\r\n$10\r\nmaxclients\r\n$5\r\n");
+}
+
 }  // namespace
 }  // namespace kdb::proxy

@@ -19,8 +19,9 @@ constexpr uint64_t kAsking = UINT64_MAX - 1;  // alone
 constexpr size_t kShownBytes = 128;  // of an argument in an error
 
 std::string LongName(size_t bytes) {
-  return fmt::format("ERR a name of {} bytes exceeds the limit of {} bytes for channels", bytes,
-                     pubsub::kMaxNameBytes);
+  return fmt::format(
+      "ERR a name of {} bytes exceeds the limit of {} bytes for channels; use a shorter name",
+      bytes, pubsub::kMaxNameBytes);
 }
 
 }  // namespace
@@ -120,11 +121,15 @@ void Subscriber::ReplyError(uint64_t number, std::string_view text) {
   Reply(number, std::move(reply));
 }
 
-void Subscriber::OnReply() {
-  if (confirming_.has_value() && client_->first_pending() > *confirming_) {
-    confirming_.reset();
-    if (!held_.empty()) client_->Push(std::exchange(held_, {}));
+void Subscriber::OnSent() {
+  for (; !held_.empty() && held_.front().until <= client_->first_pending(); held_.pop_front()) {
+    held_bytes_ -= held_.front().bytes.size();
+    client_->Push(held_.front().bytes);
   }
+}
+
+void Subscriber::OnReply() {
+  OnSent();
   if (!deferred_.has_value()) return;
   const std::vector<std::string_view> args(deferred_->args.begin(), deferred_->args.end());
   const uint64_t way = WayOf(*deferred_->row, args);
@@ -135,9 +140,11 @@ void Subscriber::OnReply() {
 }
 
 void Subscriber::Push(std::string_view message) {
-  if (!confirming_.has_value()) return client_->Push(message);
-  if (held_.size() + message.size() > pubsub::kMaxUnreadBytes) return client_->CutOff();
-  held_.append(message);
+  if (held_.empty() && hold_until_ <= client_->first_pending()) return client_->Push(message);
+  if (held_bytes_ + message.size() > pubsub::kMaxUnreadBytes) return client_->CutOff();
+  if (held_.empty() || held_.back().until != hold_until_) held_.push_back({hold_until_});
+  held_.back().bytes.append(message);
+  held_bytes_ += message.size();
 }
 
 // --- Subscriptions.
@@ -149,11 +156,14 @@ std::string Subscriber::CheckNames(const Row& row, Args names) const {
     if (name.size() > pubsub::kMaxNameBytes) return LongName(name.size());
   }
   if (topics_[row.kind].size() + names.size() > pubsub::kMaxSubscriptions) {
-    return fmt::format("ERR too many subscriptions: a client may have {} of each kind",
-                       pubsub::kMaxSubscriptions);
+    return fmt::format(
+        "ERR too many subscriptions: a client may have {} of each kind; use a pattern, or another "
+        "connection",
+        pubsub::kMaxSubscriptions);
   }
   if (bytes > pubsub::kMaxSubscriptionBytes) {
-    return "ERR too many subscriptions: the clients of this proxy have no room for more";
+    return "ERR too many subscriptions: the clients of this proxy have no room for more; use "
+           "patterns, or add proxies";
   }
   return {};
 }
@@ -209,7 +219,7 @@ bool Subscriber::Remove(pubsubpb::Kind kind, std::string_view name) {
 // more.
 void Subscriber::Confirm(uint64_t number, std::string reply, std::vector<pubsub::Change> changes) {
   if (changes.empty()) return Reply(number, std::move(reply));
-  confirming_ = number;
+  HoldBehind(number);
   auto shared = std::make_shared<const std::vector<pubsub::Change>>(std::move(changes));
   confirmations_.push_back({number, std::move(reply), shared});
   index_.Announce(client_->id(), number, std::move(shared));
@@ -231,6 +241,7 @@ void Subscriber::Clear() {
   }
   TakeBack(std::make_shared<const std::vector<pubsub::Change>>(std::move(all)));
   held_.clear();
+  held_bytes_ = 0;
 }
 
 void Subscriber::Close() {

@@ -2,13 +2,15 @@
 // commands under way.
 //
 // Order: such a command starts when older commands of its client have their replies, or are of the
-// same kind and go the same way. Messages come after the confirmation of a SUBSCRIBE that is due.
+// same kind and go the same way. Messages come after the confirmation of a SUBSCRIBE that is due,
+// and after the reply of a script or a transaction that may have published them.
 #pragma once
 
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -56,6 +58,10 @@ class Subscriber {
   bool waits() const { return deferred_.has_value(); }
   // A PUBLISH has no reply yet.
   bool publishing() const;
+  // Messages that come from now on follow this reply.
+  void HoldBehind(uint64_t number) { hold_until_ = number + 1; }
+  // A reply has gone to the client. Sends the messages that waited for it.
+  void OnSent();
   // A reply was completed.
   void OnReply();
 
@@ -95,6 +101,10 @@ class Subscriber {
     std::string reply;
     pubsub::Changes changes;
   };
+  struct HeldMessages {
+    uint64_t until;  // they go out when first_pending() has reached this
+    std::string bytes = {};
+  };
 
   static const Row& RowOf(const redis::Command& command);
   size_t shard_channels() const { return topics_[pubsubpb::SHARD_CHANNEL].size(); }
@@ -128,8 +138,9 @@ class Subscriber {
   // All of its messages go this way, so that a slot's move does not reorder them.
   std::optional<uint64_t> broker_;
   std::deque<Confirmation> confirmations_;
-  std::optional<uint64_t> confirming_;  // the newest of these whose reply is not out yet
-  std::string held_;                    // messages behind it
+  uint64_t hold_until_ = 0;  // for the next message
+  std::list<HeldMessages> held_;
+  size_t held_bytes_ = 0;
 };
 
 }  // namespace kdb::proxy

@@ -56,7 +56,10 @@ class FakeClient final : public SubscriberClient {
   size_t pending() const override { return replies_.pending(); }
   uint64_t first_pending() const override { return replies_.first(); }
   void Reply(uint64_t number, std::string reply) override {
-    replies_.Complete(number, std::move(reply), [this](std::string&& text) { out += text; });
+    replies_.Complete(number, std::move(reply), [this](std::string&& text) {
+      out += text;
+      subscriber->OnSent();
+    });
     subscriber->OnReply();
   }
   void Push(std::string_view bytes) override { out += bytes; }
@@ -315,6 +318,30 @@ TEST_F(SubscriberTest, AFenceEndsWithItsOutcome) {
   EXPECT_FALSE(passed);
   AnswerAll();
   EXPECT_TRUE(passed);
+}
+
+TEST_F(SubscriberTest, AMessageFollowsTheRepliesOfScriptsThatWereUnderWay) {
+  Connected c = Connect(Version::kResp3);
+  Run(c, {"subscribe", "a"});
+  AnswerAll();
+  Take(c);
+  auto start_script = [&c] {
+    const uint64_t number = c.client->Open();
+    c.subscriber->HoldBehind(number);
+    return number;
+  };
+  auto pushed = [](std::string_view text) {
+    return ">3\r\n" + Bulk("message") + Bulk("a") + Bulk(text);
+  };
+  const uint64_t first = start_script();
+  Message("a", "x");
+  const uint64_t second = start_script();
+  Message("a", "y");
+  c.client->Reply(second, ":2\r\n");
+  EXPECT_EQ(Take(c), "");
+  c.client->Reply(first, ":1\r\n");
+  Message("a", "z");
+  EXPECT_EQ(Take(c), ":1\r\n" + pushed("x") + ":2\r\n" + pushed("y") + pushed("z"));
 }
 
 }  // namespace

@@ -1,8 +1,10 @@
 // MULTI, WATCH, EXEC and their like for a session. Commands of shards go to their group as one
 // step; those that the proxy answers itself run when that step is done.
 #include <algorithm>
+#include <list>
 #include <utility>
 
+#include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/table/internal_commands.h"
@@ -24,36 +26,43 @@ bool IsLocal(const redis::Command& command) {
 struct Session::Execution {
   struct Local {
     routing::QueuedCommand queued;
-    size_t place;         // among all
-    std::string refusal;  // the error of a shard's command that the user may not run
+    size_t place;  // among all
   };
 
   uint64_t number = 0;
-  std::vector<Local> locals;
-  size_t next_local = 0;  // without a reply yet
-  bool running = false;   // RunLocals is at work
+  std::list<Local> locals;  // those without a reply yet
+  bool running = false;     // RunLocals is at work
+  // Empty if a group runs all commands. Until a local command runs, its place has its refusal: the
+  // error of a shard's command that the user may not run, or nothing.
   std::vector<std::string> replies;
+  size_t reply_bytes = 0;
 
-  // Returns those that a shard group runs.
+  // Returns those that a shard group runs. They stay in their vector, because it may be large.
   std::vector<routing::QueuedCommand> Sort(std::vector<routing::QueuedCommand> commands,
                                            Session& session) {
-    std::vector<routing::QueuedCommand> routed;
-    replies.resize(commands.size());
+    size_t routed = 0;
     for (size_t i = 0; i < commands.size(); ++i) {
       const bool local = IsLocal(*commands[i].command);
       std::string refusal =
           !local && session.restricted() ? session.RefusalAtExec(commands[i]) : "";
       if (local || !refusal.empty()) {
-        locals.push_back({std::move(commands[i]), i, std::move(refusal)});
+        replies.resize(commands.size());
+        replies[i] = std::move(refusal);
+        locals.push_back({std::move(commands[i]), i});
       } else {
-        routed.push_back(std::move(commands[i]));
+        UseReadForm(commands[i]);
+        if (routed != i) commands[routed] = std::move(commands[i]);
+        ++routed;
       }
     }
-    return routed;
+    commands.resize(routed);
+    if (!locals.empty()) commands.shrink_to_fit();
+    return commands;
   }
 
   // The shard group's reply, an array, in the places that are not local.
   void Distribute(std::string_view reply) {
+    reply_bytes = reply.size();
     reply.remove_prefix(reply.find("\r\n") + 2);
     auto local = locals.begin();
     for (size_t i = 0; i < replies.size(); ++i) {
@@ -72,6 +81,7 @@ struct Session::Execution {
     std::string joined;
     resp::ReplyWriter writer(resp::Version::kResp2, joined);
     writer.Array(replies.size());
+    joined.reserve(joined.size() + reply_bytes);
     for (std::string& reply : replies) writer.Raw(std::exchange(reply, {}));
     return joined;
   }
@@ -125,6 +135,7 @@ void Session::Execute(const redis::Command& command) {
   // Commands that the proxy answers may change the connection, also for commands after EXEC.
   held_ = !execution->locals.empty();
   if (routed.empty() && watches.empty()) return RunQueuedHere(execution, "*0\r\n");
+  if (subscriber_ != nullptr) subscriber_->HoldBehind(execution->number);
   auto is_script = [](const routing::QueuedCommand& c) { return redis::IsEval(*c.command); };
   const bool checks_scripts = restricted() && std::ranges::any_of(routed, is_script);
   thread_.router().SubmitTransaction(std::move(routed), std::move(watches),
@@ -163,12 +174,16 @@ std::optional<std::string> Session::RunQueued(const routing::QueuedCommand& queu
 void Session::RunLocals() {
   const std::shared_ptr<Execution> execution = execution_;
   execution->running = true;
-  while (execution->next_local < execution->locals.size()) {
-    const size_t now = execution->next_local;
-    const Execution::Local& local = execution->locals[now];
-    std::optional<std::string> reply = RunQueued(local.queued, local.refusal, execution->number);
+  while (!execution->locals.empty()) {
+    // The client would be cut off for this reply anyway, so the rest is not built.
+    if (execution->reply_bytes > thread_.limits().max_output_bytes) return CutOff();
+    const size_t left = execution->locals.size();
+    // The reply may come during the call, and removes the command from the list.
+    const Execution::Local local = std::move(execution->locals.front());
+    std::optional<std::string> reply = RunQueued(
+        local.queued, std::exchange(execution->replies[local.place], {}), execution->number);
     if (reply) OnLocalReply(*std::move(reply));
-    if (execution->next_local == now) {  // its reply comes later, and goes on here
+    if (execution->locals.size() == left) {  // its reply comes later, and goes on here
       execution->running = false;
       return;
     }
@@ -181,7 +196,9 @@ void Session::RunLocals() {
 
 void Session::OnLocalReply(std::string reply) {
   Execution& execution = *execution_;
-  execution.replies[execution.locals[execution.next_local++].place] = std::move(reply);
+  execution.reply_bytes += reply.size();
+  execution.replies[execution.locals.front().place] = std::move(reply);
+  execution.locals.pop_front();
   if (!execution.running) RunLocals();
 }
 
