@@ -96,6 +96,28 @@ def writes(scene):
     expect("the cache of the writer, with the reply", own.values.get("far"), None)
 
 
+def own_writes(scene):
+    """The leader's notice often comes after the reply, so each write is repeated."""
+    scene.client.run("FUNCTION", "LOAD", "#!lua name=own\n"
+                     "redis.register_function('add', function(keys) redis.call('incr', keys[1]) end)")
+    lines = ("INCR far", "EVAL redis.call('incr',KEYS[1]) 1 far", "EVAL redis.call('incr','far') 1 {far}other", "FCALL add 1 far")
+    for cache in scene.caches[:2]:
+        for line in lines * 20 + ("FLUSHDB",):
+            cache.get("far")
+            cache.run(*line.split())
+            expect(f"the writer's cache after {line}", cache.get("far"), scene.client.run("GET", "far"))
+
+
+def undeclared_reads(scene):
+    cache = scene.caches[0]
+    for name in ("EVAL", "EVAL_RO"):
+        cache.values["{far}hidden"] = cache.run(name, "return redis.call('get', '{far}hidden')", "1", "far")
+        scene.client.check(f"SET {{far}}hidden {name}", OK)
+        wait_for(f"the invalidation after {name}", lambda n=name: cache.get("{far}hidden") == n.encode(), 30, step=0.005)
+        scene.client.check("DEL {far}hidden", b":1")
+        wait_for("the end of its tracking", lambda: cache.run("PING") and "{far}hidden" not in cache.values, 30, step=0.005)
+
+
 def expiry(scene):
     scene.write_all("short")
     scene.await_fresh("a write")
@@ -104,6 +126,9 @@ def expiry(scene):
     scene.await_fresh("PEXPIRE")
     wait_for("expired_keys", lambda: scene.client.info("stats").get("expired_keys") == str(len(KEYS)), 30)
     scene.await_fresh("the expiry")
+    scene.client.transaction("HSET {far}fields a 1 b 2", "HPEXPIRE {far}fields 1 FIELDS 1 a")
+    wait_for("expired_subkeys", lambda: scene.client.info("stats").get("expired_subkeys") == "1", 30)
+    scene.client.check("DEL {far}fields", b":1")
 
 
 def moved_slot(scene):
@@ -141,7 +166,8 @@ def key_reports(scene):
 def tracking(test):
     with two_groups(test) as cluster, contextlib.ExitStack() as stack:
         scene = Scene(cluster, stack)
-        play_all(test, [lambda step=step: step(scene) for step in (writes, expiry, moved_slot, killed_leader, key_reports)])
+        steps = (writes, own_writes, undeclared_reads, expiry, moved_slot, killed_leader, key_reports)
+        play_all(test, [lambda step=step: step(scene) for step in steps])
 
 
 run(tracking)

@@ -111,9 +111,12 @@ TEST_F(DiagnosticsTest, APauseOfWritesLetsReadsPass) {
   Expect(writer, "PING\r\nSET a 1\r\nGET a", "+PONG\r\n");
   Expect(queuer, "MULTI\r\nSET b 1\r\nEXEC", "+OK\r\n+QUEUED\r\n");
   Expect(admin, "GET a\r\nGET b", "$-1\r\n$-1\r\n");
+  EXPECT_THAT(Lines(admin, "INFO clients"), ::testing::HasSubstr(" blocked_clients:2 "));
+  EXPECT_THAT(Lines(admin, "CLIENT LIST"), ::testing::HasSubstr(" flags=b "));
   Expect(admin, "CLIENT UNPAUSE", "+OK\r\n");
   EXPECT_EQ(writer.Read(12), "+OK\r\n$1\r\n1\r\n");
   EXPECT_EQ(queuer.Read(9), "*1\r\n+OK\r\n");
+  EXPECT_THAT(Lines(admin, "INFO clients"), ::testing::HasSubstr(" blocked_clients:0 "));
 }
 
 TEST_F(DiagnosticsTest, APauseEndsOnItsOwn) {

@@ -2,11 +2,15 @@
 //
 // An invalidation waits for the replies of the tracked reads that were under way when it came.
 // Such a reply may have the old value, and the client would cache that for good.
+//
+// The leader's notice of the client's own write may come late. So the cache invalidates those keys
+// itself: when the write starts if it can, or else right after its reply.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,6 +21,7 @@
 #include "pkg/proxy/push/tracker.h"
 #include "pkg/proxy/push/tracking_options.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/script_keys.h"
 #include "pkg/resp/reply_writer.h"
 
 namespace kdb::proxy {
@@ -36,7 +41,7 @@ class ClientCache {
   // caller does after `joined`.
   ClientCache(Tracker& tracker, const TrackingOptions& options, Tracker::Invalidate send,
               Tracker::Joined joined);
-  ~ClientCache() { tracker_.Leave(member_); }
+  ~ClientCache();
   ClientCache(const ClientCache&) = delete;
   ClientCache& operator=(const ClientCache&) = delete;
 
@@ -44,8 +49,10 @@ class ClientCache {
   void AddPrefixes();
   // Call it before the command starts. For a `queued` command, `number` is that of EXEC.
   void OnCommand(const redis::Command& command, Args args, uint64_t number, bool queued);
+  // Takes a group's report, which comes before the reply of its script or transaction.
+  void OnScriptKeys(const redis::ScriptKeys& keys);
   void OnReply(uint64_t number, std::string_view reply);
-  // The client has been given all replies before `first_pending`.
+  // The client has been given all replies before `first_pending`. Call it after each reply.
   void OnSent(uint64_t first_pending);
   // Invalidates all keys after this reply.
   void InvalidateAllAfter(uint64_t number);
@@ -54,14 +61,39 @@ class ClientCache {
   struct Held {
     uint64_t until;  // it goes out when first_pending_ has reached this
     std::string keys;
+
+    bool operator==(const Held&) const = default;
   };
-  // A write of a NOLOOP client, whose change the tracker will withhold.
-  struct OwnWrite {
+  // A write whose change the tracker will withhold: with NOLOOP, or to send it only once.
+  struct SkippedWrite {
     std::string key;
     bool replies_count;  // it has changed nothing if it replies 0
   };
 
+  // Keys that the client may have changed. Too many become all keys.
+  struct Written {
+    void Add(std::string_view key);
+
+    std::string list = {};
+    bool all = false;
+  };
+  // A command or a transaction whose changes are invalidated right after its reply.
+  struct OwnChange {
+    Written keys = {};
+    Written declared = {};  // by its scripts; they count if no report comes
+    bool has_script = false;
+  };
+
   bool TracksReads() const;
+  // A redirected invalidation has no order with replies, so the leader's notice will do.
+  bool SendsOwnChanges() const { return options_.redirect == 0 && !options_.no_loop; }
+  void OnScript(const redis::Command& command, Args args, uint64_t number);
+  void SkipChange(const redis::Command& command, Args args, uint64_t number);
+  void TrackScriptReads(const redis::ScriptKeys& keys);
+  void EndSkip(uint64_t number, std::string_view reply);
+  void EndOwnChange(uint64_t number, std::string_view reply);
+  void SendOwnChange(uint64_t number, const Written& written);
+  void SendByPrefix(const std::vector<std::string_view>& keys);
   void OnRead(const redis::Command& command, Args args, uint64_t number);
   void OnWrite(const redis::Command& command, Args args, uint64_t number, bool queued);
   void Invalidate(std::string_view keys);
@@ -75,7 +107,11 @@ class ClientCache {
   uint64_t reads_end_ = 0;  // the number after that of the newest tracked read
   std::deque<Held> held_;
   size_t held_bytes_ = 0;
-  absl::flat_hash_map<uint64_t, OwnWrite> own_writes_;  // that have no reply yet
+  absl::flat_hash_map<uint64_t, SkippedWrite> skipped_;  // that have no reply yet
+  std::map<uint64_t, OwnChange> own_changes_;            // whose replies have not been sent
+  std::map<uint64_t, Tracker::Moment> script_reads_;     // tracked, and without a reply yet
+  // Reports have no number, so the next reply of a script takes all that have come.
+  std::optional<Written> reported_;
   // A blocked read may wait for ever, so nothing waits for it. Its reply is invalidated at once.
   std::optional<Held> blocked_read_;
 };

@@ -35,6 +35,14 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
       cache_.OnReply(first_, reply);
       cache_.OnSent(++first_);
     }
+    // The group reports the keys of a script, which are separated by spaces.
+    void Report(std::string_view read, std::string_view written = {}, bool incomplete = false) {
+      std::string read_list, written_list;
+      for (const std::string_view key : redis::Words(read)) redis::AddToKeyList(read_list, key);
+      for (const std::string_view key : redis::Words(written))
+        redis::AddToKeyList(written_list, key);
+      cache_.OnScriptKeys({read_list, written_list, incomplete});
+    }
     void Run(std::string_view line) { Start(line), Finish(); }
     // Returns each invalidation as "[a b]", and that of all keys as "[]".
     std::string Heard() { return std::exchange(heard_, {}); }
@@ -84,7 +92,7 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
 TEST_F(ClientCacheTest, AKeyIsInvalidatedOnceForThoseThatReadIt) {
   Caching first(tracker_, {}), second(tracker_, {});
   first.Run("mget a b");
-  second.Run("eval x 1 b a");
+  second.Run("eval_ro x 1 b a");
   Change({"a", "a", "b", "c"});
   EXPECT_EQ(first.Heard(), "[a][b]");
   EXPECT_EQ(second.Heard(), "[b]");
@@ -134,11 +142,11 @@ TEST_F(ClientCacheTest, AFullTableInvalidatesEverythingAfterTheRead) {
   EXPECT_EQ(counts_.items, 1);
 }
 
-TEST_F(ClientCacheTest, BroadcastsGoByPrefix) {
+TEST_F(ClientCacheTest, BroadcastsHaveOneMessageForEachPrefix) {
   Caching some(tracker_, {.broadcast = true, .prefixes = {"a:", "bb"}});
   Caching all(tracker_, {.broadcast = true, .prefixes = {""}});
   Change({"bb", "a:1", "b", "a:1"});
-  EXPECT_EQ(some.Heard(), "[a:1 bb]");
+  EXPECT_EQ(some.Heard(), "[a:1][bb]");
   EXPECT_EQ(all.Heard(), "[a:1 b bb]");
 }
 
@@ -159,6 +167,124 @@ TEST_F(ClientCacheTest, AClientsOwnWriteInvalidatesBeforeItsReply) {
   client.Run("get a");
   client.Start("set a 1");
   EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, AScriptsUndeclaredReadsAreTracked) {
+  Caching client(tracker_, {}), out(tracker_, {.opt_in = true});
+  for (Caching* each : {&client, &out}) {
+    each->Start("fcall_ro f 0");
+    each->Report("a b");
+    each->Finish();
+  }
+  Change({"b", "c"});
+  EXPECT_EQ(client.Heard(), "[b]");
+  EXPECT_EQ(out.Heard(), "");
+}
+
+TEST_F(ClientCacheTest, AChangeThatOvertakesAScriptsReportFollowsItsReply) {
+  Caching client(tracker_, {}), other(tracker_, {});
+  other.Start("eval_ro x 0");
+  Change({"earlier"});
+  client.Start("eval_ro x 1 declared");
+  Change({"declared", "a"});
+  client.Report("earlier declared a b");
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[declared][a]");
+}
+
+TEST_F(ClientCacheTest, AScriptsReadsCountAsChangedAfterTooManyChanges) {
+  Caching client(tracker_, {});
+  client.Start("eval_ro x 0");
+  std::vector<std::string> keys{"a"};
+  for (size_t i = 0; i < kMaxRecentChanges; ++i) keys.push_back(std::to_string(i));
+  Change({keys.begin(), keys.end()});
+  client.Report("a");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, AnIncompleteReportInvalidatesEverythingAfterTheReply) {
+  Caching client(tracker_, {.no_loop = true});
+  client.Start("eval x 0");
+  client.Report("", "", /*incomplete=*/true);
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[]");
+}
+
+TEST_F(ClientCacheTest, AScriptsWritesAreInvalidatedOnceWithItsReply) {
+  Caching client(tracker_, {});
+  client.Run("mget a b");
+  client.Start("eval x 1 b");
+  client.Report("b", "a uncached");
+  client.Finish("-ERR it failed after its writes\r\n");
+  EXPECT_EQ(client.Heard(), "[a]");
+  Change({"a", "uncached"});
+  EXPECT_EQ(client.Heard(), "");
+}
+
+TEST_F(ClientCacheTest, WithoutAReportAScriptMayHaveWrittenItsDeclaredKeys) {
+  Caching client(tracker_, {});
+  client.Start("evalsha x 1 a");
+  client.Finish("-NOSCRIPT\r\n");
+  EXPECT_EQ(client.Heard(), "");
+  client.Run("eval x 1 a");
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, ALaterReadNeitherDelaysAnOwnChangeNorLosesItsKey) {
+  Caching client(tracker_, {});
+  client.Run("mget a b");
+  client.Start("eval x 0");
+  client.Start("get a");
+  Change({"b"});
+  client.Report("", "a b");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[a][b]");
+  client.Finish();
+  client.Heard();
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, AWriteBehindAScriptInvalidatesWhatTheScriptRead) {
+  Caching client(tracker_, {});
+  client.Start("eval_ro x 0");
+  client.Start("set a 1");
+  client.Report("a");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "");
+  client.Finish();
+  EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, OwnWritesAreBroadcastWithTheirReplies) {
+  Caching client(tracker_, {.broadcast = true, .prefixes = {"a", "b"}});
+  client.Run("set a 1");
+  EXPECT_EQ(client.Heard(), "[a]");
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "") << "that was its own change";
+  Change({"a"});
+  EXPECT_EQ(client.Heard(), "[a]");
+  client.Run("mset b1 1 c 1 a2 1 a1 1");
+  EXPECT_EQ(client.Heard(), "[a1 a2][b1]");
+}
+
+TEST_F(ClientCacheTest, AnOwnFlushInvalidatesEverythingWithItsReply) {
+  Caching client(tracker_, {});
+  for (const std::string_view line : {"flushdb", "flushall async", "swapdb 0 1"}) {
+    client.Run(line);
+    EXPECT_EQ(client.Heard(), "[]") << line;
+  }
+}
+
+TEST_F(ClientCacheTest, OnlyTheOptionBlockMakesAReadBlock) {
+  Caching client(tracker_, {});
+  client.Run("xread streams block 0");
+  EXPECT_EQ(client.Heard(), "");
+  client.Run("xread block 0 streams s 0");
+  EXPECT_EQ(client.Heard(), "[s]");
 }
 
 TEST_F(ClientCacheTest, NoLoopWithholdsOneChangeForEachWrite) {

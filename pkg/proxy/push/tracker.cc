@@ -66,10 +66,41 @@ void Tracker::NoteRead(Member member, std::string_view key) {
 }
 
 void Tracker::InvalidateNow(Member member, std::string_view key) {
+  if (Untrack(member, key)) InvalidateKey(member, key);
+}
+
+bool Tracker::Tracks(Member member, std::string_view key) const {
+  const auto entry = readers_.find(HashOf(key));
+  return entry != readers_.end() && HasMember(entry->second, member);
+}
+
+bool Tracker::Untrack(Member member, std::string_view key) {
   const uint64_t hash = HashOf(key);
-  if (!RemoveMember(readers_, hash, member)) return;
+  if (!RemoveMember(readers_, hash, member)) return false;
   Count(readers_.contains(hash) ? 0 : -1, -1);
-  InvalidateKey(member, key);
+  return true;
+}
+
+Tracker::Moment Tracker::BeginScript() {
+  ++scripts_;
+  return now_;
+}
+
+void Tracker::EndScript() {
+  if (--scripts_ == 0) recent_.clear();
+}
+
+bool Tracker::ChangedSince(Moment since, std::string_view key) const {
+  const auto change = recent_.find(HashOf(key));
+  return since < (change == recent_.end() ? forgotten_ : change->second);
+}
+
+void Tracker::Remember(uint64_t hash) {
+  if (recent_.size() >= kMaxRecentChanges) {
+    recent_.clear();
+    forgotten_ = now_;
+  }
+  recent_[hash] = ++now_;
 }
 
 void Tracker::AddPrefix(Member member, const std::string& prefix) {
@@ -121,19 +152,20 @@ void Tracker::Take(const pubsub::Happening& happening) {
 void Tracker::OnChanged(std::string_view list) {
   const std::vector<std::string_view> keys = redis::ReadKeyList(list);
   if (keys.empty()) return InvalidateAll(/*also_broadcast=*/true);
-  KeysByMember matches;
+  Matches matches;
   for (const std::string_view key : keys) {
     const uint64_t hash = HashOf(key);
+    if (scripts_ > 0) Remember(hash);
     const Members skipping = TakeSkips(hash);
     InvalidateReaders(key, hash, skipping);
     MatchPrefixes(key, skipping, matches);
   }
-  for (auto& [member, matched] : matches) {
+  for (auto& [whose, matched] : matches) {
     std::sort(matched.begin(), matched.end());
     matched.erase(std::unique(matched.begin(), matched.end()), matched.end());
     std::string own;
     for (const std::string_view key : matched) redis::AddToKeyList(own, key);
-    clients_.at(member).invalidate(own);
+    clients_.at(whose.first).invalidate(own);
   }
 }
 
@@ -162,14 +194,13 @@ void Tracker::InvalidateReaders(std::string_view key, uint64_t hash, const Membe
   if (entry->second.empty()) readers_.erase(entry);
 }
 
-void Tracker::MatchPrefixes(std::string_view key, const Members& skipping,
-                            KeysByMember& matches) const {
+void Tracker::MatchPrefixes(std::string_view key, const Members& skipping, Matches& matches) const {
   for (const auto& [length, count] : prefix_lengths_) {
     if (length > key.size()) return;
     const auto entry = prefixes_.find(key.substr(0, length));
     if (entry == prefixes_.end()) continue;
     for (const Member member : entry->second) {
-      if (!HasMember(skipping, member)) matches[member].push_back(key);
+      if (!HasMember(skipping, member)) matches[{member, entry->first}].push_back(key);
     }
   }
 }

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -26,6 +27,8 @@ namespace kdb::proxy {
 
 // The pairs of key and client that all threads of a proxy keep together.
 inline constexpr size_t kMaxTrackedItems = 1'000'000;
+// The changed keys that one thread remembers for scripts under way.
+inline constexpr size_t kMaxRecentChanges = 65'536;
 
 // Not thread-safe, but for Deliver.
 class Tracker final : public pubsub::Receiver {
@@ -56,6 +59,9 @@ class Tracker final : public pubsub::Receiver {
   void NoteRead(Member member, std::string_view key);
   // Invalidates the key for this member alone, if it is tracked.
   void InvalidateNow(Member member, std::string_view key);
+  bool Tracks(Member member, std::string_view key) const;
+  // Stops tracking the key for the member, without an invalidation. Returns whether it was tracked.
+  bool Untrack(Member member, std::string_view key);
   // From now on the member gets every change of a key with this prefix.
   void AddPrefix(Member member, const std::string& prefix);
 
@@ -66,6 +72,14 @@ class Tracker final : public pubsub::Receiver {
   // Takes a SkipChange back. Returns false if a change has already been withheld.
   bool CancelSkip(Member member, std::string_view key);
 
+  // A script's keys are known only with its reply, and a change may be announced before that. So
+  // changes are remembered until each BeginScript has had its EndScript.
+  using Moment = uint64_t;
+  Moment BeginScript();
+  void EndScript();
+  // It may be true in error. `since` is that of a script that has not ended.
+  bool ChangedSince(Moment since, std::string_view key) const;
+
   void Deliver(std::vector<pubsub::Happening> happenings) override;
 
  private:
@@ -75,7 +89,8 @@ class Tracker final : public pubsub::Receiver {
     Joined joined;
     std::vector<std::string> prefixes = {};
   };
-  using KeysByMember = std::map<Member, std::vector<std::string_view>>;
+  // By member and prefix.
+  using Matches = std::map<std::pair<Member, std::string_view>, std::vector<std::string_view>>;
 
   uint64_t HashOf(std::string_view key) const { return SipHash24(seed_, key); }
   void Announce(uint64_t waiter, bool more);
@@ -84,7 +99,8 @@ class Tracker final : public pubsub::Receiver {
   // Returns the members that skip this change.
   Members TakeSkips(uint64_t hash);
   void InvalidateReaders(std::string_view key, uint64_t hash, const Members& skipping);
-  void MatchPrefixes(std::string_view key, const Members& skipping, KeysByMember& matches) const;
+  void MatchPrefixes(std::string_view key, const Members& skipping, Matches& matches) const;
+  void Remember(uint64_t hash);
   void InvalidateKey(Member member, std::string_view key);
   void InvalidateAll(bool also_broadcast);
   void ClearReaders();
@@ -101,7 +117,11 @@ class Tracker final : public pubsub::Receiver {
   absl::flat_hash_map<uint64_t, Members> skips_;  // a member is there once for each SkipChange
   size_t skip_count_ = 0;
   std::map<std::string, std::set<Member>, std::less<>> prefixes_;
-  std::map<size_t, size_t> prefix_lengths_;  // how many of prefixes_ have each length
+  std::map<size_t, size_t> prefix_lengths_;       // how many of prefixes_ have each length
+  size_t scripts_ = 0;                            // under way
+  Moment now_ = 0;                                // counts the changes that were remembered
+  Moment forgotten_ = 0;                          // recent_ lacks the changes up to this one
+  absl::flat_hash_map<uint64_t, Moment> recent_;  // the last change, by the hash of the key
 };
 
 }  // namespace kdb::proxy

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/proxy/io_thread.h"
+#include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/runs_script.h"
@@ -60,6 +61,7 @@ bool Session::movable() const {
 void Session::Close() {
   closed_ = true;
   charges_.clear();
+  SetPaused(nullptr);
   thread_.router().Forget(order_);
   if (subscriber_ != nullptr) subscriber_->Close();
   StopTracking();
@@ -96,7 +98,7 @@ void Session::Start(const resp::Args& args) {
                               "/ PING / QUIT / RESET are allowed in this context",
                               command->name));
   }
-  if (Paused(*command)) paused_ = command;
+  if (Paused(*command)) SetPaused(command);
   if (paused_ != nullptr || MustWait(*command, args)) {
     held_ = true;
     return waiting_.assign(args.begin(), args.end());
@@ -137,7 +139,7 @@ bool Session::RunWaiting() {
   awaits_users_ = false;
   if (paused_ != nullptr) {
     if (Paused(*paused_)) return false;
-    paused_ = nullptr;
+    SetPaused(nullptr);
     read_at_ = thread_.clock().Monotonic();  // a pause does not count as latency
   }
   held_ = false;
@@ -223,7 +225,17 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
   served_ = true;
   uint64_t number = OpenReply(&command);
   NextReplyMode();
-  // Neither callback is called once the router was told to forget order_.
+  if (subscriber_ != nullptr && redis::RunsScript(command)) subscriber_->HoldBehind(number);
+  // No callback is called once the router was told to forget order_.
+  if (const redis::Command& read = RowToRun(command, args); &read != &command) {
+    resp::Args renamed = args;
+    renamed.front() = read.name;
+    return thread_.router().Submit(read, renamed, mode(), order_,
+                                   [this, number, &command](std::string reply) {
+                                     RestoreName(command, reply);
+                                     Complete(number, std::move(reply));
+                                   });
+  }
   if (redis::IsEval(command) && restricted()) {
     return thread_.router().Submit(command, args, ScriptMode(), order_,
                                    [this, number](std::string reply) {
@@ -244,8 +256,12 @@ void Session::Complete(uint64_t number, std::string reply) {
   NoteDuration(slot, now);
   if (cache_ != nullptr) cache_->OnReply(number, reply);
   if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
-  replies_.Complete(number, std::move(reply),
-                    [this](std::string&& out) { connection_.Send(std::move(out)); });
+  replies_.Complete(number, std::move(reply), [this](std::string&& out) {
+    connection_.Send(std::move(out));
+    // Pushes that waited for this reply go before the next one.
+    if (cache_ != nullptr) cache_->OnSent(replies_.first());
+    if (subscriber_ != nullptr) subscriber_->OnSent();
+  });
   std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
   if (cache_ != nullptr) cache_->OnSent(replies_.first());
   connection_.OnReply();

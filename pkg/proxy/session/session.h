@@ -139,6 +139,8 @@ class Session {
   // --- session_diagnostics.cc
   // Whether CLIENT PAUSE holds the command back. The connection then gets a Turn after the pause.
   bool Paused(const redis::Command& command);
+  // Null: no command is held back any more.
+  void SetPaused(const redis::Command* command);
   bool Monitor();
   void StopMonitoring();
   void ShowToMonitors(const redis::Command& command, ArgSpan args);

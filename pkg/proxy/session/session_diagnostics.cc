@@ -33,6 +33,14 @@ bool Session::Paused(const redis::Command& command) {
   return paused;
 }
 
+void Session::SetPaused(const redis::Command* command) {
+  paused_ = command;
+  const bool paused = command != nullptr;
+  if (std::exchange(info_.paused, paused) == paused) return;
+  std::atomic<size_t>& clients = thread_.context().info.paused_clients;
+  paused ? ++clients : --clients;
+}
+
 bool Session::Monitor() {
   if (execution_ != nullptr) return false;
   info_.monitor = true;

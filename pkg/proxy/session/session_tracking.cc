@@ -5,6 +5,7 @@
 #include "pkg/proxy/connection.h"
 #include "pkg/proxy/io_thread.h"
 #include "pkg/proxy/push/redirects.h"
+#include "pkg/proxy/session/read_form.h"
 #include "pkg/redis/table/expired_keys.h"
 
 namespace kdb::proxy {
@@ -78,6 +79,7 @@ void Session::JoinTracker() {
 void Session::EnableTracking() {
   info_.tracking = std::move(tracking_request_->options);
   cache_->AddPrefixes();
+  order_.ReportScriptKeys([this](const redis::ScriptKeys& keys) { cache_->OnScriptKeys(keys); });
   // The shard group has already run the reads of this transaction, and they were not tracked.
   if (execution_ != nullptr) cache_->InvalidateAllAfter(replies_.next() - 1);
   AnswerTracking("+OK\r\n");
@@ -90,6 +92,7 @@ void Session::AnswerTracking(const std::string& reply) {
 }
 
 void Session::StopTracking() {
+  if (cache_ != nullptr) order_.ReportScriptKeys(nullptr);
   cache_ = nullptr;
   info_.tracking = {};
 }
@@ -106,10 +109,11 @@ void Session::TrackCommand(const redis::Command& command, ArgSpan args) {
     std::vector<std::string_view> queued_args;
     for (const routing::QueuedCommand& queued : all) {
       queued.args.Views(&queued_args);
-      cache_->OnCommand(*queued.command, queued_args, number, /*queued=*/true);
+      cache_->OnCommand(RowToRun(*queued.command, queued_args), queued_args, number,
+                        /*queued=*/true);
     }
   } else {
-    cache_->OnCommand(command, args, number, /*queued=*/false);
+    cache_->OnCommand(RowToRun(command, args), args, number, /*queued=*/false);
   }
   const bool keeps = command.name == "multi" || command.name.starts_with("client|") ||
                      (command.name == "watch" && transaction_.open());
