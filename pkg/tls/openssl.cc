@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -18,6 +19,12 @@ namespace kdb::tls {
 namespace {
 
 using BioPtr = Owned<BIO, BIO_free>;
+
+// By default OpenSSL frees its state at exit, while gRPC's threads may still make handshakes. Only
+// its first use can turn that off, so this runs before main in each program that links this file.
+[[gnu::constructor]] void KeepOpenSslAtExit() {
+  KDB_CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1);
+}
 
 BioPtr ReaderOf(std::string_view pem) {
   const std::string text =
