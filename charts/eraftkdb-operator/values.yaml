@@ -1,5 +1,7 @@
 # Number of operator pods. One of them works; the others take over when it fails.
 replicas: 1
+# The operator ends if it cannot renew its lease for this long, and another pod takes over after 1.5 times as long. Empty: 10s.
+leaseDeadline: ""
 
 image:
   repository: eraftkdb/eraftkdb
@@ -26,7 +28,7 @@ log:
   format: text
 
 resources:
-  requests: {cpu: 10m, memory: 64Mi}
+  requests: {cpu: 100m, memory: 64Mi}
   limits: {memory: 256Mi}
 
 # Scrape the operator, where the Prometheus operator is installed.

@@ -1,5 +1,6 @@
 # Every value other than its default.
 replicas: 2
+leaseDeadline: 1m
 image: {repository: registry.example.com/eraftkdb, tag: 0.1.0-1, pullPolicy: Always}
 imagePullSecrets: [{name: registry}]
 namespaces: [kube-public, default]

@@ -1,6 +1,7 @@
 // kdb-operator: makes KDBCluster resources of Kubernetes into running clusters.
 #include <unistd.h>
 
+#include <chrono>
 #include <memory>
 
 #include "cmd/process/memory_watch.h"
@@ -24,6 +25,7 @@ struct Flags {
   controller::OperatorOptions options;
   kube::ApiServer server;
   std::string lease_namespace;
+  std::chrono::milliseconds lease_deadline = controller::Lease::kDefaultDeadline;
   process::LogSettings log;
 };
 
@@ -33,6 +35,10 @@ void AddSettings(config::Settings& s, Flags* f) {
   s.Add("lease-namespace", &f->lease_namespace,
         "The operator's namespace: it has the Lease, and NetworkPolicies admit the operator from "
         "it; empty: this pod's");
+  s.AddDuration("lease-deadline", &f->lease_deadline,
+                "The operator ends if it cannot renew its Lease for this long; another one takes "
+                "over after 1.5 times as long",
+                std::chrono::seconds(5), std::chrono::minutes(10));
   s.Add("admin-listen", &f->admin_listen, "host:port of metrics and probes (HTTP)",
         config::IsListenAddress);
   s.Add("api-server", &f->server.url,
@@ -89,7 +95,8 @@ absl::Status Serve(const Flags& flags) {
                                                   logger);
   };
   auto lost = [&] { process::Die(*logger, absl::AbortedError("lost the lease: starting over")); };
-  controller::Lease lease(lease_api, clock, flags.lease_namespace, kProgram, Holder());
+  controller::Lease lease(lease_api, clock, flags.lease_namespace, kProgram, Holder(),
+                          std::chrono::ceil<std::chrono::seconds>(flags.lease_deadline));
   controller::Elector elector(lease, start, lost);
   logger->info("uses the API server at {}, metrics on port {}", flags.server.url, http->port());
   process::WaitForSignal(*logger);

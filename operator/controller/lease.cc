@@ -10,16 +10,18 @@ namespace kdb::controller {
 using kube::Json;
 
 Lease::Lease(kube::Api& api, const Clock& clock, std::string ns, std::string name,
-             std::string holder)
+             std::string holder, std::chrono::seconds deadline)
     : api_(api),
       clock_(clock),
       ns_(std::move(ns)),
       name_(std::move(name)),
-      holder_(std::move(holder)) {}
+      holder_(std::move(holder)),
+      deadline_(deadline),
+      duration_(deadline + deadline / 2) {}
 
 bool Lease::Hold() {
   const Clock::Duration asked = clock_.Monotonic();
-  if (Try().ok()) held_until_ = asked + kRenewDeadline;
+  if (Try().ok()) held_until_ = asked + deadline_;
   return held();
 }
 
@@ -40,7 +42,7 @@ absl::Status Lease::Try() {
     const std::string version = kube::TextAt(*lease, "/metadata/resourceVersion");
     if (version != std::exchange(seen_, version)) seen_at_ = clock_.Monotonic();
     const std::chrono::seconds duration(
-        kube::At<int64_t>(*lease, "/spec/leaseDurationSeconds", kDuration.count()));
+        kube::At<int64_t>(*lease, "/spec/leaseDurationSeconds", duration_.count()));
     if (clock_.Monotonic() - seen_at_ < duration)
       return absl::UnavailableError("held by " + holder);
   }
@@ -52,7 +54,7 @@ Json Lease::Spec(const Json& present) const {
   const std::string now = MicroTimestamp(clock_.WallMillis());
   const bool ours = kube::TextAt(present, "/holderIdentity") == holder_;
   return {{"holderIdentity", holder_},
-          {"leaseDurationSeconds", kDuration.count()},
+          {"leaseDurationSeconds", duration_.count()},
           {"acquireTime", ours ? kube::At<std::string>(present, "/acquireTime", now) : now},
           {"renewTime", now},
           {"leaseTransitions", kube::At<int64_t>(present, "/leaseTransitions", 0) +

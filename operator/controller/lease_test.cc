@@ -32,7 +32,7 @@ TEST_F(LeaseTest, OneHoldsItForAsLongAsItRenews) {
 TEST_F(LeaseTest, AnotherTakesItOverWhenItEnds) {
   EXPECT_TRUE(a.Hold());
   EXPECT_FALSE(b.Hold());
-  clock.now += Lease::kDuration;
+  clock.now += std::chrono::seconds(15);
   EXPECT_TRUE(b.Hold());
   EXPECT_FALSE(a.Hold());
 }
@@ -41,12 +41,25 @@ TEST_F(LeaseTest, AHolderThatCannotRenewStopsBeforeAnotherStarts) {
   EXPECT_TRUE(a.Hold());
   EXPECT_FALSE(b.Hold());
   api.may_write = [] { return false; };
-  clock.now += Lease::kRenewDeadline - std::chrono::seconds(1);
+  clock.now += Lease::kDefaultDeadline - std::chrono::seconds(1);
   EXPECT_TRUE(a.Hold());
   clock.now += std::chrono::seconds(1);
   EXPECT_FALSE(a.held());  // also while a call hangs
   api.may_write = [] { return true; };
   EXPECT_FALSE(b.Hold());
+}
+
+TEST_F(LeaseTest, ALongerDeadlineAlsoBindsOperatorsThatDoNotHaveIt) {
+  Lease patient(api, clock, "ns", "kdb-operator", "patient", std::chrono::seconds(60));
+  EXPECT_TRUE(patient.Hold());
+  EXPECT_FALSE(b.Hold());
+  clock.now += std::chrono::seconds(59);
+  EXPECT_TRUE(patient.held());
+  clock.now += std::chrono::seconds(30);
+  EXPECT_FALSE(patient.held());
+  EXPECT_FALSE(b.Hold());
+  clock.now += std::chrono::seconds(1);
+  EXPECT_TRUE(b.Hold());
 }
 
 TEST_F(LeaseTest, AnotherTakesItOverAtOnceWhenItIsReleased) {

@@ -35,6 +35,9 @@ spec:
             - --admin-listen=:9080
             - --log-level={{ .Values.log.level }}
             - --log-format={{ .Values.log.format }}
+            {{- with .Values.leaseDeadline }}
+            - --lease-deadline={{ . }}
+            {{- end }}
             {{- with .Values.namespaces }}
             - --namespaces={{ join "," . }}
             {{- end }}
