@@ -9,7 +9,9 @@ namespace {
 
 using std::chrono::seconds;
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
 class ReplacementTest : public BadDaysFixture {
  protected:
@@ -20,6 +22,14 @@ class ReplacementTest : public BadDaysFixture {
       if (data != deletion.npos) claims.push_back(deletion.substr(data + 6));
     }
     return claims;
+  }
+  void ExpectNoMajority(const std::string& words) {
+    Pass();
+    EXPECT_EQ(Condition("Ready"), "False NoMajority");
+    EXPECT_EQ(Condition("Stalled"), "True NoMajority");
+    EXPECT_THAT(Message("Ready"), HasSubstr(words));
+    EXPECT_THAT(servers_.calls, IsEmpty());
+    EXPECT_THAT(DeletedClaims(), IsEmpty());
   }
 };
 
@@ -87,6 +97,54 @@ TEST_F(ReplacementTest, NoneWithoutAHealthyMajority) {
   EXPECT_EQ(Condition("Stalled"), "True NoMajority");
   PassAfter(seconds(3600));
   EXPECT_THAT(DeletedClaims(), IsEmpty());
+}
+
+TEST_F(ReplacementTest, TwoEmptyVolumesOfThreeAreNamedAtOnceWithTheWayOut) {
+  Start(R"({"shards": {"count": 2}})");
+  for (const char* pod : {"my-shard-2-0", "my-shard-2-1"}) LoseVolume(AddressOf(pod));
+  ExpectNoMajority(
+      "group 2 has no majority: the volume data-my-shard-2-0 is empty; the volume "
+      "data-my-shard-2-1 is empty");
+  EXPECT_THAT(Message("Ready"), HasSubstr("restore a backup"));
+}
+
+TEST_F(ReplacementTest, SoAreTwoDeletedClaimsWhosePodsAreGone) {
+  Start();
+  for (const std::string pod : {"my-shard-1-0", "my-shard-1-1"}) {
+    Patch(kube::kVolumeClaim, "data-" + pod,
+          {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+    Delete(kube::kVolumeClaim, "data-" + pod);
+    Delete(kube::kPod, pod);
+  }
+  ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
+}
+
+TEST_F(ReplacementTest, SoIsTheEmptyVolumeOfAnOnlyMember) {
+  Start(R"({"replacementDelay": "Never", "shards": {"replicas": 1}})");
+  LoseVolume(AddressOf("my-shard-1-0"));
+  ExpectNoMajority("data-my-shard-1-0 is empty");
+}
+
+TEST_F(ReplacementTest, MetaWithoutAMajorityIsSentToItsRecovery) {
+  Start();
+  for (const char* pod : {"my-meta-0", "my-meta-1"}) LoseVolume(AddressOf(pod));
+  ExpectNoMajority("MetaLost");
+}
+
+TEST_F(ReplacementTest, AMajorityThatANodeCanBringBackIsNotGivenUp) {
+  Start();
+  LoseVolume(AddressOf("my-shard-1-0"));
+  LoseNode("node-1");
+  ExpectNoMajority("my-shard-1-1 is away because node node-1 is not ready");
+  EXPECT_THAT(Message("Ready"), Not(HasSubstr("restore a backup")));
+}
+
+TEST_F(ReplacementTest, AnElectionIsNoLostMajority) {
+  Start();
+  LoseVolume(AddressOf("my-shard-1-0"));
+  Delete(kube::kPod, "my-shard-1-1");
+  Pass();
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
 }
 
 TEST_F(ReplacementTest, OneMemberOfAGroupAtATime) {

@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/majority.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/shard/group_state.h"
@@ -14,20 +14,6 @@ namespace {
 
 bool IsSurplus(const Scope& scope, const Server& server) {
   return server.ordinal >= scope.cluster.ServersOf(server.gid).replicas;
-}
-
-// Its address answers from an empty directory, which nobody has as a member yet.
-bool LostItsVolume(const Scope& scope, const catalog::Group& group, const catalog::Member& member) {
-  const Server* server = scope.At(member.address());
-  if (server == nullptr || !server->status || server->status->role() != "passive" ||
-      !server->status->cluster_id().empty()) {
-    return false;
-  }
-  if (IsSurplus(scope, *server)) return false;
-  const auto& members = group.members();
-  return std::none_of(members.begin(), members.end(), [&](const catalog::Member& other) {
-    return other.uuid() == server->status->uuid();
-  });
 }
 
 // More replicas are wanted than there were.
@@ -72,7 +58,8 @@ Outcome RemoveSurplus(Scope& scope, const catalog::Group& group) {
 
 Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
   for (const catalog::Member& member : group.members()) {
-    if (!LostItsVolume(scope, group, member)) continue;
+    if (!HasEmptyVolume(scope, group, member)) continue;
+    if (IsSurplus(scope, *scope.At(member.address()))) continue;
     absl::Status status = scope.database.Replace(group.gid(), member.id(), member.address());
     if (!status.ok()) return Retry("MembersUnavailable", status);
     return Wait("MembersUnavailable",
@@ -89,7 +76,8 @@ Outcome KeepMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
     if (!shard::HasJoined(*group)) continue;
-    Outcome outcome = ReplaceLost(scope, *group);
+    Outcome outcome = CheckMajority(scope, *group);
+    if (outcome.done()) outcome = ReplaceLost(scope, *group);
     if (outcome.done()) outcome = RemoveSurplus(scope, *group);
     if (outcome.done()) outcome = AddMissing(scope, *group);
     KeepWorse(outcome, &worst);
