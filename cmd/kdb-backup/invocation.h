@@ -45,6 +45,7 @@ struct BackupFlags {
   std::string match;
   std::string file;
   std::vector<std::string> groups;
+  bool skip_default_user = false;
   bool full = false;
   bool drop_field_expiry = false;
   std::vector<std::string> databases;

@@ -198,6 +198,10 @@ class Verbs {
             "--group", flags_.groups,
             "A new group and its servers, such as 1=a:8088,b:8088,c:8088; once for each group")
         ->required();
+    restore
+        .add_flag("--skip-default-user", flags_.skip_default_user,
+                  "Leave out a redefined user default, so that the new proxies' passwords work")
+        ->envname("KDB_SKIP_DEFAULT_USER");
     AddPoint(restore);
 
     CLI::App& rdb = Add("export", "Write a backup as an RDB file for Redis or Valkey", ExportVerb);

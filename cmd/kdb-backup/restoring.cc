@@ -48,6 +48,20 @@ absl::StatusOr<backup::Choice> ChoiceOrWindows(Invocation& run, backup::Reposito
   return backup::PointFinder(repository, inventory).WithWindows(choice.status());
 }
 
+// The report has one warning a line. Kubernetes keeps only 4 KiB of it.
+void NoteWarnings(Invocation& run, const std::vector<std::string>& warnings) {
+  constexpr size_t kMaxWarningBytes = 2000;
+  std::string lines;
+  for (const std::string& warning : warnings) {
+    if (lines.size() > kMaxWarningBytes) {
+      lines += "the log has more warnings\n";
+      break;
+    }
+    lines += warning + "\n";
+  }
+  if (!lines.empty()) run.Note("warnings", lines);
+}
+
 rdb::Padding PaddingFor(const std::string& server) {
   if (server.empty()) return rdb::Padding::kUnknown;
   return server == "eraftkdb" || server == "redis-7" ? rdb::Padding::kPadded
@@ -98,6 +112,7 @@ absl::Status RestoreVerb(Invocation& run) {
   const Clock::Duration began = run.clock().Monotonic();
   backup::RestoreOptions options{
       .choice = {}, .meta = {}, .groups = {}, .tls = {}, .logger = run.logger()};
+  options.skip_default_user = run.flags().skip_default_user;
   KDB_RETURN_IF_ERROR(ParseShape(run.flags(), options));
   KDB_ASSIGN_OR_RETURN(options.tls, run.Tls());
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
@@ -106,6 +121,7 @@ absl::Status RestoreVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const backup::Restored restored,
                        backup::Restore(*repository, options, scratch->options()));
   run.NotePoint(restored.point);
+  NoteWarnings(run, restored.point.warnings);
   const std::string time = backup::FormatTime(restored.point.mark.time_ms());
   if (restored.was_done) {
     Print(stdout, "cluster {} was already restored to {}; nothing was changed\n",

@@ -41,6 +41,7 @@ class Restorer {
     KDB_RETURN_IF_ERROR(CheckReplayable(result_.point, replay_));
     KDB_RETURN_IF_ERROR(AwaitServers());
     if (!result_.cluster_id.empty()) KDB_RETURN_IF_ERROR(Resume(finder));
+    FitPointToRestore(options_, LatestTimeOf(inventory), result_.point);
     KDB_RETURN_IF_ERROR(Found());
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot)
@@ -284,6 +285,30 @@ class Restorer {
 absl::StatusOr<Restored> Restore(Repository& repository, const RestoreOptions& options,
                                  const ReplayOptions& replay) {
   return Restorer(repository, options, replay).Run();
+}
+
+void FitPointToRestore(const RestoreOptions& options, int64_t latest_ms, Point& point) {
+  const bool newest = options.choice.backup.empty() && !options.choice.at_ms;
+  if (newest && latest_ms > point.mark.time_ms()) {
+    point.warnings.insert(
+        point.warnings.begin(),
+        fmt::format("the store may have newer writes, up to {}; they are left out",
+                    FormatTime(latest_ms)));
+  }
+  if (point.groups.size() == 1 && options.groups.size() > 1) {
+    point.warnings.push_back(fmt::format(
+        "the old cluster had one group, and this one has {}: transactions and scripts with keys "
+        "of several slots can fail with CROSSSLOT",
+        options.groups.size()));
+  }
+  auto& users = *point.catalog.mutable_users();
+  const auto user = std::ranges::find(users, "default", &catalog::User::name);
+  if (options.skip_default_user && user != users.end()) {
+    users.erase(user);
+    point.warnings.emplace_back(
+        "the old cluster had redefined the user default; here it has all rights and this "
+        "cluster's password");
+  }
 }
 
 std::string RestoredClusterId(int64_t time_ms, Random& random) {

@@ -21,6 +21,7 @@ struct RestoreOptions {
   std::map<uint64_t, std::vector<std::string>> groups;  // the servers of each new group
   tls::Policy tls;
   obs::Logger logger;
+  bool skip_default_user = false;  // it keeps the passwords of the new proxies
 };
 
 struct Restored {
@@ -33,6 +34,10 @@ struct Restored {
 // the slots of the damaged group have no owner, and the others are served.
 absl::StatusOr<Restored> Restore(Repository& repository, const RestoreOptions& options,
                                  const ReplayOptions& replay);
+
+// Removes from the point what the options leave out, and adds warnings about what users lose.
+// `latest_ms` is the latest time in the store.
+void FitPointToRestore(const RestoreOptions& options, int64_t latest_ms, Point& point);
 
 // The id of a restored cluster ends with the time of its mark. So a restore that is repeated knows
 // its own cluster, and which moment it had chosen.
