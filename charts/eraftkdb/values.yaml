@@ -150,6 +150,9 @@ restore:
   # The id of a full backup, or a time such as "2026-12-27T20:45:00Z". Neither: the newest point.
   backup: ""
   time: ""
+  # allowStale: true       # if a group was down, take the other groups' newer writes
+  # allowMismatch: true    # accept a replay that differs from the servers
+  # anyArchitecture: true  # replay on another kind of processor
   scratch: {size: "", className: ""}
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}

@@ -57,6 +57,9 @@ restore:
   store: {claimName: backups, serviceAccountName: backups}
   clusterID: 0a1b2c
   time: 2026-12-27T20:45:00Z
+  allowStale: true
+  allowMismatch: true
+  anyArchitecture: true
   scratch: {size: 100Gi, className: fast}
   resources: {limits: {cpu: 1.5}}
   podTemplate: {labels: {tier: batch}}

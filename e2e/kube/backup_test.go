@@ -18,11 +18,12 @@ const (
 	oneReplica = "meta.replicas=1,shards.replicas=1,proxy.replicas=1"
 )
 
-// backUpAndRestore follows docs/kubernetes-backup.md. Only the endpoint, the schedule, the time limits and the Services differ,
-// and the clusters beside `my` have one replica.
+// backUpAndRestore follows docs/kubernetes-backup.md. Only the endpoint, the schedule, the time limits and the Services differ.
+// Also, `my` is restored with three groups, and the clusters beside it have one replica.
 func backUpAndRestore(e *env) {
 	const chart = " charts/eraftkdb --set proxy.service.type=NodePort"
 	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "0 2 * * *", "* * * * *",
+		"-f backup.yaml -f restore.yaml", "-f backup.yaml -f restore.yaml --set shards.count=3",
 		"--timeout=1h", "--timeout="+recovery.String(), "my charts/eraftkdb", "my"+chart, " charts/eraftkdb", chart+","+oneReplica)
 	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
 	r.run("helm install my charts/eraftkdb --set shards.count=2")

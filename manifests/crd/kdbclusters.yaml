@@ -71,6 +71,24 @@ spec:
                 !(has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) || has(oldSelf.status.clusterID)
               fieldPath: .spec.restore
               message: "the restore has not finished: keep it, or delete this KDBCluster and its claims"
+            # A rollback may bring back the restore that the cluster came from.
+            - rule: >-
+                !(has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName)) ||
+                (has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) &&
+                self.spec.restore.clusterID == oldSelf.spec.restore.clusterID &&
+                self.spec.restore.backup == oldSelf.spec.restore.backup && self.spec.restore.time == oldSelf.spec.restore.time ||
+                has(oldSelf.status.restored) && has(oldSelf.status.restored.source) &&
+                oldSelf.status.restored.source == self.spec.restore.clusterID + '/' + self.spec.restore.backup + '/' + self.spec.restore.time
+              fieldPath: .spec.restore
+              message: "a restore is chosen when the cluster is created: create another KDBCluster for it"
+            - rule: >-
+                !(has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName)) ||
+                !has(oldSelf.status.restored) || !has(oldSelf.status.restored.store) || self.spec.restore == oldSelf.spec.restore ||
+                oldSelf.status.restored.store == (has(self.spec.restore.store.claimName) ? 'claim ' + self.spec.restore.store.claimName :
+                self.spec.restore.store.url + (has(self.spec.restore.store.endpoint) ? ' at ' + self.spec.restore.store.endpoint : '')) &&
+                oldSelf.status.restored.allowStale == (has(self.spec.restore.allowStale) && self.spec.restore.allowStale)
+              fieldPath: .spec.restore
+              message: "the restore has ended, so another store or allowStale would do nothing: remove spec.restore, or create another KDBCluster for it"
           properties:
             apiVersion:
               type: string
@@ -659,10 +677,6 @@ spec:
                       message: "a restore needs a store: set store.url or store.claimName"
                     - rule: self.backup == '' || self.time == ''
                       message: "backup and time exclude each other: name one, or neither for the newest point"
-                    - rule: >-
-                        !(has(self.store.url) || has(self.store.claimName)) || (has(oldSelf.store.url) || has(oldSelf.store.claimName)) &&
-                        self.clusterID == oldSelf.clusterID && self.backup == oldSelf.backup && self.time == oldSelf.time
-                      message: "a restore is chosen when the cluster is created: create another KDBCluster for it"
                   properties:
                     store: *store
                     clusterID:
@@ -683,6 +697,17 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2}))?$')
                           message: "not a time with a zone: write it like 2026-12-27T20:45:00Z"
+                    allowStale:
+                      description: >-
+                        If a group did not answer at that time, take its last state and the other groups' newer writes. Otherwise the
+                        newest point is the last one at which all groups answered.
+                      type: boolean
+                    allowMismatch:
+                      description: Accept a replay that ends in another state than the servers had.
+                      type: boolean
+                    anyArchitecture:
+                      description: Replay on another kind of processor than the servers had. Some floating point results may differ.
+                      type: boolean
                     scratch: *scratch
                     resources: *backupResources
                     podTemplate: *backupPods
@@ -807,6 +832,25 @@ spec:
                       description: The time that the data is from.
                       type: string
                       format: date-time
+                    warnings:
+                      description: How the data may differ from what you expect, such as newer writes that were left out.
+                      type: array
+                      items:
+                        type: string
+                    keptVolumes:
+                      description: True if this KDBCluster restored nothing, because kept volumes had the data of the same restore.
+                      type: boolean
+                    source:
+                      description: The clusterID, backup and time of spec.restore, with slashes between them.
+                      type: string
+                      maxLength: 256
+                    store:
+                      description: Its store.
+                      type: string
+                      maxLength: 2048
+                    allowStale:
+                      description: Its allowStale. It is present with the store.
+                      type: boolean
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer

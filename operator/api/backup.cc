@@ -52,11 +52,18 @@ absl::StatusOr<std::optional<Backup>> ParseBackup(const kube::Json& spec) {
   return std::optional(std::move(backup));
 }
 
+kube::Json Restore::Request() const {
+  return {{"source", Source()}, {"store", pods.store.Place()}, {"allowStale", allow_stale}};
+}
+
 std::optional<Restore> ParseRestore(const kube::Json& spec) {
   Restore restore{.pods = ParseBackupPods(spec),
                   .cluster_id = kube::TextAt(spec, "/clusterID"),
                   .backup = kube::TextAt(spec, "/backup"),
-                  .time = kube::TextAt(spec, "/time")};
+                  .time = kube::TextAt(spec, "/time"),
+                  .allow_stale = kube::At<bool>(spec, "/allowStale", false),
+                  .allow_mismatch = kube::At<bool>(spec, "/allowMismatch", false),
+                  .any_architecture = kube::At<bool>(spec, "/anyArchitecture", false)};
   if (!restore.pods.store.IsSet()) return std::nullopt;
   return restore;
 }

@@ -24,6 +24,11 @@ struct BackupStore {
   std::string kms_key;
 
   bool IsSet() const { return !url.empty() || !claim.empty(); }
+  // Tells this store from others. A rule of the CRD builds the same text.
+  std::string Place() const {
+    if (!claim.empty()) return "claim " + claim;
+    return endpoint.empty() ? url : url + " at " + endpoint;
+  }
 };
 
 // These settings apply to each pod that runs kdb-backup.
@@ -50,9 +55,15 @@ struct Restore {
   std::string cluster_id;  // empty: the store's only cluster
   std::string backup;      // if this and `time` are empty: the newest point
   std::string time;
+  bool allow_stale = false;
+  bool allow_mismatch = false;
+  bool any_architecture = false;
 
-  // Tells this restore from others. The identity of a restored cluster keeps it.
+  // The part of the choice that never changes. A rule of the CRD builds the same text.
   std::string Source() const { return cluster_id + "/" + backup + "/" + time; }
+  // All that decides which data is restored, as fields of status.restored. The store and
+  // allowStale can be corrected until the restore has ended.
+  kube::Json Request() const;
 };
 
 // These take the field of the spec, and return nothing if it names no store.

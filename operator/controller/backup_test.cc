@@ -225,6 +225,30 @@ TEST_F(BackupTest, AJobThatCannotStartMakesRoomWhenTheSpecIsCorrected) {
   EXPECT_THAT(api_.NamesOf(kube::kJob), ElementsAre(running));
 }
 
+// tidb-operator#5499: a backup whose pod never comes waits without a word.
+TEST_F(BackupTest, PodsThatKubernetesRefusesAreExplained) {
+  StartWith(kNoArchive);
+  const Json event{{"metadata", {{"name", "refusal"}, {"namespace", "shop"}}},
+                   {"involvedObject", {{"name", Fire("my-backup")}}},
+                   {"message", "serviceaccount typo not found"}};
+  ASSERT_TRUE(api_.Create(kube::kEvent, event).ok());
+  PassAfter(seconds(10));
+  EXPECT_THAT(Message("BackupHealthy"), HasSubstr("serviceaccount typo not found"));
+  PatchSpec(R"({"backup": {"archive": true}})");
+  Pass();
+  Patch(kube::kDeployment, "my-archive", Json::parse(R"({"status": {"conditions": [
+      {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota"}]}})"));
+  Pass();
+  EXPECT_THAT(Message("BackupHealthy"), HasSubstr("the archive is empty: exceeded quota"));
+}
+
+TEST_F(BackupTest, AFailureNamesTheFieldsOfBackupsAndNotThoseOfARestore) {
+  StartWith(kNoArchive);
+  FailWith(Fire("my-backup"), R"({"error": "check --s3-region, --keep-free and --cluster"})");
+  EXPECT_THAT(Message("BackupHealthy"),
+              HasSubstr("check spec.backup.store.region, --keep-free and --cluster"));
+}
+
 TEST_F(BackupTest, AFailedPruneIsShownButFailsNoBackup) {
   StartWith(kNoArchive);
   const std::string job = Fire("my-backup");

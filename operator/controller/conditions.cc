@@ -209,6 +209,22 @@ Condition StallWatch::Check(const Scope& scope, const Condition& ready, const Ou
   return {"False", "NoFailure", "the operator needs no help"};
 }
 
+std::string RestoreCaveat(const kube::Json& restored) {
+  const std::string time = kube::TextAt(restored, "/time");
+  if (kube::At<bool>(restored, "/keptVolumes", false)) {
+    return fmt::format(
+        "nothing was restored: kept volumes have the data of an earlier restore{}, and all writes "
+        "since. To restore again, delete this KDBCluster and its claims first",
+        time.empty() ? "" : " to " + time);
+  }
+  std::string caveat;
+  for (const kube::Json& warning : kube::PartAt(restored, "/warnings")) {
+    caveat += caveat.empty() ? fmt::format("restored to {}, with warnings: ", time) : ". ";
+    caveat += kube::TextAt(warning, "");
+  }
+  return caveat;
+}
+
 const kube::Json& ConditionIn(const kube::Json& status, const std::string& type) {
   for (const kube::Json& condition : kube::PartAt(status, "/conditions")) {
     if (kube::TextAt(condition, "/type") == type) return condition;

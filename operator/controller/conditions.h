@@ -44,6 +44,9 @@ class StallWatch {
   std::chrono::nanoseconds since_{0};
 };
 
+// Returns what users must know about this status.restored, or an empty string.
+std::string RestoreCaveat(const kube::Json& restored);
+
 // Null if the status has no condition of this type.
 const kube::Json& ConditionIn(const kube::Json& status, const std::string& type);
 

@@ -44,6 +44,14 @@ std::optional<Event> BackupEvent(const api::Cluster& cluster, const kube::Json& 
   return Event{true, reason, TextAt(healthy, "/message")};
 }
 
+std::optional<Event> RestoreEvent(const api::Cluster& cluster, const kube::Json& status) {
+  const kube::Json& restored = kube::PartAt(status, "/restored");
+  const std::string caveat = RestoreCaveat(restored);
+  if (caveat.empty() || cluster.status.contains("restored")) return std::nullopt;
+  const bool kept = kube::At<bool>(restored, "/keptVolumes", false);
+  return Event{true, kept ? "KeptVolumes" : "RestoredWithWarnings", caveat};
+}
+
 }  // namespace
 
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
@@ -51,7 +59,7 @@ std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass
   std::vector<Event> events;
   for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
                             ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
-                            BackupEvent(cluster, status)}) {
+                            BackupEvent(cluster, status), RestoreEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   return events;

@@ -12,6 +12,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::IsSupersetOf;
+using ::testing::Not;
 
 class RestoreTest : public BackupFixture {
  protected:
@@ -59,6 +60,33 @@ class RestoreTest : public BackupFixture {
     for (const auto& name : api_.NamesOf(kube::kVolumeClaim)) Delete(kube::kVolumeClaim, name);
     servers_.servers.clear();
     servers_.catalog.Clear();
+  }
+  void Reinstall(const std::string& change = "{}") {
+    Uninstall();
+    Json spec = Json::parse(RestoreSpec());
+    spec.merge_patch(Json::parse(change));
+    CreateCluster(spec.dump());
+    Rounds(4);
+  }
+  void ExpectRefusal() {
+    EXPECT_EQ(Condition("Stalled"), "True RestoreRefused");
+    EXPECT_FALSE(Has(kube::kDeployment, "my-proxy"));
+    EXPECT_FALSE(Status().contains("restored"));
+  }
+  int EventsWith(const std::string& reason) {
+    return static_cast<int>(std::ranges::count_if(api_.NamesOf(kube::kEvent), [&](const auto& e) {
+      return Get(kube::kEvent, e)["reason"] == reason;
+    }));
+  }
+  // Leaves only what the operator of release 0.3.0 wrote.
+  void ForgetNewerRecords() {
+    Patch(kube::kConfigMap, "my-identity",
+          {{"data", {{"restored", nullptr}, {"restoredBy", nullptr}}}});
+    const Json restored{{"source", nullptr}, {"store", nullptr}, {"allowStale", nullptr}};
+    ASSERT_TRUE(
+        api_.PatchStatus(kube::kCluster, "shop", "my", {{"status", {{"restored", restored}}}})
+            .ok());
+    Restart();
   }
   void ExpectNothingServed() {
     EXPECT_THAT(servers_.calls, IsEmpty());
@@ -195,6 +223,158 @@ TEST_F(RestoreTest, KeptVolumesAreNotPassedOffAsTheRestoredData) {
   Rounds(6);
   ExpectNothingServed();
   Complete();
+}
+
+TEST_F(RestoreTest, NorAreThoseOfARestoreFromAnotherStore) {
+  Begin();
+  Complete();
+  for (const char* change : {R"({"restore": {"store": {"url": "s3://b/other"}}})",
+                             R"({"restore": {"store": {"endpoint": "https://other"}}})",
+                             R"({"restore": {"store": {"url": null, "claimName": "vault"}}})",
+                             R"({"restore": {"allowStale": true}})"}) {
+    SCOPED_TRACE(change);
+    Reinstall(change);
+    ExpectRefusal();
+    EXPECT_THAT(Message("Ready"), HasSubstr("which another restore took from s3://b/p."));
+  }
+  Delete(kube::kConfigMap, "my-identity");
+  Rounds(3);
+  ExpectRefusal();
+  PatchSpec(R"({"restore": null})");
+  Converge();
+}
+
+TEST_F(RestoreTest, NorAreTheKeptVolumesOfOnlySomePods) {
+  Begin();
+  Complete();
+  Uninstall();
+  for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2", "my-shard-1-0"}) {
+    Delete(kube::kVolumeClaim, std::string("data-") + pod);
+  }
+  CreateCluster(RestoreSpec("2026-01-01T00:00:00Z"));
+  Rounds(4);
+  ExpectRefusal();
+}
+
+// mariadb-operator#1677: a resource that comes back without its status is restored again.
+TEST_F(RestoreTest, TheSameRestoreOnKeptVolumesSaysThatItUsedThem) {
+  Begin();
+  Complete();
+  const std::string time = StatusText("/restored/time");
+  EXPECT_EQ(Message("Ready"), "every member and proxy works");
+  Reinstall();
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  EXPECT_THAT(Message("Ready"), HasSubstr("nothing was restored"));
+  EXPECT_THAT(Message("Ready"), HasSubstr(time));
+  EXPECT_EQ(Status()["restored"]["keptVolumes"], true);
+  EXPECT_EQ(StatusText("/restored/time"), time);
+  EXPECT_EQ(EventsWith("KeptVolumes"), 1);
+}
+
+TEST_F(RestoreTest, AStoreThatChangesWhileTheJobRunsIsNotTakenAsRestored) {
+  Begin();
+  FoundAndJoin();
+  GiveSlots();
+  StartJobPod(kJob);
+  PatchSpec(R"({"restore": {"store": {"url": "s3://other"}}})");
+  Succeed(kJob);
+  Rounds(2);
+  ExpectNothingServed();
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_STORE"), "s3://other");
+}
+
+// The CRD's rules compare these fields with the restore that a rollback brings back.
+TEST_F(RestoreTest, TheStatusKeepsTheRequestAfterItHasLeftTheSpec) {
+  Begin();
+  Complete();
+  PatchSpec(R"({"restore": null})");
+  Delete(kube::kConfigMap, "my-identity");
+  Rounds(3);
+  EXPECT_EQ(StatusText("/restored/source"), "old//2026-12-27T20:45:00Z");
+  EXPECT_EQ(StatusText("/restored/store"), "s3://b/p");
+  PatchSpec(RestoreSpec());
+  Rounds(2);
+  EXPECT_EQ(Message("Ready"), "every member and proxy works");
+}
+
+TEST_F(RestoreTest, AClusterThatAnOlderOperatorRestoredGoesOn) {
+  Begin();
+  Complete();
+  const Json restored = Status()["restored"];
+  const auto pods = PodUids();
+  ForgetNewerRecords();
+  Rounds(2);
+  EXPECT_EQ(Status()["restored"], restored);
+  PatchSpec(R"({"restore": null})");
+  ForgetNewerRecords();
+  Rounds(2);
+  EXPECT_EQ(Status()["restored"]["source"], restored["source"]);
+  EXPECT_EQ(PodUids(), pods);
+  Reinstall();
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  EXPECT_THAT(Message("Ready"), HasSubstr("nothing was restored"));
+}
+
+TEST_F(RestoreTest, WritesThatWereLeftOutShowWithTheFieldThatTakesThem) {
+  Begin();
+  FoundAndJoin();
+  GiveSlots();
+  const Json report{{"time", Ago(60)}, {"warnings", "newer writes\n--allow-stale takes them\n"}};
+  EndJobPod(StartJobPod(kJob), true, report.dump());
+  EndJob(kJob, true);
+  Converge();
+  EXPECT_EQ(Status()["restored"]["warnings"],
+            Json::array({"newer writes", "spec.restore.allowStale takes them"}));
+  EXPECT_THAT(Message("Ready"), HasSubstr("with warnings: newer writes"));
+  EXPECT_EQ(EventsWith("RestoredWithWarnings"), 1);
+}
+
+TEST_F(RestoreTest, AFailureNamesFieldsAndEachOfThemStartsTheJobAgain) {
+  Begin();
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Not(Contains("--allow-stale")));
+  for (const auto& [flag, field] :
+       {std::pair("--allow-stale", "allowStale"), std::pair("--allow-mismatch", "allowMismatch"),
+        std::pair("--any-architecture", "anyArchitecture")}) {
+    FailWith(kJob, Json{{"error", fmt::format("a--store (--store) lacks {}", flag)}}.dump());
+    EXPECT_THAT(
+        Message("Ready"),
+        HasSubstr(fmt::format("a--store (spec.restore.store) lacks spec.restore.{}", field)));
+    PatchSpec(Json{{"restore", {{field, true}}}}.dump());
+    Rounds(2);
+    EXPECT_THAT(Arguments(kube::kJob, kJob), Contains(flag));
+  }
+}
+
+// bitpoke/mysql-operator#590: a restored cluster refuses the password of its Secret.
+TEST_F(RestoreTest, TheDefaultUserIsLeftOutUnlessTheClusterHasNoPassword) {
+  Begin();
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_SKIP_DEFAULT_USER"), "true");
+  PatchSpec(R"({"auth": {"disabled": true}})");
+  Rounds(2);
+  EXPECT_EQ(Variable(kube::kJob, kJob, "KDB_SKIP_DEFAULT_USER"), "");
+}
+
+TEST_F(RestoreTest, ADefaultUserThatAnOlderImageRestoredIsNamed) {
+  Begin();
+  Complete();
+  EXPECT_THAT(Message("Secure"), Not(HasSubstr("my-connection")));
+  servers_.catalog.add_users()->set_name("default");
+  Pass();
+  EXPECT_THAT(Message("Secure"), HasSubstr("the password in my-connection may not work"));
+}
+
+// postgres-operator#3624 of Crunchy Data: an injected proxy keeps the Job from ending.
+TEST_F(RestoreTest, ASidecarThatOutlivesTheRestoreIsNamedAndCanBeKeptOut) {
+  Begin();
+  Patch(kube::kPod, StartJobPod(kJob), Json::parse(R"({"status": {"containerStatuses": [
+      {"name": "backup", "state": {"terminated": {"exitCode": 0}}},
+      {"name": "mesh", "state": {"running": {}}}]}})"));
+  Pass();
+  PassAfter(std::chrono::minutes(10));
+  EXPECT_THAT(Message("Stalled"), HasSubstr("the container mesh keeps the Job from ending"));
+  PatchSpec(R"({"restore": {"podTemplate": {"labels": {"mesh": "off"}}}})");
+  Rounds(2);
+  EXPECT_EQ(kube::LabelOf(PodTemplate(kube::kJob, kJob), "mesh"), "off");
 }
 
 TEST_F(RestoreTest, HalfRestoredVolumesAreServedByNoLaterCluster) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -82,6 +83,15 @@ Gaps FindGaps(const tasks::Scope& scope, const tasks::Pass& pass) {
   return gaps;
 }
 
+// ACL SETUSER, an ACL file or a restore by an older image may have done that.
+std::string NoteOnDefaultUser(const tasks::Scope& scope) {
+  const auto is_default = [](const auto& user) { return user.name() == acl::kDefaultUser; };
+  if (!scope.cluster.auth || !scope.catalog) return "";
+  if (std::ranges::none_of(scope.catalog->users(), is_default)) return "";
+  return fmt::format("the user default is redefined, so the password in {}-connection may not work",
+                     scope.cluster.name);
+}
+
 Condition SecureWithoutGaps(const tasks::Scope& scope) {
   if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no server runs"};
   for (const tasks::Server* server : VitalServers(scope)) {
@@ -98,7 +108,8 @@ Condition Secure(const tasks::Scope& scope, const tasks::Pass& pass) {
   Condition secure =
       gaps.empty() ? SecureWithoutGaps(scope) : Condition{"False", gaps[0].reason, gaps[0].message};
   for (size_t i = 1; i < gaps.size(); ++i) secure.message += "; " + gaps[i].message;
-  for (const std::string& note : {scope.memory.certificates.warning, pass.Of("rotation").message}) {
+  for (const std::string& note :
+       {scope.memory.certificates.warning, pass.Of("rotation").message, NoteOnDefaultUser(scope)}) {
     if (!note.empty()) secure.message += "; " + note;
   }
   return secure;

@@ -140,9 +140,14 @@ std::string ProxySelector(const api::Cluster& cluster) {
   return selector;
 }
 
+// A paused operator does not look at the restore, so the last status counts.
+const Json& RestoredStatus(const Scope& scope) {
+  return scope.restored.is_null() ? kube::PartAt(scope.cluster.status, "/restored")
+                                  : scope.restored;
+}
+
 void AddBackups(const Scope& scope, const tasks::Pass& pass, const std::string& now, Json* status) {
-  const Json& restored =
-      scope.restored.is_null() ? kube::PartAt(scope.cluster.status, "/restored") : scope.restored;
+  const Json& restored = RestoredStatus(scope);
   if (!restored.is_null()) (*status)["restored"] = restored;
   if (!scope.cluster.backup) return;
   const Condition healthy = BackupHealthy(scope, pass.Worst(tasks::Concern::kBackups));
@@ -158,6 +163,10 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   const Outcome outcome = pass.Worst(tasks::Concern::kHealth);
   const Outcome scaling = Scaling(scope, pass);
   Condition ready = Ready(scope, outcome);
+  if (scope.cluster.restore && ready.reason == "Healthy") {
+    const std::string caveat = RestoreCaveat(RestoredStatus(scope));
+    if (!caveat.empty()) ready.message += "; " + caveat;
+  }
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const auto healthy =
       std::count_if(scope.servers.begin(), scope.servers.end(),

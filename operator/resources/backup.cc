@@ -43,6 +43,7 @@ struct Invocation {
   std::string role = {};        // empty: it calls no server
   std::string cluster_id = {};  // of the backups; empty: the store's only cluster
   std::string location = {};
+  bool skips_default_user = false;
 };
 
 // Kubernetes replaces $(NAME) in arguments and variables, and $$ by $.
@@ -181,6 +182,8 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   }
   if (run.role == api::kBackupRole) AddVariable("KDB_META", MetaSeed(cluster), &spec);
   AddVariable("KDB_CLUSTER", run.cluster_id, &spec);
+  // An older image ignores the variable, but would refuse the flag.
+  if (run.skips_default_user) AddVariable("KDB_SKIP_DEFAULT_USER", "true", &spec);
   if (pods.store.claim.empty()) {
     AddS3Store(pods.store, &spec);
   } else {
@@ -318,17 +321,24 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
   const auto servers = [&](uint64_t gid) {
     return fmt::format("{}", fmt::join(Addresses(cluster, gid), ","));
   };
-  Invocation run{.verb = "restore",
-                 .flags = {"--meta=" + servers(0)},
-                 .role = "admin",
-                 .cluster_id = restore.cluster_id};
+  Invocation run{
+      .verb = "restore",
+      .flags = {"--meta=" + servers(0)},
+      .role = "admin",
+      .cluster_id = restore.cluster_id,
+      // Without a password, the old rules of `default` may be all that protects the data.
+      .skips_default_user = cluster.auth};
   for (const uint64_t gid : gids) {
     run.flags.push_back(fmt::format("--group={}={}", gid, servers(gid)));
   }
   if (!restore.backup.empty()) run.flags.push_back("--backup=" + restore.backup);
   if (!restore.time.empty()) run.flags.push_back("--at=" + restore.time);
-  return Owned(kube::kJob, cluster, RestoreName(cluster), Json::object(),
-               JobTemplate(cluster, restore.pods, run));
+  if (restore.allow_stale) run.flags.emplace_back("--allow-stale");
+  if (restore.allow_mismatch) run.flags.emplace_back("--allow-mismatch");
+  if (restore.any_architecture) run.flags.emplace_back("--any-architecture");
+  Json job = JobTemplate(cluster, restore.pods, run);
+  job["metadata"]["annotations"][kRequestAnnotation] = restore.Request().dump();
+  return Owned(kube::kJob, cluster, RestoreName(cluster), Json::object(), job);
 }
 
 Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore) {

@@ -17,6 +17,8 @@ inline constexpr char kVerbLabel[] = "kdb.eraft.io/verb";
 inline constexpr char kLocationAnnotation[] = "kdb.eraft.io/location";
 // The annotation of Jobs that has a checksum of their pod template.
 inline constexpr char kJobStampAnnotation[] = "kdb.eraft.io/job-template";
+// The annotation of a restore's Job that has api::Restore::Request.
+inline constexpr char kRequestAnnotation[] = "kdb.eraft.io/request";
 inline constexpr char kBackupContainer[] = "backup";
 
 // A cluster's name has at most 40 characters, and a CronJob's may have 52.

@@ -147,7 +147,8 @@ TEST_F(BackupObjectsTest, TheRestoreNamesEveryServer) {
                              "--group=1=my-shard-1-0.my-shard-1.shop.svc:8088",
                              "--group=2=my-shard-2-0.my-shard-2.shop.svc:8088", "--backup=b1"));
   EXPECT_THAT(VariablesOf(job.object["spec"]["template"]),
-              ::testing::ElementsAre("KDB_STORE=/store", "KDB_KEEP_FREE=15", "TMPDIR=/scratch"));
+              ::testing::ElementsAre("KDB_SKIP_DEFAULT_USER=true", "KDB_STORE=/store",
+                                     "KDB_KEEP_FREE=15", "TMPDIR=/scratch"));
 }
 
 // zalando/postgres-operator#1470 and mariadb-operator#1507: a long name stops all backups.

@@ -42,6 +42,10 @@ std::string PolicyName(const api::Cluster& cluster);
 std::string ClientPolicyName(const api::Cluster& cluster);
 // Keeps the cluster's id for as long as its volumes are there.
 std::string IdentityName(const api::Cluster& cluster);
+// The ConfigMap with the commands that hold the step to a second group.
+inline std::string CrossGroupName(const api::Cluster& cluster) {
+  return cluster.name + "-cross-group";
+}
 // The Secret with the operator's CA. No pod mounts it.
 std::string AuthorityName(const api::Cluster& cluster);
 // The Secret with the certificates in use. Each pod mounts only its own.

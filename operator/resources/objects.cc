@@ -254,7 +254,8 @@ Json AuthoritySecret(const Cluster& cluster, const Files& files) {
   return secret;
 }
 
-Json Identity(const Cluster& cluster, const std::string& cluster_id, const Defaults& defaults) {
+Json Identity(const Cluster& cluster, const std::string& cluster_id, const Defaults& defaults,
+              const Json& restored) {
   const auto text = [](bool on) { return on ? "true" : "false"; };
   Json identity = Kept(kube::kConfigMap, cluster, IdentityName(cluster), Labels(cluster, ""));
   identity["immutable"] = true;
@@ -262,8 +263,28 @@ Json Identity(const Cluster& cluster, const std::string& cluster_id, const Defau
                       {"networkPolicy", text(defaults.network_policy)},
                       {"clusterTLS", text(defaults.cluster_tls)},
                       {"clientTLS", text(defaults.client_tls)}};
-  if (cluster.restore) identity["data"]["restoredFrom"] = cluster.restore->Source();
+  if (restored.is_null()) return identity;
+  identity["data"].update({{"restored", restored.dump()},
+                           {"restoredBy", cluster.uid},
+                           {"restoredFrom", kube::TextAt(restored, "/source")}});
   return identity;
+}
+
+Json RestoredIn(const Json& identity) {
+  Json restored =
+      Json::parse(kube::TextAt(identity, "/data/restored"), nullptr, /*allow_exceptions=*/false);
+  if (!restored.is_object()) restored = Json::object();
+  const std::string source = kube::TextAt(identity, "/data/restoredFrom");
+  if (!source.empty()) restored["source"] = source;
+  return restored;
+}
+
+Desired CrossGroupRecord(const Cluster& cluster, const std::string& cluster_id,
+                         const std::set<std::string>& commands) {
+  Json record = Kept(kube::kConfigMap, cluster, CrossGroupName(cluster), Labels(cluster, ""));
+  record["data"] = {{"clusterID", cluster_id},
+                    {"commands", fmt::format("{}\n", fmt::join(commands, "\n"))}};
+  return {kube::kConfigMap, std::move(record)};
 }
 
 Defaults DefaultsOf(const Json& identity) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,7 +48,11 @@ struct Defaults {
 kube::Json PasswordSecret(const api::Cluster& cluster, const std::string& password);
 kube::Json AuthoritySecret(const api::Cluster& cluster, const Files& files);
 kube::Json Identity(const api::Cluster& cluster, const std::string& cluster_id,
-                    const Defaults& defaults);
+                    const Defaults& defaults, const kube::Json& restored = {});
+// Returns the `restored` of an identity. Older operators recorded only its source.
+kube::Json RestoredIn(const kube::Json& identity);
+Desired CrossGroupRecord(const api::Cluster& cluster, const std::string& cluster_id,
+                         const std::set<std::string>& commands);
 Defaults DefaultsOf(const kube::Json& identity);
 // Returns no files for a null Secret.
 Files FilesOf(const kube::Json& secret);

@@ -41,7 +41,9 @@ BackupRecord RecordIn(const kube::Json& status, const std::string& location) {
 void NoteBackup(const kube::Json& job, const kube::Json& report, BackupRecord* record) {
   const int64_t time_s =
       std::max(SecondsAt(report, "/time"), SecondsAt(job, "/metadata/creationTimestamp"));
-  if (time_s >= record->newest_s) record->prune_trouble = kube::TextAt(report, "/pruneError");
+  if (time_s >= record->newest_s) {
+    record->prune_trouble = WithFieldNames(kube::TextAt(report, "/pruneError"), "create");
+  }
   record->newest_s = std::max(record->newest_s, time_s);
   const int64_t from_s = SecondsAt(report, "/from"), to_s = SecondsAt(report, "/to");
   if (from_s == 0 || to_s <= record->to_s) return;
@@ -94,9 +96,18 @@ void NoteArchive(std::string_view metrics, BackupRecord* record) {
 
 void AskArchive(Scope& scope, BackupRecord* record) {
   record->archive_trouble = "it has no running pod";
+  const kube::Object archive =
+      scope.store.Get(kube::kDeployment, scope.cluster.ns, resources::ArchiveName(scope.cluster));
+  if (archive != nullptr) {
+    const std::string refusal =
+        kube::TextAt(kube::ConditionOf(*archive, "ReplicaFailure"), "/message");
+    if (!refusal.empty()) record->archive_trouble = refusal;
+  }
   for (const kube::Object& pod : BackupObjects(scope, kube::kPod, "archive")) {
     if (kube::AnnotationOf(*pod, resources::kLocationAnnotation) != record->location) continue;
-    if (const auto problem = ProblemOf(*pod)) record->archive_trouble = problem->message;
+    if (const auto problem = ProblemOf(*pod)) {
+      record->archive_trouble = WithFieldNames(problem->message, "archive");
+    }
     if (kube::IsDeleting(*pod) || !ContainerRuns(*pod, resources::kBackupContainer)) continue;
     const absl::StatusOr<std::string> metrics = scope.database.Metrics(AdminAddress(*pod));
     // The error's text has a duration, which would change the status in every pass.

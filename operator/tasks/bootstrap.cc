@@ -24,8 +24,8 @@ kube::Object IdentityOf(const Scope& scope) {
 // Runs before anything builds on the cluster: a recorded cluster is never founded again.
 Outcome Record(Scope& scope, const std::string& id) {
   scope.cluster_id = id;
-  const resources::Desired identity{kube::kConfigMap,
-                                    resources::Identity(scope.cluster, id, DefaultsOf(scope))};
+  const resources::Desired identity{
+      kube::kConfigMap, resources::Identity(scope.cluster, id, DefaultsOf(scope), scope.restored)};
   const absl::Status status = scope.api.Create(identity.kind, identity.object).status();
   if (absl::IsAlreadyExists(status)) {
     return CheckName(scope, identity.kind, kube::NameOf(identity.object));

@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/time/time.h"
 #include "operator/resources/backup.h"
 #include "operator/tasks/objects.h"
+#include "operator/tasks/obstacles.h"
 #include "operator/tasks/pods.h"
 
 namespace kdb::tasks {
@@ -17,6 +19,31 @@ namespace {
 constexpr size_t kLongestJobError = 1000;
 // The store may hear of a Job's end before it hears of its pod's.
 constexpr int64_t kReportPatienceSeconds = 10;
+// Kubernetes has refused the pod of a Job that is this old and has none.
+constexpr int64_t kPodPatienceSeconds = 10;
+
+struct FlagField {
+  std::string_view flag;
+  std::string_view field;
+  bool only_restore = false;
+};
+
+constexpr FlagField kFlagFields[] = {{"--store", "store"},
+                                     {"--s3-endpoint", "store.endpoint"},
+                                     {"--s3-region", "store.region"},
+                                     {"--s3-cacert", "store.caSecretName"},
+                                     {"--s3-credentials", "store.credentialsSecretName"},
+                                     {"--s3-virtual-host", "store.virtualHost"},
+                                     {"--s3-encryption", "store.encryption"},
+                                     {"--s3-kms-key", "store.kmsKey"},
+                                     {"--scratch", "scratch"},
+                                     {"--keep", "keep"},
+                                     {"--cluster", "clusterID", true},
+                                     {"--backup", "backup", true},
+                                     {"--at", "time", true},
+                                     {"--allow-stale", "allowStale", true},
+                                     {"--allow-mismatch", "allowMismatch", true},
+                                     {"--any-architecture", "anyArchitecture", true}};
 
 // The oldest first.
 std::vector<kube::Object> PodsOfJob(const Scope& scope, const kube::Json& job) {
@@ -62,15 +89,34 @@ std::string ErrorOfPod(const kube::Json& pod) {
   for (const std::string& text :
        {kube::TextAt(pod, "/status/message"), kube::TextAt(ReportIn(end), "/error"),
         kube::TextAt(end, "/message")}) {
-    if (!text.empty()) return Shortened(text);
+    if (text.empty()) continue;
+    return WithFieldNames(Shortened(text), kube::LabelOf(pod, resources::kVerbLabel));
   }
   return fmt::format("it ended with code {}", kube::At<int>(end, "/exitCode", -1));
+}
+
+// Returns a container that runs on after kdb-backup has ended, such as a service mesh's proxy.
+// Native sidecars do not count: Kubernetes stops them.
+std::string LingeringContainer(const kube::Json& pod) {
+  if (EndOfContainer(pod).is_null()) return "";
+  for (const kube::Json& container : kube::PartAt(pod, "/status/containerStatuses")) {
+    if (kube::PartAt(container, "/state/running").is_null()) continue;
+    return kube::TextAt(container, "/name");
+  }
+  return "";
 }
 
 JobState StateOfPods(const std::vector<kube::Object>& pods) {
   JobState state;
   for (const kube::Object& pod : pods) {
     const std::string phase = kube::TextAt(*pod, "/status/phase");
+    if (const std::string other = LingeringContainer(*pod); phase == "Running" && !other.empty()) {
+      state.trouble = fmt::format(
+          "pod {}: kdb-backup has ended, but the container {} keeps the Job from ending. Make it "
+          "a native sidecar, or keep it out with podTemplate",
+          kube::NameOf(*pod), other);
+      continue;
+    }
     if (phase == "Succeeded") state.report = ReportIn(EndOfContainer(*pod));
     if (phase == "Running" || phase == "Succeeded") state.phase = JobState::Phase::kRunning;
     if (phase == "Failed") {
@@ -101,11 +147,18 @@ Outcome CheckStoreSecret(Scope& scope, const std::string& name, const std::strin
 }  // namespace
 
 JobState StateOfJob(const Scope& scope, const kube::Json& job) {
-  JobState state = StateOfPods(PodsOfJob(scope, job));
+  const std::vector<kube::Object> pods = PodsOfJob(scope, job);
+  JobState state = StateOfPods(pods);
   const kube::Json& failed = kube::ConditionOf(job, "Failed");
   const bool has_failed = kube::TextAt(failed, "/status") == "True";
   const kube::Json& end = has_failed ? failed : kube::ConditionOf(job, "Complete");
-  if (kube::TextAt(end, "/status") != "True") return state;
+  if (kube::TextAt(end, "/status") != "True") {
+    const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(job, "/metadata/creationTimestamp");
+    if (pods.empty() && age_s >= kPodPatienceSeconds) {
+      state.trouble = RefusalOfPods(scope, {kube::NameOf(job)});
+    }
+    return state;
+  }
   state.finished_s = SecondsAt(end, "/lastTransitionTime");
   const bool explained = has_failed ? !state.trouble.empty() : !state.report.is_null();
   if (!explained && scope.wall_millis / 1000 < state.finished_s + kReportPatienceSeconds) {
@@ -117,6 +170,20 @@ JobState StateOfJob(const Scope& scope, const kube::Json& job) {
     state.trouble = fmt::format("Job {}: {}", kube::NameOf(job), kube::TextAt(end, "/message"));
   }
   return state;
+}
+
+std::string WithFieldNames(const std::string& message, const std::string& verb) {
+  const bool restores = verb == "restore";
+  std::string text;
+  for (size_t at = 0; at < message.size();) {
+    const size_t end = message.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-", at);
+    const std::string word = message.substr(at, std::max<size_t>(end - at, 1));
+    const auto* found = std::ranges::find(kFlagFields, word, &FlagField::flag);
+    const bool known = found != std::end(kFlagFields) && (restores || !found->only_restore);
+    text += known ? fmt::format("spec.{}.{}", restores ? "restore" : "backup", found->field) : word;
+    at += word.size();
+  }
+  return text;
 }
 
 std::vector<kube::Object> BackupObjects(const Scope& scope, const kube::Kind& kind,

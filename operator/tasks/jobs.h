@@ -25,6 +25,9 @@ struct JobState {
 
 JobState StateOfJob(const Scope& scope, const kube::Json& job);
 
+// Replaces the flags in a message of this verb of kdb-backup by the fields that set them.
+std::string WithFieldNames(const std::string& message, const std::string& verb);
+
 // The cluster's Jobs or pods that run this verb of kdb-backup.
 std::vector<kube::Object> BackupObjects(const Scope& scope, const kube::Kind& kind,
                                         const std::string& verb);

@@ -46,11 +46,19 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
     }
   }
   if (incomplete.empty()) return std::nullopt;
+  const std::string message = RefusalOfPods(scope, incomplete);
+  if (message.empty()) return std::nullopt;
+  return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
+}
+
+}  // namespace
+
+std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners) {
   const auto events = scope.api.List(
       kube::kEvent, {.ns = scope.cluster.ns, .fields = "reason=FailedCreate,type=Warning"});
-  if (!events.ok()) return std::nullopt;
+  if (!events.ok()) return "";
   std::string message, newest;
-  for (const std::string& owner : incomplete) {
+  for (const std::string& owner : owners) {
     for (const kube::Json& event : kube::PartAt(*events, "/items")) {
       const std::string time = kube::TextAt(event, "/lastTimestamp");
       // A StatefulSet waits in this way for the claim of a member that is being replaced.
@@ -61,11 +69,8 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
       message = kube::TextAt(event, "/message");
     }
   }
-  if (message.empty()) return std::nullopt;
-  return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
+  return message;
 }
-
-}  // namespace
 
 std::optional<Problem> FindObstacle(const Scope& scope, const Gids& gids) {
   if (auto problem = FindMissingClass(scope, gids)) return problem;

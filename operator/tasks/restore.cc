@@ -6,8 +6,11 @@
 // the KDBCluster, so that a later one does not serve half of the data.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
+#include "absl/strings/str_split.h"
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
@@ -55,16 +58,64 @@ Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content) {
   return worst;
 }
 
+// `restored` is as in the status. Older operators recorded no store, so any store matches then.
+bool CameFrom(const kube::Json& restored, const api::Restore& restore) {
+  if (kube::TextAt(restored, "/source") != restore.Source()) return false;
+  return !restored.contains("store") ||
+         (kube::TextAt(restored, "/store") == restore.pods.store.Place() &&
+          kube::At<bool>(restored, "/allowStale", false) == restore.allow_stale);
+}
+
+Outcome RefuseOtherData(const Scope& scope, const kube::Json& restored) {
+  std::string content = "the data of cluster " + scope.cluster_id;
+  if (restored.contains("store")) {
+    content +=
+        fmt::format(", which another restore took from {}{}", kube::TextAt(restored, "/store"),
+                    kube::At<bool>(restored, "/allowStale", false) ? " with allowStale" : "");
+  }
+  Outcome refusal = VolumesInUse(scope, content);
+  if (scope.IsFounded()) refusal.message += ". To serve that data, remove spec.restore";
+  return refusal;
+}
+
+bool HasShardClaims(const Scope& scope) {
+  const auto claims = scope.store.Of(kube::kVolumeClaim, scope.cluster.ns, scope.cluster.name);
+  return std::ranges::any_of(claims, [](const kube::Object& claim) {
+    return GroupOfObject(*claim) != 0 && !kube::IsDeleting(*claim);
+  });
+}
+
+// Completes what the last status says about the restore. `identity` may be null.
+void NoteRestored(Scope& scope, const kube::Object& identity) {
+  const api::Cluster& cluster = scope.cluster;
+  kube::Json& restored = scope.restored;
+  if (restored.is_null()) {
+    if (!cluster.restore || identity == nullptr) return;
+    restored = resources::RestoredIn(*identity);
+    if (kube::TextAt(*identity, "/data/restoredBy") != cluster.uid) restored["keptVolumes"] = true;
+  }
+  if (restored.contains("source")) return;
+  // An older operator wrote this status.
+  if (cluster.restore) {
+    restored.update(cluster.restore->Request());
+  } else if (identity != nullptr) {
+    restored.update(resources::RestoredIn(*identity));
+  }
+}
+
 // Bootstrap deletes an identity whose volumes are gone. The restore begins after that.
 Outcome OnRecordedCluster(Scope& scope, const kube::Object& mark) {
   const api::Cluster& cluster = scope.cluster;
   const kube::Object identity = ConfigMapNamed(scope, resources::IdentityName(cluster));
-  const bool other = cluster.restore && identity && !IsFromSource(*identity, *cluster.restore);
+  const kube::Json recorded = identity ? resources::RestoredIn(*identity) : kube::Json::object();
+  const bool other = cluster.restore &&
+                     (identity ? !CameFrom(recorded, *cluster.restore) : scope.restored.is_null());
   scope.awaits_restore =
       other || (cluster.restore && cluster.cluster_id.empty() && !scope.IsFounded());
-  if (other && scope.IsFounded()) {
-    return VolumesInUse(scope, "the data of cluster " + scope.cluster_id);
+  if (other && (scope.IsFounded() || HasShardClaims(scope))) {
+    return RefuseOtherData(scope, recorded);
   }
+  if (!scope.awaits_restore) NoteRestored(scope, identity);
   return mark != nullptr && identity != nullptr ? DeleteMark(scope, *mark) : Done();
 }
 
@@ -115,15 +166,25 @@ std::string RestoreProgress(const Scope& scope) {
 }
 
 // The catalog of this pass may be older than the Job's end. AssignSlots must not act on that one.
-Outcome FinishRestore(Scope& scope, const kube::Json& report) {
+Outcome FinishRestore(Scope& scope, const api::Restore& restore, const kube::Json& report) {
   if (!scope.catalog || scope.roster.founding) {
     return Wait("WaitingForPods", "the restore has ended, but meta does not show its slots yet");
   }
+  scope.restored = restore.Request();
   if (const int64_t time_s = SecondsAt(report, "/time"); time_s != 0) {
-    scope.restored = {{"backup", kube::TextAt(report, "/backup")},
-                      {"time", tls::FormatTime(time_s)}};
+    scope.restored.update(
+        {{"backup", kube::TextAt(report, "/backup")}, {"time", tls::FormatTime(time_s)}});
   }
+  const std::vector<std::string> warnings = absl::StrSplit(
+      WithFieldNames(kube::TextAt(report, "/warnings"), "restore"), '\n', absl::SkipEmpty());
+  if (!warnings.empty()) scope.restored["warnings"] = warnings;
   return Done();
+}
+
+// The spec may have changed while the Job ran. Jobs of older operators have no annotation.
+bool RanOtherRequest(const kube::Json& job, const api::Restore& restore) {
+  const std::string request = kube::AnnotationOf(job, resources::kRequestAnnotation);
+  return !request.empty() && request != restore.Request().dump();
 }
 
 Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Json& job,
@@ -131,8 +192,8 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
   const JobState state = StateOfJob(scope, job);
   const std::string name = kube::NameOf(job);
   const bool owned = IsOwned(scope.cluster, job);
-  if (owned && state.phase == JobState::Phase::kSucceeded)
-    return FinishRestore(scope, state.report);
+  if (owned && state.phase == JobState::Phase::kSucceeded && !RanOtherRequest(job, restore))
+    return FinishRestore(scope, restore, state.report);
   const bool runs = state.phase == JobState::Phase::kRunning;
   if (!owned || (!runs && IsOutdatedJob(job, wanted))) {
     const Outcome outcome = DeleteJob(scope, job);
@@ -164,6 +225,7 @@ Outcome RestoreData(Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
   const std::string name = resources::RestoreName(cluster);
   const kube::Object mark = ConfigMapNamed(scope, name);
+  scope.restored = kube::PartAt(cluster.status, "/restored");
   if (!scope.cluster_id.empty()) return OnRecordedCluster(scope, mark);
   if (!cluster.restore && mark == nullptr) return Done();
   scope.awaits_restore = true;

@@ -87,7 +87,7 @@ struct Scope {
 
   // RestoreData sets these.
   bool awaits_restore = false;  // no client may be served yet
-  kube::Json restored = {};     // for status.restored, in the pass that finds the Job finished
+  kube::Json restored = {};     // for status.restored; null: no restore has ended
   // ReadBackups sets it.
   BackupRecord backups = {};
 

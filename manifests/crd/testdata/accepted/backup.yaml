@@ -9,4 +9,4 @@ spec:
     keep: 36h
     verifySchedule: 0 4 * * 0
     scratch: {size: 100Gi}
-  restore: {store: {claimName: backups}, clusterID: 0a1b2c, time: "2026-12-27T21:45:00.5+01:00"}
+  restore: {store: {claimName: backups}, clusterID: 0a1b2c, time: "2026-12-27T21:45:00.5+01:00", allowStale: true}
