@@ -96,6 +96,7 @@ func repairWhileScalingWaits(e *env) {
 
 // holdScaleOut while a client depends on a transaction over two slots.
 func holdScaleOut(e *env) {
+	defer e.useOperator(e.root)
 	s := e.startScaling(fewKeys)
 	if _, err := s.client.TxPipelined(e.ctx, func(p redis.Pipeliner) error {
 		p.Decr(e.ctx, "account:alice")
@@ -113,6 +114,7 @@ func holdScaleOut(e *env) {
 	})
 	s.setCount(2)
 	e.awaitScalingReason("CrossGroupCommands")
+	s.forgetCounts()
 	e.sleep(aftermath)
 	kdb := e.kdb("my")
 	held := kind.ConditionOf(kdb.Status.Conditions, "Progressing")
@@ -125,6 +127,31 @@ func holdScaleOut(e *env) {
 	e.upgradeChart("--reuse-values", "--set", "shards.allowCrossGroup=true")
 	s.awaitGroups(2)
 	s.finish()
+}
+
+// forgetCounts restarts the proxies and the operator, rolls the release back to one group, and asks for two again.
+func (s *scaled) forgetCounts() {
+	e := s.e
+	e.upgradeChart("--reuse-values", "--set", "config.proxy.log-level=info")
+	e.useOperator(e.root, "--set=leaseDeadline=20s")
+	e.until(recovery, "the lease lasts 30 s", func() string {
+		lease := e.run("kubectl", "get", "lease", operator, "--namespace="+operatorNamespace, "--output=jsonpath={.spec.leaseDurationSeconds}")
+		if lease != "30" {
+			return "it lasts " + lease
+		}
+		return ""
+	})
+	e.until(recovery, "meta has forgotten the transaction", func() string {
+		if out := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "rebalance", "--dry-run"); strings.Contains(strings.ToLower(out), "exec") {
+			return out
+		}
+		return ""
+	})
+	e.run(e.helm, "rollback", "my", "1", "--namespace="+e.namespace)
+	e.until(recovery, "the count is 1 again", func() string { return e.kdb("my").Unfinished() })
+	s.setCount(2)
+	e.awaitWhole(allPods)
+	s.pods = e.podUIDs(ofMy)
 }
 
 // awaitScalingReason logs what a user sees then.

@@ -20,6 +20,19 @@ class ScalingChecksTest : public ScalingFixture {
     count.set_atomic(atomic);
     count.set_count(5);
   }
+  // The operator sees a transaction, and then meta forgets it.
+  void CountAndForget() {
+    CountCrossSlot("exec", true);
+    Rounds(1);
+    servers_.cross_slot.clear_counts();
+  }
+  void ExpectHeld() {
+    for (int i = 0; i < 12; ++i) {
+      Rounds(1);
+      ASSERT_EQ(Status()["scaling"]["reason"], "CrossGroupCommands");
+    }
+    EXPECT_THAT(ObjectsOf(2), IsEmpty());
+  }
 };
 
 TEST_F(ScalingChecksTest, AtomicCommandsAcrossSlotsHoldTheFirstScaleOutUntilItIsAllowed) {
@@ -38,6 +51,68 @@ TEST_F(ScalingChecksTest, AtomicCommandsAcrossSlotsHoldTheFirstScaleOutUntilItIs
   EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
   EXPECT_THAT(Events(),
               ElementsAre("Warning CrossGroupCommands", "Normal ScalingOut", "Normal Scaled"));
+}
+
+TEST_F(ScalingChecksTest, NoRestartOrRollbackEndsTheHold) {
+  Found(1);
+  SetCount(2);
+  CountAndForget();
+  for (const char* change : {R"({"config": {"proxy": {"log-level": "info"}}})",
+                             R"({"config": {"meta": {"log-level": "debug"}}})",
+                             R"({"proxy": {"replicas": 0}})", R"({"proxy": {"replicas": 2}})"}) {
+    SCOPED_TRACE(change);
+    PatchSpec(change);
+    Restart();
+    ExpectHeld();
+  }
+  for (const char* away : {R"({"shards": {"count": 1}})", R"({"hibernate": true})"}) {
+    SCOPED_TRACE(away);
+    PatchSpec(away);
+    Rounds(4);
+    PatchSpec(R"({"shards": {"count": 2}, "hibernate": false})");
+    Rounds(3);
+    ExpectHeld();
+  }
+}
+
+TEST_F(ScalingChecksTest, NorDoesANewKdbClusterOnTheSameVolumes) {
+  Found(1);
+  CountAndForget();
+  EXPECT_FALSE(Get(kube::kConfigMap, "my-cross-group")["metadata"].contains("ownerReferences"));
+  Delete(kube::kCluster, "my");
+  CreateCluster(R"({"shards": {"count": 2}})");
+  Rounds(3);
+  ExpectHeld();
+}
+
+TEST_F(ScalingChecksTest, ANewImageBesideTheNewCountDoesNotHideTheCommands) {
+  Found(1);
+  PatchSpec(R"({"image": "eraftkdb/eraftkdb:0.2.0", "shards": {"count": 2}})");
+  CountAndForget();
+  ExpectHeld();
+}
+
+TEST_F(ScalingChecksTest, DeletingTheRecordEndsTheHoldOnlyIfTheCountsAreGone) {
+  Found(1);
+  CountCrossSlot("exec", true);
+  SetCount(2);
+  Rounds(1);
+  EXPECT_THAT(Message("Progressing"), HasSubstr("delete the ConfigMap my-cross-group"));
+  Delete(kube::kConfigMap, "my-cross-group");
+  ExpectHeld();
+  servers_.cross_slot.clear_counts();
+  Delete(kube::kConfigMap, "my-cross-group");
+  Converge();
+  EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
+}
+
+TEST_F(ScalingChecksTest, TheRecordGoesWithTheSecondGroupAndBindsNoOtherCluster) {
+  Found(1);
+  CountAndForget();
+  Patch(kube::kConfigMap, "my-cross-group", {{"data", {{"clusterID", "earlier"}}}});
+  SetCount(2);
+  Converge();
+  EXPECT_FALSE(Has(kube::kConfigMap, "my-cross-group"));
 }
 
 TEST_F(ScalingChecksTest, ACommandThatComesWhileTheNewGroupStartsHoldsItToo) {

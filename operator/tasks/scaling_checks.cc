@@ -15,29 +15,6 @@ namespace {
 // Leaders report every second.
 constexpr uint64_t kOldestReportMs = 30'000;
 
-Outcome CheckCrossGroup(Scope& scope) {
-  const api::Cluster& cluster = scope.cluster;
-  if (cluster.allow_cross_group || cluster.shard_groups == 1) return Done();
-  if (SlotOwners(*scope.catalog).size() > 1) return Done();
-  const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
-  if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
-  std::vector<std::string> commands;
-  for (const metapb::CrossSlotCount& count : seen->counts()) {
-    if (count.atomic() && count.count() > 0) commands.push_back(count.command());
-  }
-  if (commands.empty()) {
-    if (seen->complete()) return Done();
-    return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta");
-  }
-  // The counts stay out of the message: they change all the time.
-  return Fail("CrossGroupCommands",
-              fmt::format("clients use keys of several slots in: {}. With more than one group, "
-                          "these commands can fail with CROSSSLOT. `kdbctl rebalance --dry-run` "
-                          "shows examples. Give such keys a common {{tag}} and restart the "
-                          "proxies, or set spec.shards.allowCrossGroup to scale out anyway",
-                          fmt::join(commands, ", ")));
-}
-
 const metapb::GroupUsage* UsageOf(const Scope& scope, uint64_t gid) {
   for (const metapb::GroupUsage& usage : scope.moves->groups()) {
     if (usage.gid() == gid && usage.age_ms() <= kOldestReportMs) return &usage;
@@ -83,11 +60,12 @@ Outcome CheckMeta(const Scope& scope) {
 }
 
 Outcome CheckScaling(Scope& scope) {
+  if (Outcome outcome = CheckRecordedCommands(scope); !outcome.done()) return outcome;
   if (const auto pending = PendingRestart(scope)) {
     return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending));
   }
   if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
-  return CheckCrossGroup(scope);
+  return CheckCountedCommands(scope);
 }
 
 // Meta knows the size of a group, not of a slot: a group's slots count as equally large.

@@ -17,8 +17,12 @@ std::string ScalingReason(const Scope& scope);
 // Meta can move slots, and its leader has confirmed the catalog.
 Outcome CheckMeta(const Scope& scope);
 
-// All pods run the newest template, and CheckMeta holds. If one group has all slots and more are
-// chosen, clients must also use no command that would fail across groups.
+// If one group has all slots and more are chosen, clients must have used no command that would fail
+// across groups. The first check reads what RecordCrossGroup has kept, and the second asks meta.
+Outcome CheckRecordedCommands(Scope& scope);
+Outcome CheckCountedCommands(Scope& scope);
+
+// All pods run the newest template, and the three checks above hold.
 Outcome CheckScaling(Scope& scope);
 
 // The data of the groups that `gids` leaves out fits on the others' disks, below disk-warn. Needs

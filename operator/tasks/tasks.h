@@ -18,6 +18,8 @@ Outcome KeepCertificates(Scope& scope);
 Outcome ChooseTls(Scope& scope);
 // Asks all servers and meta for their state, and decides which groups the cluster should have.
 Outcome AskServers(Scope& scope);
+// Records the commands that would fail across groups, before a restart resets their counts.
+Outcome RecordCrossGroup(Scope& scope);
 // Applies or deletes the NetworkPolicies.
 Outcome KeepNetworkPolicy(Scope& scope);
 // Applies the objects of meta and of the core groups.
@@ -97,6 +99,7 @@ inline constexpr Task kTasks[] = {
     {.name = "certificates", .run = KeepCertificates, .looks = true},
     {.name = "tls", .run = ChooseTls, .looks = true},
     {.name = "servers", .run = AskServers, .looks = true},
+    {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
     {"restore", RestoreData, {"finalizer"}},
