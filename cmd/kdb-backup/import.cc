@@ -34,18 +34,16 @@ class Importer {
     KDB_ASSIGN_OR_RETURN(databases_, backup::DatabaseChoice::Parse(flags_.databases, UINT64_MAX));
     KDB_RETURN_IF_ERROR(OpenFile());
     KDB_ASSIGN_OR_RETURN(limits_, Connect());
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const backup::SurveyOptions options{
-        .limits = limits_, .databases = databases_, .now_ms = now / std::chrono::milliseconds(1)};
-    const auto open = [this](uint64_t offset) { return Read("checking", offset); };
-    KDB_ASSIGN_OR_RETURN(survey_, backup::SurveyFile(open, options));
+    KDB_RETURN_IF_ERROR(SurveyAndReconnect());
+    KDB_ASSIGN_OR_RETURN(limits_, backup::ProbeLimits(*target_, survey_));
+    if (!survey_.Fits(limits_)) KDB_RETURN_IF_ERROR(SurveyAndReconnect());
     Print(stdout, "{}", backup::Describe(survey_));
     if (!survey_.obstacles.empty() && !flags_.skip) {
       return absl::FailedPreconditionError(
-          "the file has data that cannot be imported; pass --skip to import the rest");
+          "the file has data that cannot be imported; if a setting is named above, raise it on the "
+          "proxy; or pass --skip to import the rest");
     }
-    // The survey can take minutes. Meanwhile, the connection may have ended or keys may have come.
-    return Connect().status();
+    return absl::OkStatus();
   }
 
   absl::Status Load() {
@@ -66,6 +64,16 @@ class Importer {
   }
 
  private:
+  absl::Status SurveyAndReconnect() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    const backup::SurveyOptions options{
+        .limits = limits_, .databases = databases_, .now_ms = now / std::chrono::milliseconds(1)};
+    const auto open = [this](uint64_t offset) { return Read("checking", offset); };
+    KDB_ASSIGN_OR_RETURN(survey_, backup::SurveyFile(open, options));
+    // The survey can take minutes. Meanwhile, the connection may have ended or keys may have come.
+    return Connect().status();
+  }
+
   absl::Status OpenFile() {
     std::error_code unknown;  // Open reports it
     const std::filesystem::file_status status = std::filesystem::status(flags_.path, unknown);
@@ -104,7 +112,7 @@ class Importer {
       Print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
             total >> 20);
     };
-    return {backup::FileSource(*file_, offset, show), {.string_bytes = limits_.element_bytes()}};
+    return {backup::FileSource(*file_, offset, show), {.string_bytes = limits_.string_bytes()}};
   }
 
   const ImportFlags& flags_;

@@ -93,16 +93,35 @@ def largest_elements(tool, client, to):
     large = b"x" * (16 << 20)
     for words in (("FLUSHALL",), ("RPUSH", "list", "first", large), ("PEXPIREAT", "list", YEAR_2100_MS),
                   ("XADD", "stream", "1-1", "f", b"v" * 16378), ("XADD", "stream", "2-1", "a", large),
+                  ("XGROUP", "CREATE", "stream", large, "1-1", "ENTRIESREAD", 1),
+                  ("XADD", "read", "1-1", "f", "v"), ("XGROUP", "CREATE", "read", "g", 0),
+                  ("XREADGROUP", "GROUP", "g", large, "STREAMS", "read", ">"),
                   ("FUNCTION", "LOAD", "#!lua name=valkey\nserver.register_function('hi', function() return server.call('ping') end)")):
         run_all(client, [words])  # one at a time, so that each has its whole deadline
-    keys = keys_of(client)
+
+    def without_idle_times():
+        return keys_of(client) | {(0, b"read"): client.run("XPENDING", "read", "g")}
+
+    keys = without_idle_times()
     tool.run("create")
     tool.refused('the key "stream"', "export", "large.rdb")
     tool.run("export", "large.rdb", "--for", "eraftkdb")
     client.check("FLUSHALL", OK)
     tool.run("import", "large.rdb", *to)
-    expect_keys("the largest elements", keys_of(client), keys)
+    expect_keys("the largest elements", without_idle_times(), keys)
     client.check("FCALL hi 0", b"+PONG")
+
+
+def beyond_the_settings(test, tool, to):
+    """The import learns the proxy's limits, and names them before it writes."""
+    def text(size):
+        return b"\x80" + size.to_bytes(4, "big") + b"x" * size
+
+    items = b"\0" + text((1 << 20) + 1) + text(1) + b"\4\1h\1" + 2 * text(16 << 20)
+    (test.work / "beyond.rdb").write_bytes(b"REDIS0010" + items + b"\xff" + bytes(8))
+    output = tool.refused("Nothing was written", "import", "beyond.rdb", *to, "--replace")
+    for words in ("max-key (1048576 bytes): 1", "max-request (33554432 bytes): 1"):
+        expect(output, words in output, True)
 
 
 def refusals(test, tool):
@@ -164,6 +183,7 @@ def export(test):
         expect("the imported functions", libraries(source), functions)
         one_database(tool, source, to, first, keys)
         largest_elements(tool, source, to)
+        beyond_the_settings(test, tool, to)
         bad_days(test, tool, first)
         refusals(test, tool)
         test.add(keys=len(keys))

@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kFileHeaderBytes = 9;
 constexpr int kFirstVersionWithChecksum = 5;
+constexpr int kFirstVersionWithTemplates = 15;
 constexpr size_t kTransferMarkBytes = 40;
 
 absl::Status AppendOnlyFile() {
@@ -65,6 +66,24 @@ bool IsVersionText(std::string_view text) {
 
 }  // namespace
 
+// Dragonfly writes older versions, and gives the same numbers to types of its own.
+bool FileReader::MayHaveTemplates() const {
+  return dialect_ == Dialect::kRedis && version_ >= kFirstVersionWithTemplates;
+}
+
+absl::StatusOr<Decoded> FileReader::Decode(Input& in, Sink sink) const {
+  if (HashTemplates::Decodes(type_)) return templates_.Decode(in, type_, sink);
+  return DecodeValue(in, type_, dialect_, sink, Container::kFile);
+}
+
+absl::StatusOr<Decoded> FileReader::ReadValueAgain(Input& again, Sink sink) const {
+  const auto type = static_cast<Type>(again.Byte());
+  again.SkipString();
+  KDB_RETURN_IF_ERROR(again.status());
+  if (type != type_) return absl::DataLossError("it changed while it was read");
+  return Decode(again, sink);
+}
+
 void FileReader::ReadHeader() {
   std::string header;
   while (header.size() < kFileHeaderBytes && !in_.Peek().empty()) in_.Append(1, &header);
@@ -88,11 +107,13 @@ void FileReader::ReadProperty() {
   if ((name == "aof-base" || name == "aof-preamble") && value == "1") in_.Fail(AppendOnlyFile());
   if (name == "redis-ver" && IsVersionText(value)) origin_ = "Redis " + value;
   if (name == "valkey-ver" && IsVersionText(value)) origin_ = "Valkey " + value;
+  if (name == "keydb-subexpire-when") ++expiring_members_;
 }
 
 void FileReader::ReadKey(Type type) {
   record_.offset = in_.offset() - 1;
-  const std::optional<Kind> kind = KindOf(type, dialect_);
+  const bool has_template = MayHaveTemplates() && HashTemplates::Decodes(type);
+  const std::optional<Kind> kind = has_template ? Kind::kHash : KindOf(type, dialect_);
   if (!kind) {
     return in_.Fail(absl::UnimplementedError(
         fmt::format("unknown type {} at offset {}", static_cast<int>(type), record_.offset)));
@@ -134,6 +155,10 @@ void FileReader::ReadEnd() {
 bool FileReader::ReadItem() {
   const uint8_t first = in_.Byte();
   switch (static_cast<Opcode>(first)) {
+    case Opcode::kHashTemplate:
+      if (!MayHaveTemplates()) break;
+      templates_.Define(in_);
+      return false;
     case Opcode::kSlotSizes:
       SkipLengths(in_, 3);
       return false;

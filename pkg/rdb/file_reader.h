@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "pkg/rdb/decoder.h"
+#include "pkg/rdb/hash_templates.h"
 
 namespace kdb::rdb {
 
@@ -31,22 +32,26 @@ struct Record {
 // UNIMPLEMENTED for content that it cannot pass. Each message says what was found. Not thread-safe.
 class FileReader {
  public:
-  explicit FileReader(Input& in) : in_(in) {}
+  explicit FileReader(Input& in, size_t max_template_bytes = kMaxTemplateBytes)
+      : in_(in), templates_(max_template_bytes) {}
 
   // Returns the next record, which is valid until the next call. After a key, call ReadValue first.
   // kEnd comes only if the checksum is right and no other data follows it.
   absl::StatusOr<const Record*> Next();
-  absl::StatusOr<Decoded> ReadValue(Sink sink) {
-    return DecodeValue(in_, type_, dialect_, sink, Container::kFile);
-  }
+  absl::StatusOr<Decoded> ReadValue(Sink sink) { return Decode(in_, sink); }
+  // Reads the last key's value once more. `again` has the file from that key's offset on.
+  absl::StatusOr<Decoded> ReadValueAgain(Input& again, Sink sink) const;
 
   // Names the server that wrote the file, such as "Redis 7.4.7". Valid after the first record.
   const std::string& origin() const { return origin_; }
-  Dialect dialect() const { return dialect_; }
   // Valid after kEnd. Redis can be set to write no checksum.
   bool has_checksum() const { return has_checksum_; }
+  // Counts the members to which KeyDB has given an expiry. ReadValue yields them without it.
+  uint64_t expiring_members() const { return expiring_members_; }
 
  private:
+  bool MayHaveTemplates() const;
+  absl::StatusOr<Decoded> Decode(Input& in, Sink sink) const;
   void ReadHeader();
   // Returns whether record_ is complete.
   bool ReadItem();
@@ -56,10 +61,12 @@ class FileReader {
   void ReadEnd();
 
   Input& in_;
+  HashTemplates templates_;
   int version_ = 0;
   Dialect dialect_ = Dialect::kRedis;
   std::string origin_;
   bool has_checksum_ = false;
+  uint64_t expiring_members_ = 0;
   Record record_;
   Type type_ = Type::kString;
   std::optional<int64_t> next_expire_ms_;

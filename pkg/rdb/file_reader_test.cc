@@ -8,6 +8,8 @@
 #include <sstream>
 
 #include "pkg/rdb/describe_test.h"
+#include "pkg/rdb/output.h"
+#include "pkg/rdb/packed.h"
 
 namespace kdb::rdb {
 namespace {
@@ -168,6 +170,95 @@ TEST(FileReader, CountsTheEntriesOfAStreamWithAWrongLength) {
   const std::string right = ReadAll(FileOf(start + counters)).value().keys;
   for (const std::string& wrong : {"\3\5\0\5\0\0\0\1\0"s, "\0\5\0\5\0\0\0\0\0"s}) {
     EXPECT_EQ(ReadAll(FileOf(start + wrong)).value().keys, right);
+  }
+}
+
+std::string PackedItems(std::initializer_list<std::string_view> items) {
+  ListpackWriter listpack;
+  for (const std::string_view item : items) listpack.Add(item);
+  std::string bytes;
+  AppendString(bytes, listpack.Finish());
+  return bytes;
+}
+
+// Template 300 has the fields 7 and xy.
+std::string FileWithTemplate(const std::string& items) {
+  return FileOf("\xF2\x41\x2C\2\xC0\7\2xy" + items, "REDIS0015");
+}
+
+TEST(FileReader, ReadsHashesWithTemplates) {
+  const std::string packed_names = "\0"s + PackedItems({"7", "xy"});
+  const std::string plain_names = "\1\2\xC0\7\2xy";
+  const std::string plain_values = "\1v\xC0\5";
+  for (const std::string& hash :
+       {"\x1D\1h" + packed_names + PackedItems({"9", "v", "5"}),
+        "\x1D\1h" + plain_names + PackedItems({"9", "v", "5"}),
+        "\x1E\1h" + PackedItems({"300", "v", "5"}), "\x1F\1h" + packed_names + plain_values,
+        "\x1F\1h" + plain_names + plain_values, "\x20\1h\x41\x2C" + plain_values}) {
+    const std::string file = FileWithTemplate("\xFE\3\xFD\2\0\0\0"s + hash);
+    const absl::StatusOr<Content> content = ReadAll(file, 1);
+    ASSERT_TRUE(content.ok()) << content.status();
+    EXPECT_EQ(content->keys, "3 h expires 2000\n3 h hash '7' 'v' -1\n3 h hash 'xy' '5' -1\n");
+    for (size_t i = 9; i < file.size(); ++i) {
+      EXPECT_TRUE(absl::IsOutOfRange(ReadAll(file.substr(0, i)).status())) << i;
+    }
+    EXPECT_TRUE(absl::IsUnimplemented(DescribePayload(Sealed(hash[0] + hash.substr(3))).status()));
+  }
+}
+
+TEST(FileReader, RefusesAHashThatDoesNotFitItsTemplate) {
+  const std::pair<std::string, const char*> kCases[] = {
+      {"\x20\1h\5\1v\1w", "an unknown hash template"},
+      {"\x1E\1h" + PackedItems({"-1", "v", "w"}), "an unknown hash template"},
+      {"\x1E\1h" + PackedItems({"id", "v", "w"}), "a damaged container of values"},
+      {"\x1E\1h" + PackedItems({"300", "v"}), "fewer values"},
+      {"\x1E\1h" + PackedItems({"300", "v", "w", "x"}), "a damaged container of values"},
+      {"\x1F\1h\2", "an unknown layout"},
+      {"\x1F\1h\0\1x"s, "a damaged container of field names"},
+      {"\xF2\x41\x2C\1\1x", "comes twice"},
+      {"\xF2\1\0"s, "without fields"}};
+  for (const auto& [items, words] : kCases) {
+    EXPECT_THAT(ErrorOf(FileWithTemplate(items)), HasSubstr(words));
+  }
+}
+
+TEST(FileReader, SkipsAHashWithAnOversizedNameOrValue) {
+  const std::string file =
+      FileWithTemplate("\xF2\1\2\1x\4long\x20\1h\1\1v\1w\x20\1h\x41\x2C\4long\1w\x1E\1h" +
+                       PackedItems({"300", "v", "w"}));
+  Input in(file, {.string_bytes = 3});
+  FileReader reader(in);
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_EQ(reader.Next().value()->text, "h");
+    const Decoded hash = reader.ReadValue([](const Element&) { return absl::OkStatus(); }).value();
+    EXPECT_TRUE(hash.oversized);
+    EXPECT_EQ(hash.elements, 0u);
+  }
+  EXPECT_EQ(reader.Next().value()->what, Record::What::kEnd);
+}
+
+TEST(FileReader, BoundsTheMemoryOfTemplates) {
+  std::string many_templates;
+  for (uint64_t id = 1000; id < 11'000; ++id) {
+    AppendLength(many_templates += '\xF2', id);
+    many_templates += "\1\1x";
+  }
+  std::string many_names = "\xF2\1";
+  AppendLength(many_names, 300'000);
+  many_names.append(300'000, '\0');
+  for (const std::string& items : {many_templates, many_names}) {
+    const std::string file = FileWithTemplate(items);
+    EXPECT_TRUE(ReadAll(file).ok());
+    Input in(file, {});
+    EXPECT_THAT(FileReader(in, 1 << 20).Next().status().ToString(),
+                HasSubstr("need more than 1 MiB of memory"));
+  }
+}
+
+TEST(FileReader, TakesNoTypeOfAnotherServerForATemplate) {
+  for (const char* header : {"REDIS0011", "VALKEY080"}) {
+    EXPECT_EQ(ErrorOf(FileOf("\x1F\1h\1\1\1x\1v", header)), "unknown type 31 at offset 9");
+    EXPECT_EQ(ErrorOf(FileOf("\xF2\1\1\1x", header)), "unknown type 242 at offset 9");
   }
 }
 

@@ -6,6 +6,7 @@
 namespace kdb::rdb {
 
 enum class Opcode : uint8_t {
+  kHashTemplate = 242,
   kKeyMetadata = 243,  // in Valkey: a slot that is being imported
   kSlotSizes = 244,
   kLibrary = 245,

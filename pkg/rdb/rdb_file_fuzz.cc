@@ -20,7 +20,7 @@ std::string Summary(std::string_view file, size_t chunk_bytes) {
         return chunk;
       },
       {.string_bytes = 1 << 16});
-  rdb::FileReader reader(in);
+  rdb::FileReader reader(in, /*max_template_bytes=*/1 << 10);
   std::string summary;
   const auto note = [&summary](const rdb::Element& element) {
     summary += std::to_string(rdb::EncodedBytes(element));
@@ -42,7 +42,10 @@ std::string Summary(std::string_view file, size_t chunk_bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
   // With a header in front, random bytes reach the records too.
-  for (const std::string& file : {input, "REDIS0014" + input, "VALKEY080" + input}) {
+  const std::string hash_of_template = "REDIS0015\xF2\1\2\1x\1y\x20\1k\1";
+  for (const std::string& file :
+       {input, "REDIS0015" + input, "VALKEY080" + input, "REDIS0015\xF2" + input,
+        "REDIS0015\x1F\1k" + input, hash_of_template + input}) {
     KDB_CHECK(Summary(file, 3) == Summary(file, file.size()));
   }
   return 0;

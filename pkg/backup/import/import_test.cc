@@ -5,6 +5,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "pkg/backup/import/large_element.h"
 #include "pkg/backup/import/loader.h"
 #include "pkg/backup/import/target.h"
 #include "pkg/base/status.h"
@@ -86,7 +87,7 @@ class Import : public ::testing::Test {
     return absl::OkStatus();
   }
   rdb::Input Open(std::string_view file, uint64_t offset) const {
-    return {file.substr(offset), {.string_bytes = checks_.limits.element_bytes()}};
+    return {file.substr(offset), {.string_bytes = checks_.limits.string_bytes()}};
   }
   void Choose(const Words& words) {
     checks_.databases = DatabaseChoice::Parse(words, UINT64_MAX).value();
@@ -126,13 +127,14 @@ TEST_F(Import, ListsAndOmitsWhatTheClusterCannotTake) {
 }
 
 TEST_F(Import, OmitsAllOfAKeyWithAnOversizedElement) {
-  checks_.limits = {.key_bytes = 3, .argument_bytes = 300};
+  checks_.limits = {.argument_bytes = 300, .key_bytes = 3};
   options_.parts.elements = 1;
   std::string items = "\0\4na\ne\1v"s + "\1\1l\3\1x\1y";
   rdb::AppendString(items, std::string(301, 'z'));
   items += "\0\1s"s + Encoded(std::string(601, 'z'));
   ASSERT_TRUE(Load(FileWith(items + "\0\1k\1v"s)).ok());
-  EXPECT_THAT(Describe(survey_), HasSubstr("a name of more than 3 bytes: 1 (\"na\\x0ae\")"));
+  EXPECT_THAT(Describe(survey_),
+              HasSubstr("a name too large for max-key (3 bytes): 1 (\"na\\x0ae\")"));
   EXPECT_THAT(Describe(survey_), HasSubstr("max-bulk (300 bytes): 2 (\"l\", \"s\")"));
   EXPECT_THAT(proxy_.commands, ElementsAre(Words{"SET", "k", "v"}));
 }
@@ -207,13 +209,65 @@ TEST_F(Import, SendsLargeElementsInCommandsOfTheirType) {
 }
 
 TEST_F(Import, CountsTheKeyAndTheFramingOfALargeElement) {
-  checks_.limits.argument_bytes = 300;
+  checks_.limits = {.argument_bytes = 300, .request_bytes = 600};
   // HSET h FIELD VALUE has 37 bytes beside these two.
   const std::string hash = "\4\1h\1" + Encoded(std::string(300, 'f'));
   EXPECT_THAT(Check(FileWith(hash + Encoded(std::string(263, 'v')))),
               HasSubstr("keys in database 0: 1"));
   EXPECT_THAT(Check(FileWith(hash + Encoded(std::string(264, 'v')))),
-              HasSubstr("max-bulk (300 bytes): 1 (\"h\")"));
+              HasSubstr("max-request (600 bytes): 1 (\"h\")"));
+}
+
+TEST_F(Import, SendsGroupsAndConsumersWithLongNamesInCommandsOfTheirOwn) {
+  checks_.limits.argument_bytes = 1000;
+  const std::string name(1000, 'n');
+  const std::vector<std::string_view> fields = {"f", "v"};
+  rdb::StreamEncoder encoder;
+  for (const rdb::Element& element : std::initializer_list<rdb::Element>{
+           rdb::StreamEntry{{5, 1}, fields}, rdb::StreamInfo{{5, 1}, {}, 1},
+           rdb::Group{name, {5, 1}, 1}, rdb::Consumer{"c"}, rdb::Pending{{5, 1}, 77, 3},
+           rdb::Group{"g", {}}, rdb::Consumer{name}, rdb::Consumer{"short", 8, 9}}) {
+    encoder.Add(element);
+  }
+  std::string item = "\x15\1x";
+  encoder.Finish(item);
+  ASSERT_EQ(Load(FileWith(item)), absl::OkStatus());
+  ASSERT_THAT(CommandNames(),
+              ElementsAre("RESTORE", "XGROUP", "XGROUP", "XCLAIM", "RESTORE", "XGROUP", "RESTORE"));
+  EXPECT_EQ(proxy_.commands[1], (Words{"XGROUP", "CREATE", "x", name, "5-1", "ENTRIESREAD", "1"}));
+  EXPECT_EQ(proxy_.commands[3], (Words{"XCLAIM", "x", name, "c", "0", "5-1", "FORCE", "JUSTID",
+                                       "TIME", "77", "RETRYCOUNT", "3"}));
+  EXPECT_EQ(proxy_.commands[5], (Words{"XGROUP", "CREATECONSUMER", "x", "g", name}));
+  EXPECT_THAT(rdb::DescribePayload(proxy_.commands[6][3]).value(),
+              ElementsAre("info 5-1 0-0 1", "group g 0-0 -1", "consumer g 'short' 8 9"));
+}
+
+TEST_F(Import, LearnsMaxKeyAndMaxRequestOnlyIfTheFileMayExceedThem) {
+  checks_.limits.argument_bytes = 1000;
+  Check(FileWith("\0\1k\1v"s));
+  EXPECT_TRUE(survey_.Fits(ProbeLimits(target_, survey_).value()));
+  EXPECT_TRUE(proxy_.commands.empty());
+
+  const std::string text = Encoded(std::string(1000, 'z'));
+  const std::string file = FileWith('\0' + text + "\1v\4\1h\1" + text + text);
+  EXPECT_THAT(Check(file), HasSubstr("keys in database 0: 2"));
+  EXPECT_TRUE(survey_.Fits(ProbeLimits(target_, survey_).value()));
+  ASSERT_THAT(CommandNames(), ElementsAre("RESTORE", "PING"));
+  const std::vector<std::string_view> ping(proxy_.commands[1].begin(), proxy_.commands[1].end());
+  EXPECT_GE(RequestBytes(ping), survey_.largest_request_bytes);
+
+  proxy_.replies = {
+      {2, "-ERR a key of 1000 bytes exceeds the limit of 512 bytes (setting max-key)\r\n"},
+      {3, "-ERR a command exceeds the limit of 2000 bytes (setting max-request)\r\n"}};
+  checks_.limits = ProbeLimits(target_, survey_).value();
+  EXPECT_FALSE(survey_.Fits(checks_.limits));
+  EXPECT_THAT(Check(file), ::testing::AllOf(HasSubstr("max-key (512 bytes): 1 (\"zzz"),
+                                            HasSubstr("max-request (2000 bytes): 1 (\"h\")")));
+}
+
+TEST_F(Import, AdvisesNoSettingThatCannotHelp) {
+  const std::string value = Encoded(std::string(wire::kMaxRequestBytes + 1, 'z'));
+  EXPECT_THAT(Check(FileWith("\0\1k"s + value)), HasSubstr("47 MiB, which no setting allows: 1"));
 }
 
 TEST_F(Import, SendsAnEntryWithVeryManyFieldsAsXadd) {
@@ -235,6 +289,26 @@ TEST_F(Import, FindsAMemberTwiceAnywhereInALargeCollection) {
     EXPECT_THAT(Check(FileWith(items + Encoded(std::to_string(i)))), HasSubstr("member twice"))
         << i;
   }
+}
+
+TEST_F(Import, SendsAHashWithATemplateAsAPlainOne) {
+  checks_.compared_members = 4;
+  const auto file = [](const char* last_name) {
+    return "REDIS0015\xF2\1\5\1p\1q\1r\1s\1"s + last_name + "\x20\1h\1\1v\1w\1x\1y\1z\xFF" +
+           std::string(8, '\0');
+  };
+  ASSERT_EQ(Load(file("t")), absl::OkStatus());
+  const std::string payload = rdb::Sealed("\4\5\1p\1v\1q\1w\1r\1x\1s\1y\1t\1z", 10);
+  EXPECT_THAT(proxy_.commands,
+              ElementsAre(Words{"RESTORE", "h", "0", payload, "REPLACE", "ABSTTL"}));
+  EXPECT_THAT(Check(file("p")), HasSubstr("member twice"));
+}
+
+// Snapchat/KeyDB#154.
+TEST_F(Import, WarnsOfMembersThatLoseTheirExpiry) {
+  const std::string expiry = "\xFA" + Encoded("keydb-subexpire-key") + "\1m\xFA" +
+                             Encoded("keydb-subexpire-when") + Encoded("1900000000000");
+  EXPECT_THAT(Check(FileWith("\2\1s\1\1m" + expiry)), HasSubstr("EXPIREMEMBER: 1\n"));
 }
 
 TEST_F(Import, ChoosesAndRenamesDatabases) {

@@ -137,14 +137,15 @@ class Loader {
     PartLimits part_limits = options_.parts;
     part_limits.bytes = std::min(part_limits.bytes, limits.payload_bytes() / 2);
     ValueParts parts(key.kind, part_limits, restore);
+    LargeElements large(key.text, key.kind, limits);
     const auto add = [&](const rdb::Element& element) -> absl::Status {
       if (AddsToLength(element, survey_.options.now_ms)) ++length;
       if (stage_ == Stage::kDone) return absl::OkStatus();
-      if (!NeedsOwnCommand(element, limits)) return parts.Add(element);
+      if (!large.Take(element)) return parts.Add(element);
       KDB_RETURN_IF_ERROR(parts.Flush());
       if (stage_ == Stage::kAbsent) KDB_RETURN_IF_ERROR(BeginWithoutPayload(key));
       if (stage_ == Stage::kDone) return absl::OkStatus();
-      return PostElement(key.text, key.kind, element, target_);
+      return large.Post(element, target_);
     };
     KDB_RETURN_IF_ERROR(reader_.ReadValue(add).status());
     KDB_RETURN_IF_ERROR(parts.Finish());

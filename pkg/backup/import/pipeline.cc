@@ -78,9 +78,9 @@ absl::Status Pipeline::Post(std::span<const std::string_view> args, std::string_
 
 absl::Status Pipeline::Drain() { return AwaitUntil(0); }
 
-absl::StatusOr<resp::Reply> Pipeline::Call(std::initializer_list<std::string_view> args) {
+absl::StatusOr<resp::Reply> Pipeline::Call(std::span<const std::string_view> args) {
   KDB_RETURN_IF_ERROR(Drain());
-  Encode({args.begin(), args.size()});
+  Encode(args);
   KDB_RETURN_IF_ERROR(Flush());
   return NextReply();
 }

@@ -34,7 +34,10 @@ class Pipeline {
   // Waits until all commands are answered.
   absl::Status Drain();
   // Drains, and runs one command. The reply may be an error. It is valid until the next call.
-  absl::StatusOr<resp::Reply> Call(std::initializer_list<std::string_view> args);
+  absl::StatusOr<resp::Reply> Call(std::span<const std::string_view> args);
+  absl::StatusOr<resp::Reply> Call(std::initializer_list<std::string_view> args) {
+    return Call(std::span(args.begin(), args.size()));
+  }
 
  private:
   struct Unanswered {

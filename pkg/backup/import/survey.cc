@@ -4,7 +4,6 @@
 
 #include "pkg/backup/import/duplicates.h"
 #include "pkg/backup/import/large_element.h"
-#include "pkg/backup/import/value_parts.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -18,21 +17,35 @@ bool IsChosen(const rdb::Record& record, const DatabaseChoice& databases) {
   return databases.TargetOf(record.database).has_value();
 }
 
+// Names those of the settings that `bytes` exceeds, or says that none can be high enough.
+std::string Exceeding(std::string_view what, size_t bytes,
+                      std::initializer_list<std::pair<std::string_view, size_t>> settings) {
+  if (bytes > wire::kMaxRequestBytes) {
+    return fmt::format("{} of more than {} MiB, which no setting allows", what,
+                       wire::kMaxRequestBytes >> 20);
+  }
+  std::vector<std::string> exceeded;
+  for (const auto& [name, limit] : settings) {
+    if (bytes > limit) exceeded.push_back(fmt::format("{} ({} bytes)", name, limit));
+  }
+  return fmt::format("{} too large for {}", what, fmt::join(exceeded, " and "));
+}
+
 // Returns the reason that the record alone gives for leaving it out.
 std::optional<std::string> ObstacleOf(const rdb::Record& record, const SurveyOptions& options) {
   const TargetLimits& limits = options.limits;
+  const size_t bytes = record.oversized ? SIZE_MAX : record.text.size();
   if (record.what == rdb::Record::What::kLibrary) {
-    if (!record.oversized && record.text.size() <= limits.argument_bytes) return std::nullopt;
-    return "function libraries that are too large";
+    if (bytes <= limits.argument_bytes) return std::nullopt;
+    return Exceeding("function libraries", bytes, {{"max-bulk", limits.argument_bytes}});
   }
   if (record.kind == rdb::Kind::kModule) return "keys of a module's type";
   if (record.kind == rdb::Kind::kArray) return "keys of the type array";
   if (options.databases.TargetOf(record.database) >= kDatabases)
     return fmt::format("keys in databases above {}", kDatabases - 1);
-  if (record.oversized || record.text.size() > limits.key_bytes) {
-    return fmt::format("keys with a name of more than {} bytes", limits.key_bytes);
-  }
-  return std::nullopt;
+  if (bytes <= std::min(limits.key_bytes, limits.argument_bytes)) return std::nullopt;
+  return Exceeding("keys with a name", bytes,
+                   {{"max-key", limits.key_bytes}, {"max-bulk", limits.argument_bytes}});
 }
 
 std::optional<std::string_view> UniqueNameOf(rdb::Kind kind, const rdb::Element& element) {
@@ -40,6 +53,22 @@ std::optional<std::string_view> UniqueNameOf(rdb::Kind kind, const rdb::Element&
   if (kind == rdb::Kind::kSortedSet) return std::get<rdb::Scored>(element).member;
   if (kind == rdb::Kind::kHash) return std::get<rdb::Field>(element).name;
   return std::nullopt;
+}
+
+// The largest argument and the largest command that a value needs.
+struct Demand {
+  size_t argument_bytes = 0;
+  size_t request_bytes = 0;
+};
+
+std::optional<std::string> ObstacleOf(const Demand& demand, const TargetLimits& limits) {
+  if (demand.argument_bytes > limits.argument_bytes) {
+    return Exceeding("keys with a string or an element", demand.argument_bytes,
+                     {{"max-bulk", limits.argument_bytes}});
+  }
+  if (demand.request_bytes <= limits.request_bytes) return std::nullopt;
+  return Exceeding("keys that need a command", demand.request_bytes,
+                   {{"max-request", limits.request_bytes}});
 }
 
 class Surveyor {
@@ -74,6 +103,7 @@ class Surveyor {
         case rdb::Record::What::kEnd:
           survey_.origin = reader_.origin();
           survey_.has_checksum = reader_.has_checksum();
+          survey_.expiring_members = reader_.expiring_members();
           return std::move(survey_);
       }
     }
@@ -109,13 +139,7 @@ class Surveyor {
     };
     while (members_.NeedsAnotherRound()) {
       rdb::Input again = open_(key.offset);
-      const auto type = static_cast<rdb::Type>(again.Byte());
-      again.SkipString();
-      KDB_RETURN_IF_ERROR(again.status());
-      if (rdb::KindOf(type, reader_.dialect()) != key.kind) {
-        return absl::DataLossError("it changed while it was read");
-      }
-      KDB_RETURN_IF_ERROR(rdb::DecodeValue(again, type, reader_.dialect(), note).status());
+      KDB_RETURN_IF_ERROR(reader_.ReadValueAgain(again, note).status());
     }
     if (!members_.found()) return absl::OkStatus();
     return absl::DataLossError(
@@ -127,29 +151,25 @@ class Surveyor {
       ++survey_.unchosen;
       return ReadValue(record, [](const rdb::Element&) { return absl::OkStatus(); }).status();
     }
-    const TargetLimits& limits = options_.limits;
     members_.Reset();
-    PartBound bound;
-    bool fits = true;
+    LargeElements large(record.text, record.kind, options_.limits);
+    Demand demand;
     const auto inspect = [&](const rdb::Element& element) {
-      if (NeedsOwnCommand(element, limits)) {
-        fits = fits && FitsOwnCommand(record.text, record.kind, element, limits);
-      } else {
-        bound.Add(element);
-      }
+      large.Take(element);
+      demand.argument_bytes = std::max(demand.argument_bytes, large.argument_bytes());
+      demand.request_bytes = std::max(demand.request_bytes, large.request_bytes());
       NoteMember(record.kind, element);
       return absl::OkStatus();
     };
     KDB_ASSIGN_OR_RETURN(const rdb::Decoded decoded, ReadValue(record, inspect));
     KDB_RETURN_IF_ERROR(RequireUniqueMembers(record));
+    if (decoded.oversized) demand.argument_bytes = SIZE_MAX;
     std::optional<std::string> reason = ObstacleOf(record, options_);
-    const bool too_large = decoded.oversized || !fits || bound.bytes() > limits.payload_bytes();
-    if (reason && record.kind == rdb::Kind::kModule && survey_.obstacles.size() < kMaxModules) {
+    if (!reason) {
+      reason = ObstacleOf(demand, options_.limits);
+      if (reason) survey_.oversized_values.insert(record.offset);
+    } else if (record.kind == rdb::Kind::kModule && survey_.obstacles.size() < kMaxModules) {
       reason = "keys of the module type " + decoded.module_type;
-    } else if (!reason && too_large) {
-      reason = fmt::format("keys with a string or an element too large for max-bulk ({} bytes)",
-                           limits.argument_bytes);
-      survey_.oversized_values.insert(record.offset);
     }
     if (reason) {
       Obstacle& obstacle = survey_.obstacles[*reason];
@@ -157,6 +177,8 @@ class Surveyor {
     } else if (decoded.elements > 0) {
       ++survey_.keys_by_database[record.database];
       if (survey_.HasExpired(record)) ++survey_.expired_keys;
+      if (record.text.size() > survey_.longest_key.size()) survey_.longest_key = record.text;
+      survey_.largest_request_bytes = std::max(survey_.largest_request_bytes, demand.request_bytes);
     }
     return absl::OkStatus();
   }
@@ -181,7 +203,7 @@ absl::Status WithAdvice(const absl::Status& status) {
   }
   if (absl::IsUnimplemented(status)) {
     return absl::UnimplementedError(fmt::format(
-        "{}; either the file is damaged, or it has a type from after Redis 8.8 or Valkey 9.1: "
+        "{}; either the file is damaged, or it has a type from after Redis 8.10 or Valkey 9.1: "
         "delete such keys at the source, and save again",
         cause));
   }
@@ -223,6 +245,10 @@ std::string Describe(const Survey& survey) {
   if (survey.libraries > 0) text += fmt::format("function libraries: {}\n", survey.libraries);
   if (!survey.has_checksum)
     text += "warning: the file has no checksum, so damage can go unnoticed\n";
+  if (survey.expiring_members > 0) {
+    text += fmt::format("warning: members that lose the expiry of KeyDB's EXPIREMEMBER: {}\n",
+                        survey.expiring_members);
+  }
   if (!survey.modules_with_data.empty()) {
     text += fmt::format("warning: ignoring what modules keep outside of keys: {}\n",
                         fmt::join(survey.modules_with_data, ", "));

@@ -14,18 +14,23 @@
 #include "absl/status/statusor.h"
 #include "pkg/backup/database_choice.h"
 #include "pkg/rdb/file_reader.h"
+#include "pkg/wire/limits.h"
 
 namespace kdb::backup {
 
-// The defaults are those of a proxy.
+// A proxy's max-bulk, max-key and max-request. The last two are at their highest until it has
+// refused something, because it does not report them.
 struct TargetLimits {
-  size_t key_bytes = 1 << 20;
   size_t argument_bytes = 16 << 20;
+  size_t key_bytes = wire::kMaxRequestBytes;
+  size_t request_bytes = wire::kMaxRequestBytes;
 
   // The servers restore no string above the default, even if the proxy would pass it.
   size_t payload_bytes() const { return std::min<size_t>(argument_bytes, 16 << 20); }
-  // Bounds the whole command for one element. A proxy does not report its max-request.
-  size_t element_bytes() const { return 2 * argument_bytes; }
+  // Bounds a string of the file. One may hold a whole entry of a stream, or many elements.
+  size_t string_bytes() const {
+    return std::max(2 * argument_bytes, wire::kMaxRequestBytes + 1024);
+  }
 };
 
 struct SurveyOptions {
@@ -36,7 +41,7 @@ struct SurveyOptions {
   size_t compared_members = 4 << 20;
 };
 
-// Returns the file from `offset` on. Its strings are limited to TargetLimits::element_bytes().
+// Returns the file from `offset` on. Its strings are limited to TargetLimits::string_bytes().
 using OpenInput = std::function<rdb::Input(uint64_t offset)>;
 
 // Keys or libraries that cannot be imported for one reason.
@@ -53,8 +58,11 @@ struct Survey {
   std::map<uint64_t, uint64_t> keys_by_database;  // by its number in the file
   uint64_t expired_keys = 0;
   uint64_t libraries = 0;
+  std::string longest_key;
+  size_t largest_request_bytes = 0;
 
-  uint64_t unchosen = 0;  // keys and libraries
+  uint64_t unchosen = 0;          // keys and libraries
+  uint64_t expiring_members = 0;  // of KeyDB; they become permanent
 
   std::map<std::string, Obstacle> obstacles;  // by reason
   std::set<std::string> modules_with_data;    // outside of keys; an import ignores that data
@@ -62,6 +70,10 @@ struct Survey {
   std::set<uint64_t> oversized_values;
 
   uint64_t keys() const;
+  // Whether all that it counts as importable also stays within these limits.
+  bool Fits(const TargetLimits& limits) const {
+    return longest_key.size() <= limits.key_bytes && largest_request_bytes <= limits.request_bytes;
+  }
   // Whether the import leaves out this key or library.
   bool Omits(const rdb::Record& record) const;
   bool HasExpired(const rdb::Record& key) const {

@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <string>
+#include <vector>
 
+#include "pkg/backup/import/large_element.h"
 #include "pkg/base/status.h"
 #include "pkg/resp/integer.h"
 
@@ -42,6 +45,14 @@ absl::Status RequireAppend(Pipeline& target) {
       "upgrade");
 }
 
+// Returns the number in an error such as "... the limit of 1024 bytes (setting max-key) ...".
+std::optional<size_t> LimitIn(const resp::Reply& reply, std::string_view setting) {
+  const size_t end = reply.text.find(fmt::format(" bytes (setting {})", setting));
+  if (reply.type != resp::Reply::Type::kError || end == std::string_view::npos) return std::nullopt;
+  const std::string_view start = reply.text.substr(0, end);
+  return resp::ParseInteger(start.substr(start.rfind(' ') + 1));
+}
+
 }  // namespace
 
 absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
@@ -58,9 +69,29 @@ absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view pass
   const int64_t bytes =
       reply.elements.size() == 2 ? resp::ParseInteger(reply.elements[1].text).value_or(0) : 0;
   if (bytes <= 0) return absl::FailedPreconditionError("the proxy does not report its max-bulk");
-  TargetLimits limits;
-  limits.argument_bytes = static_cast<size_t>(bytes);
-  limits.key_bytes = std::min(limits.key_bytes, limits.argument_bytes);
+  return TargetLimits{.argument_bytes = static_cast<size_t>(bytes)};
+}
+
+absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey) {
+  constexpr size_t kLeastMaxKey = 256;
+  TargetLimits limits = survey.options.limits;
+  if (survey.longest_key.size() > kLeastMaxKey) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                         target.Call({"RESTORE", survey.longest_key, "0", "", "APPEND"}));
+    limits.key_bytes = LimitIn(reply, "max-key").value_or(limits.key_bytes);
+  }
+  // A proxy's max-request is never below its max-bulk.
+  if (survey.largest_request_bytes > limits.argument_bytes) {
+    const std::string filler(limits.argument_bytes, 'x');
+    // PING takes one argument at most, so the proxy answers this itself, with an error.
+    std::vector<std::string_view> args = {"PING", ""};
+    for (size_t bytes = RequestBytes(args); bytes <= survey.largest_request_bytes;
+         bytes += args.back().size()) {
+      args.push_back(std::string_view(filler).substr(0, survey.largest_request_bytes + 1 - bytes));
+    }
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call(args));
+    limits.request_bytes = LimitIn(reply, "max-request").value_or(limits.request_bytes);
+  }
   return limits;
 }
 

@@ -1,7 +1,5 @@
 #include "pkg/backup/import/value_parts.h"
 
-#include <algorithm>
-
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -10,8 +8,8 @@ absl::Status ValueParts::Add(const rdb::Element& element) {
   const size_t bytes = rdb::EncodedBytes(element);
   if (elements_ > 0 && (elements_ >= limits_.elements || bytes_ + bytes > limits_.bytes)) {
     KDB_RETURN_IF_ERROR(EmitPart(/*is_last=*/false));
-    RepeatContextOf(element);
   }
+  if (elements_ == 0) RepeatContextOf(element);
   encoder_->Add(element);
   ++elements_;
   bytes_ += bytes;
@@ -57,16 +55,6 @@ void ValueParts::Remember(const rdb::Element& element) {
     consumer_ = *consumer;
     consumer_.name = consumer_name_ = consumer->name;
   }
-}
-
-void PartBound::Add(const rdb::Element& element) {
-  constexpr size_t kFrameBytes = 128;  // the type, the counters and the footer
-  const size_t bytes = rdb::EncodedBytes(element);
-  if (std::holds_alternative<rdb::Group>(element)) group_ = consumer_ = 0;
-  if (std::holds_alternative<rdb::Consumer>(element)) consumer_ = 0;
-  largest_ = std::max(largest_, kFrameBytes + group_ + consumer_ + bytes);
-  if (std::holds_alternative<rdb::Group>(element)) group_ = bytes;
-  if (std::holds_alternative<rdb::Consumer>(element)) consumer_ = bytes;
 }
 
 }  // namespace kdb::backup

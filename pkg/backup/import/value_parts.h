@@ -35,7 +35,7 @@ class ValueParts {
       : kind_(kind), limits_(limits), emit_(emit), encoder_(kind) {}
 
   absl::Status Add(const rdb::Element& element);
-  // Emits the elements so far, if there are any. It cannot come after a stream's counters.
+  // Emits the elements so far, if there are any.
   absl::Status Flush();
   // Emits the last part, unless no element is left for it.
   absl::Status Finish();
@@ -58,18 +58,6 @@ class ValueParts {
   std::string group_name_;
   rdb::Consumer consumer_;
   std::string consumer_name_;
-};
-
-// Computes how large a part of one element can get, without encoding it.
-class PartBound {
- public:
-  void Add(const rdb::Element& element);
-  size_t bytes() const { return largest_; }
-
- private:
-  size_t group_ = 0;
-  size_t consumer_ = 0;
-  size_t largest_ = 0;
 };
 
 }  // namespace kdb::backup
