@@ -151,14 +151,17 @@ absl::Status DirectoryStore::RemoveIfAbandoned(const std::string& path) {
                                                                         : removed;
 }
 
-absl::StatusOr<bool> DirectoryStore::Walk(const std::string& folder, Step step) {
+absl::StatusOr<bool> DirectoryStore::Walk(const std::string& folder, Step step,
+                                          const Selection& selection) {
   const absl::StatusOr<std::vector<std::string>> parts = fs_->List(PathOf(folder));
   if (absl::IsNotFound(parts.status())) return HasRoot(/*may_be_missing=*/false);  // just emptied
   KDB_RETURN_IF_ERROR(parts.status());
   for (const std::string& part : *parts) {
     const std::string name = fmt::format("{}/{}", folder, part);
     if (part.starts_with(kTemporaryPrefix)) KDB_RETURN_IF_ERROR(RemoveIfAbandoned(PathOf(name)));
-    if (!CheckName(name).ok()) continue;
+    // '~' sorts after every character of a name.
+    const bool may_match = selection.Has(part + "/~") || selection.prefix.starts_with(part + "/");
+    if (!may_match || !CheckName(name).ok()) continue;
     KDB_ASSIGN_OR_RETURN(const FileFacts facts, FactsOf(PathOf(name)));
     if (!facts.is_directory && !facts.is_file) continue;
     KDB_ASSIGN_OR_RETURN(const bool goes_on, facts.is_directory
@@ -170,14 +173,19 @@ absl::StatusOr<bool> DirectoryStore::Walk(const std::string& folder, Step step) 
 }
 
 absl::Status DirectoryStore::List(std::string_view folder, Visitor visit) {
+  return ListSome(folder, {}, visit);
+}
+
+absl::Status DirectoryStore::ListSome(std::string_view folder, const Selection& selection,
+                                      Visitor visit) {
   KDB_RETURN_IF_ERROR(CheckName(folder));
   KDB_ASSIGN_OR_RETURN(const FileFacts facts, FactsOf(PathOf(folder)));
   if (!facts.is_directory) return HasRoot(create_).status();
   const auto step = [&](const Object& object) -> absl::StatusOr<bool> {
-    KDB_RETURN_IF_ERROR(visit(object));
+    if (selection.Has(object.name.substr(folder.size() + 1))) KDB_RETURN_IF_ERROR(visit(object));
     return true;
   };
-  return Walk(std::string(folder), step).status();
+  return Walk(std::string(folder), step, selection).status();
 }
 
 absl::StatusOr<std::vector<std::string>> DirectoryStore::Folders() {

@@ -28,6 +28,8 @@ class DirectoryStore final : public Store {
   absl::StatusOr<std::string> Get(std::string_view name, size_t max_bytes) override;
   absl::Status Delete(std::string_view name) override;
   absl::Status List(std::string_view folder, Visitor visit) override;
+  absl::Status ListSome(std::string_view folder, const Selection& selection,
+                        Visitor visit) override;
   absl::StatusOr<std::vector<std::string>> Folders() override;
 
  private:
@@ -40,8 +42,8 @@ class DirectoryStore final : public Store {
   absl::Status SyncFolder(const std::string& folder);
   absl::Status WriteAndRename(const std::string& temporary, const std::string& path,
                               std::string_view content);
-  // False if `step` has ended the walk.
-  absl::StatusOr<bool> Walk(const std::string& folder, Step step);
+  // False if `step` has ended the walk. It may leave out objects that `selection` lacks.
+  absl::StatusOr<bool> Walk(const std::string& folder, Step step, const Selection& selection = {});
   absl::Status RemoveIfAbandoned(const std::string& path);
 
   const std::unique_ptr<FileSystem> fs_;

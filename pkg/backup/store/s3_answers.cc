@@ -85,6 +85,11 @@ absl::Status BadListing(std::string_view why) {
   return absl::FailedPreconditionError(fmt::format("the answer is not a listing of S3: {}", why));
 }
 
+std::string LastKeyOf(const ListingPage& page) {
+  return std::max(page.objects.empty() ? "" : page.objects.back().name,
+                  page.common_prefixes.empty() ? "" : page.common_prefixes.back());
+}
+
 // Empty unless `object` has a string of that name.
 std::string JsonText(const nlohmann::json& object, const char* name) {
   const auto found = object.find(name);
@@ -134,9 +139,11 @@ absl::StatusOr<ListingPage> ParseListing(std::string_view xml) {
   }
   const std::string_view truncated = root.child_value("IsTruncated");
   if (truncated == "false") return page;
-  page.next_token = root.child_value("NextContinuationToken");
+  page.next.token = root.child_value("NextContinuationToken");
+  if (page.next.token.empty() && truncated == "true") page.next.marker = LastKeyOf(page);
   // A listing that silently ends early would let prune delete what a backup needs.
-  if (page.next_token.empty()) return BadListing("it is incomplete, and has no continuation token");
+  if (page.next == PageStart())
+    return BadListing("it is incomplete, and has no continuation token");
   return page;
 }
 
@@ -167,6 +174,8 @@ absl::Status ErrorOf(const HttpAnswer& answer, std::initializer_list<std::string
   if (const std::string message = error.child_value("Message"); !message.empty()) {
     text += ": " + Quoted(message, secrets);
   }
+  // A gateway sends such a 400 when it closes an idle connection, or has lost a part of a request.
+  if (answer.code == 400 && code.empty()) return absl::UnavailableError(text);
   return {StatusCodeOf(answer.code, code), text + AdviceOn(answer, code)};
 }
 

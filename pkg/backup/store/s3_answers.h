@@ -13,11 +13,19 @@
 
 namespace kdb::store {
 
-// One answer to ListObjectsV2. Names are whole keys.
+// Says where the next page begins. Both are empty before the first page, and after the last.
+struct PageStart {
+  std::string token = {};
+  std::string marker = {};  // the last key so far, for a server that knows only ListObjects
+
+  friend bool operator==(const PageStart&, const PageStart&) = default;
+};
+
+// One answer to ListObjectsV2 or ListObjects. Names are whole keys.
 struct ListingPage {
   std::vector<Object> objects;
   std::vector<std::string> common_prefixes;
-  std::string next_token;  // empty on the last page
+  PageStart next;
 };
 absl::StatusOr<ListingPage> ParseListing(std::string_view xml);
 

@@ -136,15 +136,16 @@ absl::Status S3Store::Delete(std::string_view name) {
                                                  : Failed("delete", name, status);
 }
 
-absl::StatusOr<ListingPage> S3Store::FetchPage(const Listing& listing, std::string_view token) {
+absl::StatusOr<ListingPage> S3Store::FetchPage(const Listing& listing, const PageStart& start) {
   const std::string prefix = settings_.prefix + listing.start;
   // The parameters are in alphabetical order.
   std::string url = settings_.bucket_url + "/?";
-  if (!token.empty()) url += fmt::format("continuation-token={}&", PercentEncoded(token));
+  if (!start.token.empty()) url += "continuation-token=" + PercentEncoded(start.token) + "&";
   if (listing.only_top) url += "delimiter=%2F&";
   url += "list-type=2";
+  if (!start.marker.empty()) url += "&marker=" + PercentEncoded(start.marker);
   if (!prefix.empty()) url += "&prefix=" + PercentEncoded(prefix);
-  if (!listing.after.empty() && token.empty()) {
+  if (!listing.after.empty() && start == PageStart()) {
     url += "&start-after=" + PercentEncoded(settings_.prefix + listing.after);
   }
   KDB_ASSIGN_OR_RETURN(const std::string xml,
@@ -156,7 +157,9 @@ absl::StatusOr<ListingPage> S3Store::FetchPage(const Listing& listing, std::stri
       !std::ranges::all_of(page.common_prefixes, is_inside)) {
     return absl::FailedPreconditionError("the listing has a key outside the prefix");
   }
-  if (!token.empty() && page.next_token == token) {
+  const bool ignores_marker =
+      !start.marker.empty() && !page.objects.empty() && page.objects[0].name <= start.marker;
+  if (ignores_marker || (start != PageStart() && page.next == start)) {
     return absl::FailedPreconditionError("the listing repeats a page");
   }
   return page;
@@ -164,17 +167,17 @@ absl::StatusOr<ListingPage> S3Store::FetchPage(const Listing& listing, std::stri
 
 absl::Status S3Store::ForEachPage(const Listing& listing,
                                   absl::FunctionRef<absl::Status(ListingPage&)> take) {
-  std::string token;
+  PageStart start;
   for (int pages = 0; pages < kMaxPages; ++pages) {
-    absl::StatusOr<ListingPage> page = FetchPage(listing, token);
+    absl::StatusOr<ListingPage> page = FetchPage(listing, start);
     if (absl::IsNotFound(page.status())) {  // the server took the request for an object's
       page = absl::FailedPreconditionError(fmt::format(
           "{} (--s3-endpoint must not name the bucket)", std::string(page.status().message())));
     }
     if (!page.ok()) return Failed("list", listing.start, page.status());
     KDB_RETURN_IF_ERROR(take(*page));
-    if (page->next_token.empty()) return absl::OkStatus();
-    token = std::move(page->next_token);
+    if (page->next == PageStart()) return absl::OkStatus();
+    start = std::move(page->next);
   }
   return Failed("list", listing.start,
                 absl::OutOfRangeError(fmt::format("it has more than {} pages", kMaxPages)));

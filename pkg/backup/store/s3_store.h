@@ -68,7 +68,7 @@ class S3Store final : public Store {
   absl::StatusOr<std::string> Call(HttpRequest request);
   absl::StatusOr<std::string> Attempt(HttpRequest request);
   void WaitForStore(const absl::Status& error, Clock::Duration pause);
-  absl::StatusOr<ListingPage> FetchPage(const Listing& listing, std::string_view token);
+  absl::StatusOr<ListingPage> FetchPage(const Listing& listing, const PageStart& start);
   absl::Status ForEachPage(const Listing& listing,
                            absl::FunctionRef<absl::Status(ListingPage&)> take);
 

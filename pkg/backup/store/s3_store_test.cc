@@ -81,6 +81,24 @@ TEST_F(S3StoreTest, ListsPagesWithASortedAndEncodedQuery) {
             "GET http://s3/b/?continuation-token=t%2F1%3D&list-type=2&prefix=p%20%26%2B%2Fa%2F");
 }
 
+// restic#3083.
+TEST_F(S3StoreTest, ListsPagesOfAServerWithoutContinuationTokens) {
+  const HttpAnswer first{200, "<ListBucketResult><IsTruncated>true</IsTruncated>" + Key("a/1") +
+                                  Key("a/2") + "</ListBucketResult>"};
+  http_->answers = {first, Page(Key("a/3"))};
+  EXPECT_THAT(NamesIn(*store_, "a"), ElementsAre("a/1", "a/2", "a/3"));
+  EXPECT_THAT(http_->sent.at(1).line, HasSubstr("list-type=2&marker=p%20%26%2B%2Fa%2F2&prefix="));
+  http_->answers = {first, Page(Key("a/1"))};
+  EXPECT_TRUE(Fails(ListStatus(*store_, "a"), StatusCode::kFailedPrecondition, "repeats a page"));
+}
+
+// wal-g#583.
+TEST_F(S3StoreTest, RetriesABadRequestOnlyIfItLacksAnErrorCode) {
+  http_->answers = {HttpAnswer{400, "Malformed message"}, S3Error(400, "InvalidArgument")};
+  EXPECT_TRUE(Fails(store_->Put("a", ""), StatusCode::kFailedPrecondition, "InvalidArgument"));
+  EXPECT_EQ(http_->sent.size(), 2);
+}
+
 TEST_F(S3StoreTest, ReadsSizesAndTimes) {
   const ListingPage page = ParseListing(Page(Key("a")).body).value();
   EXPECT_EQ(page.objects.at(0).bytes, 5'000'000'000);

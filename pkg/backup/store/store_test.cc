@@ -68,6 +68,12 @@ TEST_P(StoreContract, ListSomeChoosesByPrefixAndOrder) {
   EXPECT_THAT(NamesIn(*store_, "a", {.after = "11"}), ElementsAre("a/12", "a/2"));
 }
 
+TEST_P(StoreContract, ASelectionReachesIntoFolders) {
+  for (const char* name : {"a/1/x", "a/1/y", "a/10/x", "a/2"}) Put(name);
+  EXPECT_THAT(NamesIn(*store_, "a", {.prefix = "1/y"}), ElementsAre("a/1/y"));
+  EXPECT_THAT(NamesIn(*store_, "a", {.after = "1/x"}), ElementsAre("a/1/y", "a/10/x", "a/2"));
+}
+
 TEST_P(StoreContract, ListGivesSizeAndTime) {
   Put("a/1", "four");
   Object seen;
