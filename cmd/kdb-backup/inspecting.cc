@@ -99,7 +99,8 @@ absl::Status FindVerb(Invocation& run) {
     options.since_ms = run.clock().WallMillis() - since.count();
   }
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
-  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory, backup::ReadInventory(*repository));
+  KDB_ASSIGN_OR_RETURN(const backup::Inventory inventory,
+                       backup::InventoryToSearch(*repository, options.since_ms));
   if (inventory.marks.empty())
     return absl::NotFoundError("the store has no archived log; kdb-backup archive writes it");
   options.found = PrintFinding;

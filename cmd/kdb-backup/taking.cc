@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdio>
 #include <optional>
+#include <thread>
 
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/verbs.h"
@@ -32,18 +33,31 @@ absl::StatusOr<std::optional<backup::PruneOptions>> RetentionOf(const BackupFlag
   return options;
 }
 
+// If the store refuses to delete objects, `refusals` gets a line about them.
 absl::Status PruneAndTell(backup::Repository& repository, const backup::PruneOptions& options,
-                          int64_t now_ms) {
+                          int64_t now_ms, std::string* refusals = nullptr) {
   KDB_ASSIGN_OR_RETURN(const backup::Pruned pruned, backup::Prune(repository, now_ms, options));
   const char* deleted = options.dry_run ? "would delete" : "deleted";
   for (const std::string& id : pruned.backups) Print(stdout, "{} backup {}\n", deleted, id);
   Print(stdout, "kept {} backups; {} {} other objects\n", pruned.kept_backups, deleted,
         pruned.objects);
-  if (pruned.refused > 0) {
-    Print(stdout, "the store refused to delete {} objects; the next prune tries again: {}\n",
-          pruned.refused, std::string(pruned.first_refusal.message()));
-  }
+  if (pruned.refused == 0) return absl::OkStatus();
+  const std::string text =
+      fmt::format("the store refused to delete {} objects; the next prune tries again: {}",
+                  pruned.refused, std::string(pruned.first_refusal.message()));
+  Print(stdout, "{}\n", text);
+  if (refusals != nullptr) *refusals = text;
   return absl::OkStatus();
+}
+
+// The report gets the prune's error, or else the deletions that the store has refused.
+absl::Status PruneAndReport(Invocation& run, backup::Repository& repository,
+                            const backup::PruneOptions& options, int64_t now_ms) {
+  std::string trouble;
+  absl::Status pruned = PruneAndTell(repository, options, now_ms, &trouble);
+  if (!pruned.ok()) trouble = std::string(pruned.message());
+  if (!trouble.empty()) run.Note("pruneError", trouble.substr(0, kMaxPruneErrorBytes));
+  return pruned;
 }
 
 absl::Status CreateAndTell(Invocation& run, backup::Servers& servers,
@@ -79,18 +93,25 @@ class ArchiveThreads {
     MarkStep();
     marks_.emplace(*mark_thread_, seconds(1), [this] { MarkStep(); });
     keeps_.emplace(*keep_thread_, kKeepLogEvery, [this] { KeepStep(); });
-    UploadStep();  // the first one lists the store, and marks must not wait for that
-    uploads_.emplace(*upload_thread_, interval, [this] { UploadStep(); });
-    backups_.emplace(*backup_thread_, seconds(1), [this] { BackupStep(); });
+    // The first upload lists the store. Neither marks nor signals may wait for that.
+    first_upload_ = std::jthread([this] {
+      UploadStep();
+      uploads_.emplace(*upload_thread_, interval_, [this] { UploadStep(); });
+      backups_.emplace(*backup_thread_, seconds(1), [this] { BackupStep(); });
+    });
   }
 
-  // Archives all that was written so far.
+  // Archives all that was written so far. It waits for no other work with the store.
   absl::Status Stop() {
     patient_store_.StopWaiting();
     marks_.reset();
-    uploads_.reset();
     MarkStep();
-    absl::Status uploaded = archiver_.Upload();
+    if (!archiver_.HasWaitingMarks()) repository_.Cancel();
+    first_upload_.join();
+    uploads_.reset();
+    absl::Status uploaded = archiver_.HasWaitingMarks() ? archiver_.Upload() : absl::OkStatus();
+    repository_.Cancel();
+    patient_.Cancel();
     servers_.Cancel();
     backups_.reset();
     keeps_.reset();
@@ -137,9 +158,9 @@ class ArchiveThreads {
     run_.logger()->info("taking a backup: {}", why);
     backoff_ = std::min(2 * backoff_, kLongestBackoff);
     backuppb::Manifest manifest;
-    backup::Repository patient(patient_store_, repository_.cluster_id());
-    const absl::Status created = CreateAndTell(run_, servers_, patient, &manifest);
-    metrics_.uploaded.Increment(static_cast<double>(patient.uploaded_bytes()));
+    const uint64_t bytes_before = patient_.uploaded_bytes();
+    const absl::Status created = CreateAndTell(run_, servers_, patient_, &manifest);
+    metrics_.uploaded.Increment(static_cast<double>(patient_.uploaded_bytes() - bytes_before));
     KDB_RETURN_IF_ERROR(created);
     backoff_ = interval_;
     return archiver_.WhyBackUp().status();  // the metrics show the new backup at once
@@ -149,6 +170,7 @@ class ArchiveThreads {
   backup::RpcServers& servers_;
   backup::Repository& repository_;
   store::Store& patient_store_;
+  backup::Repository patient_{patient_store_, repository_.cluster_id()};
   const seconds interval_;
   const std::optional<backup::PruneOptions> retention_;
   backup::ArchiveMetrics metrics_{run_.metrics()};
@@ -169,6 +191,7 @@ class ArchiveThreads {
   std::optional<Periodic> keeps_;
   std::optional<Periodic> uploads_;
   std::optional<Periodic> backups_;
+  std::jthread first_upload_;
 };
 
 }  // namespace
@@ -196,11 +219,10 @@ absl::Status CreateVerb(Invocation& run) {
     const int64_t now_ms = std::min(run.clock().WallMillis(),
                                     manifest.mark().time_ms() + (run.clock().Monotonic() - began) /
                                                                     std::chrono::milliseconds(1));
-    const absl::Status pruned = PruneAndTell(repository, *retention, now_ms);
+    const absl::Status pruned = PruneAndReport(run, repository, *retention, now_ms);
     if (!pruned.ok()) {
       run.logger()->warn("the backup is complete, but prune failed: {}",
                          std::string(pruned.message()));
-      run.Note("pruneError", std::string(pruned.message().substr(0, kMaxPruneErrorBytes)));
     }
   }
   if (run.flags().report.empty()) return absl::OkStatus();
@@ -237,7 +259,7 @@ absl::Status PruneVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto retention, RetentionOf(run.flags()));
   if (!retention) return absl::InvalidArgumentError("--keep needs a duration such as 14d");
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
-  return PruneAndTell(*repository, *retention, run.clock().WallMillis());
+  return PruneAndReport(run, *repository, *retention, run.clock().WallMillis());
 }
 
 }  // namespace kdb

@@ -173,6 +173,11 @@ def long_waits(test, tool, weed, relay, source):
         archive.terminate()
         tool.finish(archive)
     tool.run("verify", "--deep", "--at", meanwhile.isoformat(), *weed.flags)
+    weed.put_many(f"{PREFIX}/{tool.create(*weed.flags)['cluster']}/pieces/0/", 1)
+    relay.set(lambda method, path: Fault.DENIED if method == "DELETE" else None)
+    tool.run("prune", "--keep", "1d", "--grace", "0s", "--report", "report.json", "--s3-endpoint", relay.endpoint)
+    report = json.loads((test.work / "report.json").read_text())
+    expect(report, report["pruneError"].startswith("the store refused to delete"), True)
     relay.set(lambda method, path: Fault.MOVED)
     tool.refused("the bucket is in elsewhere-1", "list", "--s3-endpoint", relay.endpoint)
 

@@ -255,6 +255,7 @@ Servers::Replies<backuppb::KeepLogReply> FakeCluster::KeepLog(
   for (const auto& [address, request] : calls) {
     group(request.to().gid()).kept = request.done() ? UINT64_MAX : request.index();
   }
+  if (!calls.empty() && !calls[0].request.done()) kept_log();
   return Replies<backuppb::KeepLogReply>(calls.size(), backuppb::KeepLogReply());
 }
 

@@ -106,6 +106,9 @@ class FakeCluster final : public Servers, public ImportTarget {
     return absl::OkStatus();
   };
 
+  // Runs after each KeepLog that holds log.
+  std::function<void()> kept_log = [] {};
+
   catalog::Catalog Catalog() override { return catalog; }
   absl::Status Pause(std::chrono::milliseconds time) override;
   Replies<backuppb::MarkReply> Mark(const Calls<backuppb::MarkRequest>& calls) override;

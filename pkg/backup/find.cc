@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/recent_log.h"
 #include "pkg/backup/requests.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/base/status.h"
@@ -55,6 +56,7 @@ std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindO
     return redis::GlobMatch(options.argument, argument);
   };
   for (const wire::Op& op : batch->ops) {
+    if (!op.cursor.empty()) continue;  // a later step of a command
     for (size_t i = 0; i < op.commands.size(); ++i) {
       const wire::CommandArgs& args = op.commands[i];
       if (!redis::EqualsIgnoreCase(args[0], options.command)) continue;
@@ -189,7 +191,8 @@ class LogSearch {
   };
 
   absl::Status ListLogs() {
-    KDB_ASSIGN_OR_RETURN(const auto groups, repository_.ListLog());
+    KDB_ASSIGN_OR_RETURN(const auto groups, ListLogSince(repository_, inventory_.marks,
+                                                         options_.since_ms - kOneCommandMs));
     for (const auto& [gid, spans] : groups) {
       std::map<uint64_t, std::vector<LogSpan>> timelines;
       for (const LogSpan& span : spans) {
@@ -286,6 +289,16 @@ class LogSearch {
 };
 
 }  // namespace
+
+absl::StatusOr<Inventory> InventoryToSearch(Repository& repository, int64_t since_ms) {
+  KDB_ASSIGN_OR_RETURN(Inventory inventory, ReadBackups(repository));
+  const auto is_earlier = [&](const MarkSpan& span) {
+    return !span.stale && !span.untimed && span.first_ms <= since_ms - kOneCommandMs;
+  };
+  KDB_ASSIGN_OR_RETURN(RecentMarks recent, ListRecentMarks(repository, since_ms, is_earlier));
+  inventory.marks = std::move(recent.spans);
+  return inventory;
+}
 
 absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
                                                   const Inventory& inventory,

@@ -30,7 +30,11 @@ struct FindOptions {
   std::function<void(const Finding&)> found = [](const Finding&) {};  // gets each one at once
 };
 
-// Oldest first. Commands in transactions are found; those that a script runs are not in the log.
+// Returns the backups, and the marks that a search from `since_ms` on needs.
+absl::StatusOr<Inventory> InventoryToSearch(Repository& repository, int64_t since_ms);
+
+// Oldest first. A command that takes several steps counts at its first one. Commands in
+// transactions are found; those that a script runs are not in the log.
 absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
                                                   const Inventory& inventory,
                                                   const FindOptions& options);

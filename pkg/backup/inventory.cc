@@ -78,7 +78,7 @@ absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const st
   return manifest;
 }
 
-absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
+absl::StatusOr<Inventory> ReadBackups(Repository& repository) {
   Inventory inventory;
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> ids, repository.ListBackups());
   Requests<absl::StatusOr<BackupSummary>> summaries(repository.width());
@@ -97,8 +97,30 @@ absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
     }
   }
   std::ranges::stable_sort(inventory.backups, {}, TimeOfBackup);
+  return inventory;
+}
+
+absl::StatusOr<Inventory> ReadInventory(Repository& repository) {
+  KDB_ASSIGN_OR_RETURN(Inventory inventory, ReadBackups(repository));
   KDB_ASSIGN_OR_RETURN(inventory.marks, repository.ListMarks());
   return inventory;
+}
+
+absl::StatusOr<RecentMarks> ListRecentMarks(Repository& repository, int64_t time_ms,
+                                            absl::FunctionRef<bool(const MarkSpan&)> wanted) {
+  constexpr int64_t kMsPerHour = 3'600'000;
+  RecentMarks recent;
+  for (const int64_t hours : {1, 8, 64, 512}) {
+    const int64_t whole_ms = time_ms - hours * kMsPerHour;  // all that end after it are listed
+    recent.since_ms = whole_ms - kLongestSpanMs;
+    if (recent.since_ms <= 0) break;
+    KDB_ASSIGN_OR_RETURN(recent.spans, repository.ListMarks(recent.since_ms));
+    auto suffices = [&](const MarkSpan& span) { return span.last_ms > whole_ms && wanted(span); };
+    if (std::ranges::any_of(recent.spans, suffices)) return recent;
+  }
+  recent.since_ms = 0;
+  KDB_ASSIGN_OR_RETURN(recent.spans, repository.ListMarks());
+  return recent;
 }
 
 std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale) {

@@ -15,6 +15,8 @@ namespace kdb::backup {
 
 // A longer time without a mark ends a window.
 inline constexpr std::chrono::milliseconds kLongestMarkGap{5'000};
+// No object of marks covers a longer time.
+inline constexpr int64_t kLongestSpanMs = 3600 * kLongestMarkGap.count();
 // Two processes that date marks by the same cluster differ by less than this.
 inline constexpr std::chrono::milliseconds kClocksDiffer{3'000};
 
@@ -44,6 +46,17 @@ struct Inventory {
 // NOT_FOUND: the backup was pruned.
 absl::StatusOr<backuppb::Manifest> ReadManifest(Repository& repository, const std::string& id);
 absl::StatusOr<Inventory> ReadInventory(Repository& repository);
+// Returns an inventory without marks.
+absl::StatusOr<Inventory> ReadBackups(Repository& repository);
+
+struct RecentMarks {
+  std::vector<MarkSpan> spans;
+  int64_t since_ms = 0;  // objects that begin earlier may be left out
+};
+// Lists the marks from `time_ms` on. It goes further back until it has an object that is `wanted`,
+// and all that end later.
+absl::StatusOr<RecentMarks> ListRecentMarks(Repository& repository, int64_t time_ms,
+                                            absl::FunctionRef<bool(const MarkSpan&)> wanted);
 
 // Oldest first. Stale and untimed marks count only if `with_stale`.
 std::vector<Window> WindowsOf(const Inventory& inventory, bool with_stale = false);

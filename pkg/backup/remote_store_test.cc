@@ -8,6 +8,7 @@
 #include "pkg/backup/restore/verify.h"
 #include "pkg/backup/take/prune.h"
 #include "pkg/base/apply_levels.h"
+#include "pkg/base/status.h"
 
 namespace kdb::backup {
 namespace {
@@ -52,15 +53,13 @@ class Tally {
     return count_ += count;
   }
   // The deadline only ends a test that fails.
-  absl::Status Await(
-      int count, const std::function<void()>& meanwhile = [] {}) {
+  absl::Status Await(int count) {
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
     MutexLock lock(mu_);
     while (count_ < count) {
-      const auto now = std::chrono::steady_clock::now();
-      if (now > deadline) return absl::InternalError("nothing else happens");
-      meanwhile();
-      changed_.WaitUntil(mu_, now + std::chrono::milliseconds(20));
+      if (std::chrono::steady_clock::now() > deadline)
+        return absl::InternalError("nothing else happens");
+      changed_.WaitUntil(mu_, deadline);
     }
     return absl::OkStatus();
   }
@@ -85,12 +84,36 @@ class RemoteStoreTest : public ArchiveFixture {
     };
   }
   absl::StatusOr<backuppb::Manifest> CreateWide() {
-    return CreateBackup(cluster_, wide_, clock_, Random(3), {.full = true, .piece_bytes = 256});
+    return CreateBackup(cluster_, wide_, clock_, Random(3),
+                        {.full = true, .piece_bytes = 256, .poll = {}});
   }
   absl::StatusOr<std::vector<Finding>> SearchIn(Repository& repository,
                                                 const FindOptions& options) {
-    return FindCommands(repository, ReadInventory(repository).value(), options);
+    return FindCommands(repository, InventoryToSearch(repository, options.since_ms).value(),
+                        options);
   }
+  // Adds an empty object of marks for each of these hours.
+  void PassHours(int hours) {
+    MarkSpan span = repository_.ListMarks().value().back();
+    for (; hours > 0; --hours) {
+      span.first_ms = clock_.WallMillis() + 1;
+      clock_.Advance(std::chrono::hours(1));
+      span.last_ms = clock_.WallMillis();
+      ASSERT_TRUE(repository_.Write(Repository::NameOf(span), backuppb::Marks()).ok());
+    }
+  }
+  // Adds empty segments whose numbers no listing of the real ones covers.
+  void AddOtherLog() {
+    for (uint64_t index = 900'000; index < 900'100; ++index) {
+      const std::string name = Repository::NameOf(1, {.first = index, .last = index});
+      ASSERT_TRUE(repository_.Write(name, backuppb::Segment()).ok());
+    }
+  }
+  void RestartWide() {
+    archiver_ = std::make_unique<Archiver>(
+        Archiver::Parts{cluster_, wide_, clock_, metrics_, replay_.logger}, Random(2));
+  }
+  void TearDown() override { archiver_.reset(); }  // it may use wide_
   // As with Google's Bucket Lock: a young object can be neither deleted nor replaced.
   void Retain(std::chrono::milliseconds period) {
     store_.before = [this, period](std::string_view op, std::string_view name) {
@@ -136,8 +159,10 @@ TEST_F(RemoteStoreTest, AFailedUploadAmongOthersLeavesNoBackup) {
   EXPECT_THAT(Objects("backups"), ::testing::IsEmpty());
 }
 
-TEST_F(RemoteStoreTest, CheckpointsStayAliveWhileTheStoreIsAway) {
+TEST_F(RemoteStoreTest, CheckpointsAndLogAreKeptWhileTheStoreIsAway) {
   Tally reads;
+  Tally keeps;
+  cluster_.kept_log = [&] { keeps.Add(); };
   cluster_.before = [&](std::string_view method) {
     if (method == "ReadCheckpoint") reads.Add();
     if (method == "Hold") cluster_.Run("INCR a");  // so that the backup has log
@@ -148,11 +173,15 @@ TEST_F(RemoteStoreTest, CheckpointsStayAliveWhileTheStoreIsAway) {
   store_.before = [&](std::string_view op, std::string_view name) {
     const int put = op == "put" ? ++puts : 0;
     if (!name.ends_with("/marks") && put != 1 && put != 3) return absl::OkStatus();
-    absl::Status alive;
-    for (int i = 0; i < (put == 3 ? 12 : 2) && alive.ok(); ++i) {
-      alive = reads.Await(reads.Add(0) + 1, [this] { clock_.Advance(std::chrono::seconds(11)); });
+    // The first rounds of an upload may count the reads of the files that follow it.
+    for (int i = 0; i < (put == 3 ? 12 : 2); ++i) {
+      const int read = reads.Add(0);
+      const int kept = keeps.Add(0);
+      clock_.Advance(std::chrono::seconds(31));
+      KDB_RETURN_IF_ERROR(reads.Await(read + 1));
+      if (put != 3) KDB_RETURN_IF_ERROR(keeps.Await(kept + 1));
     }
-    return alive;
+    return absl::OkStatus();
   };
   ASSERT_EQ(CreateWide().status(), absl::OkStatus());
   store_.before = nullptr;
@@ -187,16 +216,9 @@ TEST_F(RemoteStoreTest, FindReportsTheNewestAtOnceAndStopsAtItsLimit) {
 TEST_F(RemoteStoreTest, ARestartListsOnlyTheNewestMarks) {
   const int64_t from = Begin();
   Pass(1);
-  MarkSpan span = repository_.ListMarks().value().back();
-  for (int hours = 0; hours < 100; ++hours) {
-    span.first_ms = clock_.WallMillis() + 1;
-    clock_.Advance(std::chrono::hours(1));
-    span.last_ms = clock_.WallMillis();
-    ASSERT_TRUE(repository_.Write(Repository::NameOf(span), backuppb::Marks()).ok());
-  }
+  PassHours(100);
   Pass(3);
-  archiver_ = std::make_unique<Archiver>(
-      Archiver::Parts{cluster_, wide_, clock_, metrics_, replay_.logger}, Random(2));
+  RestartWide();
   Pass(3);
   EXPECT_EQ(last_error_, absl::OkStatus());
   EXPECT_LT(wide_store_.listed, 20);
@@ -204,7 +226,92 @@ TEST_F(RemoteStoreTest, ARestartListsOnlyTheNewestMarks) {
   EXPECT_THAT(Windows(), ::testing::ElementsAre(Window{from, clock_.WallMillis()}));
   EXPECT_EQ(metrics_.window_start.Value(), static_cast<double>(from) / 1000);
   EXPECT_EQ(Restored().value(), cluster_.Served());
-  archiver_.reset();
+}
+
+TEST_F(RemoteStoreTest, ARestartAfterHoursListsOnlyTheNewestMarks) {
+  Begin();
+  PassHours(100);
+  Pass(3);
+  clock_.Advance(std::chrono::hours(7));
+  RestartWide();
+  Pass(3);
+  EXPECT_LT(wide_store_.listed, 20);
+  EXPECT_EQ(BackUpIfNeeded(), "");
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(RemoteStoreTest, ANewChainAndABackupDoNotListTheArchive) {
+  RestartWide();
+  Begin();
+  PassHours(100);
+  Pass(3);
+  AddOtherLog();
+  wide_store_.listed = 0;
+  cluster_.RollBack(1, 10);
+  Pass(3);
+  EXPECT_EQ(metrics_.gaps.Value(), 1);
+  ASSERT_EQ(CreateWide().status(), absl::OkStatus());
+  EXPECT_LT(wide_store_.listed - std::ssize(Objects("pieces")), 20);
+  Pass(3);
+  EXPECT_EQ(Restored().value(), cluster_.Served());
+}
+
+TEST_F(RemoteStoreTest, LogWithoutMarksIsLeftToItsOwnTimeline) {
+  AddOtherLog();
+  RestartWide();
+  Pass(3);
+  EXPECT_EQ(wide_store_.listed, 1);
+  EXPECT_GT(repository_.ListMarks().value().at(0).timeline, 0);
+}
+
+TEST_F(RemoteStoreTest, CancelEndsAListingThatIsUnderWay) {
+  AddOtherLog();
+  const absl::Status listed = wide_.List("log", [this](const store::Object&) {
+    wide_.Cancel();
+    return absl::OkStatus();
+  });
+  EXPECT_TRUE(absl::IsCancelled(listed));
+  EXPECT_EQ(wide_store_.listed, 2);
+  EXPECT_TRUE(absl::IsCancelled(wide_.Delete("log/1/900000-900000")));
+}
+
+TEST_F(RemoteStoreTest, FindListsOnlyWhatFollowsItsStart) {
+  Begin();
+  cluster_.Run("FLUSHALL");
+  Pass(1);
+  PassHours(100);
+  for (int i = 1; i <= 3000; ++i) {
+    cluster_.Log(1, kv::EntryKind::kTick);
+    if (i % 1000 == 0) Pass(1);
+  }
+  AddOtherLog();
+  Pass(15);
+  const int64_t before_ms = clock_.WallMillis();
+  cluster_.Run("FLUSHALL");
+  Pass(2);
+  const FindOptions options{.command = "flushall", .argument = "", .since_ms = before_ms};
+  const std::vector<Finding> found = SearchIn(wide_, options).value();
+  ASSERT_EQ(found.size(), 1);
+  EXPECT_THAT(found[0].groups, ::testing::ElementsAre(1, 2));
+  EXPECT_EQ(found[0].before_ms, before_ms);
+  EXPECT_LT(wide_store_.listed, 100);
+}
+
+TEST_F(RemoteStoreTest, FindSeesAGroupThatCameAfterItsStart) {
+  Begin();
+  Pass(15);
+  const FindOptions options{.command = "del", .argument = "", .since_ms = clock_.WallMillis()};
+  cluster_.AddGroup();
+  const shard::Slot slot = shard::SlotOf("a");
+  const uint64_t owner = slot < shard::kSlots / 2 ? 1 : 2;
+  cluster_.Move(slot, owner, 3);
+  Pass(1);
+  cluster_.Run("DEL a");
+  Pass(1);
+  cluster_.Move(slot, 3, owner);
+  cluster_.catalog.mutable_groups()->RemoveLast();
+  Pass(3);
+  EXPECT_THAT(SearchIn(wide_, options).value().at(0).groups, ::testing::ElementsAre(3));
 }
 
 TEST_F(RemoteStoreTest, TheLogNearAnEntryIsFoundWithoutListingAllOfIt) {
@@ -220,6 +327,11 @@ TEST_F(RemoteStoreTest, TheLogNearAnEntryIsFoundWithoutListingAllOfIt) {
       for (const LogSpan& span : near) firsts.push_back(span.first);
       EXPECT_THAT(firsts, ::testing::IsSupersetOf({(i - 1) * length + 1, i * length + 1})) << i;
       EXPECT_TRUE(i == 1 || wide_store_.listed < 1000) << i << ": " << wide_store_.listed;
+      for (const uint64_t known : {1997 * length, 2000 * length}) {
+        std::vector<LogSpan> rest = wide_.ListLogFrom(gid, 1, i * length, known).value();
+        std::erase_if(rest, [first = i * length](const auto& span) { return span.last < first; });
+        EXPECT_EQ(rest.size(), 2001 - i) << known;
+      }
     }
     EXPECT_EQ(wide_.ListLogNear(gid, 1, UINT64_MAX).value().back().last, 2000 * length);
     EXPECT_THAT(wide_.ListLogNear(gid, 0, 99'999).value(), ::testing::IsEmpty());

@@ -86,7 +86,12 @@ std::string Repository::NameOf(const MarkSpan& span) {
                      span.last_ms, span.chain_ms, TimelineSuffix(span.timeline));
 }
 
+absl::Status Repository::CheckRunning() const {
+  return cancelled_ ? absl::CancelledError("stopping") : absl::OkStatus();
+}
+
 absl::Status Repository::Put(const std::string& name, std::string_view bytes) {
+  KDB_RETURN_IF_ERROR(CheckRunning());
   const absl::Status put = store_.Put(Path(name), bytes);
   // A bucket with a retention period refuses to replace an object, as when an answer was lost or
   // two files are equal. An old expired copy does not count: its time protects the pieces.
@@ -114,7 +119,13 @@ absl::Status Repository::Read(const std::string& name, google::protobuf::Message
 }
 
 absl::StatusOr<std::string> Repository::Fetch(const std::string& name) {
+  KDB_RETURN_IF_ERROR(CheckRunning());
   return store_.Get(Path(name), kMaxObjectBytes);
+}
+
+absl::Status Repository::Delete(const std::string& name) {
+  KDB_RETURN_IF_ERROR(CheckRunning());
+  return store_.Delete(Path(name));
 }
 
 absl::Status Repository::Decode(const std::string& name, std::string_view bytes,
@@ -135,7 +146,7 @@ absl::StatusOr<backuppb::Piece> Repository::WritePiece(const std::string& backup
 
 absl::StatusOr<std::string> Repository::ReadPiece(const backuppb::Piece& piece) {
   const std::string path = Path(NameOf(piece));
-  KDB_ASSIGN_OR_RETURN(std::string content, store_.Get(path, kMaxObjectBytes));
+  KDB_ASSIGN_OR_RETURN(std::string content, Fetch(NameOf(piece)));
   if (Sha256Hex(content) == piece.sha256()) return content;
   return absl::DataLossError(fmt::format("{} is damaged: its SHA-256 is not its name", path));
 }
@@ -143,7 +154,9 @@ absl::StatusOr<std::string> Repository::ReadPiece(const backuppb::Piece& piece) 
 absl::Status Repository::List(std::string_view folder, store::Store::Visitor visit,
                               const store::Selection& selection) {
   const std::string path = Path(folder);
+  KDB_RETURN_IF_ERROR(CheckRunning());
   return store_.ListSome(path, selection, [&](const store::Object& object) {
+    KDB_RETURN_IF_ERROR(CheckRunning());
     return visit({object.name.substr(path.size() + 1), object.bytes, object.modified_ms});
   });
 }
@@ -182,25 +195,63 @@ absl::StatusOr<std::map<uint64_t, std::vector<LogSpan>>> Repository::ListLog() {
 
 // Numbers in names have no leading zeros, so the store cannot list a range of them. It can list
 // those that have the same first digits.
+absl::Status Repository::ListLogAt(uint64_t gid, uint64_t timeline, uint64_t digits, uint64_t step,
+                                   std::vector<LogSpan>& spans) {
+  auto take = [&](const store::Object& object) {
+    const auto n = NumbersAndTimelineOf<uint64_t>(fmt::format("{}/{}", gid, object.name));
+    if (n && (*n)[3] == timeline && (digits == 0 || (*n)[1] / step == digits))
+      spans.push_back(LogSpanOf(*n, object));
+    return absl::OkStatus();
+  };
+  const std::string prefix = digits == 0 ? "" : std::to_string(digits);
+  KDB_RETURN_IF_ERROR(List(fmt::format("log/{}", gid), take, {.prefix = prefix}));
+  std::ranges::sort(spans, {}, &LogSpan::first);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::vector<LogSpan>> Repository::ListLogNear(uint64_t gid, uint64_t timeline,
                                                              uint64_t index) {
-  const std::string folder = fmt::format("log/{}", gid);
   std::vector<LogSpan> spans;
-  for (uint64_t digits = index / 1000, step = 1000;; digits /= 100, step *= 100) {
+  for (uint64_t digits = index / 1000, step = 1000; digits >= 2; digits /= 100, step *= 100) {
+    for (uint64_t near = digits - 1; near <= digits + 1; ++near)
+      KDB_RETURN_IF_ERROR(ListLogAt(gid, timeline, near, step, spans));
+    if (!spans.empty() && spans[0].first <= index) return spans;
     spans.clear();
-    const bool all = digits < 2;
-    for (uint64_t near = all ? digits + 1 : digits - 1; near <= digits + 1; ++near) {
-      auto take = [&](const store::Object& object) {
-        const auto n = NumbersAndTimelineOf<uint64_t>(fmt::format("{}/{}", gid, object.name));
-        if (n && (*n)[3] == timeline && (all || (*n)[1] / step == near))
-          spans.push_back(LogSpanOf(*n, object));
-        return absl::OkStatus();
-      };
-      KDB_RETURN_IF_ERROR(List(folder, take, {.prefix = all ? "" : std::to_string(near)}));
-    }
-    std::ranges::sort(spans, {}, &LogSpan::first);
-    if (all || (!spans.empty() && spans[0].first <= index)) return spans;
   }
+  KDB_RETURN_IF_ERROR(ListLogAt(gid, timeline, 0, 1, spans));
+  return spans;
+}
+
+absl::StatusOr<std::vector<LogSpan>> Repository::ListLogFrom(uint64_t gid, uint64_t timeline,
+                                                             uint64_t first, uint64_t known) {
+  constexpr uint64_t kMostSteps = 5;
+  uint64_t step = 1000;
+  while ((std::max(known, first) - first) / kMostSteps > step) step *= 10;
+  std::vector<LogSpan> spans;
+  if (first < step) {
+    KDB_RETURN_IF_ERROR(ListLogAt(gid, timeline, 0, step, spans));
+    return spans;
+  }
+  // The segment with `first` may begin before the steps that follow.
+  KDB_ASSIGN_OR_RETURN(spans, ListLogNear(gid, timeline, first));
+  std::erase_if(spans, [&](const LogSpan& span) {
+    return span.last < first || span.first / step >= first / step;
+  });
+  for (uint64_t digits = first / step;; ++digits) {
+    KDB_RETURN_IF_ERROR(ListLogAt(gid, timeline, digits, step, spans));
+    uint64_t next = 0;
+    for (const LogSpan& span : spans) next = std::max(next, span.last + 1);
+    if (digits >= std::max(known, next) / step) return spans;
+    if (digits >= known / step) digits = next / step - 1;  // past a long segment
+  }
+}
+
+absl::StatusOr<bool> Repository::HasLog() {
+  const absl::Status listed =
+      List("log", [](const store::Object&) { return absl::AlreadyExistsError("one is enough"); });
+  if (absl::IsAlreadyExists(listed)) return true;
+  KDB_RETURN_IF_ERROR(listed);
+  return false;
 }
 
 absl::StatusOr<std::vector<MarkSpan>> Repository::ListMarksIn(std::string_view folder,

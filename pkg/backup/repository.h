@@ -49,6 +49,8 @@ class Repository {
   uint64_t uploaded_bytes() const { return uploaded_; }
   // For Requests.
   int width() const { return store_.width(); }
+  // Later calls fail with CANCELLED, and so does a listing that is under way.
+  void Cancel() { cancelled_ = true; }
 
   static bool IsBackupId(std::string_view name);
   static std::string BackupName(std::string_view id);
@@ -64,7 +66,7 @@ class Repository {
   absl::StatusOr<std::string> Fetch(const std::string& name);
   absl::Status Decode(const std::string& name, std::string_view bytes,
                       google::protobuf::MessageLite* message) const;
-  absl::Status Delete(const std::string& name) { return store_.Delete(Path(name)); }
+  absl::Status Delete(const std::string& name);
 
   absl::StatusOr<backuppb::Piece> WritePiece(const std::string& backup, std::string_view content);
   // DATA_LOSS: the content does not have its hash.
@@ -81,18 +83,27 @@ class Repository {
   // Returns the segments that begin around `index` and at `index` + 1. Among them is the last one
   // that begins by `index`, if there is one.
   absl::StatusOr<std::vector<LogSpan>> ListLogNear(uint64_t gid, uint64_t timeline, uint64_t index);
+  // Returns at least the segments from entry `first` on. The log has reached entry `known`.
+  absl::StatusOr<std::vector<LogSpan>> ListLogFrom(uint64_t gid, uint64_t timeline, uint64_t first,
+                                                   uint64_t known);
+  absl::StatusOr<bool> HasLog();
   // It may leave out those that begin before `since_ms`.
   absl::StatusOr<std::vector<MarkSpan>> ListMarks(int64_t since_ms = 0);
   absl::StatusOr<std::vector<int64_t>> ListUsers();
 
  private:
   std::string Path(std::string_view name) const { return cluster_id_ + "/" + std::string(name); }
+  absl::Status CheckRunning() const;
   absl::Status Put(const std::string& name, std::string_view bytes);
+  // Adds the segments whose first entry, divided by `step`, is `digits`. With 0, it adds all.
+  absl::Status ListLogAt(uint64_t gid, uint64_t timeline, uint64_t digits, uint64_t step,
+                         std::vector<LogSpan>& spans);
   absl::StatusOr<std::vector<MarkSpan>> ListMarksIn(std::string_view folder, int64_t since_ms);
 
   store::Store& store_;
   const std::string cluster_id_;
   std::atomic<uint64_t> uploaded_ = 0;
+  std::atomic<bool> cancelled_ = false;
 };
 
 // Returns the ids of the clusters that have a folder in the store.

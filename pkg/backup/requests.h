@@ -13,6 +13,7 @@ namespace kdb::backup {
 
 // Limits the objects that one Requests has in memory, unless a single one is larger.
 inline constexpr uint64_t kMaxBytesUnderWay = 64 << 20;
+inline constexpr std::chrono::milliseconds kRequestPoll{50};
 
 // With a width of 1 it starts no thread: Next makes the request, so a simulation stays
 // deterministic. The destructor waits for the requests that have begun, and drops the others.
@@ -20,10 +21,11 @@ inline constexpr uint64_t kMaxBytesUnderWay = 64 << 20;
 template <typename Result>
 class Requests {
  public:
-  // Next calls `meanwhile` several times a second while it waits for another thread.
+  // While Next waits for another thread, it calls `meanwhile` after each `poll`.
   explicit Requests(
-      int width, std::function<void()> meanwhile = [] {})
-      : width_(width), meanwhile_(std::move(meanwhile)) {}
+      int width, std::function<void()> meanwhile = [] {},
+      std::chrono::milliseconds poll = kRequestPoll)
+      : width_(width), meanwhile_(std::move(meanwhile)), poll_(poll) {}
 
   bool empty() const { return running_.empty(); }
   // Whether a further request would begin at once.
@@ -39,7 +41,7 @@ class Requests {
   Result Next() {
     Running oldest = std::move(running_.front());
     running_.pop_front();
-    while (oldest.result.wait_for(kPoll) == std::future_status::timeout) meanwhile_();
+    while (oldest.result.wait_for(poll_) == std::future_status::timeout) meanwhile_();
     Result result = oldest.result.get();
     bytes_ -= oldest.bytes;
     Begin();
@@ -47,8 +49,6 @@ class Requests {
   }
 
  private:
-  static constexpr std::chrono::milliseconds kPoll{50};
-
   struct Waiting {
     uint64_t bytes = 0;
     std::function<Result()> request;
@@ -73,6 +73,7 @@ class Requests {
 
   const int width_;
   const std::function<void()> meanwhile_;
+  const std::chrono::milliseconds poll_;
   std::deque<Waiting> waiting_;
   std::deque<Running> running_;
   uint64_t bytes_ = 0;  // of the running ones

@@ -24,10 +24,8 @@ constexpr uint64_t kLeastLogForBackup = 1 << 30;
 // The metrics wait this long for the marks that follow a backup.
 constexpr int64_t kUploadLagMs = 30'000;
 constexpr int64_t kWrongClockMs = 1000;
-// No object of marks covers a longer time.
-constexpr int64_t kLongestSpanMs = int64_t{Archiver::kMaxWaitingMarks} * kLongestMarkGap.count();
-// After a longer pause, Resume lists all marks.
-constexpr int64_t kShortPauseMs = 3'600'000;
+static_assert(int64_t{Archiver::kMaxWaitingMarks} * kLongestMarkGap.count() <= kLongestSpanMs);
+constexpr std::chrono::seconds kRepeatSilenceAfter{60};
 
 // A group of the catalog that has slots, and is not in `mark`, keeps its place in `before`.
 void AddStaleGroups(const backuppb::Mark& before, const catalog::Catalog& catalog,
@@ -73,6 +71,7 @@ absl::Status Archiver::TakeMark() {
     AddStaleGroups(previous_, catalog, mark);
     if (!CheckSupplies(mark, catalog).ok()) return whole;
   }
+  TellOfSilence(mark);
   previous_ = mark;
   Waiting waiting{std::move(mark), backuppb::Users()};
   *waiting.users->mutable_users() = catalog.users();
@@ -91,6 +90,31 @@ absl::Status Archiver::TakeMark() {
   }
   TellOfClocks(ordered);
   return absl::OkStatus();
+}
+
+// An election takes less time than a gap, and is not worth a warning.
+void Archiver::TellOfSilence(const backuppb::Mark& mark) {
+  std::vector<uint64_t> silent;
+  for (const backuppb::GroupMark& group : mark.groups()) {
+    if (group.stale()) silent.push_back(group.gid());
+  }
+  const Clock::Duration now = parts_.clock.Monotonic();
+  if (silent.empty()) {
+    if (std::exchange(told_of_silence_, false)) parts_.logger->info("all groups answer again");
+    tell_of_silence_at_ = now + kLongestMarkGap;
+  } else if (now >= tell_of_silence_at_) {
+    const absl::Status why = marker_.Explain(
+        absl::UnavailableError(fmt::format("group {} does not answer", fmt::join(silent, ", "))));
+    parts_.logger->warn("{}: for now, only --allow-stale restores newer times",
+                        std::string(why.message()));
+    told_of_silence_ = true;
+    tell_of_silence_at_ = now + kRepeatSilenceAfter;
+  }
+}
+
+bool Archiver::HasWaitingMarks() {
+  MutexLock lock(mu_);
+  return !waiting_.empty();
 }
 
 void Archiver::TellOfClocks(const backuppb::Mark& mark) {
@@ -129,13 +153,12 @@ void Archiver::KeepOrderLocked(backuppb::Mark& mark) {
 
 // Goes on with the chain of the newest marks. Whether the servers still have its log shows later.
 absl::Status Archiver::Resume() {
-  const int64_t since_ms = ClusterNowMs() - kShortPauseMs - kLongestSpanMs;
-  KDB_ASSIGN_OR_RETURN(std::vector<MarkSpan> spans, parts_.repository.ListMarks(since_ms));
-  const bool has_newest = !spans.empty() && spans.back().last_ms > since_ms + kLongestSpanMs;
-  if (!has_newest) {
-    KDB_ASSIGN_OR_RETURN(spans, parts_.repository.ListMarks());
-  }
+  KDB_ASSIGN_OR_RETURN(
+      const RecentMarks recent,
+      ListRecentMarks(parts_.repository, ClusterNowMs(), [](const MarkSpan&) { return true; }));
+  const std::vector<MarkSpan>& spans = recent.spans;
   if (spans.empty()) return absl::OkStatus();
+  found_marks_ = true;
   const MarkSpan last = *std::ranges::max_element(spans, {}, &MarkSpan::last_ms);
   backuppb::Marks marks;
   absl::Status read = parts_.repository.Read(Repository::NameOf(last), &marks);
@@ -156,7 +179,7 @@ absl::Status Archiver::Resume() {
     for (const MarkSpan& span : spans) {
       if (span.chain_ms == last.chain_ms) ExtendRun(span, run_);
     }
-    run_is_cut_ = has_newest && last.chain_ms < since_ms;
+    run_is_cut_ = last.chain_ms < recent.since_ms;
     // Another archive may have uploaded newer marks since these were taken. If the cluster has gone
     // back instead, the next mark shows that too.
     while (!waiting_.empty() && log_.GroupThatWentBack({&waiting_[0].mark, 1})) {
@@ -188,17 +211,18 @@ absl::Status Archiver::FindStartOfRun() {
 }
 
 absl::Status Archiver::StartChain(const backuppb::Mark& first, bool went_back) {
-  KDB_ASSIGN_OR_RETURN(const std::vector<MarkSpan> spans, parts_.repository.ListMarks());
-  KDB_ASSIGN_OR_RETURN(const auto logs, parts_.repository.ListLog());
-  uint64_t timeline = 0;
-  for (const MarkSpan& span : spans) timeline = std::max(timeline, span.timeline + 1);
-  for (const auto& [gid, log] : logs) timeline = std::max(timeline, log.back().timeline + 1);
+  bool is_first = !found_marks_ && last_uploaded_.groups().empty();
+  if (is_first) {
+    KDB_ASSIGN_OR_RETURN(const bool has_log, parts_.repository.HasLog());
+    is_first = !has_log;
+  }
   parts_.logger->info("archiving from {} on", FormatTime(first.time_ms()));
   last_uploaded_ = first;
   last_span_.reset();
   went_back_ = went_back;
   MutexLock lock(mu_);
-  timeline_ = std::max(timeline, chain_ms_ ? timeline_ + 1 : 0);
+  // Times in a store only grow, so a timeline that is named by its start is new without a listing.
+  timeline_ = is_first ? 0 : std::max(static_cast<uint64_t>(first.time_ms()), timeline_ + 1);
   chain_ms_ = first.time_ms();
   chain_start_ = first;
   run_.reset();
@@ -212,7 +236,7 @@ absl::Status Archiver::StartChain(const backuppb::Mark& first, bool went_back) {
 absl::Status Archiver::BreakChain(const Waiting& newest, bool went_back, const std::string& why) {
   if (went_back_ && !went_back) {
     // Until the last chain has a backup, the newest one is still of the abandoned history.
-    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(parts_.repository));
+    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadBackups(parts_.repository));
     MutexLock lock(mu_);
     went_back = inventory.backups.empty() || inventory.backups.back().mark.time_ms() < chain_ms_;
   }
@@ -295,7 +319,7 @@ absl::StatusOr<bool> Archiver::StoreHasLastMarks() {
   if (read.ok() || absl::IsDataLoss(read)) return true;  // `verify` reports damage
   if (!absl::IsNotFound(read)) return read;
   // No backup needs what is older than all of them, and prune deletes it.
-  KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(parts_.repository));
+  KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadBackups(parts_.repository));
   return !inventory.backups.empty() && last_span_->last_ms < inventory.backups[0].mark.time_ms();
 }
 

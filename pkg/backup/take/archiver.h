@@ -48,6 +48,8 @@ class Archiver {
   void KeepLog();
   // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
   absl::Status Upload();
+  // Whether Upload has anything to upload. Thread-safe.
+  bool HasWaitingMarks();
   // Now and then. Returns why a new backup is needed, or nothing.
   absl::StatusOr<std::string> WhyBackUp();
   // This machine's time, less what it was ahead of the cluster's at the last mark. Thread-safe.
@@ -64,6 +66,7 @@ class Archiver {
   };
   using Batch = std::vector<Waiting>;
 
+  void TellOfSilence(const backuppb::Mark& mark);
   void TellOfClocks(const backuppb::Mark& mark);
   absl::Status Resume();
   absl::Status FindStartOfRun();
@@ -90,6 +93,8 @@ class Archiver {
   std::optional<std::string> users_;  // encoded
   bool own_clock_wrong_ = false;
   bool untimed_ = false;
+  bool told_of_silence_ = false;
+  Clock::Duration tell_of_silence_at_{0};
   std::atomic<int64_t> ahead_ms_ = 0;
 
   // KeepLog's.
@@ -98,6 +103,7 @@ class Archiver {
   // Upload's.
   LogCopier log_;
   bool resumed_ = false;
+  bool found_marks_ = false;                    // of an earlier archive
   bool went_back_ = false;                      // before the chain began
   std::optional<backuppb::Users> early_users_;  // of marks that Resume has dropped
   backuppb::Mark last_uploaded_;

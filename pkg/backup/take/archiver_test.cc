@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "absl/strings/str_split.h"
 #include "pkg/backup/fake_cluster_test.h"
 #include "pkg/backup/find.h"
 #include "pkg/backup/restore/verify.h"
@@ -160,6 +161,23 @@ TEST_F(ArchiveTest, ASilentGroupKeepsItsLastStateOnlyOnRequest) {
   EXPECT_EQ(Restored().value(), cluster_.Served());
 }
 
+TEST_F(ArchiveTest, WarnsOnceAMinuteWhileAGroupIsSilent) {
+  auto lines = [this](std::string_view words) {
+    const std::vector<std::string> parts = absl::StrSplit(log_.str(), std::string(words));
+    return parts.size() - 1;
+  };
+  Begin();
+  cluster_.down = {"2.0", "2.1", "2.2"};
+  for (const auto& [seconds, warnings] : {std::pair(4, 0), {1, 1}, {59, 1}, {1, 2}}) {
+    clock_.Advance(std::chrono::seconds(seconds));
+    ASSERT_EQ(archiver_->TakeMark(), absl::OkStatus());
+    EXPECT_EQ(lines("group 2 does not answer (group 2: 2."), warnings);
+  }
+  cluster_.down.clear();
+  Pass(2);
+  EXPECT_EQ(lines("all groups answer again"), 1);
+}
+
 TEST_F(ArchiveTest, UsersAreThoseOfTheChosenTime) {
   cluster_.catalog.add_users()->set_name("first");
   Begin();
@@ -278,7 +296,7 @@ TEST_F(PruneTest, KeepsTheLogOfANewTimelineUntilItsBackupAndThenFreesTheOldOne) 
   };
   ASSERT_TRUE(Keep(0).ok());
   EXPECT_GT(of_timeline(0), 0);
-  EXPECT_EQ(of_timeline(1), 1);
+  EXPECT_EQ(of_timeline(repository_.ListMarks().value().back().timeline), 1);
   EXPECT_NE(BackUpIfNeeded(), "");
   Pass(3);
   ASSERT_TRUE(Keep(0).ok());

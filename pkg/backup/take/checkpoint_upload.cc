@@ -56,8 +56,8 @@ absl::Status CheckpointUpload::Open(uint64_t gid, const std::vector<catalog::Mem
 // A checkpoint that is gone shows when its files are read.
 void CheckpointUpload::KeepAlive() {
   if (parts_.clock.Monotonic() - kept_alive_ < kKeepAliveEvery) return;
-  for (const auto& [gid, checkpoint] : open_) ReadPart(checkpoint, 0, 0, 0).status().IgnoreError();
   kept_alive_ = parts_.clock.Monotonic();
+  for (const auto& [gid, checkpoint] : open_) ReadPart(checkpoint, 0, 0, 0).status().IgnoreError();
 }
 
 // Outlasts a connection that is reset.
@@ -101,7 +101,8 @@ absl::Status CheckpointUpload::Upload(const backuppb::GroupBackup& before,
   if (before.member_uuid() == group->member_uuid()) {
     for (const backuppb::CheckpointFile& file : before.files()) known[file.name()] = &file;
   }
-  Requests<absl::Status> puts(parts_.repository.width(), [this] { KeepAlive(); });
+  Requests<absl::Status> puts(
+      parts_.repository.width(), [this] { KeepAlive(); }, parts_.poll);
   absl::Status copied;
   for (int number = 0; copied.ok() && number < manifest.files_size(); ++number) {
     backuppb::CheckpointFile& file = *group->add_files();

@@ -25,6 +25,7 @@ class CheckpointUpload {
     const Progress& progress;
     const std::string& backup_id;
     size_t piece_bytes;
+    std::chrono::milliseconds poll;
   };
   explicit CheckpointUpload(const Parts& parts) : parts_(parts) {}
 

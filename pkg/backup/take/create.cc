@@ -99,8 +99,8 @@ class Creator {
   }
 
   absl::StatusOr<backuppb::Manifest> Attempt() {
-    CheckpointUpload files(
-        {servers_, repository_, clock_, options_.progress, id_, options_.piece_bytes});
+    CheckpointUpload files({servers_, repository_, clock_, options_.progress, id_,
+                            options_.piece_bytes, options_.poll});
     KDB_ASSIGN_OR_RETURN(const backuppb::Mark start, AwaitMark(/*exact=*/false));
     kept_.clear();
     for (const backuppb::GroupMark& group : start.groups()) kept_[group.gid()] = group.index();
@@ -137,10 +137,11 @@ class Creator {
 
   // The store may take minutes. Meanwhile the members must keep their checkpoints and their log.
   absl::Status AwaitStore(CheckpointUpload& files, std::function<absl::Status()> request) {
-    Requests<absl::Status> requests(repository_.width(), [&] {
+    const auto renew = [&] {
       files.KeepAlive();
       RenewKeep();
-    });
+    };
+    Requests<absl::Status> requests(repository_.width(), renew, options_.poll);
     requests.Add(0, std::move(request));
     return requests.Next();
   }
@@ -148,7 +149,8 @@ class Creator {
   // The newest backup must have the latest time, also if the store has times from a wrong clock.
   absl::Status KeepOrder(backuppb::Mark& mark) {
     const Clock::Duration began = clock_.Monotonic();
-    KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(repository_));
+    KDB_ASSIGN_OR_RETURN(Inventory inventory, ReadBackups(repository_));
+    KDB_ASSIGN_OR_RETURN(inventory.marks, repository_.ListMarks(mark.time_ms() - kLongestSpanMs));
     const int64_t latest_ms = LatestTimeOf(inventory);
     if (milliseconds(latest_ms - mark.time_ms()) <= clock_.Monotonic() - began + kClocksDiffer)
       return absl::OkStatus();
@@ -223,8 +225,8 @@ class Creator {
 
   void RenewKeep() {
     if (clock_.Monotonic() - kept_at_ < kKeepLogEvery) return;
-    log_.Keep(kept_);
     kept_at_ = clock_.Monotonic();
+    log_.Keep(kept_);
   }
 
   // Notes the files that an attempt has uploaded, so that the next one can use them.

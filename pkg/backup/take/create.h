@@ -6,6 +6,7 @@
 
 #include "pkg/backup/progress.h"
 #include "pkg/backup/repository.h"
+#include "pkg/backup/requests.h"
 #include "pkg/backup/servers.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/random.h"
@@ -16,6 +17,8 @@ namespace kdb::backup {
 struct CreateOptions {
   bool full = false;  // uploads all files, also those that the store has
   size_t piece_bytes = 16 << 20;
+  // While it waits for the store, it checks this often whether the members need a renewal.
+  std::chrono::milliseconds poll = kRequestPoll;
   Progress progress = NoProgress;
   obs::Logger logger = obs::NullLogger();
 };
