@@ -65,7 +65,7 @@ bool ShardOp::unwanted() const {
 
 OpState Lane::NextState(const ShardOp& op, uint64_t forming) const {
   if (!waiting.empty() && waiting.front().number < op.number) return OpState::kTurn;
-  if (op.step && logged > 0) return OpState::kTurn;
+  if (alone > 0 || (op.step && logged > 0)) return OpState::kTurn;
   if (op.writes()) {
     const bool waits = (reads > 0 || Touches(*this, op)) && !KDB_MUTANT(write_overtakes_read);
     return waits ? OpState::kTurn : OpState::kLogged;
@@ -85,6 +85,8 @@ void Lane::Enter(ShardOp& op, OpState state, uint64_t forming) {
     return;
   }
   ++logged;
+  op.alone = op.met_copy || !op.cursor.empty();
+  if (op.alone) ++alone;
   if (op.rides()) riding.push_back(op.slots.front());
 }
 
@@ -94,6 +96,7 @@ void Lane::Leave(const ShardOp& op) {
     return;
   }
   --logged;
+  if (op.alone) --alone;
   if (!op.rides()) return;
   auto it = std::find(riding.begin(), riding.end(), op.slots.front());
   *it = riding.back();

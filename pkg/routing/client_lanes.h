@@ -4,6 +4,7 @@
 // - A write waits for its earlier reads that run outside the log, and for those of its slots that
 //   ride the log. A script may write any key, so it waits for all of them.
 // - A step of a write of many keys waits for all that is in the log.
+// - All ops wait for one that takes steps or has met a copy. Each try would log them again.
 // - Reads outside the log overlap only within one read batch, which the shard answers from one
 //   state. If the shard refuses one of them, later ones on its slots are done again after it.
 // - A read that rode the log in vain is done again outside of it, once the client's ops that are in
@@ -22,6 +23,7 @@ namespace kdb::routing {
 struct Lane {
   uint64_t gid = 0;
   uint32_t logged = 0;                         // ops in kLogged
+  uint32_t alone = 0;                          // those of them with ShardOp::alone
   uint32_t reads = 0;                          // ops in kReading
   uint64_t read_batch = 0;                     // the one all of `reads` are in
   absl::InlinedVector<shard::Slot, 2> riding;  // slots of riding reads

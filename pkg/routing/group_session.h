@@ -9,6 +9,7 @@
 #include <bitset>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -117,6 +118,8 @@ class GroupSession final : private ShardLinkHandler {
   void DropUnwanted(std::vector<OpPtr>& ops);
 
   void OnExecuted(uint64_t seq, const std::vector<wire::Result>& results);
+  // The op has come back only because it followed one that holds the session.
+  void NoteFollower(ShardOp& op);
   void NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code);
   void OnGap(WriteBatch& batch, uint64_t last);
   void OnTrimmed(uint64_t seq);
@@ -151,7 +154,8 @@ class GroupSession final : private ShardLinkHandler {
 
   OpQueue writes_;
   WriteWindow window_;
-  std::bitset<shard::kSlots> refused_;  // slots that this session has to resume
+  std::bitset<shard::kSlots> refused_;     // slots that this session has to resume
+  std::optional<std::string> copied_key_;  // of the op that got `held`, until the session resumes
   // By ShardOp::walks: nobody else waits for what may take seconds. Ids as of wire::OfWalks.
   std::array<ReadWindow, 2> reads_;
   HeldReads held_;

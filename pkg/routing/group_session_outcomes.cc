@@ -1,5 +1,6 @@
 // What the answers to a session's opening and to its write batches mean.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "pkg/base/mutant.h"
@@ -8,6 +9,15 @@
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
+namespace {
+
+// Returns the key if the op is a single command that writes the key in its first argument.
+std::optional<std::string_view> WrittenKey(const ShardOp& op) {
+  if (op.transaction != nullptr || op.answered || !op.writes()) return std::nullopt;
+  return op.command->first_key == 1 ? std::optional(op.args[1]) : std::nullopt;
+}
+
+}  // namespace
 
 void GroupSession::OnSessionOpened(uint64_t request_id, uint64_t session, int64_t log_time_ms) {
   leader_.Confirm();
@@ -123,7 +133,9 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
       refused_.set();
       held = true;
     }
+    if (result.code == wire::ResultCode::kHeld) copied_key_ = WrittenKey(op);
     if (blocked && deferring_) {
+      NoteFollower(*ops[i]);
       router_.OnDeferred(std::move(ops[i]), /*first=*/false);
     } else if (blocked) {
       router_.OnBlocked(std::move(ops[i]));
@@ -133,6 +145,15 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
     } else {
       router_.OnResult(std::move(ops[i]), result);
     }
+  }
+}
+
+void GroupSession::NoteFollower(ShardOp& op) {
+  if (!op.cursor.empty()) {
+    // It goes first next time. Otherwise a stream of held writes could keep it from its steps.
+    if (op.client != nullptr) op.client->last_turn = 0;
+  } else if (copied_key_.has_value() && copied_key_ == WrittenKey(op)) {
+    op.met_copy = true;  // finding that out would cost all clients a trip for each such write
   }
 }
 

@@ -67,7 +67,10 @@ bool GroupSession::FormBatch() {
 
 // Takes as many ops from the queue as fit into one batch.
 std::vector<OpPtr> GroupSession::NextOps(bool first) {
-  if (first && std::exchange(deferring_, false)) TakeTurns();
+  if (first && std::exchange(deferring_, false)) {
+    copied_key_.reset();
+    TakeTurns();
+  }
   const bool cannot_resume = !first && refused_.any();
   std::vector<OpPtr> ops;
   size_t bytes = 0, args = 0;

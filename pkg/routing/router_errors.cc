@@ -100,7 +100,9 @@ std::string LongKeyReply(size_t bytes, size_t limit) {
 
 std::string LongTransactionReply(size_t bytes, size_t limit) {
   return fmt::format(
-      "-ERR a transaction of {} bytes exceeds the limit of {} bytes; nothing was executed\r\n",
+      "-ERR a transaction of {} bytes exceeds the limit of {} bytes; nothing was executed. Send "
+      "fewer "
+      "commands at once\r\n",
       bytes, limit);
 }
 

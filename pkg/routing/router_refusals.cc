@@ -124,11 +124,12 @@ bool Router::AwaitsProbes(ShardOp& op) {
   };
   if (std::none_of(op.slots.begin(), op.slots.end(), ahead)) return false;
   if (!std::exchange(op.probed, true)) {
+    op.probed_at = clock_.Monotonic();
     for (shard::Slot slot : op.slots) {
       if (!ahead(slot) && routes_[slot].owner.gid != 0) SendProbe(slot);
     }
   }
-  const bool patient = clock_.Monotonic() - op.submitted < kProbePatience;
+  const bool patient = clock_.Monotonic() - op.probed_at < kProbePatience;
   if (!patient || std::none_of(op.slots.begin(), op.slots.end(), asked)) return false;
   ArmRefusedTimer(kQuickRetry);
   return true;

@@ -117,6 +117,7 @@ struct ShardOp {
   // The group left it for a later entry. No later op of its client may pass it, on any slot.
   bool deferred = false;
   bool met_copy = false;  // it has waited for a key that is being copied; it rests between tries
+  bool alone = false;     // while it is in the log, its client's later ops wait in their lane
   bool resumes = false;   // it was last encoded with the resume bit
   bool probe = false;     // no client's command: it asks whether its slot has moved
   bool probed = false;    // probes have asked whether its slots are really apart
@@ -131,6 +132,7 @@ struct ShardOp {
   Clock::Duration submitted{};
   Clock::Duration sent{};
   Clock::Duration deadline{};
+  Clock::Duration probed_at{};
   WriteBatch* batch = nullptr;  // while it is in one that was sent
 
   // Where the answer goes: a client's command as a whole, or part `part` of a split one.

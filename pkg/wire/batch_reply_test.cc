@@ -70,6 +70,24 @@ TEST(BatchReplyTest, GoldenBytes) {  // frozen: FORMAT.md
   EXPECT_EQ(builder.Finish(), expected);
 }
 
+TEST(BatchReplyTest, CarriesCursorsAndTheKeysOfScripts) {
+  BatchReplyBuilder builder;
+  builder.Start(1, 2, 3);
+  builder.AddResult({.code = ResultCode::kUnfinished, .reply = "at"});
+  builder.AddResult({.code = ResultCode::kHeld, .script_keys = "only a reply has them"});
+  std::string large(2 << 20, 'x');
+  builder.AddResult({.code = ResultCode::kPublished, .script_keys = "keys"}, &large);
+  const std::string bytes = builder.Finish();
+  const BatchReply reply = DecodeBatchReply(bytes).value();
+  ASSERT_EQ(reply.results.size(), 3u);
+  EXPECT_EQ(reply.results[0].reply, "at");
+  EXPECT_EQ(reply.results[1].code, ResultCode::kHeld);
+  EXPECT_TRUE(reply.results[1].script_keys.empty());
+  EXPECT_EQ(reply.results[2].code, ResultCode::kPublished);
+  EXPECT_EQ(reply.results[2].script_keys, "keys");
+  EXPECT_EQ(reply.results[2].reply.size(), 2u << 20);
+}
+
 TEST(BatchReplyTest, EveryCutAndUnknownCodesAreRefused) {
   std::string bytes = RichReply();
   for (size_t n = 0; n < bytes.size(); ++n) {

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/random.h"
 
 namespace kdb::wire {
@@ -151,9 +152,32 @@ TEST(BatchTest, TheNamesOfCommandsAloneAreReadToTheEndOrTheFirstThatDoesNotHold)
   for (size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(AllCommands(bytes.substr(0, n), any)) << n;
 }
 
+TEST(BatchTest, CursorsAndReportsNeedVersionThree) {
+  BatchBuilder builder;
+  Op op = SetOp("k", "v");
+  builder.AddOp(op);
+  op.cursor = "at";
+  builder.AddOp(op);
+  op.cursor = {};
+  op.reports_keys = true;
+  builder.AddOp(op);
+  std::string bytes = builder.Finish({.may_step = true});
+  const Batch batch = DecodeBatch(bytes).value();
+  EXPECT_TRUE(batch.header.may_step);
+  EXPECT_EQ(batch.ops[1].cursor, "at");
+  EXPECT_FALSE(batch.ops[1].reports_keys);
+  EXPECT_TRUE(batch.ops[2].reports_keys);
+  EXPECT_EQ(Reencoded(batch), bytes);
+  EXPECT_TRUE(AllCommands(bytes, [](std::string_view name, size_t) { return name == "SET"; }));
+  for (const char version : {'\1', '\2'}) {
+    bytes[0] = version;
+    EXPECT_FALSE(DecodeBatch(bytes).ok());
+  }
+}
+
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 3;
+  bytes[0] = 4;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }
@@ -213,7 +237,7 @@ TEST(Batch, DatabasesAndAUserNeedVersion2) {
   builder.AddOp(plain);
   builder.AddOp(extended);
   std::string bytes = builder.Finish({});
-  EXPECT_TRUE(HasDatabases(bytes));
+  EXPECT_EQ(LevelOfBatch(bytes), kCollectionLevel);
   EXPECT_TRUE(
       AllCommands(bytes, [](std::string_view name, size_t n) { return name == "GET" && n == 2; }));
   const Op op = DecodeBatch(bytes).value().ops.at(1);
@@ -224,7 +248,7 @@ TEST(Batch, DatabasesAndAUserNeedVersion2) {
   bytes[0] = 1;
   EXPECT_FALSE(DecodeBatch(bytes).ok());
   builder.AddOp(plain);
-  EXPECT_FALSE(HasDatabases(builder.Finish({})));
+  EXPECT_EQ(LevelOfBatch(builder.Finish({})), kFirstLevel);
 }
 
 }  // namespace
