@@ -1,6 +1,8 @@
 // The geo commands. Their keys are sorted sets whose scores are positions (geo.h).
 #include <algorithm>
 #include <bit>
+#include <cmath>
+#include <span>
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/types/collection.h"
@@ -20,7 +22,8 @@ constexpr size_t kBytesPerGeoMatch = 16;
 
 struct GeoMatch {
   uint64_t position;  // in the sorted set
-  double meters;
+  double score;
+  double meters;  // an estimate
 };
 
 std::optional<GeoPoint> LocateMember(SortedSet& set, std::string_view member) {
@@ -104,38 +107,63 @@ absl::Status GeoPos(Call& call) {
 }
 
 // Returns the members in the area by score. With ANY it stops when it has enough.
-std::vector<GeoMatch> FindGeoMatches(Work& work, SortedSet& set, const GeoSearch& search) {
+std::vector<GeoMatch> FindGeoMatches(Work& work, SortedSet& set, const GeoSearch& search,
+                                     const GeoArea& area) {
   work.Spend(kStepsPerDistance);
-  const GeoArea area(script::MathOf(work.env().level), search.center, search.shape);
   std::vector<GeoMatch> matches;
   for (const GeoCell& cell : area.Cells()) {
     const Ranks positions =
         set.Between(redis::ScoreBound{cell.first, false}, redis::ScoreBound{cell.end, true});
     for (uint64_t position = positions.first; position < positions.last; ++position) {
-      const GeoPoint point = GeoPointOf(set.At(position).score);
+      const double score = set.At(position).score;
+      const GeoPoint point = GeoPointOf(score);
       if (!area.MayContain(point)) continue;
       work.Spend(kStepsPerDistance * (search.shape.is_box ? 2 : 1));
-      const std::optional<double> meters = area.MetersTo(point);
+      const std::optional<double> meters = area.Estimate(point);
       if (!meters) continue;
       work.Hold(kBytesPerGeoMatch);
-      matches.push_back({position, *meters});
+      matches.push_back({position, score, *meters});
       if (search.any && matches.size() == search.count) return matches;
     }
   }
   return matches;
 }
 
-// Members at the same distance stay in the order of the sorted set.
-void OrderGeoMatches(Work& work, const GeoSearch& search, std::vector<GeoMatch>& matches) {
+// Whether the estimates cannot tell which of the two is nearer.
+bool AreCloseMatches(const GeoMatch& a, const GeoMatch& b) {
+  return std::abs(a.meters - b.meters) <= GeoDoubt(a.meters) + GeoDoubt(b.meters);
+}
+
+// Members at the same distance stay in the order of the sorted set. Members at one place share one
+// exact distance.
+void OrderExactly(const GeoArea& area, double sign, std::span<GeoMatch> matches) {
+  std::ranges::sort(matches, {}, &GeoMatch::position);
+  for (size_t i = 0; i < matches.size(); ++i) {
+    const bool same_place = i > 0 && matches[i].score == matches[i - 1].score;
+    matches[i].meters =
+        same_place ? matches[i - 1].meters : area.MetersTo(GeoPointOf(matches[i].score));
+  }
+  std::ranges::stable_sort(matches, {},
+                           [sign](const GeoMatch& match) { return sign * match.meters; });
+}
+
+// Sorts by the estimates. Then it orders each run of close ones that reaches into the result.
+void OrderGeoMatches(Work& work, const GeoSearch& search, const GeoArea& area,
+                     std::vector<GeoMatch>& matches) {
   if (search.order == GeoSearch::Order::kNone) return;
   work.Spend(std::ssize(matches) * static_cast<int64_t>(std::bit_width(matches.size())));
   const double sign = search.order == GeoSearch::Order::kNearestFirst ? 1 : -1;
-  std::ranges::stable_sort(matches, {},
-                           [sign](const GeoMatch& match) { return sign * match.meters; });
-  if (search.count > 0 && matches.size() > search.count) matches.resize(search.count);
+  std::ranges::sort(matches, {}, [sign](const GeoMatch& match) { return sign * match.meters; });
+  const size_t kept =
+      search.count > 0 ? std::min<size_t>(search.count, matches.size()) : matches.size();
+  for (size_t first = 0, end = 1; first < kept; first = end++) {
+    while (end < matches.size() && AreCloseMatches(matches[end - 1], matches[end])) ++end;
+    if (end - first > 1) OrderExactly(area, sign, std::span(matches).subspan(first, end - first));
+  }
+  matches.resize(kept);
 }
 
-void WriteGeoMatches(Call& call, SortedSet& set, const GeoSearch& search,
+void WriteGeoMatches(Call& call, SortedSet& set, const GeoSearch& search, const GeoArea& area,
                      const std::vector<GeoMatch>& matches) {
   const size_t extras =
       (search.with_distance ? 1 : 0) + (search.with_hash ? 1 : 0) + (search.with_point ? 1 : 0);
@@ -144,7 +172,7 @@ void WriteGeoMatches(Call& call, SortedSet& set, const GeoSearch& search,
     const auto [member, score] = set.At(match.position);
     if (extras > 0) call.reply.Array(1 + extras);
     call.Element(member);
-    if (search.with_distance) call.Element(FormatDistance(match.meters / search.shape.unit));
+    if (search.with_distance) call.Element(area.DistanceText(GeoPointOf(score), match.meters));
     if (search.with_hash) call.reply.Integer(static_cast<int64_t>(GeoBits(score)));
     if (search.with_point) WriteGeoPoint(call, GeoPointOf(score));
   }
@@ -156,17 +184,20 @@ absl::Status SearchGeo(Call& call, GeoSearchForm form) {
   auto locate = [&set](std::string_view member) { return LocateMember(*set, member); };
   KDB_ASSIGN_OR_RETURN(const GeoSearch search,
                        redis::ParseGeoSearch(call.args, form, !set->empty(), locate));
-  std::vector<GeoMatch> matches = FindGeoMatches(call.keys.work(), *set, search);
-  OrderGeoMatches(call.keys.work(), search, matches);
+  const GeoArea area(script::MathOf(call.env.level), search.center, search.shape);
+  std::vector<GeoMatch> matches = FindGeoMatches(call.keys.work(), *set, search, area);
+  OrderGeoMatches(call.keys.work(), search, area, matches);
   if (!search.store) {
-    WriteGeoMatches(call, *set, search, matches);
+    WriteGeoMatches(call, *set, search, area, matches);
     return absl::OkStatus();
   }
   KDB_ASSIGN_OR_RETURN(const auto target, call.keys.Create<SortedSet>(*search.store));
   target->Expect(matches.size());
   for (const GeoMatch& match : matches) {
     const auto [member, score] = set->At(match.position);
-    target->Put(member, search.stores_distance ? match.meters / search.shape.unit : score);
+    target->Put(member, search.stores_distance
+                            ? area.MetersTo(GeoPointOf(score)) / search.shape.unit
+                            : score);
   }
   call.keys.Save(*target, form.stores_first() ? "geosearchstore" : "georadiusstore");
   return call.ReplyCount(matches.size());

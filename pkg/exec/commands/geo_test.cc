@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <cmath>
+#include <tuple>
 
 #include "pkg/base/random.h"
 #include "pkg/exec/compare/redis_comparison_test.h"
@@ -108,7 +110,7 @@ TEST(GeoAreaTest, AFewCellsCoverEveryPointOfAnArea) {
     EXPECT_LE(cells.size(), 50u);
     for (int j = 0; j < 40; ++j) {
       const double score = GeoScore(RandomPointNear(random, center, degrees * (1 + j % 4 * 3)));
-      if (!area.MetersTo(GeoPointOf(score))) continue;
+      if (!area.Estimate(GeoPointOf(score))) continue;
       ++inside;
       EXPECT_TRUE(area.MayContain(GeoPointOf(score))) << i;
       EXPECT_EQ(std::ranges::count_if(cells,
@@ -120,6 +122,52 @@ TEST(GeoAreaTest, AFewCellsCoverEveryPointOfAnArea) {
     }
   }
   EXPECT_GT(inside, 2000);
+}
+
+TEST(GeoAreaTest, EstimatesChangeNoResult) {
+  const script::MathFunctions& math = script::MathOf(kNewestLevel);
+  Random random(1);
+  for (int i = 0; i < 3000; ++i) {
+    const GeoPoint center = RandomPointNear(random, {}, 180);
+    const GeoPoint antipode{center.longitude - std::copysign(180, center.longitude),
+                            -center.latitude};
+    const GeoPoint point =
+        RandomPointNear(random, i % 3 == 0 ? antipode : center, std::ldexp(180, -(i % 25)));
+    const double exact = MetersBetween(math, center, point);
+    const GeoArea wide(math, center, {.radius = 1e8});
+    const double estimate = wide.Estimate(point).value();
+    EXPECT_LE(std::abs(estimate - exact), GeoDoubt(estimate) / 100) << i;
+    EXPECT_EQ(wide.DistanceText(point, estimate + GeoDoubt(estimate) / 2), FormatDistance(exact))
+        << i;
+    EXPECT_TRUE(GeoArea(math, center, {.radius = exact}).Estimate(point)) << i;
+    EXPECT_FALSE(GeoArea(math, center, {.radius = std::nextafter(exact, -1)}).Estimate(point)) << i;
+  }
+}
+
+// Points that mirror each other at the center's meridian are equally far away, or nearly so.
+TEST(GeoTest, CloseDistancesComeInTheirExactOrder) {
+  TestShard shard(storage::NewMemoryEngine());
+  const GeoPoint center = GeoPointOf(GeoScore({13, 52}));
+  std::vector<std::tuple<double, double, std::string>> members;  // meters, score, name
+  for (int i = 0; i < 300; ++i) {
+    const double cells = (i % 2 == 0 ? 1000 : -1000) * (1 + i / 2 % 50);
+    const double score = GeoScore({center.longitude + cells * 360 / 0x1p26, 52.1});
+    members.emplace_back(MetersBetween(script::MathOf(kNewestLevel), center, GeoPointOf(score)),
+                         score, std::to_string(i));
+    shard(fmt::format("ZADD g {} {}", score, i));
+  }
+  for (const char* order : {"ASC", "DESC"}) {
+    std::ranges::sort(members);
+    for (const size_t count : {1, 4, 300}) {
+      std::string expected = fmt::format("*{}\r\n", count);
+      resp::ReplyWriter writer(resp::Version::kResp2, expected);
+      for (size_t i = 0; i < count; ++i) writer.Bulk(std::get<2>(members[i]));
+      EXPECT_EQ(shard(fmt::format("GEOSEARCH g FROMLONLAT {} {} BYRADIUS 99 km {} COUNT {}",
+                                  center.longitude, center.latitude, order, count)),
+                expected);
+    }
+    for (auto& member : members) std::get<0>(member) *= -1;
+  }
 }
 
 TEST(GeoTest, SearchesAreBounded) {

@@ -21,6 +21,8 @@ constexpr double kGeoAxisCells = 1 << kGeoAxisBits;
 constexpr double kSlackDegrees = 1e-5;
 // A search takes the smallest cells of which it needs about this many along each axis.
 constexpr uint32_t kCellsAcross = 4;
+// In meters. Nearer to the antipode, asin magnifies the errors of an estimate too much.
+constexpr double kFarthestEstimate = 18'700'000;
 
 // An axis goes from -limit to limit. The limit itself gets a cell beyond the last one, as in Redis.
 uint32_t CellOnAxis(double degrees, double limit) {
@@ -55,6 +57,25 @@ uint32_t EvenBitsOf(uint64_t bits) {
 
 double MetersAlongMeridian(double from, double to) {
   return kEarthRadiusMeters * std::abs(to * kRadiansPerDegree - from * kRadiansPerDegree);
+}
+
+// Any C library is right to a few units of the last digit, which is about 1e-16 of a result.
+struct LibraryMath {
+  static double sin(double x) { return std::sin(x); }
+  static double cos(double x) { return std::cos(x); }
+  static double asin(double x) { return std::asin(x); }
+};
+
+// The haversine formula.
+template <typename Math>
+double HaversineMeters(const Math& math, GeoPoint a, GeoPoint b) {
+  const double east =
+      math.sin((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
+  if (east == 0) return MetersAlongMeridian(a.latitude, b.latitude);
+  const double from = a.latitude * kRadiansPerDegree, to = b.latitude * kRadiansPerDegree;
+  const double north = math.sin((to - from) / 2);
+  const double haversine = north * north + math.cos(from) * math.cos(to) * east * east;
+  return 2 * kEarthRadiusMeters * math.asin(std::sqrt(std::min(haversine, 1.0)));
 }
 
 // Returns the angle in degrees whose sine is sin(arc) / cos(latitude), or 180 if there is none.
@@ -94,16 +115,12 @@ std::string GeoHashText(GeoPoint point) {
   return text + '0';
 }
 
-// The haversine formula.
 double MetersBetween(const MathFunctions& math, GeoPoint a, GeoPoint b) {
-  const double east =
-      math.sin((b.longitude * kRadiansPerDegree - a.longitude * kRadiansPerDegree) / 2);
-  if (east == 0) return MetersAlongMeridian(a.latitude, b.latitude);
-  const double from = a.latitude * kRadiansPerDegree, to = b.latitude * kRadiansPerDegree;
-  const double north = math.sin((to - from) / 2);
-  const double haversine = north * north + math.cos(from) * math.cos(to) * east * east;
-  return 2 * kEarthRadiusMeters * math.asin(std::sqrt(std::min(haversine, 1.0)));
+  return HaversineMeters(math, a, b);
 }
+
+// Up to kFarthestEstimate, rounding errors stay below 1e-14 of the distance.
+double GeoDoubt(double estimate) { return 1e-12 * estimate + 1e-7; }
 
 std::string FormatDistance(double distance) {
   const auto parts = static_cast<int64_t>(std::nearbyint(distance * 10'000));
@@ -159,15 +176,29 @@ bool GeoArea::MayContain(GeoPoint point) const {
          std::min(apart, 360 - apart) <= longitude_reach_;
 }
 
+double GeoArea::EstimateBetween(GeoPoint a, GeoPoint b, double limit) const {
+  const double estimate = HaversineMeters(LibraryMath(), a, b);
+  const bool sure = estimate < kFarthestEstimate && std::abs(estimate - limit) > GeoDoubt(estimate);
+  return sure ? estimate : MetersBetween(math_, a, b);
+}
+
 // As in Redis, the width of a box is measured at the point's own latitude.
-std::optional<double> GeoArea::MetersTo(GeoPoint point) const {
+std::optional<double> GeoArea::Estimate(GeoPoint point) const {
+  const double half_width = shape_.width / 2;
   if (shape_.is_box &&
       (MetersAlongMeridian(point.latitude, center_.latitude) > shape_.height / 2 ||
-       MetersBetween(math_, point, {center_.longitude, point.latitude}) > shape_.width / 2)) {
+       EstimateBetween(point, {center_.longitude, point.latitude}, half_width) > half_width)) {
     return std::nullopt;
   }
-  const double meters = MetersBetween(math_, center_, point);
+  const double meters = EstimateBetween(center_, point, shape_.radius);
   return shape_.is_box || meters <= shape_.radius ? std::optional(meters) : std::nullopt;
+}
+
+std::string GeoArea::DistanceText(GeoPoint point, double estimate) const {
+  const double doubt = GeoDoubt(estimate);
+  std::string text = FormatDistance((estimate + doubt) / shape_.unit);
+  if (text == FormatDistance(std::max(estimate - doubt, 0.0) / shape_.unit)) return text;
+  return FormatDistance(MetersTo(point) / shape_.unit);
 }
 
 }  // namespace kdb::exec

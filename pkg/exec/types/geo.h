@@ -1,5 +1,7 @@
 // Positions on the earth as scores of a sorted set, with Redis's encoding and its spherical earth.
-// Results are the same on every replica, because they use the functions of script::MathOf.
+// Results are the same on every replica, because they use the functions of script::MathOf. Those
+// are slow, so a search estimates with the C library first, and trusts no estimate that is in
+// doubt.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +30,10 @@ double MetersBetween(const script::MathFunctions& math, GeoPoint a, GeoPoint b);
 // Has four decimals.
 std::string FormatDistance(double distance);
 
+// The exact distance is within this many meters of its estimate. Estimates may differ between
+// replicas, so nothing may depend on where in that range they are, not even a price.
+double GeoDoubt(double estimate);
+
 // The scores in [first, end).
 struct GeoCell {
   double first;
@@ -43,10 +49,17 @@ class GeoArea {
   std::vector<GeoCell> Cells() const;
   // A cheap test that all points of the area pass.
   bool MayContain(GeoPoint point) const;
-  // Returns the point's distance from the center if it is in the area.
-  std::optional<double> MetersTo(GeoPoint point) const;
+  // Estimates the point's distance from the center if it is in the area. That decision is exact.
+  std::optional<double> Estimate(GeoPoint point) const;
+  // The exact distance from the center.
+  double MetersTo(GeoPoint point) const { return MetersBetween(math_, center_, point); }
+  // Returns FormatDistance of the exact distance, in the shape's unit.
+  std::string DistanceText(GeoPoint point, double estimate) const;
 
  private:
+  // The estimate is on the same side of `limit` as the exact distance.
+  double EstimateBetween(GeoPoint a, GeoPoint b, double limit) const;
+
   const script::MathFunctions& math_;
   GeoPoint center_;
   GeoShape shape_;
