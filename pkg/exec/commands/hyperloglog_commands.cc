@@ -36,21 +36,39 @@ absl::StatusOr<bool> MergeSketches(Call& call, redis::ArgSpan keys, HyperLogLog&
   return true;
 }
 
+// Returns whether `add` has changed a register for any of PFADD's elements.
+bool AddSketchElements(Call& call, absl::FunctionRef<bool(std::string_view)> add) {
+  bool changed = false;
+  for (const std::string_view element : call.args.subspan(2)) {
+    call.keys.work().Spend(kStepsPerElement + std::ssize(element) / kBytesReadPerStep);
+    changed |= add(element);
+  }
+  return changed;
+}
+
+absl::Status StoreAddedSketch(Call& call, Entry& entry, std::string_view bytes) {
+  call.keys.work().Spend(kStepsPerSketch);
+  call.keys.StoreKeepingExpiry(entry, bytes);
+  return call.ReplyInteger(1);
+}
+
 absl::Status PfAdd(Call& call) {
   Entry entry;
   KDB_ASSIGN_OR_RETURN(const std::string_view bytes, FindSketch(call, call.args[1], &entry));
   if (entry.found() && call.args.size() == 2) return call.ReplyInteger(0);
+  if (entry.found() && HyperLogLog::IsDense(bytes)) {
+    std::string dense(bytes);
+    const bool changed = AddSketchElements(call, [&dense](std::string_view element) {
+      return HyperLogLog::AddToDense(dense, element);
+    });
+    return changed ? StoreAddedSketch(call, entry, dense) : call.ReplyInteger(0);
+  }
   HyperLogLog sketch;
   if (entry.found() && !sketch.Merge(bytes)) return ReplyCorruptSketch(call);
-  bool changed = !entry.found();
-  for (const std::string_view element : call.args.subspan(2)) {
-    call.keys.work().Spend(kStepsPerElement + std::ssize(element) / kBytesReadPerStep);
-    changed |= sketch.Add(element);
-  }
-  if (!changed) return call.ReplyInteger(0);
-  call.keys.work().Spend(kStepsPerSketch);
-  call.keys.StoreKeepingExpiry(entry, sketch.Encode());
-  return call.ReplyInteger(1);
+  const bool changed =
+      AddSketchElements(call, [&sketch](std::string_view element) { return sketch.Add(element); });
+  if (entry.found() && !changed) return call.ReplyInteger(0);
+  return StoreAddedSketch(call, entry, sketch.Encode());
 }
 
 // Redis stores the count in the value. Here the command is a read, and does not go through the log.
@@ -62,6 +80,10 @@ absl::Status PfCount(Call& call) {
     if (!entry.found()) continue;
     const std::optional<int64_t> cached = HyperLogLog::CachedCount(bytes);
     if (cached && call.args.size() == 2) return call.ReplyInteger(*cached);
+    if (call.args.size() == 2 && HyperLogLog::IsDense(bytes)) {
+      call.keys.work().Spend(kStepsPerSketch);
+      return call.ReplyInteger(HyperLogLog::CountDense(bytes));
+    }
     if (!sketch.Merge(bytes)) return ReplyCorruptSketch(call);
   }
   call.keys.work().Spend(kStepsPerSketch);

@@ -119,5 +119,24 @@ TEST(HyperLogLogTest, AMergeOfManyKeysRunsOutOfSteps) {
   EXPECT_EQ(shard("EXISTS k"), ":0\r\n");
 }
 
+TEST(HyperLogLogTest, TheShortcutsForDenseValuesGiveTheSameResults) {
+  Random random(1);
+  for (const int mask : {0x00, 0x41, 0xff}) {
+    std::string bytes = SketchHeader(0);
+    bytes[5] = bytes[9] = 'x';
+    while (bytes.size() < HyperLogLog::kHeaderBytes + 12'288) {
+      bytes += static_cast<char>(random.Next() & mask);
+    }
+    HyperLogLog sketch;
+    ASSERT_TRUE(sketch.Merge(bytes));
+    EXPECT_EQ(HyperLogLog::CountDense(bytes), sketch.Count());
+    for (int i = 0; i < 50'000; ++i) {
+      ASSERT_EQ(HyperLogLog::AddToDense(bytes, std::to_string(i)), sketch.Add(std::to_string(i)));
+    }
+    EXPECT_EQ(bytes, sketch.Encode());
+    EXPECT_EQ(HyperLogLog::CountDense(bytes), sketch.Count());
+  }
+}
+
 }  // namespace
 }  // namespace kdb::exec

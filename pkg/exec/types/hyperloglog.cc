@@ -41,6 +41,35 @@ uint64_t HashOfElement(std::string_view bytes) {
   return fold(fold(hash) * kFactor);
 }
 
+struct HllRegister {
+  size_t index;
+  uint8_t rank;
+};
+
+HllRegister RegisterOfElement(std::string_view element) {
+  const uint64_t hash = HashOfElement(element);
+  const int rank = std::min(std::countr_zero(hash >> kHllIndexBits), kHllRankBits) + 1;
+  return {hash % HyperLogLog::kRegisters, static_cast<uint8_t>(rank)};
+}
+
+// A group is four registers of a dense value. Single bytes are faster here than a memcpy of three.
+uint32_t LoadHllGroup(const char* body, size_t group) {
+  const auto* bytes = reinterpret_cast<const uint8_t*>(body + 3 * group);
+  return uint32_t{bytes[0]} | uint32_t{bytes[1]} << 8 | uint32_t{bytes[2]} << 16;
+}
+
+void StoreHllGroup(char* body, size_t group, uint32_t bits) {
+  for (size_t i = 0; i < 3; ++i) body[3 * group + i] = static_cast<char>(bits >> 8 * i);
+}
+
+// The header of a dense value without a cached count.
+std::string NewHllHeader() {
+  std::string header(kHllMagic);
+  header.resize(kHllCountAt);
+  AppendLittle<int64_t>(header, INT64_MIN);
+  return header;
+}
+
 // The series sigma and tau of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
 // sketches" (2017). They correct for empty and for full registers. Both take a share in [0, 1].
 double ErtlSigma(double share) {
@@ -62,6 +91,21 @@ double ErtlTau(double share) {
     sum -= (1 - share) * (1 - share) * weight;
   }
   return sum / 3;
+}
+
+// How many registers have each rank.
+using HllHistogram = std::array<uint32_t, 64>;
+
+int64_t EstimateCardinality(const HllHistogram& with_rank) {
+  constexpr double kAlpha = 0.7213475204444817;  // 1 / (2 ln 2)
+  constexpr auto kAll = static_cast<double>(HyperLogLog::kRegisters);
+  if (with_rank[0] == HyperLogLog::kRegisters) return 0;
+  double sum = kAll * ErtlTau(1 - with_rank[kHllRankBits + 1] / kAll);
+  for (size_t rank = kHllRankBits; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;
+  sum += kAll * ErtlSigma(with_rank[0] / kAll);
+  // Only a value that was written by hand can count this high.
+  if (sum * 0x1p63 <= kAlpha * kAll * kAll) return INT64_MAX;
+  return static_cast<int64_t>(std::min(std::round(kAlpha * kAll * kAll / sum), 0x1p63 - 1024));
 }
 
 // Most registers of a sparse value are empty, so this passes eight at a time.
@@ -88,6 +132,42 @@ std::optional<int64_t> HyperLogLog::CachedCount(std::string_view bytes) {
   return count >= 0 ? std::optional(count) : std::nullopt;
 }
 
+bool HyperLogLog::IsDense(std::string_view bytes) { return bytes[kHllFormAt] == kHllDense; }
+
+// It counts pairs of registers, which halves the increments. They also wait less for each other.
+int64_t HyperLogLog::CountDense(std::string_view bytes) {
+  std::array<uint16_t, 64 * 64> with_pair{};
+  for (size_t group = 0; group < kRegisters / 4; ++group) {
+    const uint32_t bits = LoadHllGroup(bytes.data() + kHeaderBytes, group);
+    ++with_pair[bits & 0xfff];
+    ++with_pair[bits >> 12];
+  }
+  std::array<uint16_t, 64> with_first{};
+  HllHistogram with_rank{};
+  for (size_t second = 0; second < 64; ++second) {
+    uint16_t pairs = 0;
+    for (size_t first = 0; first < 64; ++first) {
+      with_first[first] += with_pair[64 * second + first];
+      pairs += with_pair[64 * second + first];
+    }
+    with_rank[second] = pairs;
+  }
+  for (size_t rank = 0; rank < 64; ++rank) with_rank[rank] += with_first[rank];
+  return EstimateCardinality(with_rank);
+}
+
+bool HyperLogLog::AddToDense(std::string& bytes, std::string_view element) {
+  const auto [index, rank] = RegisterOfElement(element);
+  const uint32_t bits = LoadHllGroup(bytes.data() + kHeaderBytes, index / 4);
+  const size_t shift = 6 * (index % 4);
+  if ((bits >> shift & 63) >= rank) return false;
+  StoreHllGroup(bytes.data() + kHeaderBytes, index / 4,
+                (bits & ~(63U << shift)) | uint32_t{rank} << shift);
+  static const std::string kHeader = NewHllHeader();
+  kHeader.copy(bytes.data(), kHeaderBytes);
+  return true;
+}
+
 bool HyperLogLog::Merge(std::string_view bytes) {
   if (bytes[kHllFormAt] == kHllSparse) return MergeSparse(bytes.substr(kHeaderBytes));
   MergeDense(bytes.substr(kHeaderBytes));
@@ -97,9 +177,8 @@ bool HyperLogLog::Merge(std::string_view bytes) {
 void HyperLogLog::MergeDense(std::string_view body) {
   dense_ = true;
   for (size_t group = 0; group < kRegisters / 4; ++group) {
-    uint32_t bits = 0;
-    std::memcpy(&bits, body.data() + 3 * group, 3);
-    for (size_t i = 4 * group; bits != 0; ++i, bits >>= 6) {
+    uint32_t bits = LoadHllGroup(body.data(), group);
+    for (size_t i = 4 * group; i < 4 * group + 4; ++i, bits >>= 6) {
       registers_[i] = std::max(registers_[i], static_cast<uint8_t>(bits & 63));
     }
   }
@@ -123,33 +202,21 @@ bool HyperLogLog::MergeSparse(std::string_view body) {
 }
 
 bool HyperLogLog::Add(std::string_view element) {
-  const uint64_t hash = HashOfElement(element);
-  const auto rank =
-      static_cast<uint8_t>(std::min(std::countr_zero(hash >> kHllIndexBits), kHllRankBits) + 1);
-  uint8_t& stored = registers_[hash % kRegisters];
+  const auto [index, rank] = RegisterOfElement(element);
+  uint8_t& stored = registers_[index];
   if (stored >= rank) return false;
   stored = rank;
   return true;
 }
 
 int64_t HyperLogLog::Count() const {
-  constexpr double kAlpha = 0.7213475204444817;  // 1 / (2 ln 2)
-  constexpr auto kAll = static_cast<double>(kRegisters);
-  std::array<uint32_t, 64> with_rank{};
+  HllHistogram with_rank{};
   for (const uint8_t rank : registers_) ++with_rank[rank];
-  if (with_rank[0] == kRegisters) return 0;
-  double sum = kAll * ErtlTau(1 - with_rank[kHllRankBits + 1] / kAll);
-  for (size_t rank = kHllRankBits; rank > 0; --rank) sum = (sum + with_rank[rank]) / 2;
-  sum += kAll * ErtlSigma(with_rank[0] / kAll);
-  // Only a value that was written by hand can count this high.
-  if (sum * 0x1p63 <= kAlpha * kAll * kAll) return INT64_MAX;
-  return static_cast<int64_t>(std::min(std::round(kAlpha * kAll * kAll / sum), 0x1p63 - 1024));
+  return EstimateCardinality(with_rank);
 }
 
 std::string HyperLogLog::Encode() const {
-  std::string out(kHllMagic);
-  out.resize(kHllCountAt);
-  AppendLittle<int64_t>(out, INT64_MIN);
+  std::string out = NewHllHeader();
   if (!dense_ && AppendSparse(out)) {
     out[kHllFormAt] = kHllSparse;
   } else {
@@ -164,7 +231,7 @@ void HyperLogLog::AppendDense(std::string& out) const {
   for (size_t group = 0; group < kRegisters / 4; ++group) {
     const uint8_t* four = &registers_[4 * group];
     const auto bits = static_cast<uint32_t>(four[0] | four[1] << 6 | four[2] << 12 | four[3] << 18);
-    std::memcpy(out.data() + kHeaderBytes + 3 * group, &bits, 3);
+    StoreHllGroup(out.data() + kHeaderBytes, group, bits);
   }
 }
 

@@ -24,6 +24,12 @@ class HyperLogLog {
   // The count that Redis has left in such a string, if it is still valid.
   static std::optional<int64_t> CachedCount(std::string_view bytes);
 
+  // These three take a string that passes IsOne. The last two need a dense one, and give the
+  // results of Merge with Count, and of Merge, Add and Encode, without unpacking all registers.
+  static bool IsDense(std::string_view bytes);
+  static int64_t CountDense(std::string_view bytes);
+  static bool AddToDense(std::string& bytes, std::string_view element);
+
   // Raises the registers to those of a string that passes IsOne. False: the string is damaged, and
   // the object must not be used further.
   bool Merge(std::string_view bytes);
