@@ -61,7 +61,8 @@ std::string_view TypeName(Type type) {
 
 void Meter::Stop() const {
   if (!reason_.empty()) throw Stopped{reason_};
-  throw Stopped{fmt::format("ERR the script was stopped: it needs more than {} steps", limit_)};
+  throw Stopped{fmt::format("ERR the script was stopped: it needs more than {} steps", limit_),
+                "split its work over several calls"};
 }
 
 Heap::Heap(Meter& meter, const Heap* shared, size_t limit)
@@ -74,7 +75,8 @@ Heap::~Heap() { Reset(); }
 void Heap::Account(size_t bytes) {
   if (bytes > limit_ || used_ > limit_ - bytes) {
     throw Stopped{fmt::format("ERR the script was stopped: it needs more than {} MiB of memory",
-                              limit_ >> 20)};
+                              limit_ >> 20),
+                  "let it hold less data at once"};
   }
   used_ += bytes;
 }

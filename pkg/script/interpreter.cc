@@ -64,6 +64,11 @@ void ReplyError(const Vm& vm, std::string_view digest, std::string_view text,
   reply.Error(fmt::format("{} script: {}, on {}:{}.", text, digest, origin.source, origin.line));
 }
 
+std::string TextOfStop(const Stopped& stopped, const Invocation& invocation) {
+  if (stopped.advice.empty() || invocation.apply_level < kStepLevel) return stopped.reason;
+  return fmt::format("{}; {}", stopped.reason, stopped.advice);
+}
+
 // False: a limit ended it.
 bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
   const size_t begin = reply.size();
@@ -76,7 +81,7 @@ bool Execute(Vm& vm, const Invocation& invocation, resp::ReplyWriter& reply) {
     ReplyError(vm, invocation.digest, TextOfError(vm, error.value), reply);
   } catch (const Stopped& stopped) {
     reply.Rewind(begin);
-    ReplyError(vm, invocation.digest, stopped.reason, reply);
+    ReplyError(vm, invocation.digest, TextOfStop(stopped, invocation), reply);
     return false;
   }
   return true;
@@ -113,6 +118,7 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
     heap_.SetShared(&shared.heap);
     Vm vm(heap_, shared);
     Session session(host);
+    session.format_double = invocation.format_double;
     vm.session = &session;
     vm.random_state = invocation.random_seed;
     vm.apply_level = invocation.apply_level;
@@ -122,7 +128,7 @@ absl::Status Interpreter::Run(const Invocation& invocation, Host& host, resp::Re
   } catch (const Stopped& stopped) {
     // Setting up the Vm takes steps and memory, which its transaction may not have left.
     stopped_ = true;
-    reply.Error(stopped.reason);
+    reply.Error(TextOfStop(stopped, invocation));
   }
   heap_.Reset();
   return status;
@@ -143,7 +149,7 @@ absl::StatusOr<std::vector<FunctionInfo>> Interpreter::Register(const Invocation
     functions = RegisterFunctions(vm, invocation.program);
   } catch (const Stopped& stopped) {
     stopped_ = true;
-    functions = RegistrationError(stopped.reason);
+    functions = RegistrationError(TextOfStop(stopped, invocation));
   }
   heap_.Reset();
   return functions;

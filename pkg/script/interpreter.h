@@ -36,6 +36,9 @@ struct Invocation {
   int64_t steps_used = 0;  // earlier in its transaction; they count towards the limit and steps()
   // If set, the program is a library: its top level runs, and then this function of it.
   std::string_view function = {};
+  // Prints the numbers among a command's arguments, and doubles in the reply. nullptr: they get 17
+  // digits, as in Redis 7.0.
+  DoubleFormat format_double = nullptr;
 };
 
 // Not thread-safe; one run at a time.

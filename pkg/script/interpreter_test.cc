@@ -155,8 +155,9 @@ TEST_F(InterpreterTest, LongChainsCompile) {
 }
 
 TEST_F(InterpreterTest, LargeRepliesAreRefused) {
-  EXPECT_EQ(Run("return ('x'):rep(2000)", interpreter_, 1000),
-            "-ERR the script's reply would be too large script: x, on =[C]:-1.\r\n");
+  EXPECT_EQ(
+      Run("return ('x'):rep(2000)", interpreter_, 1000),
+      "-ERR the script's reply would be too large; return less at once script: x, on =[C]:-1.\r\n");
   EXPECT_THAT(Run("local t = {} for i = 1, 1000 do t[i] = i end return t", interpreter_, 1000),
               StartsWith("-ERR the script's reply would be too large"));
 }

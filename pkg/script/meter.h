@@ -20,6 +20,7 @@ struct ScriptError {
 // Ends the script whatever it catches: a limit was reached. `reason` is for the client.
 struct Stopped {
   std::string reason;
+  std::string_view advice = {};  // a literal, which follows the reason from kStepLevel on
 };
 
 // The host could not go on; the script must leave no result.

@@ -1,6 +1,7 @@
 // redis.call and its like. Errors read as those of Redis 7.0.
 #include <fmt/format.h>
 
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -21,10 +22,17 @@ constexpr uint64_t kStepsOfCall = 300;  // of any command
   throw ScriptError{ErrorTable(vm, fmt::format("ERR {}", message))};
 }
 
+// Redis drops the sign of -0 here.
+std::string NumberAsArgument(const Vm& vm, double number) {
+  constexpr int kExactDigits = 17;
+  const DoubleFormat format = vm.session->format_double;
+  if (format == nullptr || std::isnan(number)) return FormatNumber(number, kExactDigits);
+  return format(number == 0 ? 0.0 : number);
+}
+
 // The arguments of the running function as a command; why they are none, otherwise.
 std::string_view ReadCommand(Vm& vm, std::vector<std::string>* numbers,
                              std::vector<std::string_view>* command) {
-  constexpr int kExactDigits = 17;
   const int count = vm.argument_count();
   if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
   numbers->reserve(static_cast<size_t>(count));
@@ -33,7 +41,7 @@ std::string_view ReadCommand(Vm& vm, std::vector<std::string>* numbers,
     if (argument.is_string()) {
       command->push_back(argument.string->view());
     } else if (argument.is_number()) {
-      command->push_back(numbers->emplace_back(FormatNumber(argument.number, kExactDigits)));
+      command->push_back(numbers->emplace_back(NumberAsArgument(vm, argument.number)));
     } else {
       return "ERR Lua redis lib command arguments must be strings or integers";
     }

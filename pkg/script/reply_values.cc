@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
 #include <string>
 
@@ -131,7 +132,7 @@ class Writer {
   void Fit(size_t bytes) {
     constexpr size_t kFrame = 32;
     if (reply_.size() - begin_ + bytes + kFrame > limit_) {
-      throw Stopped{"ERR the script's reply would be too large"};
+      throw Stopped{"ERR the script's reply would be too large", "return less at once"};
     }
   }
 
@@ -152,7 +153,7 @@ class Writer {
       return reply_.Simple(OnOneLine(text.string->view()));
     }
     if (const Value& number = Field(table, names.double_number); number.is_number()) {
-      return reply_.Double(number.number);
+      return Double(number.number);
     }
     if (const Value& map = Field(table, names.map); map.is_table()) {
       return Members(*map.table, true, depth);
@@ -173,6 +174,13 @@ class Writer {
       }
     }
     Array(table, depth);
+  }
+
+  void Double(double number) {
+    const DoubleFormat format = vm_.session->format_double;
+    if (format == nullptr || std::isnan(number)) return reply_.Double(number);
+    const std::string text = format(number);
+    reply_.version() == resp::Version::kResp3 ? reply_.Raw("," + text + "\r\n") : reply_.Bulk(text);
   }
 
   void Members(const Table& table, bool with_values, int depth) {

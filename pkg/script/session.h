@@ -31,12 +31,16 @@ class Host {
   virtual void Log(int level, std::string_view text) = 0;
 };
 
+// Prints a number that is not NaN.
+using DoubleFormat = std::string (*)(double);
+
 class Session {
  public:
   explicit Session(Host& host) : host(host) {}
 
   Host& host;
   resp::Version version = resp::Version::kResp2;  // of the replies that the script sees
+  DoubleFormat format_double = nullptr;           // see Invocation
   JsonSettings json;
   std::vector<FunctionInfo>* registered = nullptr;  // set while the top level of a library runs
 };

@@ -49,6 +49,14 @@ int UnknownGlobal(Vm& vm) {
   vm.Throw("Script attempted to access nonexistent global variable '" + name + "'");
 }
 
+// Counts steps, because processor time differs between replicas. A second has about this many.
+int OsClock(Vm& vm) {
+  constexpr double kStepsPerSecond = 100'000'000;
+  return vm.Return(static_cast<double>(vm.meter().used()) / kStepsPerSecond);
+}
+
+constexpr LibraryFunction kOsFunctions[] = {{"clock", OsClock}};
+
 void AddConstants(Heap& heap, Table* globals, Table* math, Table* redis, RedisVersion version) {
   constexpr double kPi = 0x1.921fb54442d18p+1;
   Add(heap, globals, "_VERSION", heap.Intern("Lua 5.1"));
@@ -118,6 +126,7 @@ Shared::Shared(RedisVersion version) : heap(meter, nullptr, SIZE_MAX / 2) {
   Table* const message_pack = AddLibrary(heap, globals, "cmsgpack", MessagePackLibrary());
   Add(heap, message_pack, "_NAME", heap.Intern("cmsgpack"));
   Add(heap, message_pack, "_VERSION", heap.Intern("lua-cmsgpack 0.4.0"));
+  if (version.has_os) AddLibrary(heap, globals, "os", kOsFunctions);
   AddConstants(heap, globals, math, AddLibrary(heap, globals, "redis", RedisLibrary()), version);
 
   string_metatable = NewTable(heap);
@@ -135,6 +144,8 @@ Shared::Shared(RedisVersion version) : heap(meter, nullptr, SIZE_MAX / 2) {
 const Shared& SharedLibraries(uint32_t apply_level) {
   static const Shared kRedis70({"7.0.15", 0x0007000F});
   static const Shared kRedis74({"7.4.0", 0x00070400});
+  static const Shared kRedis74WithOs({"7.4.0", 0x00070400, /*has_os=*/true});
+  if (apply_level >= kStepLevel) return kRedis74WithOs;
   return apply_level >= kStreamLevel ? kRedis74 : kRedis70;
 }
 

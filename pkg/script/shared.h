@@ -16,6 +16,7 @@ namespace kdb::script {
 struct RedisVersion {
   std::string_view text;
   double number;
+  bool has_os = false;  // whether scripts have the library `os`
 };
 
 struct Shared {
