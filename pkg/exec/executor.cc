@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "pkg/exec/call.h"
+#include "pkg/exec/limit_advice.h"
 #include "pkg/exec/outbox.h"
 
 namespace kdb::exec {
@@ -56,12 +57,11 @@ Executors AllExecutors() {
 }
 
 // Takes the command's op back, with an error that names the limit.
-absl::Status ReplyOverLimit(Call& call, std::string_view limit) {
+absl::Status ReplyOverLimit(Call& call, Interruption::Cause cause, std::string_view limit) {
   call.env.undo = true;
   return ReplyError(
-      call,
-      fmt::format("ERR nothing was written: '{}' needs more than {}; use fewer elements at once",
-                  call.command.name, limit));
+      call, fmt::format("ERR nothing was written: '{}' needs more than {}; {}", call.command.name,
+                        limit, LimitAdvice(call.env, call.command, cause)));
 }
 
 absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
@@ -69,13 +69,15 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
   switch (interruption.cause) {
     case Interruption::Cause::kSteps:
       if (call.env.quick) return absl::OutOfRangeError("the command takes long");
-      return ReplyOverLimit(call, "the 200 million steps of one command, transaction or script");
+      return ReplyOverLimit(call, interruption.cause,
+                            "the 200 million steps of one command, transaction or script");
     case Interruption::Cause::kMemory:
-      return ReplyOverLimit(call, fmt::format("{} MiB (op-memory)", call.env.max_op_bytes >> 20));
+      return ReplyOverLimit(call, interruption.cause,
+                            fmt::format("{} MiB (op-memory)", call.env.max_op_bytes >> 20));
     case Interruption::Cause::kReply:
       return ReplyTooLarge(
-          call, fmt::format("the limit is {} MiB; ask for fewer elements at once, or use a scan",
-                            call.env.limits.max_reply_bytes >> 20));
+          call, fmt::format("the limit is {} MiB; {}", call.env.limits.max_reply_bytes >> 20,
+                            LimitAdvice(call.env, call.command, interruption.cause)));
     case Interruption::Cause::kLate:
       call.env.gave_up = true;
       return ReplyError(call, "ERR the command took too long");

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/limit_advice.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/table/internal_commands.h"
 
@@ -12,7 +13,8 @@ namespace {
 // them there.
 absl::Status Publish(Call& call) {
   if (call.args[1].size() > Outbox::kMaxChannelBytes) {
-    return ReplyError(call, "ERR the name of the channel is too long");
+    return ReplyError(
+        call, WithAdvice(call.env, "ERR the name of the channel is too long", "use at most 4 KiB"));
   }
   call.env.usage.published_bytes += Outbox::Cost(call.args[1], call.args[2]);
   if (call.env.outbox != nullptr) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/exec/limit_advice.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/exec/scripting/script.h"
 #include "pkg/exec/scripting/script_host.h"
@@ -36,11 +37,15 @@ absl::Status FunctionSyntaxError(const Call& call) {
 // Runs the library's top level. All libraries of one command share its steps.
 absl::StatusOr<FunctionLibrary> RegisterLibrary(Environment& env, std::string_view code) {
   if (env.scripts == nullptr) return ClientError(kNoRunner);
-  KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
-                       env.scripts->CompileLibrary(DigestOfCode(code), code));
+  const auto script = env.scripts->CompileLibrary(DigestOfCode(code), code);
+  if (!script.ok() && code.size() > script::kMaxSourceBytes) {
+    return ClientError(
+        WithAdvice(env, redis::ErrorText(script.status()), "split it into several libraries"));
+  }
+  KDB_RETURN_IF_ERROR(script.status());
   ScriptHost host(env, /*read_only=*/true);
   const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
-  auto functions = interpreter->Register({.program = *script.program,
+  auto functions = interpreter->Register({.program = *script->program,
                                           .digest = {},
                                           .keys = {},
                                           .arguments = {},

@@ -60,11 +60,31 @@ void AnswerTime(const Environment& env, resp::ReplyWriter& reply) {
   reply.Bulk(std::to_string(now_us % 1'000'000));
 }
 
+// A script never waits, and sees a standalone server. Its log entry is synced, which WAITAOF
+// reports.
+void AnswerWait(std::span<const std::string_view> args, resp::ReplyWriter& reply) {
+  for (const std::string_view count : args.subspan(1, args.size() - 2)) {
+    if (!redis::ParseInteger(count)) return reply.Error(redis::ErrorText(redis::NotAnInteger()));
+  }
+  const std::optional<int64_t> timeout = redis::ParseInteger(args.back());
+  if (!timeout) return reply.Error("ERR timeout is not an integer or out of range");
+  if (*timeout < 0) return reply.Error("ERR timeout is negative");
+  if (const bool counts_local = args.size() == 4; counts_local) {
+    reply.Array(2);
+    reply.Integer(1);
+  }
+  reply.Integer(0);
+}
+
 }  // namespace
+
+bool AnswersWait(const Environment& env, const redis::Command& command) {
+  return env.level >= kStepLevel && (command.name == "wait" || command.name == "waitaof");
+}
 
 bool AnswersProxyCommand(const Environment& env, const redis::Command& command) {
   const std::string_view name = command.name;
-  if (name == "echo" || name == "ping" || name == "time") return true;
+  if (name == "echo" || name == "ping" || name == "time" || AnswersWait(env, command)) return true;
   if (!HasBudgets(env)) return false;
   const bool counts_subscribers = (command.flags & redis::kPubSub) != 0;
   return name == "info" || name == "select" ||
@@ -84,6 +104,8 @@ uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,
     AnswerInfo(env.level, args.subspan(1), reply);
   } else if (command.name == "select") {
     Select(env, args[1], reply);
+  } else if (AnswersWait(env, command)) {
+    AnswerWait(args, reply);
   } else if (args.size() > 1) {
     reply.Bulk(args[1]);
   } else {

@@ -11,6 +11,10 @@ namespace kdb::exec {
 // Whether scripts may call this command, whose route is kProxy or kCatalog.
 bool AnswersProxyCommand(const Environment& env, const redis::Command& command);
 
+// Whether it is WAIT or WAITAOF, and the apply level lets scripts call it despite its flag
+// noscript.
+bool AnswersWait(const Environment& env, const redis::Command& command);
+
 // Appends the reply to such a command. PUBSUB needs `env.subscribers`. Returns the steps that it
 // costs beyond those of any call.
 uint64_t AnswerProxyCommand(Environment& env, const redis::Command& command,

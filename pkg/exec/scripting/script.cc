@@ -14,6 +14,7 @@
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/script_store.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/scores.h"
 
 namespace kdb::exec {
 namespace {
@@ -63,7 +64,8 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
       .max_reply_bytes = max_reply_bytes,
       .apply_level = env.level,
       .steps_used = env.usage.steps,
-      .function = call.command.is(redis::kCallsFunction) ? name : std::string_view()};
+      .function = call.command.is(redis::kCallsFunction) ? name : std::string_view(),
+      .format_double = env.level >= kStepLevel ? redis::FormatScore : nullptr};
   ScriptHost host(env, script.read_only || read_only);
   const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
   const uint8_t database = env.database;  // SELECT lasts until the script ends

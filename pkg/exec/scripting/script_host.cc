@@ -8,6 +8,7 @@
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/exec/limit_advice.h"
 #include "pkg/exec/scripting/proxy_commands.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
@@ -131,7 +132,10 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
                     "written. Call it outside the script",
                     stopped_at_));
   }
-  reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written", kNotHere));
+  const std::string_view remedy =
+      ". Give the keys the same {hash tag}, or use one of the databases 1 to 15";
+  reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written{}", kNotHere,
+                          env_.level >= kStepLevel ? remedy : ""));
 }
 
 std::string_view ScriptHost::Judge(std::span<const std::string_view> args, script::Meter& meter,
@@ -140,7 +144,7 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args, scrip
   if (*command == nullptr || (*command)->is(redis::kProxiesOnly)) return kUnknown;
   if (!resolved.ok()) return kWrongCount;
   const redis::Command& row = **command;
-  if ((row.flags & redis::kNoScript) != 0) return kNotAllowed;
+  if ((row.flags & redis::kNoScript) != 0 && !AnswersWait(env_, row)) return kNotAllowed;
   if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
   if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
@@ -212,8 +216,11 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   }
   // Out of steps, the meter stops the script with its own error.
   if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
-    meter.Exhaust(fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
-                              command.name, env_.max_op_bytes >> 20));
+    const std::string error =
+        fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
+                    command.name, env_.max_op_bytes >> 20);
+    meter.Exhaust(
+        WithAdvice(env_, error, LimitAdvice(env_, command, Interruption::Cause::kMemory)));
   }
   env_.is_late.reset();
   if (outer) env_.is_late.emplace(*outer);
@@ -222,12 +229,17 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   if (env_.writer != nullptr) {
     meter.TrySpend((env_.writer->meter().bytes_read() - read_before) / kBytesReadPerStep);
     if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
-      meter.Exhaust("ERR the script was stopped: it writes more than 128 MiB");
+      meter.Exhaust(WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
+                               "split its work over several calls"));
     }
     if (OpBytes(env_) > env_.max_op_bytes) {
-      meter.Exhaust(fmt::format(
+      const std::string error = fmt::format(
           "ERR the script was stopped: its writes and messages take more than {} MiB (op-memory)",
-          env_.max_op_bytes >> 20));
+          env_.max_op_bytes >> 20);
+      const std::string advice = redis::RunsInSteps(command)
+                                     ? LimitAdvice(env_, command, Interruption::Cause::kMemory)
+                                     : "split its work over several calls, or raise op-memory";
+      meter.Exhaust(WithAdvice(env_, error, advice));
     }
   }
   SpendWork(command, args, meter);

@@ -65,5 +65,28 @@ TEST_F(ScriptRulesTest, ReadingALongTextCostsStepsEvenIfItYieldsNothing) {
   }
 }
 
+TEST_F(ScriptRulesTest, TheClockOfOsCountsSteps) {
+  const std::string timed =
+      "local t = os.clock() for i = 1, 1e5 do end return (os.clock() - t) * 1e8";
+  const std::string steps = Script(timed);
+  EXPECT_THAT(steps, ::testing::MatchesRegex(":1000..\r\n"));
+  shard_.set_now_ms(shard_.now_ms() + 1000);
+  shard_.RestartScripts();
+  EXPECT_EQ(Script(timed), steps);
+}
+
+TEST_F(ScriptRulesTest, WaitaofInAScriptCountsTheLog) {
+  EXPECT_EQ(Script("return redis.call('waitaof', 1, 1, 0)"), "*2\r\n:1\r\n:0\r\n");
+}
+
+TEST_F(ScriptRulesTest, EarlierLevelsLackOsAndWaitAndPrintSeventeenDigits) {
+  shard_.set_level(kDigestLevel);
+  EXPECT_THAT(Script("return os.clock()"),
+              ::testing::HasSubstr("nonexistent global variable 'os'"));
+  EXPECT_THAT(Script("return redis.call('wait', 0, 0)"), ::testing::HasSubstr("not allowed"));
+  EXPECT_EQ(Script("return {double = 0.1}"), "$19\r\n0.10000000000000001\r\n");
+  EXPECT_EQ(Script("return redis.call('echo', 0.1)"), "$19\r\n0.10000000000000001\r\n");
+}
+
 }  // namespace
 }  // namespace kdb::exec

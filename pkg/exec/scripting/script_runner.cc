@@ -64,7 +64,8 @@ absl::Status ReadShebang(std::string_view* text, uint32_t level, bool* read_only
 
 absl::StatusOr<ScriptRunner::Script> CompileText(std::string_view text, uint32_t level) {
   if (text.size() > script::kMaxSourceBytes) {
-    return Refused(fmt::format("the script is longer than {} KiB", script::kMaxSourceBytes >> 10));
+    return Refused(fmt::format("the script is longer than {} KiB", script::kMaxSourceBytes >> 10),
+                   level >= kStepLevel ? "; pass its data as arguments" : "");
   }
   ScriptRunner::Script made;
   made.has_shebang = text.starts_with("#!");

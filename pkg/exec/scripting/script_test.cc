@@ -110,7 +110,8 @@ TEST_F(ScriptTest, KeysOfOtherGroupsAreRefused) {
   shard_.owned().reset(shard::SlotOf("far"));
   EXPECT_EQ(Run(Eval("return redis.pcall('get', 'far')")),
             "-ERR Script attempted to access a non local key in a cluster node: it belongs to "
-            "another shard group; nothing was written\r\n");
+            "another shard group; nothing was written. Give the keys the same {hash tag}, or use "
+            "one of the databases 1 to 15\r\n");
   EXPECT_EQ(Run(Eval("return redis.call('get', 'near')")), "$-1\r\n");
 }
 
@@ -181,7 +182,8 @@ TEST_F(ScriptTest, NewScriptsPushOutOldOnesButNotThoseThatWereLoaded) {
 
 TEST_F(ScriptTest, LongScriptsAreRefused) {
   const std::string text = "return 1" + std::string(script::kMaxSourceBytes, ' ');
-  EXPECT_EQ(Run(Eval(text)), "-ERR the script is longer than 1024 KiB\r\n");
+  EXPECT_EQ(Run(Eval(text)),
+            "-ERR the script is longer than 1024 KiB; pass its data as arguments\r\n");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 namespace kdb::redis {
 namespace {
 
+constexpr std::string_view kGeoSearchAdvice = "search a smaller area, or use COUNT with ANY";
 constexpr KeySpec kGeoSource = Key(1, kRO | kAccess);
 constexpr std::string_view kGeoSearchCost = "O(log N + M) for M members near the area";
 constexpr std::string_view kGeoMemberCost = "O(M log N) for M arguments";
@@ -51,6 +52,8 @@ constexpr Command kGeoCommands[] = {
         .Doc("3.2.0", "key [member [member ...]]",
              "Returns the longitudes and latitudes of members", kGeoMemberCost),
     StoringGeoRadius<6>("georadius", kStreamLevel)
+        .ReadForm("georadius_ro")
+        .Advice(kGeoSearchAdvice)
         .Doc("3.2.0",
              "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
              "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -58,11 +61,14 @@ constexpr Command kGeoCommands[] = {
     kGeo.Read("georadius_ro", -6, kGeoSource)
         .Level(kStreamLevel)
         .Deprecated("6.2.0", "`GEOSEARCH`")
+        .Advice(kGeoSearchAdvice)
         .Doc("3.2.10",
              "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
              "[COUNT count [ANY]] [ASC | DESC]",
              "Returns the members around a point", kGeoSearchCost),
     StoringGeoRadius<5>("georadiusbymember", kStreamLevel)
+        .ReadForm("georadiusbymember_ro")
+        .Advice(kGeoSearchAdvice)
         .Doc("3.2.0",
              "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
              "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -70,12 +76,14 @@ constexpr Command kGeoCommands[] = {
     kGeo.Read("georadiusbymember_ro", -5, kGeoSource)
         .Level(kStreamLevel)
         .Deprecated("6.2.0", "`GEOSEARCH`")
+        .Advice(kGeoSearchAdvice)
         .Doc("3.2.10",
              "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
              "[ANY]] [ASC | DESC]",
              "Returns the members around a member", kGeoSearchCost),
     kGeo.Read("geosearch", -7, kGeoSource)
         .Level(kStreamLevel)
+        .Advice(kGeoSearchAdvice)
         .Doc("6.2.0",
              "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | "
              "FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] "
@@ -84,6 +92,7 @@ constexpr Command kGeoCommands[] = {
     kGeo.Write("geosearchstore", -8, Key(1, kOW | kUpdate), Key(2, kRO | kAccess))
         .Level(kStreamLevel)
         .Grows()
+        .Advice(kGeoSearchAdvice)
         .Doc("6.2.0",
              "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
              "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] "

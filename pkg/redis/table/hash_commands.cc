@@ -21,6 +21,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Read("hgetall", 2, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice("use HSCAN")
         .Doc("2.0.0", "key", "Returns all fields with their values", "O(N)"),
     kHashes.Write("hincrby", 4, Key(1, kRW | kAccess | kUpdate))
         .Level(kCollectionLevel)
@@ -37,6 +38,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Read("hkeys", 2, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice("use HSCAN")
         .Doc("2.0.0", "key", "Returns all fields", "O(N)"),
     kHashes.Read("hlen", 2, Key(1, kRO))
         .Level(kCollectionLevel)
@@ -86,6 +88,7 @@ constexpr Command kHashCommands[] = {
     kHashes.Read("hvals", 2, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice("use HSCAN")
         .Doc("2.0.0", "key", "Returns all values", "O(N)"),
 };
 

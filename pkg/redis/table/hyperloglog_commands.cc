@@ -22,6 +22,7 @@ constexpr Command kHyperLogLogCommands[] = {
         .Level(kStreamLevel)
         .Grows()
         .Event("pfadd")
+        .Advice("merge fewer keys at once")
         .Doc("2.8.9", "destkey [sourcekey [sourcekey ...]]", "Adds HyperLogLogs to another one",
              "O(M) for M arguments"),
 };

@@ -48,6 +48,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("linsert", 5, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice("split the list into shorter ones")
         .Doc("2.2.0", "key BEFORE | AFTER pivot element", "Inserts an element beside another",
              "O(N) to find the pivot"),
     kLists.Read("llen", 2, Key(1, kRO))
@@ -96,6 +97,7 @@ constexpr Command kListCommands[] = {
              "O(log N + M) for M elements returned"),
     kLists.Write("lrem", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Advice("repeat it with a small count that is not 0")
         .Doc("1.0.0", "key count element", "Removes occurrences of an element", "O(N)"),
     kLists.Write("lset", 4, Key(1, kRW | kUpdate))
         .Level(kCollectionLevel)

@@ -4,6 +4,10 @@
 namespace kdb::redis {
 namespace {
 
+constexpr std::string_view kSetStoreAdvice = "build the result in parts with SSCAN and SADD";
+constexpr std::string_view kSetReadAdvice =
+    "read the keys with SSCAN and combine them in the client";
+
 constexpr Command kSetCommands[] = {
     kSets.Write("sadd", -3, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
@@ -19,25 +23,30 @@ constexpr Command kSetCommands[] = {
     kSets.Read("sdiff", -2, Keys(1, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice(kSetReadAdvice)
         .Doc("1.0.0", "key [key ...]", "Returns the members that only the first set has",
              "O(N log N) with N the elements of all keys"),
     kSets.Write("sdiffstore", -3, Key(1, kOW | kUpdate), Keys(2, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kSetStoreAdvice)
         .Doc("1.0.0", "destination key [key ...]", "Stores the result of SDIFF",
              "O(N log N) with N the elements of all keys"),
     kSets.Read("sinter", -2, Keys(1, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice(kSetReadAdvice)
         .Doc("1.0.0", "key [key ...]", "Returns the members that all sets have",
              "O(N log N) with N the elements of all keys"),
     kSets.Read("sintercard", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Advice("name fewer keys at once")
         .Doc("7.0.0", "numkeys key [key ...] [LIMIT limit]",
              "Counts the members that all sets have", "O(N log N) with N the elements of all keys"),
     kSets.Write("sinterstore", -3, Key(1, kOW | kUpdate), Keys(2, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kSetStoreAdvice)
         .Doc("1.0.0", "destination key [key ...]", "Stores the result of SINTER",
              "O(N log N) with N the elements of all keys"),
     kSets.Read("sismember", 3, Key(1, kRO))
@@ -47,6 +56,7 @@ constexpr Command kSetCommands[] = {
     kSets.Read("smembers", 2, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice("use SSCAN")
         .Doc("1.0.0", "key", "Returns all members", "O(N)"),
     kSets.Read("smismember", -3, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
@@ -82,11 +92,13 @@ constexpr Command kSetCommands[] = {
     kSets.Read("sunion", -2, Keys(1, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Tips("nondeterministic_output_order")
+        .Advice(kSetReadAdvice)
         .Doc("1.0.0", "key [key ...]", "Returns the members that any set has",
              "O(N log N) with N the elements of all keys"),
     kSets.Write("sunionstore", -3, Key(1, kOW | kUpdate), Keys(2, -1, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kSetStoreAdvice)
         .Doc("1.0.0", "destination key [key ...]", "Stores the result of SUNION",
              "O(N log N) with N the elements of all keys"),
 };

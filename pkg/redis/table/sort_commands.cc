@@ -4,6 +4,8 @@
 namespace kdb::redis {
 namespace {
 
+constexpr std::string_view kSortAdvice = "sort a smaller key, or keep the elements in a sorted set";
+
 constexpr Family kSorting{.group = "generic",
                           .categories = acl::kSet | acl::kSortedSet | acl::kList | acl::kDangerous,
                           .event_class = kListEvents,
@@ -25,6 +27,7 @@ constexpr Command kSortCommands[] = {
         .Grows()
         .FindsKeys(FindSortStore)
         .Is(kNeedsSavepoint)
+        .Advice(kSortAdvice)
         .Doc("1.0.0",
              "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
              "[ALPHA] [STORE destination]",
@@ -33,6 +36,7 @@ constexpr Command kSortCommands[] = {
     kSorting.Read("sort_ro", -2, Key(1, kRO | kAccess), kSortPatternKeys)
         .Level(kStreamLevel)
         .Flags(kMovableKeys)
+        .Advice(kSortAdvice)
         .Doc("7.0.0",
              "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "
              "[ALPHA]",

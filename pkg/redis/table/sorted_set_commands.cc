@@ -4,6 +4,10 @@
 namespace kdb::redis {
 namespace {
 
+constexpr std::string_view kScoredStoreAdvice = "build the result in parts with ZSCAN and ZADD";
+constexpr std::string_view kScoredReadAdvice =
+    "read the keys with ZSCAN and combine them in the client";
+
 constexpr Command kSortedSetCommands[] = {
     kSortedSets.Write("bzmpop", -5, CountedKeys(2, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
@@ -44,12 +48,14 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("2.0.0", "key min max", "Counts the members between two scores", "O(log N)"),
     kSortedSets.Read("zdiff", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Advice(kScoredReadAdvice)
         .Doc("6.2.0", "numkeys key [key ...] [WITHSCORES]",
              "Returns the members that only the first key has",
              "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zdiffstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kScoredStoreAdvice)
         .Doc("6.2.0", "destination numkeys key [key ...]", "Stores the result of ZDIFF",
              "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zincrby", 4, Key(1, kRW | kAccess | kUpdate))
@@ -60,6 +66,7 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key increment member", "Adds to a member's score", "O(log N)"),
     kSortedSets.Read("zinter", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
              "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] "
              "[WITHSCORES]",
@@ -67,11 +74,13 @@ constexpr Command kSortedSetCommands[] = {
              "O(N log N) with N the elements of all keys"),
     kSortedSets.Read("zintercard", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Advice("name fewer keys at once")
         .Doc("7.0.0", "numkeys key [key ...] [LIMIT limit]",
              "Counts the members that all keys have", "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zinterstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kScoredStoreAdvice)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
              "| MAX]",
@@ -125,6 +134,7 @@ constexpr Command kSortedSetCommands[] = {
     kSortedSets.Write("zrangestore", -5, Key(1, kOW | kUpdate), Key(2, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice("copy the range in parts with ZRANGE and ZADD")
         .Doc("6.2.0", "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
              "Stores the result of ZRANGE", "O(M log N) for M elements"),
     kSortedSets.Read("zrank", -3, Key(1, kRO | kAccess))
@@ -185,6 +195,7 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key member", "Returns a member's score", "O(log N)"),
     kSortedSets.Read("zunion", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
              "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] "
              "[WITHSCORES]",
@@ -192,6 +203,7 @@ constexpr Command kSortedSetCommands[] = {
     kSortedSets.Write("zunionstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
         .Grows()
+        .Advice(kScoredStoreAdvice)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
              "| MAX]",

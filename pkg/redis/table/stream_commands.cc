@@ -5,6 +5,7 @@
 namespace kdb::redis {
 namespace {
 
+constexpr std::string_view kStreamCountAdvice = "use a smaller COUNT";
 constexpr std::string_view kReplyVaries = "nondeterministic_output";
 
 constexpr KeySpec KeysAfterStreams(int from) {
@@ -43,10 +44,12 @@ constexpr Command kXinfoCommands[] = {
     kStreams.Read("xinfo|consumers", 4, Key(2, kRO | kAccess))
         .Level(kStreamLevel)
         .Tips(kReplyVaries)
+        .Advice("remove idle consumers with XGROUP DELCONSUMER")
         .Doc("5.0.0", "key group", "Describes the consumers of a group",
              "O(M log N) for M consumers"),
     kStreams.Read("xinfo|groups", 3, Key(2, kRO | kAccess))
         .Level(kStreamLevel)
+        .Advice("remove unused groups with XGROUP DESTROY")
         .Doc("5.0.0", "key", "Describes the consumer groups", "O(M log N) for M groups"),
     kStreams.Other("xinfo|help", 2)
         .Level(kStreamLevel)
@@ -54,6 +57,7 @@ constexpr Command kXinfoCommands[] = {
         .Doc("5.0.0", "", "Lists the subcommands"),
     kStreams.Read("xinfo|stream", -3, Key(2, kRO | kAccess))
         .Level(kStreamLevel)
+        .Advice(kStreamCountAdvice)
         .Doc("5.0.0", "key [FULL [COUNT count]]", "Describes a stream", "O(log N)"),
 };
 
@@ -79,6 +83,7 @@ constexpr Command kStreamCommands[] = {
         .Level(kStreamLevel)
         .Fast()
         .Tips(kReplyVaries)
+        .Advice(kStreamCountAdvice)
         .Doc("6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]",
              "Looks for idle pending entries, and gives them to a consumer",
              "O(M log N) for a count of M"),
@@ -86,6 +91,7 @@ constexpr Command kStreamCommands[] = {
         .Level(kStreamLevel)
         .Fast()
         .Tips(kReplyVaries)
+        .Advice("claim fewer ids at once, or use JUSTID")
         .Doc("5.0.0",
              "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] "
              "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
@@ -112,11 +118,13 @@ constexpr Command kStreamCommands[] = {
     kStreams.Read("xpending", -3, Key(1, kRO | kAccess))
         .Level(kStreamLevel)
         .Tips(kReplyVaries)
+        .Advice(kStreamCountAdvice)
         .Doc("5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]",
              "Lists the entries that were delivered and not acknowledged",
              "O(log N + M) for M entries looked at"),
     kStreams.Read("xrange", -4, Key(1, kRO | kAccess))
         .Level(kStreamLevel)
+        .Advice(kStreamCountAdvice)
         .Doc("5.0.0", "key start end [COUNT count]", "Returns the entries between two ids",
              "O(log N + M) for M entries returned"),
     kStreams.Read("xread", -4, KeysAfterStreams(1))
@@ -124,6 +132,7 @@ constexpr Command kStreamCommands[] = {
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStream)
+        .Advice(kStreamCountAdvice)
         .Doc("5.0.0", "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
              "Returns the entries after an id, or waits for some",
              "O(log N + M) for M entries returned"),
@@ -132,6 +141,7 @@ constexpr Command kStreamCommands[] = {
         .FindsKeys(FindStreamKeys)
         .Flags(kBlocking)
         .Pops(Pop::kStreamGroup)
+        .Advice(kStreamCountAdvice)
         .Doc(
             "5.0.0",
             "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] "
@@ -140,6 +150,7 @@ constexpr Command kStreamCommands[] = {
             "O(M log N) for M entries returned"),
     kStreams.Read("xrevrange", -4, Key(1, kRO | kAccess))
         .Level(kStreamLevel)
+        .Advice(kStreamCountAdvice)
         .Doc("5.0.0", "key end start [COUNT count]", "XRANGE with the newest entry first",
              "O(log N + M) for M entries returned"),
     kStreams.Write("xsetid", -3, Key(1, kRW | kUpdate))

@@ -16,6 +16,7 @@ constexpr Command kTransferCommands[] = {
     kGeneric.Read("dump", 2, Key(1, kRO | kAccess))
         .Level(kTransactionLevel)
         .Tips("nondeterministic_output")
+        .Advice("read the key in ranges or with a scan")
         .Doc("2.6.0", "key", "Returns a value in the form that RESTORE takes, here and in Redis",
              "O(N) with N the length of the value"),
     kGeneric.Write("move", 3, Key(1, kRW | kAccess | kUpdate))
@@ -43,6 +44,7 @@ constexpr Command kTransferCommands[] = {
         .Is(kReplacesAsNew)
         .Time(AbsoluteTime::kRestore)
         .Acl(acl::kDangerous)
+        .Advice("send the value in parts with APPEND, as kdb-backup import does")
         .Doc("2.6.0",
              "key ttl serialized-value [REPLACE | APPEND] [ABSTTL] [IDLETIME seconds] [FREQ "
              "frequency]",
@@ -54,6 +56,7 @@ constexpr Command kTransferCommands[] = {
         .Reaches(Reach::kSwap)
         .Is(kNeedsSavepoint)
         .Acl(acl::kKeyspace | acl::kDangerous)
+        .Advice("export each database with kdb-backup and import it as the other")
         .Doc("4.0.0", "index1 index2", "Exchanges the keys of two databases",
              "O(N) with N the size of both"),
 };
