@@ -49,6 +49,7 @@ Environment TestShard::Env(const storage::Reader& reader, storage::Overlay* writ
           .limits = limits_,
           .max_op_bytes = max_op_bytes_,
           .now_ms = now_ms_,
+          .calendar = calendar_,
           .rev = &rev_,
           .level = level_,
           .newest_hidden_ms = &newest_hidden_ms_,

@@ -68,6 +68,7 @@ class TestShard {
 
   void set_now_ms(int64_t now_ms) { now_ms_ = now_ms; }
   int64_t now_ms() const { return now_ms_; }
+  void set_calendar(LogCalendar calendar) { calendar_ = calendar; }
   // For messages to subscribers.
   void set_outbox(Outbox* outbox) { outbox_ = outbox; }
   void set_version(resp::Version version) { version_ = version; }
@@ -102,6 +103,7 @@ class TestShard {
   Limits limits_;
   size_t max_op_bytes_ = SIZE_MAX;
   int64_t now_ms_ = 1'700'000'000'000;
+  LogCalendar calendar_;
   ExpiryBounds expiries_;
   uint64_t rev_ = 0;
   uint32_t level_ = kNewestLevel;

@@ -8,6 +8,11 @@
 
 namespace kdb::exec {
 
+// XREADGROUP and XAUTOCLAIM stop early at these. A consumer can then work off a backlog that would
+// not fit into one op.
+inline constexpr size_t kMostDeliveredBytes = 4 << 20;
+inline constexpr uint64_t kMostDeliveredEntries = 20'000;
+
 // Appends an entry: its id and its fields.
 void AppendEntry(Call& call, Stream& stream, uint64_t rank);
 // Appends an array of entries.

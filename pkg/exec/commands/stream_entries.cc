@@ -6,8 +6,11 @@
 namespace kdb::exec {
 namespace {
 
-// With "~", entries go in steps of this many. Most XADDs then leave the oldest pages alone.
+// With "~", entries stay until they would fill one of Redis's nodes. Most XADDs then leave the
+// oldest pages alone.
 constexpr uint64_t kTrimStep = 100;
+constexpr uint64_t kTrimStepBytes = 4 << 10;
+constexpr uint64_t kAddsPerWeighing = 16;
 
 struct StreamTrim {
   bool wanted() const { return max_length || min_id; }
@@ -58,14 +61,32 @@ absl::Status CheckTrim(const StreamTrim& trim, bool required) {
   return absl::OkStatus();
 }
 
+// Whether these surplus entries fill a step. `added` has the fields of XADD's entry, and is empty
+// for XTRIM. Most XADDs take them to be as large as their own entry, so they read no further page.
+bool FillTrimStep(Stream& stream, Ranks entries, redis::ArgSpan added) {
+  uint64_t added_bytes = 0;
+  for (const std::string_view field : added) added_bytes += 1 + field.size();
+  if (added_bytes * entries.size() >= kTrimStepBytes) return true;
+  if (!added.empty() && entries.size() % kAddsPerWeighing != 1) return false;
+  uint64_t bytes = 0;
+  for (uint64_t rank = entries.first; rank < entries.last && bytes < kTrimStepBytes; ++rank) {
+    bytes += stream.BytesAt(rank);
+  }
+  return bytes >= kTrimStepBytes;
+}
+
 // Returns how many entries it has removed.
-uint64_t TrimEntries(Stream& stream, const StreamTrim& trim) {
+uint64_t TrimEntries(const Call& call, Stream& stream, const StreamTrim& trim,
+                     redis::ArgSpan added = {}) {
   if (!trim.wanted()) return 0;
   const Ranks all = stream.Entries();
   const uint64_t kept = trim.min_id ? stream.Entries({.first = *trim.min_id}).size()
                                     : std::min(all.size(), trim.max_length.value_or(0));
   uint64_t count = all.size() - kept;
-  if (trim.approximate && kept > 0) count -= count % kTrimStep;
+  if (trim.approximate && kept > 0) {
+    const Ranks rest{all.first + count - count % kTrimStep, all.first + count};
+    if (call.env.level < kStepLevel || !FillTrimStep(stream, rest, added)) count -= rest.size();
+  }
   if (const uint64_t limit = trim.limit.value_or(0); limit != 0) count = std::min(count, limit);
   stream.Erase(FirstOf(all, count));
   return count;
@@ -115,11 +136,12 @@ absl::Status XAdd(Call& call) {
   }
   KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(call.args[1]));
   if (!creates && !stream->exists()) return call.ReplyNull();
-  KDB_ASSIGN_OR_RETURN(const StreamId id, ChooseId(wanted, stream->last_id(), call.keys.now_ms()));
+  const int64_t now_ms = StreamWallTime(call.env, call.keys.now_ms());
+  KDB_ASSIGN_OR_RETURN(const StreamId id, ChooseId(wanted, stream->last_id(), now_ms));
   const bool existed = stream->exists();
   stream->Create();
   stream->Append(id, args.rest());
-  const bool trimmed = TrimEntries(*stream, trim) > 0;
+  const bool trimmed = TrimEntries(call, *stream, trim, args.rest()) > 0;
   call.reply.Bulk(id.ToString());
   call.keys.Save(*stream, "xadd");
   if (trimmed) call.keys.Notify(*stream, "xtrim");
@@ -135,7 +157,7 @@ absl::Status XTrim(Call& call) {
   }
   KDB_RETURN_IF_ERROR(CheckTrim(trim, /*required=*/true));
   KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(call.args[1]));
-  const uint64_t removed = TrimEntries(*stream, trim);
+  const uint64_t removed = TrimEntries(call, *stream, trim);
   if (removed > 0) call.keys.Save(*stream, "xtrim");
   return call.ReplyCount(removed);
 }

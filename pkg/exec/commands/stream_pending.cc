@@ -123,13 +123,21 @@ class Claimer {
         visit_(call, stream, group, call.args[3]) {}
 
   size_t claimed() const { return claimed_.size(); }
+  // Whether XAUTOCLAIM leaves the other entries to its next call.
+  bool IsFull() const {
+    return call_.env.level >= kStepLevel &&
+           (bytes_ >= kMostDeliveredBytes || call_.keys.work().steps() >= call_.env.max_work / 2);
+  }
 
   // Returns false if the entry was deleted. It is not pending any more then.
   bool Claim(StreamId id) {
-    if (!stream_.Find(id)) {
+    const std::optional<uint64_t> rank = stream_.Find(id);
+    if (!rank) {
       stream_.Acknowledge(group_, id);
       return false;
     }
+    const bool weighs = call_.env.level >= kStepLevel && !options_.just_ids;
+    const size_t bytes = weighs ? stream_.BytesAt(*rank) : 0;
     const std::optional<Stream::Pending> pending = stream_.FindPending(group_, id);
     if (pending ? IdleMillis(call_, *pending) < options_.min_idle_ms : !options_.forces)
       return true;
@@ -140,6 +148,7 @@ class Claimer {
     stream_.Assign(group_, visit_.consumer, {id, options_.delivered_ms, deliveries});
     visit_.consumer.active_ms = call_.keys.now_ms();
     claimed_.push_back(id);
+    bytes_ += bytes;
     return true;
   }
 
@@ -164,6 +173,7 @@ class Claimer {
   const ClaimOptions& options_;
   Visit visit_;
   std::vector<StreamId> claimed_;
+  size_t bytes_ = 0;  // of the claimed entries that the reply will show
 };
 
 absl::StatusOr<int64_t> ClaimNumber(const Call& call, std::string_view text,
@@ -183,7 +193,8 @@ absl::Status TakeClaimOption(const Call& call, redis::Arguments& args, ClaimOpti
     KDB_ASSIGN_OR_RETURN(const int64_t idle, ClaimNumber(call, args.Next(), "IDLE option"));
     options.delivered_ms = idle >= 0 && idle <= now_ms ? now_ms - idle : now_ms;
   } else if (args.Option("TIME", 1)) {
-    KDB_ASSIGN_OR_RETURN(const int64_t time, ClaimNumber(call, args.Next(), "TIME option"));
+    KDB_ASSIGN_OR_RETURN(const int64_t wall_ms, ClaimNumber(call, args.Next(), "TIME option"));
+    const int64_t time = StreamCalendar(call.env).LogOf(wall_ms);
     options.delivered_ms = time >= 0 && time <= now_ms ? time : now_ms;
   } else if (args.Option("RETRYCOUNT", 1)) {
     KDB_ASSIGN_OR_RETURN(options.deliveries, ClaimNumber(call, args.Next(), "RETRYCOUNT option"));
@@ -236,6 +247,7 @@ absl::Status XAutoClaim(Call& call) {
     KDB_ASSIGN_OR_RETURN(count, args.AtLeast(1, kBadCount));
     if (count > INT64_MAX / 16) return ClientError(kBadCount);
   }
+  if (call.env.level >= kStepLevel) count = std::min(count, kMostDeliveredEntries);
   KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(call.args[1]));
   KDB_ASSIGN_OR_RETURN(const Stream::Group group,
                        RequireGroup(*stream, call.args[1], call.args[2]));
@@ -251,6 +263,7 @@ absl::Status XAutoClaim(Call& call) {
       deleted.push_back(id);
       --left.last;
     }
+    if (claimer.IsFull()) break;
   }
   call.reply.Array(3);
   call.Element((left.size() > 0 ? stream->IdAt(left.first) : StreamId{}).ToString());

@@ -11,10 +11,6 @@
 namespace kdb::exec {
 namespace {
 
-// After XREADGROUP has reached one of these, it delivers one new entry per stream. A consumer
-// without COUNT can then work off a backlog that would not fit into one op.
-constexpr size_t kMostDeliveredBytes = 4 << 20;
-constexpr uint64_t kMostDeliveredEntries = 20'000;
 // This number decides results, so it stays fixed when Stream changes.
 constexpr size_t kBytesPerOpenStream = 720;
 
@@ -100,8 +96,7 @@ class GroupReader {
     for (uint64_t rank = ranks.first; rank < ranks.last; ++rank) {
       AppendEntry(call_, *stream_, rank);
       ids.push_back(stream_->IdAt(rank));
-      if (++delivered >= kMostDeliveredEntries) break;
-      if (call_.reply.size() - call_.reply_begin >= kMostDeliveredBytes) break;
+      if (IsFull(++delivered)) break;
     }
     call_.reply.InsertArray(begin, ids.size());
     stream_->Advance(group_, ranks.first, ids.size());
@@ -112,29 +107,47 @@ class GroupReader {
       stream_->Assign(group_, visit_.consumer, {id, call_.keys.now_ms()});
   }
 
-  // Delivers the consumer's pending entries once more. One that was deleted has no fields.
-  void DeliverAgain(StreamId after) {
+  // Delivers the consumer's pending entries once more, and at least one if it has any.
+  void DeliverAgain(StreamId after, uint64_t& delivered) {
     const redis::StreamInterval later{.first = after.Next().value_or(redis::kMaxStreamId)};
     const Ranks ranks = FirstOf(stream_->Pendings(group_, &visit_.consumer, later), read_.count);
-    call_.reply.Array(ranks.size());
-    for (uint64_t rank = ranks.first; rank < ranks.last; ++rank) {
-      const Stream::Pending pending = stream_->PendingAt(group_, rank);
-      if (const std::optional<uint64_t> entry = stream_->Find(pending.id)) {
-        AppendEntry(call_, *stream_, *entry);
-        stream_->Assign(group_, visit_.consumer,
-                        {pending.id, call_.keys.now_ms(), pending.deliveries + 1});
-      } else {
-        call_.reply.Array(2);
-        call_.Element(pending.id.ToString());
-        call_.reply.NullArray();
-      }
+    if (call_.env.level < kStepLevel) {
+      call_.reply.Array(ranks.size());
+      for (uint64_t rank = ranks.first; rank < ranks.last; ++rank) DeliverPending(rank);
+      return;
     }
+    const size_t begin = call_.reply.size();
+    uint64_t count = 0;
+    while (count < ranks.size()) {
+      DeliverPending(ranks.first + count++);
+      if (IsFull(++delivered)) break;
+    }
+    call_.reply.InsertArray(begin, count);
   }
 
   void StoreConsumer() { stream_->Put(group_, visit_.consumer); }
   void Save() { call_.keys.Save(*stream_, visit_.event()); }
 
  private:
+  bool IsFull(uint64_t delivered) const {
+    return delivered >= kMostDeliveredEntries ||
+           call_.reply.size() - call_.reply_begin >= kMostDeliveredBytes;
+  }
+
+  // An entry that was deleted has no fields.
+  void DeliverPending(uint64_t rank) {
+    const Stream::Pending pending = stream_->PendingAt(group_, rank);
+    if (const std::optional<uint64_t> entry = stream_->Find(pending.id)) {
+      AppendEntry(call_, *stream_, *entry);
+      stream_->Assign(group_, visit_.consumer,
+                      {pending.id, call_.keys.now_ms(), pending.deliveries + 1});
+    } else {
+      call_.reply.Array(2);
+      call_.Element(pending.id.ToString());
+      call_.reply.NullArray();
+    }
+  }
+
   Call& call_;
   const redis::StreamRead& read_;
   const std::unique_ptr<Stream> stream_;
@@ -178,7 +191,8 @@ absl::Status XReadGroup(Call& call) {
   for (const auto& [key, cursor] : served) {
     BeginStream(call, key);
     GroupReader& reader = *by_key[key];
-    cursor == redis::kMaxStreamId ? reader.DeliverNew(delivered) : reader.DeliverAgain(cursor);
+    cursor == redis::kMaxStreamId ? reader.DeliverNew(delivered)
+                                  : reader.DeliverAgain(cursor, delivered);
   }
   // Storing may reach a limit, and so it comes before any stream is saved.
   for (GroupReader& reader : readers) reader.StoreConsumer();

@@ -85,6 +85,54 @@ TEST_F(StreamTest, ApproximateTrimmingGoesInHundreds) {
   EXPECT_EQ(Flat("TYPE s"), "stream");
 }
 
+TEST_F(StreamTest, ApproximateTrimmingCountsBytes) {
+  const std::string large(5000, 'v');
+  Add(3, large);
+  Add(7);
+  EXPECT_EQ(Flat("XTRIM s MAXLEN ~ 5"), "5") << "the small surplus entries do not hide the large";
+  EXPECT_EQ(Flat("XTRIM s MINID ~ 5000-9"), "0");
+  shard_("XADD s * f " + large);
+  for (int i = 0; i < 12; ++i) shard_("XADD s MAXLEN ~ 2 * f v");
+  EXPECT_EQ(Flat("XLEN s"), "18");
+  shard_("XADD s MAXLEN ~ 2 * f v");
+  EXPECT_EQ(Flat("XLEN s"), "2") << "every 16th small entry looks for large ones";
+  Add(3);
+  shard_("XADD s MAXLEN ~ 2 * f " + large);
+  EXPECT_EQ(Flat("XLEN s"), "2");
+}
+
+TEST_F(StreamTest, EarlierLevelsTrimOnlyInHundreds) {
+  shard_.set_level(kDigestLevel);
+  Add(10, std::string(5000, 'v'));
+  EXPECT_EQ(Flat("XTRIM s MAXLEN ~ 5"), "0");
+}
+
+TEST_F(StreamTest, ClientsSeeWallTimesWhileLogTimeIsAhead) {
+  const LogCalendar calendar(/*wall_ms=*/7000, /*ahead_ms=*/3'600'000);
+  shard_.set_calendar(calendar);
+  shard_.set_now_ms(calendar.LogOf(7000));
+  EXPECT_EQ(Flat("XADD s * f v"), "7000-0");
+  EXPECT_EQ(Flat("EVAL return(redis.call('xadd','s','*','f','v')) 0"), "7000-1");
+  shard_("XGROUP CREATE s g 0");
+  shard_("XREADGROUP GROUP g ann STREAMS s >");
+  shard_("XCLAIM s g ann 0 7000-1 TIME 6000");
+  EXPECT_EQ(Flat("XPENDING s g - + 9"), "7000-0 ann 0 1 7000-1 ann 999 2");
+  const std::string times =
+      "seen-time 7000 active-time 7000 pel-count 2 pending 7000-0 7000 1 7000-1 6000 2";
+  EXPECT_THAT(Flat("XINFO STREAM s FULL"), ::testing::EndsWith(times));
+
+  const std::string dump = shard_("DUMP s"), payload(resp::ReadReply(dump)->text);
+  shard_.Run({"RESTORE", "here", "0", payload});
+  EXPECT_EQ(Flat("XPENDING here g - + 9"), "7000-0 ann 0 1 7000-1 ann 999 2");
+  shard_.set_calendar({});
+  shard_.Run({"RESTORE", "elsewhere", "0", payload});
+  EXPECT_THAT(Flat("XINFO STREAM elsewhere FULL"), ::testing::HasSubstr("7000-1 6000 2"));
+
+  shard_.set_calendar(calendar);
+  shard_.set_level(kDigestLevel);
+  EXPECT_EQ(Flat("XADD s * f v"), std::to_string(shard_.now_ms()) + "-0");
+}
+
 TEST_F(StreamTest, CommandsReadAFewPagesOfALongStream) {
   Add(8000);
   shard_("XGROUP CREATE s g 0");
@@ -103,6 +151,31 @@ TEST_F(StreamTest, AConsumerWithoutCountGetsALargeBacklogInParts) {
   shard_.max_op_bytes() = 16 << 20;
   shard_("XGROUP CREATE s g 0");
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s >"), 4U);
+}
+
+TEST_F(StreamTest, ALargeBacklogOfPendingEntriesComesInParts) {
+  Add(12, std::string(1 << 20, 'v'));
+  shard_("XGROUP CREATE s g 0");
+  for (int i = 0; i < 3; ++i) shard_("XREADGROUP GROUP g ann STREAMS s >");
+  shard_.max_op_bytes() = 8 << 20;
+  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann STREAMS s 0"), 4U);
+  EXPECT_EQ(Delivered("XREADGROUP GROUP g ann COUNT 100 STREAMS s 5000-9"), 2U);
+  EXPECT_EQ(Flat("XPENDING s g 5000-3 5000-4 9"), "5000-3 ann 0 2 5000-4 ann 0 1");
+  EXPECT_THAT(Flat("XAUTOCLAIM s g bob 0 0"), ::testing::StartsWith("5000-4 5000-0 f v"));
+  EXPECT_EQ(Flat("XPENDING s g"), "12 5000-0 5000-11 ann 8 bob 4");
+  EXPECT_THAT(Flat("XAUTOCLAIM s g bob 0 0 JUSTID"), ::testing::StartsWith("0-0 "));
+  shard_.set_level(kDigestLevel);
+  EXPECT_THAT(Flat("XREADGROUP GROUP g bob STREAMS s 0"), ::testing::HasSubstr("op-memory"));
+  EXPECT_THAT(Flat("XAUTOCLAIM s g ann 0 0"), ::testing::HasSubstr("op-memory"));
+}
+
+TEST_F(StreamTest, XautoclaimReturnsACursorBeforeItRunsOutOfSteps) {
+  Add(1000);
+  shard_("XGROUP CREATE s g 0");
+  shard_("XREADGROUP GROUP g ann STREAMS s >");
+  shard_.set_max_work(50'000);
+  EXPECT_THAT(Flat("XAUTOCLAIM s g bob 9 0 COUNT 1000"),
+              ::testing::MatchesRegex("5000-[1-9][0-9]+"));
 }
 
 TEST_F(StreamTest, ConsumersAndGroupsKeepApartFromOthersWithSimilarNames) {

@@ -85,7 +85,7 @@ void DescribePending(Call& call, InfoMap& map, Stream& stream, const Stream::Gro
     call.reply.Array(consumer == nullptr ? 4 : 3);
     call.Element(pending.id.ToString());
     if (consumer == nullptr) call.Element(pending.consumer);
-    call.reply.Integer(pending.delivered_ms);
+    call.reply.Integer(StreamWallTime(call.env, pending.delivered_ms));
     call.reply.Integer(static_cast<int64_t>(pending.deliveries));
   }
 }
@@ -102,8 +102,8 @@ void DescribeGroupFully(Call& call, Stream& stream, const Stream::Group& group, 
     const Stream::Consumer consumer = stream.ConsumerAt(rank);
     InfoMap inner(call, 5);
     inner.Text("name", consumer.name);
-    inner.Number("seen-time", consumer.seen_ms);
-    inner.Number("active-time", consumer.active_ms);
+    inner.Number("seen-time", StreamWallTime(call.env, consumer.seen_ms));
+    inner.Number("active-time", StreamWallTime(call.env, consumer.active_ms));
     DescribePending(call, inner, stream, group, &consumer, count);
   }
 }

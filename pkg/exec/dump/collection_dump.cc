@@ -12,6 +12,7 @@ class MeteredEncoder {
   MeteredEncoder(Call& call, rdb::Kind kind) : call_(call), encoder_(kind) {}
 
   const LogCalendar& calendar() const { return call_.env.calendar; }
+  int64_t StreamTime(int64_t log_ms) const { return StreamWallTime(call_.env, log_ms); }
   void Add(const rdb::Element& element) {
     encoder_.Add(element);
     const size_t bytes = std::max(held_, encoder_.bytes());
@@ -62,11 +63,13 @@ void AddGroup(Stream& stream, const Stream::Group& group, MeteredEncoder& out) {
   const Ranks consumers = stream.Consumers(group);
   for (uint64_t rank = consumers.first; rank < consumers.last; ++rank) {
     const Stream::Consumer consumer = stream.ConsumerAt(rank);
-    out.Add(rdb::Consumer{consumer.name, consumer.seen_ms, consumer.active_ms});
+    out.Add(rdb::Consumer{consumer.name, out.StreamTime(consumer.seen_ms),
+                          out.StreamTime(consumer.active_ms)});
     const Ranks owned = stream.Pendings(group, &consumer);
     for (uint64_t own = owned.first; own < owned.last; ++own) {
       const Stream::Pending pending = stream.PendingAt(group, own);
-      out.Add(rdb::Pending{DumpedId(pending.id), pending.delivered_ms, pending.deliveries});
+      out.Add(rdb::Pending{DumpedId(pending.id), out.StreamTime(pending.delivered_ms),
+                           pending.deliveries});
     }
   }
 }

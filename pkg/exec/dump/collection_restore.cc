@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "pkg/exec/dump/collection_payload.h"
+#include "pkg/exec/limit_advice.h"
 #include "pkg/exec/types/stream.h"
 #include "pkg/rdb/decoder.h"
 #include "pkg/redis/dump_payload.h"
@@ -61,7 +62,9 @@ struct HashFiller {
 // A group or a consumer that is already there continues, as APPEND needs it.
 class StreamFiller {
  public:
-  explicit StreamFiller(Stream& stream) : stream_(stream) { stream_.Create(); }
+  StreamFiller(Stream& stream, const LogCalendar& calendar) : stream_(stream), calendar_(calendar) {
+    stream_.Create();
+  }
 
   bool Add(const rdb::Element& element) {
     return std::visit([this](const auto& one) { return this->Put(one); }, element);
@@ -95,15 +98,16 @@ class StreamFiller {
   bool Put(const rdb::Consumer& consumer) {
     consumer_ = stream_.FindConsumer(group_, consumer.name)
                     .value_or(Stream::Consumer{std::string(consumer.name)});
-    consumer_.seen_ms = consumer.seen_ms;
-    consumer_.active_ms = consumer.active_ms;
+    consumer_.seen_ms = calendar_.LogOf(consumer.seen_ms);
+    consumer_.active_ms = calendar_.LogOf(consumer.active_ms);
     stream_.Put(group_, consumer_);
     return true;
   }
 
   bool Put(const rdb::Pending& pending) {
     const uint64_t deliveries = std::min<uint64_t>(pending.deliveries, INT64_MAX);
-    stream_.Assign(group_, consumer_, {IdOf(pending.id), pending.delivered_ms, deliveries});
+    stream_.Assign(group_, consumer_,
+                   {IdOf(pending.id), calendar_.LogOf(pending.delivered_ms), deliveries});
     return true;
   }
 
@@ -111,6 +115,7 @@ class StreamFiller {
   static bool Put(const auto& /*element*/) { return false; }
 
   Stream& stream_;
+  const LogCalendar calendar_;
   Stream::Group group_;
   Stream::Consumer consumer_;
 };
@@ -130,7 +135,7 @@ class Restorer {
     if (kind == rdb::Kind::kSet) return Fill<Set, SetFiller>();
     if (kind == rdb::Kind::kSortedSet) return Fill<SortedSet, SortedSetFiller>();
     if (kind == rdb::Kind::kHash) return Fill<Hash, HashFiller>(call_.env.calendar);
-    if (kind == rdb::Kind::kStream) return Fill<Stream, StreamFiller>();
+    if (kind == rdb::Kind::kStream) return Fill<Stream, StreamFiller>(StreamCalendar(call_.env));
     if (kind != rdb::Kind::kModule && kind != rdb::Kind::kArray) return redis::BadDumpData();
     return ClientError("ERR arrays and the types of modules cannot be restored");
   }
@@ -163,7 +168,8 @@ class Restorer {
     if (interruption) throw Interruption(*interruption);
     work.Spend(static_cast<int64_t>(in_.unpacked_bytes() / kUnpackedBytesPerStep));
     if (absl::IsResourceExhausted(decoded.status())) {
-      return ClientError("ERR the payload unpacks to more than 128 MiB");
+      return ClientError(WithAdvice(call_.env, "ERR the payload unpacks to more than 128 MiB",
+                                    call_.command.advice));
     }
     if (!decoded.ok() || !in_.Peek().empty()) return redis::BadDumpData();
     if (decoded->oversized) return redis::ValueTooLong();

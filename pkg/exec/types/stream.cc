@@ -12,6 +12,14 @@ constexpr size_t kStreamIdBytes = 16;
 
 }  // namespace
 
+LogCalendar StreamCalendar(const Environment& env) {
+  return env.level >= kStepLevel ? env.calendar : LogCalendar();
+}
+
+int64_t StreamWallTime(const Environment& env, int64_t log_ms) {
+  return log_ms < 0 ? log_ms : std::max<int64_t>(0, StreamCalendar(env).WallOf(log_ms));
+}
+
 std::string Stream::Prefix(Section section, uint64_t group, uint64_t consumer) {
   std::string prefix(1, static_cast<char>(section));
   if (group != 0) AppendVarint(prefix, group);

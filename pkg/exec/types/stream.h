@@ -16,6 +16,11 @@ namespace kdb::exec {
 
 using redis::StreamId;
 
+// Streams store log times. From kStepLevel on, clients give and get wall times, and ids have them.
+LogCalendar StreamCalendar(const Environment& env);
+// Converts a stored time for a client. -1 stays.
+int64_t StreamWallTime(const Environment& env, int64_t log_ms);
+
 // Its key stays when the last entry goes. Ranks are those of the whole tree, and are valid until
 // the next change. Entries are in stream.cc, groups in stream_groups.cc.
 class Stream final : public Collection {
@@ -54,6 +59,8 @@ class Stream final : public Collection {
   StreamId IdAt(uint64_t rank);
   // Replaces `*fields` with the entry's names and values in turn.
   void FieldsAt(uint64_t rank, std::vector<std::string_view>* fields);
+  // The bytes of the entry's names and values, with their lengths.
+  size_t BytesAt(uint64_t rank) { return tree_.At(rank).value.size(); }
   // `id` is above those of all entries.
   void Append(StreamId id, std::span<const std::string_view> fields);
   // Erases entries. Only XDEL also sets max_deleted.
