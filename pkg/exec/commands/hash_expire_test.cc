@@ -244,5 +244,46 @@ TEST_F(FieldExpiryTest, LargeHashesHideFieldsInScans) {
   EXPECT_THAT(Bulks("HKEYS h"), ::testing::ElementsAre("last"));
 }
 
+TEST_F(FieldExpiryTest, EachExpiredFieldIsCountedOnceWhicheverWayItGoes) {
+  int expected = 0;
+  for (const std::string_view way : {"step", "HSET h f0 2 f1 2", "HDEL h last", "all"}) {
+    shard_("DEL h");
+    AddExpiring(5);
+    if (way != "all") shard_("HSET h last 1");
+    Pass(10);
+    EXPECT_EQ(shard_.Read({"HGET", "h", "f0"}), "$-1\r\n");
+    EXPECT_EQ(shard_("kdb.expired fields"), ":" + std::to_string(expected) + "\r\n") << way;
+    if (way != "step") shard_(way == "all" ? "HPERSIST h FIELDS 1 f0" : way);
+    while (Step(2) > 0) {
+    }
+    expected += 5;
+    EXPECT_EQ(shard_("kdb.expired fields"), ":" + std::to_string(expected) + "\r\n") << way;
+  }
+  shard_("FLUSHALL");
+  EXPECT_EQ(shard_("kdb.expired fields"), ":20\r\n");
+}
+
+TEST_F(FieldExpiryTest, FieldsThatGoForOtherReasonsAreNotCounted) {
+  AddExpiring(3);
+  shard_("HPEXPIREAT h 1 FIELDS 1 f0");
+  shard_("HDEL h f1");
+  shard_("PEXPIRE h 5");
+  Pass(5);
+  Step();
+  EXPECT_EQ(shard_("kdb.expired"), ":1\r\n");
+  EXPECT_EQ(shard_("kdb.expired fields"), ":0\r\n");
+}
+
+TEST_F(FieldExpiryTest, EarlierLevelsCountNoFields) {
+  shard_.set_level(kDigestLevel);
+  AddExpiring(3);
+  Pass(10);
+  Step();
+  EXPECT_THAT(shard_("kdb.expired fields"), ::testing::HasSubstr("wrong number of arguments"));
+  shard_.set_level(kStepLevel);
+  EXPECT_EQ(shard_("kdb.expired fields"), ":0\r\n");
+  EXPECT_EQ(shard_("kdb.expired keys"), "-ERR syntax error\r\n");
+}
+
 }  // namespace
 }  // namespace kdb::exec

@@ -69,7 +69,10 @@ absl::Status KdbKeyspace(Call& call) {
 }
 
 absl::Status KdbExpired(Call& call) {
-  KDB_ASSIGN_OR_RETURN(const uint64_t count, ExpiredCount(call.env));
+  const bool of_fields = call.args.size() == 2;
+  if (of_fields && !redis::EqualsIgnoreCase(call.args[1], "fields")) return redis::SyntaxError();
+  KDB_ASSIGN_OR_RETURN(const uint64_t count,
+                       of_fields ? ExpiredFieldCount(call.env) : ExpiredCount(call.env));
   return call.ReplyCount(count);
 }
 
@@ -135,7 +138,10 @@ absl::Status ResolveOnShard(std::span<const std::string_view> args, const redis:
   const redis::Command* row = FindInternalCommand(args[0]);
   if (row == nullptr) return redis::Resolve(args, command, level);
   if (row->level > level) return redis::UnknownCommand(args);
-  if (!redis::ArityMatches(*row, args.size())) return redis::WrongArgumentCount(row->name);
+  // A released row keeps its arity, so the later form `kdb.expired fields` is admitted here.
+  const bool later_form = row == &redis::kKdbExpired && args.size() == 2 && level >= kStepLevel;
+  if (!later_form && !redis::ArityMatches(*row, args.size()))
+    return redis::WrongArgumentCount(row->name);
   *command = row;
   return absl::OkStatus();
 }

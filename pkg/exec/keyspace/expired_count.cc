@@ -9,26 +9,44 @@ namespace kdb::exec {
 namespace {
 
 constexpr std::string_view kExpiredCountKey = "\xFF\xFF\x10";
+constexpr std::string_view kExpiredFieldCountKey = "\xFF\xFF\x11";
 
-}  // namespace
-
-absl::StatusOr<uint64_t> ExpiredCount(const Environment& env) {
+absl::StatusOr<uint64_t> ReadExpiredCount(const Environment& env, std::string_view key) {
   std::string record;
-  KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(kExpiredCountKey, &record));
+  KDB_ASSIGN_OR_RETURN(const bool found, env.reader.Get(key, &record));
   if (!found) return 0;
   if (record.size() != sizeof(uint64_t)) {
-    return absl::DataLossError("the record with the count of expired keys is damaged");
+    return absl::DataLossError("a record with the count of expired keys or fields is damaged");
   }
   return LoadLittle<uint64_t>(record.data());
 }
 
+absl::Status RaiseExpiredCount(Environment& env, std::string_view key, uint64_t more) {
+  KDB_ASSIGN_OR_RETURN(const uint64_t count, ReadExpiredCount(env, key));
+  std::string record;
+  AppendLittle(record, count + more);
+  env.writer->Put(key, record);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ExpiredCount(const Environment& env) {
+  return ReadExpiredCount(env, kExpiredCountKey);
+}
+
+absl::StatusOr<uint64_t> ExpiredFieldCount(const Environment& env) {
+  return ReadExpiredCount(env, kExpiredFieldCountKey);
+}
+
 absl::Status CountExpired(Environment& env) {
   if (env.level < kStreamLevel) return absl::OkStatus();
-  KDB_ASSIGN_OR_RETURN(const uint64_t count, ExpiredCount(env));
-  std::string record;
-  AppendLittle(record, count + 1);
-  env.writer->Put(kExpiredCountKey, record);
-  return absl::OkStatus();
+  return RaiseExpiredCount(env, kExpiredCountKey, 1);
+}
+
+absl::Status CountExpiredFields(Environment& env, uint64_t fields) {
+  if (env.level < kStepLevel) return absl::OkStatus();
+  return RaiseExpiredCount(env, kExpiredFieldCountKey, fields);
 }
 
 }  // namespace kdb::exec

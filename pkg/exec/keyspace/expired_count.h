@@ -1,5 +1,5 @@
-// Counts the keys that a shard group has deleted because they expired. The count is replicated, so
-// it survives restarts and fail-overs.
+// Counts the keys and the fields that a shard group has deleted because they expired. The counts
+// are replicated, so they survive restarts and fail-overs.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,10 @@ namespace kdb::exec {
 
 // Errors are the engine's, or DATA_LOSS for a damaged record.
 absl::StatusOr<uint64_t> ExpiredCount(const Environment& env);
-// Adds one. It does nothing below apply level 6.
+absl::StatusOr<uint64_t> ExpiredFieldCount(const Environment& env);
+// Adds one key. It does nothing below apply level 6.
 absl::Status CountExpired(Environment& env);
+// It does nothing below apply level 9.
+absl::Status CountExpiredFields(Environment& env, uint64_t fields);
 
 }  // namespace kdb::exec

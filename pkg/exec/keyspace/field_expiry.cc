@@ -8,6 +8,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/keyspace/expired_count.h"
 #include "pkg/exec/types/collection.h"
 
 namespace kdb::exec {
@@ -93,6 +94,7 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   }
   collection.tree_.Open(entry.partition_, entry.head_.payload);
   collection.OpenFields(entry.head_.fields);
+  const uint64_t due = hash.expired();
   size_t used = 0;
   for (size_t fields = 1; hash.expired() > 0 && used < limit; ++fields) {
     hash.RemoveFirstExpired();
@@ -108,6 +110,7 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   head.mark = {};
   WriteHead(entry, head);
   Tell(redis::kHashEvents, "hexpired", entry);
+  KDB_RETURN_IF_ERROR(CountExpiredFields(env_, due - hash.expired()));
   return std::min(used, limit);
 }
 

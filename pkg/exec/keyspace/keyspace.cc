@@ -50,6 +50,7 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
     } else {
       Tell(redis::kHashEvents, "hexpired", *entry);
       Tell(redis::kGenericEvents, "del", *entry);
+      KDB_RETURN_IF_ERROR(CountExpiredFields(env_, entry->head_.fields.count));
     }
     entry->found_ = false;
     return CountExpired(env_);

@@ -1,4 +1,5 @@
 // Keyspace opens and saves collections, and gives values of any type to other keys.
+#include "pkg/exec/keyspace/expired_count.h"
 #include "pkg/exec/keyspace/keyspace.h"
 #include "pkg/exec/keyspace/tree_copy.h"
 #include "pkg/exec/outbox.h"
@@ -67,7 +68,10 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
   Entry& entry = collection.entry_;
   std::string payload;
   status_.Update(collection.tree_.Save(&payload));
-  if (collection.replaced_expired_) Tell(redis::kHashEvents, "hexpired", entry);
+  if (collection.deleted_expired_ > 0) {
+    Tell(redis::kHashEvents, "hexpired", entry);
+    status_.Update(CountExpiredFields(env_, collection.deleted_expired_));
+  }
   const bool continues = entry.found_ && !collection.replaces_;
   if (collection.empty()) {
     if (continues) {

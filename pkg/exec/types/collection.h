@@ -47,7 +47,7 @@ class Collection {
 
   Work& work_;
   Tree tree_;
-  bool replaced_expired_ = false;  // a write has deleted an expired field
+  uint64_t deleted_expired_ = 0;  // expired fields that a write has deleted
 
  private:
   friend class Keyspace;
@@ -207,7 +207,7 @@ class SortedSet final : public Dictionary {
   Scored At(uint64_t position);
   uint64_t PositionOf(std::string_view member, double score);
   Ranks Between(const redis::ScoreBound& min, const redis::ScoreBound& max);
-  // As in Redis, this is only meaningful if all scores are equal.
+  // As in Redis, this is only meaningful if the order by score is also the order by name.
   Ranks Between(const redis::LexBound& min, const redis::LexBound& max);
 
   // Adds the member, or changes its score.

@@ -108,7 +108,7 @@ bool Hash::Put(std::string_view field, std::string_view value, bool keeps_expiry
   visible_before_.clear();
   if (rank && IsHidden(*rank)) {
     RemoveAt(*rank);
-    replaced_expired_ = true;
+    ++deleted_expired_;
     rank.reset();
   }
   if (!rank) {
@@ -140,8 +140,7 @@ void Hash::RemoveAt(uint64_t rank) {
   if (expired_ == 0 || rank_count() > expired_) return;
   Clear();
   times_ = {};
-  expired_ = 0;
-  replaced_expired_ = true;
+  deleted_expired_ += std::exchange(expired_, 0);
 }
 
 void Hash::RemoveFirstExpired() { RemoveAt(RankAt(0)); }
