@@ -63,9 +63,22 @@ Ranks SortedSet::Between(const redis::ScoreBound& min, const redis::ScoreBound& 
 uint64_t SortedSet::CountBelow(const redis::LexBound& bound, bool with_equal) {
   if (bound.kind == redis::LexBound::Kind::kLowest || empty()) return 0;
   if (bound.kind == redis::LexBound::Kind::kHighest) return size();
-  std::string key = ScoreKey(Sortable(At(0).score), bound.member);
+  const double lowest = At(0).score;
+  std::string key = ScoreKey(Sortable(lowest), bound.member);
   if (with_equal) key.push_back('\0');
-  return tree_.LowerBound(key) - size();
+  uint64_t below = tree_.LowerBound(key) - size();
+  if (work_.env().level < kStepLevel || below == size() || At(below).score == lowest) return below;
+  // All members with the lowest score are below the bound, so this bisects the others.
+  for (uint64_t end = size(); below < end;) {
+    const uint64_t middle = below + (end - below) / 2;
+    const std::string_view member = At(middle).member;
+    if (with_equal ? member <= bound.member : member < bound.member) {
+      below = middle + 1;
+    } else {
+      end = middle;
+    }
+  }
+  return below;
 }
 
 Ranks SortedSet::Between(const redis::LexBound& min, const redis::LexBound& max) {
