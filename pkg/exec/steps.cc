@@ -18,9 +18,10 @@ bool NearsLimit(const Work& work) {
 
 }  // namespace
 
-bool StepIsFull(const Work& work) {
+bool StepIsFull(const Work& work, int64_t steps) {
   const Environment& env = work.env();
-  return NearsLimit(work) || (env.step != nullptr && work.steps() >= env.limits.work_per_step);
+  return NearsLimit(work) ||
+         (env.step != nullptr && work.steps() / steps >= env.limits.work_per_step);
 }
 
 absl::Status BadCursor() { return redis::ClientError("ERR malformed op: the cursor is damaged"); }

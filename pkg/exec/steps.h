@@ -19,8 +19,8 @@ struct Step {
   std::string next = {};         // the command sets it if it is not finished
 };
 
-// Whether the command has done enough for one step. Always false if it cannot run in steps.
-bool StepIsFull(const Work& work);
+// Whether the command has done the work of `steps` steps. Always false if it cannot run in steps.
+bool StepIsFull(const Work& work, int64_t steps = 1);
 
 // The error for a cursor that no step has written.
 absl::Status BadCursor();

@@ -110,11 +110,21 @@ class LogPlayer {
       return "";
     }
     const std::string_view result = results.back().view();
+    NoteCursor(result);
     return fmt::format("{}entry {}: result {:016x}, state {:016x}\n", ResultText(result),
                        log_.Last(), SipHash24({}, result), replica_.Digest());
   }
 
  private:
+  // With continues=1, an op gets the newest cursor.
+  void NoteCursor(std::string_view result) {
+    const auto reply = wire::DecodeBatchReply(result);
+    if (!reply.ok()) return;
+    for (const wire::Result& op : reply->results) {
+      if (op.code == wire::ResultCode::kUnfinished) cursor_ = op.reply;
+    }
+  }
+
   void Append(const Line& line) {
     log_.now_ms += line.Number("after", int64_t{0});
     const std::string_view kind = line.kind();
@@ -206,7 +216,8 @@ class LogPlayer {
     }
     const uint64_t seq = line.Has("seq") ? line.Number("seq", seq_) : ++seq_;
     const uint64_t ack_below = line.Number("ack_below", seq);
-    std::string batch = EncodedBatch({session, seq, ack_below}, ops);
+    std::string batch =
+        EncodedBatch({session, seq, ack_below, line.Number("may_step", false)}, ops);
     batch.resize(batch.size() - line.Number("cut", size_t{0}));
     if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
     redis::SubscriberCounts counts;
@@ -230,6 +241,8 @@ class LogPlayer {
     op.no_room = line.Number("no_room", false);
     op.may_defer = line.Number("may_defer", false);
     op.has_script_texts = line.Number("has_texts", false);
+    op.reports_keys = line.Number("reports_keys", false);
+    if (line.Has("continues")) op.cursor = cursor_;
     op.user = UserOf(line);
     if (line.Has("not_after")) op.not_after_ms = log_.now_ms + line.Number("not_after", int64_t{0});
     if (line.Has("slot")) op.slots = {line.Number("slot", shard::Slot{0})};
@@ -275,6 +288,7 @@ class LogPlayer {
   uint64_t session_ = 0;  // the newest
   uint64_t seq_ = 0;      // its last
   std::string frozen_records_;
+  std::string cursor_;
   std::deque<std::string> unescaped_;
 };
 

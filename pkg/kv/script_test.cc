@@ -71,7 +71,8 @@ TEST(ScriptStepsTest, AScriptThatCannotStartGetsAnError) {
     log.Batch({.session = session, .seq = 1},
               {TransactionOp({"EVAL return(1) 0", "EVAL return(2) 0"})});
     const std::string result(replica.CatchUp(log.log()).back().view());
-    stopped_at_start |= result.ends_with("more than " + std::to_string(steps) + " steps\r\n");
+    stopped_at_start |= result.ends_with("more than " + std::to_string(steps) +
+                                         " steps; split its work over several calls\r\n");
   }
   EXPECT_TRUE(stopped_at_start);
 }

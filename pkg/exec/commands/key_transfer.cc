@@ -18,6 +18,12 @@ absl::StatusOr<bool> ReadyToTransfer(Call& call, Entry& source, const Entry& tar
   return call.keys.CopyAhead(source, target);
 }
 
+// The target may have come between two steps.
+absl::Status ReplyTargetExists(Call& call, const Entry& source) {
+  KDB_RETURN_IF_ERROR(call.keys.EndCopy(source));
+  return call.ReplyInteger(0);
+}
+
 absl::Status Move(Call& call) {
   KDB_ASSIGN_OR_RETURN(const uint8_t database,
                        redis::ParseDatabase(call.args[2], DatabasesOf(call.env)));
@@ -26,7 +32,7 @@ absl::Status Move(Call& call) {
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
   if (!source.found()) return call.ReplyInteger(0);
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], database, &target));
-  if (target.found()) return call.ReplyInteger(0);
+  if (target.found()) return ReplyTargetExists(call, source);
   KDB_ASSIGN_OR_RETURN(const bool ready, ReadyToTransfer(call, source, target));
   if (!ready) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(call.keys.Move(source, target));
@@ -41,7 +47,7 @@ absl::Status Copy(Call& call) {
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &source));
   if (!source.found()) return call.ReplyInteger(0);
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], options.database, &target));
-  if (target.found() && !options.replaces) return call.ReplyInteger(0);
+  if (target.found() && !options.replaces) return ReplyTargetExists(call, source);
   KDB_ASSIGN_OR_RETURN(const bool ready, call.keys.CopyAhead(source, target));
   if (!ready) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(call.keys.Copy(source, target));
@@ -100,7 +106,7 @@ absl::Status RenameGeneric(Call& call, bool replaces) {
   if (call.args[1] == call.args[2]) return replaces ? call.ReplyOk() : call.ReplyInteger(0);
   Entry target;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], &target));
-  if (target.found() && !replaces) return call.ReplyInteger(0);
+  if (target.found() && !replaces) return ReplyTargetExists(call, source);
   KDB_ASSIGN_OR_RETURN(const bool ready, ReadyToTransfer(call, source, target));
   if (!ready) return absl::OkStatus();
   KDB_RETURN_IF_ERROR(call.keys.Rename(source, target));

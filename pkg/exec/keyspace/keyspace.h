@@ -123,6 +123,8 @@ class Keyspace {
   // Call it before Copy, or before Rename and Move across partitions. In a command that may run in
   // steps, it copies the next pages. False: the command has asked for another step, and must end.
   absl::StatusOr<bool> CopyAhead(Entry& from, const Entry& to);
+  // Lets writers in again if the command ends after a step of CopyAhead, but copies nothing.
+  absl::Status EndCopy(const Entry& from);
   // These give the value and the expiry of `from`, which was found, to the key of `to`, which is as
   // StoreString needs it. A collection's pages are copied unless they stay in their partition.
   absl::Status Copy(Entry& from, Entry& to);

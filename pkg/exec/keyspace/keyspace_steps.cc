@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/base/coding.h"
+#include "pkg/base/mutant.h"
 #include "pkg/exec/keyspace/keyspace.h"
 #include "pkg/exec/keyspace/open_copies.h"
 #include "pkg/exec/keyspace/tree_copy.h"
@@ -16,6 +17,8 @@ namespace {
 
 // Each step renews the client's deadline, so something else must end a copy that gets nowhere.
 constexpr uint64_t kMostCopyAttempts = 8;
+// Between two copies of a key, writers get this part of a lease: 50 ms. Proxies retry within 20.
+constexpr int64_t kWindowsPerLease = 60;
 
 struct CopyCursor {
   uint64_t generation = 0;  // of the copy; 0 in the first step
@@ -46,37 +49,53 @@ void Keyspace::SetMark(const Entry& entry, const CopyMark& mark) {
   env_.writer->Put(entry.head_key_, value_buffer_);
 }
 
+absl::Status Keyspace::EndCopy(const Entry& from) {
+  if (env_.step == nullptr) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const CopyCursor cursor, ReadCopyCursor(env_.step->cursor));
+  if (cursor.generation != 0 && cursor.generation == from.head_.mark.id) {
+    SetMark(from, {.id = cursor.generation, .until_ms = env_.now_ms});
+  }
+  return absl::OkStatus();
+}
+
 // The mark's id proves that the source has the pages that earlier steps saw. Its lease only keeps
-// writers from starving the copy.
+// writers and other copies from starving this one.
 absl::StatusOr<bool> Keyspace::CopyAhead(Entry& from, const Entry& to) {
   if (env_.step == nullptr || from.is_string()) return true;
   KDB_ASSIGN_OR_RETURN(CopyCursor cursor, ReadCopyCursor(env_.step->cursor));
+  const CopyMark& mark = from.head_.mark;
+  const int64_t window_ms = env_.limits.copy_lease_ms / kWindowsPerLease;
+  if (mark.id != 0 && mark.id != cursor.generation && mark.until_ms > env_.now_ms - window_ms) {
+    throw Interruption{Interruption::Cause::kCopy};
+  }
   OpenCopies copies;
   if (cursor.generation != 0) {
     KDB_ASSIGN_OR_RETURN(copies, ReadOpenCopies(env_.reader, to.partition_));
   }
   const auto own = std::ranges::find_if(copies, [&](const OpenCopy& open) {
-    return open.pages.generation == cursor.generation && open.mark.id == from.head_.mark.id;
+    return open.pages.generation == cursor.generation &&
+           (open.mark.id == mark.id || KDB_MUTANT(copy_ignores_changed_source));
   });
   const bool continues = own != copies.end();
-  if (!continues && ++cursor.attempts > kMostCopyAttempts) return CopyStarved();
+  if (!continues && ++cursor.attempts > kMostCopyAttempts) {
+    KDB_RETURN_IF_ERROR(EndCopy(from));
+    return CopyStarved();
+  }
   OpenCopy copy = continues ? std::move(*own) : OpenCopy();
   if (continues) copies.erase(own);
 
   from.value_ = CopyTree(work_, from.partition_, to.partition_, from.head_.payload, &copy.pages);
   from.copied_ = !from.value_.empty();
   if (from.copied_) {
-    if (!continues) return true;
-    WriteOpenCopies(env_, to.partition_, copies);
-    SetMark(from, {.id = from.head_.mark.id});  // other copies of the key renew the lease
+    if (continues) WriteOpenCopies(env_, to.partition_, copies);
+    KDB_RETURN_IF_ERROR(EndCopy(from));
     return true;
   }
 
   if (cursor.generation == 0) {
     KDB_ASSIGN_OR_RETURN(copies, ReadOpenCopies(env_.reader, to.partition_));
   }
-  copy.mark = {.id = from.head_.mark.id != 0 ? from.head_.mark.id : copy.pages.generation,
-               .until_ms = env_.now_ms + env_.limits.copy_lease_ms};
+  copy.mark = {.id = copy.pages.generation, .until_ms = env_.now_ms + env_.limits.copy_lease_ms};
   SetMark(from, copy.mark);
   AppendVarint(env_.step->next, copy.pages.generation);
   AppendVarint(env_.step->next, cursor.attempts);

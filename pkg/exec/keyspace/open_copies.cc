@@ -7,6 +7,7 @@
 
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 
 namespace kdb::exec {
@@ -56,7 +57,7 @@ absl::StatusOr<bool> DiscardLapsedCopies(Environment& env, Partition partition) 
   for (OpenCopy& copy : copies) {
     if (copy.mark.until_ms > env.now_ms) {
       left.push_back(std::move(copy));
-    } else {
+    } else if (!KDB_MUTANT(lapsed_copy_keeps_pages)) {
       KDB_RETURN_IF_ERROR(Discard(env, partition, copy.pages));
     }
   }

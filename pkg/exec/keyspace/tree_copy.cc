@@ -24,6 +24,9 @@ size_t LeastBytes(Work& work, Partition partition, std::string_view payload) {
   return least * tree.size();
 }
 
+// The first step is this many times as long. So keys of a few MiB need no lease, and nobody waits.
+constexpr int64_t kStepsInFirstCopy = 4;
+
 struct TreeCopy {
   // Returns whether all pages below `page` are copied. It adds the finished subtrees to `done`.
   bool CopyChildren(std::string_view page, uint64_t number) {
@@ -42,7 +45,7 @@ struct TreeCopy {
   }
 
   bool CopySubtree(const Subtree& subtree) {
-    if (has_written && StepIsFull(work)) return false;
+    if (has_written && StepIsFull(work, first_step ? kStepsInFirstCopy : 1)) return false;
     std::string page, key;
     const absl::Status read = ReadPage(work.env().reader, from, old_generation, subtree, &page);
     if (!read.ok()) Work::Fail(read);
@@ -62,6 +65,7 @@ struct TreeCopy {
   Partition to{0};
   uint64_t old_generation = 0;
   uint64_t new_generation = 0;
+  bool first_step = false;
   uint64_t skipped = 0;  // elements that earlier steps have copied, and this one has yet to pass
   bool has_written = false;
   std::vector<Subtree> done = {};
@@ -75,7 +79,7 @@ std::string CopyTree(Work& work, Partition from, Partition to, std::string_view 
   if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
   if (work.env().step == nullptr) work.Expect(LeastBytes(work, from, payload));
   if (done->generation == 0) done->generation = ++*work.env().rev;
-  TreeCopy copy{work, from, to, root.generation, done->generation};
+  TreeCopy copy{work, from, to, root.generation, done->generation, done->subtrees.empty()};
   for (const Subtree& subtree : done->subtrees) copy.skipped += subtree.count;
   const bool finished = copy.CopyChildren(root.page, 0);
   done->subtrees = std::move(copy.done);
