@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/coding.h"
+#include "pkg/redis/script_keys.h"
 #include "pkg/testing/commands/command_drawer.h"
 
 namespace kdb::determinism {
@@ -24,11 +26,12 @@ constexpr std::string_view kLimitErrors[] = {
     "steps of one command",
     "million steps together",
     "the script was stopped: it needs more than 100000 steps",
+    "the cursor is damaged",
 };
-constexpr wire::ResultCode kResults[] = {wire::ResultCode::kMoved,    wire::ResultCode::kNotOwner,
-                                         wire::ResultCode::kFrozen,   wire::ResultCode::kLate,
-                                         wire::ResultCode::kByIndex,  wire::ResultCode::kDeferred,
-                                         wire::ResultCode::kPublished};
+constexpr wire::ResultCode kResults[] = {
+    wire::ResultCode::kMoved,     wire::ResultCode::kNotOwner,   wire::ResultCode::kFrozen,
+    wire::ResultCode::kLate,      wire::ResultCode::kByIndex,    wire::ResultCode::kDeferred,
+    wire::ResultCode::kPublished, wire::ResultCode::kUnfinished, wire::ResultCode::kHeld};
 constexpr wire::BatchCode kRefusals[] = {wire::BatchCode::kGap, wire::BatchCode::kExpired,
                                          wire::BatchCode::kTrimmed, wire::BatchCode::kMalformed};
 constexpr char kStepLimit[] = "an expiry step that reaches its limit";
@@ -36,6 +39,15 @@ constexpr char kStepBudget[] = "an expiry step that reaches its budget";
 constexpr char kStepGarbage[] = "an expiry step that leaves garbage";
 constexpr char kWatchHolds[] = "a transaction whose WATCH holds";
 constexpr char kWatchFails[] = "a transaction whose WATCH fails";
+constexpr char kCopyEnds[] = "a copy that ends after several steps";
+constexpr char kCopyRestarts[] = "a copy that starts again";
+constexpr char kCopyLapses[] = "a copy that lapses";
+constexpr char kCopyMoves[] = "a move of a slot with an open copy";
+constexpr char kRemovalEnds[] = "a removal that ends after several steps";
+constexpr char kScriptKeys[] = "a report of the keys of a script";
+
+// The first number in the cursor of a copy.
+uint64_t GenerationOf(std::string_view cursor) { return ByteReader(cursor).Varint(); }
 
 std::string NameOf(wire::ResultCode code) {
   return fmt::format("result code {}", static_cast<int>(code));
@@ -50,8 +62,9 @@ std::string NameOf(kv::EntryKind kind) {
 }  // namespace
 
 Coverage::Coverage()
-    : rows_(testing::ShardRows()),
-      others_{kStepLimit, kStepBudget, kStepGarbage, kWatchHolds, kWatchFails} {
+    : rows_(testing::ShardRows()), others_{kStepLimit,  kStepBudget,  kStepGarbage,  kWatchHolds,
+                                           kWatchFails, kCopyEnds,    kCopyRestarts, kCopyLapses,
+                                           kCopyMoves,  kRemovalEnds, kScriptKeys} {
   std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
@@ -71,6 +84,8 @@ void Coverage::NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchRepl
 
 void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
   others_.erase(NameOf(result.code));
+  if (!op.cursor.empty()) NoteStep(op, result);
+  if (!redis::DecodeScriptKeys(result.script_keys).written.empty()) others_.erase(kScriptKeys);
   if (result.reply.starts_with('-')) {
     for (const std::string_view error : kLimitErrors) {
       if (result.reply.find(error) != std::string_view::npos) others_.erase(std::string(error));
@@ -89,6 +104,22 @@ void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
     std::erase(rows_, row);
   }
 }
+
+void Coverage::NoteStep(const wire::Op& op, const wire::Result& result) {
+  const bool copies = redis::FindCommand(op.commands[0][0])->is(redis::kCopiesInSteps);
+  if (result.code == wire::ResultCode::kUnfinished) {
+    if (copies && GenerationOf(result.reply) != GenerationOf(op.cursor)) {
+      others_.erase(kCopyRestarts);
+    }
+  } else if (result.code == wire::ResultCode::kReply && !result.reply.starts_with('-') &&
+             result.reply != ":0\r\n") {
+    others_.erase(copies ? kCopyEnds : kRemovalEnds);
+  }
+}
+
+void Coverage::NoteLapsedCopy() { others_.erase(kCopyLapses); }
+
+void Coverage::NoteMovedCopy() { others_.erase(kCopyMoves); }
 
 void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage) {
   if (garbage) return static_cast<void>(others_.erase(kStepGarbage));

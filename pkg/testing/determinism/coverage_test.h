@@ -20,6 +20,9 @@ class Coverage {
   void NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);
   // The step has left work for the next one. `garbage`: some garbage is left.
   void NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage);
+  void NoteLapsedCopy();
+  // A slot with an open copy is handed over.
+  void NoteMovedCopy();
 
   const std::vector<const redis::Command*>& missing_rows() const { return rows_; }
   // Names all rows, limits and kinds of entries that the log lacks so far.
@@ -27,6 +30,7 @@ class Coverage {
 
  private:
   void NoteResult(const wire::Op& op, const wire::Result& result);
+  void NoteStep(const wire::Op& op, const wire::Result& result);
 
   std::vector<const redis::Command*> rows_;
   std::set<std::string> others_;

@@ -1,6 +1,7 @@
 // The generated log's client batches.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 
 #include "absl/strings/str_split.h"
@@ -62,6 +63,9 @@ wire::Op LogGenerator::OpOf(std::string_view line) {
   if (args.back() == "$MANY") {
     args.pop_back();
     for (int i = 0; i < 1500; ++i) args.push_back(fmt::format("{{a}}{}", i));
+  } else if (args.back() == "$SOME") {
+    args.pop_back();
+    for (int i = 0; i < 60; ++i) args.push_back(fmt::format("1{:011}", i));
   }
   return OpOf(std::move(args), 0);
 }
@@ -103,6 +107,7 @@ wire::Op LogGenerator::DrawOp() {
   op.has_script_texts = op.may_defer && random_.OneIn(4);
   if (random_.OneIn(100)) op.not_after_ms = log_.now_ms - 1;
   if (level() >= kUserLevel && random_.OneIn(10)) op.user = "app ~{a}* &* +@all -@hash";
+  op.reports_keys = level() >= kStepLevel && random_.OneIn(12);
   return op;
 }
 
@@ -124,8 +129,11 @@ wire::BatchReply LogGenerator::Send(std::vector<wire::Op> ops, size_t op_memory)
   Session& session = sessions_[random_.Uniform(sessions_.size())];
   ++session.seq;
   const uint64_t ack_below = random_.OneIn(10) ? session.seq : 0;
-  return SendAs({.session = session.id, .seq = session.seq, .ack_below = ack_below}, ops,
-                op_memory);
+  auto needs_steps = [](const wire::Op& op) { return !op.cursor.empty() || op.reports_keys; };
+  // Some batches come from a proxy of the release before.
+  const bool may_step =
+      level() >= kStepLevel && (std::ranges::any_of(ops, needs_steps) || !random_.OneIn(8));
+  return SendAs({session.id, session.seq, ack_below, may_step}, ops, op_memory);
 }
 
 wire::BatchReply LogGenerator::SendAs(const wire::BatchHeader& header,
@@ -144,12 +152,14 @@ wire::BatchReply LogGenerator::SendAs(const wire::BatchHeader& header,
   }
   wire::BatchReply reply = wire::DecodeBatchReply(outcome_.result.view()).value();
   coverage_.NoteBatch(ops, reply);
+  KeepUnfinished(ops, reply);
   return reply;
 }
 
 void LogGenerator::AddClientBatch() {
   std::vector<wire::Op> ops;
   for (uint64_t count = 1 + random_.Uniform(12); count > 0; --count) ops.push_back(DrawOp());
+  if (!unfinished_.empty() && random_.OneIn(2)) ops.push_back(TakeUnfinished());
   Send(std::move(ops), DrawOpMemory());
 }
 
@@ -166,14 +176,16 @@ void LogGenerator::AddWatch() {
   Send({op}, kAmpleMemory);
 }
 
-// Sends a batch again, too early, in a session that is not open, or without one.
+// Sends a batch again, too early, in a session that is not open, or without one. One has version 3
+// at every level.
 void LogGenerator::AddOddBatch() {
   const Session& session = sessions_[random_.Uniform(sessions_.size())];
-  const wire::BatchHeader headers[] = {{.session = session.id, .seq = session.seq},
-                                       {.session = session.id, .seq = session.seq / 2},
-                                       {.session = session.id, .seq = session.seq + 2},
-                                       {.session = log_.Last() + 100, .seq = 1},
-                                       {}};
+  const wire::BatchHeader headers[] = {
+      {.session = session.id, .seq = session.seq},
+      {.session = session.id, .seq = session.seq / 2, .may_step = true},
+      {.session = session.id, .seq = session.seq + 2},
+      {.session = log_.Last() + 100, .seq = 1},
+      {}};
   const size_t op_memory = DrawOpMemory();
   SendAs(headers[random_.Uniform(std::size(headers))], {}, op_memory);
 }

@@ -67,6 +67,7 @@ void LogGenerator::AddSomething() {
   if (draw < 30) return AddOddBatch();
   if (draw < 36) return AddWatch();
   if (draw < 46) return AddLimitCase();
+  if (draw < 54 && level() >= kStepLevel) return AddLargeKeyCase();
   AddClientBatch();
 }
 
@@ -129,7 +130,10 @@ void LogGenerator::AddExpiryStep() {
                       .limit = static_cast<uint32_t>(1 + random_.Uniform(20))};
   if (random_.OneIn(2)) step.limit = kv::kMaxExpireKeys;
   if (level() >= kDigestLevel && !random_.OneIn(8)) step.budget_bytes = 1 + random_.Uniform(8000);
+  const shard::Slot target = shard::SlotOf("{b}");
+  const size_t copies = OpenCopiesIn(target);
   const Outcome& after = Add(EntryKind::kExpireKeys, kv::EncodeExpireKeys(step));
+  if (OpenCopiesIn(target) < copies) coverage_.NoteLapsedCopy();
   if (!after.result.empty()) coverage_.NoteUnfinishedStep(step, HasGarbage());
 }
 

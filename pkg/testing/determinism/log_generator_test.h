@@ -37,6 +37,13 @@ class LogGenerator {
     uint64_t seq = 0;
   };
 
+  // An op that has got `unfinished`.
+  struct Unfinished {
+    std::vector<std::string> args;
+    uint8_t database = 0;
+    std::string cursor;
+  };
+
   void AddSomething();
   // These apply what they append.
   const Outcome& ApplyLast() { return outcome_ = cold_.Apply(log_.log().back()); }
@@ -70,6 +77,17 @@ class LogGenerator {
   uint64_t Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt = 0);
   void Import(const wire::Import& import);
 
+  // --- Steps, in log_steps_test.cc.
+  void AddLargeKeyCase();
+  // Something happens between two steps. `write` changes the large key.
+  void DisturbSteps(std::string_view write);
+  void SendStep(wire::Op op);
+  // Returns the next step of one of the unfinished ops.
+  wire::Op TakeUnfinished();
+  void DamageCursor(std::string& cursor);
+  void KeepUnfinished(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);
+  size_t OpenCopiesIn(shard::Slot slot) const;
+
   uint32_t level() const { return outcome_.level; }
 
   const LogOptions options_;
@@ -83,6 +101,8 @@ class LogGenerator {
   exec::SlotSet owned_;
   uint64_t move_ = 10;
   size_t limit_cases_ = 0;
+  size_t large_key_cases_ = 0;
+  std::vector<Unfinished> unfinished_;          // the oldest are abandoned
   std::deque<std::vector<std::string>> texts_;  // ops point into them
 };
 

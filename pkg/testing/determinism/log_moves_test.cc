@@ -22,6 +22,7 @@ void LogGenerator::AddMove() {
   for (kv::RoundReader reader(cold_.engine(), all.Take()); !reader.done();) {
     portions.push_back(reader.Next(20'000).value());
   }
+  if (OpenCopiesIn(slot) > 0) coverage_.NoteMovedCopy();
   Step(Kind::kHandOver, slot, attempt);
   Step(Kind::kPurge, slot);
 
