@@ -39,11 +39,22 @@ constexpr std::array<std::string_view, 40> kWords = {
     "ASYNC",  "nan", "SYNC",  "0x10",   "inf",          "-1e-30", "-9223372036854775808",
     "PREFIX", "2",   "1000",  "abcdef", "1700000000500"};
 
+// The command that fills key "a", and one that then takes several steps.
+const std::array<std::pair<std::string_view, wire::CommandArgs>, 4> kLargeKeys = {{
+    {"sadd", {"rename", "a", "b"}},
+    {"rpush", {"copy", "a", "{a}2", "replace"}},
+    {"hset", {"copy", "a", "b"}},
+    {"zadd", {"zremrangebyrank", "a", "1", "-2"}},
+}};
+
 const ShardOptions kOptions = {.rules = {.limits = {.max_value_bytes = 1000,
                                                     .max_reply_bytes = 4000,
                                                     .max_head_value_bytes = 20,
                                                     .chunk_bytes = 16,
-                                                    .page_bytes = 24},
+                                                    .page_bytes = 24,
+                                                    .work_per_step = 250,
+                                                    .elements_at_once = 2,
+                                                    .copy_lease_ms = 100},
                                          .session_window_batches = 4,
                                          .session_window_bytes = 2000,
                                          .max_batch_reply_bytes = 3000}};
@@ -65,6 +76,7 @@ class Replica {
   Replica() { Open(); }
 
   uint64_t applied() const { return state_->applied().index; }
+  bool knows_steps() const { return state_->stats().apply_level >= kStepLevel; }
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) {
     KDB_RETURN_IF_ERROR(state_->Apply(entries, results));
@@ -151,15 +163,51 @@ class Script {
       case 3:
         if (step >= 64) return Move();
         return Add(EntryKind::kExpireKeys, "");
-      case 4:  // a good head, and any body
+      case 4:
+        if (step >= 128) return LargeKey();
+        // A good head, and any body.
         return Add(EntryKind::kBatch, Batch(NextHeader()).substr(0, 29).append(Text()));
       default:
         if (step < 192) return Add(EntryKind::kBatch, Batch(NextHeader()));
         const BatchStamp stamp{.right_from_ms = (step & 8) != 0 ? now_ms_ + 1'000'000 : 0,
                                .max_op_bytes = (step & 16) != 0 ? 1000 : SIZE_MAX};
+        wire::BatchHeader header = NextHeader();
+        header.may_step = (step & 32) != 0 && steady_.knows_steps();
         return Add(EntryKind::kStampedBatch,
-                   EncodeBatchStamp(stamp) + Batch(NextHeader(), /*may_defer=*/true));
+                   EncodeBatchStamp(stamp) + Batch(header, /*may_defer=*/true));
     }
+  }
+
+  // Runs a command in steps. Any other entries may come in between, and so may a wrong cursor.
+  void LargeKey() {
+    if (!steady_.knows_steps()) Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kApplyLevel));
+    const auto& [fill, command] = kLargeKeys[Byte() % kLargeKeys.size()];
+    SendStep({fill, "a", "1", "first member", "2", "second member", "3", "third member", "4",
+              "fourth member", "5", "fifth member", "6", "sixth member", "7", "seventh member"},
+             {});
+    std::string cursor = SendStep(command, {});
+    while (!cursor.empty() && log_.size() < kMostEntries) {
+      const uint8_t what = Byte() % 8;
+      if (what == 7) SendStep(command, Text());
+      if (what == 6) SendStep({fill, "a", "8", "eighth member"}, {});
+      if (what == 5 || what == 4) Step();
+      if (what < 4) cursor = SendStep(command, cursor);
+    }
+  }
+
+  // Returns the next cursor, or an empty string.
+  std::string SendStep(wire::CommandArgs args, std::string_view cursor) {
+    wire::Op op;
+    op.resume = op.may_defer = true;
+    op.slots = {shard::SlotOf("a"), shard::SlotOf("b")};
+    op.commands.push_back(std::move(args));
+    op.cursor = cursor;
+    wire::BatchBuilder builder;
+    builder.AddOp(op);
+    Add(EntryKind::kBatch, builder.Finish({.session = kSession, .seq = ++seq_, .may_step = true}));
+    const wire::BatchReply reply = wire::DecodeBatchReply(results_.back().view()).value();
+    if (reply.results.empty() || reply.results[0].code != wire::ResultCode::kUnfinished) return {};
+    return std::string(reply.results[0].reply);
   }
 
   // A step of a move at its source or at its target, in any order.
@@ -204,6 +252,7 @@ class Script {
     for (int n = Byte() % 4; n >= 0; --n) {
       wire::Op op = Op();
       op.may_defer = op.has_script_texts = may_defer;
+      op.reports_keys = header.may_step && op.resp_version == 3;
       builder.AddOp(op);
     }
     return builder.Finish(header);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/check.h"
 #include "pkg/wire/batch.h"
 
@@ -13,6 +14,8 @@ void FuzzBatch(std::string_view in) {
   const bool followed = kdb::wire::AllCommands(in, [](std::string_view, size_t) { return true; });
   if (!batch.ok()) return;
   KDB_CHECK(followed, "a batch whose commands are not found");
+  KDB_CHECK(batch->header.may_step == (kdb::wire::LevelOfBatch(in) == kdb::kStepLevel),
+            "a batch with steps passes for one of an earlier level");
   kdb::wire::BatchBuilder builder;
   for (const auto& op : batch->ops) builder.AddOp(op);
   KDB_CHECK(builder.Finish(batch->header) == in, "a second encoding of a batch");
