@@ -138,12 +138,15 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
     const std::string difference = world_.history.Compare(digests, began, ended);
     if (!difference.empty()) return absl::DataLossError(difference);
   }
-  return ReadKeys(*restored, {.client = fmt::format("restore{}", reads_.size()),
-                              .args = {},
-                              .call = began.count(),
-                              .ret = ended.count(),
-                              .outcome = Outcome::kDone,
-                              .answered = true});
+  KDB_RETURN_IF_ERROR(ReadKeys(*restored, {.client = fmt::format("restore{}", reads_.size()),
+                                           .args = {},
+                                           .call = began.count(),
+                                           .ret = ended.count(),
+                                           .outcome = Outcome::kDone,
+                                           .answered = true}));
+  KDB_ASSIGN_OR_RETURN(const uint64_t open_copies, restored->AuditAndCollect());
+  if (open_copies > 0) ++world_.restored_copies;
+  return absl::OkStatus();
 }
 
 // The checker's model has no values that scripts make up, and keys expire by another clock here.

@@ -75,7 +75,7 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       call.outcome = Outcome::kNothing;
       return CheckDeadline(call);
     }
-    if (call.args[0] == "incr" && reply.text.ends_with("nothing was written")) {
+    if (call.args[0] == "incr" && reply.text.find("nothing was written") != reply.text.npos) {
       call.outcome = Outcome::kNothing;
       call.refused = true;
       return;

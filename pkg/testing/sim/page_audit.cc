@@ -11,10 +11,10 @@
 
 namespace kdb::sim {
 
-absl::StatusOr<uint64_t> AuditPages(const storage::Reader& state) {
+absl::StatusOr<Leftovers> AuditPages(const storage::Reader& state) {
   struct Found {
     exec::SlotAudit audit;
-    uint64_t garbage = 0;
+    Leftovers left;
   };
   std::map<shard::Slot, Found> slots;
   const std::string lower = kv::RecordsOfSlot(0).lower;
@@ -23,11 +23,13 @@ absl::StatusOr<uint64_t> AuditPages(const storage::Reader& state) {
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     Found& found = slots[exec::SlotOfRecord(it->key())];
     found.audit.Add(it->key(), it->value());
-    if (exec::KindOfRecord(it->key()) == exec::RecordKind::kGarbage) ++found.garbage;
+    const exec::RecordKind kind = exec::KindOfRecord(it->key());
+    if (kind == exec::RecordKind::kGarbage) ++found.left.garbage;
+    if (kind == exec::RecordKind::kCopies) ++found.left.open_copies;
   }
   KDB_RETURN_IF_ERROR(it->status());
 
-  uint64_t garbage = 0;
+  Leftovers left;
   std::string bytes;
   for (const auto& [slot, found] : slots) {
     KDB_ASSIGN_OR_RETURN(const bool has_record, state.Get(kv::SlotKey(slot), &bytes));
@@ -35,9 +37,10 @@ absl::StatusOr<uint64_t> AuditPages(const storage::Reader& state) {
     KDB_ASSIGN_OR_RETURN(const kv::SlotRecord record, kv::DecodeSlotRecord(bytes));
     if (!record.held()) continue;
     KDB_RETURN_IF_ERROR(found.audit.Check(slot, record.keys, record.expires));
-    garbage += found.garbage;
+    left.garbage += found.left.garbage;
+    left.open_copies += found.left.open_copies;
   }
-  return garbage;
+  return left;
 }
 
 }  // namespace kdb::sim

@@ -8,8 +8,14 @@
 
 namespace kdb::sim {
 
-// Returns the number of garbage records, or the damage. It skips slots that are neither owned nor
+// Counts the records whose pages the expiry step deletes in the end.
+struct Leftovers {
+  uint64_t garbage = 0;
+  uint64_t open_copies = 0;
+};
+
+// An error names the damage. The audit skips slots that are neither owned nor
 // frozen, because a move may have copied or deleted only a part of them.
-absl::StatusOr<uint64_t> AuditPages(const storage::Reader& state);
+absl::StatusOr<Leftovers> AuditPages(const storage::Reader& state);
 
 }  // namespace kdb::sim

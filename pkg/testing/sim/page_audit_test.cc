@@ -22,7 +22,7 @@ TEST(PageAuditTest, APageOfAHeldSlotNeedsAnOwner) {
   exec::PageKey(kSlot, /*generation=*/5, /*number=*/2, &key);
   put(key, std::string(1, '\0'));  // an empty leaf
   put(kv::SlotKey(kSlot), kv::EncodeSlotRecord({.state = kv::SlotState::kImporting, .epoch = 1}));
-  EXPECT_EQ(AuditPages(*engine).value(), 0u);
+  EXPECT_EQ(AuditPages(*engine).value().garbage, 0u);
 
   put(kv::SlotKey(kSlot), kv::EncodeSlotRecord({.state = kv::SlotState::kOwned, .epoch = 1}));
   EXPECT_NE(AuditPages(*engine).status().message().find("without an owner"), std::string::npos);
@@ -33,7 +33,17 @@ TEST(PageAuditTest, APageOfAHeldSlotNeedsAnOwner) {
   }
   exec::GarbageKey(kSlot, 1, &key);
   put(key, garbage);
-  EXPECT_EQ(AuditPages(*engine).value(), 1u);
+  EXPECT_EQ(AuditPages(*engine).value().garbage, 1u);
+
+  std::string copies;
+  for (const uint64_t mark_and_lease : {5, 3000}) AppendVarint(copies, mark_and_lease);
+  AppendLengthPrefixed(copies, garbage);
+  std::string copies_key;
+  exec::RecordPrefix(kSlot, exec::RecordKind::kCopies, &copies_key);
+  put(copies_key, copies);
+  EXPECT_FALSE(AuditPages(*engine).ok()) << "the page has two owners";
+  put(key, "\x05");  // garbage without pages
+  EXPECT_EQ(AuditPages(*engine).value().open_copies, 1u);
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ resp::Reply QueueUser::Read(const Words& args, const std::string& bytes) {
   std::ranges::replace(shown, '\n', ' ');
   world_.trace.Note(name_, "{} {} -> {}", args[0], args[1], shown);
   if (IsError(reply) && !IsUnknown(reply) && !reply.text.starts_with("TIMEOUT ") &&
-      !routing::IsUpgradeReply(bytes)) {
+      !routing::IsUpgradeReply(bytes) && !MayFailWith(reply.text)) {
     world_.Problem(fmt::format("{} {} got {}", args[0], args[1], reply.text));
   }
   return reply;

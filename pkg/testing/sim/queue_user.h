@@ -1,9 +1,10 @@
-// The base of the producers and consumers of queues (queues.h).
+// The base of the producers and consumers of queues (queues.h), and of copiers (copies/copier.h).
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "pkg/base/random.h"
@@ -49,6 +50,8 @@ class QueueUser {
 
  protected:
   virtual void Step() = 0;
+  // Whether its commands may get this error without any fault.
+  virtual bool MayFailWith(std::string_view /*error*/) const { return false; }
 
   // The reply refers to `bytes`. An error that no fault explains is a problem of the world.
   resp::Reply Read(const Words& args, const std::string& bytes);

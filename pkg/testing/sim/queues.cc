@@ -7,7 +7,6 @@
 
 #include "pkg/base/check.h"
 #include "pkg/testing/sim/kv_member.h"
-#include "pkg/testing/sim/page_audit.h"
 
 namespace kdb::sim {
 namespace {
@@ -153,26 +152,31 @@ bool Queues::Ask(uint8_t database, Words args, const QueueUser::Then& then) {
 }
 
 void Queues::CheckPages() {
-  if (!world_.scenario.queues && !world_.scenario.drawn) return;
+  if (!world_.scenario.queues && !world_.scenario.drawn && !world_.scenario.copies) return;
   const auto pause = std::chrono::seconds(1);
   const testing::SimLoop::Duration end = world_.loop.Now() + kQueueLimit;
-  for (; Audit() > 0; world_.loop.RunFor(pause)) {
-    if (world_.loop.Now() >= end) return world_.Problem("garbage is not collected");
+  for (Leftovers left = Audit(); left.garbage + left.open_copies > 0; left = Audit()) {
+    if (world_.loop.Now() >= end) {
+      return world_.Problem(left.garbage > 0 ? "garbage is not collected" : "a copy stays open");
+    }
+    world_.loop.RunFor(pause);
   }
 }
 
-uint64_t Queues::Audit() {
-  uint64_t garbage = 0;
+Leftovers Queues::Audit() {
+  Leftovers left;
   for (const SimServer* server : cluster_.servers()) {
     if (server->kv() == nullptr) continue;
-    const absl::StatusOr<uint64_t> found = AuditPages(server->kv()->engine());
+    const absl::StatusOr<Leftovers> found = AuditPages(server->kv()->engine());
     if (!found.ok()) {
       world_.Problem(std::string(found.status().message()));
-      return 0;
+      return {};
     }
-    if (server->leads()) garbage += *found;
+    if (!server->leads()) continue;
+    left.garbage += found->garbage;
+    left.open_copies += found->open_copies;
   }
-  return garbage;
+  return left;
 }
 
 }  // namespace kdb::sim

@@ -11,6 +11,7 @@
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/consumer.h"
 #include "pkg/testing/sim/op_log.h"
+#include "pkg/testing/sim/page_audit.h"
 #include "pkg/testing/sim/producer.h"
 
 namespace kdb::sim {
@@ -35,7 +36,7 @@ class Queues {
   // Runs the workload once more, then empties all keys and accounts for their elements. `calls`
   // are those of the other clients, which may flush.
   bool Finish(const std::vector<Call>& calls);
-  // Also that the garbage is collected. It checks the pages of drawn commands, too.
+  // Audits the pages of all workloads, and waits until no garbage and no open copy is left.
   void CheckPages();
 
  private:
@@ -46,8 +47,8 @@ class Queues {
   void Empty(const QueueKey& key);
   // Waits for the reply. False: it is an error.
   bool Ask(uint8_t database, Words args, const QueueUser::Then& then = {});
-  // Audits every replica, and returns how many garbage records the leaders have.
-  uint64_t Audit();
+  // Audits every replica, and returns what the leaders have left.
+  Leftovers Audit();
 
   World& world_;
   Cluster& cluster_;

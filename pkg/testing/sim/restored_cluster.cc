@@ -6,6 +6,7 @@
 #include "pkg/base/status.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/testing/rocks/stepped_engine.h"
+#include "pkg/testing/sim/page_audit.h"
 #include "pkg/testing/sim/slot_watch.h"
 
 namespace kdb::sim {
@@ -47,10 +48,10 @@ absl::Status RestoredCluster::AddGroup(const catalog::Catalog& old) {
 }
 
 absl::StatusOr<std::string> RestoredCluster::Log(Group& group, kv::EntryKind kind,
-                                                 std::string_view body) {
+                                                 std::string_view body, int64_t time_ms) {
   const raftnode::CommittedEntry committed{{.index = group.state->applied_index() + 1,
                                             .term = 1,
-                                            .data = Payload(kv::EncodeEntry(kind, 0, body))},
+                                            .data = Payload(kv::EncodeEntry(kind, time_ms, body))},
                                            nullptr};
   std::vector<Payload> results;
   KDB_RETURN_IF_ERROR(group.state->Apply({&committed, 1}, &results));
@@ -97,6 +98,25 @@ absl::StatusOr<std::optional<std::string>> RestoredCluster::Get(const std::strin
   }
   if (reply->type == resp::Reply::Type::kNull) return std::optional<std::string>();
   return std::optional<std::string>(reply->text);
+}
+
+absl::StatusOr<uint64_t> RestoredCluster::AuditAndCollect() {
+  uint64_t open_copies = 0;
+  for (Group& group : groups_) {
+    KDB_ASSIGN_OR_RETURN(const Leftovers before, AuditPages(*group.engine));
+    open_copies += before.open_copies;
+    const int64_t later_ms = group.state->applied_log_time_ms() + exec::Limits().copy_lease_ms;
+    for (bool more = true; more;) {
+      KDB_ASSIGN_OR_RETURN(const std::string next,
+                           Log(group, kv::EntryKind::kExpireKeys, {}, later_ms));
+      more = !next.empty();
+    }
+    KDB_ASSIGN_OR_RETURN(const Leftovers after, AuditPages(*group.engine));
+    if (after.garbage + after.open_copies > 0) {
+      return absl::DataLossError("garbage or an open copy is not collected");
+    }
+  }
+  return open_copies;
 }
 
 }  // namespace kdb::sim

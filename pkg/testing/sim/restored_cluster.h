@@ -27,6 +27,9 @@ class RestoredCluster final : private backup::ImportTarget {
   absl::StatusOr<SlotDigests> Digests() const;
   // Runs GET. Returns nullopt for nil.
   absl::StatusOr<std::optional<std::string>> Get(const std::string& key);
+  // Audits all pages, lets every copy lapse, and audits them again. Returns how many partitions had
+  // open copies. Some keys expire meanwhile.
+  absl::StatusOr<uint64_t> AuditAndCollect();
 
  private:
   struct Group {
@@ -41,7 +44,8 @@ class RestoredCluster final : private backup::ImportTarget {
 
   absl::Status AddGroup(const catalog::Catalog& old);
   // These return the result of the entry, and the reply to the op.
-  static absl::StatusOr<std::string> Log(Group& group, kv::EntryKind kind, std::string_view body);
+  static absl::StatusOr<std::string> Log(Group& group, kv::EntryKind kind, std::string_view body,
+                                         int64_t time_ms = 0);
   absl::StatusOr<std::string> Execute(uint64_t gid, const wire::Op& op);
 
   absl::Status Send(uint64_t gid, const wire::Import& import) override;

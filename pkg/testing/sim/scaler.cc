@@ -8,6 +8,7 @@
 #include "pkg/meta/moves/move_plans.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/testing/sim/client.h"
+#include "pkg/testing/sim/copies/copier.h"
 
 namespace kdb::sim {
 
@@ -61,6 +62,11 @@ void Scaler::MoveSome() {
   const auto first = static_cast<uint32_t>(random_.Uniform(shard::kSlots));
   const auto end = std::min<uint64_t>(first + random_.Uniform(40), shard::kSlots);
   for (uint32_t slot = first; slot < end; ++slot) slots.insert(slot);
+  if (world_.scenario.copies && random_.OneIn(2)) {
+    for (const std::string& name : CopiedSet(world_.scenario).names) {
+      slots.insert(shard::SlotOf(name));
+    }
+  }
   // One slot that is moving would get the whole call refused.
   const bool careless = random_.OneIn(8);
   for (const catalog::Move& move : world_.catalog.moves()) {

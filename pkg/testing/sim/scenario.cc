@@ -75,6 +75,17 @@ void DrawVariety(Random& random, Scenario& s) {
   s.old_level = OneOf(random, {kFirstLevel, kFirstLevel, kCollectionLevel, kUserLevel, kUserLevel});
 }
 
+// With the shortest lease, writers change a source between two steps of its copy.
+void DrawCopies(Random& random, Scenario& s) {
+  s.copies = random.OneIn(4) && !s.quiet;
+  if (!s.copies) return;
+  exec::Limits& limits = s.replica.shard.rules.limits;
+  limits.work_per_step = OneOf<int64_t>(random, {300, 1000});
+  limits.elements_at_once = 2;
+  limits.copy_lease_ms = OneOf<int64_t>(random, {3, 100, 3000});
+  if (random.OneIn(2)) s.old_level = kDigestLevel;
+}
+
 }  // namespace
 
 server::KvReplicaOptions ReplicaDefaults() {
@@ -119,6 +130,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.queues = random.OneIn(3) && !s.quiet;
   s.replica.shard.rules.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
   DrawVariety(random, s);
+  DrawCopies(random, s);
   return s;
 }
 

@@ -111,6 +111,8 @@ struct Scenario {
   bool own_settings = false;  // a kv server draws local settings at each start
   uint32_t old_level = 0;     // the newest apply level of the earlier release
 
+  bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
+
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog
   int meta_threads = 4;                          // for calls

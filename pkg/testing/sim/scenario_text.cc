@@ -70,6 +70,10 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("lulls", s.lulls);
   visit("own-settings", s.own_settings);
   visit("old-level", s.old_level);
+  visit("copies", s.copies);
+  visit("step-work", s.replica.shard.rules.limits.work_per_step);
+  visit("at-once", s.replica.shard.rules.limits.elements_at_once);
+  visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }

@@ -15,6 +15,7 @@
 #include "pkg/testing/sim/client.h"
 #include "pkg/testing/sim/clock_watch.h"
 #include "pkg/testing/sim/cluster.h"
+#include "pkg/testing/sim/copies/copies.h"
 #include "pkg/testing/sim/drawn/lull.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/faults.h"
@@ -93,6 +94,7 @@ class Simulation {
   Scaler scaler_;
   Messages messages_;
   Queues queues_;
+  Copies copies_;
   TableClients table_clients_;
   std::optional<Backups> backups_;
   size_t done_in_faults_ = 0;
@@ -108,6 +110,7 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       scaler_(world_, cluster_),
       messages_(world_, cluster_),
       queues_(world_, cluster_),
+      copies_(world_, cluster_),
       table_clients_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
@@ -135,7 +138,7 @@ Report Simulation::Run() {
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
       Require(LevelIsRaised(), "the apply level was not raised") &&
       Require(!backups_ || backups_->Finish(), "no backup of a healthy cluster") &&
-      queues_.Finish(log_.calls()) && UseAll() && ScaleWithoutFaults()) {
+      queues_.Finish(log_.calls()) && copies_.Finish() && UseAll() && ScaleWithoutFaults()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
@@ -155,6 +158,7 @@ void Simulation::RunFaults() {
   faults_.Start();
   clocks_.Start();
   queues_.Start();
+  copies_.Start();
   table_clients_.Start();
   const Scenario& scenario = world_.scenario;
   if (scenario.moves) {
@@ -177,9 +181,11 @@ void Simulation::Lull() {
   if (!world_.scenario.lulls) return;
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
+  copies_.Stop();
   RunLull(world_, cluster_, table_clients_);
   for (const auto& client : clients_) client->Start();
   table_clients_.Start();
+  copies_.Start();
 }
 
 // All is healed, but a machine of one group comes back only when the others have gone on without
@@ -261,6 +267,7 @@ bool Simulation::TakeChanges() {
 bool Simulation::DrainClients() {
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
+  copies_.Stop();
   auto idle = [this] {
     return table_clients_.idle() &&
            std::all_of(clients_.begin(), clients_.end(),
@@ -450,6 +457,10 @@ Report Simulation::MakeReport() const {
   report.put_backs = world_.put_backs;
   report.restored_backups = world_.restored_backups;
   report.restored_times = world_.restored_times;
+  report.restored_copies = world_.restored_copies;
+  report.steps = world_.steps;
+  report.held = world_.held;
+  report.whole_sets = copies_.reads();
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   report.rows = table_clients_.succeeded();

@@ -26,10 +26,14 @@ struct Report {
   uint64_t moved_slots = 0;  // before all was healed
   uint64_t cancels = 0;      // of moves
   uint64_t retired = 0;      // groups
-  uint64_t elements = 0;     // popped from queues
+  uint64_t steps = 0;        // these two as World has them
+  uint64_t held = 0;
+  uint64_t whole_sets = 0;  // reads that found all of the copied set
+  uint64_t elements = 0;    // popped from queues
   uint64_t put_backs = 0;
   uint64_t restored_backups = 0;
   uint64_t restored_times = 0;  // from the archive
+  uint64_t restored_copies = 0;
   double simulated_seconds = 0;
   std::set<std::string> rows{};  // of the command table, that have succeeded
 };

@@ -62,6 +62,28 @@ TEST(SimulationDeterminismTest, SameTraceWithBackups) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithCopies) {
+  const Scenario scenario = *Scenario::FromSeed(1).With(
+      "copies=1 step-work=700 at-once=2 lease-ms=100 page-bytes=48 proxies=2 think=5ms upgrades=0 "
+      "faults=transfer,proxy time=4s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.steps, 0u);
+  EXPECT_GT(report.held, 0u);
+  EXPECT_GT(report.whole_sets, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
+TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
+  const Scenario scenario = *Scenario::FromSeed(3).With(
+      "backups=1 copies=1 moves=0 flushes=0 shards=2 empty-shards=0 queues=0 drawn=0 lulls=0 "
+      "upgrades=0 quiet=0 proxies=2 think=20ms delay=5ms apply-delay=5ms faults=proxy gap=150ms "
+      "log-hold=1073741824 time=12s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.restored_copies, 0u);
+}
+
 TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
   const absl::StatusOr<std::string> table = MeasureTraffic(4);
   ASSERT_TRUE(table.ok()) << table.status();

@@ -9,6 +9,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/open_copies.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/storage/system_record.h"
 
@@ -64,6 +65,27 @@ class NotingBatch final : public storage::WriteBatch {
   exec::SlotSet slots_;
 };
 
+uint64_t HashOfRecord(std::string_view key, std::string_view value) {
+  return SipHash24({SipHash24({}, key), 0}, value);
+}
+
+// A step of a copy changes the mark, but not the rev.
+uint64_t HashWithoutMark(std::string_view key, exec::Head head) {
+  head.mark = {};
+  std::string bytes;
+  exec::EncodeHead(head, &bytes);
+  return HashOfRecord(key, bytes);
+}
+
+uint64_t NewestOpenCopy(shard::Slot slot, std::string_view record) {
+  exec::OpenCopies copies;
+  KDB_CHECK(exec::DecodeOpenCopies(record, &copies) && !copies.empty(),
+            "slot {} has a bad record of open copies", slot);
+  uint64_t newest = 0;
+  for (const exec::OpenCopy& copy : copies) newest = std::max(newest, copy.pages.generation);
+  return newest;
+}
+
 auto Progress(const kv::SlotRecord& r) { return std::tuple(r.epoch, r.move, r.attempt); }
 
 }  // namespace
@@ -79,9 +101,8 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
   const kv::KeyRange range = kv::RecordsOfSlot(slot);
   const std::unique_ptr<storage::Iterator> it = state.NewScan(range.lower, range.upper);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    const uint64_t hash = SipHash24({SipHash24({}, it->key()), 0}, it->value());
     ++seen.records;
-    seen.digest += hash;
+    seen.digest += HashOfRecord(it->key(), it->value());
     const exec::RecordKind kind = exec::KindOfRecord(it->key());
     // Databases 1 to 15 note deletions and flushes in records of their own.
     if (kind == exec::RecordKind::kDeletion) {
@@ -91,6 +112,8 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
       KDB_CHECK(exec::DecodeDatabase(it->value(), &database), "slot {} has a bad database", slot);
       seen.flushed = database.flushed;
       seen.newest_rev = std::max(seen.newest_rev, database.flushed);
+    } else if (kind == exec::RecordKind::kCopies) {
+      seen.newest_copy = std::max(seen.newest_copy, NewestOpenCopy(slot, it->value()));
     }
     if (kind == exec::RecordKind::kExpiry) ++seen.expiries;
     if (kind != exec::RecordKind::kHead) continue;
@@ -98,7 +121,8 @@ absl::StatusOr<SlotWatch::Seen> SlotWatch::Read(const storage::Reader& state, sh
     KDB_CHECK(exec::DecodeHead(it->value(), &head), "slot {} has a bad head", slot);
     ++seen.heads;
     seen.newest_rev = std::max(seen.newest_rev, head.rev);
-    if (!head.expire_ms.has_value()) seen.lasting_digest += hash;
+    seen.newest_copy = std::max(seen.newest_copy, head.mark.id);
+    if (!head.expire_ms.has_value()) seen.lasting_digest += HashWithoutMark(it->key(), head);
   }
   KDB_RETURN_IF_ERROR(it->status());
   return seen;
@@ -155,8 +179,9 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   KDB_CHECK(now.heads == now.record.keys && now.expiries == now.record.expires,
             "slot {} of group {} counts {} keys and {} expiries, but has {} and {}", slot, gid,
             now.record.keys, now.record.expires, now.heads, now.expiries);
-  KDB_CHECK(now.newest_rev <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot,
-            now.newest_rev, gid, rev);
+  const uint64_t newest = std::max(now.newest_rev, now.newest_copy);
+  KDB_CHECK(newest <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot, newest, gid,
+            rev);
   const Holder last = std::exchange(holders_[slot], {gid, now.record.epoch});
   if (last.gid == 0 || last.gid == gid) return;
   ++moved_;

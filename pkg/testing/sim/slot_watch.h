@@ -54,10 +54,11 @@ class SlotWatch {
     uint64_t records = 0;
     uint64_t heads = 0;
     uint64_t expiries = 0;
-    uint64_t newest_rev = 0;  // of a write or a deletion
-    uint64_t flushed = 0;     // the rev before the last flush of the slot's second database
+    uint64_t newest_rev = 0;   // of a write or a deletion
+    uint64_t newest_copy = 0;  // the highest id of a mark, or generation of an open copy
+    uint64_t flushed = 0;      // the rev before the last flush of the slot's second database
     uint64_t digest = 0;
-    uint64_t lasting_digest = 0;  // of the heads without an expiry
+    uint64_t lasting_digest = 0;  // of the heads without an expiry, apart from their marks
   };
   struct Group {
     uint64_t applied = 0;

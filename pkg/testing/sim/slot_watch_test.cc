@@ -25,7 +25,12 @@ class SlotWatchDeathTest : public ::testing::Test {
     const std::unique_ptr<storage::WriteBatch> batch = engine.NewBatch();
     std::string key, head;
     exec::HeadKey(kSlot, "k", &key);
-    exec::EncodeHead({.rev = 3, .expire_ms = std::nullopt, .payload = value}, &head);
+    exec::EncodeHead({.type = exec::Type::kList,
+                      .rev = 3,
+                      .expire_ms = std::nullopt,
+                      .payload = value,
+                      .mark = mark_},
+                     &head);
     value.empty() ? batch->Delete(key) : batch->Put(key, head);
     batch->Put(kv::SlotKey(kSlot), kv::EncodeSlotRecord(record));
     for (const auto& [more_key, bytes] : more_) batch->Put(more_key, bytes);
@@ -44,6 +49,7 @@ class SlotWatchDeathTest : public ::testing::Test {
   SlotWatchedEngine source_{watch_, 1, storage::NewMemoryEngine()};
   SlotWatchedEngine target_{watch_, 2, storage::NewMemoryEngine()};
   uint64_t index_ = 0;
+  exec::CopyMark mark_;
   std::map<std::string, std::string> more_;  // records that each write has, too
 };
 
@@ -81,6 +87,14 @@ TEST_F(SlotWatchDeathTest, AcceptsAFlushThatAHigherDatabaseNotes) {
   for (const uint64_t keys_expires_flushed : {0, 0, 3}) AppendVarint(record, keys_expires_flushed);
   more_ = {{key, record}};
   Write(target_, {.state = State::kOwned, .epoch = 9, .move = 9}, "", /*group_rev=*/4);
+  EXPECT_EQ(watch_.moved(), 1u);
+}
+
+TEST_F(SlotWatchDeathTest, AcceptsAStepOfACopyInTheWriteThatOwnsTheSlot) {
+  HandOver();
+  mark_ = {.id = 4, .until_ms = 3000};
+  EXPECT_DEATH(Write(target_, owned_, "v", /*group_rev=*/3), "ahead of its group");
+  Write(target_, owned_, "v", /*group_rev=*/4);
   EXPECT_EQ(watch_.moved(), 1u);
 }
 

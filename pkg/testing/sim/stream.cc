@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/testing/sim/sim_server.h"
+#include "pkg/wire/batch.h"
 
 namespace kdb::sim {
 namespace {
@@ -11,6 +12,14 @@ constexpr std::chrono::milliseconds kTellLevelEvery{100};
 
 std::function<void(routing::ShardLinkHandler&)> LeaderChanged(std::string leader) {
   return [leader = std::move(leader)](routing::ShardLinkHandler& h) { h.OnLeaderChanged(leader); };
+}
+
+void CountSteps(World& world, std::string_view batch_reply) {
+  const wire::BatchReply reply = wire::DecodeBatchReply(batch_reply).value();
+  for (const wire::Result& result : reply.results) {
+    if (result.code == wire::ResultCode::kUnfinished) ++world.steps;
+    if (result.code == wire::ResultCode::kHeld) ++world.held;
+  }
 }
 
 }  // namespace
@@ -32,6 +41,7 @@ void Stream::SendWrite(std::string batch) {
     server::KvReplica& replica = server.kv()->replica();
     replica.Write(batch, [self, &server, &replica](absl::StatusOr<Payload> reply) {
       if (!reply.ok()) return self->ToProxy(LeaderChanged(server.LeaderAddress()));
+      if (self->world().scenario.copies) CountSteps(self->world(), reply->view());
       self->TellApplyLevel(replica.apply_level());
       self->ToProxy([reply = *std::move(reply)](routing::ShardLinkHandler& h) {
         h.OnWriteReply(reply.view());

@@ -71,7 +71,11 @@ struct World {
   uint64_t transfers = 0;  // of leadership
   uint64_t snapshots = 0;  // fetched, and started from
   uint64_t restored_backups = 0;
-  uint64_t restored_times = 0;  // from the archive
+  uint64_t restored_times = 0;   // from the archive
+  uint64_t restored_copies = 0;  // restores with an open copy
+  // With `copies`: the results `unfinished` and `held` that were sent to proxies.
+  uint64_t steps = 0;
+  uint64_t held = 0;
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
   // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.

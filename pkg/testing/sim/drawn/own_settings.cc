@@ -14,17 +14,23 @@ size_t AnySize(Random& random, std::initializer_list<size_t> sizes) {
 size_t LeastOpMemory(const Scenario& scenario) {
   if (scenario.queues) return 16 << 20;
   const bool has_old_steps = scenario.upgrades && scenario.old_level >= kStreamLevel;
-  return scenario.moves || has_old_steps ? 256 << 10 : 0;
+  // An earlier release copies a set at once.
+  if (scenario.moves || has_old_steps || (scenario.copies && scenario.upgrades)) return 256 << 10;
+  return scenario.copies ? 32 << 10 : 0;
 }
 
 }  // namespace
 
 OwnSettings OwnSettings::Draw(const Scenario& scenario, Random& random) {
   OwnSettings own{.replica = scenario.replica, .apply_delay = scenario.apply_delay};
-  if (!scenario.own_settings) return own;
   kv::LocalSettings& local = own.replica.shard.local;
-  local.op_memory =
-      std::max(AnySize(random, {8 << 10, 24 << 10, 128 << 10, SIZE_MAX}), LeastOpMemory(scenario));
+  if (scenario.own_settings) {
+    local.op_memory = std::max(AnySize(random, {8 << 10, 24 << 10, 128 << 10, SIZE_MAX}),
+                               LeastOpMemory(scenario));
+  }
+  // Backups need the default rules, so only op-memory can make a copy take steps.
+  if (scenario.copies && scenario.backups) local.op_memory = LeastOpMemory(scenario);
+  if (!scenario.own_settings) return own;
   local.max_dirty_bytes = AnySize(random, {local.max_dirty_bytes, 16 << 20});
   own.replica.raft.log_cache_bytes = AnySize(random, {1 << 12, 32 << 20});
   own.replica.lookups.min_keys = AnySize(random, {0, 0, 0, 500'000});

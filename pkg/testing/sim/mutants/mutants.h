@@ -26,6 +26,8 @@ inline constexpr std::string_view kBusyMoves =
 inline constexpr std::string_view kAmbushedMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 gap=150ms faults=ambush";
 inline constexpr std::string_view kQueues = "queues=1 quiet=0";
+inline constexpr std::string_view kShortLeases =
+    "copies=1 step-work=700 at-once=2 lease-ms=3 page-bytes=48 upgrades=0 quiet=0 think=5ms";
 inline constexpr std::string_view kBusyBackups =
     "backups=1 moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
 
@@ -165,6 +167,12 @@ inline constexpr Mutant kMutants[] = {
      100, "sleeps beside an element", kQueues},
     {"late_element_dropped", "an element that was popped for a client that has left is lost",
      Finder::kCluster, 50, "elements were lost", kQueues},
+
+    // Copies in steps.
+    {"copy_ignores_changed_source", "a copy mixes pages from before and after a write",
+     Finder::kCluster, 50, "the copied set|is missing or damaged|lacks a page", kShortLeases},
+    {"lapsed_copy_keeps_pages", "the pages of a copy that nobody continues are never deleted",
+     Finder::kCluster, 50, "has one without an owner", kShortLeases},
 
     // Backups.
     {"mark_without_hold", "a backup has a write, but lacks an earlier one of another group",

@@ -42,10 +42,14 @@ std::string ToJson(const Report& report) {
                       {"moved_slots", report.moved_slots},
                       {"cancels", report.cancels},
                       {"retired", report.retired},
+                      {"steps", report.steps},
+                      {"held", report.held},
+                      {"whole_sets", report.whole_sets},
                       {"elements", report.elements},
                       {"put_backs", report.put_backs},
                       {"restored_backups", report.restored_backups},
                       {"restored_times", report.restored_times},
+                      {"restored_copies", report.restored_copies},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
   // Values in problems may be any bytes.
@@ -68,10 +72,14 @@ Report FromJson(const std::string& text) {
           .moved_slots = json["moved_slots"],
           .cancels = json["cancels"],
           .retired = json["retired"],
+          .steps = json["steps"],
+          .held = json["held"],
+          .whole_sets = json["whole_sets"],
           .elements = json["elements"],
           .put_backs = json["put_backs"],
           .restored_backups = json["restored_backups"],
           .restored_times = json["restored_times"],
+          .restored_copies = json["restored_copies"],
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};
 }

@@ -64,16 +64,20 @@ class Suite {
   uint64_t in_faults_ = 0;   // of these
   uint64_t unknown_ = 0;
   uint64_t timeouts_ = 0;
-  uint64_t changes_ = 0;  // these ten: as in Report
+  uint64_t changes_ = 0;  // from here on as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
   uint64_t moved_slots_ = 0;
   uint64_t cancels_ = 0;
   uint64_t retired_ = 0;
+  uint64_t steps_ = 0;
+  uint64_t held_ = 0;
+  uint64_t whole_sets_ = 0;
   uint64_t elements_ = 0;
   uint64_t put_backs_ = 0;
   uint64_t restored_backups_ = 0;
   uint64_t restored_times_ = 0;
+  uint64_t restored_copies_ = 0;
   double simulated_seconds_ = 0;
   std::set<std::string> rows_;
   std::map<Fault, uint64_t> faults_;
@@ -103,9 +107,9 @@ std::string Suite::Weakness() const {
     return fmt::format("{} of {} commands were answered while faults went on, not {} %", in_faults_,
                        commands, kLeastPercentAnswered);
   }
-  if (options_.all_kinds &&
-      (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
-       (ended_ >= kRunsWithMoves && std::min({moved_slots_, cancels_, retired_}) == 0))) {
+  if (options_.all_kinds && (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
+                             (ended_ >= kRunsWithMoves &&
+                              std::min({moved_slots_, cancels_, retired_, steps_, held_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
   if (options_.all_kinds && ended_ >= kRunsWithAllRows && !MissingRows().empty()) {
@@ -126,8 +130,8 @@ std::vector<std::string_view> Suite::MissingRows() const {
 std::string Suite::CarriedOut() const {
   return fmt::format(
       "{} changes of members, {} transfers of leadership, {} snapshots, {} slots moved under "
-      "faults, {} moves cancelled, {} groups retired",
-      changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_);
+      "faults, {} moves cancelled, {} groups retired, {} steps of large keys, {} writes held",
+      changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_, steps_, held_);
 }
 
 std::optional<Scenario> Suite::Next() {
@@ -150,10 +154,14 @@ void Suite::Count(uint64_t number, Result result) {
   moved_slots_ += report.moved_slots;
   cancels_ += report.cancels;
   retired_ += report.retired;
+  steps_ += report.steps;
+  held_ += report.held;
+  whole_sets_ += report.whole_sets;
   elements_ += report.elements;
   put_backs_ += report.put_backs;
   restored_backups_ += report.restored_backups;
   restored_times_ += report.restored_times;
+  restored_copies_ += report.restored_copies;
   simulated_seconds_ += report.simulated_seconds;
   rows_.insert(report.rows.begin(), report.rows.end());
   for (size_t i = 0; i < report.faults.size(); ++i) {
@@ -180,8 +188,9 @@ void Suite::PrintSummary() const {
              operations_, in_faults_, timeouts_, unknown_);
   fmt::print("commands: {} kinds succeeded, {} never did\n", rows_.size(), MissingRows().size());
   fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
-  fmt::print("restored: {} backups, {} times from the archive\n", restored_backups_,
-             restored_times_);
+  fmt::print("copies: {} reads found the whole set\n", whole_sets_);
+  fmt::print("restored: {} backups, {} times from the archive; {} with an open copy\n",
+             restored_backups_, restored_times_, restored_copies_);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");
