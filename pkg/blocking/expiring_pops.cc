@@ -65,11 +65,9 @@ std::optional<std::chrono::milliseconds> TakeExpiry(size_t keys, std::string& re
   return std::min(std::chrono::milliseconds(left_ms), kLongestExpiry);
 }
 
-std::vector<routing::QueuedCommand> UndoWithExpiry(const Request& request,
-                                                   const std::vector<std::string>& undo,
-                                                   std::chrono::milliseconds left) {
-  return {QueuedFor(request, undo),
-          QueuedFor(request, {"pexpire", undo[1], std::to_string(left.count()), "NX"})};
+std::vector<routing::QueuedCommand> UndoAfterExpiryRead(const Request& request,
+                                                        const std::vector<std::string>& undo) {
+  return {QueuedFor(request, {"pttl", undo[1]}), QueuedFor(request, undo)};
 }
 
 }  // namespace kdb::blocking

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "pkg/blocking/request.h"
@@ -25,10 +26,10 @@ std::vector<routing::QueuedCommand> PopWithExpiry(const Request& request, size_t
 // Leaves only the pop's part in the reply to such a try of `keys` keys. Returns the time to live of
 // the key that it popped from.
 std::optional<std::chrono::milliseconds> TakeExpiry(size_t keys, std::string& reply);
-// The transaction that runs `undo` (Request::Undo), and gives its key a time to live if it has
-// none.
-std::vector<routing::QueuedCommand> UndoWithExpiry(const Request& request,
-                                                   const std::vector<std::string>& undo,
-                                                   std::chrono::milliseconds left);
+// The transaction that runs `undo` (Request::Undo) after a PTTL of its key.
+std::vector<routing::QueuedCommand> UndoAfterExpiryRead(const Request& request,
+                                                        const std::vector<std::string>& undo);
+// Whether the reply to that transaction shows that it has created the key.
+inline bool UndoCreatedKey(std::string_view reply) { return reply.starts_with("*2\r\n:-2\r\n"); }
 
 }  // namespace kdb::blocking

@@ -91,16 +91,17 @@ void Waiters::Count(Waiter& waiter, bool blocked) {
 void Waiters::CountKey(const Queue& queue) {
   if (!queue.of_key) return;
   const std::string signal = SignalOf(queue.name);
-  bool others = false, other_groups = false;
-  for (auto at = queues_.lower_bound(signal);
-       !other_groups && at != queues_.end() && at->first.starts_with(signal); ++at) {
-    if (&at->second == &queue || at->second.waiters.empty()) continue;
-    others = true;
-    other_groups = at->first != signal;
-  }
-  auto step = [&queue](std::atomic<size_t>& count) { queue.waiters.empty() ? --count : ++count; };
-  if (!others) step(counts_.keys);
-  if (!other_groups && queue.name != signal) step(counts_.group_keys);
+  KeyUse& use = key_uses_[signal];
+  auto step = [&queue](size_t& uses, std::atomic<size_t>& count) {
+    if (queue.waiters.empty()) {
+      if (--uses == 0) --count;
+    } else if (uses++ == 0) {
+      ++count;
+    }
+  };
+  step(use.queues, counts_.keys);
+  if (queue.name != signal) step(use.groups, counts_.group_keys);
+  if (use.queues == 0) key_uses_.erase(signal);
 }
 
 Waiters::Done Waiters::Remove(Waiter& waiter) {

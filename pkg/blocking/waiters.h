@@ -185,6 +185,12 @@ class Waiters final : public pubsub::Receiver {
   std::unordered_map<uint64_t, Waiter> waiters_;  // by client
   std::map<std::string, Queue> queues_;           // those of one signal are neighbours
   size_t places_ = 0;
+  // Counts the queues of a key that have clients, and those of consumer groups among them.
+  struct KeyUse {
+    size_t queues = 0;
+    size_t groups = 0;
+  };
+  std::unordered_map<std::string, KeyUse> key_uses_;  // by signal
   WaiterCounts counts_;
   bool draining_ = false;
 

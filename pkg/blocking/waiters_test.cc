@@ -348,7 +348,17 @@ TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
               ElementsAre("pttl {q}none; pttl q; pttl {q}later; blpop {q}none q {q}later 0"));
   waiters_.Cancel(1);
   Answer(std::string("*4\r\n:-2\r\n:5000\r\n:7\r\n") + kJob);
-  EXPECT_THAT(Sent(), ElementsAre("lpush q job; pexpire q 5000 NX"));
+  EXPECT_THAT(Sent(), ElementsAre("pttl q; lpush q job"));
+  Answer("*2\r\n:-2\r\n:1\r\n");
+  EXPECT_THAT(Sent(), ElementsAre("pexpire q 5000 NX"));
+}
+
+TEST_F(ExpiringPopsTest, AKeyThatExistsWhenItsElementReturnsKeepsItsOwnTime) {
+  Block(1, "blpop q 0");
+  waiters_.Cancel(1);
+  Answer(std::string("*2\r\n:5000\r\n") + kJob);
+  Answer("*2\r\n:-1\r\n:3\r\n");
+  EXPECT_THAT(Sent(), IsEmpty());
 }
 
 TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {
@@ -366,11 +376,13 @@ TEST_F(ExpiringPopsTest, TheTimeRunsOnUntilAReplyIsPutBack) {
                  [this](std::string reply, Clock::Duration) { replies_[1] = std::move(reply); });
   Answer(std::string("*2\r\n:5000\r\n") + kJob);
   EXPECT_EQ(replies_[1], kJob);
-  Pass(seconds(2));
-  waiters_.PutBack(*request, kJob);
-  Pass(seconds(3));
-  waiters_.PutBack(*request, kJob);
-  EXPECT_THAT(Sent(), ElementsAre("lpush q job; pexpire q 3000 NX"));
+  for (const char* expire : {"pexpire q 2000 NX", "pexpire q 1 NX"}) {
+    Pass(seconds(3));
+    waiters_.PutBack(*request, kJob);
+    Answer("*2\r\n:-2\r\n:1\r\n");
+    EXPECT_THAT(Sent(), ElementsAre(expire));
+    Answer(":1\r\n");
+  }
 }
 
 TEST_F(ExpiringPopsTest, ErrorsAndNullsAreThoseOfThePop) {

@@ -151,19 +151,27 @@ void Waiters::PutBack(const Request& request, std::string_view reply) {
   routing::ClientOrder& client = *order;
   auto done = [self = self_, order = std::move(order)](const std::string& result) {
     if (*self == nullptr) return;
-    const bool failed = result.starts_with('-') || result.starts_with("*2\r\n-");
-    (failed ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
+    (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
   };
   const std::optional<Clock::Duration> expiry = request.expiry();
   if (!expiry) {
     return parts_.shards.Submit(*redis::FindCommand(args[0]), Views(args), request.mode(), client,
                                 std::move(done));
   }
-  const auto left =
-      std::chrono::ceil<std::chrono::milliseconds>(*expiry - parts_.clock.Monotonic());
-  if (left.count() <= 0) return;  // the elements would have expired with their key
-  parts_.submit_transaction(UndoWithExpiry(request, args, left), request.mode(), client,
-                            std::move(done));
+  // A key that still exists, or exists again, has its own time to live.
+  auto restore = [self = self_, key = args[1], mode = request.mode(), at = *expiry, &client,
+                  done = std::move(done)](std::string result) mutable {
+    const bool created = UndoCreatedKey(result);
+    TakeExpiry(1, result);
+    if (!created || *self == nullptr) return done(result);
+    const Parts& parts = (*self)->parts_;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(at - parts.clock.Monotonic());
+    const std::string ms = std::to_string(std::max<int64_t>(left.count(), 1));
+    parts.shards.Submit(*redis::FindCommand("pexpire"), {"pexpire", key, ms, "NX"}, mode, client,
+                        std::move(done));
+  };
+  parts_.submit_transaction(UndoAfterExpiryRead(request, args), request.mode(), client,
+                            std::move(restore));
 }
 
 }  // namespace kdb::blocking

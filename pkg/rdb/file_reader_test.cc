@@ -190,11 +190,13 @@ TEST(FileReader, ReadsHashesWithTemplates) {
   const std::string packed_names = "\0"s + PackedItems({"7", "xy"});
   const std::string plain_names = "\1\2\xC0\7\2xy";
   const std::string plain_values = "\1v\xC0\5";
-  for (const std::string& hash :
-       {"\x1D\1h" + packed_names + PackedItems({"9", "v", "5"}),
-        "\x1D\1h" + plain_names + PackedItems({"9", "v", "5"}),
-        "\x1E\1h" + PackedItems({"300", "v", "5"}), "\x1F\1h" + packed_names + plain_values,
-        "\x1F\1h" + plain_names + plain_values, "\x20\1h\x41\x2C" + plain_values}) {
+  const std::string hashes[] = {"\x1D\1h" + packed_names + PackedItems({"9", "v", "5"}),
+                                "\x1D\1h" + plain_names + PackedItems({"9", "v", "5"}),
+                                "\x1E\1h" + PackedItems({"300", "v", "5"}),
+                                "\x1F\1h" + packed_names + plain_values,
+                                "\x1F\1h" + plain_names + plain_values,
+                                "\x20\1h\x41\x2C" + plain_values};
+  for (const std::string& hash : hashes) {
     const std::string file = FileWithTemplate("\xFE\3\xFD\2\0\0\0"s + hash);
     const absl::StatusOr<Content> content = ReadAll(file, 1);
     ASSERT_TRUE(content.ok()) << content.status();

@@ -70,6 +70,7 @@ constexpr Command kGenericCommands[] = {
     kGeneric.Read("pttl", 2, Key(1, kRO | kAccess))
         .Level(kFirstLevel)
         .Fast()
+        .Is(kQuick)  // each try of a blocking pop takes one into the log
         .Misses(Miss::kMinusTwo)
         .Tips("nondeterministic_output")
         .Doc("2.6.0", "key", "Returns the time until a key expires, in milliseconds"),
