@@ -152,9 +152,12 @@ void GroupSession::NoteFollower(ShardOp& op) {
   if (!op.cursor.empty()) {
     // It goes first next time. Otherwise a stream of held writes could keep it from its steps.
     if (op.client != nullptr) op.client->last_turn = 0;
-  } else if (copied_key_.has_value() && copied_key_ == WrittenKey(op)) {
-    op.met_copy = true;  // finding that out would cost all clients a trip for each such write
+    return;
   }
+  // Finding out would cost all clients a trip for each such write. A client's later ops wait
+  // anyway.
+  const bool leads = op.client == nullptr || op.client->first_parked > op.number;
+  if (leads && copied_key_.has_value() && copied_key_ == WrittenKey(op)) op.met_copy = true;
 }
 
 void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code) {

@@ -100,9 +100,8 @@ std::string LongKeyReply(size_t bytes, size_t limit) {
 
 std::string LongTransactionReply(size_t bytes, size_t limit) {
   return fmt::format(
-      "-ERR a transaction of {} bytes exceeds the limit of {} bytes; nothing was executed. Send "
-      "fewer "
-      "commands at once\r\n",
+      "-ERR a transaction of {} bytes exceeds the limit of {} bytes; nothing was executed. "
+      "Send fewer commands at once\r\n",
       bytes, limit);
 }
 

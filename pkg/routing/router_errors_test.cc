@@ -53,8 +53,7 @@ TEST(RouterErrors, Others) {
   EXPECT_FALSE(IsUpgradeReply("-ERR syntax error\r\n"));
   EXPECT_EQ(LongTransactionReply(50, 40),
             "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed. "
-            "Send fewer "
-            "commands at once\r\n");
+            "Send fewer commands at once\r\n");
   EXPECT_STREQ(kCrossSlotReply,
                "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or "
                "use one of the databases 1 to 15\r\n");

@@ -101,6 +101,15 @@ TEST_F(RouterSteps, WritesThatWaitForACopyRestAndLeaveTheirSlotOpen) {
               ElementsAre("set {a}k 1: +OK", "zadd {a}z 1 m: +OK", "zadd {a}z 2 m: +OK"));
 }
 
+TEST_F(RouterSteps, APipelineThatHasWaitedForACopyGoesOnInOneBatch) {
+  for (const char* text : {"zadd z 1 m", "zadd z 2 m", "zadd z 3 m"}) Send(text);
+  Answer({held_, frozen_, frozen_});
+  RunFor(20 * kMs);
+  EXPECT_THAT(Newest(), ElementsAre("zadd z"));
+  Answer();
+  EXPECT_THAT(Newest(), ElementsAre("zadd z", "zadd z"));
+}
+
 TEST_F(RouterSteps, AStepThatFollowedAHeldWriteGoesFirst) {
   Send("rename a b");
   Send("eval push 1 a", other_);
