@@ -59,7 +59,7 @@ void NoteWarnings(Invocation& run, const std::vector<std::string>& warnings) {
     }
     lines += warning + "\n";
   }
-  if (!lines.empty()) run.Note("warnings", lines);
+  run.Note("warnings", lines);  // also if empty: the report of an older release has no such field
 }
 
 rdb::Padding PaddingFor(const std::string& server) {

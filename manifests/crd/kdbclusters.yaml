@@ -77,7 +77,7 @@ spec:
                 (has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) &&
                 self.spec.restore.clusterID == oldSelf.spec.restore.clusterID &&
                 self.spec.restore.backup == oldSelf.spec.restore.backup && self.spec.restore.time == oldSelf.spec.restore.time ||
-                has(oldSelf.status.restored) && has(oldSelf.status.restored.source) &&
+                has(oldSelf.status.restored) && has(oldSelf.status.restored.source) && has(oldSelf.status.restored.store) &&
                 oldSelf.status.restored.source == self.spec.restore.clusterID + '/' + self.spec.restore.backup + '/' + self.spec.restore.time
               fieldPath: .spec.restore
               message: "a restore is chosen when the cluster is created: create another KDBCluster for it"

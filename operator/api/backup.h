@@ -61,8 +61,8 @@ struct Restore {
 
   // The part of the choice that never changes. A rule of the CRD builds the same text.
   std::string Source() const { return cluster_id + "/" + backup + "/" + time; }
-  // All that decides which data is restored, as fields of status.restored. The store and
-  // allowStale can be corrected until the restore has ended.
+  // All that decides which data is restored, as fields of status.restored. The store can be
+  // corrected until the restore has ended, and allowStale until its Job has founded the cluster.
   kube::Json Request() const;
 };
 

@@ -82,8 +82,8 @@ class BackupFixture : public TlsFixture {
   // The Job runs for a second, and the operator sees its end.
   void Succeed(const std::string& job) {
     clock_.now += std::chrono::seconds(1);
-    const Json report{
-        {"backup", "b1"}, {"time", Ago(0)}, {"bytes", 7}, {"from", Ago(0)}, {"to", Ago(0)}};
+    const Json report{{"backup", "b1"}, {"time", Ago(0)}, {"bytes", 7},
+                      {"from", Ago(0)}, {"to", Ago(0)},   {"warnings", ""}};
     EndJobPod(StartJobPod(job), true, report.dump() + "\n");
     EndJob(job, true);
     Pass();

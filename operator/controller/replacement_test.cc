@@ -119,6 +119,16 @@ TEST_F(ReplacementTest, SoAreTwoDeletedClaimsWhosePodsAreGone) {
   ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
 }
 
+TEST_F(ReplacementTest, SoIsASecondLossWhileTheFirstIsBeingReplaced) {
+  Start();
+  catalog::Member& learner = *servers_.catalog.mutable_groups(0)->add_members();
+  learner.set_id(99);
+  learner.set_role(catalog::Member::LEARNER);
+  learner.set_address(AddressOf("my-shard-1-1"));
+  LoseVolume(AddressOf("my-shard-1-0"));
+  ExpectNoMajority("the volume data-my-shard-1-1 is new");
+}
+
 TEST_F(ReplacementTest, SoIsTheEmptyVolumeOfAnOnlyMember) {
   Start(R"({"replacementDelay": "Never", "shards": {"replicas": 1}})");
   LoseVolume(AddressOf("my-shard-1-0"));

@@ -329,6 +329,16 @@ TEST_F(RestoreTest, WritesThatWereLeftOutShowWithTheFieldThatTakesThem) {
   EXPECT_EQ(EventsWith("RestoredWithWarnings"), 1);
 }
 
+TEST_F(RestoreTest, AJobOfAnOlderImageCannotVouchForNewerWrites) {
+  Begin();
+  FoundAndJoin();
+  GiveSlots();
+  EndJobPod(StartJobPod(kJob), true, Json{{"time", Ago(60)}}.dump());
+  EndJob(kJob, true);
+  Converge();
+  EXPECT_THAT(Message("Ready"), HasSubstr("did not report whether newer writes were left out"));
+}
+
 TEST_F(RestoreTest, AFailureNamesFieldsAndEachOfThemStartsTheJobAgain) {
   Begin();
   EXPECT_THAT(Arguments(kube::kJob, kJob), Not(Contains("--allow-stale")));
@@ -340,7 +350,7 @@ TEST_F(RestoreTest, AFailureNamesFieldsAndEachOfThemStartsTheJobAgain) {
         Message("Ready"),
         HasSubstr(fmt::format("a--store (spec.restore.store) lacks spec.restore.{}", field)));
     PatchSpec(Json{{"restore", {{field, true}}}}.dump());
-    Rounds(2);
+    Rounds(4);
     EXPECT_THAT(Arguments(kube::kJob, kJob), Contains(flag));
   }
 }

@@ -344,6 +344,7 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
 Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore) {
   Json mark = Kept(kube::kConfigMap, cluster, RestoreName(cluster), Labels(cluster, ""));
   mark["data"]["restoredFrom"] = restore.Source();
+  if (restore.allow_stale) mark["data"]["allowStale"] = "true";
   return {kube::kConfigMap, std::move(mark)};
 }
 

@@ -28,6 +28,12 @@ std::string WhyGone(const Scope& scope, const catalog::Group& group, const catal
                     const Server& server) {
   const std::string claim = resources::ClaimName(server.pod);
   if (HasEmptyVolume(scope, group, member)) return fmt::format("the volume {} is empty", claim);
+  auto takes_over = [&member](const catalog::Member& other) {
+    return other.role() == catalog::Member::LEARNER && other.address() == member.address();
+  };
+  if (std::ranges::any_of(group.members(), takes_over)) {
+    return fmt::format("the volume {} is new, and its member does not vote yet", claim);
+  }
   if (server.IsQuarantined()) return server.pod + " is quarantined";
   // A running pod keeps the volume of a deleted claim.
   const kube::Object pod = scope.PodOf(server);

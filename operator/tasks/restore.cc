@@ -31,8 +31,10 @@ kube::Object ConfigMapNamed(const Scope& scope, const std::string& name) {
   return scope.store.Get(kube::kConfigMap, scope.cluster.ns, name);
 }
 
+// A Job that has founded the cluster keeps its time, so allowStale belongs to the source.
 bool IsFromSource(const kube::Json& config_map, const api::Restore& restore) {
-  return kube::TextAt(config_map, "/data/restoredFrom") == restore.Source();
+  return kube::TextAt(config_map, "/data/restoredFrom") == restore.Source() &&
+         (kube::TextAt(config_map, "/data/allowStale") == "true") == restore.allow_stale;
 }
 
 Outcome DeleteMark(Scope& scope, const kube::Json& mark) {
@@ -175,8 +177,11 @@ Outcome FinishRestore(Scope& scope, const api::Restore& restore, const kube::Jso
     scope.restored.update(
         {{"backup", kube::TextAt(report, "/backup")}, {"time", tls::FormatTime(time_s)}});
   }
-  const std::vector<std::string> warnings = absl::StrSplit(
-      WithFieldNames(kube::TextAt(report, "/warnings"), "restore"), '\n', absl::SkipEmpty());
+  const auto lines = kube::At<std::string>(
+      report, "/warnings",
+      "the Job did not report whether newer writes were left out: read its log");
+  const std::vector<std::string> warnings =
+      absl::StrSplit(WithFieldNames(lines, "restore"), '\n', absl::SkipEmpty());
   if (!warnings.empty()) scope.restored["warnings"] = warnings;
   return Done();
 }
