@@ -57,9 +57,10 @@ struct Limits {
   size_t chunk_bytes = 16 << 10;
   // A page of a tree is split when it is larger.
   size_t page_bytes = 1 << 10;
-  // A command that runs in steps ends a step after this much work (work.h): about 4 ms.
-  int64_t work_per_step = 400'000;
-  // A removal of up to this many elements takes one step, unless they are huge.
+  // A command that runs in steps ends a step after this much work (work.h): 200 pages of a copy.
+  int64_t work_per_step = 64'000;
+  // A removal of up to this many elements takes one step, unless they are huge. This also scales
+  // the largest copy that takes one step.
   uint64_t elements_at_once = 10'000;
   // A copy lapses this long after its last step. That outlasts an election.
   int64_t copy_lease_ms = 3'000;

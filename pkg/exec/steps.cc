@@ -1,5 +1,7 @@
 #include "pkg/exec/steps.h"
 
+#include <algorithm>
+
 #include "pkg/base/coding.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/keyspace.h"
@@ -8,6 +10,9 @@
 
 namespace kdb::exec {
 namespace {
+
+// Large elements cost little work for their bytes, but the engine has to write all of those.
+constexpr int64_t kBytesHeldPerStep = 3;
 
 // The other half is for the element that passes this mark.
 bool NearsLimit(const Work& work) {
@@ -20,8 +25,10 @@ bool NearsLimit(const Work& work) {
 
 bool StepIsFull(const Work& work, int64_t steps) {
   const Environment& env = work.env();
-  return NearsLimit(work) ||
-         (env.step != nullptr && work.steps() / steps >= env.limits.work_per_step);
+  if (env.step == nullptr) return false;
+  const int64_t done =
+      std::max(work.steps(), static_cast<int64_t>(work.held()) / kBytesHeldPerStep);
+  return NearsLimit(work) || done / steps >= env.limits.work_per_step;
 }
 
 absl::Status BadCursor() { return redis::ClientError("ERR malformed op: the cursor is damaged"); }

@@ -24,8 +24,14 @@ size_t LeastBytes(Work& work, Partition partition, std::string_view payload) {
   return least * tree.size();
 }
 
-// The first step is this many times as long. So keys of a few MiB need no lease, and nobody waits.
-constexpr int64_t kStepsInFirstCopy = 4;
+// A copy's first step may be this many times as long as the others, if that finishes the copy. So a
+// key of about 2 MB needs no lease, and nobody waits for it.
+int64_t StepsInFirstCopy(const Limits& limits) {
+  constexpr int64_t kLeastSteps = 4;
+  constexpr int64_t kWorkPerElement = 100;
+  const int64_t work = static_cast<int64_t>(limits.elements_at_once) * kWorkPerElement;
+  return std::max(kLeastSteps, work / std::max<int64_t>(limits.work_per_step, 1));
+}
 
 struct TreeCopy {
   // Returns whether all pages below `page` are copied. It adds the finished subtrees to `done`.
@@ -44,19 +50,30 @@ struct TreeCopy {
     return true;
   }
 
+  bool Pauses() const {
+    if (copied == 0 || !StepIsFull(work)) return false;
+    const int64_t steps = StepsInFirstCopy(work.env().limits);
+    const bool may_finish = first_step && copied >= elements / static_cast<uint64_t>(steps);
+    return !may_finish || StepIsFull(work, steps);
+  }
+
   bool CopySubtree(const Subtree& subtree) {
-    if (has_written && StepIsFull(work, first_step ? kStepsInFirstCopy : 1)) return false;
+    if (Pauses()) return false;
     std::string page, key;
     const absl::Status read = ReadPage(work.env().reader, from, old_generation, subtree, &page);
     if (!read.ok()) Work::Fail(read);
     work.SpendOnPage(2 * page.size());
     work.Hold(page.size() + storage::Overlay::kRecordBytes);
+    // A copy that cannot pause writes the page first. If a limit interrupts it, the bytes written
+    // so far decide a script's error, and older levels have that order.
+    const bool may_pause = work.env().step != nullptr;
+    PageKey(to, new_generation, subtree.page, &key);
+    if (!may_pause) work.env().writer->Insert(key, page);
     const size_t before = done.size();
     if (!CopyChildren(page, subtree.page)) return false;
     done.resize(before);
-    PageKey(to, new_generation, subtree.page, &key);
-    work.env().writer->Insert(key, page);
-    has_written = true;
+    if (may_pause) work.env().writer->Insert(key, page);
+    if (subtree.height == 0) copied += subtree.count;
     return true;
   }
 
@@ -66,8 +83,9 @@ struct TreeCopy {
   uint64_t old_generation = 0;
   uint64_t new_generation = 0;
   bool first_step = false;
-  uint64_t skipped = 0;  // elements that earlier steps have copied, and this one has yet to pass
-  bool has_written = false;
+  uint64_t skipped = 0;   // elements that earlier steps have copied, and this one has yet to pass
+  uint64_t elements = 0;  // of the tree
+  uint64_t copied = 0;    // by this step
   std::vector<Subtree> done = {};
 };
 
@@ -81,6 +99,8 @@ std::string CopyTree(Work& work, Partition from, Partition to, std::string_view 
   if (done->generation == 0) done->generation = ++*work.env().rev;
   TreeCopy copy{work, from, to, root.generation, done->generation, done->subtrees.empty()};
   for (const Subtree& subtree : done->subtrees) copy.skipped += subtree.count;
+  PageReader reader(root.page);
+  for (PageEntry entry; reader.Next(&entry);) copy.elements += entry.count;
   const bool finished = copy.CopyChildren(root.page, 0);
   done->subtrees = std::move(copy.done);
   if (!finished) return {};
