@@ -117,6 +117,13 @@ TEST_F(ReplacementTest, SoAreTwoDeletedClaimsWhosePodsAreGone) {
     Delete(kube::kPod, pod);
   }
   ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
+  for (const char* claim : {"data-my-shard-1-0", "data-my-shard-1-1"}) {
+    Patch(kube::kVolumeClaim, claim, {{"metadata", {{"finalizers", Json::array()}}}});
+    ASSERT_FALSE(Has(kube::kVolumeClaim, claim));
+  }
+  ExpectNoMajority("the claim data-my-shard-1-1 was deleted");
+  RunPods();
+  ExpectNoMajority("the volume data-my-shard-1-1 is empty");
 }
 
 TEST_F(ReplacementTest, SoIsASecondLossWhileTheFirstIsBeingReplaced) {
@@ -147,6 +154,9 @@ TEST_F(ReplacementTest, AMajorityThatANodeCanBringBackIsNotGivenUp) {
   LoseNode("node-1");
   ExpectNoMajority("my-shard-1-1 is away because node node-1 is not ready");
   EXPECT_THAT(Message("Ready"), Not(HasSubstr("restore a backup")));
+  ServerIn("my-shard-1-2").set_role("leader");
+  Pass();
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
 }
 
 TEST_F(ReplacementTest, AnElectionIsNoLostMajority) {

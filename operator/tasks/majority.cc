@@ -87,6 +87,20 @@ std::string WayOut(const Scope& scope, uint64_t gid, const Census& census) {
          "KDBCluster. Its spec.restore.allowStale keeps what other groups have written since";
 }
 
+// A deleted claim is gone long before its successor answers as empty. The last status covers that
+// time, so that Stalled does not turn False meanwhile.
+Outcome RepeatLostMajority(const Scope& scope, uint64_t gid, const std::string& headline) {
+  const auto answers = [](const Server* server) { return server->status.has_value(); };
+  if (std::ranges::all_of(scope.Group(gid), answers)) return Done();
+  for (const kube::Json& condition : kube::PartAt(scope.cluster.status, "/conditions")) {
+    const std::string message = kube::TextAt(condition, "/message");
+    if (kube::TextAt(condition, "/type") == "Ready" && message.starts_with(headline)) {
+      return Fail("NoMajority", message);
+    }
+  }
+  return Done();
+}
+
 }  // namespace
 
 bool HasEmptyVolume(const Scope& scope, const catalog::Group& group,
@@ -105,10 +119,12 @@ Outcome CheckMajority(const Scope& scope, const catalog::Group& group) {
   if (std::ranges::any_of(scope.Group(group.gid()), &Server::Leads)) return Done();
   const absl::StatusOr<Census> census = CountVoters(scope, group);
   if (!census.ok()) return ApiError(census.status());
-  if (census->causes.empty() || 2 * (census->gone + census->away) < census->voters) return Done();
-  return Fail("NoMajority",
-              fmt::format("{} has no majority: {}. {}", shard::GroupName(group.gid()),
-                          fmt::join(census->causes, "; "), WayOut(scope, group.gid(), *census)));
+  const std::string headline = shard::GroupName(group.gid()) + " has no majority";
+  if (census->causes.empty() || 2 * (census->gone + census->away) < census->voters) {
+    return RepeatLostMajority(scope, group.gid(), headline);
+  }
+  return Fail("NoMajority", fmt::format("{}: {}. {}", headline, fmt::join(census->causes, "; "),
+                                        WayOut(scope, group.gid(), *census)));
 }
 
 }  // namespace kdb::tasks
