@@ -81,6 +81,9 @@ void MemberServer::Stop() {
   // Behind the member: some calls are answered by its end alone.
   log.Step("calls to this server");
   port_.reset();
+  // The member's last flush may have met damage. Its quarantine calls the subclass, so it must end
+  // before the subclass does.
+  host_.Close();
 }
 
 absl::Status MemberServer::Ready() const {
