@@ -259,7 +259,7 @@ absl::Status OpRunner::ExecuteStep(const wire::Op& op, const redis::Command& com
                                    size_t reply_limit, resp::ReplyWriter& reply) {
   exec::Step step{.cursor = op.cursor};
   env_.step = &step;
-  const absl::Status executed = Execute(command, op.commands.front(), reply_limit, reply);
+  absl::Status executed = Execute(command, op.commands.front(), reply_limit, reply);
   env_.step = nullptr;
   if (!step.next.empty()) {
     result_.code = wire::ResultCode::kUnfinished;

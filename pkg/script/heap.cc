@@ -121,11 +121,11 @@ void* Heap::AllocateLarge(size_t bytes) {
   return block + 1;
 }
 
-void Heap::ReleaseLarge(void* memory) {
-  Large* block = static_cast<Large*>(memory) - 1;
-  if (block->next != nullptr) block->next->previous = block->previous;
-  (block->previous != nullptr ? block->previous->next : large_) = block->next;
-  std::free(block);
+void Heap::ReleaseLarge(void* block) {
+  Large* large = static_cast<Large*>(block) - 1;
+  if (large->next != nullptr) large->next->previous = large->previous;
+  (large->previous != nullptr ? large->previous->next : large_) = large->next;
+  std::free(large);
 }
 
 void Heap::Register(Object* object, Kind kind, size_t extra, size_t size) {

@@ -84,8 +84,8 @@ TEST_F(InterpreterTest, NothingEscapesTheLimits) {
       "local function f() return f() end f()",
       "local function f() pcall(f) f() end f()",
       "while true do coroutine.wrap(function() end)() end",
-      "local f = coroutine.wrap(function() while true do coroutine.yield() end end) "
-      "while true do f() end",
+      ("local f = coroutine.wrap(function() while true do coroutine.yield() end end) "
+       "while true do f() end"),
       "return string.rep('x', 1e9)",
       "return string.rep('x', 2^62)",
       "local s = 'x' while true do s = s .. s end",

@@ -57,7 +57,7 @@ absl::StatusOr<bool> DiscardLapsedCopies(Environment& env, Partition partition) 
   for (OpenCopy& copy : copies) {
     if (copy.mark.until_ms > env.now_ms) {
       left.push_back(std::move(copy));
-    } else if (!KDB_MUTANT(lapsed_copy_keeps_pages)) {
+    } else if (const bool leaks = KDB_MUTANT(lapsed_copy_keeps_pages); !leaks) {
       KDB_RETURN_IF_ERROR(Discard(env, partition, copy.pages));
     }
   }

@@ -152,7 +152,7 @@ void ClientCache::SkipChange(const redis::Command& command, Args args, uint64_t 
 void ClientCache::OnScriptKeys(const redis::ScriptKeys& keys) {
   if (!script_reads_.empty()) TrackScriptReads(keys);
   if (own_changes_.empty()) return;
-  Written& written = reported_ ? *reported_ : reported_.emplace();
+  Written& written = reported_ ? *reported_ : reported_.emplace(Written{});
   written.all |= keys.incomplete;
   for (const std::string_view key : redis::ReadKeyList(keys.written)) written.Add(key);
 }
