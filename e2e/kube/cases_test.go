@@ -51,6 +51,7 @@ var cases = []struct {
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
 	{"backup", backUpAndRestore},               // by the manual
+	{"majority", loseMajorityAndRestore},       // with and without the other group's newer writes
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)
