@@ -156,7 +156,6 @@ def _in_a_pod(cluster, count, say):
     figures = {"single_in_pod": single, "too_large": {}, "deletes": {}}
     say(f"one new field per command, in a pod: {single}")
     for title, words in {"HGETALL": ("HGETALL", "{h}hash"), "LRANGE 0 -1": ("LRANGE", "{l}list", 0, -1),
-                         "COPY of the hash": ("COPY", "{h}hash", "{h}copy"), "COPY of the list": ("COPY", "{l}list", "{l}copy"),
                          f"SUNIONSTORE of {len(_SETS)} sets": ("SUNIONSTORE", "{s}union", *_SETS)}.items():
         figures["too_large"][title] = _too_large(cluster, words)
         say(f"{title}: {figures['too_large'][title]}")
