@@ -1,6 +1,7 @@
 #include "pkg/blocking/expiring_pops.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "pkg/shard/database.h"
 
@@ -9,6 +10,14 @@ namespace {
 
 // A longer time to live would overflow the clock.
 constexpr std::chrono::milliseconds kLongestExpiry = std::chrono::years(100);
+
+// It must be one step. Otherwise another client's write in between would get the time to live.
+constexpr char kUndoScript[] =
+    "local creates = redis.call('exists', KEYS[1]) == 0 "
+    "redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3)) "
+    "if creates then redis.call('pexpire', KEYS[1], ARGV[1]) end";
+// Lua's unpack fails at about 8,000 values.
+constexpr size_t kMostUnpacked = 4000;
 
 routing::QueuedCommand QueuedFor(const Request& request, const std::vector<std::string>& args) {
   routing::QueuedCommand queued{redis::FindCommand(args[0]), {}, request.mode().database};
@@ -65,9 +74,14 @@ std::optional<std::chrono::milliseconds> TakeExpiry(size_t keys, std::string& re
   return std::min(std::chrono::milliseconds(left_ms), kLongestExpiry);
 }
 
-std::vector<routing::QueuedCommand> UndoAfterExpiryRead(const Request& request,
-                                                        const std::vector<std::string>& undo) {
-  return {QueuedFor(request, {"pttl", undo[1]}), QueuedFor(request, undo)};
+std::vector<std::string> UndoWithExpiry(std::vector<std::string> undo,
+                                        std::chrono::milliseconds left) {
+  if (undo.size() > kMostUnpacked) return undo;
+  std::vector<std::string> args = {
+      "eval", kUndoScript, "1", undo[1], std::to_string(std::max<int64_t>(left.count(), 0)),
+      undo[0]};
+  std::move(undo.begin() + 2, undo.end(), std::back_inserter(args));
+  return args;
 }
 
 }  // namespace kdb::blocking

@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "pkg/blocking/request.h"
@@ -26,10 +25,9 @@ std::vector<routing::QueuedCommand> PopWithExpiry(const Request& request, size_t
 // Leaves only the pop's part in the reply to such a try of `keys` keys. Returns the time to live of
 // the key that it popped from.
 std::optional<std::chrono::milliseconds> TakeExpiry(size_t keys, std::string& reply);
-// The transaction that runs `undo` (Request::Undo) after a PTTL of its key.
-std::vector<routing::QueuedCommand> UndoAfterExpiryRead(const Request& request,
-                                                        const std::vector<std::string>& undo);
-// Whether the reply to that transaction shows that it has created the key.
-inline bool UndoCreatedKey(std::string_view reply) { return reply.starts_with("*2\r\n:-2\r\n"); }
+// Returns a command that runs `undo` (Request::Undo), and sets the time to live if that creates the
+// key. A key that still exists, or exists again, keeps its own. It returns `undo` if that is long.
+std::vector<std::string> UndoWithExpiry(std::vector<std::string> undo,
+                                        std::chrono::milliseconds left);
 
 }  // namespace kdb::blocking

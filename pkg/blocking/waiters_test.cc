@@ -348,17 +348,7 @@ TEST_F(ExpiringPopsTest, AKeyThatIsPutBackKeepsItsTimeToLive) {
               ElementsAre("pttl {q}none; pttl q; pttl {q}later; blpop {q}none q {q}later 0"));
   waiters_.Cancel(1);
   Answer(std::string("*4\r\n:-2\r\n:5000\r\n:7\r\n") + kJob);
-  EXPECT_THAT(Sent(), ElementsAre("pttl q; lpush q job"));
-  Answer("*2\r\n:-2\r\n:1\r\n");
-  EXPECT_THAT(Sent(), ElementsAre("pexpire q 5000 NX"));
-}
-
-TEST_F(ExpiringPopsTest, AKeyThatExistsWhenItsElementReturnsKeepsItsOwnTime) {
-  Block(1, "blpop q 0");
-  waiters_.Cancel(1);
-  Answer(std::string("*2\r\n:5000\r\n") + kJob);
-  Answer("*2\r\n:-1\r\n:3\r\n");
-  EXPECT_THAT(Sent(), IsEmpty());
+  EXPECT_THAT(Sent(), ElementsAre(::testing::MatchesRegex("eval .* 1 q 5000 lpush job")));
 }
 
 TEST_F(ExpiringPopsTest, AKeyWithoutATimeToLiveGetsNone) {
@@ -376,13 +366,12 @@ TEST_F(ExpiringPopsTest, TheTimeRunsOnUntilAReplyIsPutBack) {
                  [this](std::string reply, Clock::Duration) { replies_[1] = std::move(reply); });
   Answer(std::string("*2\r\n:5000\r\n") + kJob);
   EXPECT_EQ(replies_[1], kJob);
-  for (const char* expire : {"pexpire q 2000 NX", "pexpire q 1 NX"}) {
+  for (int i = 0; i < 2; ++i) {
     Pass(seconds(3));
     waiters_.PutBack(*request, kJob);
-    Answer("*2\r\n:-2\r\n:1\r\n");
-    EXPECT_THAT(Sent(), ElementsAre(expire));
-    Answer(":1\r\n");
   }
+  EXPECT_THAT(Sent(), ElementsAre(::testing::EndsWith(" q 2000 lpush job"),
+                                  ::testing::EndsWith(" q 0 lpush job")));
 }
 
 TEST_F(ExpiringPopsTest, ErrorsAndNullsAreThoseOfThePop) {

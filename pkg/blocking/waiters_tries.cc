@@ -145,7 +145,7 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
 }
 
 void Waiters::PutBack(const Request& request, std::string_view reply) {
-  const std::vector<std::string> args = request.Undo(reply);
+  std::vector<std::string> args = request.Undo(reply);
   if (args.empty() || *self_ == nullptr) return;
   auto order = std::make_unique<routing::ClientOrder>();
   routing::ClientOrder& client = *order;
@@ -153,25 +153,12 @@ void Waiters::PutBack(const Request& request, std::string_view reply) {
     if (*self == nullptr) return;
     (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();
   };
-  const std::optional<Clock::Duration> expiry = request.expiry();
-  if (!expiry) {
-    return parts_.shards.Submit(*redis::FindCommand(args[0]), Views(args), request.mode(), client,
-                                std::move(done));
+  if (const std::optional<Clock::Duration> expiry = request.expiry()) {
+    const Clock::Duration left = *expiry - parts_.clock.Monotonic();
+    args = UndoWithExpiry(std::move(args), std::chrono::ceil<std::chrono::milliseconds>(left));
   }
-  // A key that still exists, or exists again, has its own time to live.
-  auto restore = [self = self_, key = args[1], mode = request.mode(), at = *expiry, &client,
-                  done = std::move(done)](std::string result) mutable {
-    const bool created = UndoCreatedKey(result);
-    TakeExpiry(1, result);
-    if (!created || *self == nullptr) return done(result);
-    const Parts& parts = (*self)->parts_;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(at - parts.clock.Monotonic());
-    const std::string ms = std::to_string(std::max<int64_t>(left.count(), 1));
-    parts.shards.Submit(*redis::FindCommand("pexpire"), {"pexpire", key, ms, "NX"}, mode, client,
-                        std::move(done));
-  };
-  parts_.submit_transaction(UndoAfterExpiryRead(request, args), request.mode(), client,
-                            std::move(restore));
+  parts_.shards.Submit(*redis::FindCommand(args[0]), Views(args), request.mode(), client,
+                       std::move(done));
 }
 
 }  // namespace kdb::blocking
