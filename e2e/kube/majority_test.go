@@ -51,7 +51,7 @@ func (e *env) loseMajority() {
 	e.kubectl("delete", "pod", "my-shard-2-0", "my-shard-2-1")
 	took := e.awaitMessage("my", "Stalled", "NoMajority", "data-my-shard-2-0 is empty", "data-my-shard-2-1 is empty", "restore a backup")
 	e.bound("two pods deleted, to a message that names their new volumes", took, 2*conditionLimit)
-	// It ends while gRPC still makes handshakes with the empty servers.
+	// kdbctl must not crash when it exits during gRPC's handshakes with the empty servers.
 	for i := 0; i < 5; i++ {
 		_, err := e.cluster.Run(e.ctx, "", "kubectl", "--namespace="+e.namespace, "exec", "my-meta-0", "--", "kdbctl", "status")
 		var exit *exec.ExitError

@@ -329,6 +329,13 @@ TEST_F(RestoreTest, WritesThatWereLeftOutShowWithTheFieldThatTakesThem) {
   EXPECT_EQ(EventsWith("RestoredWithWarnings"), 1);
 }
 
+TEST_F(RestoreTest, AllowStaleReplacesAJobThatHasNotFoundedTheCluster) {
+  Begin();
+  PatchSpec(R"({"restore": {"allowStale": true}})");
+  Rounds(4);
+  EXPECT_THAT(Arguments(kube::kJob, kJob), Contains("--allow-stale"));
+}
+
 TEST_F(RestoreTest, AJobOfAnOlderImageCannotVouchForNewerWrites) {
   Begin();
   FoundAndJoin();

@@ -94,7 +94,10 @@ Outcome RepeatLostMajority(const Scope& scope, uint64_t gid, const std::string& 
   if (std::ranges::all_of(scope.Group(gid), answers)) return Done();
   for (const kube::Json& condition : kube::PartAt(scope.cluster.status, "/conditions")) {
     const std::string message = kube::TextAt(condition, "/message");
-    if (kube::TextAt(condition, "/type") == "Ready" && message.starts_with(headline)) {
+    // Members that were only away may be back, with another trouble.
+    const bool lost =
+        message.starts_with(headline) && message.find("Waiting does not help") != message.npos;
+    if (kube::TextAt(condition, "/type") == "Ready" && lost) {
       return Fail("NoMajority", message);
     }
   }

@@ -132,6 +132,11 @@ Outcome AwaitNoRestorePod(const Scope& scope) {
 // The mark is from a restore that the spec does not ask for.
 Outcome DropOtherMark(Scope& scope, const kube::Json& mark) {
   Outcome outcome = CheckServersAreEmpty(scope, "a part of the data of an unfinished restore");
+  const kube::Object job =
+      scope.store.Get(kube::kJob, scope.cluster.ns, resources::RestoreName(scope.cluster));
+  if (outcome.done() && job != nullptr && IsOwned(scope.cluster, *job)) {
+    outcome = DeleteJob(scope, *job);  // it would go on with the earlier request
+  }
   if (outcome.done()) outcome = AwaitNoRestorePod(scope);
   if (outcome.done()) outcome = DeleteMark(scope, mark);
   return outcome.done() ? Wait("Creating", "an earlier restore has left no data") : outcome;
