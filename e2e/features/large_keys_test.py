@@ -94,8 +94,9 @@ def copy_beside_a_writer(test, cluster, client, numbers):
 
     with repeating(cluster, 1, add) as added:
         wait_for("a write", lambda: added, 30)
+        least = len(numbers) + len(added)
         copy_again(client)
-    expect_members(client, "copy", range(int(client.run("ZCARD", "copy")[1:])))
+    expect_members(client, "copy", range(max(least, int(client.run("ZCARD", "copy")[1:]))))
     expect_members(client, "live", range(len(numbers) + len(added)))
     client.check(f"ZREMRANGEBYSCORE live {len(numbers)} +inf", b":%d" % len(added))
     test.say("a copy beside a writer")
@@ -112,12 +113,14 @@ def kill_the_leader(test, cluster, client, numbers):
 
 
 def back_up_and_kill_the_proxy(test, cluster, client, numbers):
-    """The backup and the move both carry pages that no key owns, and check that each has an owner."""
+    """The backup and the move probably meet an open copy. Both check that each page has an owner."""
     tool = Tool(test, test.work / "store", ",".join(p["address"] for p in cluster.processes("meta")))
+    with repeating(cluster, 1, copy_again):
+        await_step(cluster)
+        tool.run("create")
     with CheckingClient(cluster, 1) as doomed:
         doomed.send(b"COPY live copy REPLACE\r\n" * 200)
         await_step(cluster)
-        tool.run("create")
         killed = cluster.kill(["proxy-1"])
     cluster.ctl_until_done("shard", "move", "2", str(slot_of("copy")), timeout=120)
     client.check("ZADD live 0 after", b":1")

@@ -36,7 +36,7 @@ constexpr LargeKeyCase kLargeKeyCases[] = {
      "xgroup delconsumer {a}large g c", "xadd {a}large * f v"},
 };
 
-// These commands do not wait for a copy.
+// These commands replace, delete or copy a key while it may be in the middle of a copy.
 constexpr std::string_view kDisturbances[] = {
     "del {a}large",   "pexpire {a}large 100",           "rename {a}large {a}copy",
     "set {b}large x", "copy {a}large {b}large replace", "flushdb"};
