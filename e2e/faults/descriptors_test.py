@@ -59,9 +59,13 @@ def descriptors(test):
             test.summary["acknowledged_meanwhile"] = len(meanwhile)
             wait_for("a write", lambda: client.run("SET", "again", "v") == b"+OK", 30, step=0.1)
             cluster.wait_ready()
-            after = write(client, test.random, "after")
-            if len(after) != VALUES:
-                raise Failure(f"with descriptors only {len(after)} of {VALUES} writes are served")
+
+            def write_all():
+                """A new leader takes writes until it hears that the others have not recovered yet."""
+                written = write(client, test.random, "after")
+                return written if len(written) == VALUES else None
+
+            after = wait_for(f"{VALUES} writes in a row", write_all, 30, step=0.1)
             for key, value in (values | meanwhile | after).items():
                 if (found := client.run("GET", key)) != value:
                     raise Failure(f"{key} was acknowledged, and GET says {found[:200] if found else found!r}")
