@@ -99,8 +99,8 @@ TEST_F(InterpreterTest, NothingEscapesTheLimits) {
       "while true do ('x'):rep(1000000):find(('x'):rep(500000) .. 'y', 1, true) end",
       "local t = {} for i = 1, 100000 do t[i] = i end while true do table.insert(t, 1, 0) end",
       "local t = {} for i = 1, 100000 do t[i] = i end while true do table.concat(t) end",
-      "local t = {} for i = 1, 50000 do t['k' .. i] = i end for k in pairs(t) do t[k] = nil end "
-      "while true do next(t) end",
+      ("local t = {} for i = 1, 50000 do t['k' .. i] = i end for k in pairs(t) do t[k] = nil end "
+       "while true do next(t) end"),
       "local t = {} for i = 1, 50000 do t['k' .. i] = i end while true do t.x = 1 t.x = nil end",
       "local a, b = ('x'):rep(1e6) .. 'a', ('x'):rep(1e6) .. 'b' while true do local c = a < b end",
       "local s = (' '):rep(1e6) .. '1' while true do local c = s + 1 end",
@@ -110,13 +110,15 @@ TEST_F(InterpreterTest, NothingEscapesTheLimits) {
       "local t = {} for i = 1, 1000 do t[i] = 'x' end while true do cjson.encode(t) end",
       "local t = {('x'):rep(1e6)} for i = 2, 1000 do t[i] = t[1] end return cjson.encode(t)",
       "local t = {('x'):rep(1e6)} for i = 2, 1000 do t[i] = t[1] end return table.concat(t)",
-      "local s = ('x'):rep(1e6) return string.format(('%s'):rep(200), unpack((function() local t = "
-      "{} for i = 1, 200 do t[i] = s end return t end)()))",
+      ("local s = ('x'):rep(1e6) return string.format(('%s'):rep(200), unpack((function() local t "
+       "= "
+       "{} for i = 1, 200 do t[i] = s end return t end)()))"),
       "local t = {} for i = 1, 1e5 do t[i] = -i end while true do table.sort(t) end",
       "table.sort({3, 1, 2, 5}, function() while true do end end)",
       "while true do math.exp(1) end",
-      "local t = setmetatable({}, {__index = function(t, k) return k end}) while true do local x = "
-      "t.x end",
+      ("local t = setmetatable({}, {__index = function(t, k) return k end}) while true do local x "
+       "= "
+       "t.x end"),
       "while true do redis.sha1hex('x') end",
   };
   for (const char* script : kGreedy) {
