@@ -111,14 +111,12 @@ TEST_F(InterpreterTest, NothingEscapesTheLimits) {
       "local t = {('x'):rep(1e6)} for i = 2, 1000 do t[i] = t[1] end return cjson.encode(t)",
       "local t = {('x'):rep(1e6)} for i = 2, 1000 do t[i] = t[1] end return table.concat(t)",
       ("local s = ('x'):rep(1e6) return string.format(('%s'):rep(200), unpack((function() local t "
-       "= "
-       "{} for i = 1, 200 do t[i] = s end return t end)()))"),
+       "= {} for i = 1, 200 do t[i] = s end return t end)()))"),
       "local t = {} for i = 1, 1e5 do t[i] = -i end while true do table.sort(t) end",
       "table.sort({3, 1, 2, 5}, function() while true do end end)",
       "while true do math.exp(1) end",
       ("local t = setmetatable({}, {__index = function(t, k) return k end}) while true do local x "
-       "= "
-       "t.x end"),
+       "= t.x end"),
       "while true do redis.sha1hex('x') end",
   };
   for (const char* script : kGreedy) {
