@@ -65,6 +65,10 @@ TEST_F(ProxyUsersTest, WithoutACatalogCommandsTimeOut) {
   Start();
   Client client(server_->port());
   Expect(client, "AUTH app secret", "-TIMEOUT no catalog");
+  for (const char* line : {"CLUSTER GETKEYSINSLOT 1 10", "CLUSTER COUNTKEYSINSLOT 1"}) {
+    Client early(server_->port());
+    Expect(early, line, "-TIMEOUT no catalog to find the users");
+  }
   EXPECT_EQ(KvGet("app", "secret", "a"), grpc::StatusCode::DEADLINE_EXCEEDED);
 }
 
