@@ -77,6 +77,21 @@ absl::StatusOr<std::optional<int64_t>> RestoredExpiry(std::string_view text, boo
   return ttl;
 }
 
+// A short payload can unpack to a long string, so a script pays for that. A damaged one may have
+// been unpacked almost to its end.
+absl::StatusOr<std::string> UnpackString(Call& call, std::string_view payload) {
+  constexpr size_t kMostLzfRatio = 88;
+  constexpr size_t kUnpackedBytesPerStep = 4;
+  const size_t most = call.env.limits.max_value_bytes;
+  absl::StatusOr<std::string> value = redis::DecodeDump(payload, most);
+  if (call.env.metered && call.env.level >= kStepLevel) {
+    const size_t bytes =
+        value.ok() ? value->size() : std::min(payload.size() * kMostLzfRatio, most);
+    call.keys.work().Spend(static_cast<int64_t>(bytes / kUnpackedBytesPerStep));
+  }
+  return value;
+}
+
 absl::Status Restore(Call& call) {
   KDB_ASSIGN_OR_RETURN(const RestoreOptions options,
                        ParseRestoreOptions(call.args.subspan(4), call.env.level));
@@ -92,8 +107,7 @@ absl::Status Restore(Call& call) {
   // Redis checks the payload of a key that has already expired, and then only deletes the old key.
   const bool has_expired = has_all_types && expire_ms && *expire_ms <= call.keys.now_ms();
   if (!has_all_types || payload.starts_with(static_cast<char>(rdb::Type::kString))) {
-    KDB_ASSIGN_OR_RETURN(const std::string value,
-                         redis::DecodeDump(payload, call.env.limits.max_value_bytes));
+    KDB_ASSIGN_OR_RETURN(const std::string value, UnpackString(call, payload));
     if (options.appends) return ClientError("ERR APPEND needs the payload of a collection");
     if (!has_expired) call.keys.StoreString(entry, value, expire_ms);
   } else {

@@ -38,6 +38,15 @@ bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
 }
 
+// A command hashes, copies or checks its arguments. The price of a call covers the first KiB.
+uint64_t StepsOfArguments(std::span<const std::string_view> args) {
+  constexpr size_t kFreeBytes = 1 << 10;
+  constexpr size_t kArgumentBytesPerStep = 4;
+  size_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size();
+  return (std::max(bytes, kFreeBytes) - kFreeBytes) / kArgumentBytesPerStep;
+}
+
 // What a command costs beyond its replies and values.
 void SpendWork(const redis::Command& command, std::span<const std::string_view> args,
                script::Meter& meter) {
@@ -243,6 +252,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     }
   }
   SpendWork(command, args, meter);
+  if (env_.level >= kStepLevel) meter.TrySpend(StepsOfArguments(args));
   return status;
 }
 

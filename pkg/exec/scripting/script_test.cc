@@ -136,6 +136,13 @@ TEST_F(ScriptTest, CommandsCostSteps) {
   }
 }
 
+TEST_F(ScriptTest, LongArgumentsCostSteps) {
+  const char* script =
+      "local s = ('x'):rep(1e6) local t = os.clock() redis.call('exists', s) "
+      "local u = os.clock() for i = 1, 1e5 do end return u - t > os.clock() - u";
+  EXPECT_EQ(Run(Eval(script)), ":1\r\n") << "the call costs more than the loop";
+}
+
 TEST_F(ScriptTest, WritesOfOneScriptAreBounded) {
   EXPECT_THAT(Run(Eval("local v = string.rep('x', 16 * 1024 * 1024 - 1) for i = 1, 100 do "
                        "redis.call('set', i, v) end")),
