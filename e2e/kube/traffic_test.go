@@ -3,6 +3,7 @@ package kube
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"path/filepath"
 	"time"
 
@@ -67,7 +68,7 @@ func (e *env) kdbctl(into interface{}, args ...string) {
 	}
 }
 
-// address of the cluster `my` for clients outside.
+// address of the cluster `my` for clients outside. It returns once the address accepts connections.
 func (e *env) address() string {
 	e.Helper()
 	node, err := e.cluster.NodeAddress(e.ctx, e.doomed)
@@ -84,7 +85,23 @@ func (e *env) address() string {
 	if port == 0 {
 		e.Fatalf("the Service %s has no NodePort named redis", name)
 	}
-	return fmt.Sprintf("%s:%d", node, port)
+	address := fmt.Sprintf("%s:%d", node, port)
+	e.awaitOpen(address, net.DialTimeout)
+	return address
+}
+
+// awaitOpen waits until a NodePort accepts a connection. Ready does not imply that: kube-proxy learns of ready pods later, and
+// updates a node's rules at most once a second.
+func (e *env) awaitOpen(address string, dial func(network, address string, limit time.Duration) (net.Conn, error)) {
+	e.Helper()
+	e.until(recovery, address+" accepts connections", func() string {
+		connection, err := dial("tcp", address, time.Second)
+		if err != nil {
+			return err.Error()
+		}
+		connection.Close()
+		return ""
+	})
 }
 
 // password in the Secret that the operator made.
