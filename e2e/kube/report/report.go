@@ -61,7 +61,7 @@ func Markdown(cases []*Case) string {
 	return b.String()
 }
 
-// Tally is the last line: how many passed.
+// Tally says how many passed.
 func Tally(cases []*Case) string {
 	passed := 0
 	for _, c := range cases {
