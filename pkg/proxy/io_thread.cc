@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "pkg/net/address.h"
+#include "pkg/rounds/coordinator.h"
 
 namespace kdb::proxy {
 namespace {
@@ -49,6 +50,8 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       scratch_(kScratchBytes),
       router_(std::make_unique<routing::Router>(
           options.router, links_, executor_, shared.context.clock, Random(seed), shared.registry)),
+      coordinator_(std::make_unique<rounds::Coordinator>(*router_, executor_, shared.context.clock,
+                                                         Random(~seed), shared.registry)),
       shard_probe_(*router_, shared.shards, /*asks=*/options.index == 0),
       shards_(*router_),
       subscribers_(static_cast<size_t>(options.index), shared.pubsub, executor_,
@@ -73,6 +76,8 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       shared.registry, blocking::TransactionsOf(*router_)});
 }
 
+IoThread::~IoThread() { Stop(); }
+
 void IoThread::Stop() {
   if (stopped_.exchange(true)) return;
   io_.stop();
@@ -86,6 +91,7 @@ void IoThread::Stop() {
   io_.restart();
   io_.poll();
   dirty_.clear();
+  coordinator_.reset();
   router_.reset();
   // Links that were given up are destroyed by tasks.
   io_.restart();

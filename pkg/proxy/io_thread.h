@@ -35,6 +35,10 @@
 #include "pkg/routing/router.h"
 #include "pkg/tls/policy.h"
 
+namespace kdb::rounds {
+class Coordinator;
+}  // namespace kdb::rounds
+
 namespace kdb::proxy {
 
 struct IoThreadOptions {
@@ -80,7 +84,7 @@ struct IoShared {
 class IoThread {
  public:
   IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t seed);
-  ~IoThread() { Stop(); }
+  ~IoThread();
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
 
@@ -186,6 +190,7 @@ class IoThread {
   std::unordered_map<const redis::Command*, LocalHandler> handlers_;
   std::vector<char> scratch_;
   std::unique_ptr<routing::Router> router_;
+  std::unique_ptr<rounds::Coordinator> coordinator_;  // runs the ops that span groups
   ShardProbe shard_probe_;
   std::optional<EventsKeeper> events_keeper_;      // the first thread has it
   std::optional<FunctionKeeper> function_keeper_;  // and this one
