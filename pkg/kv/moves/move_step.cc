@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/base/coding.h"
+#include "pkg/base/mutant.h"
 
 namespace kdb::kv {
 namespace {
@@ -104,10 +105,31 @@ bool Allows(const SlotRecord& record, const MoveStep& step) {
   return false;
 }
 
-bool ApplyMoveStep(const MoveStep& step, raft::Index index, Slots& slots,
+// Meta may retire a group without slots. Its decisions would be lost, and their lenders abort.
+std::optional<OpenRound> OldestOpenRound(std::span<const shard::Slot> slots,
+                                         const Ownership& ownership, const LoanBook& book) {
+  exec::SlotSet leaving;
+  for (shard::Slot slot : slots) leaving.set(slot);
+  std::optional<OpenRound> oldest;
+  auto is_older = [&oldest](int64_t since_ms) { return !oldest || since_ms < oldest->since_ms; };
+  for (const auto& [id, loan] : book.loans) {
+    if ((loan.slots & leaving).none() || KDB_MUTANT(move_ignores_loan)) continue;
+    if (is_older(loan.since_ms)) oldest = OpenRound{loan.since_ms, {id.home}};
+  }
+  const bool last = ((ownership.owned | ownership.frozen) & ~leaving).none();
+  if (!last || KDB_MUTANT(last_slot_leaves_decisions)) return oldest;
+  for (const auto& [_, decision] : book.decisions) {
+    if (is_older(decision.since_ms)) oldest = OpenRound{decision.since_ms, decision.lenders};
+  }
+  return oldest;
+}
+
+bool ApplyMoveStep(const MoveStep& step, raft::Index index, const LoanBook& book, Slots& slots,
                    storage::Overlay& writer) {
   auto allows = [&](shard::Slot slot) { return Allows(slots.record(slot), step); };
   if (!std::all_of(step.slots.begin(), step.slots.end(), allows)) return false;
+  const bool hands_over = step.kind == MoveStep::Kind::kHandOver;
+  if (hands_over && OldestOpenRound(step.slots, slots.ownership(), book)) return false;
   for (shard::Slot slot : step.slots) {
     const SlotRecord after = After(slots.record(slot), step, index);
     if (after.state == SlotState::kAbsent) DeleteSlot(slot, writer);

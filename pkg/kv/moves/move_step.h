@@ -3,11 +3,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/slots.h"
 #include "pkg/raft/types.h"
 #include "pkg/shard/slot.h"
@@ -18,7 +21,7 @@ namespace kdb::kv {
 struct MoveStep {
   enum class Kind : uint8_t {
     kExport = 1,    // starts an attempt, and serves frozen slots again
-    kFreeze = 2,    // stops all changes
+    kFreeze = 2,    // stops all changes, except for the returns of loans
     kHandOver = 3,  // the commit point: the slots are the peer's from now on
     kPurge = 4,     // deletes slots that the peer owns
     kEnd = 5,       // keeps the slots: this move will never take them
@@ -47,9 +50,19 @@ absl::StatusOr<StepResult> DecodeStepResult(std::string_view bytes);
 // Whether a slot with this record allows the step.
 bool Allows(const SlotRecord& record, const MoveStep& step);
 
-// Applies the entry at `index` to all of its slots. False: one does not allow it, and nothing
-// changed.
-bool ApplyMoveStep(const MoveStep& step, raft::Index index, Slots& slots, storage::Overlay& writer);
+// A loan or a decision that keeps slots from being handed over.
+struct OpenRound {
+  int64_t since_ms = 0;          // log time
+  std::vector<uint64_t> groups;  // it needs these to end: a loan's home, or a decision's lenders
+};
+// Looks at the loans of `slots`, and at all decisions if the group holds no other slot.
+std::optional<OpenRound> OldestOpenRound(std::span<const shard::Slot> slots,
+                                         const Ownership& ownership, const LoanBook& book);
+
+// Applies the entry at `index` to all of its slots. False: one does not allow it, or a hand-over
+// meets an open round. Nothing has changed then.
+bool ApplyMoveStep(const MoveStep& step, raft::Index index, const LoanBook& book, Slots& slots,
+                   storage::Overlay& writer);
 
 // Deletes all records under the slot's prefix.
 void DeleteSlot(shard::Slot slot, storage::Overlay& writer);

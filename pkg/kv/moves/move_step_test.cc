@@ -67,6 +67,42 @@ TEST_F(MoveTest, StepsOutOfOrderOrOfAnOldAttemptChangeNothing) {
   EXPECT_EQ(a_.Record(moving_).state, SlotState::kMoved);
 }
 
+// Whether the group would accept the step if it had this book.
+bool AcceptsWithBook(TestGroup& group, const MoveStep& step, const LoanBook& book) {
+  Slots slots = Slots::Load(group.replica.engine()).value();
+  storage::Overlay writer(group.replica.engine());
+  return ApplyMoveStep(step, 1000, book, slots, writer);
+}
+
+TEST_F(MoveTest, ALentSlotIsFrozenButNotHandedOver) {
+  LoanBook book;
+  book.loans[{.home = 2}].slots.set(staying_);
+  book.loans[{.home = 3}].slots.set(moving_);
+  move_.Begin();
+  EXPECT_TRUE(AcceptsWithBook(a_, move_.Of(StepKind::kFreeze), book));
+  move_.Freeze();
+  EXPECT_FALSE(AcceptsWithBook(a_, move_.Of(StepKind::kHandOver), book));
+  book.loans.erase({.home = 3});
+  EXPECT_TRUE(AcceptsWithBook(a_, move_.Of(StepKind::kHandOver), book));
+}
+
+TEST_F(MoveTest, OnlyTheLastSlotsWaitForDecisions) {
+  LoanBook book;
+  book.decisions[{.home = 2}].lenders = {1};
+  TestAttempt both{a_, b_, 10, {std::min(moving_, staying_), std::max(moving_, staying_)}};
+  both.RunAll();
+  TestAttempt first{b_, a_, 11, {moving_}};
+  TestAttempt last{b_, a_, 11, {staying_}};
+  for (TestAttempt* back : {&first, &last}) {
+    back->attempt = b_.Step(back->Of(StepKind::kExport));
+    back->Freeze();
+  }
+  EXPECT_TRUE(AcceptsWithBook(b_, first.Of(StepKind::kHandOver), book)) << "a frozen slot stays";
+  ASSERT_NE(b_.Step(first.Of(StepKind::kHandOver)), 0);
+  EXPECT_FALSE(AcceptsWithBook(b_, last.Of(StepKind::kHandOver), book));
+  EXPECT_TRUE(AcceptsWithBook(b_, last.Of(StepKind::kHandOver), {}));
+}
+
 TEST_F(MoveTest, AStepTakesAllOfItsSlotsOrNone) {
   move_.Begin();
   MoveStep freeze = move_.Of(StepKind::kFreeze);
