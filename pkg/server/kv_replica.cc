@@ -18,6 +18,7 @@
 #include "pkg/redis/subscriber_counts.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/server/backup_source.h"
+#include "pkg/server/loans/ends_loans.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::server {
@@ -209,14 +210,15 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
     return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("no log time yet"))));
   }
   if (const uint32_t one_in = one_in_.load(std::memory_order_relaxed);
-      one_in > 1 && throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
+      one_in > 1 && !OnlyEndsLoans(batch) &&
+      throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
     return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("a move catches up"))));
   }
   std::string without_growth;
   if (no_room_.load(std::memory_order_relaxed)) {
     const size_t refused = kv::RefuseGrowth(batch, env_.engine, &without_growth);
     refused_growth_.Increment(static_cast<double>(refused));
-    if (refused > 0) batch = without_growth;
+    if (!without_growth.empty()) batch = without_growth;
   }
   std::string in_log_time;
   if (kv::ToLogTime(batch, *calendar, &in_log_time)) batch = in_log_time;
@@ -320,7 +322,7 @@ void KvReplica::ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done
 }
 
 void KvReplica::OnUnreadable(const absl::Status& why) {
-  OnFatal(WithContext("reading the state for a move", why));
+  OnFatal(WithContext("reading the state for a move or a loan", why));
 }
 
 void KvReplica::FillReport(metapb::ReportRequest& report) const {
@@ -330,6 +332,7 @@ void KvReplica::FillReport(metapb::ReportRequest& report) const {
   report.set_sessions(stats.sessions);
   report.set_no_room(no_room_.load(std::memory_order_relaxed));
   report.set_undeclared_scripts(state_->undeclared_scripts());
+  report.set_whole_database_calls(state_->whole_database_calls());
   report.set_disk_warn_percent(static_cast<uint32_t>(options_.raft.disk.warn_percent));
   // A size of 0 says that it is not known. The node asks too, and logs the error.
   if (const auto space = env_.fs.DiskSpace(options_.raft.paths.log()); space.ok()) {

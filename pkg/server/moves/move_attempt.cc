@@ -7,6 +7,7 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
+#include "pkg/storage/system_record.h"
 
 namespace kdb::server {
 namespace {
@@ -17,6 +18,12 @@ constexpr int kMostThrottleSteps = 3;  // each halves the batches that are taken
 constexpr size_t kSmallOpDivisor = 4;
 // An op that met an election took long, but was no work.
 constexpr std::chrono::milliseconds kLongestPause{200};
+constexpr std::chrono::microseconds kFirstLoanPause{100};
+constexpr std::chrono::milliseconds kLongestLoanPause{10};
+
+Clock::Duration NextLoanPause(Clock::Duration pause) {
+  return std::min<Clock::Duration>(2 * pause, kLongestLoanPause);
+}
 
 }  // namespace
 
@@ -41,6 +48,11 @@ Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error) {
     return {Progress::TARGET, fmt::format("a leader of group {} that answers", gid)};
   }
   return {Progress::TARGET, fmt::format("group {}: {}", gid, std::string(error.message()))};
+}
+
+Obstacle ObstacleOfRound(const kv::OpenRound& round) {
+  return {Progress::SOURCE, fmt::format("the end of a command across groups, which needs group {}",
+                                        fmt::join(round.groups, " and group "))};
 }
 
 MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)
@@ -102,7 +114,7 @@ bool MoveAttempt::HoldsBack() const {
 }
 
 void MoveAttempt::EndRound() {
-  CaughtUp(parts_.source.state().dirty().size()) ? Freeze() : StartRound();
+  CaughtUp(parts_.source.state().dirty().size()) ? FreezeOrWait() : StartRound();
 }
 
 bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
@@ -120,20 +132,60 @@ bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
   return steps > kMostThrottleSteps && !rest.all && rest.bytes <= options.portion_bytes;
 }
 
+// Slow loans may overlap without end, so the wait has a limit too.
+void MoveAttempt::FreezeOrWait() {
+  const absl::StatusOr<kv::ShardState::SlotsView> slots = parts_.source.state().ReadSlots();
+  if (!slots.ok()) return OnReadError(slots.status());
+  const auto open = kv::OldestOpenRound(portion_.slots, *slots->ownership, *slots->loans);
+  if (!open) return Freeze();
+  const std::chrono::milliseconds age(parts_.source.LogNowMs() - open->since_ms);
+  if (age < portion_.freeze_limit / 2) return Freeze();
+  if (age > parts_.options.loan_patience) return Finish(ObstacleOfRound(*open));
+  const Clock::Duration now = parts_.clock.Monotonic();
+  if (!freeze_put_off_since_) freeze_put_off_since_ = now;
+  if (now - *freeze_put_off_since_ > parts_.options.loan_patience) return Freeze();
+  parts_.executor.PostAfter(kLongestLoanPause, lifetime_.Guard([this] { StartRound(); }));
+}
+
 void MoveAttempt::Freeze() {
   phase_ = Phase::kFreezing;
   frozen_since_ = parts_.clock.Monotonic();
   parts_.executor.PostAfter(portion_.freeze_limit, lifetime_.Guard([this] {
     if (phase_ == Phase::kHandingOver) return;
+    if (awaited_) return Finish(ObstacleOfRound(*awaited_));
     Finish(Obstacle{Progress::TARGET,
                     fmt::format("group {}, which did not take the last changes within {} ms",
                                 portion_.to, portion_.freeze_limit.count())});
   }));
   Log(kv::MoveStep::Kind::kFreeze, [this](raft::Index) {
     parts_.source.Throttle(1);
-    phase_ = Phase::kLastRound;
-    StartRound();
+    AwaitLoans(kFirstLoanPause);
   });
+}
+
+// A frozen slot is not lent again, but a return still changes its records and counts.
+void MoveAttempt::AwaitLoans(Clock::Duration pause) {
+  const kv::ShardState& state = parts_.source.state();
+  const absl::StatusOr<kv::ShardState::SlotsView> slots = state.ReadSlots();
+  if (!slots.ok()) return OnReadError(slots.status());
+  awaited_ = kv::OldestOpenRound(portion_.slots, *slots->ownership, *slots->loans);
+  if (awaited_) {
+    return parts_.executor.PostAfter(
+        pause, lifetime_.Guard([this, pause] { AwaitLoans(NextLoanPause(pause)); }));
+  }
+  const absl::StatusOr<storage::SystemRecord> written = storage::ReadSystemRecord(state.engine());
+  if (!written.ok()) return OnReadError(written.status());
+  AwaitNoted(written->applied_index, kFirstLoanPause);
+}
+
+// Reads see a return a moment before its records are noted as dirty.
+void MoveAttempt::AwaitNoted(raft::Index index, Clock::Duration pause) {
+  if (parts_.source.state().applied_index() < index) {
+    return parts_.executor.PostAfter(
+        pause, lifetime_.Guard([this, index, pause] { AwaitNoted(index, NextLoanPause(pause)); }));
+  }
+  phase_ = Phase::kLastRound;
+  StartRound();
 }
 
 void MoveAttempt::Seal() {

@@ -1,6 +1,7 @@
 // One attempt to hand a portion of slots over (design 5):
 //
-//   ask the target -> export -> begin -> rounds -> freeze -> last round, seal -> hand over
+//   ask the target -> export -> begin -> rounds -> freeze -> loans end -> last round, seal
+//   -> hand over
 //
 // Any answer but OK ends it. It then leaves the slots as they are: the mover serves frozen ones
 // again.
@@ -41,6 +42,7 @@ struct Obstacle {
 };
 // For an error of routing::ImportSender.
 Obstacle ObstacleAtTarget(uint64_t gid, const absl::Status& error);
+Obstacle ObstacleOfRound(const kv::OpenRound& round);
 
 // Not thread-safe: it runs on the executor, and may be destroyed there at any time.
 class MoveAttempt {
@@ -89,7 +91,12 @@ class MoveAttempt {
   void EndRound();
   // Whether to freeze with so much left. Slows clients down if the rounds do not catch up.
   bool CaughtUp(const kv::DirtySize& rest);
+  // Freezes, unless an old loan would keep the slots frozen for long.
+  void FreezeOrWait();
   void Freeze();
+  // These two look again after `pause`, which doubles.
+  void AwaitLoans(Clock::Duration pause);
+  void AwaitNoted(raft::Index index, Clock::Duration pause);
   void Seal();
   void HandOver();
 
@@ -116,6 +123,8 @@ class MoveAttempt {
   size_t least_rest_ = SIZE_MAX;  // in bytes, after any round so far
   int stalled_rounds_ = 0;
   std::optional<Clock::Duration> frozen_since_;
+  std::optional<Clock::Duration> freeze_put_off_since_;
+  std::optional<kv::OpenRound> awaited_;  // by frozen slots
   uint64_t keys_sent_ = 0;
   uint64_t bytes_sent_ = 0;
 };

@@ -1,4 +1,5 @@
-// The mover reaches its replica through this interface. Its settings are here too.
+// The mover and the settler reach their replica through this interface. The mover's settings are
+// here too.
 #pragma once
 
 #include <chrono>
@@ -23,6 +24,8 @@ struct MoverOptions {
   size_t freeze_bytes = 1 << 20;
   // The target must acknowledge the last round within it. It doubles after each miss, three times.
   std::chrono::milliseconds freeze_limit{500};
+  // An attempt waits this long for an old loan before it freezes. A dead proxy's loan ends sooner.
+  std::chrono::milliseconds loan_patience{3000};
   int patient_rounds = 5;  // that may fail to shrink the rest before clients are slowed down
   std::chrono::milliseconds max_skew{1000};  // between the log times of both groups
   std::chrono::milliseconds look_every{100};

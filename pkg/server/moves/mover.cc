@@ -38,6 +38,8 @@ Mover::Mover(const MoverOptions& options, Parts parts)
       metrics_(parts_.metrics),
       random_(parts_.seed),
       log_(parts_.source, parts_.executor),
+      settler_({parts_.gid, parts_.source, parts_.links, parts_.executor, parts_.clock,
+                parts_.metrics, parts_.logger, ~parts_.seed}),
       table_(*shard::SlotTable::Build({})) {
   LookRegularly();
 }
@@ -51,11 +53,13 @@ void Mover::SetCatalog(const catalog::Catalog& catalog) {
   }
   table_ = *std::move(table);
   if (sender_ != nullptr) sender_->SetCatalog(table_);
+  settler_.SetCatalog(table_);
   Look();
 }
 
 void Mover::LookRegularly() {
   parts_.executor.PostAfter(options_.look_every, lifetime_.Guard([this] {
+    settler_.Look();
     Look();
     LookRegularly();
   }));
@@ -71,7 +75,7 @@ void Mover::Look() {
                         .table = *table_,
                         .ownership = *slots->ownership,
                         .acknowledged = acknowledged_};
-  if (parts_.source.state().stats().apply_level >= kMoveLevel) Act(facts, *slots->counts);
+  if (parts_.source.state().stats().apply_level >= kMoveLevel) Act(facts, *slots);
   Report(facts, *slots->counts);
   if (!reported_moves_ && attempt_ == nullptr && !announcing_since_) RetireSender();
 }
@@ -94,7 +98,7 @@ void Mover::FollowTerm(raft::Term term) {
   if (std::exchange(reported_moves_, false)) parts_.on_report({}, false);
 }
 
-void Mover::Act(const MoveFacts& facts, const kv::AllCounts& counts) {
+void Mover::Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view) {
   for (const catalog::Move& move : table_->catalog().moves()) {
     if (attempt_ == nullptr || move.from() != parts_.gid || !move.cancelled()) continue;
     if (move.index() != attempt_->portion().move || move.to() != attempt_->portion().to) continue;
@@ -115,7 +119,7 @@ void Mover::Act(const MoveFacts& facts, const kv::AllCounts& counts) {
     if (history.announce_not_before <= parts_.clock.Monotonic()) Announce(*handed_over);
   } else if (attempt_ == nullptr && !logging_) {
     NoteThaw();
-    StartAttempt(facts, counts);
+    StartAttempt(facts, view);
   }
 }
 
@@ -175,7 +179,8 @@ void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& statu
 }
 
 // The oldest move goes first, but one that waits for its target holds up no other.
-void Mover::StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts) {
+void Mover::StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView& view) {
+  const kv::AllCounts& counts = *view.counts;
   for (const catalog::Move& move : table_->catalog().moves()) {
     if (move.from() != parts_.gid || move.cancelled()) continue;
     const History& history = history_[{move.index(), move.to()}];
@@ -186,6 +191,11 @@ void Mover::StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts) {
         NextPortion(facts, counts, move, options_.portion_slots >> misses,
                     KeysPerPortion(parts_.source.state(), counts, options_.portion_bytes));
     if (slots.empty()) continue;
+    const auto open = kv::OldestOpenRound(slots, facts.ownership, *view.loans);
+    if (open && parts_.source.LogNowMs() - open->since_ms > options_.loan_patience.count()) {
+      NoteObstacle({move.index(), move.to()}, ObstacleOfRound(*open));
+      continue;
+    }
     attempt_ = std::make_unique<MoveAttempt>(
         MoveAttempt::Parts{options_, parts_.source, Sender(), parts_.executor, parts_.clock,
                            metrics_},

@@ -1,6 +1,8 @@
 // Carries out the catalog's moves while its member leads (design 5). Everything that it must not
 // forget is in the slot records, so it may stop at any point. move_plan.h decides what comes next,
 // and a MoveAttempt sends one portion of slots.
+//
+// It also drives the group's Settler, which needs the same executor, links and catalog.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +16,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/obs/log.h"
+#include "pkg/server/loans/settler.h"
 #include "pkg/server/moves/move_attempt.h"
 #include "pkg/server/moves/move_plan.h"
 
@@ -62,11 +65,11 @@ class Mover {
   // Starts whatever is due, and reports.
   void Look();
   void FollowTerm(raft::Term term);
-  void Act(const MoveFacts& facts, const kv::AllCounts& counts);
+  void Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view);
   void LogStep(const kv::MoveStep& step);
   void Announce(HandedOver handed_over);
   void OnAnnounced(const HandedOver& handed_over, const absl::Status& status);
-  void StartAttempt(const MoveFacts& facts, const kv::AllCounts& counts);
+  void StartAttempt(const MoveFacts& facts, const kv::ShardState::SlotsView& view);
   // Without an obstacle it has handed its slots over.
   void EndAttempt(const std::optional<Obstacle>& obstacle);
   void NoteObstacle(const MoveId& id, const Obstacle& obstacle);
@@ -82,6 +85,7 @@ class Mover {
   MoveMetrics metrics_;
   Random random_;
   StepLog log_;
+  Settler settler_;
   Lifetime lifetime_;
   std::shared_ptr<const shard::SlotTable> table_;  // shared with the sender
 

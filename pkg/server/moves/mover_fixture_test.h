@@ -52,11 +52,13 @@ class FakeGroup final : public MoveSource {
     op.resume = true;
     op.slots = {shard::SlotOf(key.empty() ? args.at(1) : key)};
     op.commands.push_back(args);
-    wire::BatchBuilder batch;
-    batch.AddOp(op);
-    ++seq_;
-    const Payload reply = Apply(kv::EntryKind::kBatch, batch.Finish({session_, seq_, seq_}));
-    return std::string(wire::DecodeBatchReply(reply.view())->results.at(0).reply);
+    return RunOp(op, /*may_borrow=*/false);
+  }
+  // Returns the answer to an op of a loan.
+  std::string RunInternal(const wire::CommandArgs& args) {
+    wire::Op op;
+    op.commands.push_back(args);
+    return RunOp(op, /*may_borrow=*/true);
   }
   kv::SlotState StateOf(shard::Slot slot) const {
     return state_->ReadSlots()->ownership->records[slot].state;
@@ -92,6 +94,15 @@ class FakeGroup final : public MoveSource {
   std::vector<metapb::MoveReport> reports;
 
  private:
+  std::string RunOp(const wire::Op& op, bool may_borrow) {
+    wire::BatchBuilder batch;
+    batch.AddOp(op);
+    ++seq_;
+    const Payload reply =
+        Apply(kv::EntryKind::kBatch, batch.Finish({session_, seq_, seq_, may_borrow, may_borrow}));
+    return std::string(wire::DecodeBatchReply(reply.view())->results.at(0).reply);
+  }
+
   testing::SimLoop& loop_;
   std::unique_ptr<kv::ShardState> state_;
   uint64_t session_ = 0;
@@ -190,11 +201,11 @@ class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
     return RunUntil([&] { return !reports.empty() && reports[0].progress().wait() == wait; });
   }
 
-  // Moves the slots of these keys from group 1.
-  void Plan(uint64_t to, const std::vector<std::string_view>& keys) {
+  // Moves the slots of these keys.
+  void Plan(uint64_t to, const std::vector<std::string_view>& keys, uint64_t from = 1) {
     catalog::Move& move = *catalog_.add_moves();
     move.set_index(catalog_.version() + 1);
-    move.set_from(1);
+    move.set_from(from);
     move.set_to(to);
     for (std::string_view key : keys) move.add_slots(shard::SlotOf(key));
     std::sort(move.mutable_slots()->begin(), move.mutable_slots()->end());
@@ -203,6 +214,14 @@ class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
   void Cancel() {
     for (catalog::Move& move : *catalog_.mutable_moves()) move.set_cancelled(true);
     Publish();
+  }
+  void Publish() {
+    catalog_.set_version(catalog_.version() + 1);
+    const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners_);
+    catalog_.mutable_slots()->Assign(ranges.begin(), ranges.end());
+    executor_->Post([this] {
+      for (const auto& [_, mover] : movers_) mover->SetCatalog(catalog_);
+    });
   }
 
   testing::SimLoop loop_{1};
@@ -214,14 +233,6 @@ class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
   std::unique_ptr<routing::ShardLink> Connect(uint64_t gid, const std::string&,
                                               routing::ShardLinkHandler& handler) override {
     return std::make_unique<FakeLink>(loop_, group(gid), handler);
-  }
-  void Publish() {
-    catalog_.set_version(catalog_.version() + 1);
-    const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners_);
-    catalog_.mutable_slots()->Assign(ranges.begin(), ranges.end());
-    executor_->Post([this] {
-      for (const auto& [_, mover] : movers_) mover->SetCatalog(catalog_);
-    });
   }
   void TakeReports(uint64_t gid) {
     if (meta_down_) return;
