@@ -42,10 +42,14 @@ void Proposer::ProposeTogether(std::vector<Proposal> proposals) {
   for (Proposal& each : proposals) each.done(CannotPropose());
 }
 
+// Entries of earlier leaders, moves, runs and returns all may carry log time past this clock.
+void Proposer::FollowStateLocked() {
+  if (leads_in_ != 0 && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
+}
+
 bool Proposer::CanProposeLocked() {
-  const bool leads = leads_in_ != 0;
-  if (leads && state_ != nullptr) log_clock_.NotBefore(state_->applied_log_time_ms());
-  return node_ != nullptr && (!leads || log_clock_.Synced());
+  FollowStateLocked();
+  return node_ != nullptr && (leads_in_ == 0 || log_clock_.Synced());
 }
 
 void Proposer::ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
@@ -122,6 +126,7 @@ bool Proposer::Synced() {
 
 int64_t Proposer::NowMs() {
   MutexLock lock(mu_);
+  FollowStateLocked();
   return log_clock_.Now();
 }
 

@@ -67,6 +67,7 @@ class Proposer {
   static constexpr size_t kMaxHeldProposals = 1024;
   static constexpr size_t kMaxHeldBytes = 16 << 20;
 
+  void FollowStateLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool CanProposeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void ProposeOrHoldLocked(kv::EntryKind kind, std::string_view body, std::string_view rest,
                            raftnode::ProposeDone done) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/server/moves/mover_fixture_test.h"
 #include "pkg/testing/idle_raft_node.h"
 
 namespace kdb::server {
@@ -35,6 +36,34 @@ TEST(ProposerTest, ProposesOnlyForTheTermThatItIsToldToLead) {
   proposer.StopLeading();
   propose();
   EXPECT_THAT(node.terms, ElementsAre(0, 3, 0));
+}
+
+// A run or a return sets log time to that of another group, which may be ahead.
+TEST(ProposerTest, ItsClockRunsOnFromALogTimeThatAnEntryHasLifted) {
+  testing::SimLoop loop(1);
+  FakeGroup group(loop, 1);
+  const testing::FakeClock clock(loop, group.LogNowMs());
+  RecordingNode node;
+  Proposer proposer(clock);
+  proposer.SetNode(&node, &group.state());
+  proposer.SetVoters({1});
+  proposer.StartLeading(3, group.LogNowMs());
+
+  const wire::LoanId id{.home = 2};
+  const int64_t lifted_ms = proposer.NowMs() + 900;
+  const std::string outcome =
+      wire::EncodeLoanMessage(wire::Outcome{.id = id, .log_time_ms = lifted_ms});
+  group.Apply(kv::EntryKind::kOwnSlots,
+              kv::EncodeOwnSlots({.slots = {7}, .epoch = 1, .assignment = 1}));
+  for (const wire::LoanOp& op :
+       {wire::LoanOp{.kind = wire::LoanKind::kLend, .id = id, .slots = {7}},
+        wire::LoanOp{.kind = wire::LoanKind::kReturn, .id = id, .outcome = outcome}}) {
+    group.RunInternal({wire::kLoanCommand, wire::EncodeLoanMessage(op)});
+  }
+  ASSERT_TRUE(group.state().Commit().ok());
+  EXPECT_EQ(proposer.NowMs(), lifted_ms);
+  loop.RunFor(std::chrono::milliseconds(100));
+  EXPECT_GE(proposer.NowMs(), lifted_ms + 99);
 }
 
 class HoldTest : public ::testing::Test {
