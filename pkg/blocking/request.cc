@@ -37,7 +37,8 @@ Request::Request(const redis::Command& command, redis::ArgSpan args, routing::Cl
   redis::KeyPositions(command, args, &positions);
   if (positions.empty()) return;
   first_key_ = static_cast<size_t>(positions.front());
-  keys_ = command.pop == Pop::kListMove ? 1 : positions.size();
+  named_keys_ = positions.size();
+  keys_ = command.pop == Pop::kListMove ? 1 : named_keys_;
   if (redis::ReadsStreams(command)) {
     ReadStreamOptions(args);
     return;

@@ -27,6 +27,8 @@ class Request {
   // The keys that it pops from, in order. A command with bad arguments may have none.
   size_t keys() const { return keys_; }
   std::string_view key(size_t number) const { return args_[first_key_ + number]; }
+  // These keys and the destination of a move, which key() gives after them.
+  size_t named_keys() const { return named_keys_; }
   // The queues that it waits in: one for each key in order, then for XREADGROUP one for flushes.
   struct QueueId {
     // It begins with the signal that a leader sends. Each consumer group has a name of its own.
@@ -65,6 +67,7 @@ class Request {
   const routing::ClientMode mode_;
   size_t first_key_ = 0;
   size_t keys_ = 0;
+  size_t named_keys_ = 0;
   bool waits_ = false;
   int64_t timeout_ms_ = 0;
   bool needs_cursors_ = false;

@@ -106,7 +106,7 @@ class Waiters final : public pubsub::Receiver {
     size_t key = 0;        // its number in the request
     uint64_t signals = 0;  // of the queue, when the last try began
   };
-  // Runs the command on its keys, in order, one shard group at a time.
+  // Runs the command once. BLPOP and its like take their keys in order, one shard group at a time.
   struct Try {
     uint64_t client = 0;
     RequestRef request;
@@ -161,6 +161,8 @@ class Waiters final : public pubsub::Receiver {
   static void EndTurn(Waiter& waiter);
 
   uint64_t OwnerOf(const Waiter& waiter, size_t key) const;
+  // Whether its try is one op that needs several groups, like BLMOVE's.
+  bool SpansGroups(const Waiter& waiter) const;
   bool Stalled(uint64_t group) const;
   // Whether the waiter's first key is in a stalled group, and the queue's key is not. Its try must
   // not take the queue's turn.

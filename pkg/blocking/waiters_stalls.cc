@@ -11,6 +11,14 @@ bool Waiters::Stalled(uint64_t group) const {
   return found != stalled_.end() && !found->second.expired();
 }
 
+bool Waiters::SpansGroups(const Waiter& waiter) const {
+  if (redis::PopsKeysApart(waiter.request->command())) return false;
+  for (size_t key = 1; key < waiter.request->named_keys(); ++key) {
+    if (OwnerOf(waiter, key) != OwnerOf(waiter, 0)) return true;
+  }
+  return false;
+}
+
 const Waiters::Place& Waiters::PlaceIn(const Waiter& waiter, const Queue& queue) {
   return *std::ranges::find(waiter.places, &queue, &Place::queue);
 }
@@ -27,9 +35,11 @@ bool Waiters::BeginsHealthy(const Waiter& waiter, const Queue& queue) const {
 
 // A try at the first group is not yielded here, because Pump may be starting it.
 void Waiters::WatchTurn(Waiter& waiter) {
-  if (waiter.turn == nullptr || !redis::PopsKeysApart(waiter.request->command())) return;
+  if (waiter.turn == nullptr) return;
+  const bool apart = redis::PopsKeysApart(waiter.request->command());
+  if (!apart && !SpansGroups(waiter)) return;
   Try& attempt = *waiter.current;
-  if (attempt.first > 0 && Stalled(attempt.group)) return YieldTurn(waiter);
+  if (apart && attempt.first > 0 && Stalled(attempt.group)) return YieldTurn(waiter);
   attempt.stalls_at = parts_.clock.Monotonic() + kStallAfter;
   turns_.emplace_back(attempt.stalls_at, waiter.current);
   Arm();
@@ -42,8 +52,14 @@ void Waiters::FindStalls(Clock::Duration now) {
     turns_.pop_front();
     Waiter* waiter = attempt == nullptr ? nullptr : WaiterOf(attempt);
     if (waiter == nullptr || waiter->turn == nullptr || attempt->stalls_at > now) continue;
-    stalled_[attempt->group] = attempt;
-    YieldTurn(*waiter);
+    if (redis::PopsKeysApart(waiter->request->command())) {
+      stalled_[attempt->group] = attempt;
+      YieldTurn(*waiter);
+    } else {  // it may wait for any of its groups, so none counts as stalled
+      Queue& queue = *waiter->turn;
+      EndTurn(*waiter);
+      Pump(queue);
+    }
   }
 }
 

@@ -220,9 +220,18 @@ TEST_F(WaitersTest, NullNeedsATryThatFoundNothing) {
 }
 
 TEST_F(WaitersTest, TriesKeysOfSeveralGroupsInOrder) {
+  Block(1, "blmpop 0 4 a b far c LEFT");
+  for (const std::string keys : {"2 a b", "1 far", "1 c"}) {
+    EXPECT_THAT(Sent(), ElementsAre("blmpop 0 " + keys + " LEFT"));
+    Answer(kNull);
+  }
+  EXPECT_THAT(Sent(), IsEmpty());
+}
+
+TEST_F(WaitersTest, APopThatCannotBlockIsOneOpUnlessTheGroupsRefuseThat) {
   Block(1, "lmpop 4 a b far c LEFT");
-  EXPECT_THAT(Sent(), ElementsAre("lmpop 2 a b LEFT"));
-  Answer("-CROSSSLOT they have moved\r\n");
+  EXPECT_THAT(Sent(), ElementsAre("lmpop 4 a b far c LEFT"));
+  Answer("-CROSSSLOT the upgrade is not finished\r\n");
   for (const std::string key : {"a", "b", "far", "c"}) {
     EXPECT_THAT(Sent(), ElementsAre("lmpop 1 " + key + " LEFT"));
     Answer(kNull);
@@ -292,6 +301,28 @@ TEST_F(WaitersTest, AStalledGroupDoesNotHoldUpTheQueueOfAnother) {
   Answer(kNull);
   AnswerNewest(kJob);
   EXPECT_EQ(replies_[1], kJob) << "the others go on when the group is back";
+}
+
+TEST_F(WaitersTest, AMoveToAStalledGroupDoesNotHoldUpTheQueueOfItsSource) {
+  Sleep(1, "blmove q far LEFT LEFT 0");
+  Sleep(2, "blmove q near LEFT LEFT 0");
+  Sleep(3, "blpop q 0");
+  Signal("q");
+  EXPECT_THAT(Sent(), ElementsAre("blmove q far LEFT LEFT 0"));
+  Pass(kStallAfter);
+  Pass(kStallAfter);
+  EXPECT_THAT(Sent(), ElementsAre("blmove q far LEFT LEFT 0", "blmove q near LEFT LEFT 0"))
+      << "a move within one group keeps its turn";
+}
+
+TEST_F(WaitersTest, AConsumerOfAStalledGroupDoesNotHoldUpItsOtherStream) {
+  Sleep(1, "xreadgroup group g ann block 0 streams s far > >");
+  Sleep(2, "xreadgroup group g bob block 0 streams s >");
+  Signal("s", redis::Awaited::kStream);
+  EXPECT_EQ(Sent().size(), 1);
+  Pass(kStallAfter);
+  AnswerNewest(kJob);
+  EXPECT_THAT(replies_, ElementsAre(Pair(2, kJob)));
 }
 
 TEST_F(WaitersTest, ATurnThatStallsAfterItsKeyIsPassedOn) {

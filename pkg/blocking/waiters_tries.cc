@@ -16,6 +16,11 @@ std::vector<std::string_view> Views(const std::vector<std::string>& args) {
   return {args.begin(), args.end()};
 }
 
+// LMPOP and ZMPOP run once, so they can afford one step across groups. BLPOP tries too often.
+bool TriesAllKeysAtOnce(const redis::Command& command) {
+  return redis::ReadsStreams(command) || command.timeout_at == 0;
+}
+
 }  // namespace
 
 void Waiters::StartTry(Waiter& waiter, Queue* turn) {
@@ -36,11 +41,11 @@ void Waiters::EndTurn(Waiter& waiter) {
 
 uint64_t Waiters::OwnerOf(const Waiter& waiter, size_t key) const {
   const Request& request = *waiter.request;
-  if (key >= request.keys()) return 0;
+  if (key >= request.named_keys()) return 0;
   return parts_.shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
 }
 
-// Sends the keys from `first` on that have one owner. The reply is posted: it may come at once.
+// Sends the keys from `first` on that go in one op. The reply is posted: it may come at once.
 void Waiters::Send(Waiter& waiter) {
   const TryRef attempt = waiter.current;
   const Request& request = *attempt->request;
@@ -49,7 +54,7 @@ void Waiters::Send(Waiter& waiter) {
   last = std::min(first + 1, request.keys());
   attempt->group = OwnerOf(waiter, first);
   if (!attempt->key_by_key) {
-    if (redis::ReadsStreams(request.command())) last = request.keys();
+    if (TriesAllKeysAtOnce(request.command())) last = request.keys();
     while (last < request.keys() && OwnerOf(waiter, last) == attempt->group) ++last;
   }
   auto done = [self = self_, &executor = parts_.executor, attempt](std::string reply) {
@@ -95,6 +100,7 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
   const bool apart = redis::PopsKeysApart(request.command());
   const bool other_type = waiter->found_empty && reply.starts_with("-WRONGTYPE") &&
                           (apart || request.command().pop == redis::Pop::kStream);
+  // Groups that are still being upgraded run no op together.
   if (keys > 1 && (other_type || (apart && reply.starts_with("-CROSSSLOT")))) {
     attempt->key_by_key = true;
     return Send(*waiter);
