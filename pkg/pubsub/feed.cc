@@ -136,6 +136,20 @@ void Feed::NoteAwaited() {
   }
 }
 
+// An op across groups signals at the highest one. Other proxies may still reach that group, while
+// this one goes on reading the keys of the lower ones.
+void Feed::RemindOfUnheardHomes() {
+  const Clock::Duration now = clock_.Monotonic();
+  if (now < remind_at_) return;
+  bool has_lower = false;
+  for (const auto& [gid, group] : groups_) {
+    if (!group.serves || !std::exchange(has_lower, true)) continue;
+    if (group.feed->upgrading() || !group.feed->LeaderlessFor(kGapPatience)) continue;
+    remind_at_ = now + kGapPatience;
+    return OnHappening(Listening());
+  }
+}
+
 // --- Messages and queries.
 
 void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request) {
@@ -255,6 +269,7 @@ void Feed::Tick() {
   DropLeft();
   AnswerWaiters();
   ExpireHeld();
+  RemindOfUnheardHomes();
   executor_.PostAfter(kTick, [self = self_] {
     if (*self != nullptr) (*self)->Tick();
   });

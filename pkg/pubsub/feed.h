@@ -93,6 +93,8 @@ class Feed final : private GroupFeed::Owner {
   void AnswerWaiters();
   // Some subscription is confirmed, so the groups with slots should have been heard.
   void NoteAwaited();
+  // Repeats Listening while a group cannot be heard that may change the keys of others.
+  void RemindOfUnheardHomes();
   void FlushSoon();
   void Flush();
   void Tick();
@@ -115,7 +117,8 @@ class Feed final : private GroupFeed::Owner {
   std::deque<Held> held_;
   std::set<uint64_t> held_gids_;  // later messages for these wait, too
   size_t held_bytes_ = 0;
-  bool confirmed_any_ = false;  // subscription
+  bool confirmed_any_ = false;   // subscription
+  Clock::Duration remind_at_{};  // the earliest time for the next reminder
   bool retry_posted_ = false;
   std::vector<std::vector<Happening>> happenings_;  // by receiver, to be delivered
   bool flush_posted_ = false;

@@ -91,6 +91,10 @@ class Thread final : public Receiver {
         notes.emplace_back("gap");
         continue;
       }
+      if (std::holds_alternative<Listening>(happening)) {
+        notes.emplace_back("signals lost");
+        continue;
+      }
       const Outcome& outcome = std::get<Outcome>(happening);
       const std::string what = outcome.upgrading != 0
                                    ? "group " + std::to_string(outcome.upgrading) + " is old"
@@ -205,6 +209,27 @@ TEST_F(FeedTest, AGroupWithoutALeaderIsNotWaitedForForLong) {
   To().Lead();
   EXPECT_THAT(To().interests, ElementsAre("a:1")) << "it learns it later";
 }
+
+class FeedHomeTest : public FeedTest {
+ protected:
+  // Returns how often a receiver of signals is warned while only this group of two has a leader.
+  ptrdiff_t WarningsWithOnly(uint64_t gid) {
+    SetGroups(2);
+    feed_.Subscribe({}, std::make_shared<const std::vector<Change>>(
+                            std::vector<Change>{{pubsubpb::SIGNAL, "s"}}));
+    for (Clock::Duration passed{}; passed < 3 * kGapPatience + seconds(1); passed += seconds(1)) {
+      To(gid).Lead(1);
+      Run(seconds(1));
+    }
+    return std::ranges::count(thread_.Take(), "signals lost");
+  }
+};
+
+TEST_F(FeedHomeTest, WarnsAgainAndAgainWhileAPossibleHomeIsNotHeard) {
+  EXPECT_EQ(WarningsWithOnly(1), 3);
+}
+
+TEST_F(FeedHomeTest, TheLowestGroupSignalsForNoOther) { EXPECT_EQ(WarningsWithOnly(2), 0); }
 
 TEST_F(FeedTest, MessagesGoToThreadsThatSubscribeOnly) {
   To().Lead();

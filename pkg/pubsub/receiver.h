@@ -32,8 +32,8 @@ struct Outcome {
 using MessageRef = std::shared_ptr<const pubsubpb::Message>;
 // Subscribers may have missed messages.
 struct Gap {};
-// A group's leader has only now learned of this proxy's interests, so it may not have sent earlier
-// signals. Receivers get this only while some of them waits for signals.
+// Signals may have been lost: a leader has only now learned of this proxy's interests, or still
+// cannot be reached. Receivers get this only while some of them waits for signals.
 struct Listening {};
 
 using Happening = std::variant<MessageRef, Outcome, Gap, Listening>;
