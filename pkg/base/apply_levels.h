@@ -26,5 +26,7 @@ inline constexpr uint32_t kUserLevel = 7;
 inline constexpr uint32_t kDigestLevel = 8;
 // Large keys are copied and shortened in steps. Streams trim by bytes, and take ids from the clock.
 inline constexpr uint32_t kStepLevel = 9;
+// Groups lend slots to each other, for ops whose keys lie in several groups.
+inline constexpr uint32_t kLoanLevel = 10;
 
 }  // namespace kdb

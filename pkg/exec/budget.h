@@ -38,6 +38,7 @@ inline void BeginOp(Environment& env) {
 
 // A seed that is the same on every replica, and another one at each call.
 inline uint64_t NextRandomSeed(Environment& env) {
+  if (env.borrowing != nullptr) return env.borrowing->random_seed += 0x9e3779b97f4a7c15;
   const uint64_t draw = HasBudgets(env) ? env.usage.random_draws++ : 0;
   return (*env.rev * 0x9e3779b97f4a7c15 ^ static_cast<uint64_t>(env.now_ms)) + (draw << 44);
 }

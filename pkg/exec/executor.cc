@@ -125,9 +125,12 @@ absl::Status Execute(const redis::Command& command, std::span<const std::string_
   if (redis::Writes(command) && env.writer == nullptr) {
     return ReplyError(call, "ERR a write command was sent as a read");
   }
-  const absl::Status status = Run(run, call);
+  absl::Status status = Run(run, call);
   env.usage.work = keys.work().steps();
-  return status.ok() ? keys.status() : status;
+  status.Update(keys.status());
+  if (env.borrowing == nullptr || status != MissedRecord()) return status;
+  reply.Rewind(call.reply_begin);
+  return call.ReplyNull();
 }
 
 }  // namespace kdb::exec

@@ -75,6 +75,16 @@ struct Usage {
   int64_t work = 0;  // steps that the last command spent on collections (work.h)
 };
 
+// Set while a group runs ops on slots that other groups have lent (pkg/kv/loans). Then all slots
+// count as owned, except for the group's frozen ones.
+struct Borrowing {
+  uint64_t random_seed = 0;  // the same in every run of an op, unlike rev
+};
+
+// A reader of borrowed records returns this for one that it lacks. The command then replies null,
+// and its op goes on, to find what else it lacks. Nothing of it is kept.
+inline absl::Status MissedRecord() { return absl::NotFoundError("the record is at its lender"); }
+
 // For callers outside the log, which see all that this release knows.
 inline constexpr uint32_t kNewestLevel = UINT32_MAX;
 
@@ -86,6 +96,9 @@ struct Environment {
   SlotSet owned;  // keyless commands cover these
   // Slots that are being handed over. A script that needs one is stopped, and sent again later.
   SlotSet frozen = {};
+  // Owned slots that are lent to another group. Scripts wait for them too, and expiry skips them.
+  SlotSet lent = {};
+  Borrowing* borrowing = nullptr;
   const SlotSet* declared = nullptr;  // the slots that the op names; nullptr: not known
   KeyCounts& counts;
   Limits limits;
@@ -132,9 +145,11 @@ struct Environment {
   bool undo = false;
   // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
   bool met_frozen = false;
+  // Set together with `met_frozen` if the slot is lent.
+  std::optional<shard::Slot> met_lent = {};
   // Set together with `undo` by a command that would change a key that is being copied.
   bool met_copy = false;
-  // Set together with `undo` by a SORT that needed a key of another group.
+  // Set together with `undo` by a script or a SORT that needed a key of another group.
   bool met_elsewhere = false;
   // Set together with `undo` by a script that lacks its text or the subscribers; the same holds.
   bool defers = false;

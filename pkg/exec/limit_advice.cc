@@ -20,6 +20,9 @@ bool OthersTookMost(const Environment& env, const redis::Command& command, Limit
 
 std::string_view WayAround(const Environment& env, const redis::Command& command,
                            LimitCause cause) {
+  if (env.borrowing != nullptr && command.is(redis::kCopiesInSteps)) {
+    return "give both keys the same {hash tag}; within one shard group any size works";
+  }
   if (redis::RunsInSteps(command)) {
     return env.step == nullptr ? "send it outside transactions and scripts, where any size works"
                                : "use smaller elements";

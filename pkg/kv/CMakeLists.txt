@@ -1,1 +1,1 @@
-kdb_package(kv PRECOMPILED logging DEPS kdb_hashcheck kdb_env kdb_exec kdb_storage kdb_shard kdb_wire kdb_raftnode kdb_catalog_proto TEST_DEPS kdb_testing_disk kdb_testing_engine)
+kdb_package(kv PRECOMPILED logging DEPS kdb_hashcheck kdb_env kdb_exec kdb_storage kdb_shard kdb_wire kdb_raftnode kdb_catalog_proto TEST_DEPS kdb_testing_commands kdb_testing_disk kdb_testing_engine)

@@ -121,12 +121,14 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
 
 absl::Status ShardState::Write() {
   SlotsView slots = PublishedSlots();
-  const bool changed = state_->slots.changed();
-  if (changed) slots.counts = nullptr;
+  const bool changed = state_->slots.changed() || state_->ledger.changed();
+  if (state_->slots.changed()) slots.counts = nullptr;
+  if (state_->ledger.changed()) slots.loans = nullptr;
   if (state_->slots.ownership_changed()) slots.ownership = nullptr;
   overlay_.AddTo(*batch_);
   state_->slots.WriteChanged(*batch_);
   state_->sessions.WriteChanged(*batch_);
+  state_->ledger.WriteChanged(*batch_);
   batch_->Put(storage::SystemRecordKey(), storage::EncodeSystemRecord(state_->system));
   // In this order for readers: see NewView.
   committed_log_time_ms_ = std::max(state_->system.log_time_ms, committed_log_time_ms_.load());
@@ -136,7 +138,8 @@ absl::Status ShardState::Write() {
   if (slots.ownership == nullptr) {
     slots.ownership = std::make_shared<Ownership>(state_->slots.ownership());
   }
-  slots.counts = std::make_shared<AllCounts>(state_->slots.counts());
+  if (slots.counts == nullptr) slots.counts = std::make_shared<AllCounts>(state_->slots.counts());
+  if (slots.loans == nullptr) slots.loans = std::make_shared<LoanBook>(state_->ledger.book());
   PublishSlots(std::move(slots));
   return absl::OkStatus();
 }
@@ -161,7 +164,7 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
     KDB_RETURN_IF_ERROR(CheckKnown(*decoded));
   }
   EntryExecutor executor(
-      {rules_, group_.hash_seed, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_});
+      {rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_});
   KDB_ASSIGN_OR_RETURN(Payload result, executor.Execute(decoded ? &*decoded : nullptr));
   staged_steps_ += executor.steps();
   // A script's memory, or what was rolled back, is free now. The write needs room of its own.

@@ -14,6 +14,8 @@
 #include "pkg/exec/budget.h"
 #include "pkg/exec/keyspace/field_expiry.h"
 #include "pkg/exec/keyspace/garbage.h"
+#include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/run.h"
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/moves/move_step.h"
 
@@ -32,6 +34,10 @@ constexpr std::string_view kWritesTooMuch =
 bool NeedsBudgets(const wire::Batch& batch) {
   return std::any_of(batch.ops.begin(), batch.ops.end(),
                      [](const wire::Op& op) { return op.may_defer || op.has_script_texts; });
+}
+
+bool IsLoggedLoanOp(const wire::Op& op) {
+  return wire::IsLoanOp(op, wire::kLoanCommand) || wire::IsLoanOp(op, wire::kRunCommand);
 }
 
 }  // namespace
@@ -176,7 +182,10 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
                    .max_written_bytes = parts_.rules.max_batch_written_bytes,
                    .log_time_ms = &system_.log_time_ms,
                    .refused = moves ? &state_.sessions.Refused(batch.header.session) : nullptr,
-                   .may_step = batch.header.may_step});
+                   .may_step = batch.header.may_step,
+                   .ledger = &state_.ledger,
+                   .session = batch.header.session});
+  if (batch.header.may_borrow) runner.AllowBorrowing();
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs
   if (!meter_) parts_.carried.meter.emplace(parts_.overlay);
@@ -187,7 +196,10 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
     const bool spent =
         began && (steps_ >= parts_.rules.batch_budget_steps ||
                   results.bytes() + exec::BatchBytes(env) >= parts_.rules.batch_budget_bytes);
-    if (spent && op.may_defer) {
+    if (batch.header.may_borrow && IsLoggedLoanOp(op)) {
+      KDB_RETURN_IF_ERROR(RunLoanOp(op, spent, env, results));
+      began = true;
+    } else if (spent && op.may_defer) {
       runner.Defer(results);
     } else if (results.bytes() >= limit) {
       results.AddResult({.code = wire::ResultCode::kFailed, .reply = kReplyTooLarge});
@@ -199,6 +211,28 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
       began |= op.may_defer;
     }
   }
+  return absl::OkStatus();
+}
+
+// These ops ignore their not_after and the batch's limits: a return must not fail. A run has the
+// deadline of its attempt, and a late lend is settled.
+absl::Status EntryExecutor::RunLoanOp(const wire::Op& op, bool spent, exec::Environment& env,
+                                      wire::BatchReplyBuilder& results) {
+  const wire::CommandArgs& args = op.commands.front();
+  std::string answer;
+  if (args[0] == wire::kLoanCommand) {
+    Lender lender(parts_.group.gid, state_, parts_.overlay);
+    KDB_ASSIGN_OR_RETURN(answer, lender.Execute(args[1], spent));
+  } else if (spent) {
+    answer = wire::EncodeLoanMessage(wire::RunAnswer{.code = wire::LoanCode::kBusy});
+  } else {
+    KDB_ASSIGN_OR_RETURN(answer, ExecuteRun(parts_, args[1], args[2], env));
+    steps_ += env.usage.steps;
+  }
+  env.lent = state_.ledger.lent();
+  env.now_ms = system_.log_time_ms;
+  ++parts_.counts.results[static_cast<size_t>(wire::ResultCode::kReply)];
+  results.AddResult({}, &answer);
   return absl::OkStatus();
 }
 
@@ -224,6 +258,7 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
   }
   exec::Environment env = NewEnvironment(budgeted ? SIZE_MAX : parts_.carried.op_memory);
   env.background = budgeted;
+  if (KDB_MUTANT(expiry_ignores_loan)) env.lent.reset();
   // The leader may have proposed the step before it applied the new level.
   size_t budget = step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
   if (KDB_MUTANT(expiry_step_uses_op_memory)) budget = parts_.carried.op_memory;
@@ -250,8 +285,9 @@ Payload EntryExecutor::Move(std::string_view body) {
     return Refuse(wire::BatchCode::kMalformed);
   }
   const raft::Index index = system_.applied_index;
-  return Payload(EncodeStepResult(
-      {.index = index, .accepted = ApplyMoveStep(*step, index, state_.slots, parts_.overlay)}));
+  const bool accepted =
+      ApplyMoveStep(*step, index, state_.ledger.book(), state_.slots, parts_.overlay);
+  return Payload(EncodeStepResult({.index = index, .accepted = accepted}));
 }
 
 Payload EntryExecutor::RaiseLevel(std::string_view body) {
@@ -274,8 +310,9 @@ Payload EntryExecutor::Refuse(wire::BatchCode code, const wire::BatchHeader& hea
 exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
   return {.reader = parts_.overlay,
           .writer = &parts_.overlay,
-          .hash_seed = parts_.hash_seed,
+          .hash_seed = parts_.group.hash_seed,
           .owned = state_.slots.ownership().owned,
+          .lent = state_.ledger.lent(),
           .counts = state_.slots,
           .limits = parts_.rules.limits,
           .max_op_bytes = max_op_bytes,
@@ -294,7 +331,7 @@ void EntryExecutor::AddToDigest(std::string_view result) {
                                          uint64_t{Crc32c(result)} << 32 ^ result.size()};
   std::array<char, sizeof(uint64_t) * 5> bytes{};
   for (size_t i = 0; i < words.size(); ++i) StoreLittle(&bytes[i * sizeof(uint64_t)], words[i]);
-  const uint64_t digest = SipHash24(parts_.hash_seed, {bytes.data(), bytes.size()});
+  const uint64_t digest = SipHash24(parts_.group.hash_seed, {bytes.data(), bytes.size()});
   system_.digest = std::max<uint64_t>(digest, 1);  // 0 means that there is none
 }
 

@@ -16,6 +16,7 @@
 #include "pkg/base/payload.h"
 #include "pkg/exec/executor.h"
 #include "pkg/kv/entry.h"
+#include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/rules.h"
 #include "pkg/kv/sessions.h"
@@ -41,6 +42,7 @@ struct GroupState {
   storage::SystemRecord system;
   Slots slots;
   Sessions sessions;
+  Ledger ledger;
   exec::ExpiryBounds expiries;
 
   // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
@@ -61,7 +63,7 @@ class EntryExecutor {
   // All outlive the executor.
   struct Parts {
     const Rules& rules;
-    const SipKey& hash_seed;
+    const GroupRecord& group;
     GroupState& state;
     storage::Overlay& overlay;
     exec::ScriptRunner& scripts;
@@ -86,6 +88,9 @@ class EntryExecutor {
                                           const BatchStamp& stamp);
   absl::Status RunOps(const wire::Batch& batch, exec::Environment& env,
                       wire::BatchReplyBuilder& results);
+  // `spent`: the entry's budget is used up.
+  absl::Status RunLoanOp(const wire::Op& op, bool spent, exec::Environment& env,
+                         wire::BatchReplyBuilder& results);
   Payload OpenSession();
   Payload EndSessions(std::string_view body);
   absl::StatusOr<Payload> Expire(std::string_view body);

@@ -19,6 +19,7 @@
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
+#include "pkg/redis/table/cluster_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -43,6 +44,27 @@ bool HasScript(const wire::Op& op) {
   });
 }
 
+// Commands without keys would starve beside rounds. Only flushes and the KV API's scan wait.
+bool IgnoresLoans(const wire::Op& op, uint32_t level) {
+  const redis::Command* command = nullptr;
+  if (op.kind != wire::OpKind::kSingle || op.commands.size() != 1 ||
+      !exec::ResolveOnShard(op.commands[0], &command, level).ok()) {
+    return false;
+  }
+  if (command == &redis::kKdbSlotKeys) return true;
+  if (command->has_keys() || command == &redis::kKdbScan) return false;
+  return (command->flags & redis::kWrite) == 0 ||
+         (command->categories & redis::acl::kKeyspace) == 0;
+}
+
+// A run has only the records of keys, so no command of it may walk over a database.
+bool MayBorrow(const redis::Command& command, const wire::CommandArgs& args, uint8_t database) {
+  if (command.is(redis::kAnyGroup)) return true;
+  return redis::WholeDatabases(command, args, database).none() && !IsImport(command) &&
+         !command.is(redis::kChangesFunctions) && &command != &redis::kKdbSlotKeys &&
+         (command.has_keys() || !command.is(redis::kProxiesOnly));
+}
+
 bool IsRefusal(wire::ResultCode code) {
   return code == wire::ResultCode::kMoved || code == wire::ResultCode::kNotOwner ||
          code == wire::ResultCode::kFrozen;
@@ -54,6 +76,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   result_ = {};
   reply_.clear();
   exec::BeginOp(env_);
+  env_.met_lent.reset();
   env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
@@ -66,6 +89,9 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   KDB_RETURN_IF_ERROR(judged);
   const std::string report = used ? used->Report() : std::string();
   result_.script_keys = report;
+  if (result_.code != wire::ResultCode::kFrozen) env_.met_lent.reset();
+  if (may_borrow_) result_.lent = env_.met_lent;
+  if (scope_.ledger != nullptr && (env_.met_lent || scope_.ledger->any_claim())) KeepClaims(op);
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
   // A script or a SORT may use any key, so no later op may pass it.
@@ -82,6 +108,20 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   return absl::OkStatus();
 }
 
+// An op that only waits behind its session's earlier ops neither claims nor releases.
+void OpRunner::KeepClaims(const wire::Op& op) {
+  exec::SlotSet slots = ToSlotSet(op.slots).value_or(exec::SlotSet());
+  if (env_.met_lent) {
+    if (op.bounded_reply) return;  // its next try may be outside the log, and end no claim
+    const int64_t deadline_ms = op.not_after_ms > 0 ? op.not_after_ms : INT64_MAX;
+    scope_.ledger->Claim({scope_.session, deadline_ms}, slots.set(*env_.met_lent), env_.now_ms,
+                         *env_.writer);
+  } else if (result_.code != wire::ResultCode::kFrozen && !IgnoresLoans(op, env_.level)) {
+    if (HasScript(op)) slots.set();
+    scope_.ledger->Release(scope_.session, slots, env_.now_ms, *env_.writer);
+  }
+}
+
 void OpRunner::Defer(wire::BatchReplyBuilder& results) {
   const wire::ResultCode code =
       holds_batch_ ? wire::ResultCode::kFrozen : wire::ResultCode::kDeferred;
@@ -91,7 +131,7 @@ void OpRunner::Defer(wire::BatchReplyBuilder& results) {
 }
 
 void OpRunner::HoldSession() {
-  scope_.refused->set();
+  if (scope_.refused != nullptr) scope_.refused->set();
   holds_batch_ = true;
 }
 
@@ -134,7 +174,14 @@ bool OpRunner::CheckSlots(const wire::Op& op) {
       return false;
     }
     waits |= ownership_.frozen[slot] || (scope_.refused != nullptr && (*scope_.refused)[slot]);
+    if (env_.lent[slot]) env_.met_lent = slot;
     claimed_.set(slot);
+  }
+  if (env_.met_lent) {
+    const bool ignores =
+        env_.writer == nullptr ? KDB_MUTANT(read_ignores_loan) : KDB_MUTANT(write_ignores_loan);
+    if (ignores || IgnoresLoans(op, env_.level)) env_.met_lent.reset();
+    waits |= env_.met_lent.has_value();
   }
   if (waits) AnswerFrozen();
   return !waits;
@@ -163,6 +210,7 @@ void OpRunner::AnswerFrozen() {
 void OpRunner::AnswerStopped() {
   AnswerFrozen();
   if (env_.defers) result_.code = wire::ResultCode::kDeferred;
+  if (Needs()) result_.code = wire::ResultCode::kNeeds;
   if (env_.met_copy && env_.may_defer && scope_.may_step) result_.code = wire::ResultCode::kHeld;
 }
 
@@ -202,6 +250,12 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
   }
   if (!RunsOnShards(*command) || (redis::Writes(*command) && env_.writer == nullptr)) {
     Fail(op.resp_version, fmt::format("ERR '{}' cannot run here", command->name));
+    return nullptr;
+  }
+  if (env_.borrowing != nullptr && !MayBorrow(*command, args, env_.database)) {
+    Fail(op.resp_version, fmt::format("CROSSSLOT '{}' cannot run in one step with keys of other "
+                                      "shard groups; nothing was executed",
+                                      command->name));
     return nullptr;
   }
   if (!CheckKeys(*command, args)) {
@@ -275,6 +329,7 @@ absl::Status OpRunner::Execute(const redis::Command& command, const wire::Comman
   env_.undo = false;
   env_.met_frozen = false;
   env_.met_copy = false;
+  env_.met_elsewhere = false;
   env_.defers = false;
   env_.gave_up = false;
   env_.max_work = MaxWork();

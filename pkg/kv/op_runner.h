@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "pkg/exec/executor.h"
+#include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/ownership.h"
 #include "pkg/kv/slots.h"
 #include "pkg/wire/batch.h"
@@ -32,6 +33,8 @@ struct WriteScope {
   int64_t* log_time_ms = nullptr;       // the state's: kdb.own may raise it
   RefusedSlots* refused = nullptr;      // the session's; nullptr below the level of moves
   bool may_step = false;                // the batch's: its proxy knows `unfinished` and `held`
+  Ledger* ledger = nullptr;             // for the claims of ops that meet a loan; null in a run
+  uint64_t session = 0;                 // makes those claims
 };
 
 // Not thread-safe. A batch is trusted in nothing: what cannot be executed is a result, never an
@@ -52,6 +55,8 @@ class OpRunner {
   absl::Status Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results);
   // Appends the result of an op that is left for a later entry, together with all after it.
   void Defer(wire::BatchReplyBuilder& results);
+  // The batch's proxy knows `needs`, and wants to hear which slot is lent.
+  void AllowBorrowing() { may_borrow_ = true; }
 
  private:
   // Into result_ and reply_.
@@ -63,7 +68,10 @@ class OpRunner {
   void SetRefused(const wire::Op& op, bool refused);
   void AnswerFrozen();
   // Whether the last command has asked for its op to be sent again.
-  bool Stopped() const { return env_.met_frozen || env_.met_copy || env_.defers; }
+  bool Stopped() const { return env_.met_frozen || env_.met_copy || env_.defers || Needs(); }
+  bool Needs() const { return env_.met_elsewhere && may_borrow_; }
+  // Claims the slots of an op that has met a loan, or ends its claims once it is served.
+  void KeepClaims(const wire::Op& op);
   // Sets the result of such an op.
   void AnswerStopped();
   // Refuses all later ops of the session until they resume, in a later batch.
@@ -115,6 +123,7 @@ class OpRunner {
   const exec::Limits limits_;
   ResultCounts& counts_;
   const WriteScope scope_;
+  bool may_borrow_ = false;
   bool holds_batch_ = false;  // no later op of the batch resumes
   bool rides_ = false;        // the command that runs is a read in the log
   exec::SlotSet claimed_;

@@ -3,6 +3,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
+#include "pkg/kv/loans/lender.h"
 #include "pkg/kv/look_ahead.h"
 #include "pkg/kv/op_runner.h"
 #include "pkg/kv/shard_state.h"
@@ -33,7 +34,7 @@ absl::StatusOr<bool> RunWithin(const wire::Op& op, size_t room, const exec::Envi
 
 // Ops after the first `max_steps` are left for another batch, too. False: the replies need more
 // than `room`.
-absl::StatusOr<bool> RunAll(const wire::Batch& batch, int64_t max_steps, size_t room,
+absl::StatusOr<bool> RunAll(uint64_t gid, const wire::Batch& batch, int64_t max_steps, size_t room,
                             ShardState::LogNow log_now, exec::Environment& env, OpRunner& runner,
                             wire::BatchReplyBuilder& results) {
   int64_t steps = 0;
@@ -46,6 +47,10 @@ absl::StatusOr<bool> RunAll(const wire::Batch& batch, int64_t max_steps, size_t 
     env.is_late.emplace(late);
     if (results.bytes() >= kMaxReadReplyBytes || steps >= max_steps) {
       results.AddResult({.code = wire::ResultCode::kByIndex});
+    } else if (batch.header.may_borrow && wire::IsLoanOp(op, wire::kFetchCommand)) {
+      KDB_ASSIGN_OR_RETURN(std::string answer, Fetch(gid, env.reader, op.commands[0][1]));
+      results.AddResult({}, &answer);
+      fits = results.bytes() <= room;
     } else {
       KDB_ASSIGN_OR_RETURN(fits, RunWithin(op, room, env, runner, results));
       steps += env.usage.steps;
@@ -66,7 +71,7 @@ ShardState::SlotsView ShardState::PublishedSlots() const {
 // over (design 5). The apply thread unpublishes the ownership before a write that changes it and
 // publishes the new one after: when the same one is published before and after the snapshot is
 // taken, no such write fell in between. Otherwise the snapshot's own records tell. The same goes
-// for the counts.
+// for the counts and the loans.
 absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
   View view;
   const SlotsView before = PublishedSlots();
@@ -79,6 +84,11 @@ absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
     if (memory_only) return absl::OutOfRangeError("the ownership of slots is being written");
     KDB_ASSIGN_OR_RETURN(Ownership there, LoadOwnership(*view.snapshot));
     view.ownership = std::make_shared<Ownership>(there);
+  }
+  if (after.loans != nullptr && before.loans == after.loans) {
+    view.lent = after.loans->lent;
+  } else {
+    KDB_ASSIGN_OR_RETURN(view.lent, ReadLentSlots(*view.snapshot));
   }
   MutexLock lock(mu_);
   view.rev = stats_.rev;
@@ -116,6 +126,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
                         .writer = nullptr,
                         .hash_seed = group_.hash_seed,
                         .owned = view.ownership->owned,
+                        .lent = view.lent,
                         .counts = keys,
                         .limits = rules_.limits,
                         .max_op_bytes = local_.op_memory,
@@ -129,10 +140,11 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   if (options.expired == ExpiredKeys::kShow) env.hide_until_ms = view.committed_log_time_ms;
   ResultCounts counts = {};
   OpRunner runner(*view.ownership, env, counts);
+  if (batch->header.may_borrow) runner.AllowBorrowing();
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
-  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(*batch, rules_.batch_budget_steps, options.room,
-                                               log_now, env, runner, results));
+  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(group_.gid, *batch, rules_.batch_budget_steps,
+                                               options.room, log_now, env, runner, results));
   KDB_RETURN_IF_ERROR(keys.status());
   if (!fits) return ReadResult{.reply = {}, .needs_room = true};
 

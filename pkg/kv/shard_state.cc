@@ -84,6 +84,7 @@ absl::Status ShardState::Load() {
     KDB_ASSIGN_OR_RETURN(membership, raftnode::DecodeMembership(state->system.membership));
   }
   KDB_ASSIGN_OR_RETURN(state->slots, Slots::Load(engine_));
+  KDB_ASSIGN_OR_RETURN(state->ledger, Ledger::Load(engine_));
   SessionLimits limits{rules_.session_window_batches, rules_.session_window_bytes};
   KDB_ASSIGN_OR_RETURN(state->sessions, Sessions::Load(limits, engine_));
   std::string events;
@@ -96,7 +97,8 @@ absl::Status ShardState::Load() {
   membership_ = std::move(membership);
   carried_.meter.emplace(overlay_);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),
-                std::make_shared<AllCounts>(state_->slots.counts())});
+                std::make_shared<AllCounts>(state_->slots.counts()),
+                std::make_shared<LoanBook>(state_->ledger.book())});
   Publish();
   return absl::OkStatus();
 }
@@ -133,12 +135,14 @@ absl::StatusOr<std::vector<SessionInfo>> ShardState::OpenSessions() const {
 }
 
 absl::StatusOr<ShardState::SlotsView> ShardState::ReadSlots() const {
-  if (SlotsView slots = PublishedSlots(); slots.ownership != nullptr && slots.counts != nullptr) {
-    return slots;
-  }
-  KDB_ASSIGN_OR_RETURN(const Slots read, Slots::Load(*engine_.NewSnapshot()));
+  SlotsView slots = PublishedSlots();
+  if (slots.ownership != nullptr && slots.counts != nullptr && slots.loans != nullptr) return slots;
+  const std::unique_ptr<storage::Snapshot> snapshot = engine_.NewSnapshot();
+  KDB_ASSIGN_OR_RETURN(const Slots read, Slots::Load(*snapshot));
+  KDB_ASSIGN_OR_RETURN(LoanBook book, ReadLoanBook(*snapshot));
   return SlotsView{std::make_shared<Ownership>(read.ownership()),
-                   std::make_shared<AllCounts>(read.counts())};
+                   std::make_shared<AllCounts>(read.counts()),
+                   std::make_shared<LoanBook>(std::move(book))};
 }
 
 void ShardState::Publish() {

@@ -137,15 +137,18 @@ class ShardState final : public raftnode::StateMachine {
   exec::SlotSet owned() const;
   int64_t subscribers_asked_ms() const { return scripts_.subscribers_asked_ms(); }
   uint64_t undeclared_scripts() const { return scripts_.undeclared(); }
+  uint64_t whole_database_calls() const { return scripts_.whole_database(); }
 
   // Shared by the readers that use them and the apply thread that replaces them.
   using OwnershipView = std::shared_ptr<const Ownership>;
   using CountsView = std::shared_ptr<const AllCounts>;
+  using LoansView = std::shared_ptr<const LoanBook>;
   struct SlotsView {
     OwnershipView ownership;
     CountsView counts;
+    LoansView loans = nullptr;
   };
-  // For the mover. The slots as of applied_index() or later; errors are the engine's.
+  // The slots and their loans at one moment, applied_index() or later. Errors are the engine's.
   absl::StatusOr<SlotsView> ReadSlots() const;
   // Has every change up to applied_index().
   DirtyRecords& dirty() { return dirty_; }
@@ -158,6 +161,7 @@ class ShardState final : public raftnode::StateMachine {
     OwnershipView ownership;
     CountsView counts;
     int64_t committed_log_time_ms = 0;
+    exec::SlotSet lent;
     uint64_t rev = 0;
   };
 

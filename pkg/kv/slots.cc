@@ -61,6 +61,19 @@ void Slots::NoteDeletion(shard::Slot slot, uint64_t rev) {
   if (rev > records_[slot].deletion) Change(slot).deletion = rev;
 }
 
+void Slots::SetCounts(shard::Slot slot, const SlotCounts& counts) {
+  SlotRecord& record = Change(slot);
+  if (record.held()) keys_ += counts.keys - record.keys;
+  record.keys = counts.keys;
+  record.expires = counts.expires;
+  record.deletion = counts.deletion;
+}
+
+void Slots::Serve(const exec::SlotSet& slots) {
+  ownership_.owned = slots;
+  ownership_.frozen = ~slots;
+}
+
 SlotRecord& Slots::Change(shard::Slot slot) {
   SlotRecord& record = records_[slot];
   if (saves_ && !is_saved_[slot]) {

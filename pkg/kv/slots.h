@@ -43,6 +43,11 @@ class Slots final : public exec::KeyCounts {
   void RollBack();
   void ReleaseSavepoint() { saves_ = false; }
 
+  // For the end of a run or a loan. The slot may be frozen.
+  void SetCounts(shard::Slot slot, const SlotCounts& counts);
+  // For a run's copy: from now on it serves these slots, and only these. Nothing else changes.
+  void Serve(const exec::SlotSet& slots);
+
   // Every change of a slot's state goes through here. No savepoint is set.
   void Set(shard::Slot slot, const SlotRecord& record);
   // The slots that became owned since the last call.

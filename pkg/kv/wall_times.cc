@@ -7,6 +7,7 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/loan.h"
 
 namespace kdb::kv {
 namespace {
@@ -18,6 +19,24 @@ class Rewriter {
 
   // Whether anything changed. `op` may point into this object from then on.
   bool Rewrite(wire::Op& op) {
+    return wire::IsLoanOp(op, wire::kRunCommand) ? RewriteRun(op.commands[0][2])
+                                                 : RewriteCommands(op);
+  }
+
+ private:
+  bool RewriteRun(std::string_view& batch) {
+    absl::StatusOr<wire::Batch> decoded = wire::DecodeBatch(batch);
+    if (!decoded.ok()) return false;  // apply says so
+    bool changed = false;
+    wire::BatchBuilder builder;
+    for (wire::Op& op : decoded->ops) {
+      changed |= RewriteCommands(op);
+      builder.AddOp(op);
+    }
+    if (changed) batch = Own(builder.Finish(decoded->header));
+    return changed;
+  }
+  bool RewriteCommands(wire::Op& op) {
     bool changed = false;
     for (wire::CommandArgs& args : op.commands) {
       const redis::Command* command = nullptr;
@@ -35,8 +54,6 @@ class Rewriter {
     }
     return changed;
   }
-
- private:
   void AddCalendar(wire::CommandArgs& args, const redis::Command& wrapper) {
     const std::string_view name = std::exchange(args[0], wrapper.name);
     args.insert(args.begin() + 2, {name, Own(std::to_string(calendar_.right_from_ms()))});

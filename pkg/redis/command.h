@@ -40,7 +40,7 @@ enum Flag : uint32_t {
 // Facts about a command that only we need.
 enum Trait : uint32_t {
   kProxiesOnly = 1u << 0,          // no client or script can name it
-  kQuick = 1u << 1,                // a write whose work is bounded by its arguments
+  kQuick = 1u << 1,                // its work in the log is bounded by its arguments
   kQuickWithoutOptions = 1u << 2,  // the same if it has the fewest arguments
   kCreatesKey = 1u << 3,           // although it lacks kDenyOom
   kAnyGroup = 1u << 4,             // in a transaction, any shard group can run it

@@ -16,6 +16,7 @@ namespace {
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kExtendedVersion = 2;
 constexpr uint8_t kStepVersion = 3;
+constexpr uint8_t kLoanVersion = 4;
 constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
@@ -205,7 +206,9 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
   if (body_.empty()) Start();
   char* head = body_.data();
   KDB_CHECK(header.may_step || least_version_ < kStepVersion, "an op needs version 3");
-  StoreLittle(head, header.may_step ? kStepVersion : least_version_);
+  KDB_CHECK(header.may_step || !header.may_borrow, "version 4 includes version 3");
+  const uint8_t step_version = header.may_borrow ? kLoanVersion : kStepVersion;
+  StoreLittle(head, header.may_step ? step_version : least_version_);
   StoreLittle(head + kSessionAt, header.session);
   StoreLittle(head + kSeqAt, header.seq);
   StoreLittle(head + kAckBelowAt, header.ack_below);
@@ -219,18 +222,20 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version < kVersion || version > kStepVersion) {
+  if (version < kVersion || version > kLoanVersion) {
     return Malformed(fmt::format("version {} is unknown", version));
   }
   BatchHeader header;
   header.session = LoadLittle<uint64_t>(bytes.data() + kSessionAt);
   header.seq = LoadLittle<uint64_t>(bytes.data() + kSeqAt);
   header.ack_below = LoadLittle<uint64_t>(bytes.data() + kAckBelowAt);
-  header.may_step = version == kStepVersion;
+  header.may_step = version >= kStepVersion;
+  header.may_borrow = version >= kLoanVersion;
   return header;
 }
 
 uint32_t LevelOfBatch(std::string_view bytes) {
+  if (bytes.starts_with(static_cast<char>(kLoanVersion))) return kLoanLevel;
   if (bytes.starts_with(static_cast<char>(kStepVersion))) return kStepLevel;
   return bytes.starts_with(static_cast<char>(kExtendedVersion)) ? kCollectionLevel : kFirstLevel;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,8 @@ struct BatchHeader {
   uint64_t ack_below = 0;  // replies of batches below it are not needed any more
   // The proxy knows the results kUnfinished and kHeld. This is version 3, and needs kStepLevel.
   bool may_step = false;
+  // It also knows kNeeds and Result::lent. This is version 4, and needs may_step and kLoanLevel.
+  bool may_borrow = false;
 };
 
 struct Batch {
@@ -101,7 +104,7 @@ enum class ResultCode : uint8_t {
   kReply = 0,     // reply: RESP bytes in the op's version
   kMoved = 1,     // gid, epoch: the slot belongs to that group
   kNotOwner = 2,  // epoch: neither owner nor forwarding; park and refresh
-  kFrozen = 3,    // the slot is being handed over: park, then resume
+  kFrozen = 3,    // the slot is being handed over, or is lent: park, then resume
   kLate = 4,      // after not_after: not executed, and never will be
   // A read that was not done: too large to be logged, or its read batch is full. Read again.
   kByIndex = 5,
@@ -109,16 +112,17 @@ enum class ResultCode : uint8_t {
   // Not executed in this entry. All later ops of the session get kFrozen until they resume.
   kDeferred = 7,
   kPublished = 8,  // as kReply, and the op has published a message at this group
-  // After these two, the later ops of the session get kFrozen, as after kDeferred.
+  // After these three, the later ops of the session get kFrozen, as after kDeferred.
   kUnfinished = 9,  // one step was executed; reply: the cursor for the next
   kHeld = 10,       // not executed: it would change a key that is being copied
+  kNeeds = 11,      // not executed: a script or a SORT needs a slot of another group
 };
-inline constexpr ResultCode kLastResultCode = ResultCode::kHeld;
+inline constexpr ResultCode kLastResultCode = ResultCode::kNeeds;
 
 // Whether the op must be sent again, ahead of all later ops of its client.
 inline bool HoldsSession(ResultCode code) {
   return code == ResultCode::kDeferred || code == ResultCode::kUnfinished ||
-         code == ResultCode::kHeld;
+         code == ResultCode::kHeld || code == ResultCode::kNeeds;
 }
 
 struct Result {
@@ -129,6 +133,8 @@ struct Result {
   std::string_view addresses = {};  // comma-separated, of kMoved's group where known
   // For Op::reports_keys: an encoded redis::ScriptKeys. Only kReply and kPublished have it.
   std::string_view script_keys = {};
+  // For kFrozen: a slot that the op needs is lent. That ends sooner than a move.
+  std::optional<uint16_t> lent = {};
 };
 
 // What became of a batch as a whole.

@@ -21,7 +21,9 @@ constexpr size_t kResultsAt = 26;
 constexpr size_t kHeadBytes = 30;
 
 constexpr size_t kMinResultBytes = 1;
-constexpr uint8_t kHasScriptKeys = 0x80;  // in the byte of a result's code
+// These two are in the byte of a result's code.
+constexpr uint8_t kHasScriptKeys = 0x80;
+constexpr uint8_t kHasLentSlot = 0x40;
 constexpr size_t kLargeReplyBytes = 1 << 20;
 
 absl::Status Malformed(std::string_view what) {
@@ -43,6 +45,10 @@ bool IsReply(ResultCode code) {
 
 void AppendCode(const Result& result, std::string& out) {
   const auto code = static_cast<uint8_t>(result.code);
+  if (result.lent && result.code == ResultCode::kFrozen) {
+    AppendLittle(out, static_cast<uint8_t>(code | kHasLentSlot));
+    return AppendLittle(out, *result.lent);
+  }
   if (result.script_keys.empty() || !IsReply(result.code)) return AppendLittle(out, code);
   AppendLittle(out, static_cast<uint8_t>(code | kHasScriptKeys));
   AppendLengthPrefixed(out, result.script_keys);
@@ -50,8 +56,12 @@ void AppendCode(const Result& result, std::string& out) {
 
 bool ReadCode(StrictReader& in, Result* result) {
   const auto byte = in.Little<uint8_t>();
-  result->code = static_cast<ResultCode>(byte & ~kHasScriptKeys);
+  result->code = static_cast<ResultCode>(byte & ~(kHasScriptKeys | kHasLentSlot));
   if (!in.ok() || result->code > kLastResultCode) return false;
+  if ((byte & kHasLentSlot) != 0) {
+    if (result->code != ResultCode::kFrozen) return false;
+    result->lent = in.Little<uint16_t>();
+  }
   if ((byte & kHasScriptKeys) == 0) return true;
   result->script_keys = in.LengthPrefixed();
   return IsReply(result->code) && !result->script_keys.empty();
@@ -79,6 +89,7 @@ bool ReadResult(StrictReader& in, Result* result) {
     case ResultCode::kByIndex:
     case ResultCode::kDeferred:
     case ResultCode::kHeld:
+    case ResultCode::kNeeds:
       break;
   }
   return in.ok();
@@ -117,6 +128,7 @@ void BatchReplyBuilder::AddResult(const Result& result) {
     case ResultCode::kByIndex:
     case ResultCode::kDeferred:
     case ResultCode::kHeld:
+    case ResultCode::kNeeds:
       break;
   }
   ++results_;

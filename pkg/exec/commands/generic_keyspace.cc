@@ -70,15 +70,27 @@ absl::Status FlushDatabase(Environment& env, uint8_t database) {
   return absl::OkStatus();
 }
 
+// A flush also reaches slots that its op does not name. If one is lent, the op is sent again later.
+bool MeetsLoan(Environment& env, const SlotSet& slots) {
+  const SlotSet lent = slots & env.owned & env.lent;
+  if (lent.none()) return false;
+  shard::Slot slot = 0;
+  while (!lent[slot]) ++slot;
+  env.met_lent = slot;
+  env.undo = env.met_frozen = true;
+  return true;
+}
+
 // ASYNC and SYNC are the same here: range deletions are quick.
 absl::Status Flush(Call& call) {
   redis::Arguments args = call.ArgumentsFrom(1);
   if (!args.Option("ASYNC")) args.Option("SYNC");
   KDB_RETURN_IF_ERROR(args.End());
-  ++*call.env.rev;
-  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
+  if (MeetsLoan(call.env, SlotsOf(databases))) return ClientError("ERR a slot is lent");
+  ++*call.env.rev;
+  if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
     if (!databases[database]) continue;
     KDB_RETURN_IF_ERROR(FlushDatabase(call.env, database));

@@ -1,5 +1,5 @@
 // SORT and SORT_RO. The keys that BY and GET name follow the rule for a script's undeclared keys:
-// they must be in this group, and a frozen slot stops the op until the proxy sends it again.
+// a slot that is frozen, lent or another group's stops the op until the proxy sends it again.
 #include <algorithm>
 #include <bit>
 #include <cerrno>
@@ -115,9 +115,10 @@ class Sorter {
     Environment& env = call_.env;
     const shard::Slot slot = shard::SlotOf(key, env.database);
     undeclared_ |= env.declared != nullptr && !(*env.declared)[slot];
-    if (env.owned[slot]) return absl::OkStatus();
+    if (env.owned[slot] && !env.lent[slot]) return absl::OkStatus();
     env.undo = true;
-    (env.frozen[slot] ? env.met_frozen : env.met_elsewhere) = true;
+    if (env.lent[slot]) env.met_lent = slot;
+    (env.frozen[slot] || env.lent[slot] ? env.met_frozen : env.met_elsewhere) = true;
     return ClientError(
         "ERR BY or GET of SORT names a key of another shard group; nothing was written. Give the "
         "keys a common {tag}, or use a database other than 0");

@@ -43,7 +43,7 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
     *slot %= shard::kSlots;
     for (const Partition partition : PartitionsOf(*slot)) {
       if (!env.owned[*slot]) env.expiries->Found(partition, kNoExpiry);
-      if (env.expiries->of(partition) > env.now_ms) continue;
+      if (env.expiries->of(partition) > env.now_ms || env.lent[*slot]) continue;
       KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, *it, &keys));
     }
     if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;

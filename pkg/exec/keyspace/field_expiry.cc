@@ -136,6 +136,7 @@ absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t bu
     *from = static_cast<shard::Slot>((slot + 1) % shard::kSlots);
     for (const Partition partition : PartitionsOf(slot)) {
       if (!env.owned[slot]) env.expiries->FoundFields(partition, kNoExpiry);
+      if (env.lent[slot]) continue;
       if (env.expiries->of_fields(partition) > env.now_ms || used == limit) continue;
       KDB_ASSIGN_OR_RETURN(const size_t more,
                            DeleteFieldsIn(env, partition, limit - used, budget_bytes));

@@ -158,7 +158,8 @@ absl::StatusOr<bool> CollectGarbage(Environment& env, size_t pages) {
   for (shard::Slot slot = 0; slot < shard::kSlots && pages > 0; ++slot) {
     for (const Partition partition : PartitionsOf(slot)) {
       if (!env.owned[slot]) env.expiries->SetGarbage(partition, false);
-      if (env.expiries->garbage(partition)) KDB_RETURN_IF_ERROR(Collect(env, partition, &pages));
+      if (!env.expiries->garbage(partition) || env.lent[slot]) continue;
+      KDB_RETURN_IF_ERROR(Collect(env, partition, &pages));
     }
   }
   return pages == 0;

@@ -105,6 +105,8 @@ bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& 
 ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
   const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
+  if (whole[0] || whole.count() > 1) env_.scripts->CountWholeDatabase();
+  if (whole.any() && env_.borrowing != nullptr) return Reach::kSpread;
   if (whole[0]) {
     undeclared_ |= env_.declared != nullptr && !env_.declared->all();
     if (env_.frozen.any()) return Reach::kFrozen;
@@ -117,14 +119,18 @@ ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
   Reach reach = Reach::kHere;
   auto need = [&](shard::Slot slot) {
     undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
-    if (env_.owned[slot]) return;
-    reach = std::max(reach, env_.frozen[slot] ? Reach::kFrozen : Reach::kElsewhere);
+    if (env_.owned[slot] && !env_.lent[slot]) return;
+    if (env_.lent[slot]) env_.met_lent = slot;
+    const bool waits = env_.frozen[slot] || env_.lent[slot];
+    reach = std::max(reach, waits ? Reach::kFrozen : Reach::kElsewhere);
   };
   ForEachSlot(env_, command, args, &positions_, need);
   for (uint8_t database = 1; whole.any() && database < redis::kDatabases; ++database) {
     if (whole[database]) need(shard::SlotOfDatabase(database));
   }
-  return reach;
+  // No loan brings a whole database.
+  const bool spread = whole.any() && reach == Reach::kElsewhere && env_.level >= kLoanLevel;
+  return spread ? Reach::kSpread : reach;
 }
 
 void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
@@ -133,6 +139,7 @@ void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   env_.undo = true;
   env_.met_frozen = stopped_by_ == Reach::kFrozen;
   env_.met_copy = stopped_by_ == Reach::kCopied;
+  env_.met_elsewhere = stopped_by_ == Reach::kElsewhere;
   env_.defers = stopped_by_ == Reach::kNextEntry;
   reply.Rewind(reply_begin);
   if (stopped_by_ == Reach::kSpread) {
@@ -216,7 +223,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
   env_.max_work = outer_work;
   env_.metered = false;
-  if (env_.met_copy ||
+  if (env_.met_copy || env_.met_lent ||
       (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere))) {
     stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
     if (env_.met_copy) stopped_by_ = Reach::kCopied;

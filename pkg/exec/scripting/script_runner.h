@@ -42,9 +42,12 @@ class ScriptRunner {
   void NoteSubscribersAsked(int64_t now_ms) { subscribers_asked_ms_ = now_ms; }
   int64_t subscribers_asked_ms() const { return subscribers_asked_ms_; }
 
-  // Counts scripts that used a slot which their op did not name. A move may break those.
+  // Counts scripts that used a slot which their op did not name.
   void CountUndeclared() { undeclared_.fetch_add(1, std::memory_order_relaxed); }
   uint64_t undeclared() const { return undeclared_.load(std::memory_order_relaxed); }
+  // Counts scripts' calls of KEYS, FLUSHDB and the like that would fail with several groups.
+  void CountWholeDatabase() { whole_database_.fetch_add(1, std::memory_order_relaxed); }
+  uint64_t whole_database() const { return whole_database_.load(std::memory_order_relaxed); }
 
   // An interpreter for one script, which comes back by itself.
   class Lease {
@@ -74,6 +77,7 @@ class ScriptRunner {
 
   const script::Limits limits_;
   std::atomic<uint64_t> undeclared_ = 0;
+  std::atomic<uint64_t> whole_database_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;
   Mutex mu_;
   std::map<std::string, Compiled, std::less<>> scripts_ ABSL_GUARDED_BY(mu_);  // by digest

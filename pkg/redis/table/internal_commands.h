@@ -27,6 +27,7 @@ inline constexpr Command kKdbWatch =
     kInternal.Read("kdb.watch", -2, Keys(1, -1, kRO))
         .Level(kTransactionLevel)
         .Fast()
+        .Routed(Route::kSplitKeys, Merge::kInKeyOrder)
         .Doc("", "key [key ...]", "The versions of keys that a client watches");
 
 // EXPIRETIME or PEXPIRETIME in a transaction that is logged while log time is ahead of the clocks:

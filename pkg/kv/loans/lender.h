@@ -1,0 +1,52 @@
+// Executes the ops of loans, except for runs: a lender's part, and a home's part in settling.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/kv/entry_executor.h"
+#include "pkg/storage/overlay.h"
+#include "pkg/wire/loan.h"
+
+namespace kdb::kv {
+
+// Not thread-safe. It trusts no op: a bad one is answered kMalformed, and changes nothing.
+class Lender {
+ public:
+  // The reply to a lend is stored, so its records end here. One more key may follow.
+  static constexpr size_t kMaxLentBytes = 256 << 10;
+  static constexpr size_t kMaxFetchedBytes = 2 << 20;
+
+  // `state` and `overlay` outlive it.
+  Lender(uint64_t gid, GroupState& state, storage::Overlay& overlay)
+      : gid_(gid), state_(state), overlay_(overlay) {}
+
+  // Takes an encoded wire::LoanOp, and returns a wire::LoanAnswer. An error is the engine's.
+  // `spent`: the entry's budget is used up, so the answer carries no records.
+  absl::StatusOr<std::string> Execute(std::string_view bytes, bool spent = false);
+
+ private:
+  absl::StatusOr<std::string> Lend(const wire::LoanOp& op, const exec::SlotSet& slots,
+                                   size_t max_bytes);
+  wire::LoanCode Return(const wire::LoanOp& op);
+  bool ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent);
+  absl::StatusOr<std::string> Ask(const wire::LoanOp& op);
+  int64_t now_ms() const { return state_.system.log_time_ms; }
+
+  const uint64_t gid_;
+  GroupState& state_;
+  storage::Overlay& overlay_;
+};
+
+// Answers the argument of kdb.fetch from a snapshot, as Lender::Execute does.
+absl::StatusOr<std::string> Fetch(uint64_t gid, const storage::Reader& snapshot,
+                                  std::string_view bytes);
+
+// Lists those of `slots` that the group does not hold.
+std::vector<wire::MovedSlot> MovedSlots(const Slots& state, const exec::SlotSet& slots);
+// Lists those of `slots` that are frozen or lent.
+std::vector<uint16_t> BusySlots(const GroupState& state, const exec::SlotSet& slots);
+
+}  // namespace kdb::kv

@@ -1,0 +1,31 @@
+// What lenders and homes need to know about the records that pass between them.
+#pragma once
+
+#include <string_view>
+
+#include "pkg/exec/keyspace/encoding.h"
+#include "pkg/exec/keyspace/expiry_bounds.h"
+#include "pkg/kv/slots.h"
+#include "pkg/wire/import.h"
+#include "pkg/wire/loan.h"
+
+namespace kdb::kv {
+
+// Whether the key belongs to a slot's data, and has the length of its kind.
+bool IsRecordKey(std::string_view key);
+// Whether it is the put or the deletion of such a key, and a put's value can be decoded.
+bool IsSound(const wire::Change& change);
+// Whether the want's key lies in the slot and the database that it names.
+bool IsValid(const wire::Want& want);
+
+inline exec::Partition PartitionOfRecord(std::string_view key) {
+  return {exec::SlotOfRecord(key), exec::DatabaseOfRecord(key)};
+}
+
+// Tells the expiry step about a record that was put without a command.
+void LowerBounds(std::string_view key, exec::ExpiryBounds& bounds);
+
+wire::SlotTotals TotalsOf(const Slots& slots, shard::Slot slot);
+void SetTotals(const wire::SlotTotals& totals, Slots& slots);
+
+}  // namespace kdb::kv

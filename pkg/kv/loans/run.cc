@@ -1,0 +1,338 @@
+#include "pkg/kv/loans/run.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "pkg/base/mutant.h"
+#include "pkg/base/random.h"
+#include "pkg/base/status.h"
+#include "pkg/exec/budget.h"
+#include "pkg/exec/outbox.h"
+#include "pkg/kv/growth.h"
+#include "pkg/kv/loans/borrowed_reader.h"
+#include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/records.h"
+#include "pkg/redis/runs_script.h"
+
+namespace kdb::kv {
+namespace {
+
+using wire::LoanCode;
+
+// A run lifts the log time of all of its groups, so one wrong clock must not spread.
+constexpr int64_t kMaxSkewMs = 1000;
+
+std::string RunAnswerOf(LoanCode code) {
+  return wire::EncodeLoanMessage(wire::RunAnswer{.code = code});
+}
+
+// Shows an overlay's changes to a function. `is_new`: the records below the overlay lack the key.
+class ChangeVisitor final : public storage::WriteBatch {
+ public:
+  using Visit = absl::FunctionRef<void(const wire::Change& change, bool is_new)>;
+  static void ForEach(const storage::Overlay& overlay, Visit visit) {
+    ChangeVisitor visitor(visit);
+    overlay.AddTo(visitor);
+  }
+
+  void Put(std::string_view key, std::string_view value) override {
+    visit_({.key = key, .value = value}, false);
+  }
+  void Insert(std::string_view key, std::string_view value) override {
+    visit_({.key = key, .value = value}, true);
+  }
+  void Delete(std::string_view key) override { visit_({wire::Change::Kind::kDelete, key}, false); }
+  void DeleteRange(std::string_view begin, std::string_view end) override {
+    visit_({wire::Change::Kind::kDeleteRange, begin, end}, false);
+  }
+  void Clear() override {}
+  size_t bytes() const override { return 0; }
+  size_t count() const override { return 0; }
+
+ private:
+  explicit ChangeVisitor(Visit visit) : visit_(visit) {}
+  Visit visit_;
+};
+
+bool UsesUnnamedKeys(const wire::Op& op, uint32_t level) {
+  return std::ranges::any_of(op.commands, [level](const wire::CommandArgs& args) {
+    const redis::Command* command = redis::FindCommand(args[0]);
+    return command != nullptr && command->level <= level && redis::UsesUnnamedKeys(*command);
+  });
+}
+
+// The ops work on copies: an overlay, the slots' counts, the bounds of expiry and rev. So a run
+// that does not commit only has to take back its messages.
+class RunExecutor {
+ public:
+  RunExecutor(const EntryExecutor::Parts& parts, const wire::Run& run, exec::Environment& entry)
+      : parts_(parts), state_(parts.state), run_(run), entry_(entry) {}
+
+  absl::StatusOr<std::string> Execute(wire::Batch& batch, const exec::SlotSet& named);
+
+ private:
+  struct Borrowed {
+    uint64_t lender = 0;
+    wire::SlotTotals totals;
+  };
+
+  LoanCode Admit(const exec::SlotSet& named);
+  LoanCode Unpack(std::string_view bytes);
+  LoanCode TakeLoan(const wire::Parcel& parcel);
+  absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
+  bool LacksRoom(const wire::Op& op) const;
+  std::string Hold(const exec::SlotSet& named);
+  // Fills outcomes_.
+  LoanCode SortChanges();
+  void KeepOwnChanges();
+  std::string Commit(std::string_view results);
+
+  const EntryExecutor::Parts& parts_;
+  GroupState& state_;
+  const wire::Run& run_;
+  exec::Environment& entry_;
+  const exec::SlotSet held_ = state_.slots.ownership().owned | state_.slots.ownership().frozen;
+  const exec::SlotSet on_hold_ = state_.ledger.SlotsOf(run_.id);  // since an earlier run
+
+  BorrowedReader reader_{parts_.overlay, held_};
+  storage::Overlay overlay_{reader_};
+  Slots slots_ = state_.slots;
+  exec::ExpiryBounds expiries_;
+  uint64_t rev_ = state_.system.rev;
+  int64_t now_ms_ = state_.system.log_time_ms;
+  size_t published_bytes_ = 0;
+
+  std::map<shard::Slot, Borrowed> borrowed_;
+  exec::SlotSet full_;                        // slots of lenders without room
+  std::map<uint64_t, std::string> outcomes_;  // by lender
+};
+
+absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec::SlotSet& named) {
+  if (const LoanCode code = Admit(named); code != LoanCode::kDone) {
+    wire::RunAnswer refusal{.code = code, .moved = MovedSlots(state_.slots, named)};
+    if (code == LoanCode::kBusy) refusal.busy = BusySlots(state_, named & ~on_hold_);
+    return wire::EncodeLoanMessage(refusal);
+  }
+  const size_t messages = parts_.outbox.size();
+  wire::BatchReplyBuilder results;
+  const absl::Status status = RunOps(batch, results);
+  KDB_RETURN_IF_ERROR(reader_.home_status());
+  const bool needs = reader_.missed() && !KDB_MUTANT(miss_commits);
+  // Any other error comes from borrowed records that do not fit together.
+  LoanCode code = status.ok() ? LoanCode::kDone : LoanCode::kMalformed;
+  if (!needs && status.ok()) code = SortChanges();
+  if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
+  if (!KDB_MUTANT(needs_publishes)) parts_.outbox.Rewind(messages);
+  return needs ? Hold(named) : RunAnswerOf(code);
+}
+
+// A backup reads only groups with slots, and a retired home means "aborted". So a group takes no
+// decision while its last slots are leaving.
+LoanCode RunExecutor::Admit(const exec::SlotSet& named) {
+  Ledger& ledger = state_.ledger;
+  const Ownership& ownership = state_.slots.ownership();
+  if (now_ms_ > run_.id.deadline_ms && !KDB_MUTANT(late_run_commits)) return LoanCode::kGone;
+  if (ledger.book().decisions.contains(run_.id)) return LoanCode::kMalformed;
+  if ((named & ~held_).any() || ownership.owned.none()) return LoanCode::kMoved;
+  const exec::SlotSet added = named & ~on_hold_;
+  if ((added & ownership.frozen).any()) return LoanCode::kBusy;
+  if ((added & ledger.lent()).any() || ledger.MustYield(run_.claimant, added, now_ms_)) {
+    if (on_hold_.none()) ledger.Claim(run_.claimant, added, now_ms_, parts_.overlay);
+    return LoanCode::kBusy;
+  }
+  ledger.Release(run_.claimant.id, exec::SlotSet().set(), now_ms_, parts_.overlay);
+  for (const std::string_view parcel : run_.parcels) {
+    if (const LoanCode code = Unpack(parcel); code != LoanCode::kDone) return code;
+  }
+  slots_.Serve(~ownership.frozen | on_hold_);
+  return LoanCode::kDone;
+}
+
+LoanCode RunExecutor::Unpack(std::string_view bytes) {
+  const auto parcel = wire::DecodeLoanMessage<wire::Parcel>(bytes);
+  if (!parcel.ok() || parcel->id != run_.id || parcel->lender >= run_.id.home) {
+    return LoanCode::kMalformed;
+  }
+  if (!parcel->slots.empty()) {
+    if (const LoanCode code = TakeLoan(*parcel); code != LoanCode::kDone) return code;
+  }
+  const auto records = wire::DecodeChanges(parcel->records);
+  if (!records.ok()) return LoanCode::kMalformed;
+  for (const wire::Change& record : *records) {
+    if (!IsSound(record)) return LoanCode::kMalformed;
+    const auto slot = borrowed_.find(exec::SlotOfRecord(record.key));
+    if (slot == borrowed_.end() || slot->second.lender != parcel->lender) {
+      return LoanCode::kMalformed;
+    }
+    reader_.Add(record);
+  }
+  return LoanCode::kDone;
+}
+
+// The lender answered during the attempt, so at most `patience_ms` ago.
+LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
+  if (parcel.level != state_.system.apply_level) return LoanCode::kLevel;
+  const int64_t ahead_ms = parcel.log_time_ms - state_.system.log_time_ms;
+  if (ahead_ms > kMaxSkewMs || -ahead_ms - kMaxSkewMs > run_.patience_ms) return LoanCode::kSkew;
+  if (!KDB_MUTANT(run_keeps_rev)) rev_ = std::max(rev_, parcel.rev);
+  now_ms_ = std::max(now_ms_, parcel.log_time_ms);
+  for (const wire::SlotTotals& totals : parcel.slots) {
+    if (totals.slot >= shard::kSlots || held_[totals.slot]) return LoanCode::kMalformed;
+    borrowed_[totals.slot] = {parcel.lender, totals};
+    SetTotals(totals, slots_);
+    full_[totals.slot] = parcel.no_room;
+  }
+  outcomes_.try_emplace(parcel.lender);
+  return LoanCode::kDone;
+}
+
+// The ops keep their order as in a session: after one that is not executed, those that may share a
+// slot with it are not executed either.
+absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results) {
+  const storage::Overlay::Meter meter(overlay_);
+  exec::Borrowing borrowing;
+  exec::Environment env{.reader = overlay_,
+                        .writer = &overlay_,
+                        .hash_seed = entry_.hash_seed,
+                        .owned = slots_.ownership().owned,
+                        .lent = (state_.ledger.lent() & ~on_hold_) | *ToSlotSet(run_.barred),
+                        .borrowing = &borrowing,
+                        .counts = slots_,
+                        .limits = parts_.rules.limits,
+                        .max_op_bytes = entry_.max_op_bytes,
+                        .now_ms = now_ms_,
+                        .calendar = entry_.calendar,
+                        .rev = &rev_,
+                        .level = entry_.level,
+                        .expiries = &expiries_,
+                        .outbox = &parts_.outbox,
+                        .scripts = &parts_.scripts,
+                        .subscribers = entry_.subscribers};
+  RefusedSlots refused;
+  ResultCounts counts = {};
+  OpRunner runner(slots_.ownership(), env, counts,
+                  {.slots = &slots_, .max_written_bytes = wire::kMaxRunBytes, .refused = &refused});
+  runner.AllowBorrowing();
+  results.Start(0, 0, now_ms_);
+  for (size_t i = 0; i < batch.ops.size(); ++i) {
+    const bool spent = entry_.usage.steps >= parts_.rules.batch_budget_steps ||
+                       results.bytes() + exec::BatchBytes(env) >= parts_.rules.batch_budget_bytes;
+    if (spent && i > 0) {
+      runner.Defer(results);
+      continue;
+    }
+    wire::Op& op = batch.ops[i];
+    op.may_defer = true;
+    op.resume = op.bounded_reply = false;
+    reader_.BeginOp(i);
+    op.no_room = LacksRoom(op);
+    borrowing.random_seed = Random(run_.id.low + i).Next();
+    const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results);
+    entry_.usage.steps += env.usage.steps;
+    KDB_RETURN_IF_ERROR(status);
+  }
+  published_bytes_ = env.usage.published_bytes;
+  return absl::OkStatus();
+}
+
+bool RunExecutor::LacksRoom(const wire::Op& op) const {
+  auto is_full = [this](uint16_t slot) { return slot < shard::kSlots && full_[slot]; };
+  const bool full = run_.no_room || std::ranges::any_of(op.slots, is_full) ||
+                    (full_.any() && UsesUnnamedKeys(op, entry_.level));
+  return full && MayGrow(op, overlay_, entry_.level);
+}
+
+// Without the hold, a counter or a queue here would move on, and the next run would need other
+// keys. Slots that no op names are held only if nobody waits for them.
+std::string RunExecutor::Hold(const exec::SlotSet& named) {
+  Ledger& ledger = state_.ledger;
+  const int64_t now_ms = state_.system.log_time_ms;
+  exec::SlotSet slots = reader_.touched() & ~ledger.lent() & state_.slots.ownership().owned;
+  if (ledger.MustYield(run_.claimant, slots, now_ms)) slots.reset();
+  if (!KDB_MUTANT(home_not_held)) ledger.Lend(run_.id, slots | named, now_ms, parts_.overlay);
+  return wire::EncodeLoanMessage(
+      wire::RunAnswer{.code = LoanCode::kNeeds, .misses = reader_.TakeMisses()});
+}
+
+LoanCode RunExecutor::SortChanges() {
+  std::map<uint64_t, wire::ChangesBuilder> changes;
+  bool allowed = true;
+  size_t bytes = 0;
+  ChangeVisitor::ForEach(overlay_, [&](const wire::Change& change, bool /*is_new*/) {
+    const shard::Slot slot = exec::SlotOfRecord(change.key);
+    allowed &= change.kind != wire::Change::Kind::kDeleteRange;
+    if (slot >= shard::kSlots || held_[slot]) return;
+    const auto borrowed = borrowed_.find(slot);
+    // The lender would refuse any other change, and its loan would never end.
+    allowed &= borrowed != borrowed_.end() && IsSound(change);
+    bytes += change.key.size() + change.value.size();
+    if (allowed && bytes <= wire::kMaxRunBytes) changes[borrowed->second.lender].Add(change);
+  });
+  if (!allowed) return LoanCode::kMalformed;
+  if (bytes > wire::kMaxRunBytes) return LoanCode::kTooLarge;
+  for (auto& [lender, encoded] : outcomes_) {
+    const std::string records = changes[lender].Finish();
+    wire::Outcome outcome{.id = run_.id, .rev = rev_, .log_time_ms = now_ms_, .changes = records};
+    for (const auto& [slot, borrowed] : borrowed_) {
+      const wire::SlotTotals totals = TotalsOf(slots_, slot);
+      if (borrowed.lender == lender && totals != borrowed.totals) outcome.slots.push_back(totals);
+    }
+    encoded = wire::EncodeLoanMessage(outcome);
+  }
+  return LoanCode::kDone;
+}
+
+void RunExecutor::KeepOwnChanges() {
+  storage::Overlay& home = parts_.overlay;
+  ChangeVisitor::ForEach(overlay_, [&](const wire::Change& change, bool is_new) {
+    const shard::Slot slot = exec::SlotOfRecord(change.key);
+    if (slot < shard::kSlots && !held_[slot] && !KDB_MUTANT(run_keeps_borrowed_changes)) return;
+    if (change.kind == wire::Change::Kind::kDelete) return home.Delete(change.key);
+    is_new ? home.Insert(change.key, change.value) : home.Put(change.key, change.value);
+    if (slot < shard::kSlots) LowerBounds(change.key, state_.expiries);
+  });
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (!held_[slot]) continue;
+    const wire::SlotTotals totals = TotalsOf(slots_, slot);
+    if (totals != TotalsOf(state_.slots, slot)) SetTotals(totals, state_.slots);
+  }
+}
+
+std::string RunExecutor::Commit(std::string_view results) {
+  KeepOwnChanges();
+  overlay_.Clear();
+  state_.system.rev = rev_;
+  state_.system.log_time_ms = now_ms_;
+  entry_.usage.published_bytes += published_bytes_;
+  wire::RunAnswer answer{.results = results};
+  for (const auto& [lender, outcome] : outcomes_) answer.outcomes.push_back({lender, outcome});
+  state_.ledger.EndLoan(run_.id, parts_.overlay);
+  if (!answer.outcomes.empty()) {
+    state_.ledger.Decide(run_.id, answer.outcomes, now_ms_, parts_.overlay);
+  }
+  return wire::EncodeLoanMessage(answer);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::string_view run,
+                                       std::string_view batch, exec::Environment& entry) {
+  entry.usage.steps = 0;
+  const auto header = wire::DecodeLoanMessage<wire::Run>(run);
+  auto ops = wire::DecodeBatch(batch);
+  const std::optional<exec::SlotSet> named = header.ok() ? ToSlotSet(header->slots) : std::nullopt;
+  if (!named || !ToSlotSet(header->barred) || !ops.ok() || header->id.home != parts.group.gid) {
+    return RunAnswerOf(LoanCode::kMalformed);
+  }
+  size_t bytes = batch.size();
+  for (const std::string_view parcel : header->parcels) bytes += parcel.size();
+  if (bytes > wire::kMaxRunBytes) return RunAnswerOf(LoanCode::kTooLarge);
+  // Its copy of the slots is too large for a stack.
+  return std::make_unique<RunExecutor>(parts, *header, entry)->Execute(*ops, *named);
+}
+
+}  // namespace kdb::kv

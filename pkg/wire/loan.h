@@ -1,0 +1,171 @@
+// The messages of ops across shard groups: one group runs the op, and borrows the others' slots.
+// FORMAT.md has the bytes, and pkg/rounds/README.md the protocol.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/wire/batch.h"
+
+namespace kdb::wire {
+
+// Each travels as an op without slots. Its result's reply is the encoded answer, not RESP.
+inline constexpr std::string_view kLoanCommand = "kdb.loan";    // LoanOp; LoanAnswer
+inline constexpr std::string_view kFetchCommand = "kdb.fetch";  // a read: LoanOp; LoanAnswer
+inline constexpr std::string_view kRunCommand = "kdb.run";      // Run, then a Batch; RunAnswer
+
+// Limits the commands and parcels of a run, and also its changes. Op-memory may be lower.
+inline constexpr size_t kMaxRunBytes = 32 << 20;
+
+// Names one attempt of a round.
+struct LoanId {
+  uint64_t home = 0;        // the group that runs it
+  int64_t deadline_ms = 0;  // in the home's log time; it never runs later
+  uint64_t high = 0;        // these two are random
+  uint64_t low = 0;
+
+  friend auto operator<=>(const LoanId&, const LoanId&) = default;
+};
+
+// Waits for lent slots. The earliest deadline goes first.
+struct Claimant {
+  uint64_t id = 0;          // a session, or a random number; 0: it claims nothing
+  int64_t deadline_ms = 0;  // of its oldest client, in the log time of the group that gets it
+};
+
+// Something that the home needs from a lender.
+struct Want {
+  uint16_t slot = 0;
+  uint8_t database = 0;
+  bool is_record = false;  // `key` is the engine's, and comes from a Miss; else it is a user's key
+  std::string_view key = {};
+};
+
+struct SlotTotals {
+  uint16_t slot = 0;
+  uint64_t keys = 0;
+  uint64_t expires = 0;
+  uint64_t deletion = 0;  // the newest rev of a deletion
+
+  friend bool operator==(const SlotTotals&, const SlotTotals&) = default;
+};
+
+// Records on their way from a lender to the home. Proxies pass it on as bytes.
+struct Parcel {
+  LoanId id;
+  uint64_t lender = 0;
+  uint32_t level = 0;  // the lender's; these four and `slots` are empty in the answer to a fetch
+  uint64_t rev = 0;
+  int64_t log_time_ms = 0;
+  bool no_room = false;  // its disks are nearly full
+  std::vector<SlotTotals> slots = {};
+  std::string_view records = {};  // as ChangesBuilder encodes them; a deletion means "absent"
+};
+
+// What a committed run has done to one lender's slots. Proxies pass it on as bytes.
+struct Outcome {
+  LoanId id;
+  uint64_t rev = 0;  // the lender's rev and log time become at least these
+  int64_t log_time_ms = 0;
+  std::vector<SlotTotals> slots = {};  // those whose totals have changed
+  std::string_view changes = {};       // as ChangesBuilder encodes them, without ranges
+};
+
+enum class LoanKind : uint8_t {
+  kLend = 1,     // id, claimant, slots, wants: begins or extends a loan
+  kFetch = 2,    // id, wants: more records of a loan; only with kFetchCommand
+  kReturn = 3,   // id, outcome: ends the loan; without an outcome it changes nothing
+  kAsk = 4,      // id, lender: at the home, for that lender's outcome
+  kForget = 5,   // settled: at the home; every lender has answered its return
+  kClaim = 6,    // claimant, slots: for a read, which is not in the log itself
+  kRelease = 7,  // claimant, slots: ends those claims
+};
+
+struct LoanOp {
+  LoanKind kind = LoanKind::kForget;
+  LoanId id = {};
+  Claimant claimant = {};
+  bool no_room = false;  // the lender's leader sets it before the log
+  uint64_t lender = 0;
+  std::vector<uint16_t> slots = {};
+  std::vector<Want> wants = {};
+  std::string_view outcome = {};  // an encoded Outcome
+  std::vector<LoanId> settled = {};
+};
+
+// Any code but kDone and kNeeds means that nothing has changed, except for claims.
+enum class LoanCode : uint8_t {
+  kDone = 0,
+  kBusy = 1,       // a slot is frozen, lent or claimed; for kAsk: no verdict yet
+  kMoved = 2,      // `moved` lists slots that are not here; a home may also have no slot at all
+  kGone = 3,       // the run is late, the loan has ended, or for kAsk: the attempt is aborted
+  kMalformed = 4,  // also a parcel or an outcome with a wrong checksum or a damaged record
+  kNeeds = 5,      // the run lacks records. The home holds its slots for the next run
+  kTooLarge = 6,   // the run's input or its changes pass the limit
+  kLevel = 7,      // a lender has another apply level than the home
+  kSkew = 8,       // a lender's log time is more than a second from the home's
+};
+
+struct MovedSlot {
+  uint16_t slot = 0;
+  uint64_t gid = 0;  // 0: the group does not know where it is
+  uint64_t epoch = 0;
+};
+
+struct LoanAnswer {
+  LoanCode code = LoanCode::kDone;
+  std::vector<MovedSlot> moved = {};
+  uint64_t served = 0;              // the parcel answers this many wants from the front
+  std::string_view body = {};       // an encoded Parcel; for kAsk an encoded Outcome
+  std::vector<uint16_t> busy = {};  // kBusy: the slots that are frozen or lent
+};
+
+struct Run {
+  LoanId id = {};
+  Claimant claimant = {};
+  int64_t patience_ms = 0;           // the attempt began at most this long before its deadline
+  bool no_room = false;              // the home's leader sets it before the log
+  std::vector<uint16_t> slots = {};  // the home's
+  std::vector<std::string_view> parcels = {};
+  std::vector<uint16_t> barred = {};  // the ops find these slots lent
+};
+
+struct Miss {
+  uint64_t op = 0;  // its place in the run's batch
+  Want want = {};
+};
+
+struct LenderOutcome {
+  uint64_t lender = 0;
+  std::string_view outcome = {};
+};
+
+struct RunAnswer {
+  LoanCode code = LoanCode::kDone;
+  std::vector<MovedSlot> moved = {};
+  std::vector<Miss> misses = {};             // kNeeds
+  std::string_view results = {};             // kDone: a BatchReply with one result for each op
+  std::vector<LenderOutcome> outcomes = {};  // kDone: one for each lender
+  std::vector<uint16_t> busy = {};           // as in LoanAnswer
+};
+
+// For the six messages above: Parcel, Outcome, LoanOp, LoanAnswer, Run and RunAnswer. The bytes
+// never begin with '-', so a reply that does is the router's error.
+template <typename Message>
+std::string EncodeLoanMessage(const Message& message);
+// Views point into `bytes`. INVALID_ARGUMENT: no encoder wrote this, or the checksum is wrong.
+template <typename Message>
+absl::StatusOr<Message> DecodeLoanMessage(std::string_view bytes);
+
+// Whether the op has the shape of one of the three commands.
+inline bool IsLoanOp(const Op& op, std::string_view command) {
+  return op.slots.empty() && op.kind == OpKind::kSingle && op.commands.size() == 1 &&
+         op.commands[0][0] == command && op.commands[0].size() == (command == kRunCommand ? 3 : 2);
+}
+
+}  // namespace kdb::wire
