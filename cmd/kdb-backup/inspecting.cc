@@ -31,8 +31,8 @@ absl::Status ListCluster(backup::Repository& repository) {
   Print(stdout, "restorable:\n{}", backup::DescribeWindows(windows));
   if (const auto with_stale = backup::WindowsOf(inventory, true); with_stale != windows) {
     Print(stdout,
-          "with --allow-stale, which takes an older state of groups that did not answer, and "
-          "marks from a wrong clock:\n{}",
+          "with --allow-stale, which takes an older state of groups that did not answer "
+          "(perhaps half of a transaction), and marks from a wrong clock:\n{}",
           backup::DescribeWindows(with_stale));
   }
   return absl::OkStatus();
@@ -62,8 +62,8 @@ absl::Status VerifyDeeply(Invocation& run, backup::Repository& repository,
 }
 
 void PrintFinding(const backup::Finding& finding) {
-  Print(stdout, "{} {} in group {}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
-        fmt::join(finding.groups, ", "),
+  Print(stdout, "{} {} in group {}{}; {}\n", backup::FormatTime(finding.time_ms), finding.text,
+        fmt::join(finding.groups, ", "), finding.unsure ? " (perhaps not executed)" : "",
         finding.before_ms
             ? fmt::format("before it: {}--at {}", finding.untimed ? "--allow-stale " : "",
                           backup::FormatTime(*finding.before_ms))

@@ -129,7 +129,7 @@ class Verbs {
         ->excludes(backup);
     app.add_flag("--allow-stale", flags_.allow_stale,
                  "Accept an older state of groups that did not answer at that time, and marks "
-                 "from a wrong clock")
+                 "from a wrong clock. An older state may have half of a transaction across groups")
         ->envname("KDB_ALLOW_STALE");
     app.add_flag("--allow-mismatch", flags_.allow_mismatch,
                  "Accept a replay that ends in another state than the servers had")

@@ -11,6 +11,7 @@
 #include "cmd/kdb-backup/removed_on_signal.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
 #include "pkg/backup/restore/restore.h"
 #include "pkg/backup/time_text.h"
@@ -90,11 +91,11 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
              .drop_field_expiry = drop,
              .rewrite_start = [&](std::string_view bytes) { return file.WriteAt(0, bytes); }});
   writer = &rdb;
-  for (const backup::GroupPoint& group : point.groups) {
-    KDB_ASSIGN_OR_RETURN(const auto replayed,
-                         backup::ReplayedGroup::Replay(repository, point, group, replay));
-    KDB_RETURN_IF_ERROR(rdb.AddSlots(replayed->engine(), group.slots));
-  }
+  auto add = [&rdb](const backup::GroupPoint&, const backup::ReplayedGroup& state,
+                    std::span<const shard::Slot> slots) {
+    return rdb.AddSlots(state.engine(), slots);
+  };
+  KDB_RETURN_IF_ERROR(backup::ReplayPoint(repository, point, replay, add));
   KDB_RETURN_IF_ERROR(rdb.Finish());
   KDB_RETURN_IF_ERROR(file.Sync());
   if (rdb.expiring_fields() > 0 && (drop || run.flags().server != "eraftkdb")) {

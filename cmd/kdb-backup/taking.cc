@@ -106,6 +106,7 @@ class ArchiveThreads {
     patient_store_.StopWaiting();
     marks_.reset();
     MarkStep();
+    for (int i = 1; i < kLastMarkTries && archiver_.missed_mark(); ++i) MarkStep();
     if (!archiver_.HasWaitingMarks()) repository_.Cancel();
     first_upload_.join();
     uploads_.reset();
@@ -119,6 +120,7 @@ class ArchiveThreads {
   }
 
  private:
+  static constexpr int kLastMarkTries = 6;  // the last one has the longest hold
   static constexpr seconds kKeepLogEvery{5};
   static constexpr seconds kLongestBackoff{3600};
   static constexpr seconds kPruneEvery{3600};

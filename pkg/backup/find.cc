@@ -13,6 +13,7 @@
 #include "pkg/backup/marks.h"
 #include "pkg/backup/recent_log.h"
 #include "pkg/backup/requests.h"
+#include "pkg/backup/run_history.h"
 #include "pkg/backup/stored_log.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/entry.h"
@@ -33,6 +34,8 @@ struct Hit {
   uint64_t index = 0;
   int64_t time_ms = 0;
   std::string text;
+  std::optional<wire::LoanId> attempt = {};  // of the run that has the command
+  bool unsure = false;
 };
 using Hits = std::vector<Hit>;  // of one command, oldest first
 
@@ -48,14 +51,12 @@ std::string DatabaseNote(std::string_view name, int database) {
   return " (database " + std::to_string(database) + ")";
 }
 
-// Returns the text of the entry's first command that matches.
-std::optional<std::string> MatchEntry(const kv::DecodedEntry& entry, const FindOptions& options) {
-  const std::optional<wire::Batch> batch = BatchOf(entry);
-  if (!batch) return std::nullopt;
+// Returns the text of the batch's first command that matches.
+std::optional<std::string> MatchBatch(const wire::Batch& batch, const FindOptions& options) {
   auto matches = [&](std::string_view argument) {
     return redis::GlobMatch(options.argument, argument);
   };
-  for (const wire::Op& op : batch->ops) {
+  for (const wire::Op& op : batch.ops) {
     if (!op.cursor.empty()) continue;  // a later step of a command
     for (size_t i = 0; i < op.commands.size(); ++i) {
       const wire::CommandArgs& args = op.commands[i];
@@ -142,6 +143,7 @@ absl::StatusOr<Finding> FindingOf(Repository& repository, const Inventory& inven
   Finding finding;
   finding.time_ms = parts[0].time_ms;
   finding.text = parts[0].text;
+  finding.unsure = std::ranges::all_of(parts, &Hit::unsure);
   for (const Hit& hit : parts) finding.groups.push_back(hit.gid);
   std::ranges::sort(finding.groups);
   KDB_RETURN_IF_ERROR(PlaceAmongMarks(repository, inventory, parts, finding));
@@ -188,6 +190,7 @@ class LogSearch {
     size_t searched = 0;
     int64_t reached_ms = INT64_MAX;                       // no entry that is left is later
     std::vector<std::pair<uint64_t, int64_t>> hits = {};  // index and time
+    RunHistory runs = {};
   };
 
   absl::Status ListLogs() {
@@ -235,15 +238,48 @@ class LogSearch {
       const absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
       if (!decoded.ok()) continue;
       log.reached_ms = decoded->leader_time_ms;
-      if (decoded->leader_time_ms < options_.since_ms) continue;
-      std::optional<std::string> text = MatchEntry(*decoded, options_);
-      const std::pair<uint64_t, int64_t> place(entry.index(), decoded->leader_time_ms);
-      // Segments may overlap.
-      if (!text || std::ranges::find(log.hits, place) != log.hits.end()) continue;
-      log.hits.push_back(place);
-      open_.push_back({span.timeline, log.gid, place.first, place.second, *std::move(text)});
+      log.runs.Reach(log.reached_ms);
+      if (log.reached_ms < options_.since_ms) continue;
+      const std::optional<wire::Batch> batch = BatchOf(*decoded);
+      if (batch)
+        SearchBatch(log, *batch, {span.timeline, log.gid, entry.index(), log.reached_ms, {}});
     }
     return absl::OkStatus();
+  }
+
+  // `hit` has the batch's place. An entry gives one hit at most.
+  void SearchBatch(Log& log, const wire::Batch& batch, Hit hit) {
+    using Verdict = RunHistory::Verdict;
+    hit.text = MatchBatch(batch, options_).value_or("");
+    std::vector<LoanEvent> events = LoanEventsOf(batch);
+    std::ranges::reverse(events);
+    for (const LoanEvent& event : events) {
+      const Verdict verdict = log.runs.Judge(event, hit.time_ms);
+      if (verdict == Verdict::kEarlier) MoveToEarlierRun(event.id, hit);
+      if (verdict != Verdict::kCommitted && verdict != Verdict::kUnknown) continue;
+      if (!hit.text.empty() && !hit.unsure) continue;
+      const absl::StatusOr<wire::Batch> ops = wire::DecodeBatch(event.batch);
+      std::optional<std::string> text = ops.ok() ? MatchBatch(*ops, options_) : std::nullopt;
+      if (!text) continue;
+      hit.text = *std::move(text);
+      hit.attempt = event.id;
+      hit.unsure = verdict == Verdict::kUnknown;
+    }
+    const std::pair place(hit.index, hit.time_ms);
+    // Segments may overlap.
+    if (hit.text.empty() || std::ranges::find(log.hits, place) != log.hits.end()) return;
+    log.hits.push_back(place);
+    open_.push_back(std::move(hit));
+  }
+
+  // A later run may be only a copy of the one that committed, so an attempt counts at its first.
+  void MoveToEarlierRun(const wire::LoanId& attempt, const Hit& place) {
+    for (Hit& hit : open_) {
+      if (hit.attempt != attempt || hit.timeline != place.timeline || hit.index < place.index)
+        continue;
+      hit.index = place.index;
+      hit.time_ms = place.time_ms;
+    }
   }
 
   // Removes and returns the hits that no earlier one can belong to, not even one yet to be found.

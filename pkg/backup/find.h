@@ -19,6 +19,7 @@ struct Finding {
   std::vector<uint64_t> groups;
   std::optional<int64_t> before_ms;  // the last restorable time that has none of its effects
   bool untimed = false;              // that is the time of an untimed mark
+  bool unsure = false;               // the log does not show whether its round has committed
 };
 
 struct FindOptions {
@@ -34,7 +35,7 @@ struct FindOptions {
 absl::StatusOr<Inventory> InventoryToSearch(Repository& repository, int64_t since_ms);
 
 // Oldest first. A command that takes several steps counts at its first one. Commands in
-// transactions are found; those that a script runs are not in the log.
+// transactions and rounds are found; those that a script runs are not in the log.
 absl::StatusOr<std::vector<Finding>> FindCommands(Repository& repository,
                                                   const Inventory& inventory,
                                                   const FindOptions& options);

@@ -44,9 +44,23 @@ bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& lat
 int64_t EndOf(const backuppb::Mark& mark) { return std::max(mark.time_ms(), mark.ended_ms()); }
 
 bool HasSlots(const backuppb::GroupMark& mark) {
-  return std::ranges::any_of(mark.claims(), [](const backuppb::SlotClaim& claim) {
-    return claim.kind() != backuppb::SlotClaim::GONE;
-  });
+  auto is_there = [](const auto& claim) { return claim.kind() != backuppb::SlotClaim::GONE; };
+  return mark.decisions() > 0 || std::ranges::any_of(mark.claims(), is_there);
+}
+
+bool HasSameLoanSteps(const backuppb::Mark& earlier, const backuppb::Mark& later) {
+  auto are_in = [](const backuppb::Mark& mark, const backuppb::Mark& other) {
+    return std::ranges::all_of(mark.groups(), [&](const backuppb::GroupMark& group) {
+      const backuppb::GroupMark* same = FindMark(other, group.gid());
+      return group.loan_steps() == (same == nullptr ? 0 : same->loan_steps());
+    });
+  };
+  return are_in(earlier, later) && are_in(later, earlier);
+}
+
+bool MayDecideFor(const backuppb::GroupMark& home, const backuppb::GroupMark& lender) {
+  return home.decisions() > 0 &&
+         std::ranges::count(lender.loans(), home.gid(), &backuppb::OpenLoan::home) > 0;
 }
 
 absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark) {

@@ -30,7 +30,13 @@ int64_t EndOf(const backuppb::Mark& mark);
 absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark);
 // Checks the same, and that each slot of the catalog has a supplier.
 absl::Status CheckSupplies(const backuppb::Mark& mark, const catalog::Catalog& catalog);
-// Whether the group has the records of any slot there.
+// Whether the group has the records of any slot there, if only in a decision.
 bool HasSlots(const backuppb::GroupMark& mark);
+
+// Whether no group has lent, decided, returned or forgotten anything between the marks. A group
+// that `earlier` lacks had taken no such step.
+bool HasSameLoanSteps(const backuppb::Mark& earlier, const backuppb::Mark& later);
+// Whether `home` has decisions, and `lender` has an open loan to it.
+bool MayDecideFor(const backuppb::GroupMark& home, const backuppb::GroupMark& lender);
 
 }  // namespace kdb::backup

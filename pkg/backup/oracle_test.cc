@@ -10,6 +10,7 @@
 #include <string>
 
 #include "pkg/backup/fake_cluster_test.h"
+#include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
@@ -164,11 +165,11 @@ class OracleTest : public ArchiveFixture, public ::testing::WithParamInterface<u
       return absl::OkStatus();
     };
     RdbExport rdb(sink, {.now_ms = point.mark.time_ms()});
-    for (const GroupPoint& group : point.groups) {
-      KDB_ASSIGN_OR_RETURN(const auto replayed,
-                           ReplayedGroup::Replay(repository_, point, group, replay_));
-      KDB_RETURN_IF_ERROR(rdb.AddSlots(replayed->engine(), group.slots));
-    }
+    auto add = [&rdb](const GroupPoint&, const ReplayedGroup& state,
+                      std::span<const shard::Slot> slots) {
+      return rdb.AddSlots(state.engine(), slots);
+    };
+    KDB_RETURN_IF_ERROR(ReplayPoint(repository_, point, replay_, add));
     KDB_RETURN_IF_ERROR(rdb.Finish());
     return file;
   }

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "pkg/base/status.h"
+#include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/storage/system_record.h"
 
@@ -27,6 +28,19 @@ void AddClaim(shard::Slot slot, const kv::SlotRecord& record, backuppb::GroupMar
   claim->set_last(slot);
 }
 
+void AddLoansToMark(const kv::LoanBook& book, backuppb::GroupMark& mark) {
+  mark.set_loan_steps(book.steps);
+  mark.set_decisions(book.decisions.size());
+  for (const auto& [id, loan] : book.loans) {
+    if (id.home == mark.gid()) continue;
+    backuppb::OpenLoan& open = *mark.add_loans();
+    open.set_home(id.home);
+    open.set_deadline_ms(id.deadline_ms);
+    open.set_high(id.high);
+    open.set_low(id.low);
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<backuppb::GroupMark> ReadGroupMark(uint64_t gid, const storage::Reader& state) {
@@ -47,6 +61,8 @@ absl::StatusOr<backuppb::GroupMark> ReadGroupMark(uint64_t gid, const storage::R
     if (record.held()) mark.set_keys(mark.keys() + record.keys);
     AddClaim(slot, record, mark);
   }
+  KDB_ASSIGN_OR_RETURN(const kv::LoanBook book, kv::ReadLoanBook(state));
+  AddLoansToMark(book, mark);
   return mark;
 }
 

@@ -1,4 +1,4 @@
-// Describes a state for a backup: how far it has come, and which slots it has there.
+// Describes a state for a backup: how far it has come, and which slots and loans it has there.
 #pragma once
 
 #include "absl/status/statusor.h"

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "pkg/backup/marks.h"
+#include "pkg/backup/restore/whole_rounds.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/entry.h"
 
@@ -73,6 +75,21 @@ absl::StatusOr<CutPlace> FindPlace(const backuppb::GroupMark& from, const backup
   return place;
 }
 
+absl::StatusOr<backuppb::GroupMark> MarkBetween(const backuppb::GroupMark& from,
+                                                const backuppb::GroupMark& to, uint64_t index) {
+  if (!HasSameClaims(from, to)) return Uncertain(from.gid(), "moved slots");
+  backuppb::GroupMark between;
+  between.set_gid(from.gid());
+  between.set_index(index);
+  between.set_apply_level(to.apply_level());
+  between.set_keys(from.keys());  // near enough for a progress bar
+  *between.mutable_claims() = from.claims();
+  between.set_loan_steps(to.loan_steps());
+  *between.mutable_loans() = from.loans();
+  between.set_decisions(from.decisions());
+  return between;
+}
+
 // Raises `*spread_ms` to what the two marks disagree by.
 absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, int64_t since_from_ms,
                                              const backuppb::GroupMark& to, int64_t until_to_ms,
@@ -94,14 +111,39 @@ absl::StatusOr<backuppb::GroupMark> CutGroup(const backuppb::GroupMark& from, in
   if (place.changes_before) *spread_ms = std::max(*spread_ms, time.latest - time.earliest);
   if (!place.changes_after) return to;
   if (!place.changes_before) return from;
-  if (!HasSameClaims(from, to)) return Uncertain(gid, "moved slots");
-  backuppb::GroupMark between;
-  between.set_gid(gid);
-  between.set_index(place.index);
-  between.set_apply_level(to.apply_level());
-  between.set_keys(from.keys());  // near enough for a progress bar
-  *between.mutable_claims() = from.claims();
-  return between;
+  return MarkBetween(from, to, place.index);
+}
+
+// Log times differ between groups, so a cut by them may split a transaction. This moves it forward,
+// and raises `*spread_ms` to how much later its writes are.
+absl::Status KeepRoundsWhole(const backuppb::Mark& before, const backuppb::Mark& after,
+                             StoredLog& log, backuppb::Mark& cut, int64_t* spread_ms) {
+  WholeRounds rounds;
+  WholeRounds::Places places;
+  for (const backuppb::GroupMark& group : cut.groups()) {
+    const backuppb::GroupMark* to = FindMark(after, group.gid());
+    if (group.stale() || to == nullptr || (!HasSlots(group) && !HasSlots(*to))) continue;
+    KDB_RETURN_IF_ERROR(rounds.Read(*FindMark(before, group.gid()), *to, log));
+    places[group.gid()].index = group.index();
+  }
+  if (!KDB_MUTANT(cut_ignores_loans)) rounds.Extend(places);
+  for (backuppb::GroupMark& group : *cut.mutable_groups()) {
+    const auto place = places.find(group.gid());
+    if (place == places.end()) continue;
+    const backuppb::GroupMark& from = *FindMark(before, group.gid());
+    const backuppb::GroupMark& to = *FindMark(after, group.gid());
+    if (place->second.index > group.index()) {
+      const int64_t earliest = std::min(from.asked_log_time_ms() + cut.time_ms() - before.time_ms(),
+                                        to.asked_log_time_ms() + cut.time_ms() - after.time_ms());
+      *spread_ms = std::max(*spread_ms, place->second.stamp_ms - earliest);
+      group = to;
+      if (place->second.index < to.index()) {
+        KDB_ASSIGN_OR_RETURN(group, MarkBetween(from, to, place->second.index));
+      }
+    }
+    if (!HasFingerprint(group)) rounds.AddOpenLoans(group);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -110,6 +152,7 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
                                           int64_t time_ms, StoredLog& log) {
   backuppb::Mark cut;
   cut.set_time_ms(time_ms);
+  cut.set_follows_loans(before.follows_loans() && after.follows_loans());
   cut.set_architecture(before.architecture() == after.architecture() ? after.architecture()
                                                                      : "mixed");
   for (const backuppb::GroupMark& to : after.groups()) {
@@ -131,6 +174,8 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
                          CutGroup(from, time_ms - before.time_ms(), *to, after.time_ms() - time_ms,
                                   took_ms, log, &spread_ms));
   }
+  if (!HasSameLoanSteps(before, after))
+    KDB_RETURN_IF_ERROR(KeepRoundsWhole(before, after, log, cut, &spread_ms));
   if (!SuppliersOf(cut).ok()) return absl::AbortedError("slots were moving then");
   cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);  // both log times are rounded
   return cut;

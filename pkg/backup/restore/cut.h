@@ -7,9 +7,9 @@
 
 namespace kdb::backup {
 
-// Returns a mark that has every write acknowledged before `time_ms`. A group whose place is between
-// its two marks has only an index, a level and claims there. `before` has ended by `time_ms`, and
-// `after` has not begun. ABORTED says why the place is not certain.
+// Returns a mark that has every write acknowledged before `time_ms`, and whole transactions. A
+// group whose place is between its two marks has no fingerprint there. `before` has ended by
+// `time_ms`, and `after` has not begun. ABORTED says why the place is not certain.
 absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const backuppb::Mark& after,
                                           int64_t time_ms, StoredLog& log);
 

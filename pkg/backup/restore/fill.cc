@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/backup/restore/point_replay.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/moves/round_reader.h"
@@ -123,23 +124,14 @@ class GroupSender {
 
 absl::Status Fill(Repository& repository, const Point& point, const ReplayOptions& options,
                   ImportTarget& target, FillPlan& plan) {
-  absl::Status damage;
-  for (const GroupPoint& group : point.groups) {
+  auto send = [&](const GroupPoint& group, const ReplayedGroup& state,
+                  std::span<const shard::Slot> slots) {
     std::map<uint64_t, std::vector<shard::Slot>> by_owner;
-    for (const shard::Slot slot : group.slots) {
-      if (!plan.done[slot]) by_owner[plan.owners[slot]].push_back(slot);
-    }
-    if (by_owner.empty()) continue;
-    const auto replayed = ReplayedGroup::Replay(repository, point, group, options);
-    absl::Status status = replayed.status();
-    if (status.ok()) {
-      status = GroupSender((*replayed)->engine(), group, options.progress, target, plan)
-                   .SendAll(by_owner);
-    }
-    if (!status.ok() && !absl::IsDataLoss(status) && !absl::IsNotFound(status)) return status;
-    damage.Update(status.ok() ? status : absl::DataLossError(status.message()));
-  }
-  return damage;
+    for (const shard::Slot slot : slots) by_owner[plan.owners[slot]].push_back(slot);
+    return GroupSender(state.engine(), group, options.progress, target, plan).SendAll(by_owner);
+  };
+  return ReplayPoint(repository, point, options, send,
+                     {.skipped = plan.done, .go_on_after_damage = true});
 }
 
 }  // namespace kdb::backup

@@ -69,8 +69,14 @@ void AddChecks(const backuppb::Mark& mark, Point& point) {
         std::ranges::lower_bound(group.checks, seen->index(), {}, &backuppb::GroupMark::index);
     const bool known = place != group.checks.end() && place->index() == seen->index();
     if (known && !HasFingerprint(*seen) && place->keys() == seen->keys()) continue;
-    group.checks.insert(place, *seen)->clear_claims();
+    backuppb::GroupMark& check = *group.checks.insert(place, *seen);
+    check.clear_claims();
+    check.clear_loans();
   }
+}
+
+bool NeedsArchive(const Point& point) {
+  return std::ranges::any_of(point.groups, [](const auto& group) { return !group.log.empty(); });
 }
 
 void AddWarnings(Point& point) {
@@ -79,6 +85,16 @@ void AddWarnings(Point& point) {
     point.warnings.push_back(fmt::format(
         "group {} did not answer at that time: its {} slots have an older state than the others",
         group.mark.gid(), group.slots.size()));
+  }
+  const bool had_rounds = !HasSameLoanSteps({}, point.mark);
+  if (had_rounds && IsStale(point.mark)) {
+    point.warnings.emplace_back(
+        "the groups are not of one moment, so the state may have half of a transaction across "
+        "them");
+  } else if (had_rounds && !point.mark.follows_loans() && NeedsArchive(point)) {
+    point.warnings.emplace_back(
+        "kdb-backup was older than the servers then, so the state may have half of a transaction "
+        "across groups");
   }
   if (point.mark.untimed())
     point.warnings.emplace_back("a clock was wrong, so the true time of this state is not known");
@@ -361,7 +377,8 @@ absl::StatusOr<Point> PointFinder::Plan(const backuppb::Manifest& base, const ba
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (suppliers[slot] == gid) group.slots.push_back(slot);
     }
-    if (group.slots.empty()) continue;
+    auto waits = [&](const auto& lender) { return MayDecideFor(group_mark, lender); };
+    if (group.slots.empty() && std::ranges::none_of(mark.groups(), waits)) continue;
     group.mark = group_mark;
     const auto backup = std::ranges::find(base.groups(), gid, &backuppb::GroupBackup::gid);
     if (backup != base.groups().end()) group.backup = *backup;

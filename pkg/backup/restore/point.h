@@ -26,7 +26,7 @@ struct GroupPoint {
   backuppb::GroupMark mark;
   backuppb::GroupBackup backup;    // empty for a group that is newer: its whole log is replayed
   std::vector<LogSpan> log;        // leads from the backup's mark to `mark`
-  std::vector<shard::Slot> slots;  // that it supplies; never empty
+  std::vector<shard::Slot> slots;  // that it supplies; empty if only its decisions are needed
   // The replay must match these earlier marks. They are sorted by index, and have no claims.
   std::vector<backuppb::GroupMark> checks;
 };

@@ -17,7 +17,7 @@ namespace kdb::backup {
 
 struct ReplayOptions {
   FileSystem& fs;
-  std::string dir;  // all that is in it gets deleted
+  std::string dir;  // all that is in it gets deleted, and so does the file DIR.decisions
   storage::EngineFactory open_engine;
   bool any_architecture = false;
   bool allow_mismatch = false;  // a state that differs from the servers' is only a warning
@@ -32,6 +32,7 @@ struct ReplayOptions {
 // FAILED_PRECONDITION: this program or this processor could come to another state than the servers.
 absl::Status CheckReplayable(const Point& point, const ReplayOptions& options);
 
+// Its lent slots may lack a committed transaction. ReplayPoint (point_replay.h) adds those.
 class ReplayedGroup {
  public:
   // DATA_LOSS names the object that is damaged, or says how the state differs from the servers'.
@@ -46,6 +47,7 @@ class ReplayedGroup {
   ReplayedGroup& operator=(const ReplayedGroup&) = delete;
 
   const storage::Engine& engine() const { return *engine_; }
+  storage::Engine& engine() { return *engine_; }
   int hashes_compared() const { return hashes_compared_; }
 
  private:

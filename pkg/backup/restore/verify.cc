@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/moves/round_reader.h"
@@ -76,14 +77,14 @@ absl::StatusOr<Verified> VerifyPoint(Repository& repository, const Point& point,
   options.compare_hashes = true;
   KDB_RETURN_IF_ERROR(CheckReplayable(point, options));
   Verified verified;
-  for (const GroupPoint& group : point.groups) {
-    KDB_ASSIGN_OR_RETURN(const auto replayed,
-                         ReplayedGroup::Replay(repository, point, group, options));
-    KDB_ASSIGN_OR_RETURN(const uint64_t keys,
-                         CountKeys(replayed->engine(), group, options.progress));
+  auto count = [&](const GroupPoint& group, const ReplayedGroup& state,
+                   std::span<const shard::Slot>) -> absl::Status {
+    KDB_ASSIGN_OR_RETURN(const uint64_t keys, CountKeys(state.engine(), group, options.progress));
     verified.keys += keys;
-    verified.hashes_compared += replayed->hashes_compared();
-  }
+    verified.hashes_compared += state.hashes_compared();
+    return absl::OkStatus();
+  };
+  KDB_RETURN_IF_ERROR(ReplayPoint(repository, point, options, count));
   return verified;
 }
 

@@ -13,6 +13,8 @@ ArchiveMetrics::ArchiveMetrics(obs::Registry& registry)
                                "Times that servers had cut unarchived log, or gone back in time")),
       errors(registry.AddCounter("kdb_backup_archive_errors_total",
                                  "Steps of the archive that failed at the store or the servers")),
+      missed_marks(registry.AddCounter("kdb_backup_archive_missed_marks_total",
+                                       "Marks that were dropped because a hold of writes failed")),
       uploaded(registry.AddCounter("kdb_backup_uploaded_bytes_total",
                                    "Bytes that the archive has written to the store")) {}
 

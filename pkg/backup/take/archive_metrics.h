@@ -13,6 +13,7 @@ struct ArchiveMetrics {
   obs::Gauge& newest_backup;
   obs::Counter& gaps;
   obs::Counter& errors;
+  obs::Counter& missed_marks;
   obs::Counter& uploaded;
 };
 

@@ -12,6 +12,7 @@
 #include "pkg/backup/stored_log.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/apply_levels.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -62,15 +63,46 @@ Archiver::Archiver(Parts parts, Random random)
       keeper_(parts_.servers, random.Next()),
       log_(parts_.servers, parts_.repository) {}
 
+// Adds the groups that did not answer, as stale. False: a slot was moving; the next mark has it.
+absl::StatusOr<bool> Archiver::Complete(const catalog::Catalog& catalog,
+                                        backuppb::Mark& mark) const {
+  absl::Status supplied = marker_.Explain(CheckSupplies(mark, catalog));
+  if (supplied.ok()) return true;
+  if (mark.groups().empty() || catalog.slots().empty()) return supplied;
+  if (marker_.reached_all()) return false;
+  AddStaleGroups(previous_, catalog, mark);
+  if (!CheckSupplies(mark, catalog).ok()) return supplied;
+  return true;
+}
+
+// The groups answer at different moments, so a mark may have a run and lack its lend. It is
+// replaced by an exact one, unless no loan has changed. False: this second has no mark.
+absl::StatusOr<bool> Archiver::MakeWhole(const catalog::Catalog& catalog, backuppb::Mark& mark) {
+  const int missed = std::exchange(missed_marks_, 0);
+  if (HasSameLoanSteps(whole_, mark) || KDB_MUTANT(loose_mark_ignores_steps)) return true;
+  absl::StatusOr<backuppb::Mark> exact = marker_.TakeExact(catalog.cluster_id(), hold_.limit());
+  if (exact.ok()) {
+    hold_.Succeeded();
+    KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, *exact));
+    if (complete) whole_ = mark = *std::move(exact);
+    return complete;
+  }
+  if (!absl::IsAborted(exact.status())) return exact.status();
+  hold_.Failed();
+  if (IsStale(mark)) return true;  // it promises no whole transactions
+  parts_.metrics.missed_marks.Increment();
+  missed_marks_ = missed + 1;
+  if (std::chrono::seconds(missed_marks_) >= kLongestMarkGap) return exact.status();
+  return false;
+}
+
 absl::Status Archiver::TakeMark() {
   const catalog::Catalog catalog = parts_.servers.Catalog();
   KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
-  if (absl::Status whole = marker_.Explain(CheckSupplies(mark, catalog)); !whole.ok()) {
-    if (mark.groups().empty() || catalog.slots().empty()) return whole;
-    if (marker_.reached_all()) return absl::OkStatus();  // a slot was moving; the next mark has it
-    AddStaleGroups(previous_, catalog, mark);
-    if (!CheckSupplies(mark, catalog).ok()) return whole;
-  }
+  KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, mark));
+  if (!complete) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const bool whole, MakeWhole(catalog, mark));
+  if (!whole) return absl::OkStatus();
   TellOfSilence(mark);
   previous_ = mark;
   Waiting waiting{std::move(mark), backuppb::Users()};

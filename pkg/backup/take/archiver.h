@@ -16,6 +16,7 @@
 
 #include "pkg/backup/repository.h"
 #include "pkg/backup/take/archive_metrics.h"
+#include "pkg/backup/take/hold_limit.h"
 #include "pkg/backup/take/log_copier.h"
 #include "pkg/backup/take/log_fetcher.h"
 #include "pkg/backup/take/marker.h"
@@ -42,8 +43,11 @@ class Archiver {
   };
   Archiver(Parts parts, Random random);
 
-  // Every second.
+  // Every second. While commands run across groups, it holds all writes for a moment. If that
+  // fails, the second has no mark. That is an error only when it causes a gap.
   absl::Status TakeMark();
+  // Whether the last TakeMark was such a failure. Only for the thread of TakeMark.
+  bool missed_mark() const { return missed_marks_ > 0; }
   // Every few seconds. Has the members keep the log that is not uploaded yet.
   void KeepLog();
   // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
@@ -66,6 +70,8 @@ class Archiver {
   };
   using Batch = std::vector<Waiting>;
 
+  absl::StatusOr<bool> Complete(const catalog::Catalog& catalog, backuppb::Mark& mark) const;
+  absl::StatusOr<bool> MakeWhole(const catalog::Catalog& catalog, backuppb::Mark& mark);
   void TellOfSilence(const backuppb::Mark& mark);
   void TellOfClocks(const backuppb::Mark& mark);
   absl::Status Resume();
@@ -90,6 +96,9 @@ class Archiver {
   // TakeMark's.
   Marker marker_;
   backuppb::Mark previous_;
+  backuppb::Mark whole_;  // the last mark whose loan steps are those of one moment
+  HoldLimit hold_;
+  int missed_marks_ = 0;              // in a row
   std::optional<std::string> users_;  // encoded
   bool own_clock_wrong_ = false;
   bool untimed_ = false;

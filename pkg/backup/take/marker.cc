@@ -58,6 +58,7 @@ backuppb::Mark Marker::Join(const Answers& answers, MarkClock::Readings began) {
   mark.set_time_ms(time.ms);
   mark.set_ended_ms(time.ms + began.took_ms);
   mark.set_untimed(time.untimed);
+  mark.set_follows_loans(true);
   return mark;
 }
 
@@ -101,7 +102,7 @@ absl::StatusOr<backuppb::Mark> Marker::TakeExact(const std::string& cluster_id,
   Servers::Calls<backuppb::MarkRequest> calls = CallsToLeaders(cluster_id);
   for (auto& call : calls) call.request.set_hold_ms(static_cast<uint32_t>(hold.count()));
   Answers answers;
-  errors_.clear();
+  std::map<uint64_t, absl::Status> silent = std::exchange(errors_, {});
   MarkClock::Readings began = ReadClocks();
   KDB_RETURN_IF_ERROR(Ask(calls, answers));
   backuppb::Mark mark = Join(answers, std::move(began));
@@ -121,8 +122,12 @@ absl::StatusOr<backuppb::Mark> Marker::TakeExact(const std::string& cluster_id,
   for (size_t i = 0; i < releases.size(); ++i) {
     if (!released[i].ok()) errors_[releases[i].request.to().gid()] = released[i].status();
   }
-  if (errors_.empty()) return mark;
-  return Explain(absl::AbortedError("cannot hold the writes of all groups at once"));
+  absl::Status failure;
+  if (!errors_.empty())
+    failure = Explain(absl::AbortedError("cannot hold the writes of all groups at once"));
+  errors_ = std::move(silent);
+  if (failure.ok()) return mark;
+  return failure;
 }
 
 std::string Marker::leader(uint64_t gid) const {
