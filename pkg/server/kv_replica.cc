@@ -20,6 +20,7 @@
 #include "pkg/server/backup_source.h"
 #include "pkg/server/loans/ends_loans.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/loan.h"
 
 namespace kdb::server {
 namespace {
@@ -27,8 +28,10 @@ namespace {
 // After a script has called PUBSUB, batches with scripts carry the subscribers for this long.
 constexpr int64_t kSubscribersForMs = 5000;
 
+// A run across groups counts, because it may have a script inside.
 bool HasScripts(std::string_view batch) {
   return !wire::AllCommands(batch, [](std::string_view name, size_t /*arguments*/) {
+    if (name == wire::kRunCommand) return false;
     const redis::Command* command = redis::FindCommand(name);
     return command == nullptr || !redis::IsEval(*command);
   });
