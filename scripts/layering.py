@@ -63,8 +63,8 @@ ALLOWED = {
     "scripts": [],
 }
 
-# Only tests may include these folders. The fake cluster of pkg/backup marks its groups with the servers' own code.
-ALLOWED_IN_TESTS = {"pkg/backup": ["pkg/server"]}
+# Only tests may include these folders. They run rounds against real states, and mark a backup's groups with the servers' code.
+ALLOWED_IN_TESTS = {"pkg/rounds": ["pkg/kv", "pkg/resp", "pkg/storage", "proto"], "pkg/backup": ["pkg/server"]}
 
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.
 CONFINED = {

@@ -143,6 +143,30 @@ void ClientState::EraseIfIdle(uint64_t gid) {
   if (it == lanes.end() || !it->idle()) return;
   if (it != lanes.end() - 1) *it = std::move(lanes.back());
   lanes.pop_back();
+  if (!lanes.empty()) return;
+  if (!script_parked) sent_slots.reset();
+  sent_unnamed = false;
+}
+
+void ClientState::NoteSent(const ShardOp& op, Lane& lane) {
+  for (const shard::Slot slot : op.slots) sent_slots[slot] = true;
+  sent_unnamed |=
+      op.command->route == redis::Route::kScan || op.has_command(redis::UsesUnnamedKeys);
+  last_sent = std::max(last_sent, op.number);
+  if (!op.guards) return;
+  lane.first_guard = lane.guards++ == 0 ? op.number : std::min(lane.first_guard, op.number);
+}
+
+bool ClientState::MayHaveSent(const ShardOp& op) const {
+  if (lanes.empty()) return false;
+  return sent_unnamed || op.is_barrier() ||
+         std::ranges::any_of(op.slots, [this](shard::Slot slot) { return sent_slots[slot]; });
+}
+
+bool ClientState::HasGuardBefore(const ShardOp& op, uint64_t gid) const {
+  return std::ranges::any_of(lanes, [&](const Lane& lane) {
+    return lane.guards > 0 && lane.gid != gid && lane.first_guard < op.number;
+  });
 }
 
 }  // namespace kdb::routing

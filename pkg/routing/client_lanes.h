@@ -12,6 +12,7 @@
 //   that slot that rode the log are done again, too: order holds per slot.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 
 #include "pkg/routing/client_order.h"
@@ -26,6 +27,8 @@ struct Lane {
   uint32_t alone = 0;                          // those of them with ShardOp::alone
   uint32_t reads = 0;                          // ops in kReading
   uint64_t read_batch = 0;                     // the one all of `reads` are in
+  uint32_t guards = 0;                         // unanswered ops with ShardOp::guards
+  uint64_t first_guard = 0;                    // no higher than the lowest number among them
   absl::InlinedVector<shard::Slot, 2> riding;  // slots of riding reads
   // Ops in kTurn, in the order sent: one that comes back goes before younger ones. While there are
   // any, an op in another state keeps the client's state alive.
@@ -52,6 +55,14 @@ struct ClientState {
   uint32_t parked = 0;                         // ops in kParked
   uint64_t first_parked = UINT64_MAX;          // no higher than the lowest number among them
   uint64_t first_parked_barrier = UINT64_MAX;  // the same among those that are barriers
+  uint64_t first_outside = UINT64_MAX;         // these two leave out the ops in rounds
+  uint64_t first_outside_barrier = UINT64_MAX;
+  // These three cover the ops that have entered a lane since the client last had none.
+  std::bitset<shard::kSlots> sent_slots;
+  bool sent_unnamed = false;    // one of them may use slots that it does not name
+  uint64_t last_sent = 0;       // the highest number
+  bool script_parked = false;   // it may yet stray, and then needs `sent_slots`
+  bool borrower_waits = false;  // a parked op may wait for earlier ones before it joins a round
   uint64_t last_turn = 0;  // the last of the router's deferrals in which its op used up an entry
   absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
   ScriptKeysListener script_keys;      // may be null
@@ -59,6 +70,12 @@ struct ClientState {
   Lane* Find(uint64_t gid);
   Lane& FindOrAdd(uint64_t gid);
   void EraseIfIdle(uint64_t gid);
+  // Call it when the op comes to its lane.
+  void NoteSent(const ShardOp& op, Lane& lane);
+  // Whether an op in a lane may use a slot that `op` may use.
+  bool MayHaveSent(const ShardOp& op) const;
+  // Whether an earlier script at another group than `gid` may still turn out to need its slots.
+  bool HasGuardBefore(const ShardOp& op, uint64_t gid) const;
 };
 
 }  // namespace kdb::routing

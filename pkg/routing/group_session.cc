@@ -151,7 +151,7 @@ void GroupSession::SendReadBatch(ReadBatch& batch) {
     encoder_.Add(*op, log_now, now, /*resume=*/false, apply_level_);
   }
   batch.outstanding = true;
-  leader_.link()->SendRead(batch.id, encoder_.Finish({.may_step = apply_level_ >= kStepLevel}));
+  leader_.link()->SendRead(batch.id, encoder_.Finish(NewestHeader()));
   leader_.Expect();
 }
 

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/routing/cross_group.h"
 #include "pkg/routing/held_reads.h"
 #include "pkg/routing/leader_link.h"
 #include "pkg/routing/log_time_estimate.h"
@@ -59,6 +60,9 @@ class GroupSession final : private ShardLinkHandler {
   // Forms no more batches until all are answered, then calls OnReadyToResume.
   void HoldForResume();
   bool has_leader() const { return leader_.confirmed(); }
+  GroupView View() const {
+    return {has_leader(), level_known_, apply_level_, log_time_.At(clock_.Monotonic())};
+  }
   // At the end: nothing may be in flight.
   void Close();
   // The group has lost its slots: closes the session once nothing is in flight.
@@ -133,6 +137,11 @@ class GroupSession final : private ShardLinkHandler {
   void AbandonSession();
   void EvictAll();
   void BackOff(Direction direction, size_t refused_bytes);
+
+  // The newest version of the batch that the group knows.
+  wire::BatchHeader NewestHeader() const {
+    return {.may_step = apply_level_ >= kStepLevel, .may_borrow = apply_level_ >= kLoanLevel};
+  }
 
   // --- group_session_levels.cc
   // The command of `op` that the group does not know yet, or null.

@@ -123,11 +123,10 @@ void GroupSession::Encode(WriteBatch& batch, bool resume) {
     if (op->sent == Clock::Duration::zero()) op->sent = now;
     encoder_.Add(*op, log_now, now, op->resumes, apply_level_);
   }
-  wire::BatchHeader header;
+  wire::BatchHeader header = NewestHeader();
   header.session = window_.session();
   header.seq = batch.seq;
   header.ack_below = window_.ack_below();
-  header.may_step = apply_level_ >= kStepLevel;
   batch.bytes = encoder_.Finish(header);
 }
 

@@ -48,12 +48,14 @@ Router::Group& Router::GroupOf(uint64_t gid) {
 }
 
 void Router::Route(OpPtr op) {
+  if (op->in_round) return routes_.Park(std::move(op));
   if (op->unwanted()) return Release(std::move(op));
   if (op->slots.empty()) {
     if (!AnyOwner()) return routes_.Park(std::move(op));
     std::string end = PlaceKeyless(*op);
     if (!end.empty()) return AnswerHere(std::move(op), std::move(end));
   }
+  if (op->strays) return Borrow(std::move(op));
   if (IsWide(*op)) return Split(std::move(op));
   if (!routes_.HaveOneOwner(op->slots)) {
     // First: a part that has to wait must not hold up the others, whose slots later ops may use.
@@ -63,6 +65,8 @@ void Router::Route(OpPtr op) {
     }
     if (routes_.SpanGroups(op->slots)) {
       if (AwaitsProbes(*op)) return routes_.Park(std::move(op));
+      if (cross_group_ != nullptr && !op->whole_database) return Borrow(std::move(op));
+      if (cross_group_ != nullptr) return AnswerHere(std::move(op), kWholeDatabaseReply);
       const bool databases = op->database != 0 || op->command->reach == redis::Reach::kSwap ||
                              op->command->reach == redis::Reach::kMove;
       return AnswerHere(std::move(op), databases ? kCrossDatabaseReply : kCrossSlotReply);
@@ -70,6 +74,9 @@ void Router::Route(OpPtr op) {
   }
   const uint64_t gid = routes_[op->slots.front()].owner.gid;
   if (op->refused_by == gid || routes_.MustWait(*op)) return routes_.Park(std::move(op));
+  if (op->client != nullptr && op->client->HasGuardBefore(*op, gid)) {
+    return routes_.Park(std::move(op));
+  }
   op->refused_by = 0;
   op->probed = false;
   op->deferred = false;
@@ -91,6 +98,7 @@ void Router::Dispatch(OpPtr op) {
     return group.session->Enqueue(std::move(op));
   }
   Lane& lane = op->client->FindOrAdd(op->gid);
+  op->client->NoteSent(*op, lane);
   const uint64_t forming = group.session->forming_read_batch(*op);
   const OpState state = lane.NextState(*op, forming);
   if (state == OpState::kTurn) return lane.PushWaiting(std::move(op));
@@ -122,6 +130,7 @@ void Router::Pump(ClientState* client, uint64_t gid) {
     }
   }
   client->EraseIfIdle(gid);
+  if (client->lanes.empty() && std::exchange(client->borrower_waits, false)) WantUnpark();
 }
 
 void Router::WantFlush() {
@@ -148,7 +157,7 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
   const bool failed = result.code == wire::ResultCode::kFailed;
   switch (result.code) {
     case wire::ResultCode::kPublished:
-      AnswerBehindFence(*op);
+      AnswerBehindFence(*op, op->gid);
       [[fallthrough]];
     case wire::ResultCode::kReply:
     case wire::ResultCode::kFailed:
@@ -179,14 +188,23 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
     case wire::ResultCode::kHeld:
       op->met_copy = true;
       return OnDeferred(std::move(op), /*first=*/false);
+    case wire::ResultCode::kNeeds:
+      return OnNeeds(std::move(op));
+  }
+}
+
+void Router::NoteReply(const ShardOp& op, const wire::Result& result) {
+  if (result.reply.starts_with('-')) NoteScriptError(op, result.reply);
+  ClientState* client = op.client;
+  if (!result.script_keys.empty() && client != nullptr && !client->gone && client->script_keys) {
+    client->script_keys(redis::DecodeScriptKeys(result.script_keys));
   }
 }
 
 void Router::OnReply(OpPtr op, const wire::Result& result) {
-  if (result.reply.starts_with('-')) NoteScriptError(*op, result.reply);
-  ClientState* client = op->client;
-  if (!result.script_keys.empty() && client != nullptr && !client->gone && client->script_keys) {
-    client->script_keys(redis::DecodeScriptKeys(result.script_keys));
+  NoteReply(*op, result);
+  if (op->guards && cross_group_ != nullptr && !result.reply.starts_with('-')) {
+    cross_group_->NoteStayed(*op);
   }
   LeaveGroup(*op);
   if (op->partly_executed() && result.reply.starts_with('-')) {
@@ -198,10 +216,9 @@ void Router::OnReply(OpPtr op, const wire::Result& result) {
   Release(std::move(op));
 }
 
-void Router::AnswerBehindFence(ShardOp& op) {
+void Router::AnswerBehindFence(ShardOp& op, uint64_t gid) {
   if (!fence_ || !op.done || table_->catalog().groups_size() < 2) return;
-  op.done = [this, gid = op.gid, client = op.hold,
-             done = std::move(op.done)](std::string reply) mutable {
+  op.done = [this, gid, client = op.hold, done = std::move(op.done)](std::string reply) mutable {
     fence_(gid, [client, done = std::move(done), reply = std::move(reply)]() mutable {
       if (client.get() == nullptr || !client->gone) done(std::move(reply));
     });
@@ -248,6 +265,7 @@ void Router::Uncount(ShardOp& op) {
     --GroupOf(op.gid).probes;
     return;
   }
+  if (op.guards && --op.client->Find(op.gid)->guards == 0 && op.client->parked > 0) WantUnpark();
   std::vector<uint32_t>& unresolved = GroupOf(op.gid).unresolved;
   for (shard::Slot slot : op.slots) {
     if (--unresolved[slot] > 0 || routes_[slot].draining != op.gid) continue;
@@ -291,6 +309,7 @@ void Router::AnswerHere(OpPtr op, std::string reply) {
 }
 
 void Router::Release(OpPtr op) {
+  if (op->claims && cross_group_ != nullptr) cross_group_->EndClaims(*op);
   if (!op->answered) Unload(*op);
   --queued_ops_;
 }

@@ -31,6 +31,7 @@
 #include "pkg/resp/reply_writer.h"
 #include "pkg/routing/client_lanes.h"
 #include "pkg/routing/client_order.h"
+#include "pkg/routing/cross_group.h"
 #include "pkg/routing/cross_slot_tally.h"
 #include "pkg/routing/deadline_list.h"
 #include "pkg/routing/group_session.h"
@@ -74,7 +75,8 @@ using RepliesDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
 
 // Not thread-safe. Moves ops from state to state (shard_op.h). Parts: submitting (router_submit.cc,
 // router_transaction.cc), routing and results (router.cc), deadlines (router_deadlines.cc), parked
-// ops and catalogs (router_park.cc), refusals (router_refusals.cc), scripts (router_scripts.cc).
+// ops, catalogs and rounds (router_park.cc), refusals (router_refusals.cc), scripts
+// (router_scripts.cc).
 class Router final {
  public:
   // All references outlive the router.
@@ -92,7 +94,7 @@ class Router final {
   // exactly once unless `client` is forgotten or the router destroyed: then it is dropped.
   void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
               ClientMode mode, ClientOrder& client, ReplyDone done);
-  // Runs `commands` as one step at the group that owns all keys, those of `watches` too, or not at
+  // Runs `commands` as one step, which also checks `watches`, or not at
   // all. `done` gets one reply: an array; or Null, as a watched key has changed; or an error, and
   // then nothing was executed, unless it is -UNKNOWN. `client` and `done` as above.
   void SubmitTransaction(std::vector<QueuedCommand> commands, std::vector<WatchedKey> watches,
@@ -105,12 +107,33 @@ class Router final {
   void SubmitToGroup(uint64_t gid, const redis::Command& command,
                      const std::vector<std::string_view>& args, ClientOrder& client,
                      ReplyDone done);
+  // The same for no client. Writes for one group keep their order. Any reply that begins with '-'
+  // is an error of the router, and `done` never runs during this call.
+  void SubmitToLeader(uint64_t gid, const redis::Command& command,
+                      const std::vector<std::string_view>& args, ReplyDone done);
   // `client`'s connection is gone: `done` is dropped, `client` is as new. Its writes go on, unless
   // it had a deadline; what else was not sent is not executed.
   void Forget(ClientOrder& client) { client.Abandon(); }
 
   // The group that owns the slot, as far as the router knows; 0: none.
   uint64_t OwnerOf(shard::Slot slot) const { return routes_[slot].owner.gid; }
+
+  // --- For pkg/rounds.
+
+  // Without one, an op whose keys lie in several groups gets -CROSSSLOT. Null detaches it.
+  void SetCrossGroup(CrossGroup* cross_group) { cross_group_ = cross_group; }
+  GroupView ViewOf(uint64_t gid) const;
+  // A group has said where a slot went. Owner 0: it does not know.
+  void NoteMoved(shard::Slot slot, const shard::SlotOwner& owner);
+  void WantCatalog();
+  // Replaces the digests of the op's scripts by their texts, where the proxy has them.
+  static void AddScriptTexts(ShardOp& op);
+  // Each of these three takes an op back from CrossGroup. `result` is a reply or kLate.
+  void EndRound(ShardOp& op, uint64_t home, const wire::Result& result);
+  void EndRoundInDoubt(ShardOp& op, uint64_t home);
+  void LeaveRound(ShardOp& op);  // it is unwanted
+
+  // --- Load.
 
   // Too much is queued: stop reading sockets until false; `resume` of SetResume is called when that
   // happens, and must not call the router.
@@ -167,11 +190,13 @@ class Router final {
   void NoteScripts(ShardOp& op);
   // Forgets the op's script if this error says that it does not compile.
   void NoteScriptError(const ShardOp& op, std::string_view error);
-  static void AddScriptTexts(ShardOp& op);
+  void PlanScripts(ShardOp& op);
 
   // --- Routing.
   // To its group, or to where it waits for one.
   void Route(OpPtr op);
+  // To a round, or to where it waits for its client's earlier ops.
+  void Borrow(OpPtr op);
   // Whether it writes more keys than others should wait for: then it is executed in steps.
   static bool IsWide(const ShardOp& op);
   // Parts of it go on in its place: one for each group that has some of its keys, or some of its
@@ -196,6 +221,8 @@ class Router final {
   void OnBlocked(OpPtr op);
   // The group has left the op for a later entry. `first`: the others only follow this one.
   void OnDeferred(OpPtr op, bool first);
+  // A script or a SORT needs a slot of another group.
+  void OnNeeds(OpPtr op);
   // The group has executed one step of the op.
   void OnUnfinished(OpPtr op, std::string_view cursor);
   // `op` was the last that fitted into an entry: other clients go before its client.
@@ -216,9 +243,10 @@ class Router final {
 
   void Flush();
   void ReadAgain(OpPtr op);
-  void AnswerBehindFence(ShardOp& op);
+  void AnswerBehindFence(ShardOp& op, uint64_t gid);
   // The op has its final result from the group.
   void OnReply(OpPtr op, const wire::Result& result);
+  void NoteReply(const ShardOp& op, const wire::Result& result);
   // It is at no group any more.
   void Leave(ShardOp& op);
   // The same, and its client's next ops there go on.
@@ -287,6 +315,7 @@ class Router final {
   absl::AnyInvocable<void()> resume_;
   absl::AnyInvocable<void()> catalog_wanted_;
   Fence fence_;
+  CrossGroup* cross_group_ = nullptr;
 
   std::shared_ptr<const shard::SlotTable> table_;  // null: none yet. Shared by all routers
   SlotRoutes routes_;

@@ -28,7 +28,7 @@ void Router::ExpireOps() {
 void Router::AnswerTimeout(ShardOp& op) {
   if (op.probe) return Answer(op, PartEnd::kTimeout, {});
   std::string where = Whereabouts(op, op.gid);
-  bool unknown = op.writes() && op.batch != nullptr && op.batch->doubts > 0;
+  bool unknown = op.writes() && (op.in_doubt || (op.batch != nullptr && op.batch->doubts > 0));
   if (unknown) {
     metrics_.unknowns.Increment();
     Answer(op, PartEnd::kUnknown, UnansweredText(where, options_.deadline));
@@ -61,13 +61,17 @@ Awaited Router::AwaitedBy(const ShardOp& op) const {
     return op.state == OpState::kTurn ? Awaited::kTurn : Awaited::kAnswer;
   }
   if (table_ == nullptr) return Awaited::kCatalog;
+  if (op.in_round) return Awaited::kRound;
   if (op.slots.empty()) return Awaited::kAnyOwner;
   for (shard::Slot slot : op.slots) {
     if (routes_[slot].owner.gid == 0) return Awaited::kOwner;
     if (routes_[slot].draining != 0) return Awaited::kFormerOwner;
   }
   if (op.met_copy) return Awaited::kCopy;
-  const bool follows = op.client != nullptr && op.client->first_parked_barrier < op.number;
+  if (op.met_loan) return Awaited::kLoan;
+  const bool follows =
+      op.client != nullptr && (op.client->first_parked_barrier < op.number ||
+                               op.client->borrower_waits || op.client->HasGuardBefore(op, 0));
   return follows ? Awaited::kTurn : Awaited::kTransfer;
 }
 

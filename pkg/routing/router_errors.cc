@@ -26,6 +26,13 @@ std::string What(Awaited awaited, std::string_view where) {
       return fmt::format("no leader for {}", where);
     case Awaited::kCopy:
       return fmt::format("a key of {} is being renamed or copied, and that did not end", where);
+    case Awaited::kLoan:
+      return fmt::format("{} is lent to a command across shard groups, which did not end", where);
+    case Awaited::kRound:
+      return fmt::format(
+          "the command for {} needs several shard groups, and one had no leader or did not lend "
+          "its slots",
+          where);
     case Awaited::kTurn:
       return fmt::format(
           "the command for {} had to wait for earlier commands on this connection, which were not "
@@ -67,6 +74,13 @@ std::string ForgottenText(uint64_t gid) {
       "UNKNOWN shard group {} no longer has the outcome of the command; it may or may not have "
       "been executed",
       gid);
+}
+
+std::string UnsettledText(uint64_t home) {
+  return fmt::format(
+      "UNKNOWN shard group {} or one of its lenders did not answer; the command is executed as a "
+      "whole or not at all",
+      home);
 }
 
 std::string PartlyText(std::string_view failure) {

@@ -24,6 +24,8 @@ enum class Awaited : uint8_t {
   kTransfer,     // the owner refuses the slot: frozen, or not its own yet
   kLeader,       // of its group
   kCopy,         // a RENAME, COPY or MOVE of a key that it writes
+  kLoan,         // the return of its slot
+  kRound,        // the groups of its round
   kTurn,         // answers to older commands of its connection
   kAnswer,       // sent, or about to be
 };
@@ -38,6 +40,8 @@ std::string LateText(std::string_view where, uint64_t gid, Clock::Duration deadl
 std::string UnansweredText(std::string_view where, Clock::Duration deadline);
 // The group does not know any more: the session is gone, or the stored reply.
 std::string ForgottenText(uint64_t gid);
+// A round has lost track of its run or of a return.
+std::string UnsettledText(uint64_t home);
 // Of several parts at several groups some were executed; `failure` is another's text.
 std::string PartlyText(std::string_view failure);
 std::string NotForShardsReply(std::string_view command);
@@ -52,6 +56,9 @@ std::string LongTransactionReply(size_t bytes, size_t limit);
 inline constexpr char kCrossSlotReply[] =
     "-CROSSSLOT Keys are in different shard groups; give them the same {hash tag}, or use one of "
     "the databases 1 to 15\r\n";
+inline constexpr char kWholeDatabaseReply[] =
+    "-CROSSSLOT A command for a whole database, or for all scripts or libraries, cannot run in one "
+    "step across shard groups; send it outside the transaction, or use databases of one group\r\n";
 inline constexpr char kScanArityReply[] = "-ERR wrong number of arguments for 'scan' command\r\n";
 inline constexpr char kDiskFullReply[] =
     "-OOM the disk of the shard group's leader is full; nothing was executed\r\n";

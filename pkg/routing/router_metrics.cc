@@ -17,7 +17,7 @@ constexpr char kRefusedHelp[] =
     "Ops that a group did not execute because it does not serve their slot";
 constexpr char kCrossSlot[] = "kdb_proxy_cross_slot_commands_total";
 constexpr char kCrossSlotHelp[] =
-    "Commands with keys in several slots: atomic ones fail across groups, split ones are cut";
+    "Commands with keys in several slots: atomic ones may need rounds, split ones are cut";
 
 }  // namespace
 

@@ -1,4 +1,4 @@
-// Parked ops: a slot of theirs has no owner, or its owner would not have them.
+// Parked ops: a slot of theirs has no owner, its owner would not have them, or they are in a round.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -79,8 +79,9 @@ void Router::SweepParked(const ShardOp& expired) {
   // An op of several slots may have held up ops that need not wait for the others. A barrier waits
   // for all of its client's older ops, and holds up all younger ones.
   auto holds_up = [](const ShardOp& op) {
-    return op.slots.size() > 1 ||
-           (op.client != nullptr && op.client->first_parked_barrier != UINT64_MAX);
+    if (op.slots.size() > 1) return true;
+    return op.client != nullptr &&
+           (op.client->first_parked_barrier != UINT64_MAX || op.client->borrower_waits);
   };
   bool held_up = holds_up(expired);
   for (OpPtr& op : routes_.TakeUnwanted()) {
@@ -107,6 +108,86 @@ void Router::Evict(OpPtr op) {
   const uint64_t gid = op->gid;
   LeaveGroup(*op);
   AnswerHere(std::move(op), RetiredReply(gid));
+}
+
+// --- Rounds. An op stays parked during its round, so its client's later ops wait as usual.
+
+void Router::Borrow(OpPtr op) {
+  if (cross_group_ == nullptr) return AnswerHere(std::move(op), kCrossSlotReply);
+  if (ClientState* client = op->client; client != nullptr) {
+    // As a barrier it lets the client's lanes run empty.
+    const bool follows = client->MayHaveSent(*op);
+    op->deferred |= follows;
+    if (follows || routes_.BehindOutsider(*op)) {
+      client->borrower_waits = true;
+      return routes_.Park(std::move(op));
+    }
+  }
+  op->deferred = op->met_copy = false;
+  op->cursor.clear();
+  op->in_round = true;
+  ShardOp& taken = *op;
+  cross_slots_.CountRound(taken);
+  routes_.Park(std::move(op));
+  cross_group_->Take(taken);
+}
+
+// The group has refused the session's later ops, but other groups may have executed some.
+void Router::OnNeeds(OpPtr op) {
+  if (op->answered) return Drop(std::move(op));
+  if (op->whole_database) {
+    return OnReply(std::move(op),
+                   {.code = wire::ResultCode::kFailed, .reply = kWholeDatabaseReply});
+  }
+  op->strays = true;
+  if (op->client != nullptr && !op->guards && op->client->last_sent > op->number) {
+    op->overtaken = std::make_unique<std::bitset<shard::kSlots>>(op->client->sent_slots);
+    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+      if (routes_[slot].owner.gid == op->gid) op->overtaken->reset(slot);
+    }
+    if (op->overtaken->none()) op->overtaken = nullptr;
+  }
+  WantUnpark();
+  if (op->state == OpState::kLogged) return OnDeferred(std::move(op), /*first=*/false);
+  TakeBack(std::move(op));
+}
+
+GroupView Router::ViewOf(uint64_t gid) const {
+  const auto group = groups_.find(gid);
+  return group == groups_.end() ? GroupView() : group->second.session->View();
+}
+
+void Router::NoteMoved(shard::Slot slot, const shard::SlotOwner& owner) {
+  if (slot < shard::kSlots && owner.gid != 0) LearnOwner(slot, owner);
+}
+
+void Router::WantCatalog() {
+  if (catalog_wanted_) catalog_wanted_();
+}
+
+void Router::EndRound(ShardOp& op, uint64_t home, const wire::Result& result) {
+  answered_ |= home != 0;
+  if (result.code == wire::ResultCode::kLate) {
+    AnswerLate(op, home);
+  } else if (!op.answered) {
+    if (result.code == wire::ResultCode::kPublished) AnswerBehindFence(op, home);
+    NoteReply(op, result);
+    Answer(op, PartEnd::kReply, std::string(result.reply));
+  }
+  LeaveRound(op);
+}
+
+void Router::EndRoundInDoubt(ShardOp& op, uint64_t home) {
+  if (!op.answered) {
+    metrics_.unknowns.Increment();
+    Answer(op, PartEnd::kUnknown, UnsettledText(home));
+  }
+  LeaveRound(op);
+}
+
+void Router::LeaveRound(ShardOp& op) {
+  op.in_round = false;
+  WantUnpark();
 }
 
 }  // namespace kdb::routing

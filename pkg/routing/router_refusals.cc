@@ -14,6 +14,8 @@ namespace {
 constexpr auto kQuickRetry = std::chrono::milliseconds(5);
 constexpr auto kSlowRetry = std::chrono::milliseconds(20);
 constexpr uint8_t kQuickRetries = 20;
+// A loan ends after two entries. A read that keeps meeting loans claims its slots.
+constexpr uint8_t kRetriesBeforeClaim = 2;
 // Probes for other ops may keep a group busy for ever.
 constexpr auto kProbePatience = std::chrono::seconds(1);
 
@@ -37,10 +39,22 @@ void Router::OnRefused(OpPtr op, const wire::Result& result) {
   // `moved` says where the slot is, but only a catalog has the addresses of that group.
   const bool lost =
       moved ? table_->group(result.gid) == nullptr : result.code == wire::ResultCode::kNotOwner;
-  if (lost && catalog_wanted_) catalog_wanted_();
+  if (lost) WantCatalog();
   if (op->state == OpState::kLogged) CloseSlots(*op, /*pause=*/NamesTheCause(*op));
   if (op->refusals <= kQuickRetries) ++op->refusals;
-  Rest(*op, op->refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);
+  op->met_loan = result.lent && *result.lent < shard::kSlots;
+  if (op->met_loan && op->refusals <= kRetriesBeforeClaim) {
+    Rest(*op, std::chrono::milliseconds(op->refusals));
+  } else {
+    Rest(*op, op->refusals <= kQuickRetries ? kQuickRetry : kSlowRetry);
+  }
+  const bool starves = !op->writes() && op->refusals >= kRetriesBeforeClaim;
+  if (op->met_loan && starves && cross_group_ != nullptr) {
+    ShardOp::Slots slots = op->slots;
+    slots.push_back(*result.lent);
+    op->claims = true;
+    cross_group_->Claim(*op, op->gid, slots);
+  }
   TakeBack(std::move(op));
 }
 

@@ -45,12 +45,24 @@ void Router::NoteScripts(ShardOp& op) {
   };
   if (op.transaction == nullptr) {
     note(0, *op.command, op.args);
-  } else if (!routes_.SpanGroups(op.slots)) {  // else nothing of it runs
+  } else if ((cross_group_ != nullptr && !op.whole_database) ||
+             !routes_.SpanGroups(op.slots)) {  // else nothing of it runs
     const std::vector<QueuedCommand>& commands = op.transaction->commands;
     for (size_t i = 0; i < commands.size(); ++i) note(i, *commands[i].command, commands[i].args);
   }
   // A group stores no script outside the log, so a read always brings its own.
   if (!op.script_texts.empty() && !op.writes()) AddScriptTexts(op);
+}
+
+// A script in another database has all of its keys in one slot, unless it selects database 0.
+void Router::PlanScripts(ShardOp& op) {
+  if (cross_group_ == nullptr || op.client == nullptr || op.database != 0 || op.whole_database)
+    return;
+  if (!op.has_command(redis::UsesUnnamedKeys)) return;
+  if (table_ != nullptr && table_->serving_groups().size() == 1) return;
+  const ScriptPlan plan = cross_group_->PlanScript(op);
+  op.guards = plan == ScriptPlan::kGuarded;
+  op.strays = plan == ScriptPlan::kBorrows;
 }
 
 void Router::NoteScriptError(const ShardOp& op, std::string_view error) {

@@ -90,7 +90,10 @@ void Router::Register(ShardOp& op) {
 }
 
 void Router::Start(OpPtr op, std::string reply) {
-  if (reply.empty()) NoteScripts(*op);
+  if (reply.empty()) {
+    NoteScripts(*op);
+    PlanScripts(*op);
+  }
   if (reply.empty() && op->slots.empty() && AnyOwner()) reply = PlaceKeyless(*op);
   Register(*op);
   if (!reply.empty()) return AnswerHere(std::move(op), std::move(reply));
@@ -105,7 +108,11 @@ void Router::Submit(const redis::Command& command, const std::vector<std::string
   op->done = std::move(done);
   Own(args, &op->args);
   std::string reply = Place(command, args, mode.database, *op);
-  if (op->slots.size() > 1 && !positions_.empty()) {
+  cross_slots_.CountCommand();
+  if (op->slots.size() > 1 && command.reach == redis::Reach::kSwap) {
+    metrics_.cross_slot_atomic.Increment();
+    cross_slots_.CountOneGroup(command.name, /*in_transaction=*/false);
+  } else if (op->slots.size() > 1 && !positions_.empty()) {
     const bool apart = command.route == redis::Route::kSplitKeys || redis::PopsKeysApart(command);
     CountCrossSlot(command.name, /*atomic=*/!apart, KeyAt(args, positions_.front()),
                    KeyAt(args, positions_.back()));
@@ -133,6 +140,21 @@ void Router::SubmitToGroup(uint64_t gid, const redis::Command& command,
   Dispatch(std::move(op));
 }
 
+void Router::SubmitToLeader(uint64_t gid, const redis::Command& command,
+                            const std::vector<std::string_view>& args, ReplyDone done) {
+  OpPtr op = NewOp(command, resp::Version::kResp2, ClientRef());
+  op->done = std::move(done);
+  Own(args, &op->args);
+  op->gid = gid;
+  Register(*op);
+  // A session that is made anew for a retired group has to learn that.
+  if (table_ != nullptr && std::ranges::binary_search(table_->catalog().retired(), gid)) {
+    GroupOf(gid).session->Retire();
+  }
+  if (!GroupOf(gid).serves) GroupOf(gid).session->CloseWhenIdle();
+  Dispatch(std::move(op));
+}
+
 void Router::AddDatabases(redis::DatabaseSet databases, ShardOp& op) {
   for (shard::Slot slot = 0; databases[0] && slot < shard::kSlots; ++slot) op.AddSlot(slot);
   for (uint8_t database = 1; databases.any() && database < redis::kDatabases; ++database) {
@@ -143,6 +165,7 @@ void Router::AddDatabases(redis::DatabaseSet databases, ShardOp& op) {
 std::string Router::Place(const redis::Command& command, ArgSpan args, uint8_t database,
                           ShardOp& op) {
   const redis::DatabaseSet whole = redis::WholeDatabases(command, args, database);
+  op.whole_database |= whole.any() || command.is(redis::kChangesFunctions);
   switch (command.route) {
     case redis::Route::kSingle:
     case redis::Route::kSplitKeys: {

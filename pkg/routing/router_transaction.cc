@@ -59,6 +59,7 @@ std::string Router::PlaceTransaction(ShardOp& op) {
   bool all_keys = false;
   std::vector<std::string_view> args;
   std::string_view first_key, last_key;  // examples
+  std::string_view needs_one_group;      // a command that no round can run
   for (const QueuedCommand& queued : transaction.commands) {
     if (queued.command->is(redis::kAnyGroup)) continue;
     queued.args.Views(&args);
@@ -66,6 +67,10 @@ std::string Router::PlaceTransaction(ShardOp& op) {
     if (!error.empty()) return error;
     all_keys |= redis::WholeDatabases(*queued.command, args, queued.database)[0];
     all_keys |= queued.command->is(redis::kChangesFunctions);  // other groups would lack the change
+    if (queued.command->is(redis::kChangesFunctions) ||
+        redis::WholeDatabases(*queued.command, args, queued.database).any()) {
+      needs_one_group = queued.command->name;
+    }
     if (!positions_.empty()) {
       last_key = args[static_cast<size_t>(positions_.back())];
       if (first_key.empty()) first_key = args[static_cast<size_t>(positions_.front())];
@@ -77,7 +82,13 @@ std::string Router::PlaceTransaction(ShardOp& op) {
   // What looks at all keys is one step only where one group has all of them.
   for (shard::Slot slot = 0; all_keys && slot < shard::kSlots; ++slot) op.AddSlot(slot);
   if (op.slots.empty()) op.AddSlot(shard::SlotOfDatabase(op.database));
-  if (op.slots.size() > 1) CountCrossSlot("exec", /*atomic=*/true, first_key, last_key);
+  cross_slots_.CountCommand();
+  if (op.slots.size() > 1 && !needs_one_group.empty()) {
+    metrics_.cross_slot_atomic.Increment();
+    cross_slots_.CountOneGroup(needs_one_group, /*in_transaction=*/true);
+  } else if (op.slots.size() > 1) {
+    CountCrossSlot("exec", /*atomic=*/true, first_key, last_key);
+  }
   return {};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -123,11 +124,22 @@ struct ShardOp {
   bool probed = false;    // probes have asked whether its slots are really apart
   bool counted = false;   // in its group's unresolved ops
   bool was_held = false;  // it has waited for room for its reply
-  uint8_t refusals = 0;   // how often it had to rest; saturates
+  bool met_loan = false;  // it was refused because a slot is lent
+  bool claims = false;    // a read that has claimed lent slots
+  // These are for ops across groups (cross_group.h).
+  bool whole_database = false;  // it uses all keys of a database, which no round can borrow
+  bool guards = false;          // ScriptPlan::kGuarded
+  bool strays = false;          // it needs a slot of another group that it does not name
+  bool in_round = false;        // CrossGroup has it; it stays parked meanwhile
+  bool in_doubt = false;        // a round may have executed it
+  uint8_t refusals = 0;         // how often it had to rest; saturates
   // This group refused it, and gets it again only after a pause. 0: it does not rest.
   uint64_t refused_by = 0;
   // In the order submitted. Parts share the command's number, but its steps count up from there.
   uint64_t number = 0;
+  uint64_t script_id = 0;  // for CrossGroup
+  // Slots that later ops of its client may have reached before it strayed. Null: none.
+  std::unique_ptr<std::bitset<shard::kSlots>> overtaken;
   size_t accounted = 0;  // cost() when it came
   Clock::Duration submitted{};
   Clock::Duration sent{};
@@ -160,7 +172,8 @@ struct ShardOp {
   bool walks() const {
     if (rode && has_command(redis::IsEval)) return true;
     if (for_all_groups()) return !command->is(redis::kAboutScripts);
-    return slots.empty() || slots.size() == shard::kSlots || command->route == redis::Route::kScan;
+    if (slots.empty()) return command->level < kLoanLevel;  // a round's fetch is short
+    return slots.size() == shard::kSlots || command->route == redis::Route::kScan;
   }
   bool has_command(bool (*is)(const redis::Command&)) const {
     if (transaction == nullptr) return is(*command);

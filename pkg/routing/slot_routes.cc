@@ -11,6 +11,8 @@ namespace {
 void NoteUnparked(ClientState* client) {
   if (client == nullptr || --client->parked > 0) return;
   client->first_parked = client->first_parked_barrier = UINT64_MAX;
+  client->first_outside = client->first_outside_barrier = UINT64_MAX;
+  client->script_parked = false;
 }
 
 }  // namespace
@@ -59,37 +61,47 @@ bool SlotRoutes::BehindParked(const ShardOp& op) const {
                      [&](shard::Slot slot) { return slots_[slot].first_parked < op.number; });
 }
 
+bool SlotRoutes::BehindOutsider(const ShardOp& op) const {
+  if (op.client == nullptr || op.client->first_outside >= op.number) return false;
+  if (op.client->first_outside_barrier < op.number || op.is_barrier()) return true;
+  return std::ranges::any_of(
+      op.slots, [&](shard::Slot slot) { return slots_[slot].first_outside < op.number; });
+}
+
 void SlotRoutes::Wake() {
   for (SlotRoute& route : slots_) route.paused = false;
   if (parked_.empty()) return;
   for (ShardOp* op = &parked_.front(); op != nullptr; op = op->next.get()) op->refused_by = 0;
 }
 
+// An op that has timed out in its round holds up no other.
 void SlotRoutes::Park(OpPtr op) {
   op->state = OpState::kParked;
-  if (op->client != nullptr) {
-    ++op->client->parked;
-    op->client->first_parked = std::min(op->client->first_parked, op->number);
-    if (op->is_barrier()) {
-      op->client->first_parked_barrier = std::min(op->client->first_parked_barrier, op->number);
-    }
+  auto mark = [&op](uint64_t& parked, uint64_t& outside) {
+    if (op->in_round && op->answered) return;
+    parked = std::min(parked, op->number);
+    if (!op->in_round) outside = std::min(outside, op->number);
+  };
+  if (ClientState* client = op->client; client != nullptr) {
+    ++client->parked;
+    client->script_parked |= !op->in_round && op->has_command(redis::UsesUnnamedKeys);
+    mark(client->first_parked, client->first_outside);
+    if (op->is_barrier()) mark(client->first_parked_barrier, client->first_outside_barrier);
   }
-  for (shard::Slot slot : op->slots) {
-    slots_[slot].first_parked = std::min(slots_[slot].first_parked, op->number);
-  }
+  for (shard::Slot slot : op->slots) mark(slots_[slot].first_parked, slots_[slot].first_outside);
   parked_.PushBack(std::move(op));
 }
 
 std::vector<OpPtr> SlotRoutes::TakeParked() {
   std::vector<OpPtr> ops = parked_.TakeInOrder();
   for (const OpPtr& op : ops) NoteUnparked(op->client);
-  for (SlotRoute& route : slots_) route.first_parked = UINT64_MAX;
+  for (SlotRoute& route : slots_) route.first_parked = route.first_outside = UINT64_MAX;
   return ops;
 }
 
 std::vector<OpPtr> SlotRoutes::TakeUnwanted() {
   std::vector<OpPtr> ops;
-  while (!parked_.empty() && parked_.front().unwanted()) {
+  while (!parked_.empty() && parked_.front().unwanted() && !parked_.front().in_round) {
     ops.push_back(parked_.PopFront());
     NoteUnparked(ops.back()->client);
   }

@@ -16,7 +16,8 @@ struct SlotRoute {
   // The owner refused a logged op of the slot. It stays closed until all batches are answered.
   bool refused = false;
   bool paused = false;  // that op had no other slot: `refused` also lasts until the next retry
-  uint64_t first_parked = UINT64_MAX;  // the lowest number among parked ops of the slot
+  uint64_t first_parked = UINT64_MAX;   // the lowest number among parked ops of the slot
+  uint64_t first_outside = UINT64_MAX;  // the same without the ops in rounds
 
   bool open() const { return owner.gid != 0 && draining == 0 && !refused; }
 };
@@ -40,13 +41,16 @@ class SlotRoutes {
   bool MustWait(const ShardOp& op) const;
   // The second reason alone.
   bool BehindParked(const ShardOp& op) const;
+  // The same for an op that wants to join a round: ops in rounds do not count.
+  bool BehindOutsider(const ShardOp& op) const;
   void Park(OpPtr op);
   // Ends the rest of all refused ops, and the pause of all slots.
   void Wake();
   size_t parked() const { return parked_.size(); }
   // All, in the order submitted. Those that still have to wait are parked again, in that order.
   std::vector<OpPtr> TakeParked();
-  // Those in front that are unwanted. The others follow at the latest with the last one.
+  // Those in front that are unwanted and in no round. The others follow at the latest with the last
+  // one.
   std::vector<OpPtr> TakeUnwanted();
 
  private:

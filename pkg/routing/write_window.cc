@@ -20,7 +20,8 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.resp_version = op.resp_version;
   scratch_.user = op.user == nullptr ? std::string_view() : *op.user;
   scratch_.resume = resume;
-  scratch_.may_defer = op.state == OpState::kLogged && level >= kBudgetLevel && !op.slots.empty();
+  const bool logged = op.state == OpState::kLogged || op.in_round;
+  scratch_.may_defer = logged && level >= kBudgetLevel && !op.slots.empty();
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor;

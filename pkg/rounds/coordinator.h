@@ -1,0 +1,87 @@
+// Runs a router's ops whose keys lie in several shard groups. README.md has the protocol.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/clock.h"
+#include "pkg/base/executor.h"
+#include "pkg/base/random.h"
+#include "pkg/obs/metrics.h"
+#include "pkg/rounds/messenger.h"
+#include "pkg/rounds/round.h"
+#include "pkg/rounds/round_metrics.h"
+#include "pkg/rounds/script_history.h"
+#include "pkg/routing/cross_group.h"
+#include "pkg/routing/router.h"
+
+namespace kdb::rounds {
+
+// Decides which waiting ops share a round, and when it starts. It stores nothing that a crash could
+// lose: the groups' leaders settle what it leaves open. Not thread-safe: it runs on the router's
+// executor.
+class Coordinator final : public routing::CrossGroup {
+ public:
+  // A round takes ops up to these limits, or one larger op.
+  static constexpr size_t kMaxSlots = 128;
+  static constexpr size_t kMaxOps = 512;
+  static constexpr size_t kMaxBytes = 256 << 10;
+
+  // It attaches itself to the router. All references outlive it. Destroy it right before the
+  // router: ops in rounds get no answer after that.
+  Coordinator(routing::Router& router, Executor& executor, const Clock& clock, Random random,
+              obs::Registry& metrics);
+  ~Coordinator() override;
+  Coordinator(const Coordinator&) = delete;
+  Coordinator& operator=(const Coordinator&) = delete;
+
+  void Take(routing::ShardOp& op) override;
+  routing::ScriptPlan PlanScript(routing::ShardOp& op) override { return scripts_.Plan(op); }
+  void NoteStayed(const routing::ShardOp& op) override { scripts_.NoteStayed(op); }
+  void Claim(const routing::ShardOp& read, uint64_t gid,
+             std::span<const shard::Slot> slots) override;
+  void EndClaims(const routing::ShardOp& read) override;
+
+ private:
+  struct Draft;
+  class Footprint;
+
+  enum Readiness : uint8_t { kReady, kWaits, kTooOld };
+
+  void WantSchedule();
+  void Schedule();
+  // Returns them in ascending order. It may add slots to the member.
+  std::vector<uint64_t> GroupsOf(Member& member) const;
+  Readiness Check(const std::vector<uint64_t>& groups);
+  void Greet(uint64_t gid);
+  // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.
+  Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups,
+                  std::vector<Draft>& drafts) const;
+  void Start(Draft draft);
+
+  routing::Router& router_;
+  const Clock& clock_;
+  Random random_;
+  const uint64_t claimant_base_;  // plus an op's number
+  RoundMetrics metrics_;
+  ScriptHistory scripts_;
+  StuckSlots stuck_;
+  Messenger messenger_;
+
+  std::list<Member> waiting_;                 // in the order submitted
+  std::list<std::shared_ptr<Round>> rounds_;  // the callbacks of a round hold weak references
+  // The groups with a greeting under way. Its callback holds a weak reference.
+  const std::shared_ptr<std::set<uint64_t>> greetings_ = std::make_shared<std::set<uint64_t>>();
+  // The groups and slots that reads have claimed, by the reads' numbers.
+  std::map<uint64_t, std::map<uint64_t, std::set<shard::Slot>>> read_claims_;
+  bool schedule_posted_ = false;
+  bool look_armed_ = false;
+};
+
+}  // namespace kdb::rounds

@@ -1,0 +1,42 @@
+// A client's op in the hands of a coordinator, with what earlier rounds have learned about it.
+#pragma once
+
+#include <bitset>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "pkg/base/clock.h"
+#include "pkg/routing/shard_op.h"
+#include "pkg/wire/loan.h"
+
+namespace kdb::rounds {
+
+using SlotSet = std::bitset<shard::kSlots>;
+
+// A wire::Want that owns its key.
+struct OwnedWant {
+  explicit OwnedWant(const wire::Want& want)
+      : slot(want.slot), database(want.database), is_record(want.is_record), key(want.key) {}
+  wire::Want view() const { return {slot, database, is_record, key}; }
+
+  shard::Slot slot;
+  uint8_t database;
+  bool is_record;
+  std::string key;
+};
+
+struct Member {
+  routing::ShardOp* op = nullptr;
+  SlotSet slots;                  // those that it names, and those that it has turned out to need
+  std::vector<OwnedWant> missed;  // by its runs; the next round asks for them at once
+  bool strays = false;            // it uses slots that it does not name
+  uint32_t runs = 0;              // in which it has missed something
+  uint32_t restarts = 0;          // of rounds that could not get a slot that it had missed
+  size_t max_company = SIZE_MAX;  // the most ops that its next round may have
+  Clock::Duration patience = std::chrono::seconds(1);  // of its next round
+  Clock::Duration not_before{};
+};
+
+}  // namespace kdb::rounds

@@ -1,0 +1,118 @@
+// The order of one client's commands around rounds, and turns between clients.
+#include <functional>
+
+#include "pkg/rounds/cluster_fixture_test.h"
+
+namespace kdb::rounds {
+namespace {
+
+constexpr char kReadsArgument[] = "return redis.call('get', ARGV[1])";
+
+TEST_F(RoundsTest, APipelineKeepsItsOrderOnEachSlot) {
+  routing::ClientOrder client;
+  Send({"SET", a_, "1"}, client);
+  Send({"RENAME", a_, b_}, client);
+  Send({"APPEND", b_, "2"}, client);
+  Send({"RENAME", b_, c_}, client);
+  Send({"RENAME", c_, a_}, client);
+  const std::string& value = Send({"GET", a_}, client);
+  Send({"SET", a_, "later"}, client);
+  EXPECT_EQ(Await(value), "$2 12");
+  ExpectNothingOpen();
+}
+
+TEST_F(RoundsTest, ACommandOnAnotherSlotDoesNotWaitForARound) {
+  WarmUp();
+  routing::ClientOrder client;
+  const std::string& across = Send({"MSETNX", a_, "1", b_, "1"}, client);
+  EXPECT_EQ(Await(Send({"INCR", KeyAt(1, 1)}, client)), ":1");
+  EXPECT_EQ(across, "");
+}
+
+TEST_F(RoundsTest, ANewScriptIsABarrier) {
+  WarmUp();
+  routing::ClientOrder client;
+  Send({"SET", b_, "before"}, client);
+  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
+  Send({"SET", b_, "after"}, client);
+  EXPECT_EQ(Await(seen), "$6 before");
+}
+
+TEST_F(RoundsTest, ATrustedScriptThatWasOvertakenWritesNothing) {
+  for (const std::string& key : {b_, c_}) {  // at a lender, and at the home
+    const std::string script = std::string(kReadsArgument) + " --" + key;
+    for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i)
+      Call({"EVAL", script, "1", a_, a_});
+    routing::ClientOrder client;
+    const std::string& seen = Send({"EVAL", script, "1", a_, key}, client);
+    Send({"SET", key, "after"}, client);
+    EXPECT_THAT(Await(seen), ::testing::HasSubstr("non local key"));
+    const std::string& again = Send({"EVAL", script, "1", a_, key}, client);
+    Send({"SET", key, "later"}, client);
+    EXPECT_EQ(Await(again), "$5 after");
+  }
+}
+
+TEST_F(RoundsTest, ATrustedScriptMayStrayWhereNoLaterCommandWent) {
+  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
+    Call({"EVAL", kReadsArgument, "1", a_, a_});
+  }
+  routing::ClientOrder client;
+  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
+  Send({"SET", c_, "after"}, client);
+  EXPECT_EQ(Await(seen), "$-1");
+}
+
+TEST_F(RoundsTest, AScriptThatHasStrayedGoesStraightToRounds) {
+  Call({"EVAL", kReadsArgument, "1", a_, b_});
+  loop_.RunFor(10 * kHop);
+  const uint64_t before = group(1).entries;
+  Call({"EVAL", kReadsArgument, "1", a_, b_});
+  EXPECT_EQ(group(1).entries - before, 2) << "a lend and a return";
+  const double rounds = proxy_->rounds.committed.Value();
+  Call({"EVAL", kReadsArgument, "1", b_, b_});
+  EXPECT_EQ(proxy_->rounds.committed.Value(), rounds) << "another slot may have a tag";
+}
+
+// Each of two clients sends its next transaction while the other's is under way.
+TEST_F(RoundsTest, NobodyStarvesBesideRoundsOnAHotSlot) {
+  Proxy other(*this, 2);
+  std::array<const std::string*, 2> busy = {};
+  auto served = [&](const std::string& reply) {
+    for (int ms = 0; ms < 100 && reply.empty(); ++ms) {
+      for (size_t i = 0; i < busy.size(); ++i) {
+        if (busy[i] != nullptr && busy[i]->empty()) continue;
+        if (i == 0 || busy[0]->empty()) busy[i] = &SendTransaction({{"INCR", a_}, {"INCR", b_}});
+        break;
+      }
+      loop_.RunFor(kHop);
+    }
+    return !reply.empty() && !reply.starts_with('-');
+  };
+  served({});
+  EXPECT_TRUE(served(Send({"INCR", a_}, clients_.emplace_back(), &other)));
+  EXPECT_TRUE(served(Send({"GET", a_}, clients_.emplace_back(), &other)));
+  EXPECT_TRUE(served(Send({"FLUSHALL"}, clients_.emplace_back(), &other)));
+  EXPECT_TRUE(
+      served(SendTransaction({{"INCR", a_}, {"INCR", c_}}, clients_.emplace_back(), &other)));
+  EXPECT_GT(proxy_->rounds.committed.Value(), 10);
+}
+
+TEST_F(RoundsTest, ProxiesTakeTurnsWithoutADeadlock) {
+  Proxy other(*this, 2);
+  std::vector<std::string*> replies;
+  for (int i = 0; i < 40; ++i) {
+    replies.push_back(&SendTransaction({{"INCR", c_}, {"INCR", a_}, {"INCR", b_}}));
+    replies.push_back(&Send(
+        {"EVAL", "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])", "1", b_, a_},
+        clients_.emplace_back(), &other));
+    loop_.RunFor(kHop);
+  }
+  for (const std::string* reply : replies)
+    EXPECT_THAT(Await(*reply), ::testing::ContainsRegex("^[*:]"));
+  EXPECT_EQ(Call({"MGET", a_, b_, c_}), "*3 $2 80 $2 80 $2 40");
+  EXPECT_LT(loop_.Now(), std::chrono::seconds(1)) << "no deadline had to pass";
+}
+
+}  // namespace
+}  // namespace kdb::rounds

@@ -1,0 +1,221 @@
+// A round gathers slots and records, and starts again when it cannot get them.
+#include "pkg/rounds/round.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "pkg/rounds/round_errors.h"
+#include "pkg/routing/op_keys.h"
+#include "pkg/shard/database.h"
+
+namespace kdb::rounds {
+namespace {
+
+using std::chrono::milliseconds;
+
+// A loan lasts two log entries, so the first retries come soon.
+constexpr milliseconds kWaits[] = {milliseconds(1), milliseconds(1), milliseconds(2),
+                                   milliseconds(2), milliseconds(5), milliseconds(5),
+                                   milliseconds(5), milliseconds(10)};
+// A round that waits keeps the slots of lower groups from their clients.
+constexpr auto kLongestWait = milliseconds(300);
+constexpr auto kPauseAfterMove = milliseconds(5);
+constexpr auto kPauseAfterError = milliseconds(20);
+// The oldest op would get its slots again at once. In this pause, those that waited are served.
+constexpr auto kPauseAfterLongLoan = milliseconds(50);
+constexpr auto kLongestPatience = std::chrono::seconds(8);
+constexpr size_t kMaxWantBytes = 128 << 10;  // in one op
+
+}  // namespace
+
+wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
+                          Clock::Duration until_deadline) {
+  const int64_t left_ms = std::chrono::duration_cast<milliseconds>(until_deadline).count();
+  return {id, std::max<int64_t>(1, router.ViewOf(gid).log_time_ms + left_ms)};
+}
+
+Round::Round(const Parts& parts, std::list<Member> members, std::vector<uint64_t> groups,
+             Listener listener)
+    : parts_(parts),
+      members_(std::move(members)),
+      groups_(std::move(groups)),
+      listener_(std::move(listener)) {}
+
+wire::Claimant Round::ClaimantAt(uint64_t gid) const {
+  const Clock::Duration left = members_.front().op->deadline - parts_.clock.Monotonic();
+  return rounds::ClaimantAt(parts_.router, gid, claimant_, left);
+}
+
+void Round::Start(Random& random, uint64_t claimant_base) {
+  began_ = parts_.clock.Monotonic();
+  claimant_ = claimant_base + members_.front().op->number;
+  SlotSet slots;
+  for (const Member& member : members_) {
+    patience_ = std::max(patience_, member.patience);
+    slots |= member.slots;
+    routing::ForEachKey(*member.op, [this](std::string_view key, uint8_t database) {
+      AddWant({.slot = shard::SlotOf(key, database), .database = database, .key = key});
+    });
+    for (const OwnedWant& want : member.missed) AddWant(want.view());
+  }
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (slots[slot]) AddSlot(slot);
+  }
+  const int64_t patience_ms = std::chrono::duration_cast<milliseconds>(patience_).count();
+  id_ = {home(), parts_.router.ViewOf(home()).log_time_ms + patience_ms, random.Next(),
+         random.Next()};
+  parts_.messenger.Later(patience_, While(Phase::kGathering, std::mem_fn(&Round::RestartLate)));
+  Gather();
+}
+
+void Round::AddSlot(shard::Slot slot) {
+  const uint64_t owner = parts_.router.OwnerOf(slot);
+  (owner == home() ? home_slots_ : lenders_[owner].slots).set(slot);
+}
+
+void Round::AddWant(const wire::Want& want) {
+  AddSlot(want.slot);
+  const uint64_t owner = parts_.router.OwnerOf(want.slot);
+  if (owner != home()) lenders_[owner].wants.emplace_back(want);
+}
+
+// Rounds borrow in the order of the groups' ids, so none waits in a circle. After a miss the round
+// never waits, and so it may ask all groups at once.
+void Round::Gather() {
+  if (parts_.clock.Monotonic() - began_ >= patience_) return RestartLate();
+  for (auto& [gid, lender] : lenders_) {
+    if (lender.lent == lender.slots && lender.wants.empty()) continue;
+    Ask(gid, lender);
+    if (!missed_) return;
+  }
+  if (pending_ == 0) SendRun();
+}
+
+void Round::Ask(uint64_t gid, Lender& lender) {
+  const SlotSet slots = lender.slots & ~lender.lent;
+  const bool lends = slots.any();
+  wire::LoanOp op{.kind = lends ? wire::LoanKind::kLend : wire::LoanKind::kFetch, .id = id_};
+  if (lends) {
+    op.claimant = ClaimantAt(gid);
+    if (missed_) op.claimant.id = 0;
+    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+      if (slots[slot]) op.slots.push_back(slot);
+    }
+    lender.asked = true;
+  }
+  for (size_t bytes = 0; op.wants.size() < lender.wants.size() && bytes < kMaxWantBytes;) {
+    op.wants.push_back(lender.wants[op.wants.size()].view());
+    bytes += op.wants.back().key.size() + sizeof(wire::Want);
+  }
+  ++pending_;
+  auto done = [gid, lends](Round& round, const auto& answer) {
+    round.OnParcel(gid, lends, answer);
+  };
+  parts_.messenger.Send(gid, op,
+                        While<const absl::StatusOr<wire::LoanAnswer>&>(Phase::kGathering, done));
+}
+
+void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAnswer>& answer) {
+  --pending_;
+  if (!answer.ok()) return OnError(answer.status());
+  Lender& lender = lenders_[gid];
+  lender.asked = false;
+  if (answer->code != wire::LoanCode::kDone)
+    return OnRefused(answer->code, answer->moved, answer->busy);
+  waits_ = 0;
+  if (lends) lender.lent = lender.slots;
+  const size_t served = std::min<size_t>(answer->served, lender.wants.size());
+  lender.wants.erase(lender.wants.begin(), lender.wants.begin() + static_cast<ptrdiff_t>(served));
+  parcel_bytes_ += parcels_.emplace_back(answer->body).size();
+  if (parcel_bytes_ > wire::kMaxRunBytes) return FailOrHalve(kTooLargeReply);
+  if (pending_ == 0) Gather();
+}
+
+void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,
+                      std::span<const uint16_t> busy) {
+  switch (code) {
+    case wire::LoanCode::kBusy:
+      return Wait(busy);
+    case wire::LoanCode::kMoved:
+      for (const auto& [slot, gid, epoch] : moved) parts_.router.NoteMoved(slot, {gid, epoch});
+      parts_.router.WantCatalog();
+      return Restart(kPauseAfterMove);
+    case wire::LoanCode::kGone:
+      return RestartLate();
+    case wire::LoanCode::kLevel:
+      return Restart(kPauseAfterError);
+    case wire::LoanCode::kTooLarge:
+      return FailOrHalve(kTooLargeReply);
+    case wire::LoanCode::kSkew:
+      return FailOrHalve(kSkewReply);
+    case wire::LoanCode::kMalformed:
+    case wire::LoanCode::kNeeds:
+    case wire::LoanCode::kDone:
+      break;
+  }
+  FailOrHalve(kDamagedReply);
+}
+
+void Round::OnError(const absl::Status& error) {
+  if (absl::IsResourceExhausted(error)) return FailOrHalve(std::string(error.message()));
+  Restart(kPauseAfterError);
+}
+
+void Round::Wait(std::span<const uint16_t> busy) {
+  parts_.metrics.waits.Increment();
+  if (missed_) {
+    for (Member& member : members_) member.restarts += member.strays ? 1 : 0;
+    return Restart();
+  }
+  const Clock::Duration now = parts_.clock.Monotonic();
+  if (now - began_ >= kLongestWait || parts_.stuck.HasAny(busy, now)) {
+    parts_.stuck.Add(busy, now);
+    return Restart();
+  }
+  const milliseconds pause = kWaits[std::min<size_t>(waits_++, std::size(kWaits) - 1)];
+  parts_.messenger.Later(pause, While(Phase::kGathering, std::mem_fn(&Round::Gather)));
+}
+
+// The returns need no answers: a lender's leader settles a loan that stays.
+void Round::Restart(Clock::Duration pause) {
+  const wire::LoanOp abort{.kind = wire::LoanKind::kReturn, .id = id_};
+  for (const auto& [gid, lender] : lenders_) {
+    if (lender.asked || lender.lent.any()) parts_.messenger.Send(gid, abort, nullptr);
+  }
+  if (missed_) parts_.messenger.Send(home(), abort, nullptr);
+  for (Member& member : members_) member.not_before = parts_.clock.Monotonic() + pause;
+  parts_.metrics.restarted.Increment();
+  phase_ = Phase::kEnded;
+  listener_.released(std::exchange(members_, {}));
+  End();
+}
+
+void Round::RestartLate() {
+  for (Member& member : members_) {
+    member.patience = std::min<Clock::Duration>(2 * member.patience, kLongestPatience);
+  }
+  Restart(missed_ ? kPauseAfterLongLoan : milliseconds(0));
+}
+
+void Round::FailOrHalve(std::string_view reply) {
+  for (Member& member : members_) {
+    member.max_company = members_.size() / 2;
+    member.missed.clear();
+  }
+  if (members_.size() == 1) Fail(members_.front(), reply);
+  Restart();
+}
+
+void Round::Fail(const Member& member, std::string_view reply) {
+  routing::ShardOp* op = member.op;
+  members_.remove_if([op](const Member& other) { return other.op == op; });
+  parts_.router.EndRound(*op, home(), {.code = wire::ResultCode::kFailed, .reply = reply});
+}
+
+void Round::End() {
+  phase_ = Phase::kEnded;
+  listener_.ended(this);
+}
+
+}  // namespace kdb::rounds

@@ -1,0 +1,134 @@
+// One attempt to execute some ops: lend, run, return.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "pkg/base/random.h"
+#include "pkg/rounds/member.h"
+#include "pkg/rounds/messenger.h"
+#include "pkg/rounds/round_metrics.h"
+#include "pkg/rounds/script_history.h"
+#include "pkg/rounds/stuck_slots.h"
+
+namespace kdb::rounds {
+
+// Returns the op's deadline in a group's log time, which orders those that wait for a slot there.
+wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
+                          Clock::Duration until_deadline);
+
+// Not thread-safe. It must be in a shared_ptr: answers that come after its end are dropped.
+class Round : public std::enable_shared_from_this<Round> {
+ public:
+  static constexpr uint32_t kMaxRuns = 100;  // for one op
+
+  // All outlive the round.
+  struct Parts {
+    routing::Router& router;
+    Messenger& messenger;
+    const Clock& clock;
+    RoundMetrics& metrics;
+    ScriptHistory& scripts;
+    StuckSlots& stuck;
+  };
+  struct Listener {
+    // The next round may have its slots. It gives back the members that it has not executed.
+    absl::AnyInvocable<void(std::list<Member>)> released;
+    absl::AnyInvocable<void(const Round*)> ended;
+  };
+
+  // `members` are in the order submitted. `groups` ascend, have leaders and own all their slots.
+  Round(const Parts& parts, std::list<Member> members, std::vector<uint64_t> groups,
+        Listener listener);
+
+  // The claimant's id is `claimant_base` plus the first op's number, so it outlasts a restart.
+  void Start(Random& random, uint64_t claimant_base);
+
+  bool released() const { return phase_ >= Phase::kReturning; }
+  const std::list<Member>& members() const { return members_; }
+  const std::vector<uint64_t>& groups() const { return groups_; }
+
+ private:
+  enum class Phase : uint8_t { kGathering, kRunning, kReturning, kEnded };
+
+  struct Lender {
+    SlotSet slots;                // that the round needs
+    SlotSet lent;                 // that it has
+    std::deque<OwnedWant> wants;  // not served yet
+    bool asked = false;           // a lend is under way, or has had no definite answer
+    std::string outcome;          // until its return is answered
+  };
+
+  // Wraps a member function as a callback that does nothing once the phase has changed.
+  template <typename... Args, typename Function>
+  auto While(Phase phase, Function function) {
+    return [self = weak_from_this(), phase, function](Args... args) {
+      const std::shared_ptr<Round> round = self.lock();
+      if (round != nullptr && round->phase_ == phase) function(*round, args...);
+    };
+  }
+  uint64_t home() const { return groups_.back(); }
+  wire::Claimant ClaimantAt(uint64_t gid) const;
+
+  // --- Gathering, in round.cc.
+  void AddSlot(shard::Slot slot);
+  void AddWant(const wire::Want& want);
+  void Gather();
+  void Ask(uint64_t gid, Lender& lender);
+  void OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAnswer>& answer);
+  void OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,
+                 std::span<const uint16_t> busy);
+  void OnError(const absl::Status& error);
+  void Wait(std::span<const uint16_t> busy);
+  // Gives all slots back, and the members to the coordinator. No run is in doubt.
+  void Restart(Clock::Duration pause = {});
+  void RestartLate();
+  // Only a lone op fails. Several are tried again in smaller rounds.
+  void FailOrHalve(std::string_view reply);
+  void Fail(const Member& member, std::string_view reply);
+  void End();
+
+  // --- Running and returning, in round_commit.cc.
+  void SendRun();
+  void OnRun(const absl::StatusOr<wire::RunAnswer>& answer);
+  void OnNeeds(const std::vector<wire::Miss>& misses);
+  // False: this round cannot get the slot.
+  bool Learn(Member& member, const wire::Want& want);
+  void OnCommitted(const wire::RunAnswer& answer);
+  std::list<Member> TakeUnexecuted();
+  void SendReturn(uint64_t gid);
+  void OnReturned(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& answer);
+  void Finish();
+  // The leaders settle the loans, and the ops get -UNKNOWN.
+  void GiveUp();
+
+  const Parts parts_;
+  std::list<Member> members_;
+  const std::vector<uint64_t> groups_;
+  Listener listener_;
+
+  Phase phase_ = Phase::kGathering;
+  wire::LoanId id_;
+  uint64_t claimant_ = 0;
+  Clock::Duration began_{};
+  Clock::Duration patience_{};
+  std::map<uint64_t, Lender> lenders_;
+  SlotSet home_slots_;
+  std::deque<std::string> parcels_;
+  size_t parcel_bytes_ = 0;
+  size_t pending_ = 0;                  // lends, fetches or returns without an answer
+  uint32_t waits_ = 0;                  // in a row
+  bool missed_ = false;                 // the home holds its slots, and the round never waits again
+  std::string results_;                 // the committed run's BatchReply
+  std::vector<wire::Result> executed_;  // one for each member; they point into results_
+};
+
+}  // namespace kdb::rounds

@@ -1,0 +1,192 @@
+// A round sends its run, learns from misses, and brings a commit to the lenders.
+#include <algorithm>
+#include <utility>
+
+#include "pkg/base/mutant.h"
+#include "pkg/rounds/round.h"
+#include "pkg/rounds/round_errors.h"
+#include "pkg/routing/write_window.h"
+
+namespace kdb::rounds {
+namespace {
+
+constexpr auto kReturnAgainAfter = std::chrono::milliseconds(20);
+// For an op that has met a frozen slot that it does not name, or a key that is being copied.
+constexpr auto kPauseAfterFrozen = std::chrono::milliseconds(10);
+
+bool IsFinal(wire::ResultCode code) {
+  return code == wire::ResultCode::kReply || code == wire::ResultCode::kPublished ||
+         code == wire::ResultCode::kFailed || code == wire::ResultCode::kLate;
+}
+
+// An op with such slots has a round of its own.
+bool IsBarred(const routing::ShardOp& op, shard::Slot slot) {
+  return op.overtaken != nullptr && slot < shard::kSlots && (*op.overtaken)[slot];
+}
+
+}  // namespace
+
+void Round::SendRun() {
+  members_.remove_if([this](const Member& member) {
+    const bool unwanted = member.op->unwanted();
+    if (unwanted) parts_.router.LeaveRound(*member.op);
+    return unwanted;
+  });
+  if (members_.empty()) return Restart();
+  const Clock::Duration now = parts_.clock.Monotonic();
+  const routing::GroupView view = parts_.router.ViewOf(home());
+  routing::OpEncoder encoder;
+  for (const Member& member : members_) {
+    if (member.op->sent == Clock::Duration::zero()) member.op->sent = now;
+    encoder.Add(*member.op, view.log_time_ms, now, /*resume=*/false, view.level);
+  }
+  const std::string batch = encoder.Finish({.may_step = true, .may_borrow = true});
+  if (batch.size() + parcel_bytes_ > wire::kMaxRunBytes) return FailOrHalve(kTooLargeReply);
+  wire::Run run{
+      .id = id_,
+      .claimant = ClaimantAt(home()),
+      .patience_ms = std::chrono::duration_cast<std::chrono::milliseconds>(patience_).count(),
+      .parcels = {parcels_.begin(), parcels_.end()}};
+  if (missed_) run.claimant.id = 0;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (home_slots_[slot]) run.slots.push_back(slot);
+    if (IsBarred(*members_.front().op, slot)) run.barred.push_back(slot);
+  }
+  phase_ = Phase::kRunning;
+  for (const Member& member : members_) member.op->in_doubt = true;
+  auto done = [](Round& round, const auto& answer) { round.OnRun(answer); };
+  parts_.messenger.SendRun(run, batch,
+                           While<const absl::StatusOr<wire::RunAnswer>&>(Phase::kRunning, done));
+}
+
+// Without a definite answer the run may have committed. Neither an abort nor a retry is safe then.
+void Round::OnRun(const absl::StatusOr<wire::RunAnswer>& answer) {
+  if (absl::IsUnknown(answer.status()) && !KDB_MUTANT(retry_in_doubt)) return GiveUp();
+  if (answer.ok() && answer->code == wire::LoanCode::kDone) return OnCommitted(*answer);
+  phase_ = Phase::kGathering;
+  for (const Member& member : members_) member.op->in_doubt = false;
+  if (!answer.ok()) return OnError(answer.status());
+  if (answer->code == wire::LoanCode::kNeeds) return OnNeeds(answer->misses);
+  OnRefused(answer->code, answer->moved, answer->busy);
+}
+
+void Round::OnNeeds(const std::vector<wire::Miss>& misses) {
+  parts_.metrics.misses.Increment();
+  missed_ = true;
+  std::vector<Member*> sent;
+  for (Member& member : members_) sent.push_back(&member);
+  std::vector<bool> has_missed(sent.size());
+  std::vector<Member*> failed;
+  bool extends = true;
+  for (const auto& [place, want] : misses) {
+    if (place >= sent.size() || want.slot >= shard::kSlots) return FailOrHalve(kDamagedReply);
+    Member& member = *sent[place];
+    if (!has_missed[place] && ++member.runs >= kMaxRuns) failed.push_back(&member);
+    has_missed[place] = true;
+    extends &= Learn(member, want);
+  }
+  for (const Member* member : failed) Fail(*member, kTooManyRunsReply);
+  if (!extends || !failed.empty()) return Restart();
+  Gather();
+}
+
+bool Round::Learn(Member& member, const wire::Want& want) {
+  member.missed.emplace_back(want);
+  if (!member.slots[want.slot]) {
+    member.slots.set(want.slot);
+    member.strays = true;
+    parts_.scripts.NoteStrayed(*member.op);
+  }
+  // The slot may have moved since the round began.
+  const uint64_t owner = parts_.router.OwnerOf(want.slot);
+  if (owner == 0 || owner >= home() || !parts_.router.ViewOf(owner).lends()) return false;
+  AddWant(want);
+  return true;
+}
+
+// The next round's lends follow these returns in their sessions, so it may start at once.
+void Round::OnCommitted(const wire::RunAnswer& answer) {
+  results_ = answer.results;
+  absl::StatusOr<wire::BatchReply> reply = wire::DecodeBatchReply(results_);
+  if (!reply.ok() || reply->results.size() != members_.size()) return GiveUp();
+  executed_ = std::move(reply->results);
+  phase_ = Phase::kReturning;
+  parcels_.clear();
+  for (const auto& [gid, outcome] : answer.outcomes) {
+    lenders_[gid].outcome = outcome;
+    ++pending_;
+    SendReturn(gid);
+  }
+  listener_.released(TakeUnexecuted());
+  parts_.metrics.committed.Increment();
+  parts_.metrics.ops.Increment(static_cast<double>(members_.size()));
+  if (pending_ == 0) Finish();
+}
+
+// Only the first of them knows a cause. The others may just have followed it.
+std::list<Member> Round::TakeUnexecuted() {
+  std::list<Member> left;
+  auto next = members_.begin();
+  for (wire::Result& result : executed_) {
+    const auto member = next++;
+    if (result.lent && IsBarred(*member->op, *result.lent)) {
+      result = {.code = wire::ResultCode::kFailed, .reply = kOvertakenReply};
+    }
+    if (IsFinal(result.code)) continue;
+    member->op->in_doubt = false;
+    if (result.lent && *result.lent < shard::kSlots) {
+      member->slots.set(*result.lent);
+    } else if (left.empty() && result.code == wire::ResultCode::kDeferred) {
+      // A missing text may be the cause.
+      if (!member->op->answered) routing::Router::AddScriptTexts(*member->op);
+    } else if (left.empty()) {
+      member->not_before = parts_.clock.Monotonic() + kPauseAfterFrozen;
+    }
+    left.splice(left.end(), members_, member);
+  }
+  std::erase_if(executed_, [](const wire::Result& result) { return !IsFinal(result.code); });
+  return left;
+}
+
+void Round::SendReturn(uint64_t gid) {
+  auto done = [gid](Round& round, const auto& answer) { round.OnReturned(gid, answer); };
+  parts_.messenger.Send(
+      gid, {.kind = wire::LoanKind::kReturn, .id = id_, .outcome = lenders_[gid].outcome},
+      While<const absl::StatusOr<wire::LoanAnswer>&>(Phase::kReturning, done));
+}
+
+void Round::OnReturned(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& answer) {
+  if (answer.ok() && answer->code == wire::LoanCode::kDone) {
+    if (--pending_ == 0) Finish();
+    return;
+  }
+  auto waits = [](const Member& member) { return !member.op->answered; };
+  if (answer.ok() || std::ranges::none_of(members_, waits)) return GiveUp();
+  auto again = [gid](Round& round) { round.SendReturn(gid); };
+  parts_.messenger.Later(kReturnAgainAfter, While(Phase::kReturning, again));
+}
+
+void Round::Finish() {
+  if (!lenders_.empty()) {
+    parts_.messenger.Send(home(), {.kind = wire::LoanKind::kForget, .settled = {id_}}, nullptr);
+  }
+  parts_.metrics.seconds.Observe(Seconds(parts_.clock.Monotonic() - began_));
+  auto result = executed_.begin();
+  for (const Member& member : std::exchange(members_, {})) {
+    parts_.router.EndRound(*member.op, home(), *result++);
+  }
+  End();
+}
+
+void Round::GiveUp() {
+  if (phase_ == Phase::kRunning) {
+    parts_.metrics.unknown.Increment();
+    listener_.released({});
+  }
+  for (const Member& member : std::exchange(members_, {})) {
+    parts_.router.EndRoundInDoubt(*member.op, home());
+  }
+  End();
+}
+
+}  // namespace kdb::rounds

@@ -1,0 +1,27 @@
+// The replies with which a round fails an op. After each of them nothing was executed.
+#pragma once
+
+#include <string_view>
+
+namespace kdb::rounds {
+
+inline constexpr std::string_view kOldLevelReply =
+    "-CROSSSLOT Keys are in different shard groups, and the upgrade of one is not finished; until "
+    "then, give them the same {hash tag}, or use one of the databases 1 to 15\r\n";
+inline constexpr std::string_view kTooLargeReply =
+    "-ERR nothing was executed: a command across shard groups may read or change at most 32 MiB "
+    "in the other groups; do less at once, or give the keys the same {hash tag}\r\n";
+inline constexpr std::string_view kTooManyRunsReply =
+    "-ERR nothing was executed: the command still named new keys of other shard groups after 100 "
+    "tries; declare them as keys, or give them the same {hash tag}\r\n";
+inline constexpr std::string_view kSkewReply =
+    "-ERR nothing was executed: the clocks of two shard groups are more than a second apart; "
+    "kdbctl status shows them\r\n";
+inline constexpr std::string_view kDamagedReply =
+    "-ERR nothing was executed: records that one shard group sent to another were damaged\r\n";
+inline constexpr std::string_view kOvertakenReply =
+    "-ERR Script attempted to access a non local key in a cluster node: it belongs to another "
+    "shard group, where a later command of this pipeline may have used it; nothing was written. "
+    "Send the script again\r\n";
+
+}  // namespace kdb::rounds

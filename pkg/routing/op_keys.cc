@@ -1,0 +1,26 @@
+#include "pkg/routing/op_keys.h"
+
+#include <vector>
+
+#include "pkg/redis/databases.h"
+
+namespace kdb::routing {
+
+void ForEachKey(const ShardOp& op,
+                absl::FunctionRef<void(std::string_view key, uint8_t database)> visit) {
+  std::vector<std::string_view> args;
+  std::vector<int> positions;
+  auto visit_command = [&](const redis::Command& command, const OwnedArgs& owned,
+                           uint8_t database) {
+    owned.Views(&args);
+    redis::KeyPositions(command, args, &positions);
+    redis::ForEachKey(command, args, positions, database, visit);
+  };
+  if (op.transaction == nullptr) return visit_command(*op.command, op.args, op.database);
+  for (const QueuedCommand& queued : op.transaction->commands) {
+    visit_command(*queued.command, queued.args, queued.database);
+  }
+  for (const WatchedKey& watched : op.transaction->watches) visit(watched.key, watched.database);
+}
+
+}  // namespace kdb::routing
