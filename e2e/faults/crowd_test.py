@@ -157,7 +157,7 @@ def three_groups(cluster, proxies):
     with connect(proxies[0]) as client:
         for gid, key in enumerate(keys[1:], 2):
             cluster.ctl_until_done("shard", "move", str(gid), str(binascii.crc_hqx(key.encode(), 0) % 16384 >> 4))
-            wait_for(f"{key} to move", lambda key=key: client.run("RENAME", key, keys[0]).startswith(b"-CROSSSLOT"), 60)
+            wait_for(f"{key} to move", lambda key=key: client.run("RENAME", key, keys[0]) == b"-ERR no such key", 60)
         for key in keys:
             expect("SET", client.run("SET", key, VALUE), b"+OK")
     yield "MGETs of 32 MB from each group", lambda: together(proxies[:1], 4, mget(keys * 2, False))

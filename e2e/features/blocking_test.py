@@ -108,7 +108,10 @@ def several_groups(scene):
     client.check("LMPOP 3 {far}none near far LEFT COUNT 5", [b"near", [b"a", b"b"]])
     client.check("BLMPOP 0 2 near far RIGHT", [b"far", [b"d"]])
     client.check("LMPOP 2 near far LEFT", None)
-    client.refused("BLMOVE near far LEFT LEFT 0", b"-CROSSSLOT")
+    waiter = scene.block("BLMOVE near far LEFT LEFT 0")
+    client.check("RPUSH near e", b":1")
+    expect("a move to another group", waiter.reply(), b"e")
+    client.check("LPOP far", b"e")
 
 
 def unblock(scene):
@@ -218,11 +221,9 @@ def killed_leader(scene):
 
 def moved_slot(scene):
     waiters = {database: [scene.block("BLPOP moving 0", proxy, database) for proxy in range(2)] for database in (0, 1)}
-    scene.client.refused("LMOVE moving far LEFT LEFT", b"-CROSSSLOT")
     scene.cluster.ctl_until_done("shard", "move", "2", f"{slot_of('moving')},{SLOTS_PER_DATABASE}")
     for database, pair in waiters.items():
         serve(scene, f"after the move, in database {database}", pair, "moving", database)
-    scene.client.check("LMOVE moving far LEFT LEFT", None)
 
 
 def drain(scene):

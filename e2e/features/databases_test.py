@@ -26,15 +26,18 @@ def select(one, other):
     one.pipeline([("MULTI",), ("SELECT", 15), ("DISCARD",)])
     one.check("""EVAL "redis.call('select', 15) return redis.call('get', 'k')" 0""", b"15")
     one.check("GET k", b"1")
-    expect("a transaction in two groups", one.transaction("DEL k", f"SELECT {FAR}", "DEL k")[:10], b"-CROSSSLOT")
-    one.check("GET k", b"1")
+    expect("a transaction in two groups", one.transaction("GET k", f"SELECT {FAR}", "SET k far"), [b"1", OK, OK])
+    one.check("GET k", b"far")
     one.check("RESET", b"+RESET")
     one.check("GET k", b"0")
 
 
 def untagged_keys(one, _):
     script = """EVAL "redis.call('rpush', 'far', ARGV[1]) return redis.call('lmove', 'far', KEYS[1], 'LEFT', 'RIGHT')" 1 near c"""
-    expect("in database 0", one.transaction("RPUSH near a", "RPUSH far b")[:10], b"-CROSSSLOT")
+    expect("in database 0", one.transaction("RPUSH near a", "RPUSH far b"), [b":1", b":1"])
+    one.check(script, b"b")
+    expect("DBSIZE in database 0", one.transaction("DEL near", "DBSIZE")[:10], b"-CROSSSLOT")
+    one.check("LRANGE near 0 -1", [b"a", b"b"])
     for database in (1, FAR):
         one.check(f"SELECT {database}", OK)
         expect(f"in database {database}", one.transaction("RPUSH near a", "RPUSH far b", "DBSIZE"), [b":1", b":1", b":2"])
@@ -69,7 +72,9 @@ def transfers(one, other):
     other.check("RENAME h copy", OK)
     one.check("MOVE h 2", b":1")
     one.check("SET s 1", OK)
-    for line in (f"MOVE s {FAR}", f"COPY s s DB {FAR}", f"SWAPDB 1 {FAR}", "SWAPDB 0 1"):
+    one.check(f"COPY s s DB {FAR}", b":1")
+    one.check(f"MOVE s {FAR}", b":0")
+    for line in (f"SWAPDB 1 {FAR}", "SWAPDB 0 1"):
         one.refused(line, b"-CROSSSLOT")
     one.check("SWAPDB 1 2", OK)
     other.check("KEYS *", [b"s"])
@@ -156,7 +161,7 @@ def expect_whole(cluster, count):
         client.check("HLEN hash", b":%d" % count)
         client.check("EXPIRETIME hash", b":%d" % EXPIRY)
         expect_keyspace(client, {MOVING: (5, 1)})
-        client.check(f"MOVE none {FAR}", b":0")  # both databases are in group 2
+        expect("both databases are in group 2", client.transaction("DBSIZE", f"SELECT {FAR}", "DBSIZE"), [b":5", OK, b":0"])
 
 
 def move(test, cluster):

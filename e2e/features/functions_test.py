@@ -4,7 +4,7 @@ import concurrent.futures
 
 from e2e.harness import run
 from e2e.harness.cluster import Cluster
-from e2e.harness.two_groups import OK, CheckingClient, expect, slot_of
+from e2e.harness.two_groups import OK, CheckingClient, await_rounds, expect, slot_of
 
 KEYS = ("near", "far")
 READ = "redis.register_function{function_name='read', flags={'no-writes'}, callback=function(keys) return redis.call('get', keys[1]) end}"
@@ -26,7 +26,8 @@ def late_group(cluster, one, other):
     expect("calls after a move", other.pipeline(calls()), [b":1", b":1"])
     other.check("FCALL_RO read 1 far", b"1")
     expect("a call in a transaction", other.transaction("FCALL store 1 far", "GET far"), [b":1", b"1"])
-    other.refused("FCALL store 2 near far", b"-CROSSSLOT")
+    await_rounds(cluster, KEYS)
+    other.check("FCALL store 2 near far", b":1")
     expect("a change in a transaction", other.transaction("FUNCTION FLUSH")[:10], b"-CROSSSLOT")
 
 

@@ -7,8 +7,9 @@ import subprocess
 import time
 
 from e2e.harness import instrumented, play_all, run
-from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.cluster import Cluster, Failure
 from e2e.harness.redis_client import Client
+from e2e.harness.two_groups import await_groups, await_rounds
 
 PUBLISH = "redis.call('publish', ARGV[1], ARGV[2])"
 
@@ -94,8 +95,9 @@ def changes_of_leader(cluster, client):
 def messages(test):
     with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
         cluster.ctl_until_done("rebalance")
+        await_groups(cluster)
+        await_rounds(cluster, ["a", "b"])
         with Client(cluster.redis_ports()[0]) as client:
-            wait_for("two groups", lambda: client.run("RENAME", "a", "b").startswith(b"-CROSSSLOT"), 20)
             play_all(test, [lambda: scripts_are_known(client), lambda: order(cluster, client), lambda: many_patterns(cluster, client),
                             lambda: changes_of_leader(cluster, client)])
 

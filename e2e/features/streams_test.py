@@ -50,7 +50,9 @@ def wake_up(cluster):
                 client.run(*line.split())
                 expect(f"a consumer after {line}", waiter.reply().split()[0], b"-NOGROUP")
         expect("BLOCK in a transaction", client.transaction("XREAD BLOCK 0 STREAMS far $"), [None])
-        client.refused("XREAD BLOCK 0 STREAMS near far 0 0", b"-CROSSSLOT")
+        with blocked(cluster, "XREAD BLOCK 0 STREAMS near far $ $") as waiter:
+            client.check("XADD far 5 f v", b"5-0")
+            expect("a reader of two groups", waiter.reply(), entry(5))
         client.refused("XREAD STREAMS near far 0", b"-ERR")
 
 

@@ -3,6 +3,7 @@
 import binascii
 import contextlib
 import shlex
+from collections.abc import Sequence
 
 from e2e.harness import instrumented
 from e2e.harness.cluster import Cluster, Failure, wait_for
@@ -46,12 +47,25 @@ class CheckingClient(Client):
         return dict(line.split(":", 1) for line in self.run("INFO", section).decode().splitlines() if ":" in line)
 
 
+def await_groups(cluster: Cluster) -> None:
+    """Returns when every proxy knows that several groups have slots."""
+    for proxy in range(cluster.proxies):
+        with CheckingClient(cluster, proxy) as client:
+            wait_for("several groups", lambda: client.transaction("DBSIZE")[:10] == b"-CROSSSLOT", 20)
+
+
+def await_rounds(cluster: Cluster, keys: Sequence[str]) -> None:
+    """Returns when the groups of these keys run commands together. A new group needs a moment to reach that apply level."""
+    for proxy in range(cluster.proxies):
+        with CheckingClient(cluster, proxy) as client:
+            wait_for("commands across groups", lambda: isinstance(client.transaction(*(f"EXISTS {key}" for key in keys)), list), 20)
+
+
 @contextlib.contextmanager
 def two_groups(test, slots=(), kv_flags=()):
     """Group 2 owns `slots` and the key `far`. Group 1 owns the rest, with the key `near`."""
     with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags) as cluster:
         cluster.ctl_until_done("shard", "move", "2", ",".join(map(str, [slot_of("far"), *slots])))
-        for proxy in range(2):
-            with CheckingClient(cluster, proxy) as client:
-                wait_for("two groups", lambda c=client: c.run("RENAME", "near", "far").startswith(b"-CROSSSLOT"), 20)
+        await_groups(cluster)
+        await_rounds(cluster, ["near", "far"])
         yield cluster
