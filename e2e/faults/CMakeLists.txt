@@ -17,6 +17,8 @@ process_test(catch_up catch_up_test)
 process_test(abuse abuse_test --limit-ms 8000)
 process_test(membership membership_test PARALLEL 20)
 process_test(scaling scaling_test)  # the kill must come before the move ends
+process_test(loans loans_test PARALLEL 25)
+process_test(loan_limits loan_limits_test)
 process_test(recover recover_test PARALLEL 45)
 process_test(budget budget_test)
 process_test(crowd crowd_test)
