@@ -1,6 +1,7 @@
 """The same generated commands to our proxies and to redis-server: replies must be the same bytes, but for differences.py.
 
 The rows come from our own COMMAND reply: one that generator.py has no line for fails the test.
+With --groups 3, neighbouring slots lie in different shard groups, and the keys lose their hash tag.
 """
 
 import collections
@@ -11,6 +12,7 @@ from e2e.differential.generator import ELSEWHERE, ROWS, Generator
 from e2e.harness.cluster import Cluster, Failure
 from e2e.harness.redis_client import Client, command, decode, inline_command
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_0
+from e2e.harness.three_groups import three_groups
 
 PROXIES = 2
 MAX_FAILURES = 20
@@ -69,7 +71,7 @@ class Run:
         self.random = test.random
         names = table_rows(ports[0])
         check_rows(names)
-        self.generator = Generator(self.random, names)
+        self.generator = Generator(self.random, names, across_groups=test.args.groups > 1)
         self.pairs = [Pair(ports[i % PROXIES], reference) for i in range(2 * PROXIES)]
         for pair in self.pairs[PROXIES:]:
             pair.run(command(b"HELLO", b"3"), 1)
@@ -147,7 +149,7 @@ def main(test):
     if test.args.port:
         ports = [test.args.port + i for i in range(PROXIES)]
         return play(test, ports)
-    with Cluster(test.build, test.work / "cluster", proxies=PROXIES) as cluster:
+    with three_groups(test) if test.args.groups == 3 else Cluster(test.build, test.work / "cluster", proxies=PROXIES) as cluster:
         play(test, cluster.redis_ports())
 
 
@@ -167,6 +169,7 @@ def play(test, ports):
 
 def arguments(parser):
     parser.add_argument("--commands", type=int, default=20_000, help="how many, at least")
+    parser.add_argument("--groups", type=int, choices=(1, 3), default=1)
     parser.add_argument("--port", type=int, help="of the first of two proxies that run already; their keys are deleted")
 
 

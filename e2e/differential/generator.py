@@ -21,8 +21,9 @@ ELSEWHERE = ("acl", "x", "function", "fcall", "cluster", "asking", "readonly", "
 class Generator:
     """Commands are lists of bytes. Deterministic: `random` is a seeded random.Random."""
 
-    def __init__(self, random, names):
+    def __init__(self, random, names, across_groups=False):
         self.random = random
+        self.across_groups = across_groups
         self.names = names  # of the command table, for COMMAND's subcommands
         self.rows = list(ROWS)
         self.weights = list(itertools.accumulate(ROWS[row].weight for row in self.rows))
@@ -52,7 +53,14 @@ class Generator:
             args += maker(self)
         if form.may_spoil and may_spoil:
             self.spoil(args, 1 + row.count("|"))
-        return row, args
+        return row, self.spread(row, args) if self.across_groups else args
+
+    @staticmethod
+    def spread(row, args):
+        """Removes the hash tag. SWAPDB needs all of its slots in one group, so it avoids database 0."""
+        if row == "swapdb":
+            return [b"1" if arg == b"0" else arg for arg in args]
+        return [arg.replace(b"{t}", b"t:") for arg in args]
 
     def spoil(self, args, first):
         """Now and then a wrong number of arguments, or something odd among them; not the row's name."""
@@ -332,6 +340,8 @@ SCRIPTS = (
     b"return redis.pcall('incr', KEYS[1])",
     b"return redis.error_reply('MY error')",
     b"return cjson.encode({KEYS[1], ARGV[1]})",
+    b"return {redis.pcall('incr', 'k1'), redis.pcall('lmove', '{t}list0', '{t}list1', 'left', 'right'), redis.call('type', KEYS[1])}",
+    b"return redis.call('exists', KEYS[1], 'k' .. #ARGV[1] % 12, '{t}' .. redis.call('exists', 'k2', 'k3'))",
     b"return nosuch",
     b"return (",
 )
@@ -346,6 +356,11 @@ def unkept_script(generator):
     return script(generator, SCRIPTS[1:])
 
 
+def evaluated_script(generator):
+    """EVAL leaves its script at one group and one proxy. So with several groups, only SCRIPT LOAD stores the one that `digest` names."""
+    return unkept_script(generator) if generator.across_groups else script(generator)
+
+
 def digest(generator):
     return [generator.pick(b"0" * 40, b"x", hashlib.sha1(SCRIPTS[0]).hexdigest().encode()), b"1"] + generator.key()
 
@@ -354,8 +369,9 @@ def channel(_):
     return [b"channel"]
 
 
-# Their replies are the same bytes, also as elements of EXEC's; all keys lie in one group.
-IN_TRANSACTIONS = ("copy", "lcs", "msetnx", "rename", "renamenx", "bitop")
+# Their replies are the same bytes, also as elements of EXEC's.
+IN_TRANSACTIONS = ("copy", "lcs", "msetnx", "rename", "renamenx", "bitop", "del", "incr", "lmove", "mget", "mset", "rpush", "smove",
+                   "zunionstore")
 
 G = Generator
 ROWS = {
@@ -411,7 +427,7 @@ ROWS = {
     "discard": fixed(1),
     "dump": Form(3, G.key),
     "echo": Form(1, G.value),
-    "eval": fixed(6, script),
+    "eval": fixed(6, evaluated_script),
     "eval_ro": fixed(2, unkept_script),
     "evalsha": fixed(2, digest),
     "evalsha_ro": fixed(1, digest),
@@ -451,7 +467,7 @@ ROWS = {
     "monitor": fixed(1, collection_args.words("x")),  # a monitor's lines would come between the replies
     "move": Form(1, G.key, G.database),
     "mset": Form(3, G.key_values),
-    "msetnx": fixed(3, G.tagged_key_values),  # over several slots ours refuses: the two would drift apart
+    "msetnx": fixed(3, G.tagged_key_values),
     "multi": fixed(2),
     "object": fixed(1, G.bogus),
     "object|encoding": Form(2, G.key),
