@@ -240,6 +240,9 @@ void Cli::AddScaling(CLI::App& app) {
       "--dry-run", move_args_.dry_run,
       "Change nothing; show the plan, and the commands whose keys lay in several slots");
   AddNoWaitFlag(*rebalance);
+  AddClusterOption(*Command(app, "rounds",
+                            "Show which keys make commands cross groups, and so where a tag pays",
+                            [this] { return Moves().ListRounds(); }));
   CLI::App* moves = app.add_subcommand("moves", "Show the moves under way, and what they wait for");
   moves->fallthrough();
   AddClusterOption(*moves);

@@ -41,6 +41,7 @@ void GroupReports::Record(const metapb::ReportRequest& report, const catalog::Ca
               .term = report.term(),
               .usage = UsageIn(report),
               .undeclared_scripts = report.undeclared_scripts(),
+              .whole_database_calls = report.whole_database_calls(),
               .moves = {}};
   for (const metapb::MoveReport& move : report.moves()) {
     if (FindMove(catalog, move.index(), report.gid(), move.to()) == nullptr) continue;
@@ -172,14 +173,26 @@ std::vector<metapb::GroupUsage> GroupReports::Usage(const catalog::Catalog& cata
   return groups;
 }
 
-uint64_t GroupReports::UndeclaredScripts(const catalog::Catalog& catalog) const {
-  uint64_t sum = 0;
+GroupCounts GroupReports::CrossSlotCounts(const catalog::Catalog& catalog) const {
+  GroupCounts counts;
   MutexLock lock(mu_);
   for (const catalog::Group& group : catalog.groups()) {
     const auto report = reports_.find(group.gid());
-    if (report != reports_.end()) sum += report->second.undeclared_scripts;
+    if (report == reports_.end()) continue;
+    counts.undeclared_scripts += report->second.undeclared_scripts;
+    counts.whole_database_calls += report->second.whole_database_calls;
   }
-  return sum;
+  // A new group starts at level 0, so only groups with slots count.
+  for (const catalog::SlotRange& range : catalog.slots()) {
+    if (range.gid() == 0) continue;
+    const auto report = reports_.find(range.gid());
+    if (report == reports_.end()) {
+      counts.some_silent = true;
+    } else if (report->second.usage.apply_level() < kLoanLevel) {
+      counts.some_older = true;
+    }
+  }
+  return counts;
 }
 
 }  // namespace kdb::meta

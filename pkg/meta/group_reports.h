@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
+#include "pkg/meta/proxy_reports.h"
 #include "proto/meta.pb.h"
 #include "proto/meta_log.pb.h"
 
@@ -47,8 +48,7 @@ class GroupReports {
 
   metapb::MoveProgress ProgressOf(const catalog::Move& move) const;
   std::vector<metapb::GroupUsage> Usage(const catalog::Catalog& catalog) const;
-  // Summed over the groups of the catalog.
-  uint64_t UndeclaredScripts(const catalog::Catalog& catalog) const;
+  GroupCounts CrossSlotCounts(const catalog::Catalog& catalog) const;
 
  private:
   struct Report {
@@ -56,6 +56,7 @@ class GroupReports {
     uint64_t term = 0;
     metapb::GroupUsage usage;
     uint64_t undeclared_scripts = 0;
+    uint64_t whole_database_calls = 0;
     std::map<std::pair<uint64_t, uint64_t>, metapb::MoveProgress> moves;  // by (index, to)
   };
 

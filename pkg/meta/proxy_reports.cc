@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
+#include <vector>
 
 #include "pkg/base/status.h"
 
@@ -16,17 +18,75 @@ absl::Status CheckName(const char* what, const std::string& name) {
                                                 ProxyReports::kMaxText, name.size()));
 }
 
+uint64_t SaturatedSum(uint64_t a, uint64_t b) { return a + std::min(b, UINT64_MAX - a); }
+
 // The sum saturates, and keeps a bounded number of short, distinct examples.
 void AddCount(const metapb::CrossSlotCount& count, metapb::CrossSlotCount* sum) {
   sum->set_command(count.command());
   sum->set_atomic(count.atomic());
-  sum->set_count(sum->count() + std::min(count.count(), UINT64_MAX - sum->count()));
+  sum->set_needs_one_group(sum->needs_one_group() || count.needs_one_group());
+  sum->set_count(SaturatedSum(sum->count(), count.count()));
   for (const std::string& example : count.examples()) {
     if (sum->examples_size() == ProxyReports::kMaxExamples) break;
     const std::string cut = example.substr(0, ProxyReports::kMaxText);
     const auto& known = sum->examples();
     if (std::find(known.begin(), known.end(), cut) == known.end()) sum->add_examples(cut);
   }
+}
+
+using CountSums = std::map<std::pair<std::string, bool>, metapb::CrossSlotCount>;
+// By command and prefixes.
+using PatternSums = std::map<std::pair<std::string, std::vector<std::string>>, uint64_t>;
+
+void AddScripts(const char* name, uint64_t count, bool needs_one_group, CountSums& sums) {
+  if (count == 0) return;
+  metapb::CrossSlotCount& scripts = sums[{name, true}];
+  scripts.set_command(name);
+  scripts.set_atomic(true);
+  scripts.set_needs_one_group(needs_one_group);
+  scripts.set_count(count);
+}
+
+void CopyBounded(const metapb::RoundPattern& pattern, metapb::RoundPattern* copy) {
+  copy->set_command(pattern.command());
+  copy->set_count(pattern.count());
+  for (const std::string& prefix : pattern.prefixes()) {
+    if (copy->prefixes_size() == ProxyReports::kMaxExamples) break;
+    copy->add_prefixes(prefix.substr(0, ProxyReports::kMaxText));
+  }
+}
+
+void AddPatterns(const metapb::ReportProxyRequest& report, PatternSums& sums) {
+  for (const metapb::RoundPattern& pattern : report.patterns()) {
+    const std::vector<std::string> prefixes(pattern.prefixes().begin(), pattern.prefixes().end());
+    uint64_t& sum = sums[{pattern.command(), prefixes}];
+    sum = SaturatedSum(sum, pattern.count());
+  }
+}
+
+void ListMostFrequent(const PatternSums& sums, metapb::ListCrossSlotReply& reply) {
+  std::multimap<uint64_t, const PatternSums::key_type*, std::greater<>> by_count;
+  for (const auto& [key, count] : sums) by_count.emplace(count, &key);
+  for (const auto& [count, key] : by_count) {
+    if (reply.patterns_size() == ProxyReports::kMaxPatterns) break;
+    metapb::RoundPattern& pattern = *reply.add_patterns();
+    pattern.set_command(key->first);
+    pattern.mutable_prefixes()->Add(key->second.begin(), key->second.end());
+    pattern.set_count(count);
+  }
+}
+
+// The share is an upper bound: a script may count twice, and groups may have counted for longer.
+void JudgeShare(metapb::ListCrossSlotReply& reply) {
+  if (reply.commands() == 0) return;
+  double atomic = 0;
+  for (const metapb::CrossSlotCount& count : reply.counts()) {
+    if (count.atomic() && !count.needs_one_group()) atomic += static_cast<double>(count.count());
+  }
+  const double percent = 100 * atomic / static_cast<double>(reply.commands());
+  reply.set_atomic_percent(static_cast<uint32_t>(std::min(percent, 100.0)));
+  reply.set_many_atomic(reply.commands() >= ProxyReports::kFewestCommandsToJudge &&
+                        reply.atomic_percent() >= ProxyReports::kManyAtomicPercent);
 }
 
 }  // namespace
@@ -49,6 +109,14 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
     KDB_RETURN_IF_ERROR(CheckName("command", count.command()));
     AddCount(count, kept.counted.add_counts());
   }
+  kept.counted.set_runs_rounds(report.runs_rounds());
+  kept.counted.set_commands(report.commands());
+  kept.counted.set_round_commands(report.round_commands());
+  for (const metapb::RoundPattern& pattern : report.patterns()) {
+    if (kept.counted.patterns_size() == kMaxPatterns) break;
+    KDB_RETURN_IF_ERROR(CheckName("command", pattern.command()));
+    CopyBounded(pattern, kept.counted.add_patterns());
+  }
   MutexLock lock(mu_);
   if (!reports_.contains(report.proxy())) {
     ForgetSilentLocked();
@@ -69,26 +137,33 @@ void ProxyReports::ForgetSilentLocked() {
   std::erase_if(reports_, [now](const auto& kept) { return now - kept.second.at > kForgetAfter; });
 }
 
-metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, uint64_t undeclared_scripts) {
-  std::map<std::pair<std::string, bool>, metapb::CrossSlotCount> sums;
-  if (undeclared_scripts > 0) {
-    metapb::CrossSlotCount& scripts = sums[{kUndeclared, true}];
-    scripts.set_command(kUndeclared);
-    scripts.set_atomic(true);
-    scripts.set_count(undeclared_scripts);
-  }
+metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& groups) {
+  CountSums sums;
+  AddScripts(kUndeclared, groups.undeclared_scripts, /*needs_one_group=*/false, sums);
+  AddScripts(kWholeDatabase, groups.whole_database_calls, /*needs_one_group=*/true, sums);
+  PatternSums patterns;
+  bool some_older = groups.some_older;
   metapb::ListCrossSlotReply reply;
   MutexLock lock(mu_);
   ForgetSilentLocked();
   for (const auto& [_, report] : reports_) {
-    reply.set_period_ms(std::max(reply.period_ms(), report.counted.period_ms()));
-    for (const metapb::CrossSlotCount& count : report.counted.counts()) {
+    const metapb::ReportProxyRequest& counted = report.counted;
+    some_older = some_older || !counted.runs_rounds();
+    reply.set_period_ms(std::max(reply.period_ms(), counted.period_ms()));
+    reply.set_commands(SaturatedSum(reply.commands(), counted.commands()));
+    reply.set_round_commands(SaturatedSum(reply.round_commands(), counted.round_commands()));
+    for (const metapb::CrossSlotCount& count : counted.counts()) {
       AddCount(count, &sums[{count.command(), count.atomic()}]);
     }
+    AddPatterns(counted, patterns);
   }
   for (auto& [_, sum] : sums) *reply.add_counts() = std::move(sum);
+  ListMostFrequent(patterns, reply);
+  JudgeShare(reply);
   reply.set_proxies(static_cast<uint32_t>(reports_.size()));
   reply.set_complete(term == term_ && clock_.Now() - hears_all_since_ >= kHearAllWithin);
+  // A group that stays silent may be of any release.
+  reply.set_runs_rounds(!some_older && (!groups.some_silent || !reply.complete()));
   return reply;
 }
 

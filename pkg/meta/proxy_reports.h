@@ -14,6 +14,14 @@
 
 namespace kdb::meta {
 
+// The groups' part of the counts.
+struct GroupCounts {
+  uint64_t undeclared_scripts = 0;
+  uint64_t whole_database_calls = 0;  // in scripts
+  bool some_older = false;            // a group with slots cannot run rounds
+  bool some_silent = false;           // a group with slots has not reported to this leader
+};
+
 // Thread-safe.
 class ProxyReports {
  public:
@@ -26,6 +34,11 @@ class ProxyReports {
   static constexpr int kMaxExamples = 5;   // per count; more are dropped
   static constexpr size_t kMaxText = 128;  // bytes of a name; longer examples are cut
   static constexpr char kUndeclared[] = "eval (undeclared keys)";
+  static constexpr char kWholeDatabase[] = "eval (whole database)";
+  static constexpr int kMaxPatterns = 64;  // per report and per reply; more are dropped
+  // A round costs several times a plain command, so this share already takes much of the capacity.
+  static constexpr uint32_t kManyAtomicPercent = 10;
+  static constexpr uint64_t kFewestCommandsToJudge = 1000;
 
   // `clock` outlives the object.
   explicit ProxyReports(const Clock& clock) : clock_(clock) {}
@@ -36,9 +49,8 @@ class ProxyReports {
   // INVALID_ARGUMENT: a name is missing or too long, or there are too many counts.
   // RESOURCE_EXHAUSTED: kMaxProxies others report already.
   absl::Status Record(const metapb::ReportProxyRequest& report);
-  // `term`: of this leader. `undeclared_scripts`: the groups' count, which becomes a row of its
-  // own.
-  metapb::ListCrossSlotReply List(uint64_t term, uint64_t undeclared_scripts);
+  // `term` is that of this leader. The groups' counts become rows of their own.
+  metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
 
  private:
   struct Report {

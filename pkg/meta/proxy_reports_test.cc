@@ -24,6 +24,14 @@ class ProxyReportsTest : public ::testing::Test {
     return report;
   }
 
+  static void AddPattern(const std::string& prefix, uint64_t count,
+                         metapb::ReportProxyRequest& report) {
+    metapb::RoundPattern& pattern = *report.add_patterns();
+    pattern.set_command("exec");
+    pattern.add_prefixes(prefix);
+    pattern.set_count(count);
+  }
+
   testing::SimLoop loop_{1};
   testing::FakeClock clock_{loop_, 0};
   ProxyReports reports_{clock_};
@@ -33,7 +41,7 @@ TEST_F(ProxyReportsTest, SumsTheNewestReportOfEachProxy) {
   for (const auto& report : {From("a", 5, 1), From("a", 10, 2), From("a", 5, 1), From("b", 7, 4)}) {
     ASSERT_TRUE(reports_.Record(report).ok());
   }
-  const metapb::ListCrossSlotReply reply = reports_.List(1, 3);
+  const metapb::ListCrossSlotReply reply = reports_.List(1, {.undeclared_scripts = 3});
   EXPECT_EQ(reply.proxies(), 2u);
   EXPECT_EQ(reply.period_ms(), 10u);
   ASSERT_EQ(reply.counts_size(), 2);
@@ -44,18 +52,72 @@ TEST_F(ProxyReportsTest, SumsTheNewestReportOfEachProxy) {
   EXPECT_THAT(reply.counts(1).examples(), ::testing::ElementsAre("user:", "a", "b"));
 }
 
+TEST_F(ProxyReportsTest, OnlyScriptsOnWholeDatabasesNeedOneGroup) {
+  const auto reply = reports_.List(1, {.undeclared_scripts = 3, .whole_database_calls = 1});
+  ASSERT_EQ(reply.counts_size(), 2);
+  EXPECT_FALSE(reply.counts(0).needs_one_group());
+  EXPECT_EQ(reply.counts(1).command(), "eval (whole database)");
+  EXPECT_TRUE(reply.counts(1).needs_one_group());
+}
+
+TEST_F(ProxyReportsTest, RoundsRunOnlyIfNoProxyOrGroupIsOlder) {
+  reports_.StartLeading(1);
+  metapb::ReportProxyRequest report = From("new", 1, 1);
+  report.set_runs_rounds(true);
+  ASSERT_TRUE(reports_.Record(report).ok());
+  EXPECT_TRUE(reports_.List(1, {.some_silent = true}).runs_rounds()) << "it may yet report";
+  loop_.RunFor(ProxyReports::kHearAllWithin);
+  EXPECT_TRUE(reports_.List(1, {}).runs_rounds());
+  EXPECT_FALSE(reports_.List(1, {.some_silent = true}).runs_rounds());
+  EXPECT_FALSE(reports_.List(1, {.some_older = true}).runs_rounds());
+  ASSERT_TRUE(reports_.Record(From("old", 1, 1)).ok());
+  EXPECT_FALSE(reports_.List(1, {}).runs_rounds());
+}
+
+TEST_F(ProxyReportsTest, WarnsFromATenthOfEnoughCommands) {
+  const auto judge = [&](uint64_t execs, uint64_t commands) {
+    metapb::ReportProxyRequest report = From("a", 1, execs);
+    report.set_commands(commands);
+    EXPECT_TRUE(reports_.Record(report).ok());
+    const metapb::ListCrossSlotReply reply = reports_.List(1, {});
+    return std::pair(reply.atomic_percent(), reply.many_atomic());
+  };
+  EXPECT_EQ(judge(5, 0), std::pair(0u, false));
+  EXPECT_EQ(judge(5, 10), std::pair(50u, false));
+  EXPECT_EQ(judge(99, 1000), std::pair(9u, false));
+  EXPECT_EQ(judge(100, 1000), std::pair(10u, true));
+  EXPECT_EQ(judge(UINT64_MAX, 1000), std::pair(100u, true));
+}
+
+TEST_F(ProxyReportsTest, ListsTheMostFrequentPatternsOfAllProxies) {
+  for (const std::string proxy : {"a", "b"}) {
+    metapb::ReportProxyRequest report = From(proxy, 1, 1);
+    report.set_round_commands(500);
+    AddPattern("queue:", 4, report);
+    AddPattern(proxy + std::string(1000, 'x'), 5, report);
+    for (int i = 0; i < 100; ++i) AddPattern(proxy + std::to_string(i), 1, report);
+    ASSERT_TRUE(reports_.Record(report).ok());
+  }
+  const metapb::ListCrossSlotReply reply = reports_.List(1, {});
+  EXPECT_EQ(reply.round_commands(), 1000u);
+  ASSERT_EQ(reply.patterns_size(), ProxyReports::kMaxPatterns);
+  EXPECT_THAT(reply.patterns(0).prefixes(), ::testing::ElementsAre("queue:"));
+  EXPECT_EQ(reply.patterns(0).count(), 8u);
+  EXPECT_EQ(reply.patterns(1).prefixes(0).size(), ProxyReports::kMaxText);
+}
+
 TEST_F(ProxyReportsTest, ForgetsAProxyThatHasStopped) {
   ASSERT_TRUE(reports_.Record(From("a", 5, 1)).ok());
   loop_.RunFor(ProxyReports::kForgetAfter * 2);
-  EXPECT_EQ(reports_.List(1, 0).counts_size(), 0);
+  EXPECT_EQ(reports_.List(1, {}).counts_size(), 0);
 }
 
 TEST_F(ProxyReportsTest, IsCompleteAfterLeadingForAWhile) {
   reports_.StartLeading(2);
-  EXPECT_FALSE(reports_.List(2, 0).complete());
+  EXPECT_FALSE(reports_.List(2, {}).complete());
   loop_.RunFor(ProxyReports::kHearAllWithin);
-  EXPECT_TRUE(reports_.List(2, 0).complete());
-  EXPECT_FALSE(reports_.List(3, 0).complete());
+  EXPECT_TRUE(reports_.List(2, {}).complete());
+  EXPECT_FALSE(reports_.List(3, {}).complete());
 }
 
 TEST_F(ProxyReportsTest, BoundsWhatItKeeps) {
@@ -71,7 +133,7 @@ TEST_F(ProxyReportsTest, BoundsWhatItKeeps) {
   }
   EXPECT_TRUE(absl::IsResourceExhausted(reports_.Record(From("one more", 1, 1))));
   EXPECT_TRUE(reports_.Record(From("0", 2, 1)).ok());
-  const metapb::ListCrossSlotReply reply = reports_.List(1, 0);
+  const metapb::ListCrossSlotReply reply = reports_.List(1, {});
   EXPECT_FALSE(reply.complete());
   EXPECT_EQ(reply.counts(0).count(), UINT64_MAX);
   EXPECT_EQ(reply.counts(0).examples_size(), ProxyReports::kMaxExamples);

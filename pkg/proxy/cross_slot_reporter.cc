@@ -3,7 +3,6 @@
 namespace kdb::proxy {
 
 void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
-  if (more.rows().empty()) return;
   MutexLock lock(mu_);
   tally_.Add(more);
 }
@@ -23,10 +22,20 @@ void CrossSlotReporter::Turn(Clock::Duration uptime) {
   const routing::CrossSlotTally tally = totals_.Get();
   for (const routing::CrossSlotTally::Row& row : tally.rows()) {
     metapb::CrossSlotCount& count = *request.add_counts();
-    count.set_command(std::string(row.command));
+    count.set_command(row.command);
+    count.set_needs_one_group(row.needs_one_group);
     count.set_atomic(row.atomic);
     count.set_count(row.count);
     for (const std::string& example : row.examples) count.add_examples(example);
+  }
+  request.set_runs_rounds(true);
+  request.set_commands(tally.commands());
+  request.set_round_commands(tally.round_commands());
+  for (const routing::CrossSlotTally::Pattern& pattern : tally.patterns()) {
+    metapb::RoundPattern& reported = *request.add_patterns();
+    reported.set_command(std::string(pattern.command));
+    reported.mutable_prefixes()->Add(pattern.prefixes.begin(), pattern.prefixes.end());
+    reported.set_count(pattern.count);
   }
   meta_.ReportProxy(std::move(request), [this](const absl::Status& status) { OnAnswer(status); });
 }

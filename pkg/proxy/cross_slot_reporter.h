@@ -1,5 +1,6 @@
 // Tells meta which commands of this proxy had keys in several slots. `kdbctl rebalance --dry-run`
-// and the operator read the sums before a cluster gets its second group.
+// and the operator read the sums before a cluster gets its second group. `kdbctl rounds` shows
+// the keys of those that ran in rounds.
 #pragma once
 
 #include <atomic>

@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "pkg/proxy/commands/local_fixture_test.h"
+#include "pkg/routing/shard_op.h"
 
 namespace kdb::proxy {
 namespace {
@@ -48,6 +49,29 @@ TEST_F(CrossSlotReporterTest, ReportsAtOnceAndThenEveryFiveSecondsAllSinceTheSta
   EXPECT_TRUE(last.counts(0).atomic());
   EXPECT_EQ(last.counts(0).count(), 2u);
   EXPECT_THAT(last.counts(0).examples(), ::testing::ElementsAre("user:", "cart:"));
+}
+
+TEST_F(CrossSlotReporterTest, ReportsRoundsAndWhatNeedsOneGroup) {
+  const std::vector<std::string_view> args{"rename", "old:1", "new:1"};
+  routing::ShardOp op;
+  ASSERT_TRUE(redis::Resolve(args, &op.command).ok());
+  for (std::string_view arg : args) op.args.Add(arg);
+  routing::CrossSlotTally tally;
+  tally.CountCommand();
+  tally.CountRound(op);
+  totals_.Add(tally);
+  tally.CountOneGroup("keys", true);
+  totals_.Add(tally);
+  RunFor(CrossSlotReporter::kTurn);
+  const metapb::ReportProxyRequest& report = meta_.reports.at(0);
+  EXPECT_TRUE(report.runs_rounds());
+  EXPECT_EQ(report.commands(), 2u);
+  EXPECT_EQ(report.round_commands(), 2u);
+  ASSERT_EQ(report.patterns_size(), 1);
+  EXPECT_EQ(report.patterns(0).count(), 2u);
+  EXPECT_THAT(report.patterns(0).prefixes(), ::testing::ElementsAre("new:", "old:"));
+  ASSERT_EQ(report.counts_size(), 1);
+  EXPECT_TRUE(report.counts(0).needs_one_group());
 }
 
 TEST_F(CrossSlotReporterTest, IsQuietAboutAnOldMetaAndLogsOtherFailuresOnce) {

@@ -1,6 +1,10 @@
 #include "pkg/routing/cross_slot_tally.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "pkg/routing/op_keys.h"
+#include "pkg/routing/shard_op.h"
 
 namespace kdb::routing {
 namespace {
@@ -15,6 +19,12 @@ void KeepExample(std::string_view prefix, std::vector<std::string>& examples) {
   if (std::find(examples.begin(), examples.end(), prefix) == examples.end()) {
     examples.emplace_back(prefix);
   }
+}
+
+std::string_view ClientsName(std::string_view command) {
+  constexpr std::string_view kOwnCommands = "kdb.";  // WATCH is sent as kdb.watch
+  if (command.starts_with(kOwnCommands)) command.remove_prefix(kOwnCommands.size());
+  return command;
 }
 
 }  // namespace
@@ -34,23 +44,57 @@ CrossSlotTally::Row& CrossSlotTally::RowOf(std::string_view command, bool atomic
   for (Row& row : rows_) {
     if (row.command == command) return row;
   }
-  return rows_.emplace_back(Row{.command = command, .atomic = atomic});
+  return rows_.emplace_back(Row{.command = std::string(command), .atomic = atomic});
 }
 
 CrossSlotTally::Row& CrossSlotTally::Count(std::string_view command, bool atomic) {
-  constexpr std::string_view kOwnCommands = "kdb.";  // WATCH is sent as kdb.watch
-  if (command.starts_with(kOwnCommands)) command.remove_prefix(kOwnCommands.size());
-  Row& row = RowOf(command, atomic);
+  Row& row = RowOf(ClientsName(command), atomic);
   ++row.count;
   return row;
 }
 
+void CrossSlotTally::CountOneGroup(std::string_view command, bool in_transaction) {
+  std::string name = in_transaction ? "exec with " : "";
+  name += ClientsName(command);
+  Count(name, /*atomic=*/true).needs_one_group = true;
+}
+
+void CrossSlotTally::CountRound(const ShardOp& op) {
+  ++round_commands_;
+  Pattern pattern{.command = op.transaction == nullptr ? ClientsName(op.command->name) : "exec",
+                  .count = 1,
+                  .weight = 1};
+  ForEachKey(op, [&](std::string_view key, uint8_t /*database*/) {
+    if (pattern.prefixes.size() < kMaxExamples) KeepExample(KeyPrefix(key), pattern.prefixes);
+  });
+  std::ranges::sort(pattern.prefixes);
+  AddPattern(std::move(pattern));
+}
+
+// The space-saving algorithm: a new pattern replaces the lightest one, and inherits its weight.
+void CrossSlotTally::AddPattern(Pattern more) {
+  for (Pattern& known : patterns_) {
+    if (known.command != more.command || known.prefixes != more.prefixes) continue;
+    known.count += more.count;
+    known.weight += more.weight;
+    return;
+  }
+  if (patterns_.size() < kMaxPatterns) return patterns_.push_back(std::move(more));
+  Pattern& lightest = *std::ranges::min_element(patterns_, {}, &Pattern::weight);
+  more.weight += lightest.weight;
+  lightest = std::move(more);
+}
+
 void CrossSlotTally::Add(const CrossSlotTally& other) {
+  commands_ += other.commands_;
+  round_commands_ += other.round_commands_;
   for (const Row& more : other.rows_) {
     Row& row = RowOf(more.command, more.atomic);
+    row.needs_one_group = more.needs_one_group;
     row.count += more.count;
     for (const std::string& example : more.examples) KeepExample(example, row.examples);
   }
+  for (const Pattern& more : other.patterns_) AddPattern(more);
 }
 
 }  // namespace kdb::routing

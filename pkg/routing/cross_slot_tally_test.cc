@@ -16,10 +16,27 @@ using ::testing::IsEmpty;
 std::vector<std::string> TallyLines(const CrossSlotTally& tally) {
   std::vector<std::string> lines;
   for (const CrossSlotTally::Row& row : tally.rows()) {
-    lines.push_back(fmt::format("{} {} {} [{}]", row.command, row.atomic ? "atomic" : "split",
+    const char* kind = row.atomic ? "atomic" : "split";
+    lines.push_back(fmt::format("{} {} {} [{}]", row.command, row.needs_one_group ? "fails" : kind,
                                 row.count, fmt::join(row.examples, " ")));
   }
   return lines;
+}
+
+std::vector<std::string> PatternLines(const CrossSlotTally& tally) {
+  std::vector<std::string> lines;
+  for (const CrossSlotTally::Pattern& pattern : tally.patterns()) {
+    lines.push_back(fmt::format("{} {} [{}]", pattern.command, pattern.count,
+                                fmt::join(pattern.prefixes, " ")));
+  }
+  return lines;
+}
+
+void CountRoundOf(const std::vector<std::string_view>& args, CrossSlotTally& tally) {
+  ShardOp op;
+  ASSERT_TRUE(redis::Resolve(args, &op.command).ok());
+  for (std::string_view arg : args) op.args.Add(arg);
+  tally.CountRound(op);
 }
 
 TEST(KeyPrefixTest, IsNeverTheWholeKey) {
@@ -40,6 +57,26 @@ TEST(CrossSlotTallyTest, AddsCountsAndKeepsFewExamples) {
   EXPECT_THAT(TallyLines(sum), ElementsAre("mset split 7 [a: b: c: d:]", "exec atomic 1 []"));
 }
 
+TEST(CrossSlotTallyTest, RoundsCountByCommandAndPrefixesInAnyOrder) {
+  CrossSlotTally sum, more;
+  CountRoundOf({"rename", "new:1", "cart:1"}, sum);
+  CountRoundOf({"rename", "cart:2", "new:2"}, more);
+  CountRoundOf({"sinter", "e:1", "d:1", "d:2", "c:1", "b:1", "a:1"}, more);
+  sum.Add(more);
+  EXPECT_THAT(PatternLines(sum), ElementsAre("rename 2 [cart: new:]", "sinter 1 [b: c: d: e:]"));
+  EXPECT_EQ(sum.round_commands(), 3u);
+}
+
+TEST(CrossSlotTallyTest, AFrequentPatternGetsAPlaceAmongManyRareOnes) {
+  CrossSlotTally tally;
+  for (int i = 0; i < 2000; ++i) {
+    CountRoundOf({"rename", fmt::format("{}:a", i), "to:1"}, tally);
+    if (i >= 1000 && i % 10 == 0) CountRoundOf({"rpoplpush", "queue:1", "busy:1"}, tally);
+  }
+  EXPECT_EQ(tally.patterns().size(), CrossSlotTally::kMaxPatterns);
+  EXPECT_THAT(PatternLines(tally), ::testing::Contains("rpoplpush 100 [busy: queue:]"));
+}
+
 class RouterCrossSlots : public RouterFixture {
  protected:
   void Exec(const std::vector<std::vector<std::string_view>>& commands) {
@@ -56,10 +93,25 @@ class RouterCrossSlots : public RouterFixture {
 
 TEST_F(RouterCrossSlots, CommandsThatWorkWithAnyNumberOfGroupsAreNotCounted) {
   Ready();
+  EXPECT_EQ(router_->TakeCrossSlots().commands(), 1u);  // of Ready
   for (const char* text : {"set a 1", "rename {u}a {u}b", "flushall", "scan 0", "eval x 0"})
     Send(text);
   Exec({{"set", "{u}a", "1"}, {"get", "{u}b"}, {"script", "exists", "x"}});
-  EXPECT_THAT(TallyLines(router_->TakeCrossSlots()), IsEmpty());
+  const CrossSlotTally tally = router_->TakeCrossSlots();
+  EXPECT_THAT(TallyLines(tally), IsEmpty());
+  EXPECT_EQ(tally.commands(), 6u);
+}
+
+TEST_F(RouterCrossSlots, CommandsOnWholeDatabasesCountOnlyWithSeveralSlots) {
+  Ready();
+  Send("swapdb 1 1");
+  Send("swapdb 1 2");
+  Exec({{"set", "a:1", "1"}, {"keys", "*"}});
+  Exec({{"function", "flush"}});
+  CrossSlotTally sum;
+  sum.Add(router_->TakeCrossSlots());
+  EXPECT_THAT(TallyLines(sum), ElementsAre("swapdb fails 1 []", "exec with keys fails 1 []",
+                                           "exec with function|flush fails 1 []"));
 }
 
 TEST_F(RouterCrossSlots, OthersCountOnceUnderTheClientsName) {
@@ -74,7 +126,8 @@ TEST_F(RouterCrossSlots, OthersCountOnceUnderTheClientsName) {
   Settle();
   EXPECT_THAT(TallyLines(router_->TakeCrossSlots()),
               ElementsAre("mset split 1 [user: cart:]", "rename atomic 1 [user: old:]",
-                          "watch atomic 1 [a: b:]", "exec atomic 2 [from: to:]"));
+                          "watch split 1 [a: b:]", "exec atomic 1 [from: to:]",
+                          "exec with flushall fails 1 []"));
   EXPECT_THAT(TallyLines(router_->TakeCrossSlots()), IsEmpty());
 }
 

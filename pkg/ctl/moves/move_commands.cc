@@ -115,6 +115,13 @@ absl::Status MoveCommands::List() {
   return absl::OkStatus();
 }
 
+absl::Status MoveCommands::ListRounds() {
+  KDB_ASSIGN_OR_RETURN(const metapb::ListCrossSlotReply reply,
+                       ExplainOldMeta(meta_.ListCrossSlot(options_.timeout)));
+  terminal_.Print(json() ? RoundsJson(reply).dump(2) + "\n" : RoundsText(reply));
+  return absl::OkStatus();
+}
+
 absl::Status MoveCommands::Cancel(uint64_t plan) {
   KDB_ASSIGN_OR_RETURN(const metapb::CancelMovesReply reply,
                        ExplainOldMeta(meta_.CancelMoves(plan, options_.timeout)));
@@ -157,8 +164,8 @@ absl::Status MoveCommands::PrintDryRun(const RebalancePlan& plan) {
 void MoveCommands::WarnOfSplit() {
   const absl::StatusOr<metapb::ListCrossSlotReply> counts = meta_.ListCrossSlot(kPollTimeout);
   terminal_.PrintError(
-      "Warning: with several groups, transactions and scripts fail if their keys are in different "
-      "groups.\n" +
+      "Warning: with several groups, atomic commands are slower if their keys are in different "
+      "groups, and a few fail.\n" +
       (counts.ok() ? CrossSlotText(*counts)
                    : fmt::format("The counts of such commands are not available: {}\n",
                                  std::string(counts.status().message()))));

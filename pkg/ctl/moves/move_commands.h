@@ -1,4 +1,5 @@
 // The commands that move slots between groups: shard move, rebalance, moves and moves cancel.
+// Also rounds, which shows what several groups cost.
 #pragma once
 
 #include <chrono>
@@ -36,6 +37,8 @@ class MoveCommands {
   // `gids` is ascending and distinct; empty means all joined groups that are not leaving.
   absl::Status Rebalance(const std::vector<uint64_t>& gids);
   absl::Status List();
+  // Prints the key patterns of the commands that crossed groups.
+  absl::Status ListRounds();
   // Plan 0 means all plans.
   absl::Status Cancel(uint64_t plan);
 

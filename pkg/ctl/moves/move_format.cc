@@ -62,29 +62,61 @@ nlohmann::json MoveJson(const catalog::Move& move) {
           {"cancelled", move.cancelled()}};
 }
 
-std::vector<std::string> PrintableExamples(const metapb::CrossSlotCount& count) {
-  std::vector<std::string> examples;
-  for (const std::string& example : count.examples()) examples.push_back(Printable(example));
-  return examples;
+std::vector<std::string> PrintablePrefixes(
+    const google::protobuf::RepeatedPtrField<std::string>& prefixes) {
+  std::vector<std::string> printable;
+  for (const std::string& prefix : prefixes) printable.push_back(Printable(prefix));
+  return printable;
+}
+
+std::string QuotedPrefixes(const google::protobuf::RepeatedPtrField<std::string>& prefixes) {
+  if (prefixes.empty()) return "-";
+  return fmt::format("\"{}\"", fmt::join(PrintablePrefixes(prefixes), "\", \""));
+}
+
+bool FailsAcrossGroups(const metapb::CrossSlotCount& count,
+                       const metapb::ListCrossSlotReply& reply) {
+  return count.atomic() && (count.needs_one_group() || !reply.runs_rounds());
 }
 
 std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
-  constexpr const char* kRow = "  {:<12}{:>10}  {:<17}{}\n";
+  constexpr const char* kRow = "  {:<24}{:>10}  {:<17}{}\n";
   std::string text = fmt::format(kRow, "COMMAND", "COUNT", "ACROSS GROUPS", "KEYS BEGIN WITH");
-  bool atomic = false;
+  bool some_fail = false;
   for (const metapb::CrossSlotCount& count : reply.counts()) {
-    atomic = atomic || count.atomic();
-    const std::vector<std::string> examples = PrintableExamples(count);
-    text += fmt::format(
-        kRow, Printable(count.command()), count.count(), count.atomic() ? "fails" : "is not atomic",
-        examples.empty() ? "-" : fmt::format("\"{}\"", fmt::join(examples, "\", \"")));
+    const bool fails = FailsAcrossGroups(count, reply);
+    some_fail = some_fail || fails;
+    const char* works = count.atomic() ? "is slower" : "is not atomic";
+    text += fmt::format(kRow, Printable(count.command()), count.count(), fails ? "fails" : works,
+                        QuotedPrefixes(count.examples()));
   }
-  if (atomic) {
+  if (some_fail && reply.runs_rounds()) {
     text +=
-        "Commands that fail need their keys in one slot: use a hash tag, as in {user:7}:cart.\n";
+        "Commands that fail work on a whole database or on all groups. Call them outside "
+        "transactions and scripts. SWAPDB needs both databases in one group.\n";
+  } else if (some_fail) {
+    text +=
+        "A server or proxy runs a release before 0.6.0, or has not reported. Finish the upgrade, "
+        "or give the keys a hash tag, as in {user:7}:cart.\n";
+  }
+  if (reply.runs_rounds() && reply.many_atomic()) {
+    text += fmt::format(
+        "Warning: up to {} % of all commands are slower with several groups. A hash tag, as in "
+        "{{user:7}}:cart, or one of the databases 1 to 15 keeps their speed.\n",
+        reply.atomic_percent());
   }
   return text;
 }
+
+// As in "the last 5 min 0 s at 2 proxies".
+std::string CountedPeriod(const metapb::ListCrossSlotReply& reply) {
+  return fmt::format("the last {} at {} {}",
+                     TimeText(std::chrono::seconds(reply.period_ms() / 1000)), reply.proxies(),
+                     reply.proxies() == 1 ? "proxy" : "proxies");
+}
+
+constexpr char kCountsIncomplete[] =
+    "The counts may be incomplete: meta's leader is new. Ask again in a few seconds.\n";
 
 }  // namespace
 
@@ -186,15 +218,11 @@ nlohmann::json PlanJson(const RebalancePlan& plan) {
 std::string CrossSlotText(const metapb::ListCrossSlotReply& reply) {
   std::string text = "No proxy has reported its commands with keys in several slots.\n";
   if (reply.proxies() > 0) {
-    text = fmt::format("Commands with keys in several slots, in the last {} at {} {}:{}\n",
-                       TimeText(std::chrono::seconds(reply.period_ms() / 1000)), reply.proxies(),
-                       reply.proxies() == 1 ? "proxy" : "proxies",
+    text = fmt::format("Commands with keys in several slots, in {}:{}\n", CountedPeriod(reply),
                        reply.counts().empty() ? " none" : "");
   }
   if (!reply.counts().empty()) text += CrossSlotTable(reply);
-  if (!reply.complete()) {
-    text += "The counts may be incomplete: meta's leader is new. Ask again in a few seconds.\n";
-  }
+  if (!reply.complete()) text += kCountsIncomplete;
   return text;
 }
 
@@ -203,10 +231,50 @@ nlohmann::json CrossSlotJson(const metapb::ListCrossSlotReply& reply) {
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     counts.push_back({{"command", count.command()},
                       {"atomic", count.atomic()},
+                      {"fails", FailsAcrossGroups(count, reply)},
                       {"count", count.count()},
-                      {"examples", PrintableExamples(count)}});
+                      {"examples", PrintablePrefixes(count.examples())}});
   }
   return {{"counts", counts},
+          {"commands", reply.commands()},
+          {"atomic_percent", reply.atomic_percent()},
+          {"period_ms", reply.period_ms()},
+          {"proxies", reply.proxies()},
+          {"complete", reply.complete()}};
+}
+
+std::string RoundsText(const metapb::ListCrossSlotReply& reply) {
+  std::string text = "No proxy has reported its commands.\n";
+  if (reply.proxies() > 0) {
+    text = fmt::format("{} of {} commands crossed groups, in {}.\n", reply.round_commands(),
+                       reply.commands(), CountedPeriod(reply));
+  }
+  if (!reply.patterns().empty()) {
+    constexpr const char* kRow = "  {:<18}{:>10}  {}\n";
+    text += fmt::format(kRow, "COMMAND", "AT LEAST", "KEYS BEGIN WITH");
+    for (const metapb::RoundPattern& pattern : reply.patterns()) {
+      text += fmt::format(kRow, Printable(pattern.command()), pattern.count(),
+                          QuotedPrefixes(pattern.prefixes()));
+    }
+    text += "Keys with the same hash tag, as in {user:7}:cart, need no rounds.\n";
+  }
+  if (!reply.runs_rounds()) {
+    text += "A server or proxy runs a release before 0.6.0, or has not reported.\n";
+  }
+  if (!reply.complete()) text += kCountsIncomplete;
+  return text;
+}
+
+nlohmann::json RoundsJson(const metapb::ListCrossSlotReply& reply) {
+  nlohmann::json patterns = nlohmann::json::array();
+  for (const metapb::RoundPattern& pattern : reply.patterns()) {
+    patterns.push_back({{"command", pattern.command()},
+                        {"count", pattern.count()},
+                        {"prefixes", PrintablePrefixes(pattern.prefixes())}});
+  }
+  return {{"patterns", patterns},
+          {"commands", reply.commands()},
+          {"round_commands", reply.round_commands()},
           {"period_ms", reply.period_ms()},
           {"proxies", reply.proxies()},
           {"complete", reply.complete()}};

@@ -26,4 +26,7 @@ nlohmann::json PlanJson(const RebalancePlan& plan);
 std::string CrossSlotText(const metapb::ListCrossSlotReply& reply);
 nlohmann::json CrossSlotJson(const metapb::ListCrossSlotReply& reply);
 
+std::string RoundsText(const metapb::ListCrossSlotReply& reply);
+nlohmann::json RoundsJson(const metapb::ListCrossSlotReply& reply);
+
 }  // namespace kdb::ctl

@@ -63,6 +63,45 @@ TEST(MoveFormat, KeysInTheCheckStayText) {
   EXPECT_THAT(CrossSlotJson(reply).dump(), HasSubstr(R"(\\x1b[2J\\xff)"));
 }
 
+TEST(MoveFormat, WithRoundsOnlyCommandsThatNeedOneGroupFail) {
+  metapb::ListCrossSlotReply reply;
+  metapb::CrossSlotCount& count = *reply.add_counts();
+  count.set_atomic(true);
+  reply.set_atomic_percent(40);
+  reply.set_many_atomic(true);
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("Finish the upgrade"));
+  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["fails"], true);
+  reply.set_runs_rounds(true);
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("0  is slower"));
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("Warning: up to 40 % of all commands"));
+  EXPECT_EQ(CrossSlotJson(reply)["counts"][0]["fails"], false);
+  count.set_needs_one_group(true);
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("0  fails"));
+  EXPECT_THAT(CrossSlotText(reply), HasSubstr("outside transactions and scripts"));
+}
+
+TEST(MoveFormat, RoundsShowTheirPatternsAsText) {
+  metapb::ListCrossSlotReply reply;
+  EXPECT_THAT(RoundsText(reply), HasSubstr("No proxy has reported"));
+  reply.set_proxies(1);
+  reply.set_period_ms(3'900'000);
+  reply.set_complete(true);
+  reply.set_runs_rounds(true);
+  reply.set_commands(90);
+  reply.set_round_commands(8);
+  metapb::RoundPattern& pattern = *reply.add_patterns();
+  pattern.set_command("lmove");
+  pattern.add_prefixes("queue:");
+  pattern.add_prefixes("\xff");
+  pattern.set_count(7);
+  EXPECT_EQ(RoundsText(reply),
+            "8 of 90 commands crossed groups, in the last 1 h 5 min at 1 proxy.\n"
+            "  COMMAND             AT LEAST  KEYS BEGIN WITH\n"
+            "  lmove                      7  \"queue:\", \"\\xff\"\n"
+            "Keys with the same hash tag, as in {user:7}:cart, need no rounds.\n");
+  EXPECT_EQ(RoundsJson(reply)["patterns"][0]["prefixes"][1], "\\xff");
+}
+
 TEST(MoveFormat, NoReportIsNotTakenForNoCommands) {
   metapb::ListCrossSlotReply reply;
   reply.set_complete(true);

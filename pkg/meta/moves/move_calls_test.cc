@@ -232,5 +232,20 @@ TEST_F(MoveCallsTest, CrossSlotCountsComeFromProxiesAndGroups) {
   EXPECT_EQ(reply.counts(1).command(), "mset");
 }
 
+TEST_F(MoveCallsTest, RoundsNeedTheirLevelInEveryGroupWithSlots) {
+  Start();
+  metapb::ReportRequest report = ReportOf(1);
+  report.set_apply_level(kLoanLevel - 1);
+  Send(report);
+  EXPECT_FALSE(meta().ListCrossSlot(kPatience)->runs_rounds());
+  report.set_apply_level(kLoanLevel);
+  report.set_whole_database_calls(2);
+  Send(report);
+  const metapb::ListCrossSlotReply reply = *meta().ListCrossSlot(kPatience);
+  EXPECT_TRUE(reply.runs_rounds());
+  ASSERT_THAT(reply.counts(), SizeIs(1));
+  EXPECT_TRUE(reply.counts(0).needs_one_group());
+}
+
 }  // namespace
 }  // namespace kdb::meta

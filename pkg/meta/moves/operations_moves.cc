@@ -142,7 +142,7 @@ absl::Status Operations::ListCrossSlot(const metapb::ListCrossSlotRequest& reque
                                        SteadyTime deadline, metapb::ListCrossSlotReply* reply) {
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
   *reply = reports_.proxies.List(log_.leadership().term,
-                                 reports_.groups.UndeclaredScripts(state->catalog()));
+                                 reports_.groups.CrossSlotCounts(state->catalog()));
   return absl::OkStatus();
 }
 
