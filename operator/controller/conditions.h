@@ -12,6 +12,11 @@
 
 namespace kdb::controller {
 
+// Progressing has this warning until the first slots move. It has no counts, which keep changing.
+inline constexpr char kManyCrossGroup[] =
+    "many commands use keys of several slots in one step, and are slower with more than one group. "
+    "`kdbctl rebalance --dry-run` shows them; a common {tag} or database 1 keeps their speed";
+
 struct Condition {
   const char* status;  // True, False, Unknown
   std::string reason;

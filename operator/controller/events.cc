@@ -33,6 +33,16 @@ std::optional<Event> ScalingEvent(const api::Cluster& cluster, const tasks::Outc
   return Event{false, "Scaled", count + ", and the cluster has that many groups"};
 }
 
+bool WarnsOfRounds(const kube::Json& status) {
+  return TextAt(ConditionIn(status, "Progressing"), "/message").find(kManyCrossGroup) !=
+         std::string::npos;
+}
+
+std::optional<Event> RoundsEvent(const api::Cluster& cluster, const kube::Json& status) {
+  if (!WarnsOfRounds(status) || WarnsOfRounds(cluster.status)) return std::nullopt;
+  return Event{true, "ManyCrossGroupCommands", kManyCrossGroup};
+}
+
 std::optional<Event> BackupEvent(const api::Cluster& cluster, const kube::Json& status) {
   const kube::Json& healthy = ConditionIn(status, "BackupHealthy");
   const kube::Json& before = ConditionIn(cluster.status, "BackupHealthy");
@@ -59,7 +69,8 @@ std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass
   std::vector<Event> events;
   for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
                             ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
-                            BackupEvent(cluster, status), RestoreEvent(cluster, status)}) {
+                            RoundsEvent(cluster, status), BackupEvent(cluster, status),
+                            RestoreEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   return events;

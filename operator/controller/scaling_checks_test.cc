@@ -14,11 +14,13 @@ using ::testing::Not;
 
 class ScalingChecksTest : public ScalingFixture {
  protected:
-  void CountCrossSlot(const std::string& command, bool atomic) {
+  // The servers are of a release without rounds until a test says otherwise.
+  metapb::CrossSlotCount& CountCrossSlot(const std::string& command, bool atomic) {
     metapb::CrossSlotCount& count = *servers_.cross_slot.add_counts();
     count.set_command(command);
     count.set_atomic(atomic);
     count.set_count(5);
+    return count;
   }
   // The operator sees a transaction, and then meta forgets it.
   void CountAndForget() {
@@ -51,6 +53,50 @@ TEST_F(ScalingChecksTest, AtomicCommandsAcrossSlotsHoldTheFirstScaleOutUntilItIs
   EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
   EXPECT_THAT(Events(),
               ElementsAre("Warning CrossGroupCommands", "Normal ScalingOut", "Normal Scaled"));
+}
+
+TEST_F(ScalingChecksTest, WithRoundsOnlyCommandsThatNeedOneGroupHoldIt) {
+  Found(1);
+  servers_.cross_slot.set_runs_rounds(true);
+  CountCrossSlot("rename", true);
+  CountCrossSlot("exec with keys", true).set_needs_one_group(true);
+  SetCount(2);
+  Rounds(1);
+  EXPECT_THAT(Message("Progressing"), HasSubstr("in: exec with keys."));
+  servers_.cross_slot.mutable_counts()->RemoveLast();
+  Restart();
+  ExpectHeld();
+  Delete(kube::kConfigMap, "my-cross-group");
+  Converge();
+  EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
+}
+
+TEST_F(ScalingChecksTest, TheRecordOfAnEarlierReleaseHoldsOnlyUntilTheUpgrade) {
+  Found(1);
+  CountAndForget();
+  Patch(kube::kConfigMap, "my-cross-group", {{"data", {{"needOneGroup", nullptr}}}});
+  SetCount(2);
+  ExpectHeld();
+  EXPECT_THAT(Message("Progressing"), HasSubstr("until all servers and proxies run 0.6.0"));
+  servers_.cross_slot.set_runs_rounds(true);
+  Converge();
+  EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
+}
+
+TEST_F(ScalingChecksTest, AHighShareOfRoundsWarnsOnceAndHoldsNothing) {
+  Found(1);
+  servers_.cross_slot.set_runs_rounds(true);
+  servers_.cross_slot.set_many_atomic(true);
+  CountCrossSlot("exec", true);
+  Rounds(2);
+  EXPECT_THAT(Events(), IsEmpty());
+  SetCount(2);
+  Rounds(1);
+  EXPECT_THAT(Message("Progressing"), HasSubstr("Warning: many commands"));
+  Converge();
+  EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
+  EXPECT_THAT(Events(),
+              ElementsAre("Normal ScalingOut", "Warning ManyCrossGroupCommands", "Normal Scaled"));
 }
 
 TEST_F(ScalingChecksTest, NoRestartOrRollbackEndsTheHold) {

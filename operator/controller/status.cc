@@ -74,6 +74,9 @@ Json Groups(const Scope& scope) {
 // If its tasks did not run, scaling is where the last status had it.
 Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
   Outcome outcome = pass.Worst(tasks::Concern::kScaling);
+  if (!outcome.done() && scope.many_cross_group) {
+    outcome.message += fmt::format(". Warning: {}", kManyCrossGroup);
+  }
   const std::string& before = scope.cluster.scaling;
   if (!outcome.done() || before.empty() || !pass.SkippedAny(tasks::Concern::kScaling)) {
     return outcome;

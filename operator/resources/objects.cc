@@ -280,10 +280,12 @@ Json RestoredIn(const Json& identity) {
 }
 
 Desired CrossGroupRecord(const Cluster& cluster, const std::string& cluster_id,
-                         const std::set<std::string>& commands) {
+                         const std::set<std::string>& commands,
+                         const std::set<std::string>& need_one_group) {
   Json record = Kept(kube::kConfigMap, cluster, CrossGroupName(cluster), Labels(cluster, ""));
   record["data"] = {{"clusterID", cluster_id},
-                    {"commands", fmt::format("{}\n", fmt::join(commands, "\n"))}};
+                    {"commands", fmt::format("{}\n", fmt::join(commands, "\n"))},
+                    {"needOneGroup", fmt::format("{}\n", fmt::join(need_one_group, "\n"))}};
   return {kube::kConfigMap, std::move(record)};
 }
 

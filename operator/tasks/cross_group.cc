@@ -5,6 +5,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "absl/strings/str_split.h"
 #include "operator/resources/names.h"
@@ -17,18 +18,31 @@ namespace {
 
 using Commands = std::set<std::string>;
 
-// The record of an earlier cluster of this name does not count.
-Commands RecordedCommands(const Scope& scope, const kube::Json& record) {
+// The commands with keys of several slots that clients have used.
+struct UsedCommands {
+  Commands atomic;     // these fail across groups if a server or proxy cannot run rounds
+  Commands one_group;  // these always fail across groups
+
+  bool operator==(const UsedCommands&) const = default;
+};
+
+// The record of an earlier cluster of this name does not count. Operators before 0.6.0 did not
+// write needOneGroup.
+UsedCommands RecordedCommands(const Scope& scope, const kube::Json& record) {
   if (kube::TextAt(record, "/data/clusterID") != scope.cluster_id) return {};
-  return absl::StrSplit(kube::TextAt(record, "/data/commands"), '\n', absl::SkipEmpty());
+  const auto lines = [&](const char* path) -> Commands {
+    return absl::StrSplit(kube::TextAt(record, path), '\n', absl::SkipEmpty());
+  };
+  return {.atomic = lines("/data/commands"), .one_group = lines("/data/needOneGroup")};
 }
 
-Commands AtomicCommands(const metapb::ListCrossSlotReply& seen) {
-  Commands commands;
+UsedCommands WithCounted(UsedCommands used, const metapb::ListCrossSlotReply& seen) {
   for (const metapb::CrossSlotCount& count : seen.counts()) {
-    if (count.atomic() && count.count() > 0) commands.insert(count.command());
+    if (!count.atomic() || count.count() == 0) continue;
+    used.atomic.insert(count.command());
+    if (count.needs_one_group()) used.one_group.insert(count.command());
   }
-  return commands;
+  return used;
 }
 
 bool NeedsCrossGroupCheck(const Scope& scope) {
@@ -37,15 +51,30 @@ bool NeedsCrossGroupCheck(const Scope& scope) {
 }
 
 // The counts stay out of the message: they change all the time.
-Outcome HoldFor(const Scope& scope, const Commands& commands) {
+Outcome Hold(const Scope& scope, const Commands& commands, std::string_view why,
+             std::string_view remedy) {
   if (commands.empty()) return Done();
   return Fail("CrossGroupCommands",
               fmt::format("clients have used keys of several slots in: {}. With more than one "
-                          "group, these commands can fail with CROSSSLOT. Set "
-                          "spec.shards.allowCrossGroup to scale out anyway. Or give such keys a "
-                          "common {{tag}}, reset the counts that `kdbctl rebalance --dry-run` "
-                          "shows, and then delete the ConfigMap {}",
-                          fmt::join(commands, ", "), resources::CrossGroupName(scope.cluster)));
+                          "group, these commands can fail with CROSSSLOT{}. Set "
+                          "spec.shards.allowCrossGroup to scale out anyway. Or {}, reset the "
+                          "counts that `kdbctl rebalance --dry-run` shows, and then delete the "
+                          "ConfigMap {}",
+                          fmt::join(commands, ", "), why, remedy,
+                          resources::CrossGroupName(scope.cluster)));
+}
+
+Outcome HoldFor(const Scope& scope, const UsedCommands& used, bool runs_rounds) {
+  if (runs_rounds) {
+    return Hold(scope, used.one_group, "",
+                "stop using SWAPDB, and move the others out of transactions and scripts");
+  }
+  return Hold(scope, used.atomic, " until all servers and proxies run 0.6.0 or later",
+              "give such keys a common {tag}");
+}
+
+Outcome AwaitProxies(const Scope& scope) {
+  return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta");
 }
 
 }  // namespace
@@ -62,11 +91,12 @@ Outcome RecordCrossGroup(Scope& scope) {
   }
   const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
   if (!seen.ok()) return Retry("MetaUnavailable", seen.status());
-  const Commands known = record == nullptr ? Commands() : RecordedCommands(scope, *record);
-  Commands commands = AtomicCommands(*seen);
-  commands.insert(known.begin(), known.end());
-  if (commands == known) return Done();
-  return ApplyAll(scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, commands)});
+  scope.many_cross_group = cluster.shard_groups > 1 && seen->runs_rounds() && seen->many_atomic();
+  const UsedCommands known = record == nullptr ? UsedCommands() : RecordedCommands(scope, *record);
+  const UsedCommands used = WithCounted(known, *seen);
+  if (used == known) return Done();
+  return ApplyAll(
+      scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, used.atomic, used.one_group)});
 }
 
 // The store may not show the record yet, so this asks the API server.
@@ -74,17 +104,24 @@ Outcome CheckRecordedCommands(Scope& scope) {
   if (!NeedsCrossGroupCheck(scope)) return Done();
   const absl::StatusOr<kube::Json> record =
       scope.api.Get(kube::kConfigMap, scope.cluster.ns, resources::CrossGroupName(scope.cluster));
-  if (record.ok()) return HoldFor(scope, RecordedCommands(scope, *record));
-  return absl::IsNotFound(record.status()) ? Done() : Retry(ScalingReason(scope), record.status());
+  if (absl::IsNotFound(record.status())) return Done();
+  if (!record.ok()) return Retry(ScalingReason(scope), record.status());
+  const UsedCommands used = RecordedCommands(scope, *record);
+  if (used.atomic.empty()) return Done();
+  // These hold in any release, so the hold does not flap while meta is away.
+  if (!used.one_group.empty()) return HoldFor(scope, used, /*runs_rounds=*/true);
+  const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
+  if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
+  Outcome held = HoldFor(scope, used, seen->runs_rounds());
+  return !held.done() || seen->complete() ? held : AwaitProxies(scope);
 }
 
 Outcome CheckCountedCommands(Scope& scope) {
   if (!NeedsCrossGroupCheck(scope)) return Done();
   const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
   if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());
-  Outcome held = HoldFor(scope, AtomicCommands(*seen));
-  if (!held.done() || seen->complete()) return held;
-  return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta");
+  Outcome held = HoldFor(scope, WithCounted({}, *seen), seen->runs_rounds());
+  return !held.done() || seen->complete() ? held : AwaitProxies(scope);
 }
 
 }  // namespace kdb::tasks

@@ -84,6 +84,8 @@ struct Scope {
   std::string password = {};
   // This pass gave meta a new list of groups, which `catalog` does not show yet.
   bool list_changed = false;
+  // RecordCrossGroup sets it: the first scale-out is asked for, and will slow down many commands.
+  bool many_cross_group = false;
 
   // RestoreData sets these.
   bool awaits_restore = false;  // no client may be served yet

@@ -227,8 +227,8 @@ spec:
                           message: "there are 1024 slots, and every shard group needs one: use at most 1024 groups"
                     allowCrossGroup:
                       description: >-
-                        Scale out from one group even if clients use transactions, scripts or other atomic commands with keys of
-                        several slots. Those fail with CROSSSLOT when their keys are in different groups.
+                        Scale out from one group even if clients use commands that fail with CROSSSLOT on several groups: SWAPDB,
+                        and KEYS, SCAN, flushes and the like inside transactions and scripts.
                       type: boolean
                       default: false
                     balanceLeaders:
