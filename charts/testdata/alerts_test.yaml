@@ -491,6 +491,25 @@ tests:
               runbook_url: docs/alerts.md#kdbmovestuck
       - {eval_time: 25m, alertname: KdbMoveStuck}
 
+  - name: a loan that stays alerts, and short ones do not
+    interval: 1m
+    input_series:
+      - {series: 'kdb_loans_oldest_seconds{pod="busy"}', values: 2x10}
+      - {series: 'kdb_loans_oldest_seconds{pod="once"}', values: 0 0 12 0x7}
+      - {series: 'kdb_loans_oldest_seconds{pod="stuck"}', values: 0 0 30+60x4 0x3}
+    promql_expr_test:
+      - {eval_time: 2m30s, expr: *firing}
+      - {eval_time: 8m, expr: *firing}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: KdbLoanStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, pod: stuck}
+            exp_annotations:
+              summary: The group that stuck leads has lent slots to a command across groups, and cannot get them back.
+              description: Commands on these slots time out. Check that the other groups have leaders.
+              runbook_url: docs/alerts.md#kdbloanstuck
+
   - name: certificates
     interval: 1m
     input_series:

@@ -376,6 +376,17 @@ groups:
           description: Remove the cause, or cancel the move.
           runbook_url: docs/alerts.md#kdbmovestuck
 
+      # A loan lasts milliseconds, and a leader settles that of a dead proxy within two seconds.
+      - alert: KdbLoanStuck
+        expr: kdb_loans_oldest_seconds > 10
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The group that {{ $labels.pod }} leads has lent slots to a command across groups, and cannot get them back.
+          description: Commands on these slots time out. Check that the other groups have leaders.
+          runbook_url: docs/alerts.md#kdbloanstuck
+
       - alert: KdbCommandsFail
         expr: |
           sum by (namespace, app_kubernetes_io_instance, pod) (rate(kdb_proxy_errors_total[5m])) > 0
