@@ -32,6 +32,7 @@ var cases = []struct {
 	{"midway", disturbScaling},                 // the operator and a source's leader die, and the count changes
 	{"unschedulable", repairWhileScalingWaits}, // a new group without a node
 	{"crossgroup", holdScaleOut},               // until it is allowed
+	{"queue", scaleBeneathQueue},               // 1, 3, 1, without tags
 	{"refusals", refuseSpecs},                  // with messages that help
 	{"charts", tryCharts},                      // all that they can render
 	{"conditions", reportObstacles},            // that the schema cannot know

@@ -12,6 +12,8 @@ import (
 const (
 	fewKeys  = 2000
 	manyKeys = 60000 // their moves take long enough to be disturbed
+
+	heldCommand = "exec with dbsize"
 )
 
 // growOnce is the shortest scale-out under load.
@@ -94,20 +96,20 @@ func repairWhileScalingWaits(e *env) {
 	t.noErrors()
 }
 
-// holdScaleOut while a client depends on a transaction over two slots.
+// holdScaleOut while a client depends on DBSIZE inside a transaction, which fails with several groups.
 func holdScaleOut(e *env) {
 	defer e.useOperator(e.root)
 	s := e.startScaling(fewKeys)
 	if _, err := s.client.TxPipelined(e.ctx, func(p redis.Pipeliner) error {
-		p.Decr(e.ctx, "account:alice")
 		p.Incr(e.ctx, "account:bob")
+		p.DBSize(e.ctx)
 		return nil
 	}); err != nil {
 		e.Fatal(err)
 	}
 	e.until(recovery, "the dry run names the transaction", func() string {
 		out := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "rebalance", "--dry-run")
-		if strings.Contains(strings.ToLower(out), "exec") {
+		if strings.Contains(out, heldCommand) {
 			return ""
 		}
 		return out
@@ -142,7 +144,7 @@ func (s *scaled) forgetCounts() {
 		return ""
 	})
 	e.until(recovery, "meta has forgotten the transaction", func() string {
-		if out := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "rebalance", "--dry-run"); strings.Contains(strings.ToLower(out), "exec") {
+		if out := e.kubectl("exec", "my-meta-0", "--", "kdbctl", "rebalance", "--dry-run"); strings.Contains(out, heldCommand) {
 			return out
 		}
 		return ""
