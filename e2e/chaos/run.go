@@ -163,6 +163,7 @@ func (r *run) harm(ctx context.Context) {
 	r.drawing.Start()
 	finishMoves := r.startMoves(ctx)
 	if r.old == "" {
+		r.load.StartTransfers()
 		r.rounds(ctx)
 	} else if err := r.nemesis.Upgrade(ctx, r.old, r.binaries, &r.upgraded); err != nil {
 		r.fail("%v", err)
@@ -300,6 +301,9 @@ func (r *run) measure() {
 		targets = append(append(targets, report.RoundTargets(r.report.Kinds)...), report.OpMemoryTarget(*r.report.Commands))
 	} else {
 		targets = append(targets, report.UpgradeTarget(r.upgraded), report.EqualTarget(r.compared))
+	}
+	if r.load.Transfers() {
+		targets = append(targets, report.TransfersTarget(r.load.History()))
 	}
 	r.report.Targets = append(r.report.Targets, targets...)
 }

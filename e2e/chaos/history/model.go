@@ -11,12 +11,13 @@ import (
 // Family says what a subject is: which verbs it has and what they do.
 type Family string
 
-// The families. A subject is a key, or the two keys of a pair, which are in one slot.
+// The families. A subject is a key, the two keys of a pair in one slot, or the accounts of a bank in several groups.
 const (
 	Register Family = "register" // Set, Get, Delete
 	Counter  Family = "counter"  // Increment, Get
 	Log      Family = "log"      // Append, Get
 	Pair     Family = "pair"     // SetBoth, GetBoth, SetFirst, SetSecond
+	Bank     Family = "bank"     // BankVerbs
 )
 
 // Verb is a command.
@@ -33,15 +34,29 @@ const (
 	GetBoth   Verb = "MGET"
 	SetFirst  Verb = "SET first"
 	SetSecond Verb = "SET second"
+
+	TransferByMulti      Verb = "transfer by MULTI"
+	TransferByWatch      Verb = "transfer by WATCH"
+	TransferByScript     Verb = "transfer by a script"
+	TransferToUndeclared Verb = "transfer to an undeclared key"
+	Audit                Verb = "audit"   // reads all accounts in one transaction
+	Deposit              Verb = "deposit" // a plain INCRBY
+	Balance              Verb = "balance" // a plain GET
 )
 
+// BankVerbs are the verbs of the family Bank.
+var BankVerbs = []Verb{TransferByMulti, TransferByWatch, TransferByScript, TransferToUndeclared, Audit, Deposit, Balance}
+
 // Reads is true of verbs that change nothing.
-func (v Verb) Reads() bool { return v == Get || v == GetBoth }
+func (v Verb) Reads() bool { return v == Get || v == GetBoth || v == Audit || v == Balance }
 
 // ReadOf is the verb that reads all of a subject.
 func ReadOf(family Family) Verb {
-	if family == Pair {
+	switch family {
+	case Pair:
 		return GetBoth
+	case Bank:
+		return Audit
 	}
 	return Get
 }
@@ -53,13 +68,16 @@ const None = "(nil)"
 func Both(first, second string) string { return first + "|" + second }
 
 func initial(family Family) string {
-	if family == Pair {
+	switch family {
+	case Pair:
 		return Both(None, None)
+	case Bank:
+		return Balances(make([]int64, AccountsPerBank)...)
 	}
 	return None
 }
 
-// apply is the whole specification: what a command makes of a subject, and what it answers.
+// apply specifies all families but Bank: what a command makes of a subject, and what it answers.
 func apply(state string, verb Verb, argument string) (next, result string) {
 	switch verb {
 	case Get, GetBoth:
@@ -93,11 +111,15 @@ func apply(state string, verb Verb, argument string) (next, result string) {
 
 // model is for porcupine, which calls Step with an Operation as input and nothing as output.
 func model(family Family) porcupine.Model {
+	step := apply
+	if family == Bank {
+		step = applyToBank
+	}
 	return porcupine.Model{
 		Init: func() interface{} { return initial(family) },
 		Step: func(state, input, _ interface{}) (bool, interface{}) {
 			op := input.(Operation)
-			next, result := apply(state.(string), op.Verb, op.Argument)
+			next, result := step(state.(string), op.Verb, op.Argument)
 			return op.Return == Open || result == op.Result, next
 		},
 		DescribeOperation: func(input, _ interface{}) string {

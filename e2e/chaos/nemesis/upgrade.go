@@ -8,6 +8,7 @@ import (
 
 	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/chaos/faults"
+	"eraftkdb/e2e/chaos/workload"
 )
 
 // MixedOpMemory is the op-memory of all members until the upgrade is finished. The expiries of a quiet stretch exceed it, and those
@@ -62,6 +63,10 @@ func (n *Nemesis) Upgrade(ctx context.Context, old, fresh string, result *Upgrad
 		return err
 	}
 	n.say("all members are at apply level %d, and their hashes are equal", result.To)
+	if result.To >= workload.TransferLevel {
+		n.load.StartTransfers()
+		cluster.Sleep(ctx, loadBetweenSteps)
+	}
 	if result.To >= safeExpiryLevel {
 		// From here on the members may differ in op-memory, too.
 		for _, s := range n.cluster.Of(cluster.KV, 0) {

@@ -83,12 +83,12 @@ func (c *client) dialAny(proxies []string) func(ctx context.Context, network, _ 
 // reads reports whether the client may only read now.
 func (c *client) reads() bool { return c.readsOnly || c.load.Quiet() }
 
-// run works until the context ends.
-func (c *client) run(ctx context.Context) {
+// run works on the pool's subjects until the context ends.
+func (c *client) run(ctx context.Context, pool *subjects) {
 	defer c.redis.Close()
 	for ctx.Err() == nil {
 		pause := time.Duration(c.random.Int63n(int64(longestThink)))
-		if s := c.load.subjects.pick(c.random, c.reads()); s != nil && c.operate(s) == Refused {
+		if s := pool.pick(c.random, c.reads()); s != nil && c.operate(s) == Refused {
 			pause = afterRefusal
 		}
 		select {
@@ -98,12 +98,19 @@ func (c *client) run(ctx context.Context) {
 	}
 }
 
-// operate does one command on a subject that was entered, and records it.
-func (c *client) operate(s *subject) Outcome {
-	op := c.next(s)
+// operate draws one operation on a subject that was entered, and performs it.
+func (c *client) operate(s *subject) Outcome { return c.perform(s, c.next(s)) }
+
+// perform sends the operation, records it, and leaves the subject.
+func (c *client) perform(s *subject, op history.Operation) Outcome {
 	op.Call = c.load.now()
 	result, err := c.send(s, op)
 	op.Return = c.load.now()
+	if errors.Is(err, redis.TxFailedErr) {
+		c.load.countConflict()
+		s.leave(nil)
+		return Done
+	}
 	outcome, reason := Classify(err)
 	if untimely := c.load.untimely(op, reason); untimely != "" {
 		outcome, reason = Wrong, untimely
@@ -131,6 +138,7 @@ var verbs = map[history.Family][]history.Verb{
 	history.Counter:  {history.Get, history.Increment, history.Increment},
 	history.Log:      {history.Get, history.Append, history.Append},
 	history.Pair:     {history.GetBoth, history.GetBoth, history.SetBoth, history.SetBoth, history.SetFirst, history.SetSecond},
+	history.Bank:     history.BankVerbs,
 }
 
 func (c *client) next(s *subject) history.Operation {
@@ -144,10 +152,16 @@ func (c *client) next(s *subject) history.Operation {
 		c.sequence++
 		op.Argument = fmt.Sprintf("%s.%d,", c.name, c.sequence)
 	}
+	if s.family == history.Bank && op.Verb != history.Audit {
+		op.Argument = drawPayment(c.random).String()
+	}
 	return op
 }
 
 func (c *client) send(s *subject, op history.Operation) (string, error) {
+	if s.family == history.Bank {
+		return c.sendToBank(s.keys, op)
+	}
 	ctx, key := context.Background(), s.keys[0]
 	switch op.Verb {
 	case history.Get:

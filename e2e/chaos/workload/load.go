@@ -14,6 +14,7 @@ import (
 
 const (
 	clientsPerProxy = 12
+	tellersPerProxy = 4 // clients that work on banks
 	readers         = 8 // of the last reading
 	readLimit       = 60 * time.Second
 	mostWrong       = 20 // messages kept
@@ -26,6 +27,9 @@ const (
 	afterStall  = 3 * time.Second
 )
 
+// TransferLevel is the first apply level with transactions across groups.
+const TransferLevel = 10
+
 // Options of a load.
 type Options struct {
 	Proxies  []string // their addresses
@@ -36,7 +40,7 @@ type Options struct {
 	GroupOf  func(slot int) int // that owns a slot; nil: group 1 owns all
 }
 
-// Load is the clients. Thread-safe, but for Start, Stop, End and ReadAll.
+// Load is the clients. Thread-safe, but for Start, StartTransfers, Stop, End and ReadAll.
 type Load struct {
 	Acks    *Acks
 	Stalls  *Stalls
@@ -47,7 +51,9 @@ type Load struct {
 	end      time.Duration // in the run, of the load; 0: not yet
 	random   *rand.Rand
 	subjects *subjects
+	banks    *subjects // nil until StartTransfers
 	numbers  int64
+	ctx      context.Context // ends the clients
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 
@@ -90,21 +96,44 @@ func (l *Load) nextNumber() int { return int(atomic.AddInt64(&l.numbers, 1)) }
 // Start runs the clients until Stop. Two thirds of them are impatient: they give an answer up long before the proxy does. Half of
 // these only read.
 func (l *Load) Start() {
-	ctx, cancel := context.WithCancel(context.Background())
-	l.cancel = cancel
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.running.Add(1)
 	go func() {
 		defer l.running.Done()
-		l.Stalls.watch(ctx, l.Now)
+		l.Stalls.watch(l.ctx, l.Now)
 	}()
 	for i := 0; i < clientsPerProxy*len(l.Proxies); i++ {
-		c := newClient(l, l.proxiesOf(i), l.random.Int63(), fmt.Sprintf("c%d", i+1), kinds[i%len(kinds)])
-		l.running.Add(1)
-		go func() {
-			defer l.running.Done()
-			c.run(ctx)
-		}()
+		l.startClient(i, kinds[i%len(kinds)], l.subjects)
 	}
+}
+
+// StartTransfers adds clients that move amounts between accounts in different groups. Call it once, between Start and Stop.
+// All groups must have TransferLevel. These clients have no other work, so they do not change the gaps of the groups.
+func (l *Load) StartTransfers() {
+	l.banks = l.subjects.banks()
+	for i := 0; i < tellersPerProxy*len(l.Proxies); i++ {
+		l.startClient(clientsPerProxy*len(l.Proxies)+i, kinds[i%len(kinds)], l.banks)
+	}
+}
+
+// Transfers reports whether StartTransfers was called.
+func (l *Load) Transfers() bool { return l.banks != nil }
+
+func (l *Load) startClient(i int, h habits, pool *subjects) {
+	ctx, c := l.ctx, newClient(l, l.proxiesOf(i), l.random.Int63(), fmt.Sprintf("c%d", i+1), h)
+	l.running.Add(1)
+	go func() {
+		defer l.running.Done()
+		c.run(ctx, pool)
+	}()
+}
+
+func (l *Load) allSubjects() []*subject {
+	all := append([]*subject{}, l.subjects.all...)
+	if l.banks != nil {
+		all = append(all, l.banks.all...)
+	}
+	return all
 }
 
 // proxiesOf a client: its own first, so that all have clients.
@@ -167,6 +196,14 @@ func (l *Load) count(op history.Operation, outcome Outcome, reason string, err e
 		took := time.Duration(op.Return - op.Call).Round(time.Millisecond)
 		l.wrong = append(l.wrong, fmt.Sprintf("%s on a %s was answered %q after %s", op.Verb, op.Family, err, took))
 	}
+}
+
+const conflict = "not executed: a watched key changed"
+
+func (l *Load) countConflict() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.counts[conflict]++
 }
 
 func label(outcome Outcome, reason string) string {
@@ -234,13 +271,14 @@ func (l *Load) ReadAll() error {
 			}
 		}()
 	}
-	for _, s := range l.subjects.all {
+	all := l.allSubjects()
+	for _, s := range all {
 		work <- s
 	}
 	close(work)
 	wg.Wait()
 	if failed > 0 {
-		return fmt.Errorf("%d of %d subjects could not be read at the end", failed, len(l.subjects.all))
+		return fmt.Errorf("%d of %d subjects could not be read at the end", failed, len(all))
 	}
 	return nil
 }
@@ -264,7 +302,7 @@ func (c *client) readLast(s *subject, deadline time.Time) bool {
 // History is all operations that may have been executed, in order of subjects. The clients must have stopped.
 func (l *Load) History() []history.Operation {
 	var all []history.Operation
-	for _, s := range l.subjects.all {
+	for _, s := range l.allSubjects() {
 		all = append(all, s.operations...)
 	}
 	return all

@@ -18,7 +18,10 @@ const (
 	longestLife    = 15 * time.Second
 )
 
-// subject is what a checker judges by itself: a key, or a pair of keys.
+// allGroups is the group of a bank.
+const allGroups = 0
+
+// subject is what a checker judges by itself: a key, a pair of keys, or the accounts of a bank.
 type subject struct {
 	name   string
 	family history.Family
@@ -85,7 +88,8 @@ func (s *subject) worn() bool {
 
 // subjects is all there are and were. Thread-safe.
 type subjects struct {
-	prefix  string             // of their names
+	prefix  string // of their names
+	groups  int
 	groupOf func(slot int) int // shard group that owns a slot
 
 	mu   sync.Mutex
@@ -93,11 +97,13 @@ type subjects struct {
 	live []*subject
 }
 
+const liveBanks = 2
+
 // liveFamilies are, per group, in use at a time.
 var liveFamilies = []history.Family{history.Register, history.Register, history.Counter, history.Log, history.Pair}
 
 func newSubjects(o Options) *subjects {
-	s := &subjects{prefix: o.Prefix, groupOf: o.GroupOf}
+	s := &subjects{prefix: o.Prefix, groups: o.Groups, groupOf: o.GroupOf}
 	for group := 1; group <= o.Groups; group++ {
 		for _, family := range liveFamilies {
 			s.live = append(s.live, s.create(family, group))
@@ -106,8 +112,23 @@ func newSubjects(o Options) *subjects {
 	return s
 }
 
+// banks returns a pool of its own, with few banks so that transfers meet.
+func (s *subjects) banks() *subjects {
+	banks := &subjects{prefix: s.prefix, groups: s.groups, groupOf: s.groupOf}
+	for i := 0; i < liveBanks; i++ {
+		banks.live = append(banks.live, banks.create(history.Bank, allGroups))
+	}
+	return banks
+}
+
 func (s *subjects) create(family history.Family, group int) *subject {
-	fresh := newSubject(fmt.Sprintf("%s%s-%d", s.prefix, family, len(s.all)+1), family, group, s.groupOf)
+	name := fmt.Sprintf("%s%s-%d", s.prefix, family, len(s.all)+1)
+	var fresh *subject
+	if family == history.Bank {
+		fresh = &subject{name: name, family: family, group: group, keys: accountKeys(name, s.groups, s.groupOf), born: time.Now()}
+	} else {
+		fresh = newSubject(name, family, group, s.groupOf)
+	}
 	s.all = append(s.all, fresh)
 	return fresh
 }
