@@ -54,3 +54,13 @@ func TestConflictIsNeitherATransferNorAFailure(t *testing.T) {
 		t.Errorf("recorded %v, counted %v", bank.operations, load.Counts())
 	}
 }
+
+func TestOnlyWatchMayLoseItsConnectionInAPlannedChange(t *testing.T) {
+	for _, verb := range history.BankVerbs {
+		load := New(Options{})
+		load.count(history.Operation{Verb: verb}, Unknown, broken, io.EOF)
+		if failures := load.FailuresWithin(0, 1); (len(failures) == 0) != (verb == history.TransferByWatch) {
+			t.Errorf("%s: %v", verb, failures)
+		}
+	}
+}

@@ -217,6 +217,8 @@ const (
 	noAnswer = "no answer in time"
 )
 
+const broken = "connection broken"
+
 // LostPatience is what counts have for a client that gave an answer up, unlike errors that a server sends.
 const LostPatience = "unknown: " + noAnswer
 
@@ -250,7 +252,7 @@ func Classify(err error) (Outcome, string) {
 	case errors.As(err, &late) && late.Timeout():
 		return Unknown, noAnswer
 	case errors.As(err, &network) || errors.As(err, &errno) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		return Unknown, "connection broken"
+		return Unknown, broken
 	}
 	return Wrong, err.Error() // a reply that go-redis cannot read
 }

@@ -188,7 +188,8 @@ func (l *Load) count(op history.Operation, outcome Outcome, reason string, err e
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts[label(outcome, reason)]++
-	if outcome == Done {
+	// A proxy that stops closes a connection after any reply. Between WATCH and EXEC the client cannot switch to another one.
+	if outcome == Done || op.Verb == history.TransferByWatch && reason == broken {
 		return
 	}
 	l.failures = append(l.failures, Failure{time.Duration(op.Call), time.Duration(op.Return), label(outcome, reason)})
