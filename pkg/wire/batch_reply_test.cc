@@ -88,6 +88,22 @@ TEST(BatchReplyTest, CarriesCursorsAndTheKeysOfScripts) {
   EXPECT_EQ(reply.results[2].reply.size(), 2u << 20);
 }
 
+TEST(BatchReplyTest, OnlyFrozenNamesALentSlot) {
+  BatchReplyBuilder builder;
+  builder.Start(1, 2, 3);
+  builder.AddResult({.code = ResultCode::kFrozen, .lent = 0x203});
+  builder.AddResult({.code = ResultCode::kFrozen});
+  builder.AddResult({.code = ResultCode::kNeeds, .lent = 1});
+  std::string bytes = builder.Finish();
+  EXPECT_EQ(bytes.substr(30), "\x43\x03\x02\x03\x0b");
+  const BatchReply reply = DecodeBatchReply(bytes).value();
+  EXPECT_EQ(reply.results.at(0).lent, 0x203);
+  EXPECT_EQ(reply.results.at(1).lent, std::nullopt);
+  EXPECT_EQ(reply.results.at(2).code, ResultCode::kNeeds);
+  bytes[30] = '\x4b';
+  EXPECT_FALSE(DecodeBatchReply(bytes).ok());
+}
+
 TEST(BatchReplyTest, EveryCutAndUnknownCodesAreRefused) {
   std::string bytes = RichReply();
   for (size_t n = 0; n < bytes.size(); ++n) {

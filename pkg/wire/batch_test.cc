@@ -175,9 +175,23 @@ TEST(BatchTest, CursorsAndReportsNeedVersionThree) {
   }
 }
 
+TEST(BatchTest, BorrowingNeedsVersionFour) {
+  for (const bool may_borrow : {false, true}) {
+    BatchBuilder builder;
+    builder.AddOp(SetOp("k", "v"));
+    const std::string bytes = builder.Finish({.may_step = true, .may_borrow = may_borrow});
+    EXPECT_EQ(bytes[0], may_borrow ? 4 : 3);
+    EXPECT_EQ(LevelOfBatch(bytes), may_borrow ? kLoanLevel : kStepLevel);
+    const Batch batch = DecodeBatch(bytes).value();
+    EXPECT_TRUE(batch.header.may_step);
+    EXPECT_EQ(batch.header.may_borrow, may_borrow);
+    EXPECT_EQ(Reencoded(batch), bytes);
+  }
+}
+
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 4;
+  bytes[0] = 5;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }
