@@ -13,10 +13,10 @@
 
 namespace kdb::kv {
 
-catalog::BirthCertificate TestBirth() {
+catalog::BirthCertificate TestBirth(uint64_t gid) {
   catalog::BirthCertificate birth;
   birth.set_cluster_id("test-cluster");
-  birth.set_gid(7);
+  birth.set_gid(gid);
   birth.add_hash_seed(11);
   birth.add_hash_seed(22);
   for (uint64_t id : {1, 2, 3}) {
@@ -159,12 +159,12 @@ absl::Status ApplyAndCommit(ShardState& state, std::span<const raftnode::Committ
   return status;
 }
 
-Replica::Replica(ShardOptions options) : options_(options) { Reopen(); }
+Replica::Replica(ShardOptions options, uint64_t gid) : options_(options), gid_(gid) { Reopen(); }
 
 void Replica::Reopen() {
   state_.reset();
   metrics_ = std::make_unique<obs::Registry>();
-  auto state = ShardState::Open(options_, TestBirth(), engine_, *metrics_);
+  auto state = ShardState::Open(options_, TestBirth(gid_), engine_, *metrics_);
   if (!state.ok()) throw std::runtime_error(state.status().ToString());
   state_ = *std::move(state);
 }

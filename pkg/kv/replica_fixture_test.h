@@ -22,7 +22,9 @@ namespace kdb::kv {
 
 inline constexpr int64_t kNoon = 1'700'000'000'000;  // log time when a test begins
 
-catalog::BirthCertificate TestBirth();
+inline constexpr uint64_t kTestGid = 7;
+
+catalog::BirthCertificate TestBirth(uint64_t gid = kTestGid);
 
 // A memory engine whose disk can be full, or hold what memory does not, and that lets a test run at
 // the moments that matter.
@@ -101,7 +103,7 @@ absl::Status ApplyAndCommit(ShardState& state, std::span<const raftnode::Committ
 
 class Replica {
  public:
-  explicit Replica(ShardOptions options = {});
+  explicit Replica(ShardOptions options = {}, uint64_t gid = kTestGid);
 
   // Applies the log from where the replica stands, `chunk` entries at a time. The results.
   std::vector<Payload> CatchUp(const Log& log, size_t chunk = 1);
@@ -116,6 +118,7 @@ class Replica {
 
  private:
   ShardOptions options_;
+  uint64_t gid_;
   FullDiskEngine engine_;
   std::unique_ptr<obs::Registry> metrics_;
   std::unique_ptr<ShardState> state_;
