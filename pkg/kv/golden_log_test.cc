@@ -7,10 +7,13 @@
 #include <cctype>
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/escaping.h"
 #include "pkg/base/siphash.h"
+#include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/loan_fixture_test.h"
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/moves/round_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
@@ -91,9 +94,22 @@ std::string ResultText(std::string_view result) {
     if (op.code != wire::ResultCode::kReply) {
       text += fmt::format("code {}{}", static_cast<int>(op.code), op.reply.empty() ? "" : ": ");
     }
+    if (op.lent) text += fmt::format(", slot {} is lent", *op.lent);
     text += Printable(op.reply) + "\n";
   }
   return text;
+}
+
+std::string LoanText(const wire::Op& op, std::string_view reply) {
+  if (wire::IsLoanOp(op, wire::kRunCommand)) {
+    const auto run = wire::DecodeLoanMessage<wire::RunAnswer>(reply).value();
+    return fmt::format("run: code {}, {} misses\n{}", static_cast<int>(run.code), run.misses.size(),
+                       ResultText(run.results));
+  }
+  const auto kind = wire::DecodeLoanMessage<wire::LoanOp>(op.commands[0][1]).value().kind;
+  const auto answer = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value();
+  return fmt::format("loan op {}: code {}, {} bytes\n", static_cast<int>(kind),
+                     static_cast<int>(answer.code), answer.body.size());
 }
 
 // Applies a log to a replica of its own, and notes the commands in it.
@@ -103,6 +119,7 @@ class LogPlayer {
 
   std::string Play(const std::string& text) {
     const Line line(text);
+    if (line.kind() == "round") return PlayRound(line);
     for (int n = line.Number("times", 1); n > 0; --n) Append(line);
     const std::vector<Payload> results = replica_.CatchUp(log_.log());
     if (results.empty()) {
@@ -116,6 +133,52 @@ class LogPlayer {
   }
 
  private:
+  // "round home=GID commands" begins one, with a peer or this group as its home. The option `do`
+  // lists its next steps. The digest of the state covers the results of all their entries.
+  std::string PlayRound(const Line& line) {
+    log_.now_ms += line.Number("after", int64_t{0});
+    if (line.Has("home")) BeginRound(line);
+    const wire::Run& run = round_->run;
+    const wire::LoanOp ask{
+        .kind = wire::LoanKind::kAsk, .id = run.id, .lender = LoanPeers::kLender};
+    for (std::string_view steps = line.Text("do"); !steps.empty();) {
+      const std::string_view step = Take(",", steps);
+      if (step == "borrow") round_->Borrow();
+      if (step == "run") round_->Run();
+      if (step == "commit") round_->Commit();
+      if (step == "ask") round_->Send(run.id.home, ask);
+      if (step == "finish") round_->Finish();
+    }
+    return fmt::format("{}entry {}: state {:016x}\n", std::exchange(round_text_, {}), log_.Last(),
+                       replica_.Digest());
+  }
+
+  void BeginRound(const Line& line) {
+    if (!peers_) peers_.emplace(ShardOptions(), replica_.state().stats().apply_level);
+    std::vector<wire::Op> ops;
+    for (std::string_view rest = line.rest(); !rest.empty();) {
+      ops.push_back(OpOf(line, Take("; ", rest)));
+    }
+    const wire::LoanId id{line.Number("home", kTestGid), log_.now_ms + 1000, 1, log_.Last()};
+    round_.emplace(id, ops, LoanPeers::Owner, [this](uint64_t gid, const wire::Op& op) {
+      std::string reply = gid == kTestGid ? LoanReply(op) : peers_->Reply(gid, op, log_.now_ms);
+      round_text_ += fmt::format("group {}, {}", gid, LoanText(op, reply));
+      return reply;
+    });
+    round_->run.claimant = {id.low, id.deadline_ms};
+    round_->run.no_room = line.Has("full");
+  }
+
+  std::string LoanReply(const wire::Op& op) {
+    if (wire::IsLoanOp(op, wire::kFetchCommand)) {
+      return Fetch(kTestGid, replica_.engine(), op.commands[0][1]).value();
+    }
+    ++seq_;
+    log_.Batch({session_, seq_, seq_, /*may_step=*/true, /*may_borrow=*/true}, {op});
+    const Payload result = replica_.CatchUp(log_.log()).at(0);
+    return std::string(wire::DecodeBatchReply(result.view()).value().results.at(0).reply);
+  }
+
   // With continues=1, an op gets the newest cursor.
   void NoteCursor(std::string_view result) {
     const auto reply = wire::DecodeBatchReply(result);
@@ -216,8 +279,9 @@ class LogPlayer {
     }
     const uint64_t seq = line.Has("seq") ? line.Number("seq", seq_) : ++seq_;
     const uint64_t ack_below = line.Number("ack_below", seq);
-    std::string batch =
-        EncodedBatch({session, seq, ack_below, line.Number("may_step", false)}, ops);
+    const bool may_borrow = line.Number("may_borrow", false);
+    std::string batch = EncodedBatch(
+        {session, seq, ack_below, line.Number("may_step", may_borrow), may_borrow}, ops);
     batch.resize(batch.size() - line.Number("cut", size_t{0}));
     if (!line.Has("op_memory")) return static_cast<void>(log_.Add(EntryKind::kBatch, batch));
     redis::SubscriberCounts counts;
@@ -290,6 +354,9 @@ class LogPlayer {
   std::string frozen_records_;
   std::string cursor_;
   std::deque<std::string> unescaped_;
+  std::optional<LoanPeers> peers_;
+  std::optional<TestRound> round_;
+  std::string round_text_;
 };
 
 TEST(GoldenLogTest, ResultsAndStateStayTheSameWithinAnApplyLevel) {
