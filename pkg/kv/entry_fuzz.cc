@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/status.h"
 #include "pkg/hashcheck/state_hasher.h"
+#include "pkg/kv/loans/test_round_test.h"
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/redis/command.h"
@@ -29,6 +31,7 @@ namespace kdb::kv {
 namespace {
 
 constexpr uint64_t kSession = 2;  // the index of the entry that opens it
+constexpr uint64_t kGid = 2;
 constexpr size_t kMostEntries = 40;
 constexpr std::array<std::string_view, 4> kKeys = {"a", "b", "c", "{a}2"};
 constexpr std::array<std::string_view, 40> kWords = {
@@ -47,6 +50,18 @@ const std::array<std::pair<std::string_view, wire::CommandArgs>, 4> kLargeKeys =
     {"zadd", {"zremrangebyrank", "a", "1", "-2"}},
 }};
 
+// Few drawn commands join key "c" of the peer with others, or need pages that no loan brings.
+const std::array<wire::CommandArgs, 8> kAcrossGroups = {{
+    {"eval", "for i = 1, 150 do redis.call('rpush', ARGV[1], i) end", "0", "a"},
+    {"eval", "for i = 1, 150 do redis.call('hset', ARGV[1], i, i) end", "0", "c"},
+    {"rename", "a", "c"},
+    {"copy", "c", "b", "replace"},
+    {"lmove", "c", "a", "left", "right"},
+    {"sort", "a", "get", "c", "store", "c"},
+    {"set", "c", "a value that takes several chunks", "px", "50"},
+    {"del", "a", "c"},
+}};
+
 const ShardOptions kOptions = {.rules = {.limits = {.max_value_bytes = 1000,
                                                     .max_reply_bytes = 4000,
                                                     .max_head_value_bytes = 20,
@@ -59,10 +74,10 @@ const ShardOptions kOptions = {.rules = {.limits = {.max_value_bytes = 1000,
                                          .session_window_bytes = 2000,
                                          .max_batch_reply_bytes = 3000}};
 
-catalog::BirthCertificate Birth() {
+catalog::BirthCertificate Birth(uint64_t gid) {
   catalog::BirthCertificate birth;
   birth.set_cluster_id("c");
-  birth.set_gid(1);
+  birth.set_gid(gid);
   birth.add_hash_seed(1);
   birth.add_hash_seed(2);
   birth.add_members()->set_id(1);
@@ -73,10 +88,11 @@ using Log = std::vector<raftnode::CommittedEntry>;
 
 class Replica {
  public:
-  Replica() { Open(); }
+  explicit Replica(uint64_t gid = kGid) : gid_(gid) { Open(); }
 
   uint64_t applied() const { return state_->applied().index; }
   bool knows_steps() const { return state_->stats().apply_level >= kStepLevel; }
+  bool knows_loans() const { return state_->stats().apply_level >= kLoanLevel; }
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) {
     KDB_RETURN_IF_ERROR(state_->Apply(entries, results));
@@ -100,14 +116,57 @@ class Replica {
  private:
   void Open() {
     metrics_ = std::make_unique<obs::Registry>();
-    auto state = ShardState::Open(kOptions, Birth(), *engine_, *metrics_);
+    auto state = ShardState::Open(kOptions, Birth(gid_), *engine_, *metrics_);
     KDB_CHECK(state.ok(), "{}", state.status().ToString());
     state_ = *std::move(state);
   }
 
+  const uint64_t gid_;
   std::unique_ptr<storage::MemoryEngine> engine_ = storage::NewMemoryEngine();
   std::unique_ptr<obs::Registry> metrics_;
   std::unique_ptr<ShardState> state_;
+};
+
+std::string LoanBatch(const wire::Op& op, uint64_t seq) {
+  wire::BatchBuilder builder;
+  builder.AddOp(op);
+  return builder.Finish({kSession, seq, seq, /*may_step=*/true, /*may_borrow=*/true});
+}
+
+std::string FirstReply(std::string_view result) {
+  const wire::BatchReply reply = wire::DecodeBatchReply(result).value();
+  return reply.results.empty() ? "" : std::string(reply.results[0].reply);
+}
+
+// The other group of rounds. It owns key "c", and is the home if its id is above kGid.
+class Peer {
+ public:
+  explicit Peer(uint64_t gid) : gid_(gid), replica_(gid) {
+    Add(EntryKind::kOwnSlots, 0, EncodeOwnSlots({{shard::SlotOf("c")}, 1, 1}));
+    Add(EntryKind::kOpenSession, 0, "");
+    Add(EntryKind::kRaiseLevel, 0, EncodeRaiseLevel(kApplyLevel));
+  }
+
+  uint64_t gid() const { return gid_; }
+  const Replica& replica() const { return replica_; }
+  Payload Send(const wire::Op& op, int64_t now_ms) {
+    return Add(EntryKind::kBatch, now_ms, LoanBatch(op, ++seq_));
+  }
+
+ private:
+  Payload Add(EntryKind kind, int64_t now_ms, std::string_view body) {
+    raftnode::CommittedEntry committed;
+    committed.entry = {replica_.applied() + 1, 1, raft::EntryType::kNormal,
+                       Payload(EncodeEntry(kind, now_ms, body))};
+    std::vector<Payload> results;
+    const absl::Status status = replica_.Apply({&committed, 1}, &results);
+    KDB_CHECK(status.ok(), "{}", status.ToString());
+    return results.at(0);
+  }
+
+  const uint64_t gid_;
+  Replica replica_;
+  uint64_t seq_ = 0;
 };
 
 class Script {
@@ -161,6 +220,7 @@ class Script {
         now_ms_ += int64_t{Byte()} << (step >> 3);
         return Add(EntryKind::kTick, "");
       case 3:
+        if (step >= 192) return Round();
         if (step >= 64) return Move();
         return Add(EntryKind::kExpireKeys, "");
       case 4:
@@ -173,6 +233,7 @@ class Script {
                                .max_op_bytes = (step & 16) != 0 ? 1000 : SIZE_MAX};
         wire::BatchHeader header = NextHeader();
         header.may_step = (step & 32) != 0 && steady_.knows_steps();
+        header.may_borrow = header.may_step && step % 8 == 7 && steady_.knows_loans();
         return Add(EntryKind::kStampedBatch,
                    EncodeBatchStamp(stamp) + Batch(header, /*may_defer=*/true));
     }
@@ -208,6 +269,45 @@ class Script {
     const wire::BatchReply reply = wire::DecodeBatchReply(results_.back().view()).value();
     if (reply.results.empty() || reply.results[0].code != wire::ResultCode::kUnfinished) return {};
     return std::string(reply.results[0].reply);
+  }
+
+  // Runs ops with the peer's key. A round may end after any step, and leave its loans open.
+  void Round() {
+    if (!steady_.knows_loans()) Add(EntryKind::kRaiseLevel, EncodeRaiseLevel(kApplyLevel));
+    if (!peer_) peer_.emplace(Byte() % 2 == 0 ? kGid - 1 : kGid + 1);
+    std::vector<wire::Op> ops;
+    for (int n = Byte() % 3; n >= 0; --n) {
+      const uint8_t which = Byte() % 16;
+      ops.push_back(which < kAcrossGroups.size() ? OpOf(kAcrossGroups[which]) : Op());
+    }
+    TestRound round(
+        {std::max(kGid, peer_->gid()), now_ms_ + 1000, 0, ++rounds_}, ops,
+        [this](shard::Slot slot) { return slot == shard::SlotOf("c") ? peer_->gid() : kGid; },
+        [this](uint64_t gid, const wire::Op& op) { return SendInRound(gid, op); });
+    round.run.claimant = {Byte(), now_ms_ + Byte()};
+    if (Byte() == 255) return static_cast<void>(round.Borrow());
+    round.Commit();
+    if (Byte() < 192) round.Finish();
+  }
+
+  // Other entries may come first, and one byte of the op may be damaged.
+  std::string SendInRound(uint64_t gid, wire::Op op) {
+    const uint8_t what = Byte();
+    if (what >= 224 && log_.size() < kMostEntries) Step();
+    if (log_.size() >= kMostEntries) return {};
+    std::string_view& argument = op.commands[0][what % 32 == 31 ? op.commands[0].size() - 1 : 1];
+    std::string damaged(argument);
+    if (what % 16 == 15) {
+      const size_t at = in_.Little<uint16_t>() % damaged.size();
+      damaged[at] = static_cast<char>(Byte());
+      argument = damaged;
+    }
+    if (op.commands[0][0] == wire::kFetchCommand) {
+      return FirstReply((gid == kGid ? steady_ : peer_->replica()).Read(LoanBatch(op, 0), now_ms_));
+    }
+    if (gid != kGid) return FirstReply(peer_->Send(op, now_ms_).view());
+    Add(EntryKind::kBatch, LoanBatch(op, ++seq_));
+    return FirstReply(results_.back().view());
   }
 
   // A step of a move at its source or at its target, in any order.
@@ -260,13 +360,18 @@ class Script {
 
   wire::Op Op() {
     const uint8_t bits = Byte();
-    wire::Op op;
+    const int64_t not_after_ms = (bits & 0xc0) == 0xc0 ? now_ms_ + Byte() - 128 : 0;
+    wire::Op op = OpOf(Command());
     op.resp_version = 2 + (bits & 1);
     op.resume = (bits & 2) != 0;
     op.bounded_reply = (bits & 4) != 0;
     op.no_room = (bits & 0x38) == 0x38;
-    if ((bits & 0xc0) == 0xc0) op.not_after_ms = now_ms_ + Byte() - 128;
-    wire::CommandArgs args = Command();
+    op.not_after_ms = not_after_ms;
+    return op;
+  }
+
+  static wire::Op OpOf(wire::CommandArgs args) {
+    wire::Op op;
     const redis::Command* command = nullptr;
     std::vector<int> positions;
     if (redis::Resolve(args, &command).ok()) redis::KeyPositions(*command, args, &positions);
@@ -312,6 +417,8 @@ class Script {
   int64_t now_ms_ = 1'700'000'000'000;
   uint64_t seq_ = 0;
   uint64_t attempt_ = 0;  // the newest export
+  uint64_t rounds_ = 0;
+  std::optional<Peer> peer_;
   Log log_;
   std::vector<Payload> results_;  // of the steady replica
   Replica steady_, crashing_;

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "pkg/base/coding.h"
 #include "pkg/redis/script_keys.h"
 #include "pkg/testing/commands/command_drawer.h"
+#include "pkg/wire/loan.h"
 
 namespace kdb::determinism {
 namespace {
@@ -31,7 +33,20 @@ constexpr std::string_view kLimitErrors[] = {
 constexpr wire::ResultCode kResults[] = {
     wire::ResultCode::kMoved,     wire::ResultCode::kNotOwner,   wire::ResultCode::kFrozen,
     wire::ResultCode::kLate,      wire::ResultCode::kByIndex,    wire::ResultCode::kDeferred,
-    wire::ResultCode::kPublished, wire::ResultCode::kUnfinished, wire::ResultCode::kHeld};
+    wire::ResultCode::kPublished, wire::ResultCode::kUnfinished, wire::ResultCode::kHeld,
+    wire::ResultCode::kNeeds};
+constexpr std::pair<wire::LoanKind, wire::LoanCode> kLoanAnswers[] = {
+    {wire::LoanKind::kLend, wire::LoanCode::kDone},
+    {wire::LoanKind::kLend, wire::LoanCode::kBusy},
+    {wire::LoanKind::kReturn, wire::LoanCode::kDone},
+    {wire::LoanKind::kAsk, wire::LoanCode::kDone},
+    {wire::LoanKind::kAsk, wire::LoanCode::kBusy},
+    {wire::LoanKind::kAsk, wire::LoanCode::kGone},
+    {wire::LoanKind::kForget, wire::LoanCode::kDone},
+    {wire::LoanKind::kClaim, wire::LoanCode::kDone},
+    {wire::LoanKind::kRelease, wire::LoanCode::kDone}};
+constexpr wire::LoanCode kRunAnswers[] = {wire::LoanCode::kDone, wire::LoanCode::kNeeds,
+                                          wire::LoanCode::kGone};
 constexpr wire::BatchCode kRefusals[] = {wire::BatchCode::kGap, wire::BatchCode::kExpired,
                                          wire::BatchCode::kTrimmed, wire::BatchCode::kMalformed};
 constexpr char kStepLimit[] = "an expiry step that reaches its limit";
@@ -45,6 +60,8 @@ constexpr char kCopyLapses[] = "a copy that lapses";
 constexpr char kCopyMoves[] = "a move of a slot with an open copy";
 constexpr char kRemovalEnds[] = "a removal that ends after several steps";
 constexpr char kScriptKeys[] = "a report of the keys of a script";
+constexpr char kMeetsLoan[] = "an op that meets a lent slot";
+constexpr char kReturnsChanges[] = "a return with changes";
 
 // The first number in the cursor of a copy.
 uint64_t GenerationOf(std::string_view cursor) { return ByteReader(cursor).Varint(); }
@@ -55,6 +72,12 @@ std::string NameOf(wire::ResultCode code) {
 std::string NameOf(wire::BatchCode code) {
   return fmt::format("batch code {}", static_cast<int>(code));
 }
+std::string NameOf(wire::LoanKind kind, wire::LoanCode code) {
+  return fmt::format("loan op {} with code {}", static_cast<int>(kind), static_cast<int>(code));
+}
+std::string NameOf(wire::LoanCode code) {
+  return fmt::format("run with code {}", static_cast<int>(code));
+}
 std::string NameOf(kv::EntryKind kind) {
   return fmt::format("entry kind {}", static_cast<int>(kind));
 }
@@ -62,13 +85,16 @@ std::string NameOf(kv::EntryKind kind) {
 }  // namespace
 
 Coverage::Coverage()
-    : rows_(testing::ShardRows()), others_{kStepLimit,  kStepBudget,  kStepGarbage,  kWatchHolds,
-                                           kWatchFails, kCopyEnds,    kCopyRestarts, kCopyLapses,
-                                           kCopyMoves,  kRemovalEnds, kScriptKeys} {
+    : rows_(testing::ShardRows()), others_{kStepLimit,     kStepBudget,  kStepGarbage,  kWatchHolds,
+                                           kWatchFails,    kCopyEnds,    kCopyRestarts, kCopyLapses,
+                                           kCopyMoves,     kRemovalEnds, kScriptKeys,   kMeetsLoan,
+                                           kReturnsChanges} {
   std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
   for (const wire::BatchCode code : kRefusals) others_.insert(NameOf(code));
+  for (const auto& [kind, code] : kLoanAnswers) others_.insert(NameOf(kind, code));
+  for (const wire::LoanCode code : kRunAnswers) others_.insert(NameOf(code));
   for (int kind = 1; kind <= static_cast<int>(kv::kLastEntryKind); ++kind) {
     others_.insert(NameOf(static_cast<kv::EntryKind>(kind)));
   }
@@ -84,6 +110,8 @@ void Coverage::NoteBatch(const std::vector<wire::Op>& ops, const wire::BatchRepl
 
 void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
   others_.erase(NameOf(result.code));
+  if (result.lent) others_.erase(kMeetsLoan);
+  NoteLoanOp(op, result.reply);
   if (!op.cursor.empty()) NoteStep(op, result);
   if (!redis::DecodeScriptKeys(result.script_keys).written.empty()) others_.erase(kScriptKeys);
   if (result.reply.starts_with('-')) {
@@ -102,6 +130,20 @@ void Coverage::NoteResult(const wire::Op& op, const wire::Result& result) {
   const redis::Command* row = nullptr;
   if (op.kind == wire::OpKind::kSingle && redis::Resolve(op.commands[0], &row).ok()) {
     std::erase(rows_, row);
+  }
+}
+
+void Coverage::NoteLoanOp(const wire::Op& op, std::string_view reply) {
+  if (wire::IsLoanOp(op, wire::kRunCommand)) {
+    others_.erase(NameOf(wire::DecodeLoanMessage<wire::RunAnswer>(reply).value().code));
+  } else if (wire::IsLoanOp(op, wire::kLoanCommand)) {
+    const auto loan = wire::DecodeLoanMessage<wire::LoanOp>(op.commands[0][1]).value();
+    const wire::LoanCode code = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value().code;
+    others_.erase(NameOf(loan.kind, code));
+    const auto outcome = wire::DecodeLoanMessage<wire::Outcome>(loan.outcome);
+    if (code == wire::LoanCode::kDone && outcome.ok() && !outcome->changes.empty()) {
+      others_.erase(kReturnsChanges);
+    }
   }
 }
 

@@ -30,6 +30,7 @@ class Coverage {
 
  private:
   void NoteResult(const wire::Op& op, const wire::Result& result);
+  void NoteLoanOp(const wire::Op& op, std::string_view reply);
   void NoteStep(const wire::Op& op, const wire::Result& result);
 
   std::vector<const redis::Command*> rows_;

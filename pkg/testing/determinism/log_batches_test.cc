@@ -130,10 +130,15 @@ wire::BatchReply LogGenerator::Send(std::vector<wire::Op> ops, size_t op_memory)
   ++session.seq;
   const uint64_t ack_below = random_.OneIn(10) ? session.seq : 0;
   auto needs_steps = [](const wire::Op& op) { return !op.cursor.empty() || op.reports_keys; };
-  // Some batches come from a proxy of the release before.
-  const bool may_step =
-      level() >= kStepLevel && (std::ranges::any_of(ops, needs_steps) || !random_.OneIn(8));
-  return SendAs({session.id, session.seq, ack_below, may_step}, ops, op_memory);
+  auto needs_loans = [](const wire::Op& op) {
+    return wire::IsLoanOp(op, wire::kLoanCommand) || wire::IsLoanOp(op, wire::kRunCommand);
+  };
+  // Some batches come from proxies of earlier releases.
+  const bool may_borrow =
+      level() >= kLoanLevel && (std::ranges::any_of(ops, needs_loans) || !random_.OneIn(4));
+  const bool may_step = level() >= kStepLevel &&
+                        (may_borrow || std::ranges::any_of(ops, needs_steps) || !random_.OneIn(8));
+  return SendAs({session.id, session.seq, ack_below, may_step, may_borrow}, ops, op_memory);
 }
 
 wire::BatchReply LogGenerator::SendAs(const wire::BatchHeader& header,
@@ -176,13 +181,13 @@ void LogGenerator::AddWatch() {
   Send({op}, kAmpleMemory);
 }
 
-// Sends a batch again, too early, in a session that is not open, or without one. One has version 3
+// Sends a batch again, too early, in a session that is not open, or without one. One has version 4
 // at every level.
 void LogGenerator::AddOddBatch() {
   const Session& session = sessions_[random_.Uniform(sessions_.size())];
   const wire::BatchHeader headers[] = {
       {.session = session.id, .seq = session.seq},
-      {.session = session.id, .seq = session.seq / 2, .may_step = true},
+      {.session = session.id, .seq = session.seq / 2, .may_step = true, .may_borrow = true},
       {.session = session.id, .seq = session.seq + 2},
       {.session = log_.Last() + 100, .seq = 1},
       {}};

@@ -68,6 +68,7 @@ void LogGenerator::AddSomething() {
   if (draw < 36) return AddWatch();
   if (draw < 46) return AddLimitCase();
   if (draw < 54 && level() >= kStepLevel) return AddLargeKeyCase();
+  if (draw < 66 && level() >= kLoanLevel) return AddRound();
   AddClientBatch();
 }
 

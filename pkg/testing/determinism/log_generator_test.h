@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/kv/loans/loan_fixture_test.h"
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/testing/commands/command_drawer.h"
 #include "pkg/testing/determinism/coverage_test.h"
@@ -88,6 +89,13 @@ class LogGenerator {
   void KeepUnfinished(const std::vector<wire::Op>& ops, const wire::BatchReply& reply);
   size_t OpenCopiesIn(shard::Slot slot) const;
 
+  // --- Loans, in log_loans_test.cc. The group is a lender or the home, and peers do the rest.
+  void AddRound();
+  std::vector<wire::Op> DrawRoundOps(bool is_home);
+  std::string SendInRound(uint64_t gid, const wire::Op& op, size_t op_memory);
+  // Others want the slots of a round that has borrowed or held them.
+  void AddRivals(kv::TestRound& round);
+
   uint32_t level() const { return outcome_.level; }
 
   const LogOptions options_;
@@ -102,6 +110,8 @@ class LogGenerator {
   uint64_t move_ = 10;
   size_t limit_cases_ = 0;
   size_t large_key_cases_ = 0;
+  uint64_t rounds_ = 0;
+  std::optional<kv::LoanPeers> peers_;
   std::vector<Unfinished> unfinished_;          // the oldest are abandoned
   std::deque<std::vector<std::string>> texts_;  // ops point into them
 };
