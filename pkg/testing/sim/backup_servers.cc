@@ -1,5 +1,6 @@
 #include "pkg/testing/sim/backup_servers.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -91,13 +92,17 @@ backup::Servers::Replies<Reply> BackupServers::CallAll(const Calls<Request>& cal
 
 backup::Servers::Replies<backuppb::MarkReply> BackupServers::Mark(
     const Calls<backuppb::MarkRequest>& calls) {
-  if (!calls.empty() && calls[0].request.hold_ms() != 0) held_at_ = world_.loop.Now();
+  const bool holds = !calls.empty() && calls[0].request.hold_ms() != 0;
+  if (holds) held_at_ = world_.loop.Now();
   auto serve = [](SimServer& server, backuppb::MarkRequest request, const auto& answer) {
     if (!server.leads()) return answer(absl::FailedPreconditionError("not the leader"));
     if (KDB_MUTANT(mark_without_hold)) request.clear_hold_ms();
     server.kv()->replica().backups().Mark(request, answer);
   };
   Replies<backuppb::MarkReply> replies = CallAll<backuppb::MarkReply>(calls, serve);
+  if (holds && std::ranges::all_of(replies, [](const auto& reply) { return reply.ok(); })) {
+    slowest_hold_ = std::max(slowest_hold_, world_.loop.Now() - held_at_);
+  }
   for (absl::StatusOr<backuppb::MarkReply>& reply : replies) {
     // The checks need true times, and most of a group's clocks may be wrong here.
     if (reply.ok()) reply->clear_group_time_ms();

@@ -21,6 +21,8 @@ class BackupServers final : public backup::Servers {
   void Cancel() { cancelled_ = true; }
   // When the leaders were last asked to hold their writes.
   testing::SimLoop::Duration held_at() const { return held_at_; }
+  // The longest time in which all leaders have answered such a call.
+  testing::SimLoop::Duration slowest_hold() const { return slowest_hold_; }
 
   catalog::Catalog Catalog() override { return catalog_; }
   absl::Status Pause(std::chrono::milliseconds time) override;
@@ -45,6 +47,7 @@ class BackupServers final : public backup::Servers {
   catalog::Catalog catalog_;
   CatalogFollower follower_;
   testing::SimLoop::Duration held_at_{0};
+  testing::SimLoop::Duration slowest_hold_{0};
   bool cancelled_ = false;
 };
 

@@ -28,11 +28,13 @@ constexpr uint64_t kMostRestoredGroups = 3;
 
 }  // namespace
 
-Backups::Backups(World& world, testing::EndpointId endpoint)
+Backups::Backups(World& world, Bank& bank, testing::EndpointId endpoint)
     : world_(world),
+      bank_(bank),
       random_(world.loop.random().Next()),
       clock_(world.loop, kEpochMs),
-      servers_(world, endpoint, clock_) {
+      servers_(world, endpoint, clock_),
+      archive_servers_(world, endpoint, clock_) {
   store_.before = [this](std::string_view, std::string_view) {
     return random_.OneIn(kStoreCallsPerError) ? absl::UnavailableError("the store is away")
                                               : absl::OkStatus();
@@ -57,7 +59,7 @@ void Backups::KeepCreating() {
 void Backups::KeepArchiving() {
   obs::Registry registry;
   backup::ArchiveMetrics metrics(registry);
-  const backup::Archiver::Parts parts{servers_, repository_, clock_, metrics,
+  const backup::Archiver::Parts parts{archive_servers_, repository_, clock_, metrics,
                                       world_.trace.LoggerOf("archive")};
   std::optional<backup::Archiver> archiver;
   do {
@@ -70,11 +72,12 @@ void Backups::KeepArchiving() {
     if (random_.OneIn(kMarksPerKeep)) archiver->KeepLog();
     if (random_.OneIn(kMarksPerUpload)) status.Update(archiver->Upload());
     if (!status.ok()) world_.trace.Note("archive", "{}", status.ToString());
-  } while (servers_.Pause(kArchiveMarkEvery).ok());
+  } while (archive_servers_.Pause(kArchiveMarkEvery).ok());
 }
 
 void Backups::Stop() {
   servers_.Cancel();
+  archive_servers_.Cancel();
   creating_.Stop();
   archiving_.Stop();
   store_.before = nullptr;
@@ -132,18 +135,22 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
                                world_.scenario.engine, clock_));
   const Time began = exact ? holds_.at(point.mark.time_ms())
                            : Time(std::chrono::milliseconds(*choice.at_ms - kEpochMs));
-  const Time ended = std::chrono::milliseconds(point.mark.ended_ms() + 1 - kEpochMs);
+  // An exact mark does not store how long its calls took. A cut beside it may be that much late.
+  const Time ended = std::chrono::milliseconds(point.mark.ended_ms() + 1 - kEpochMs) +
+                     (exact ? Time(0) : archive_servers_.slowest_hold());
   if (exact) {
     KDB_ASSIGN_OR_RETURN(const SlotDigests digests, restored->Digests());
     const std::string difference = world_.history.Compare(digests, began, ended);
     if (!difference.empty()) return absl::DataLossError(difference);
   }
-  KDB_RETURN_IF_ERROR(ReadKeys(*restored, {.client = fmt::format("restore{}", reads_.size()),
-                                           .args = {},
-                                           .call = began.count(),
-                                           .ret = ended.count(),
-                                           .outcome = Outcome::kDone,
-                                           .answered = true}));
+  const Call mark{.client = fmt::format("restore{}", reads_.size()),
+                  .args = {},
+                  .call = began.count(),
+                  .ret = ended.count(),
+                  .outcome = Outcome::kDone,
+                  .answered = true};
+  KDB_RETURN_IF_ERROR(ReadKeys(*restored, mark));
+  KDB_RETURN_IF_ERROR(bank_.JudgeRestore(*restored, mark, exact));
   KDB_ASSIGN_OR_RETURN(const uint64_t open_copies, restored->AuditAndCollect());
   if (open_copies > 0) ++world_.restored_copies;
   return absl::OkStatus();

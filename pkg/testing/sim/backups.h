@@ -10,6 +10,7 @@
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/lockstep_executor.h"
 #include "pkg/testing/sim/backup_servers.h"
+#include "pkg/testing/sim/loans/bank.h"
 #include "pkg/testing/sim/op_log.h"
 #include "pkg/testing/sim/restored_cluster.h"
 #include "pkg/testing/store/memory_store.h"
@@ -19,8 +20,9 @@ namespace kdb::sim {
 // Not thread-safe.
 class Backups {
  public:
-  // Starts at once, in a cluster that has booted. Calls come from `endpoint`. `world` outlives it.
-  Backups(World& world, testing::EndpointId endpoint);
+  // Starts at once, in a cluster that has booted. Calls come from `endpoint`. `world` and `bank`
+  // outlive it.
+  Backups(World& world, Bank& bank, testing::EndpointId endpoint);
   ~Backups() { Stop(); }
   Backups(const Backups&) = delete;
   Backups& operator=(const Backups&) = delete;
@@ -43,9 +45,11 @@ class Backups {
   absl::Status ReadKeys(RestoredCluster& restored, const Call& pattern);
 
   World& world_;
+  Bank& bank_;
   Random random_;
   testing::FakeClock clock_;
   BackupServers servers_;
+  BackupServers archive_servers_;  // the archive holds writes, too, while rounds run
   testing::MemoryStore store_{clock_};
   backup::Repository repository_{store_, world_.catalog.cluster_id()};
   std::map<int64_t, Time> holds_;  // when each backup's mark began, by the mark's time

@@ -21,9 +21,10 @@ constexpr uint64_t kExpiring = 8;
 constexpr uint64_t kScripted = 2;
 
 std::string Key(char kind, uint64_t i) { return fmt::format("{}{}", kind, i); }
-// An MSET is atomic only within a group, and a move may separate any two slots.
+// An MSET is atomic only within a group, and a move or a third group may separate the two slots.
 std::string PairKey(const Scenario& scenario, uint64_t i, char side) {
-  return scenario.moves ? fmt::format("p{{p{}}}{}", i, side) : fmt::format("p{}{}", i, side);
+  return scenario.moves || scenario.shards > 2 ? fmt::format("p{{p{}}}{}", i, side)
+                                               : fmt::format("p{}{}", i, side);
 }
 
 }  // namespace

@@ -69,8 +69,8 @@ void ClockWatch::Look() {
   }
   for (const auto& group : cluster_.groups()) {
     if (group->gid() == 0 || world_.IsRetired(group->gid())) continue;
-    // A move takes the source's log time along.
-    Look(*group, world_.scenario.moves ? seen.latest_ms : Latest(*group));
+    // Moves and rounds take log time from one group to another.
+    Look(*group, world_.scenario.moves || world_.scenario.rounds ? seen.latest_ms : Latest(*group));
     seen.reached_ms = std::min(seen.reached_ms, newest_[group->gid()].log_time_ms);
   }
   seen_.push_back(seen);

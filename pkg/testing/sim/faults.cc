@@ -65,10 +65,10 @@ void Faults::Heal(SimServer* lost) {
     proxy->SetDrift(0);
     if (!proxy->running()) proxy->Start();
   }
-  if (world_.scenario.moves && world_.scenario.Has(Fault::kClock)) SetClocksAlike();
+  if (world_.scenario.shares_slots() && world_.scenario.Has(Fault::kClock)) SetClocksAlike();
 }
 
-// Moves wait while the log times of their groups differ, and log time only steps forward.
+// Moves and rounds need groups with similar log times, and log time only steps forward.
 void Faults::SetClocksAlike() {
   constexpr int64_t kMarginMs = 4000;  // more than a drifting leader gets ahead of the clocks
   int64_t ahead_ms = 0;
@@ -239,7 +239,7 @@ void Faults::BreakLinks() {
   SimProxy& proxy = AnyProxy();
   world_.trace.Note("faults", "links of {} break", proxy.name());
   proxy.BreakLinks("simulated");
-  if (!world_.scenario.moves) return;
+  if (!world_.scenario.shares_slots()) return;
   const SimServer* leader = AnyLeader();
   if (leader != nullptr && leader->kv() != nullptr) leader->kv()->BreakMoverLinks("simulated");
 }

@@ -10,6 +10,7 @@
 #include "pkg/testing/sim/client.h"
 #include "pkg/testing/sim/copies/copies.h"
 #include "pkg/testing/sim/drawn/table_client.h"
+#include "pkg/testing/sim/loans/bank.h"
 #include "pkg/testing/sim/queues.h"
 
 namespace kdb::sim {
@@ -20,7 +21,8 @@ class KeyspaceJudge {
   KeyspaceJudge(const std::vector<Call>& calls, World& world)
       : world_(world),
         other_keys_(Client::Keys(world.scenario).size() + Queues::MostKeys(world.scenario) +
-                    TableClients::MostKeys(world.scenario) + Copies::MostKeys(world.scenario)) {
+                    TableClients::MostKeys(world.scenario) + Copies::MostKeys(world.scenario) +
+                    Bank::MostKeys(world.scenario)) {
     for (const Call& call : calls) {
       if (call.outcome == Outcome::kNothing) continue;
       if (call.args[0] == "flushall") flushes_.push_back(&call);

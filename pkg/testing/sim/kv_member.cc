@@ -34,7 +34,7 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
                                             .key_ranges = kv::ShardState::KeyRanges(),
                                             .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
-  if (!world().scenario.moves && !world().scenario.backups) return engine;
+  if (!world().scenario.shares_slots() && !world().scenario.backups) return engine;
   return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
 }
 
@@ -55,10 +55,11 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
                                                 });
   report_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kReportEvery,
                                        [this] { Report(); });
-  if (world().scenario.moves) {
+  // The mover also settles loans.
+  if (world().scenario.moves || (world().scenario.rounds && world().scenario.shards > 1)) {
     StartMover();
-    broker_.emplace(machine().thread(SimMachine::kBackground));
   }
+  if (world().scenario.moves) broker_.emplace(machine().thread(SimMachine::kBackground));
   if (world().scenario.queues) {
     signals_.emplace(machine().thread(SimMachine::kBackground),
                      [this] { return replica_->LeaderAddress(); });

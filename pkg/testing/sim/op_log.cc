@@ -37,6 +37,13 @@ std::optional<std::string> Value(const resp::Reply& reply) {
 
 }  // namespace
 
+// Faults delay the apply level that rounds need, and set the groups' log times apart.
+bool IsRefusedRound(const Scenario& scenario, std::string_view error) {
+  auto has = [error](std::string_view text) { return error.find(text) != error.npos; };
+  return has("CROSSSLOT ") || has("belongs to another shard group") ||
+         (scenario.Has(Fault::kClock) && has("clocks"));
+}
+
 size_t OpLog::Begin(std::string client, std::vector<std::string> args) {
   world_.trace.Note(client, "#{} {}", calls_.size(), fmt::join(args, " "));
   calls_.push_back(
@@ -75,7 +82,7 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       call.outcome = Outcome::kNothing;
       return CheckDeadline(call);
     }
-    if (call.args[0] == "incr" && reply.text.find("nothing was written") != reply.text.npos) {
+    if (call.args[0] == "incr" && IsRefusedRound(world_.scenario, reply.text)) {
       call.outcome = Outcome::kNothing;
       call.refused = true;
       return;

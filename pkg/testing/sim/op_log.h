@@ -31,6 +31,9 @@ struct Call {
   std::vector<std::optional<std::string>> results{};
 };
 
+// Whether a command across groups may get this error while faults go on. It was not executed.
+bool IsRefusedRound(const Scenario& scenario, std::string_view error);
+
 // Not thread-safe.
 class OpLog {
  public:

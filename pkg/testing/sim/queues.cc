@@ -152,7 +152,8 @@ bool Queues::Ask(uint8_t database, Words args, const QueueUser::Then& then) {
 }
 
 void Queues::CheckPages() {
-  if (!world_.scenario.queues && !world_.scenario.drawn && !world_.scenario.copies) return;
+  const Scenario& scenario = world_.scenario;
+  if (!scenario.queues && !scenario.drawn && !scenario.copies && !scenario.has_bank()) return;
   const auto pause = std::chrono::seconds(1);
   const testing::SimLoop::Duration end = world_.loop.Now() + kQueueLimit;
   for (Leftovers left = Audit(); left.garbage + left.open_copies > 0; left = Audit()) {

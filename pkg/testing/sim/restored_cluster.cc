@@ -87,6 +87,19 @@ absl::StatusOr<SlotDigests> RestoredCluster::Digests() const {
   return digests;
 }
 
+absl::StatusOr<std::string> RestoredCluster::Read(const std::vector<std::string>& args) const {
+  wire::Op op;
+  op.commands.emplace_back(args.begin(), args.end());
+  op.slots.push_back(shard::SlotOf(args.at(1)));
+  wire::BatchBuilder batch;
+  batch.AddOp(op);
+  const kv::ShardState& state = *groups_[plan_.owners[op.slots[0]] - 1].state;
+  auto log_now = [&state] { return state.applied_log_time_ms(); };
+  KDB_ASSIGN_OR_RETURN(const kv::ReadResult read, state.Read(batch.Finish({}), 1, log_now, {}));
+  KDB_ASSIGN_OR_RETURN(const wire::BatchReply reply, wire::DecodeBatchReply(read.reply));
+  return std::string(reply.results.at(0).reply);
+}
+
 absl::StatusOr<std::optional<std::string>> RestoredCluster::Get(const std::string& key) {
   wire::Op op;
   op.commands.push_back({"get", key});

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "pkg/backup/restore/fill.h"
 #include "pkg/kv/shard_state.h"
@@ -25,6 +26,8 @@ class RestoredCluster final : private backup::ImportTarget {
                                                                   const Clock& clock);
 
   absl::StatusOr<SlotDigests> Digests() const;
+  // Runs a read whose only key is its first argument. Returns the reply.
+  absl::StatusOr<std::string> Read(const std::vector<std::string>& args) const;
   // Runs GET. Returns nullopt for nil.
   absl::StatusOr<std::optional<std::string>> Get(const std::string& key);
   // Audits all pages, lets every copy lapse, and audits them again. Returns how many partitions had

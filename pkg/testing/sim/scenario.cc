@@ -131,6 +131,8 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.replica.shard.rules.limits.page_bytes = OneOf<size_t>(random, {48, 128, 1 << 10});
   DrawVariety(random, s);
   DrawCopies(random, s);
+  s.rounds = true;
+  s.bank = random.OneIn(2) && s.shards > 1 && !s.quiet && !s.flushes;
   return s;
 }
 

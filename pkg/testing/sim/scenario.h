@@ -95,6 +95,7 @@ struct Scenario {
   uint64_t snapshot_bytes_per_second = 0;  // as member::SnapshotOptions
   uint32_t snapshot_part_bytes = 256 << 10;
   routing::RouterOptions router;
+  bool has_tiny_batches() const { return router.max_batch_ops < 64; }
 
   // Slots move between the groups (scaler.h), and clients also use commands that span all of them.
   bool moves = false;
@@ -112,6 +113,13 @@ struct Scenario {
   uint32_t old_level = 0;     // the newest apply level of the earlier release
 
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
+
+  bool rounds = false;  // proxies run commands across groups; else they refuse them, as 0.5 did
+  bool bank = false;    // more clients send such commands (loans/bank.h)
+  // FLUSHALL is atomic only in each group, so it would break the bank's invariants.
+  bool has_bank() const { return bank && rounds && !flushes; }
+  // Whether slots or records go from one group to another.
+  bool shares_slots() const { return moves || has_bank(); }
 
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog

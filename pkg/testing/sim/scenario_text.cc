@@ -74,6 +74,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("step-work", s.replica.shard.rules.limits.work_per_step);
   visit("at-once", s.replica.shard.rules.limits.elements_at_once);
   visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
+  visit("rounds", s.rounds);
+  visit("bank", s.bank);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }

@@ -25,6 +25,10 @@ void SimProxy::Start() {
   ++life_;
   router_ = std::make_unique<routing::Router>(world_.scenario.router, links_, *executor_, clock_,
                                               Random(world_.loop.random().Next()), metrics_);
+  if (world_.scenario.rounds) {
+    coordinator_ = std::make_unique<rounds::Coordinator>(
+        *router_, *executor_, clock_, Random(world_.loop.random().Next()), metrics_);
+  }
   if (world_.scenario.queues) {
     blocked_ = std::make_unique<ProxyWaiters>(
         ProxyWaiters::Parts{world_, endpoint_, *router_, *executor_, clock_, metrics_});
@@ -53,6 +57,7 @@ void SimProxy::Kill() {
   world_.trace.Note(name_, "killed");
   follower_.reset();
   blocked_.reset();
+  coordinator_.reset();
   router_.reset();
   executor_->Drop();
 }

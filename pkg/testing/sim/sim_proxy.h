@@ -1,10 +1,11 @@
-// One proxy of the simulation: a router over simulated streams, and its blocked clients.
+// One proxy of the simulation: a router over simulated streams, its rounds and its blocked clients.
 #pragma once
 
 #include <memory>
 #include <string>
 
 #include "pkg/obs/metrics.h"
+#include "pkg/rounds/coordinator.h"
 #include "pkg/routing/router.h"
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/sim/catalog_follower.h"
@@ -49,6 +50,7 @@ class SimProxy final {
   std::unique_ptr<testing::SimExecutor> executor_;
   StreamLinks links_;
   std::unique_ptr<routing::Router> router_;
+  std::unique_ptr<rounds::Coordinator> coordinator_;
   std::unique_ptr<ProxyWaiters> blocked_;
   std::unique_ptr<CatalogFollower> follower_;
   uint64_t life_ = 0;

@@ -21,6 +21,7 @@
 #include "pkg/testing/sim/faults.h"
 #include "pkg/testing/sim/keyspace_checks.h"
 #include "pkg/testing/sim/late_writes.h"
+#include "pkg/testing/sim/loans/bank.h"
 #include "pkg/testing/sim/member_changes.h"
 #include "pkg/testing/sim/messages.h"
 #include "pkg/testing/sim/queues.h"
@@ -95,6 +96,7 @@ class Simulation {
   Messages messages_;
   Queues queues_;
   Copies copies_;
+  Bank bank_;
   TableClients table_clients_;
   std::optional<Backups> backups_;
   size_t done_in_faults_ = 0;
@@ -111,6 +113,7 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       messages_(world_, cluster_),
       queues_(world_, cluster_),
       copies_(world_, cluster_),
+      bank_(world_, cluster_),
       table_clients_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
@@ -136,9 +139,10 @@ Report Simulation::Run() {
       Require(DrainClients(), "calls without an answer") && queues_.NoneSleeps() &&
       Require(EndChanges(), "a change of the members did not end") &&
       Require(TakeChanges(), "a change of the members of a healthy group did not end") &&
-      Require(LevelIsRaised(), "the apply level was not raised") &&
+      Require(LevelIsRaised(), "the apply level was not raised") && bank_.AwaitSettled() &&
       Require(!backups_ || backups_->Finish(), "no backup of a healthy cluster") &&
-      queues_.Finish(log_.calls()) && copies_.Finish() && UseAll() && ScaleWithoutFaults()) {
+      queues_.Finish(log_.calls()) && copies_.Finish() && UseAll() && ScaleWithoutFaults() &&
+      bank_.Finish()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
@@ -147,6 +151,7 @@ Report Simulation::Run() {
   std::vector<Call> calls = log_.calls();
   if (backups_) std::ranges::move(backups_->CheckRestores(), std::back_inserter(calls));
   CheckCalls(calls, world_);
+  bank_.CheckHistory();
   CheckKeyspaceCalls(log_.calls(), world_);
   CheckLateWrites(
       log_.calls(), [this](int64_t call) { return clocks_.DecidedAt(call); }, world_);
@@ -159,6 +164,7 @@ void Simulation::RunFaults() {
   clocks_.Start();
   queues_.Start();
   copies_.Start();
+  bank_.Start();
   table_clients_.Start();
   const Scenario& scenario = world_.scenario;
   if (scenario.moves) {
@@ -166,7 +172,7 @@ void Simulation::RunFaults() {
     messages_.Start();
   }
   // Partitions treat them as they treat this proxy.
-  if (scenario.backups) backups_.emplace(world_, cluster_.proxies().front()->endpoint());
+  if (scenario.backups) backups_.emplace(world_, bank_, cluster_.proxies().front()->endpoint());
   world_.loop.RunFor(scenario.fault_time);
   world_.loop.RunUntil([&] { return log_.done() >= scenario.calls; },
                        scenario.max_fault_time() - scenario.fault_time);
@@ -182,10 +188,12 @@ void Simulation::Lull() {
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
   copies_.Stop();
+  bank_.Stop();
   RunLull(world_, cluster_, table_clients_);
   for (const auto& client : clients_) client->Start();
   table_clients_.Start();
   copies_.Start();
+  bank_.Start();
 }
 
 // All is healed, but a machine of one group comes back only when the others have gone on without
@@ -268,6 +276,7 @@ bool Simulation::DrainClients() {
   for (const auto& client : clients_) client->Stop();
   table_clients_.Stop();
   copies_.Stop();
+  bank_.Stop();
   auto idle = [this] {
     return table_clients_.idle() &&
            std::all_of(clients_.begin(), clients_.end(),
@@ -313,6 +322,7 @@ bool Simulation::ScaleWithoutFaults() {
   messages_.Rely();
   const size_t first = log_.calls().size();
   for (const auto& client : clients_) client->Start();
+  bank_.Start();
   const bool spread = scaler_.Spread(scaler_.AnyGroups(), kMoveLimit);
   messages_.Stop();
   if (!Require(spread, "the last rebalance did not end") ||
@@ -322,7 +332,7 @@ bool Simulation::ScaleWithoutFaults() {
   world_.loop.RunFor(kPause);
   messages_.CheckDelivered();
   // A proxy may probe all 1024 slots after a hand-over. In tiny batches that outlasts a deadline.
-  const bool tiny_batches = world_.scenario.router.max_batch_ops < 64;
+  const bool tiny_batches = world_.scenario.has_tiny_batches();
   for (size_t i = first; i < log_.calls().size() && !MayStep() && !tiny_batches; ++i) {
     const Call& call = log_.calls()[i];
     if (call.outcome == Outcome::kDone || call.refused) continue;
@@ -461,6 +471,9 @@ Report Simulation::MakeReport() const {
   report.steps = world_.steps;
   report.held = world_.held;
   report.whole_sets = copies_.reads();
+  report.bank_transfers = bank_.transfers();
+  report.decisions = world_.slots.decisions();
+  report.holds = world_.slots.holds();
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   report.rows = table_clients_.succeeded();

@@ -34,6 +34,9 @@ struct Report {
   uint64_t restored_backups = 0;
   uint64_t restored_times = 0;  // from the archive
   uint64_t restored_copies = 0;
+  uint64_t bank_transfers = 0;
+  uint64_t decisions = 0;  // these two as SlotWatch has them
+  uint64_t holds = 0;
   double simulated_seconds = 0;
   std::set<std::string> rows{};  // of the command table, that have succeeded
 };

@@ -74,6 +74,17 @@ TEST(SimulationDeterminismTest, SameTraceWithCopies) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithRounds) {
+  const Scenario scenario = *Scenario::FromSeed(1).With(
+      "bank=1 shards=3 flushes=0 page-bytes=48 proxies=2 think=20ms upgrades=0 quiet=0 "
+      "faults=transfer,proxy time=3s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.decisions, 0u);
+  EXPECT_GT(report.holds, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
   const Scenario scenario = *Scenario::FromSeed(3).With(
       "backups=1 copies=1 moves=0 flushes=0 shards=2 empty-shards=0 queues=0 drawn=0 lulls=0 "

@@ -26,7 +26,10 @@ std::string SlotHistory::Compare(const SlotDigests& state, Time from, Time to) c
   }
   std::set<Time> fitting = moments;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    auto differs = [&](Time time) { return DigestAt(slot, time) != state[slot]; };
+    auto differs = [&](Time time) {
+      const uint64_t digest = DigestAt(slot, time);
+      return digest != state[slot] && digest != kLent;
+    };
     if (std::ranges::all_of(moments, differs)) {
       return fmt::format("slot {} has records that it never had during the mark", slot);
     }

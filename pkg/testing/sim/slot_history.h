@@ -19,6 +19,9 @@ class SlotHistory {
  public:
   using Time = testing::SimLoop::Duration;
 
+  // The digest of a lent slot. It fits any state: a restore applies a decision before the lender.
+  static constexpr uint64_t kLent = UINT64_MAX;
+
   // The group that serves the slot has written it. Times do not go back.
   void Note(shard::Slot slot, Time time, uint64_t digest);
   // Returns why `state` is not that of a single moment in [from, to], or nothing if it is.

@@ -40,5 +40,12 @@ TEST_F(SlotHistoryTest, AWriteWithoutAnEarlierOneIsNoCut) {
   EXPECT_EQ(Compare(31, 71, 15, 35), "its slots are of different moments");
 }
 
+TEST_F(SlotHistoryTest, ALentSlotFitsAnyStateUntilItsReturn) {
+  history_.Note(3, Time(40), SlotHistory::kLent);
+  history_.Note(3, Time(50), 33);
+  EXPECT_EQ(Compare(33, 71, 41, 45), "");
+  EXPECT_EQ(Compare(32, 71, 50, 55), "slot 3 has records that it never had during the mark");
+}
+
 }  // namespace
 }  // namespace kdb::sim

@@ -12,6 +12,7 @@
 #include "pkg/exec/keyspace/open_copies.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/storage/system_record.h"
+#include "pkg/testing/sim/slot_history.h"
 
 namespace kdb::sim {
 namespace {
@@ -138,22 +139,46 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system, storage::ReadSystemRecord(state));
   Group& group = groups_[gid];
   if (system.applied_index <= group.applied) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(kv::LoanBook book, kv::ReadLoanBook(state));
+  const exec::SlotSet stay_lent = FollowLoans(gid, group.book, book);
+  const exec::SlotSet changed = slots | (book.lent ^ group.book.lent);
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    if (!slots[slot]) continue;
+    if (!changed[slot]) continue;
     KDB_ASSIGN_OR_RETURN(Seen now, Read(state, slot));
     const Seen& before = group.slots[slot];
+    now.lent = book.lent[slot];
+    KDB_CHECK(!stay_lent[slot] || before.digest == now.digest,
+              "slot {} of group {} has changed while it was lent", slot, gid);
+    KDB_CHECK(!now.lent || now.record.held(), "group {} has handed over the lent slot {}", gid,
+              slot);
     const bool had_it = now.record.held() || now.record.state == SlotState::kMoved;
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
-    if (now.record.held() && on_held_) on_held_(slot, now.digest);
+    if (now.record.held() && on_held_) on_held_(slot, now.lent ? SlotHistory::kLent : now.digest);
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
     group.slots[slot] = now;
   }
   group.applied = system.applied_index;
   group.level = system.apply_level;
+  group.book = std::move(book);
   return absl::OkStatus();
+}
+
+exec::SlotSet SlotWatch::FollowLoans(uint64_t gid, const kv::LoanBook& before,
+                                     const kv::LoanBook& now) {
+  for (const auto& [id, decision] : now.decisions)
+    decisions_ += before.decisions.contains(id) ? 0 : 1;
+  exec::SlotSet stay_lent;
+  for (const auto& [id, loan] : now.loans) {
+    if (const auto old = before.loans.find(id); old != before.loans.end()) {
+      stay_lent |= old->second.slots & loan.slots;
+    } else if (id.home == gid) {
+      ++holds_;
+    }
+  }
+  return stay_lent;
 }
 
 void SlotWatch::CheckChange(uint64_t gid, shard::Slot slot, const Seen& before,
@@ -165,7 +190,7 @@ void SlotWatch::CheckChange(uint64_t gid, shard::Slot slot, const Seen& before,
   const bool stays_frozen = was.state == SlotState::kFrozen && was.move == is.move &&
                             was.attempt == is.attempt &&
                             (is.state == SlotState::kFrozen || is.state == SlotState::kMoved);
-  KDB_CHECK(!stays_frozen || before.digest == now.digest,
+  KDB_CHECK(!stays_frozen || before.lent || before.digest == now.digest,
             "slot {} of group {} has changed while it was frozen", slot, gid);
   const bool had_data = was.held() || was.state == SlotState::kMoved;
   const bool deleted = is.state == SlotState::kAbsent || is.state == SlotState::kImporting;

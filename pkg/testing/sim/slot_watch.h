@@ -1,7 +1,7 @@
 // The invariants of moves (design 5), judged by what the shard groups write to their engines:
 //   1. At most one group has a slot owned or frozen, and it has all that the last one had.
 //   2. A slot's (epoch, move, attempt) only grows, and its record is never deleted.
-//   3. Nothing changes under the prefix of a frozen slot.
+//   3. Nothing changes under the prefix of a frozen or lent slot, except at the end of its loan.
 //   4. A source deletes a slot only after the target owns it.
 //   5. In an owned or frozen slot, the counts match the records, and no rev exceeds the group's.
 // keyspace_checks.h has the sixth: a command for all groups covers each slot once.
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "pkg/exec/executor.h"
+#include "pkg/kv/loans/ledger.h"
 #include "pkg/kv/system_records.h"
 #include "pkg/testing/engine/forwarding_engine.h"
 #include "proto/catalog.pb.h"
@@ -26,7 +27,7 @@ namespace kdb::sim {
 // the process (KDB_CHECK). Not thread-safe.
 class SlotWatch {
  public:
-  // Gets the digest of a slot that the group which holds it has written.
+  // Gets the digest of a slot that the group which holds it has written, or SlotHistory::kLent.
   using OnHeld = std::function<void(shard::Slot, uint64_t digest)>;
 
   // `catalog`, always the newest one, outlives it.
@@ -43,6 +44,9 @@ class SlotWatch {
   int groups_that_move() const;
   // Changes of a slot's owner.
   uint64_t moved() const { return moved_; }
+  // Committed runs, and runs that lacked records. A write of the engine can hide a short one.
+  uint64_t decisions() const { return decisions_; }
+  uint64_t holds() const { return holds_; }
   // True if each group of the catalog owns exactly its slots, and has no records of others.
   bool MatchesCatalog() const;
 
@@ -50,6 +54,7 @@ class SlotWatch {
   struct Seen {
     bool has_record = false;
     kv::SlotRecord record;
+    bool lent = false;
     uint64_t held_epoch = 0;  // when the group last had the slot owned or frozen
     uint64_t records = 0;
     uint64_t heads = 0;
@@ -63,6 +68,7 @@ class SlotWatch {
   struct Group {
     uint64_t applied = 0;
     uint32_t level = 0;
+    kv::LoanBook book;
     std::vector<Seen> slots = std::vector<Seen>(shard::kSlots);
   };
   // The group that got the slot last.
@@ -73,6 +79,8 @@ class SlotWatch {
 
   static absl::StatusOr<Seen> Read(const storage::Reader& state, shard::Slot slot);
   void CheckChange(uint64_t gid, shard::Slot slot, const Seen& before, const Seen& now) const;
+  // Counts what is new in the book. Returns the slots whose loan goes on.
+  exec::SlotSet FollowLoans(uint64_t gid, const kv::LoanBook& before, const kv::LoanBook& now);
   void CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint64_t rev);
   uint64_t EpochInCatalog(shard::Slot slot) const;
 
@@ -81,6 +89,8 @@ class SlotWatch {
   std::map<uint64_t, Group> groups_;
   std::array<Holder, shard::kSlots> holders_{};
   uint64_t moved_ = 0;
+  uint64_t decisions_ = 0;
+  uint64_t holds_ = 0;
 };
 
 // Tells the watch which slots each write touches.

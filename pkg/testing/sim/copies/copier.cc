@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/shard/database.h"
+#include "pkg/testing/sim/op_log.h"
 
 namespace kdb::sim {
 namespace {
@@ -57,7 +58,7 @@ void Copier::Step() {
 
 // A move can part the two slots, and another client can rename the set first.
 bool Copier::MayFailWith(std::string_view error) const {
-  return error.starts_with("CROSSSLOT ") || error == "ERR no such key" ||
+  return IsRefusedRound(world_.scenario, error) || error == "ERR no such key" ||
          error.find("the copy had to start again") != std::string_view::npos;
 }
 

@@ -13,4 +13,7 @@ add_test(NAME sim.RocksSeeds COMMAND kdb-sim run --first 1 --seeds ${rocks_seeds
 add_test(NAME sim.BackupSeeds COMMAND kdb-sim run --first 1 --seeds ${backup_seeds} backups=1 moves=1 shards=3 quiet=0 deadline=3s)
 add_test(NAME sim.CopyBackupSeeds COMMAND kdb-sim run --first 1 --seeds 4 backups=1 copies=1 moves=0 shards=2 flushes=0 empty-shards=0 queues=0 upgrades=0 quiet=0 deadline=3s)
 add_test(NAME sim.RocksBackupSeeds COMMAND kdb-sim run --first 1 --seeds 2 backups=1 moves=1 shards=2 quiet=0 deadline=3s engine=rocks)
-set_tests_properties(sim.Seeds sim.RocksSeeds sim.BackupSeeds sim.CopyBackupSeeds sim.RocksBackupSeeds PROPERTIES LABELS sim PROCESSORS ${cores} TIMEOUT 1500)
+set(bank bank=1 flushes=0 quiet=0 upgrades=0 queues=0 page-bytes=48 think=20ms)
+add_test(NAME sim.BankSeeds COMMAND kdb-sim run --first 1 --seeds 6 ${bank} moves=1 shards=3)
+add_test(NAME sim.BankBackupSeeds COMMAND kdb-sim run --first 1 --seeds 3 ${bank} backups=1 shards=2 deadline=3s)
+set_tests_properties(sim.BankSeeds sim.BankBackupSeeds sim.Seeds sim.RocksSeeds sim.BackupSeeds sim.CopyBackupSeeds sim.RocksBackupSeeds PROPERTIES LABELS sim PROCESSORS ${cores} TIMEOUT 1500)

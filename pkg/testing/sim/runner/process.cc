@@ -50,6 +50,9 @@ std::string ToJson(const Report& report) {
                       {"restored_backups", report.restored_backups},
                       {"restored_times", report.restored_times},
                       {"restored_copies", report.restored_copies},
+                      {"bank_transfers", report.bank_transfers},
+                      {"decisions", report.decisions},
+                      {"holds", report.holds},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
   // Values in problems may be any bytes.
@@ -80,6 +83,9 @@ Report FromJson(const std::string& text) {
           .restored_backups = json["restored_backups"],
           .restored_times = json["restored_times"],
           .restored_copies = json["restored_copies"],
+          .bank_transfers = json["bank_transfers"],
+          .decisions = json["decisions"],
+          .holds = json["holds"],
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};
 }

@@ -78,6 +78,9 @@ class Suite {
   uint64_t restored_backups_ = 0;
   uint64_t restored_times_ = 0;
   uint64_t restored_copies_ = 0;
+  uint64_t bank_transfers_ = 0;
+  uint64_t decisions_ = 0;
+  uint64_t holds_ = 0;
   double simulated_seconds_ = 0;
   std::set<std::string> rows_;
   std::map<Fault, uint64_t> faults_;
@@ -107,9 +110,10 @@ std::string Suite::Weakness() const {
     return fmt::format("{} of {} commands were answered while faults went on, not {} %", in_faults_,
                        commands, kLeastPercentAnswered);
   }
-  if (options_.all_kinds && (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
-                             (ended_ >= kRunsWithMoves &&
-                              std::min({moved_slots_, cancels_, retired_, steps_, held_}) == 0))) {
+  if (options_.all_kinds &&
+      (changes_ == 0 || transfers_ == 0 || snapshots_ == 0 ||
+       (ended_ >= kRunsWithMoves &&
+        std::min({moved_slots_, cancels_, retired_, steps_, held_, decisions_, holds_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
   if (options_.all_kinds && ended_ >= kRunsWithAllRows && !MissingRows().empty()) {
@@ -130,8 +134,10 @@ std::vector<std::string_view> Suite::MissingRows() const {
 std::string Suite::CarriedOut() const {
   return fmt::format(
       "{} changes of members, {} transfers of leadership, {} snapshots, {} slots moved under "
-      "faults, {} moves cancelled, {} groups retired, {} steps of large keys, {} writes held",
-      changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_, steps_, held_);
+      "faults, {} moves cancelled, {} groups retired, {} steps of large keys, {} writes held, "
+      "{} rounds committed, {} that lacked records",
+      changes_, transfers_, snapshots_, moved_slots_, cancels_, retired_, steps_, held_, decisions_,
+      holds_);
 }
 
 std::optional<Scenario> Suite::Next() {
@@ -162,6 +168,9 @@ void Suite::Count(uint64_t number, Result result) {
   restored_backups_ += report.restored_backups;
   restored_times_ += report.restored_times;
   restored_copies_ += report.restored_copies;
+  bank_transfers_ += report.bank_transfers;
+  decisions_ += report.decisions;
+  holds_ += report.holds;
   simulated_seconds_ += report.simulated_seconds;
   rows_.insert(report.rows.begin(), report.rows.end());
   for (size_t i = 0; i < report.faults.size(); ++i) {
@@ -189,6 +198,7 @@ void Suite::PrintSummary() const {
   fmt::print("commands: {} kinds succeeded, {} never did\n", rows_.size(), MissingRows().size());
   fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
   fmt::print("copies: {} reads found the whole set\n", whole_sets_);
+  fmt::print("bank: {} transfers\n", bank_transfers_);
   fmt::print("restored: {} backups, {} times from the archive; {} with an open copy\n",
              restored_backups_, restored_times_, restored_copies_);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());

@@ -80,7 +80,9 @@ TEST(SuiteTest, EveryCommandMustSucceedInSomeRun) {
                 .cancels = 1,
                 .retired = 1,
                 .steps = 1,
-                .held = 1};
+                .held = 1,
+                .decisions = 1,
+                .holds = 1};
   for (const redis::Command* row : testing::ShardRows()) report.rows.emplace(row->name);
   EXPECT_TRUE(Passes(report, {.seeds = 300, .all_kinds = true}));
   report.rows.erase("xgroup|create");

@@ -1,0 +1,195 @@
+#include "pkg/testing/sim/loans/teller.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <utility>
+
+#include "pkg/redis/table/internal_commands.h"
+#include "pkg/rounds/script_history.h"
+
+namespace kdb::sim {
+namespace {
+
+using Sight = AccountHistory::Sight;
+
+constexpr std::chrono::nanoseconds kCalmLatency = std::chrono::seconds(1);
+constexpr uint64_t kActsPerTrustedScript = 50;
+
+// The first script declares both keys. The second hides errors, which must not hide a missed key.
+constexpr char kDeclaredTransfer[] =
+    "return {redis.call('append', KEYS[1], ARGV[1]), redis.call('append', KEYS[2], ARGV[2])}";
+constexpr char kUndeclaredTransfer[] =
+    "return {redis.call('append', KEYS[1], ARGV[2]), redis.pcall('append', ARGV[1], ARGV[3])}";
+// The source's length chooses the target among the arguments from the third on.
+constexpr char kComputedTransfer[] =
+    "local n = redis.call('append', KEYS[1], ARGV[1]) local i = n / #ARGV[1] % (#ARGV - 2) "
+    "return {n, redis.call('append', ARGV[3 + i], ARGV[2]), i}";
+constexpr char kReadAccounts[] =
+    "local all = {} for i, key in ipairs(ARGV) do all[i] = redis.call('get', key) end return all";
+
+Sight BeforeAppend(size_t account, const resp::Reply& length) {
+  return {account, static_cast<size_t>(length.integer) - AccountHistory::kEntryBytes};
+}
+
+Sight WholeAccount(size_t account, const resp::Reply& value) {
+  return {account, value.text.size(), std::string(value.text)};
+}
+
+std::string Debit(size_t transaction) { return AccountHistory::Entry('-', transaction); }
+std::string Credit(size_t transaction) { return AccountHistory::Entry('+', transaction); }
+
+}  // namespace
+
+Accounts::Accounts() {
+  for (size_t i = 0; i < kCount; ++i) keys.push_back(BankKey("account", i));
+}
+
+void Teller::Act() {
+  const size_t from = random_.Uniform(Accounts::kCount);
+  const size_t distance = 1 + random_.Uniform(Accounts::kCount - 1);
+  const size_t to = (from + distance) % Accounts::kCount;
+  if (!calm() && !world_.scenario.has_tiny_batches() && random_.OneIn(kActsPerTrustedScript)) {
+    return TransferByTrustedScript(from, to);
+  }
+  const uint64_t kind = random_.Uniform(16);
+  if (kind < 3) return Append(from);
+  if (kind < 7) return Get(from);
+  if (kind < 8) return ReadAll();
+  if (kind < 11) return TransferByMulti(from, to);
+  if (kind < 13) return TransferByScript(from, to);
+  if (kind < 14) return TransferToComputedKey(from);
+  Watch(from, to, (from + 1 + distance % (Accounts::kCount - 1)) % Accounts::kCount);
+}
+
+void Teller::Append(size_t account) {
+  const size_t id = Begin(1);
+  Command(
+      {"append", Key(account), AccountHistory::Entry('=', id)},
+      Record(id, [account](const auto& reply) { return Sights{BeforeAppend(account, reply)}; }));
+}
+
+void Teller::Get(size_t account) {
+  Command({"strlen", Key(account)}, Record(Begin(0), [account](const resp::Reply& reply) {
+            return Sights{{account, static_cast<size_t>(reply.integer)}};
+          }));
+}
+
+void Teller::ReadAll() {
+  const Then then = Record(Begin(0), [this](const resp::Reply& reply) {
+    Sights sights;
+    int64_t sum = 0;
+    for (size_t i = 0; i < Accounts::kCount; ++i) {
+      sights.push_back(WholeAccount(i, reply.elements.at(i)));
+      sum += AccountHistory::BalanceOf(reply.elements[i].text);
+    }
+    if (sum != 0) world_.Problem(fmt::format("{} saw accounts with the sum {}", name_, sum));
+    return sights;
+  });
+  if (random_.OneIn(3)) {
+    Words args{random_.OneIn(2) ? "eval" : "eval_ro", kReadAccounts, "1", Key(0)};
+    args.insert(args.end(), accounts_.keys.begin(), accounts_.keys.end());
+    return Command(args, then);
+  }
+  std::vector<Words> commands;
+  for (const std::string& key : accounts_.keys) commands.push_back({"get", key});
+  Transaction(commands, {}, then);
+}
+
+void Teller::TransferByMulti(size_t from, size_t to) {
+  const size_t id = Begin(2);
+  Transaction({{"append", Key(from), Debit(id)}, {"append", Key(to), Credit(id)}}, {},
+              RecordTransfer(id, from, to));
+}
+
+void Teller::TransferByScript(size_t from, size_t to) {
+  const size_t id = Begin(2);
+  const bool declares = random_.OneIn(2);
+  Command({"eval", declares ? kDeclaredTransfer : kUndeclaredTransfer, declares ? "2" : "1",
+           Key(from), Key(to), Debit(id), Credit(id)},
+          RecordTransfer(id, from, to));
+}
+
+void Teller::TransferToComputedKey(size_t from) {
+  const size_t id = Begin(2);
+  Words args{"eval", kComputedTransfer, "1", Key(from), Debit(id), Credit(id)};
+  for (size_t i = 1; i < Accounts::kCount; ++i) args.push_back(Key((from + i) % Accounts::kCount));
+  Command(args, Record(id, [this, from](const resp::Reply& reply) {
+            ++accounts_.transfers;
+            const size_t to = from + 1 + static_cast<size_t>(reply.elements.at(2).integer);
+            return Sights{BeforeAppend(from, reply.elements[0]),
+                          BeforeAppend(to % Accounts::kCount, reply.elements[1])};
+          }));
+}
+
+void Teller::TransferByTrustedScript(size_t from, size_t to) {
+  const std::string script =
+      fmt::format("if #ARGV == 0 then return {} end {}", random_.Next(), kUndeclaredTransfer);
+  const Words stay{"eval", script, "1", Key(from)};
+  for (uint32_t i = 1; i < rounds::ScriptHistory::kCallsForTrust; ++i) {
+    Command(stay, [](const resp::Reply& /*reply*/) {});
+  }
+  Command(stay, [=, this](const resp::Reply& /*reply*/) {
+    if (stopped()) return;
+    if (random_.OneIn(2)) Act();
+    const size_t id = Begin(2);
+    Command({"eval", script, "1", Key(from), Key(to), Debit(id), Credit(id)},
+            RecordTransfer(id, from, to));
+    random_.OneIn(2) ? Append(to) : Act();
+  });
+}
+
+// WATCH and MGET are cut by group, so only the transaction makes one moment of the two values.
+void Teller::Watch(size_t from, size_t to, size_t third) {
+  const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third)};
+  Command(question, [=, this](const resp::Reply& versions) {
+    if (IsError(versions)) return;
+    std::vector<routing::WatchedKey> watches;
+    for (size_t i = 1; i < question.size(); ++i) {
+      watches.push_back({question[i], static_cast<uint64_t>(versions.elements.at(i - 1).integer)});
+    }
+    Command({"mget", Key(from), Key(third)}, [=, this](const resp::Reply& values) {
+      if (IsError(values)) return;
+      TransferIfUnchanged(
+          {WholeAccount(from, values.elements.at(0)), WholeAccount(third, values.elements.at(1))},
+          to, watches);
+    });
+  });
+}
+
+// It overwrites the source. So a change that WATCH misses loses an entry.
+void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
+                                 std::vector<routing::WatchedKey> watches) {
+  const size_t id = Begin(2);
+  const Then record = Record(id, [this, seen, to](const resp::Reply& reply) {
+    ++accounts_.transfers;
+    return Sights{seen[0], seen[1], BeforeAppend(to, reply.elements.at(1))};
+  });
+  Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
+               {"append", Key(to), Credit(id)}},
+              std::move(watches), record);
+}
+
+QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of) {
+  world_.trace.Note(name_, "transaction {}", transaction);
+  return [this, transaction, call = Now(), sights_of = std::move(sights_of)](const auto& reply) {
+    if (calm() && Now() - call >= kCalmLatency.count()) {
+      world_.Problem(fmt::format("without faults, transaction {} took {} ms", transaction,
+                                 (Now() - call) / 1'000'000));
+    }
+    if (IsUnknown(reply)) return;
+    if (IsError(reply) || reply.type == resp::Reply::Type::kNull) {
+      return accounts_.history.Refused(transaction);
+    }
+    accounts_.history.Done(transaction, sights_of(reply), Now());
+  };
+}
+
+QueueUser::Then Teller::RecordTransfer(size_t transaction, size_t from, size_t to) {
+  return Record(transaction, [this, from, to](const resp::Reply& reply) {
+    ++accounts_.transfers;
+    return Sights{BeforeAppend(from, reply.elements.at(0)), BeforeAppend(to, reply.elements.at(1))};
+  });
+}
+
+}  // namespace kdb::sim
