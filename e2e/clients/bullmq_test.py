@@ -1,19 +1,11 @@
-"""BullMQ's jobs, flows and events survive killed leaders and moving slots: node/bullmq.js."""
-
-import pathlib
-import re
+"""BullMQ's jobs, flows and events survive killed servers and moving slots, in database 0 of three groups: node/bullmq.js."""
 
 from e2e import harness
-from e2e.clients import disturbance, packages
-
-APP = pathlib.Path(__file__).resolve().with_name("node") / "bullmq.js"
+from e2e.clients import disturbance, queues
 
 
 def main(test):
-    disturbance.run_jobs(
-        test, database=1, producer=["node", APP], worker=["node", APP, "worker"],
-        env={"NODE_PATH": packages.node(test)["NODE_PATH"]},
-        complaint=re.compile(r".*(ERROR: |IMPORTANT!).*"))
+    disturbance.run_untagged_jobs(test, queues.bullmq(test), recovers_jobs=True)
 
 
 if __name__ == "__main__":

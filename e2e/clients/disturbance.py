@@ -1,27 +1,20 @@
-"""Runs a framework's programs on two shard groups while leaders are killed and every slot moves.
+"""Runs a framework's programs (programs.py) on several shard groups while servers are killed and every slot moves."""
 
-The programs find these in their environment:
-
-  PRODUCER_URL, WORKER_URL  the same database at two proxies
-  JOURNAL                   a file. They append "sent N" when job N is acknowledged, and "ran N" when it has run
-
-The producer reads job numbers from standard input, one a line. After the last one it checks the framework's own state, and ends.
-"""
-
-import collections
 import contextlib
 import os
-import subprocess
 import threading
 
-from e2e.harness import instrumented
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
+from e2e.clients.programs import WAIT_S, Journal, Program
+from e2e.harness import procfs
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 LOW, HIGH = "0-511", "512-1023"  # database 1 lives in slot 64
 JOBS_PER_STEP = 40
 JOBS_PER_S = 50
-BACKLOG = 50  # limits the jobs that wait, so that workers on a slow machine keep up
-WAIT_S = 120
+BACKLOG = 25  # limits the jobs that wait, so that workers on a slow machine keep up
+BURST = 15  # jobs that keep a proxy busy while it is killed
+STRIPE = 128  # slots in a row that one of three groups owns; this separates Sidekiq's two queues
+PRODUCERS_PROXY, WORKERS_PROXY = "proxy-0", "proxy-1"
 
 
 def move(cluster, gid, slots, *options):
@@ -38,104 +31,107 @@ def two_groups(test):
         yield cluster
 
 
-class Program:
-    """A process in the background that writes to a log. Leaving the context ends it."""
+def _stripes(third):
+    """Every third stripe of slots. `third` is 1, 2 or 3, and that group owns them at first."""
+    return ",".join(f"{first}-{first + STRIPE - 1}" for first in range((third - 1) * STRIPE, 1024, 3 * STRIPE))
 
-    def __init__(self, test, name, argv, env):
-        self.name = name
-        self.log = test.work / f"{name}.out"
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(argv, stdin=subprocess.PIPE, bufsize=0, stdout=log, stderr=log, env=env, cwd=test.work,
-                                            preexec_fn=die_with_parent)
+
+class Jobs:
+    """Gives job numbers to the producer in the background. Leaving the context closes the producer's input."""
+
+    def __init__(self, journal, programs):
+        self.journal = journal
+        self.programs = programs
+        self.in_doubt = set()  # The producer may have sent these twice, because it lost a reply.
+        self._fed = 0
+        self._burst = threading.Event()
+        self._stop = threading.Event()
+        self._thread = threading.Thread(target=self._feed)
 
     def __enter__(self):
+        self._thread.start()
         return self
 
     def __exit__(self, *_):
-        self.process.terminate()  # lets a worker end its children
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            self.process.wait(instrumented.seconds(10))
-        self.process.kill()
-        self.process.wait()
+        self._stop.set()
+        self._thread.join()
 
-    def output(self):
-        return self.log.read_text(errors="replace")
+    def _feed(self):
+        with contextlib.suppress(BrokenPipeError), self.programs[0].process.stdin as pipe:  # check_running() reports its end
+            while not self._stop.wait(1 / JOBS_PER_S):
+                count = BURST if self._burst.is_set() else int(self._fed - self.journal.count("ran") < BACKLOG)
+                pipe.write(b"".join(b"%d\n" % (self._fed + n + 1) for n in range(count)))
+                self._fed += count
+                if count == BURST:
+                    self._burst.clear()
 
-    def check_running(self):
-        if self.process.poll() is not None:
-            raise Failure(f"the {self.name} ended early with {self.process.returncode}: {self.output()[-3000:]}")
+    def last_sent(self):
+        return max(self.journal.jobs("sent"), default=0)
 
-    def await_success(self):
-        wait_for(f"the end of the {self.name} (see {self.log})", lambda: self.process.poll() is not None, WAIT_S)
-        if self.process.returncode != 0:
-            raise Failure(f"the {self.name} ended with {self.process.returncode}: {self.output()[-3000:]}")
+    def burst(self):
+        """Returns while the producer is sending many jobs in a row."""
+        before = self._fed
+        self._burst.set()
+        self._await("a burst of jobs", lambda: self.last_sent() > before + 2, step=0.001)
 
+    def await_more(self, what):
+        """Waits until jobs that are sent from now on have run."""
+        earlier = self.journal.jobs("sent").keys()
+        self._await(f"{JOBS_PER_STEP} jobs after {what}", lambda: len(self.journal.jobs("ran").keys() - earlier) >= JOBS_PER_STEP, step=0.05)
 
-class Journal:
-    """Follows the file JOURNAL. Thread-safe."""
+    def _await(self, what, condition, step):
+        def holds():
+            for program in self.programs:
+                program.check_running()
+            return condition()
 
-    def __init__(self, path):
-        self.path = path
-        self.lock = threading.Lock()
-        self.offset = 0
-        self.counts = {"sent": collections.Counter(), "ran": collections.Counter()}
-        path.touch()
-
-    def jobs(self, verb):
-        """How often each job is listed with this verb."""
-        with self.lock, open(self.path, "rb") as file:
-            file.seek(self.offset)
-            for line in file.read().split(b"\n")[:-1]:  # the last line may be incomplete
-                self.offset += len(line) + 1
-                word, number = line.decode().split()
-                self.counts[word][int(number)] += 1
-            return self.counts[verb].copy()
-
-    def waiting(self):
-        return sorted(self.jobs("sent").keys() - self.jobs("ran").keys())
+        wait_for(what, holds, WAIT_S, step)
 
 
-@contextlib.contextmanager
-def _feeding(producer, journal):
-    """Gives job numbers to the producer in the background, and closes its input at the end."""
-    stop = threading.Event()
-
-    def feed():
-        fed = 0
-        with contextlib.suppress(BrokenPipeError), producer.process.stdin as pipe:  # check_running() reports a producer that ended
-            while not stop.wait(1 / JOBS_PER_S):
-                if fed - len(journal.jobs("ran")) < BACKLOG:
-                    fed += 1
-                    pipe.write(b"%d\n" % fed)
-
-    thread = threading.Thread(target=feed)
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join()
-
-
-def run_jobs(test, database, producer, worker=None, env=None, complaint=None, at_least_once=False, afterwards=None):
-    """Fails unless every acknowledged job runs exactly once, or `at_least_once`.
+def run_jobs(test, database, producer, worker=None, env=None, complaint=None, afterwards=None):
+    """On two groups. Fails unless every acknowledged job runs exactly once.
 
     `producer` and `worker` are command lines; a producer may have its workers built in. The worker must end cleanly on SIGTERM.
     `complaint` is a regular expression that the output of neither may match: workers log errors and go on.
     `afterwards` gets the cluster when the jobs are done.
     """
+    with two_groups(test) as cluster:
+        jobs = _play(test, cluster, database, producer, worker, env, complaint, [_kill_leader(1), _swap_slots, _kill_leader_in_move(2, 1, LOW)])
+        if afterwards:
+            afterwards(cluster)
+    _check_runs(test, jobs, at_least_once=False)
+
+
+def run_untagged_jobs(test, queue, at_least_once=False, recovers_jobs=False):
+    """As run_jobs, for a queues.Queue in database 0 of three groups. The producer's proxy is killed too.
+
+    Most workers lose a job if the reply to their pop is lost, as they do on Redis. So only a queue that `recovers_jobs` also
+    loses the worker's proxy.
+    """
+    steps = [*([_kill_workers_proxy] if recovers_jobs else []), _kill_producers_proxy, _kill_leader(1), _rotate_slots, _kill_leader(3),
+             _kill_leader_in_move(2, 3, _stripes(1))]
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=3) as cluster:
+        for gid in (2, 3):
+            move(cluster, gid, _stripes(gid))
+        jobs = _play(test, cluster, 0, queue.producer, queue.worker, queue.env, queue.complaint, steps)
+        _check_rounds(test, cluster)
+    _check_runs(test, jobs, at_least_once)
+
+
+def _play(test, cluster, database, producer, worker, env, complaint, steps):
+    """Each step gets the cluster and the Jobs, and returns what it has done."""
     journal = Journal(test.work / "journal")
-    with two_groups(test) as cluster, contextlib.ExitStack() as stack:
-        urls = [f"redis://127.0.0.1:{port}/{database}" for port in cluster.redis_ports()]
-        env = dict(os.environ, **(env or {}), PRODUCER_URL=urls[0], WORKER_URL=urls[1], JOURNAL=str(journal.path))
+    urls = [f"redis://127.0.0.1:{port}/{database}" for port in cluster.redis_ports()]
+    env = dict(os.environ, **(env or {}), PRODUCER_URL=urls[0], WORKER_URL=urls[1], JOURNAL=str(journal.path))
+    with contextlib.ExitStack() as stack:
         programs = [stack.enter_context(Program(test, name, argv, env))
                     for name, argv in (("producer", producer), ("worker", worker)) if argv]
-        with _feeding(programs[0], journal):
-            _await_jobs("the start", journal, programs)
-            for step in (_kill_leader, _swap_slots, _kill_leader_in_move):
-                what = step(cluster)
-                _await_jobs(what, journal, programs)
-                test.say(f"after {what}, {len(journal.jobs('ran'))} jobs have run")
+        with Jobs(journal, programs) as jobs:
+            jobs.await_more("the start")
+            for step in steps:
+                what = step(cluster, jobs)
+                jobs.await_more(what)
+                test.say(f"after {what}, {journal.count('ran')} jobs have run")
         programs[0].await_success()
         _await_rest(journal)
         for program in programs[1:]:
@@ -145,43 +141,57 @@ def run_jobs(test, database, producer, worker=None, env=None, complaint=None, at
         for program in programs:
             if complaint and (found := complaint.search(program.output())):
                 raise Failure(f"the {program.name} logged {found[0]!r}, see {program.log}")
-        if afterwards:
-            afterwards(cluster)
-    _check_runs(test, journal, at_least_once)
+    return jobs
 
 
-def _kill_leader(cluster):
-    cluster.wait_restarted(cluster.kill([cluster.leader(1)["name"]]))
-    cluster.leader(1)
-    return "the loss of group 1's leader"
+def _kill_leader(gid):
+    def step(cluster, _):
+        cluster.wait_restarted(cluster.kill([cluster.leader(gid)["name"]]))
+        cluster.leader(gid)
+        return f"the loss of group {gid}'s leader"
+
+    return step
 
 
-def _swap_slots(cluster):
+def _kill_producers_proxy(cluster, jobs):
+    jobs.burst()
+    before = jobs.last_sent()
+    killed = cluster.kill([PRODUCERS_PROXY])
+    wait_for("the end of the proxy", lambda: not procfs.running(killed[PRODUCERS_PROXY]), WAIT_S, step=0.001)
+    jobs.in_doubt.update(range(before + 1, jobs.last_sent() + 2))
+    cluster.wait_restarted(killed)
+    return "the loss of the producer's proxy"
+
+
+def _kill_workers_proxy(cluster, jobs):
+    jobs.burst()
+    cluster.wait_restarted(cluster.kill([WORKERS_PROXY]))
+    return "the loss of the worker's proxy"
+
+
+def _swap_slots(cluster, _):
     move(cluster, 2, LOW)
     move(cluster, 1, HIGH)
     return "a move of every slot"
 
 
-def _kill_leader_in_move(cluster):
-    leader = cluster.leader(2)["name"]
-    move(cluster, 1, LOW, "--no-wait")
-    killed = cluster.kill([leader])
-    move(cluster, 1, LOW)
-    cluster.wait_restarted(killed)
-    cluster.leader(2)  # the move may have ended before the kill, and then nothing has waited for the election
-    return "the loss of group 2's leader during a move"
+def _rotate_slots(cluster, _):
+    for third in (1, 2, 3):
+        move(cluster, third % 3 + 1, _stripes(third))
+    return "a move of every slot"
 
 
-def _await_jobs(what, journal, programs):
-    """Waits until jobs that are sent from now on have run."""
-    earlier = journal.jobs("sent").keys()
+def _kill_leader_in_move(source, target, slots):
+    def step(cluster, _):
+        leader = cluster.leader(source)["name"]
+        move(cluster, target, slots, "--no-wait")
+        killed = cluster.kill([leader])
+        move(cluster, target, slots)
+        cluster.wait_restarted(killed)
+        cluster.leader(source)  # the move may have ended before the kill, and then nothing has waited for the election
+        return f"the loss of group {source}'s leader during a move"
 
-    def enough():
-        for program in programs:
-            program.check_running()
-        return len(journal.jobs("ran").keys() - earlier) >= JOBS_PER_STEP
-
-    wait_for(f"{JOBS_PER_STEP} jobs after {what}", enough, WAIT_S, step=0.05)
+    return step
 
 
 def _await_rest(journal):
@@ -191,11 +201,21 @@ def _await_rest(journal):
         raise Failure(f"{e}: acknowledged jobs never ran: {journal.waiting()}") from None
 
 
-def _check_runs(test, journal, at_least_once):
-    sent, ran = journal.jobs("sent"), journal.jobs("ran")
-    repeated = sorted(job for job, count in ran.items() if count > 1)
+def _check_rounds(test, cluster):
+    """Commands have crossed groups, and they have left nothing behind."""
+    crossed = sum(cluster.metric(name, "kdb_proxy_rounds_ops_total") for name in cluster.names("proxy"))
+    test.add(crossed=int(crossed))
+    if not crossed:
+        raise Failure("no command has used keys of several groups")
+    for gauge in ("kdb_loans_open", "kdb_loans_decisions"):
+        wait_for(f"{gauge} to reach 0", lambda g=gauge: not any(cluster.metric(name, g) for name in cluster.names("kv")), WAIT_S, step=0.1)
+
+
+def _check_runs(test, jobs, at_least_once):
+    sent, ran = jobs.journal.jobs("sent"), jobs.journal.jobs("ran")
+    repeated = {job for job, count in ran.items() if count > 1}
     test.add(jobs=len(sent), repeated=len(repeated))
     if unsent := sorted(ran.keys() - sent.keys()):
         raise Failure(f"jobs ran that were never acknowledged: {unsent}")
-    if repeated and not at_least_once:
-        raise Failure(f"jobs ran more than once: {repeated}")
+    if not at_least_once and (unexplained := sorted(repeated - jobs.in_doubt)):
+        raise Failure(f"jobs ran more than once: {unexplained}")

@@ -1,5 +1,5 @@
 // Workers at two proxies take jobs from an RBlockingQueue. Each job raises a counter under an RLock, by a read and a write.
-// ../disturbance.py describes the environment.
+// ../programs.py describes the environment.
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-// A BullMQ producer, or with the argument "worker" its worker. ../disturbance.py describes their environment.
+// A BullMQ producer, or with the argument "worker" its worker. ../programs.py describes their environment.
 'use strict';
 
 const assert = require('node:assert');
@@ -13,8 +13,14 @@ function journal(verb, number) {
   fs.appendFileSync(process.env.JOURNAL, `${verb} ${number}\n`);
 }
 
+// ioredis reconnects after the loss of a proxy, and repeats what had no reply. BullMQ refuses to finish a job twice.
+function complain(error) {
+  const expected = /ECONNREFUSED|ECONNRESET|EPIPE|Missing lock for job \S+ moveTo/.test(error.message);
+  console.log(`${expected ? 'lost a proxy' : 'ERROR'}: ${error.message}`);
+}
+
 function connect(url) {
-  return new Redis(url, { maxRetriesPerRequest: null });
+  return new Redis(url, { maxRetriesPerRequest: null }).on('error', complain);
 }
 
 async function perform(job) {
@@ -27,8 +33,9 @@ async function perform(job) {
 
 function work() {
   const connection = connect(process.env.WORKER_URL);
-  const worker = new Worker('jobs', perform, { connection, concurrency: 4 });
-  worker.on('error', (error) => console.log(`ERROR: ${error.message}`));
+  // A job whose reply was lost with a proxy runs after its lock has expired. The lock outlasts the proxy's deadline.
+  const worker = new Worker('jobs', perform, { connection, concurrency: 4, lockDuration: 24000, stalledInterval: 1000 });
+  worker.on('error', complain);
   process.on('SIGTERM', () => worker.close().then(() => connection.quit()));
 }
 
@@ -39,19 +46,23 @@ async function produce() {
   const flows = new FlowProducer({ connection });
   const results = new Map(); // from the stream of events, by the job's id
   events.on('completed', ({ jobId, returnvalue }) => results.set(jobId, returnvalue));
-  events.on('error', (error) => console.log(`ERROR: ${error.message}`));
+  for (const emitter of [queue, events, flows]) emitter.on('error', complain);
 
   const expected = new Map();
+  let lastId = 0;
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const number = Number(line);
     const options = [{ delay: 500 }, { attempts: 2, backoff: 100 }, { priority: 3 }][number % 10];
-    expected.set((await queue.add('double', { number }, options)).id, 2 * number);
+    const { id } = await queue.add('double', { number }, options);
+    expected.set(id, 2 * number);
+    lastId = Number(id);
     journal('sent', number);
   }
   const children = [0, 1, 2, 3, 4].map((number) => ({ name: 'square', queueName: 'jobs', data: { number } }));
   expected.set((await flows.add({ name: 'sum', queueName: 'jobs', children })).job.id, 30);
 
-  const jobs = expected.size + children.length;
+  // Ids count up, so a gap is a job that ioredis sent again. Jobs of the flow have random ids.
+  const jobs = lastId + children.length + 1;
   for (const end = Date.now() + WAIT_MS; results.size < jobs && Date.now() < end;) {
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

@@ -1,6 +1,6 @@
 <?php
 // Laravel's Redis queue and its worker, from Debian's packages. Usage: php queue.php produce|work
-// ../disturbance.py describes the environment.
+// ../programs.py describes the environment.
 
 require_once 'Illuminate/Bus/autoload.php';
 require_once 'Illuminate/Events/autoload.php';

@@ -1,13 +1,16 @@
 """A Celery application with Redis as broker and result backend. Run as a program, it is the producer.
 
-../disturbance.py describes its environment.
+../programs.py describes its environment.
 """
 
 import os
 import sys
+import time
 
 import celery
 import celery.exceptions
+import kombu.exceptions
+import redis
 
 WAIT_S = 40
 PING_S = 4
@@ -55,11 +58,19 @@ def ping():
     return []
 
 
+def send(number, options):
+    while True:
+        try:
+            return double.apply_async([number], **options)
+        except (kombu.exceptions.OperationalError, redis.ConnectionError):
+            time.sleep(0.1)
+
+
 def produce():
     results = {}
     for number in map(int, sys.stdin):
         options = {0: {"countdown": 0.5}, 2: {"queue": "urgent"}, 3: {"priority": 6}}.get(number % 10, {})
-        results[number] = double.apply_async([number], **options)
+        results[number] = send(number, options)
         journal("sent", number)
     for number, result in results.items():
         expect(f"the result of task {number}", result.get(timeout=WAIT_S), 2 * number)

@@ -1,10 +1,11 @@
 """Jobs for RQ. Run as a program, it is the producer, or with the argument "worker" the worker.
 
-../disturbance.py describes its environment.
+../programs.py describes its environment.
 """
 
 import os
 import sys
+import time
 
 import redis
 import rq
@@ -28,12 +29,20 @@ def connect(url):
     return redis.Redis.from_url(os.environ[url], socket_timeout=WAIT_S)
 
 
+def enqueue(queue, number, options):
+    while True:
+        try:
+            return queue.enqueue("rq_app.double", number, **options)
+        except redis.ConnectionError:
+            time.sleep(0.1)
+
+
 def produce():
     queue = rq.Queue(connection=connect("PRODUCER_URL"))
     jobs = {}
     for number in map(int, sys.stdin):
         options = {1: {"retry": rq.Retry(1)}, 3: {"depends_on": jobs.get(number - 1)}, 4: {"at_front": True}}.get(number % 10, {})
-        jobs[number] = queue.enqueue("rq_app.double", number, **options)
+        jobs[number] = enqueue(queue, number, options)
         journal("sent", number)
     for number, job in jobs.items():  # each job has a stream of results
         result = job.latest_result(timeout=WAIT_S)

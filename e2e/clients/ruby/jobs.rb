@@ -1,14 +1,11 @@
-# A Sidekiq application. ../disturbance.py describes its environment.
+# A Sidekiq application. ../programs.py describes its environment.
 require "set"
 require "sidekiq"
 
 Redis.silence_deprecations = true # Debian pairs this Sidekiq with a newer redis-rb
 
-Sidekiq.configure_client { |config| config.redis = {url: ENV.fetch("PRODUCER_URL"), network_timeout: 20} }
-Sidekiq.configure_server do |config|
-  config.redis = {url: ENV.fetch("WORKER_URL"), network_timeout: 20}
-  config.options[:poll_interval_average] = 0.2
-end
+Sidekiq.redis = {url: ENV.fetch("WORKER_URL"), network_timeout: 20}
+Sidekiq.configure_server { |config| config.options[:poll_interval_average] = 0.2 }
 
 def journal(verb, number)
   File.write(ENV.fetch("JOURNAL"), "#{verb} #{number}\n", mode: "a")

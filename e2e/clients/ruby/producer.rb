@@ -2,7 +2,17 @@
 require_relative "jobs"
 require "sidekiq/api"
 
+# Only new jobs use this proxy. A retry takes two commands, so Sidekiq could lose the job if its proxy died between them.
+PRODUCER = Sidekiq::RedisConnection.create(url: ENV.fetch("PRODUCER_URL"), network_timeout: 20)
+
 def send_job(number)
+  Sidekiq::Client.via(PRODUCER) { enqueue(number) }
+rescue Redis::CannotConnectError, Redis::ConnectionError
+  sleep 0.1
+  retry
+end
+
+def enqueue(number)
   case number % 10
   when 0 then PlainJob.perform_in(0.5, number)
   when 1 then FailsOnceJob.perform_async(number)
@@ -42,3 +52,6 @@ end
 await("empty queues") { Sidekiq::Stats.new.then { |stats| stats.enqueued + stats.scheduled_size + stats.retry_size == 0 } }
 await("the worker's heartbeat") { Sidekiq::ProcessSet.new.map { |process| process["queues"] } == [%w[urgent default]] }
 abort "there are dead jobs" unless Sidekiq::DeadSet.new.size == 0
+
+Sidekiq::Queue.new("urgent").clear # a transaction on the queue and the set of queues
+abort "the cleared queue is still listed" unless Sidekiq::Queue.all.map(&:name) == %w[default]

@@ -1,5 +1,5 @@
 // Two Spring applications share an indexed session repository, each at its own proxy. A job is a session: the first application
-// creates it, and the second logs its user in, which changes the session's id. ../disturbance.py describes the environment.
+// creates it, and the second logs its user in, which changes the session's id. ../programs.py describes the environment.
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,4 +1,4 @@
-// An asynq application. Usage: asynq produce|work. ../../disturbance.py describes its environment.
+// An asynq application. Usage: asynq produce|work. ../../programs.py describes its environment.
 package main
 
 import (
