@@ -20,7 +20,8 @@ target_link_libraries(grpc_put_bench PRIVATE kdb_etcd_proto kdb_kv_proto CLI11::
 
 add_executable(resp_group_bench resp_group_bench.cc)
 target_include_directories(resp_group_bench PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(resp_group_bench PRIVATE kdb_resp asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt Threads::Threads)
+target_link_libraries(resp_group_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
+                      Threads::Threads)
 
 add_executable(resp_move_bench resp_move_bench.cc)
 target_include_directories(resp_move_bench PRIVATE ${CMAKE_SOURCE_DIR})

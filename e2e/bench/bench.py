@@ -18,7 +18,8 @@ import sys
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
-from e2e.bench import collection_report, collection_speed, disk, footprint, huge, move, report, scale, snapshot, speed
+from e2e import harness
+from e2e.bench import collection_report, collection_speed, crossing, crossing_report, disk, footprint, huge, move, report, scale, snapshot, speed
 from e2e.bench.clients import NotMeasured
 from e2e.bench.systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 
@@ -27,9 +28,9 @@ VALID_SECONDS, VALID_ROUNDS = 10, 3
 QUICK_SECONDS, QUICK_KEYS = 2, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 # Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
-PORTS = 70 + 20 * (max(move.GROUPS) - 1)
+PORTS = 70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1)
 REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100
-PARTS = ("speed", "footprint", "snapshot", "scale", "move", "collections", "huge")
+PARTS = ("speed", "footprint", "snapshot", "scale", "move", "crossing", "collections", "huge")
 
 
 def say(line):
@@ -53,19 +54,21 @@ def _options():
     parser.add_argument("--only", choices=PARTS, help="one part instead of all")
     parser.add_argument("--points", default="",
                         help="only points whose title contains this; those of the move part are under_load, scale_out and groups; "
+                             f"those of the crossing part are {', '.join(crossing.STEPS)}; "
                              f"those of the collections part are {', '.join(collection_speed.STEPS)}")
     parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
                         help="an older build's directory: its binaries run beside this one's, and this one must not be slower")
     parser.add_argument("--check", action="store_true", help="a missed must is an error")
-    sizes = parser.add_argument_group("the parts collections and huge")
+    sizes = parser.add_argument_group("the parts crossing, collections and huge")
     sizes.add_argument("--kvrocks", type=pathlib.Path, default=ROOT / "build/tools/kvrocks/bin/kvrocks",
                        help="the Kvrocks server; if it is not there, its columns stay empty")
     sizes.add_argument("--elements", type=_at_least(10_000),
                        help=f"in a large collection ({collection_speed.ELEMENTS:,}); huge has {huge.FACTOR} times as many")
     sizes.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
-    sizes.add_argument("--seconds", type=_at_least(1), help=f"for each point of collections ({collection_speed.SECONDS})")
-    sizes.add_argument("--rounds", type=_at_least(1), help=f"of its throughput points ({VALID_ROUNDS})")
+    sizes.add_argument("--seconds", type=_at_least(1),
+                       help=f"for each point of crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
+    sizes.add_argument("--rounds", type=_at_least(1), help=f"of their throughput points ({VALID_ROUNDS})")
     return parser.parse_args()
 
 
@@ -108,10 +111,12 @@ def _require(options):
             raise NotMeasured(f"{program} is not installed: run `make deps`")
     binaries = [build / "bin" / name for build in (options.build, options.baseline) if build
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
-    if options.only not in ("move", "collections", "huge"):
+    if options.only not in ("move", "crossing", "collections", "huge"):
         binaries.append(options.build / "e2e/bench/grpc_put_bench")
     if options.only in (None, "move"):
         binaries.append(options.build / "e2e/bench/resp_move_bench")
+    if options.only in (None, "crossing"):
+        binaries += [options.build / "e2e/bench/resp_group_bench", options.build / "bin/kdb-backup"]
     for binary in binaries:
         if not binary.exists():
             raise NotMeasured(f"{binary} is not there: run `make build`")
@@ -193,6 +198,18 @@ def _move(options):
     return figures, failures
 
 
+def _crossing(options, about):
+    def cluster_of(place, groups, proxies=1, older=False):
+        return Kdb(options.dir / f"kdb-crossing-{place}", options.port + place * BASELINE_OFFSET, options.baseline if older else options.build,
+                   groups=groups, proxies=proxies)
+
+    (work := options.dir / "queues").mkdir(exist_ok=True)
+    bench = crossing.Bench(cluster_of, options.build / "e2e/bench/resp_group_bench",
+                           seconds=options.seconds or (1 if options.quick else crossing.SECONDS), rounds=options.rounds or about["rounds"],
+                           has_baseline=bool(options.baseline), test=harness.Test(argparse.Namespace(build=options.build, seed=0), work), say=say)
+    return bench.measure(options.points)
+
+
 def _collections(options):
     systems = [Kdb(options.dir / "kdb-collections", options.port, options.build), Redis(options.dir / "redis", options.port + REDIS_OFFSET)]
     if options.kvrocks.exists():
@@ -240,7 +257,10 @@ def _run(options):
         moved, failed = _move(options)
         single |= move.summary(moved)
         failures += failed
-    collections, huge_keys = {}, {}
+    crossed, collections, huge_keys = [], {}, {}
+    if options.only in (None, "crossing"):
+        crossed, failed = _crossing(options, about)
+        failures += failed
     if options.only in (None, "collections"):
         collections, failed = _collections(options)
         failures += failed
@@ -251,9 +271,11 @@ def _run(options):
         runs, failed = _speed(options, about)
         failures += failed
     rows = report.compare(runs)
-    judged = report.verdicts(rows, single, collection_report.targets(collections) + collection_report.huge_targets(huge_keys))
+    further = crossing_report.targets(crossed) + collection_report.targets(collections) + collection_report.huge_targets(huge_keys)
+    judged = report.verdicts(rows, single, further)
     _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "scale": scaled,
-                     "move": moved, "collections": collections, "huge": huge_keys, "verdicts": judged, "not_measured": failures}, rows)
+                     "move": moved, "crossing": crossed, "collections": collections, "huge": huge_keys, "verdicts": judged,
+                     "not_measured": failures}, rows)
     missed = [v["figure"] for v in judged if v["met_must"] is False]
     if missed:
         say(f"musts missed: {'; '.join(missed)}")

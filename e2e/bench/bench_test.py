@@ -4,7 +4,7 @@ import io
 import pathlib
 import unittest
 
-from e2e.bench import clients, disk, move, report, scale, speed
+from e2e.bench import clients, crossing_report, disk, move, report, scale, speed
 from e2e.harness import procfs
 
 CSV = ('"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"\n'
@@ -160,6 +160,26 @@ class MoveTest(unittest.TestCase):
         self.assertIn("| a | 1,000 | 750 | 0.75x | 1 | 2.00 (1.00 - 3.00) | 60 | 5 |", text)
         self.assertIn("| Redis Cluster | 10.0 | 3 | 7 |\n| ERaftKDB | 5.0 | 0 | 40 |", text)
         self.assertIn("| 2 | 5,000 | 12.5 | 9.0 | 1.5 |", text)
+
+
+class CrossingTest(unittest.TestCase):
+    @staticmethod
+    def row(figure, aim, ours, theirs):
+        def runs(values):
+            return [{figure: value, "per_op": {"cpu_s": 2e-5}} for value in values]
+
+        return {"point": "p", "against": "a", "figure": figure, "aim": aim, "runs": runs(ours), "others": runs(theirs)}
+
+    def test_rates_must_reach_their_aim_and_times_stay_below_it(self):
+        rows = [self.row("ops_per_s", 0.3, [10, 40, 90], [100, 200, 100]), self.row("p50_ms", 4, [3], [1]),
+                self.row("p99_ms", 5, [16], [10]), self.row("ops_per_s", None, [1], [2])]
+        verdicts = report.verdicts([], {}, crossing_report.targets(rows))
+        self.assertEqual([(v["value"], v["met_aim"], v["met_must"]) for v in verdicts], [(0.2, False, None), (3, True, None), (6, False, None)])
+
+    def test_table(self):
+        text = "\n".join(crossing_report.lines([self.row("ops_per_s", 1 / 3, [500], [1000]), self.row("p99_ms", 5, [16], [10])]))
+        self.assertIn("| p | 500 /s | a | 1,000 /s | 0.50x | >= 0.33: met | 20 / 20 |", text)
+        self.assertIn("| p | 16 ms at p99 | a | 10 ms at p99 | 6.00 ms more | <= 5: missed |", text)
 
 
 if __name__ == "__main__":

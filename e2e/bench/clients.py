@@ -83,10 +83,10 @@ class RedisBenchmark:
             requests = min(requests * 4, int(result["ops_per_s"] * 1.2) + 1000)
 
 
-def group_run(binary, port, commands, counted, connections, seconds):
-    """Clients that send `commands` at once, which stand for `counted` operations; @key is a random key."""
+def group_run(binary, port, commands, counted, connections, seconds, rate=0):
+    """Clients that send `commands` at once, which stand for `counted` operations. See resp_group_bench --help."""
     done = _run([str(binary), "--port", str(port), "--connections", str(connections), "--keys", str(KEYS),
-                 "--duration-ms", str(int(seconds * 1000)), "--counted", str(counted), *commands])
+                 "--duration-ms", str(int(seconds * 1000)), "--counted", str(counted), "--rate", str(rate), *commands])
     return json.loads(done.stdout)
 
 

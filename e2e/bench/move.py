@@ -1,6 +1,5 @@
 """The move part: writes on moving slots, a scale-out beside Redis Cluster, and what more groups cost."""
 
-import contextlib
 import dataclasses
 import json
 import math
@@ -10,6 +9,7 @@ import time
 
 from e2e.bench import scale
 from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection
+from e2e.bench.systems import running
 from e2e.harness import procfs
 from e2e.harness.cluster import die_with_parent
 
@@ -82,15 +82,6 @@ def _require_keys(system, keys):
         raise NotMeasured(f"{system.name} has {found:,} keys after the move, not {keys:,}")
 
 
-@contextlib.contextmanager
-def _running(system):
-    try:
-        system.start()
-        yield system
-    finally:
-        system.stop()
-
-
 def _point(cluster, writers, sizes):
     """A run without a move, then one for each move. All slots move, so every write is on a moving slot."""
     def move_to(gid):
@@ -103,7 +94,7 @@ def _point(cluster, writers, sizes):
 def under_load(cluster, binary, sizes, say):
     """Point title -> its load, and the runs without and with a move. A move that does not end is NotMeasured."""
     points = {}
-    with _running(cluster):
+    with running(cluster):
         _load(cluster.port, sizes.keys, VALUE_BYTES)
         for pipeline in PIPELINES:
             writers = Writers(binary, cluster.port, sizes.keys, pipeline=pipeline)
@@ -129,10 +120,10 @@ def _scale_out(system, binary, keys, say):
 def scale_out(cluster, redis, binary, sizes, say):
     """From one group to two, on each system in turn."""
     keys = sizes.scale_out_keys
-    with _running(cluster):
+    with running(cluster):
         ours = _scale_out(cluster, binary, keys, say)
         memory = scale.memory(cluster)
-    with _running(redis):
+    with running(redis):
         return {"keys": keys, "kdb": ours, "memory": memory, "redis": _scale_out(redis, binary, keys, say)}
 
 
@@ -158,7 +149,7 @@ def group_costs(cluster_of, sizes, say):
     """`cluster_of(groups)` is a cluster that is not running yet."""
     costs = []
     for groups in GROUPS:
-        with _running(cluster_of(groups)) as cluster:
+        with running(cluster_of(groups)) as cluster:
             costs.append(_group_cost(cluster, groups, sizes))
         say(f"groups: {costs[-1]}")
     return costs

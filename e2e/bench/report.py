@@ -2,7 +2,7 @@
 
 import statistics
 
-from e2e.bench import collection_report, move, scale
+from e2e.bench import collection_report, crossing_report, move, scale
 from e2e.bench.tables import Target, number, table
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
@@ -236,6 +236,8 @@ def markdown(summary, rows):
         lines += ["## More keys", ""] + _scale_table(summary["scale"])
     if summary.get("move"):
         lines += move_lines(summary["move"])
+    if summary.get("crossing"):
+        lines += crossing_report.lines(summary["crossing"])
     for part, tables, targets in (("collections", collection_report.lines, collection_report.targets),
                                   ("huge", collection_report.huge_lines, collection_report.huge_targets)):
         if figures := summary.get(part):

@@ -5,8 +5,10 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <array>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
 #include <chrono>
 #include <memory>
@@ -16,6 +18,7 @@
 #include <vector>
 
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/slot.h"
 
 namespace kdb::bench {
 namespace {
@@ -23,16 +26,27 @@ namespace {
 using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::string_view kKey = "@key";
+// A word that stands for a random key in the slots from `begin` to before `end`.
+struct Placeholder {
+  std::string_view word;
+  shard::Slot begin;
+  shard::Slot end;
+};
+
+constexpr std::array<Placeholder, 3> kPlaceholders = {
+    {{"@key", 0, shard::kSlots},
+     {"@low", 0, shard::kSlots / 2},
+     {"@high", shard::kSlots / 2, shard::kSlots}}};
 
 struct Options {
-  uint16_t port = 0;
+  std::vector<uint16_t> ports;
   int connections = 50;
   int keys = 100'000;
   int duration_ms = 10'000;
   int warmup_ms = 500;
+  int rate = 0;                       // groups per second of all connections; 0: no limit
   int counted = 1;                    // operations that a group stands for
-  std::vector<std::string> commands;  // inline; @key is a random key
+  std::vector<std::string> commands;  // inline, each with at most one placeholder
 };
 
 struct Results {
@@ -42,16 +56,39 @@ struct Results {
   std::string error;
 };
 
+Clock::duration TimeFor(int groups, int rate) {
+  return rate == 0 ? Clock::duration::zero() : Clock::duration(std::chrono::seconds(groups)) / rate;
+}
+
 class Connection {
  public:
-  Connection(asio::io_context& io, const Options& options, Results& results, uint64_t seed)
-      : options_(options), results_(results), random_(seed), socket_(io) {
-    socket_.connect({asio::ip::address_v4::loopback(), options.port});
+  Connection(asio::io_context& io, const Options& options, Results& results, size_t number)
+      : options_(options), results_(results), random_(number + 1), socket_(io), timer_(io) {
+    socket_.connect(
+        {asio::ip::address_v4::loopback(), options.ports[number % options.ports.size()]});
     socket_.set_option(tcp::no_delay(true));
   }
 
+  // With a rate, the connection sends at `first` and then at fixed intervals, or later if its
+  // replies are late.
+  void Start(Clock::time_point first) {
+    due_ = first;
+    Next();
+  }
+
+ private:
   void Next() {
     if (!results_.error.empty() || Clock::now() >= results_.end) return;
+    if (options_.rate == 0) return Send();
+    timer_.expires_at(due_);
+    due_ += TimeFor(options_.connections, options_.rate);
+    timer_.async_wait([this](const asio::error_code& error) {
+      if (error) return Fail(error.message());
+      Send();
+    });
+  }
+
+  void Send() {
     request_.clear();
     for (const std::string& command : options_.commands) AppendCommand(command);
     missing_ = options_.commands.size();
@@ -60,17 +97,22 @@ class Connection {
     Read();
   }
 
- private:
-  void AppendCommand(const std::string& command) {
-    const size_t key = command.find(kKey);
-    if (key == command.npos) {
-      request_ += command;
-    } else {
-      const uint64_t number = random_() % static_cast<uint64_t>(options_.keys);
-      request_ += fmt::format("{}key:{:012}{}", command.substr(0, key), number,
-                              command.substr(key + kKey.size()));
+  void AppendCommand(std::string command) {
+    for (const Placeholder& placeholder : kPlaceholders) {
+      const size_t at = command.find(placeholder.word);
+      if (at != command.npos) command.replace(at, placeholder.word.size(), DrawKey(placeholder));
     }
+    request_ += command;
     request_ += "\r\n";
+  }
+
+  // Takes the next key that fits. It may lie beyond `keys`, so the search always ends.
+  std::string DrawKey(const Placeholder& placeholder) {
+    for (uint64_t number = random_() % static_cast<uint64_t>(options_.keys);; ++number) {
+      std::string key = fmt::format("key:{:012}", number);
+      const shard::Slot slot = shard::SlotOf(key);
+      if (slot >= placeholder.begin && slot < placeholder.end) return key;
+    }
   }
 
   void Read() {
@@ -108,6 +150,8 @@ class Connection {
   Results& results_;
   std::mt19937_64 random_;
   tcp::socket socket_;
+  asio::steady_timer timer_;
+  Clock::time_point due_;
   std::array<char, 16 << 10> space_;
   std::string request_;
   std::string input_;
@@ -140,11 +184,15 @@ int Run(const Options& options) {
   std::vector<std::unique_ptr<Connection>> connections;
   for (int i = 0; i < options.connections; ++i) {
     connections.push_back(
-        std::make_unique<Connection>(io, options, results, static_cast<uint64_t>(i) + 1));
+        std::make_unique<Connection>(io, options, results, static_cast<size_t>(i)));
   }
   results.begin = Clock::now() + std::chrono::milliseconds(options.warmup_ms);
   results.end = results.begin + std::chrono::milliseconds(options.duration_ms);
-  for (const auto& connection : connections) connection->Next();
+  Clock::time_point first = Clock::now();
+  for (const auto& connection : connections) {
+    connection->Start(first);
+    first += TimeFor(1, options.rate);
+  }
   io.run();
   if (!results.error.empty() || results.latencies_us.empty()) {
     fmt::print(stderr, "{}\n", results.error.empty() ? "no reply in time" : results.error);
@@ -160,7 +208,12 @@ int Run(const Options& options) {
 int main(int argc, char** argv) {
   kdb::bench::Options options;
   CLI::App app("A closed loop of Redis clients that send groups of commands");
-  app.add_option("--port", options.port, "On this machine")->required();
+  app.add_option("--port", options.ports, "On this machine; connections take them in turn")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->required();
+  app.add_option("--rate", options.rate, "Groups per second in all; 0: no limit")
+      ->check(CLI::NonNegativeNumber);
   app.add_option("--connections", options.connections, "One group in flight on each")
       ->check(CLI::Range(1, 10'000));
   app.add_option("--keys", options.keys, "Distinct keys")->check(CLI::PositiveNumber);
@@ -168,7 +221,10 @@ int main(int argc, char** argv) {
       ->check(CLI::PositiveNumber);
   app.add_option("--counted", options.counted, "Operations that a group stands for")
       ->check(CLI::PositiveNumber);
-  app.add_option("commands", options.commands, "A group; @key becomes a random key")->required();
+  app.add_option(
+         "commands", options.commands,
+         "A group. @key becomes a random key, @low one in slots 0-511, @high one in the others")
+      ->required();
   CLI11_PARSE(app, argc, argv);
   return kdb::bench::Run(options);
 }

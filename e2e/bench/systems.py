@@ -1,5 +1,6 @@
 """The systems under test, each as processes on loopback with its data below one directory."""
 
+import collections
 import contextlib
 import json
 import os
@@ -42,6 +43,15 @@ def wait_for(what, condition, timeout_s=_START_TIMEOUT_S):
         return cluster.wait_for(what, condition, timeout_s, step=0.01)
 
 
+@contextlib.contextmanager
+def running(system):
+    try:
+        system.start()
+        yield system
+    finally:
+        system.stop()
+
+
 class System:
     """Processes that are started and ended together. Subclasses say which, and how to read their counters."""
 
@@ -69,7 +79,7 @@ class System:
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
 
-    def _check_running(self):
+    def check_running(self):
         for name, child in self._children:
             if child.poll() is not None:
                 log = (self.directory / f"{name}.log").read_text(errors="replace").strip()
@@ -225,7 +235,7 @@ class Etcd(System):
         wait_for("etcd is healthy", self._healthy)
 
     def _healthy(self):
-        self._check_running()
+        self.check_running()
         return all(http(client, "/health")[0] == 200 for client in self._clients.values())
 
     def leader(self):
@@ -257,12 +267,12 @@ class Etcd(System):
 class Kdb(System):
     """`kdbctl demo`: 3 meta, 3 kv in each group, 1 proxy, default settings. The first group begins with all slots."""
 
-    def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3):
+    def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3, proxies=1):
         super().__init__(directory)
         self.name = name
         self.port = port
         self.healthy_ms = None
-        self._cluster = Cluster(build, self.directory / "cluster", groups=groups, port=port, own_session=True)
+        self._cluster = Cluster(build, self.directory / "cluster", proxies=proxies, groups=groups, port=port, own_session=True)
         if replicas != 3:  # an older build may lack the option
             self._cluster.demo_flags = ["--replicas", str(replicas)]
 
@@ -299,6 +309,29 @@ class Kdb(System):
 
     def rebalance(self, timeout_s):
         self.ctl("--timeout", str(timeout_s), "rebalance")
+
+    def start_archive(self):
+        """Returns when the archive has its first backup and marks. It ends with the cluster."""
+        store, meta = self.directory / "store", ",".join(p["address"] for p in self._cluster.processes("meta"))
+        self._spawn("archive", [self._cluster.binaries / "kdb-backup", "archive", "--store", store, "--meta", meta, "--interval", "2s"])
+
+        def has_marks():
+            self.check_running()
+            return any(store.glob("*/marks/*"))
+
+        wait_for("the archive's first marks", has_marks)
+
+    def costs(self):
+        """The servers' CPU time, and the proxies' counters of rounds under short names, such as "committed" and "misses"."""
+        costs = collections.Counter(cpu_s=self.cpu_s())
+        for proxy in self._cluster.processes("proxy"):
+            text = http(proxy["admin"], "/metrics", timeout=5)[1]
+            for name, outcome, value in re.findall(r'^kdb_proxy_rounds_(?:(\w+)_total|total\{outcome="(\w+)"\}) (\S+)', text, re.MULTILINE):
+                costs[name or outcome] += float(value)
+        return costs
+
+    def costs_per_op(self, before, ops):
+        return {name: (value - before[name]) / ops for name, value in self.costs().items()}
 
     def members(self):
         """Of the one shard group."""
