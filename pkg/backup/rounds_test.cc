@@ -274,16 +274,15 @@ TEST_F(RoundsTest, StaleMarksAndThoseOfAnOlderArchiveWarnOfHalfTransactions) {
   EXPECT_TRUE(Restored({.allow_stale = true}).ok());
 }
 
-// Either group's stamps are late against the other's, as when a call for a mark is slow.
+// The call for a mark reaches one group late, so that group's log is cut later than the other's.
 TEST_F(RoundsTest, EveryTimeBetweenTwoMarksHasWholeTransactions) {
   Begin();
-  for (const uint64_t late : {1, 2}) {
+  for (const int late : {0, 1}) {
     ASSERT_TRUE(MarkAfter(1000).ok());
     const int64_t from_ms = Now();
     auto step = [this] { clock_.Advance(milliseconds(20)); };
     std::vector<Records> states{cluster_.Served()};
     std::vector<int64_t> returned;
-    cluster_.group(late).lag_ms -= 70;
     for (int i = 0; i < 3; ++i) {
       step();
       Attempt attempt = Lend();
@@ -297,6 +296,10 @@ TEST_F(RoundsTest, EveryTimeBetweenTwoMarksHasWholeTransactions) {
       Forget(attempt);
     }
     ASSERT_TRUE(MarkAfter(500).ok());
+    EditMarks([late](backuppb::Mark& mark) {
+      backuppb::GroupMark& group = *mark.mutable_groups(late);
+      group.set_asked_log_time_ms(group.asked_log_time_ms() + 70);
+    });
     for (int64_t at_ms = from_ms + 5; at_ms < from_ms + 300; at_ms += 20) {
       const auto state = std::ranges::find(states, Restored({.at_ms = at_ms}, 1).value());
       ASSERT_TRUE(state != states.end()) << "half a transaction after " << at_ms - from_ms << " ms";
