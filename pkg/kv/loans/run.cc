@@ -84,6 +84,7 @@ class RunExecutor {
   LoanCode Unpack(std::string_view bytes);
   LoanCode TakeLoan(const wire::Parcel& parcel);
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
+  int64_t TimeFor(const wire::Op& op) const;
   bool LacksRoom(const wire::Op& op) const;
   std::string Hold(const exec::SlotSet& named);
   // Fills outcomes_.
@@ -104,6 +105,8 @@ class RunExecutor {
   exec::ExpiryBounds expiries_;
   uint64_t rev_ = state_.system.rev;
   int64_t now_ms_ = state_.system.log_time_ms;
+  int64_t last_lend_ms_ = 0;
+  bool names_all_slots_ = false;  // of the home
   size_t published_bytes_ = 0;
 
   std::map<shard::Slot, Borrowed> borrowed_;
@@ -149,6 +152,7 @@ LoanCode RunExecutor::Admit(const exec::SlotSet& named) {
     if (const LoanCode code = Unpack(parcel); code != LoanCode::kDone) return code;
   }
   slots_.Serve(~ownership.frozen | on_hold_);
+  names_all_slots_ = named == held_;
   return LoanCode::kDone;
 }
 
@@ -180,6 +184,7 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   if (ahead_ms > kMaxSkewMs || -ahead_ms - kMaxSkewMs > run_.patience_ms) return LoanCode::kSkew;
   if (!KDB_MUTANT(run_keeps_rev)) rev_ = std::max(rev_, parcel.rev);
   now_ms_ = std::max(now_ms_, parcel.log_time_ms);
+  last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
   for (const wire::SlotTotals& totals : parcel.slots) {
     if (totals.slot >= shard::kSlots || held_[totals.slot]) return LoanCode::kMalformed;
     borrowed_[totals.slot] = {parcel.lender, totals};
@@ -230,6 +235,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     op.resume = op.bounded_reply = false;
     reader_.BeginOp(i);
     op.no_room = LacksRoom(op);
+    env.now_ms = TimeFor(op);
     borrowing.random_seed = Random(run_.id.low + i).Next();
     const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results);
     entry_.usage.steps += env.usage.steps;
@@ -237,6 +243,15 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
   }
   published_bytes_ = env.usage.published_bytes;
   return absl::OkStatus();
+}
+
+// A script that makes keys from TIME or a new stream id misses other keys in every run. So a run
+// keeps the time of the attempt's first run if no client can have used its slots since then.
+// The op's deadline still counts in log time.
+int64_t RunExecutor::TimeFor(const wire::Op& op) const {
+  const bool late = op.not_after_ms != 0 && op.not_after_ms < now_ms_;
+  if (late || !names_all_slots_ || on_hold_ != held_) return now_ms_;
+  return std::max(state_.ledger.book().loans.at(run_.id).since_ms, last_lend_ms_);
 }
 
 bool RunExecutor::LacksRoom(const wire::Op& op) const {
