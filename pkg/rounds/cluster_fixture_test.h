@@ -116,14 +116,15 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
 
   struct Proxy {
     Proxy(RoundsTest& test, uint64_t seed)
-        : router({.script_texts = &texts}, test, *test.executor_, test.clock_, Random(seed),
-                 metrics),
+        : router({.script_texts = &texts, .reply_room = &room}, test, *test.executor_, test.clock_,
+                 Random(seed), metrics),
           coordinator(router, *test.executor_, test.clock_, Random(~seed), metrics) {
       router.SetCatalog(test.Table());
     }
     obs::Registry metrics;
     RoundMetrics rounds{metrics};
     routing::ScriptTexts texts;
+    routing::ReplyRoom room{1 << 20};
     routing::Router router;
     Coordinator coordinator;
   };

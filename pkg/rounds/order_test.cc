@@ -98,6 +98,17 @@ TEST_F(RoundsTest, NobodyStarvesBesideRoundsOnAHotSlot) {
   EXPECT_GT(proxy_->rounds.committed.Value(), 10);
 }
 
+TEST(StuckSlotsTest, ASlotIsStuckUntilARoundGetsIt) {
+  StuckSlots stuck;
+  const std::vector<uint16_t> slots{7};
+  stuck.Add(slots, {});
+  EXPECT_TRUE(stuck.Resting(kHop)[7]);
+  EXPECT_FALSE(stuck.Resting(StuckSlots::kRest)[7]);
+  EXPECT_TRUE(stuck.HasAny(slots, StuckSlots::kRest));
+  stuck.Remove(SlotSet().set(7));
+  EXPECT_FALSE(stuck.HasAny(slots, StuckSlots::kRest));
+}
+
 TEST_F(RoundsTest, ProxiesTakeTurnsWithoutADeadlock) {
   Proxy other(*this, 2);
   std::vector<std::string*> replies;

@@ -25,6 +25,7 @@ constexpr auto kPauseAfterError = milliseconds(20);
 // The oldest op would get its slots again at once. In this pause, those that waited are served.
 constexpr auto kPauseAfterLongLoan = milliseconds(50);
 constexpr auto kLongestPatience = std::chrono::seconds(8);
+constexpr size_t kSmallParcelBytes = 256 << 10;
 constexpr size_t kMaxWantBytes = 128 << 10;  // in one op
 
 }  // namespace
@@ -125,11 +126,21 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
     return OnRefused(answer->code, answer->moved, answer->busy);
   waits_ = 0;
   if (lends) lender.lent = lender.slots;
+  parts_.stuck.Remove(lender.lent);
   const size_t served = std::min<size_t>(answer->served, lender.wants.size());
   lender.wants.erase(lender.wants.begin(), lender.wants.begin() + static_cast<ptrdiff_t>(served));
   parcel_bytes_ += parcels_.emplace_back(answer->body).size();
   if (parcel_bytes_ > wire::kMaxRunBytes) return FailOrHalve(kTooLargeReply);
+  if (!HasRoomFor(answer->body.size())) return Restart(kPauseAfterLongLoan);
   if (pending_ == 0) Gather();
+}
+
+// Large rounds share the proxy's room for replies, so they take turns when it is short.
+bool Round::HasRoomFor(size_t bytes) {
+  constexpr size_t kCopies = 3;  // here, in the run's op, and in its batch
+  routing::ReplyRoom* room = parts_.router.reply_room();
+  return room == nullptr || parcel_bytes_ <= kSmallParcelBytes ||
+         room->Extend(room_, kCopies * bytes, {.client = this}, /*others_first=*/false);
 }
 
 void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,

@@ -84,6 +84,7 @@ class Round : public std::enable_shared_from_this<Round> {
   void Gather();
   void Ask(uint64_t gid, Lender& lender);
   void OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAnswer>& answer);
+  bool HasRoomFor(size_t bytes);
   void OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,
                  std::span<const uint16_t> busy);
   void OnError(const absl::Status& error);
@@ -124,6 +125,7 @@ class Round : public std::enable_shared_from_this<Round> {
   SlotSet home_slots_;
   std::deque<std::string> parcels_;
   size_t parcel_bytes_ = 0;
+  routing::ReplyRoom::Claim room_;      // for large parcels
   size_t pending_ = 0;                  // lends, fetches or returns without an answer
   uint32_t waits_ = 0;                  // in a row
   bool missed_ = false;                 // the home holds its slots, and the round never waits again

@@ -13,6 +13,14 @@ namespace {
 constexpr auto kReturnAgainAfter = std::chrono::milliseconds(20);
 // For an op that has met a frozen slot that it does not name, or a key that is being copied.
 constexpr auto kPauseAfterFrozen = std::chrono::milliseconds(10);
+// With all slots, an op's time stands still. Keys that it makes from the time then stay the same.
+constexpr uint32_t kRunsBeforeAllSlots = Round::kMaxRuns - 10;
+
+void AddAllSlots(Member& member, routing::Router& router) {
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (router.OwnerOf(slot) != 0) member.slots.set(slot);
+  }
+}
 
 bool IsFinal(wire::ResultCode code) {
   return code == wire::ResultCode::kReply || code == wire::ResultCode::kPublished ||
@@ -72,6 +80,7 @@ void Round::OnRun(const absl::StatusOr<wire::RunAnswer>& answer) {
 
 void Round::OnNeeds(const std::vector<wire::Miss>& misses) {
   parts_.metrics.misses.Increment();
+  parts_.stuck.Remove(home_slots_);
   missed_ = true;
   std::vector<Member*> sent;
   for (Member& member : members_) sent.push_back(&member);
@@ -84,6 +93,12 @@ void Round::OnNeeds(const std::vector<wire::Miss>& misses) {
     if (!has_missed[place] && ++member.runs >= kMaxRuns) failed.push_back(&member);
     has_missed[place] = true;
     extends &= Learn(member, want);
+  }
+  for (size_t place = 0; place < sent.size(); ++place) {
+    Member& member = *sent[place];
+    if (!has_missed[place] || !member.strays || member.runs != kRunsBeforeAllSlots) continue;
+    AddAllSlots(member, parts_.router);
+    extends = false;
   }
   for (const Member* member : failed) Fail(*member, kTooManyRunsReply);
   if (!extends || !failed.empty()) return Restart();
@@ -112,6 +127,7 @@ void Round::OnCommitted(const wire::RunAnswer& answer) {
   executed_ = std::move(reply->results);
   phase_ = Phase::kReturning;
   parcels_.clear();
+  parts_.stuck.Remove(home_slots_);
   for (const auto& [gid, outcome] : answer.outcomes) {
     lenders_[gid].outcome = outcome;
     ++pending_;

@@ -16,7 +16,7 @@ inline constexpr std::string_view kTooManyRunsReply =
     "tries; declare them as keys, or give them the same {hash tag}\r\n";
 inline constexpr std::string_view kSkewReply =
     "-ERR nothing was executed: the clocks of two shard groups are more than a second apart; "
-    "kdbctl status shows them\r\n";
+    "synchronize the clocks of all kv servers\r\n";
 inline constexpr std::string_view kDamagedReply =
     "-ERR nothing was executed: records that one shard group sent to another were damaged\r\n";
 inline constexpr std::string_view kOvertakenReply =

@@ -98,6 +98,16 @@ TEST_F(RoundsTest, OnlyTheOpThatIsTooLargeFails) {
   ExpectNothingOpen();
 }
 
+TEST_F(RoundsTest, LargeRoundsTakeTurnsInTheProxysMemory) {
+  for (const std::string& key : {a_, b_}) Call({"SETRANGE", key, "3000000", "x"});
+  const std::string& first = Send({"COPY", a_, c_});
+  const std::string& second = Send({"COPY", b_, KeyAt(3, 1)});
+  EXPECT_EQ(Await(first), ":1");
+  EXPECT_EQ(Await(second), ":1");
+  EXPECT_GT(proxy_->rounds.restarted.Value(), 0);
+  ExpectNothingOpen();
+}
+
 TEST_F(RoundsTest, AScriptThatKeepsNamingNewKeysFails) {
   for (int i = 0; i < 120; ++i) Call({"SET", KeyAt(1, i), KeyAt(1, i + 1)});
   const std::string chase =
@@ -106,6 +116,32 @@ TEST_F(RoundsTest, AScriptThatKeepsNamingNewKeysFails) {
   EXPECT_THAT(Call({"EVAL", chase, "1", c_, a_}), HasSubstr("after 100 tries"));
   EXPECT_EQ(Call({"EXISTS", c_}), ":0");
   ExpectNothingOpen();
+}
+
+TEST_F(RoundsTest, AScriptMayMakeKeysFromTheTime) {
+  const std::string script =
+      "local id = redis.call('xadd', KEYS[1], '*', 'f', 'v') .. redis.call('time')[2] "
+      "for i = 1, 20 do redis.call('set', i .. ':' .. id, 1) end return redis.call('xlen', "
+      "KEYS[1])";
+  EXPECT_EQ(Call({"EVAL", script, "1", a_}), ":1");
+  EXPECT_EQ(Call({"DBSIZE"}), ":21");
+  ExpectNothingOpen();
+}
+
+TEST_F(RoundsTest, TimeGoesOnForARunWithoutAllSlots) {
+  Call({"SET", b_, "1"});
+  WarmUp();
+  Call({"SET", c_, "1", "PX", "1000"});
+  // The key expires between the first run, which holds a slot of the home, and the second.
+  group(3).answers = [this](std::string_view) {
+    if (!group(3).Book().loans.empty()) group(3).ahead_ms = 500;
+    return true;
+  };
+  loop_.RunFor(std::chrono::milliseconds(600));
+  const std::string script =
+      "if redis.call('get', ARGV[1]) then return redis.call('exists', ARGV[2]) end";
+  EXPECT_EQ(Call({"EVAL", script, "2", a_, KeyAt(3, 1), b_, c_}), ":0");
+  EXPECT_EQ(proxy_->rounds.misses.Value(), 1);
 }
 
 TEST_F(RoundsTest, AWholeDatabaseIsNeverBorrowed) {

@@ -24,6 +24,10 @@ class StuckSlots {
       if (slot < shard::kSlots) refused_at_[slot] = now;
     }
   }
+  // A round has got these slots.
+  void Remove(const SlotSet& slots) {
+    std::erase_if(refused_at_, [&slots](const auto& slot) { return slots[slot.first]; });
+  }
   bool HasAny(std::span<const uint16_t> slots, Clock::Duration now) {
     std::erase_if(refused_at_, [now](const auto& slot) { return now - slot.second >= kMemory; });
     return std::ranges::any_of(slots, [this](uint16_t slot) { return refused_at_.contains(slot); });

@@ -123,6 +123,7 @@ class Router final {
   // Without one, an op whose keys lie in several groups gets -CROSSSLOT. Null detaches it.
   void SetCrossGroup(CrossGroup* cross_group) { cross_group_ = cross_group; }
   GroupView ViewOf(uint64_t gid) const;
+  ReplyRoom* reply_room() const { return options_.reply_room; }
   // A group has said where a slot went. Owner 0: it does not know.
   void NoteMoved(shard::Slot slot, const shard::SlotOwner& owner);
   void WantCatalog();
