@@ -254,6 +254,7 @@ class LogSearch {
     std::vector<LoanEvent> events = LoanEventsOf(batch);
     std::ranges::reverse(events);
     for (const LoanEvent& event : events) {
+      if (event.id.home != log.gid) continue;  // this group was only its lender
       const Verdict verdict = log.runs.Judge(event, hit.time_ms);
       if (verdict == Verdict::kEarlier) MoveToEarlierRun(event.id, hit);
       if (verdict != Verdict::kCommitted && verdict != Verdict::kUnknown) continue;

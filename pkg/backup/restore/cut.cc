@@ -123,7 +123,10 @@ absl::Status KeepRoundsWhole(const backuppb::Mark& before, const backuppb::Mark&
   for (const backuppb::GroupMark& group : cut.groups()) {
     const backuppb::GroupMark* to = FindMark(after, group.gid());
     if (group.stale() || to == nullptr || (!HasSlots(group) && !HasSlots(*to))) continue;
-    KDB_RETURN_IF_ERROR(rounds.Read(*FindMark(before, group.gid()), *to, log));
+    const backuppb::GroupMark& from = *FindMark(before, group.gid());
+    // A move could carry one half of a transaction across the cut.
+    if (!HasSameClaims(from, *to)) return Uncertain(group.gid(), "moved slots");
+    KDB_RETURN_IF_ERROR(rounds.Read(from, *to, log));
     places[group.gid()].index = group.index();
   }
   if (!KDB_MUTANT(cut_ignores_loans)) rounds.Extend(places);
