@@ -69,7 +69,8 @@ Outcome HoldFor(const Scope& scope, const UsedCommands& used, bool runs_rounds) 
     return Hold(scope, used.one_group, "",
                 "stop using SWAPDB, and move the others out of transactions and scripts");
   }
-  return Hold(scope, used.atomic, " until all servers and proxies run 0.6.0 or later",
+  return Hold(scope, used.atomic,
+              " until all servers and proxies run 0.6.0 or later, and have reported",
               "give such keys a common {tag}");
 }
 

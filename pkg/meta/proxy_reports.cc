@@ -81,6 +81,8 @@ void JudgeShare(metapb::ListCrossSlotReply& reply) {
   if (reply.commands() == 0) return;
   double atomic = 0;
   for (const metapb::CrossSlotCount& count : reply.counts()) {
+    // The groups count undeclared keys since their own start, not since that of the proxies.
+    if (count.command() == kUndeclared) continue;
     if (count.atomic() && !count.needs_one_group()) atomic += static_cast<double>(count.count());
   }
   const double percent = 100 * atomic / static_cast<double>(reply.commands());

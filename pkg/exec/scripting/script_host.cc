@@ -105,7 +105,9 @@ bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& 
 ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
   const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
-  if (whole[0] || whole.count() > 1) env_.scripts->CountWholeDatabase();
+  const bool unnamed =
+      whole.any() && env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
+  if (whole[0] || whole.count() > 1 || unnamed) env_.scripts->CountWholeDatabase();
   if (whole.any() && env_.borrowing != nullptr) return Reach::kSpread;
   if (whole[0]) {
     undeclared_ |= env_.declared != nullptr && !env_.declared->all();
