@@ -187,6 +187,22 @@ TEST_F(RunTest, RandomDrawsAreTheSameInEachRun) {
   EXPECT_NE(Across(draw), Across(draw));
 }
 
+// Group 2 has only the slot of {b}. Clients can use the other slots of group 3 between its runs.
+TEST_F(RunTest, TimeStandsStillOnlyAtAHomeThatHoldsAllItsSlots) {
+  const wire::Op op = Eval("return redis.call('incr', '{a}' .. redis.call('time')[2])", {"{b}k"});
+  for (const uint64_t home : {2, 3}) {
+    TestRound round(
+        {home, kNoon + 1000, 0, 1}, {op}, Owner,
+        [this](uint64_t gid, const wire::Op& sent) { return std::string(Group(gid).Reply(sent)); });
+    round.Borrow();
+    ASSERT_EQ(round.Run(), LoanCode::kNeeds);
+    Group(home).log.now_ms += 5 * static_cast<int64_t>(home);
+    round.Borrow();
+    EXPECT_EQ(round.Run(), home == 2 ? LoanCode::kDone : LoanCode::kNeeds);
+    round.Finish();
+  }
+}
+
 // An op gets a hundred runs, so a run must ask for more than the one record at which it stopped.
 TEST_F(RunTest, ALargeValueTakesFewRuns) {
   a_.Run("SETRANGE {a}string 100000 x");
