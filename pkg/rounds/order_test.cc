@@ -63,6 +63,16 @@ TEST_F(RoundsTest, ATrustedScriptMayStrayWhereNoLaterCommandWent) {
   EXPECT_EQ(Await(seen), "$-1");
 }
 
+TEST_F(RoundsTest, AnUndeclaredSlotOfTheSameGroupEarnsNoTrust) {
+  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
+    Call({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)});
+  }
+  routing::ClientOrder client;
+  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
+  Send({"SET", b_, "after"}, client);
+  EXPECT_EQ(Await(seen), "$-1");
+}
+
 TEST_F(RoundsTest, AScriptThatHasStrayedGoesStraightToRounds) {
   Call({"EVAL", kReadsArgument, "1", a_, b_});
   loop_.RunFor(10 * kHop);

@@ -16,6 +16,18 @@ bool Touches(const Lane& lane, const ShardOp& op) {
   });
 }
 
+// If the group refuses an earlier op, a script can still reach its slots by keys that it does not
+// name. Earlier scripts are safe: after one is refused, the group refuses the whole session.
+bool GuardsBehindCommand(const Lane& lane, const ShardOp& op) {
+  if (!op.guards || lane.logged == 0) return false;
+  size_t unsent_guards = 1;
+  const ShardOp* other = lane.waiting.empty() ? nullptr : &lane.waiting.front();
+  for (; other != nullptr; other = other->next.get()) {
+    if (other != &op && other->guards) ++unsent_guards;
+  }
+  return lane.logged + unsent_guards > lane.guards;
+}
+
 // A script may not ride: with a reply too large for the log it fails, where other reads are done
 // again. Nor may SORT_RO, because a later write to a key that it derives would not wait for it.
 bool MayRide(const ShardOp& op) {
@@ -66,6 +78,7 @@ bool ShardOp::unwanted() const {
 OpState Lane::NextState(const ShardOp& op, uint64_t forming) const {
   if (!waiting.empty() && waiting.front().number < op.number) return OpState::kTurn;
   if (alone > 0 || (op.step && logged > 0)) return OpState::kTurn;
+  if (GuardsBehindCommand(*this, op)) return OpState::kTurn;
   if (op.writes()) {
     const bool waits = (reads > 0 || Touches(*this, op)) && !KDB_MUTANT(write_overtakes_read);
     return waits ? OpState::kTurn : OpState::kLogged;

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
+
+#include "pkg/redis/changed_keys.h"
 
 namespace kdb::routing {
 namespace {
@@ -10,6 +13,18 @@ namespace {
 constexpr char kCrossDatabaseReply[] =
     "-CROSSSLOT The databases of this command are not all in one shard group\r\n";
 constexpr auto kPublishInterval = std::chrono::milliseconds(250);
+
+// A key in another slot of the same group counts, too: an earlier command on it may be refused.
+bool StayedInItsSlots(const ShardOp& op, const wire::Result& result) {
+  if (result.reply.starts_with('-')) return false;
+  if (result.script_keys.empty()) return true;  // the group is of an earlier release
+  const redis::ScriptKeys used = redis::DecodeScriptKeys(result.script_keys);
+  auto is_named = [&op](std::string_view key) {
+    return std::ranges::binary_search(op.slots, shard::SlotOf(key));
+  };
+  return !used.incomplete && std::ranges::all_of(redis::ReadKeyList(used.read), is_named) &&
+         std::ranges::all_of(redis::ReadKeyList(used.written), is_named);
+}
 
 }  // namespace
 
@@ -203,7 +218,7 @@ void Router::NoteReply(const ShardOp& op, const wire::Result& result) {
 
 void Router::OnReply(OpPtr op, const wire::Result& result) {
   NoteReply(*op, result);
-  if (op->guards && cross_group_ != nullptr && !result.reply.starts_with('-')) {
+  if (op->guards && cross_group_ != nullptr && StayedInItsSlots(*op, result)) {
     cross_group_->NoteStayed(*op);
   }
   LeaveGroup(*op);

@@ -25,8 +25,8 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor;
-  scratch_.reports_keys = level >= kStepLevel && op.client != nullptr &&
-                          op.client->script_keys != nullptr && op.has_command(redis::IsEval);
+  const bool wants_keys = op.guards || (op.client != nullptr && op.client->script_keys != nullptr);
+  scratch_.reports_keys = level >= kStepLevel && wants_keys && op.has_command(redis::IsEval);
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
   if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
   AddCommands(op);
