@@ -76,13 +76,13 @@ void ListMostFrequent(const PatternSums& sums, metapb::ListCrossSlotReply& reply
   }
 }
 
-// The share is an upper bound: a script may count twice, and groups may have counted for longer.
+// The share counts commands with keys in several slots, which need not be in several groups.
 void JudgeShare(metapb::ListCrossSlotReply& reply) {
   if (reply.commands() == 0) return;
   double atomic = 0;
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     // The groups count undeclared keys since their own start, not since that of the proxies.
-    if (count.command() == kUndeclared) continue;
+    if (count.command() == ProxyReports::kUndeclared) continue;
     if (count.atomic() && !count.needs_one_group()) atomic += static_cast<double>(count.count());
   }
   const double percent = 100 * atomic / static_cast<double>(reply.commands());
