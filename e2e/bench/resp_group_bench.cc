@@ -152,7 +152,7 @@ class Connection {
   tcp::socket socket_;
   asio::steady_timer timer_;
   Clock::time_point due_;
-  std::array<char, 16 << 10> space_;
+  std::array<char, 16 << 10> space_{};
   std::string request_;
   std::string input_;
   size_t missing_ = 0;  // replies

@@ -178,9 +178,9 @@ bool OpRunner::CheckSlots(const wire::Op& op) {
     claimed_.set(slot);
   }
   if (env_.met_lent) {
-    const bool ignores =
-        env_.writer == nullptr ? KDB_MUTANT(read_ignores_loan) : KDB_MUTANT(write_ignores_loan);
-    if (ignores || IgnoresLoans(op, env_.level)) env_.met_lent.reset();
+    if (env_.writer == nullptr && KDB_MUTANT(read_ignores_loan)) env_.met_lent.reset();
+    if (env_.writer != nullptr && KDB_MUTANT(write_ignores_loan)) env_.met_lent.reset();
+    if (IgnoresLoans(op, env_.level)) env_.met_lent.reset();
     waits |= env_.met_lent.has_value();
   }
   if (waits) AnswerFrozen();

@@ -129,7 +129,7 @@ absl::Status KeepRoundsWhole(const backuppb::Mark& before, const backuppb::Mark&
     KDB_RETURN_IF_ERROR(rounds.Read(from, *to, log));
     places[group.gid()].index = group.index();
   }
-  if (!KDB_MUTANT(cut_ignores_loans)) rounds.Extend(places);
+  if (const bool splits = KDB_MUTANT(cut_ignores_loans); !splits) rounds.Extend(places);
   for (backuppb::GroupMark& group : *cut.mutable_groups()) {
     const auto place = places.find(group.gid());
     if (place == places.end()) continue;

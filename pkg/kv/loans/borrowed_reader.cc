@@ -133,7 +133,8 @@ void BorrowedReader::ReadAhead() {
     const bool is_inner = IsPage(key) && bytes && exec::PageReader(*bytes).height() > 0;
     if (value != known.end() && !is_inner) ++value->second;
   }
-  for (size_t i = 0, end = misses_.size(); i < end; ++i) {
+  // AddNeighbors appends misses, but only for values that are done.
+  for (size_t i = 0; !known.empty(); ++i) {
     const Missed& missed = misses_[i];
     const auto value = known.find(value_of(missed.key));
     if (value == known.end()) continue;

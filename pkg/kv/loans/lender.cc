@@ -140,11 +140,12 @@ bool Lender::ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent) {
       continue;
     }
     overlay_.Put(change.key, change.value);
-    if (!KDB_MUTANT(return_keeps_bounds)) LowerBounds(change.key, state_.expiries);
+    if (KDB_MUTANT(return_keeps_bounds)) continue;
+    LowerBounds(change.key, state_.expiries);
   }
   for (const wire::SlotTotals& totals : outcome->slots) SetTotals(totals, state_.slots);
   storage::SystemRecord& system = state_.system;
-  if (!KDB_MUTANT(return_keeps_rev)) system.rev = std::max(system.rev, outcome->rev);
+  system.rev = std::max(system.rev, KDB_MUTANT(return_keeps_rev) ? 0 : outcome->rev);
   system.log_time_ms = std::max(system.log_time_ms, outcome->log_time_ms);
   return true;
 }

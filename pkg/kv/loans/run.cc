@@ -129,7 +129,7 @@ absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec:
   LoanCode code = status.ok() ? LoanCode::kDone : LoanCode::kMalformed;
   if (!needs && status.ok()) code = SortChanges();
   if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
-  if (!KDB_MUTANT(needs_publishes)) parts_.outbox.Rewind(messages);
+  parts_.outbox.Rewind(KDB_MUTANT(needs_publishes) ? parts_.outbox.size() : messages);
   return needs ? Hold(named) : RunAnswerOf(code);
 }
 
@@ -182,7 +182,7 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   if (parcel.level != state_.system.apply_level) return LoanCode::kLevel;
   const int64_t ahead_ms = parcel.log_time_ms - state_.system.log_time_ms;
   if (ahead_ms > kMaxSkewMs || -ahead_ms - kMaxSkewMs > run_.patience_ms) return LoanCode::kSkew;
-  if (!KDB_MUTANT(run_keeps_rev)) rev_ = std::max(rev_, parcel.rev);
+  rev_ = std::max(rev_, KDB_MUTANT(run_keeps_rev) ? 0 : parcel.rev);
   now_ms_ = std::max(now_ms_, parcel.log_time_ms);
   last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
   for (const wire::SlotTotals& totals : parcel.slots) {
@@ -268,7 +268,9 @@ std::string RunExecutor::Hold(const exec::SlotSet& named) {
   const int64_t now_ms = state_.system.log_time_ms;
   exec::SlotSet slots = reader_.touched() & ~ledger.lent() & state_.slots.ownership().owned;
   if (ledger.MustYield(run_.claimant, slots, now_ms)) slots.reset();
-  if (!KDB_MUTANT(home_not_held)) ledger.Lend(run_.id, slots | named, now_ms, parts_.overlay);
+  slots |= named;
+  if (KDB_MUTANT(home_not_held)) slots.reset();
+  ledger.Lend(run_.id, slots, now_ms, parts_.overlay);
   return wire::EncodeLoanMessage(
       wire::RunAnswer{.code = LoanCode::kNeeds, .misses = reader_.TakeMisses()});
 }
