@@ -76,17 +76,19 @@ void Teller::Get(size_t account) {
 }
 
 void Teller::ReadAll() {
-  const Then then = Record(Begin(0), [this](const resp::Reply& reply) {
-    Sights sights;
-    int64_t sum = 0;
-    for (size_t i = 0; i < Accounts::kCount; ++i) {
-      sights.push_back(WholeAccount(i, reply.elements.at(i)));
-      sum += AccountHistory::BalanceOf(reply.elements[i].text);
-    }
-    if (sum != 0) world_.Problem(fmt::format("{} saw accounts with the sum {}", name_, sum));
-    return sights;
-  });
-  if (random_.OneIn(3)) {
+  const bool by_script = random_.OneIn(3);
+  const Then then =
+      Record(by_script ? BeginUndeclared(0) : Begin(0), [this](const resp::Reply& reply) {
+        Sights sights;
+        int64_t sum = 0;
+        for (size_t i = 0; i < Accounts::kCount; ++i) {
+          sights.push_back(WholeAccount(i, reply.elements.at(i)));
+          sum += AccountHistory::BalanceOf(reply.elements[i].text);
+        }
+        if (sum != 0) world_.Problem(fmt::format("{} saw accounts with the sum {}", name_, sum));
+        return sights;
+      });
+  if (by_script) {
     Words args{random_.OneIn(2) ? "eval" : "eval_ro", kReadAccounts, "1", Key(0)};
     args.insert(args.end(), accounts_.keys.begin(), accounts_.keys.end());
     return Command(args, then);
@@ -103,15 +105,15 @@ void Teller::TransferByMulti(size_t from, size_t to) {
 }
 
 void Teller::TransferByScript(size_t from, size_t to) {
-  const size_t id = Begin(2);
   const bool declares = random_.OneIn(2);
+  const size_t id = declares ? Begin(2) : BeginUndeclared(2);
   Command({"eval", declares ? kDeclaredTransfer : kUndeclaredTransfer, declares ? "2" : "1",
            Key(from), Key(to), Debit(id), Credit(id)},
           RecordTransfer(id, from, to));
 }
 
 void Teller::TransferToComputedKey(size_t from) {
-  const size_t id = Begin(2);
+  const size_t id = BeginUndeclared(2);
   Words args{"eval", kComputedTransfer, "1", Key(from), Debit(id), Credit(id)};
   for (size_t i = 1; i < Accounts::kCount; ++i) args.push_back(Key((from + i) % Accounts::kCount));
   Command(args, Record(id, [this, from](const resp::Reply& reply) {
@@ -130,8 +132,8 @@ void Teller::TransferByTrustedScript(size_t from, size_t to) {
     Command(stay, [](const resp::Reply& /*reply*/) {});
   }
   Command(stay, [=, this](const resp::Reply& /*reply*/) {
-    if (stopped()) return;
-    if (random_.OneIn(2)) Act();
+    // A trusted script may overtake earlier commands on undeclared keys of its own group.
+    if (stopped() || !idle()) return;
     const size_t id = Begin(2);
     Command({"eval", script, "1", Key(from), Key(to), Debit(id), Credit(id)},
             RecordTransfer(id, from, to));
@@ -168,6 +170,12 @@ void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
   Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
                {"append", Key(to), Credit(id)}},
               std::move(watches), record);
+}
+
+// Moves can bring all accounts to one group, where a script is not guarded. It may then overtake a
+// refused command of its connection on an undeclared key, so that order is not judged.
+size_t Teller::BeginUndeclared(size_t entries) {
+  return accounts_.history.Begin(world_.scenario.moves ? 0 : connection(), entries, Now());
 }
 
 QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of) {

@@ -49,6 +49,7 @@ class Teller final : public BankClient {
   void TransferIfUnchanged(const Sights& seen, size_t to, std::vector<routing::WatchedKey> watches);
 
   size_t Begin(size_t entries) { return accounts_.history.Begin(connection(), entries, Now()); }
+  size_t BeginUndeclared(size_t entries);
   // Returns the callback that notes the transaction's outcome.
   Then Record(size_t transaction, SightsOf sights_of);
   // The reply has the new lengths of both accounts.
