@@ -49,8 +49,15 @@ Report RunProgram(const char* command, uint64_t seed) {
   return {};
 }
 
-Report RunFinder(Finder finder, const Scenario& scenario) {
+Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
+  const Finder finder = mutant.finder;
   if (finder == Finder::kCluster) return sim::Run(scenario, false);
+  if (finder == Finder::kKvTest || finder == Finder::kServerTest) {
+    const char* program = finder == Finder::kKvTest ? KDB_KV_TEST : KDB_SERVER_TEST;
+    const std::string command =
+        fmt::format("exec '{}' '--gtest_filter={}'", program, mutant.found_by);
+    return RunProgram(command.c_str(), scenario.seed);
+  }
   return RunProgram(finder == Finder::kCore
                         ? "exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'"
                         : "exec '" KDB_DETERMINISM_TEST "' '--gtest_filter=*ReplicasAgree'",
@@ -59,6 +66,7 @@ Report RunFinder(Finder finder, const Scenario& scenario) {
 
 std::string_view NameOf(Finder finder) {
   if (finder == Finder::kCluster) return "cluster";
+  if (finder == Finder::kKvTest || finder == Finder::kServerTest) return "a unit test";
   return finder == Finder::kCore ? "pkg/raft" : "one log";
 }
 
@@ -73,7 +81,7 @@ class Hunt {
       // In a process of its own, before anything asks which mutant is active.
       // NOLINTNEXTLINE(concurrency-mt-unsafe): it has one thread
       if (!mutant_.name.empty()) setenv("KDB_MUTANT", std::string(mutant_.name).c_str(), 1);
-      return RunFinder(mutant_.finder, scenario);
+      return RunFinder(mutant_, scenario);
     });
     verdict_.seeds = static_cast<uint64_t>(mutant_.seeds);
     runner.Run(

@@ -9,6 +9,10 @@ enum class Finder {
   kCluster,  // pkg/testing/sim
   kCore,     // of pkg/raft alone, which does in a second what a cluster meets in a day
   kLog,      // pkg/testing/determinism
+  // One unit test, which `found_by` names: for a rule that a cluster rarely needs, or only for
+  // speed.
+  kKvTest,
+  kServerTest,
 };
 
 struct Mutant {
@@ -30,6 +34,21 @@ inline constexpr std::string_view kShortLeases =
     "copies=1 step-work=700 at-once=2 lease-ms=3 page-bytes=48 upgrades=0 quiet=0 think=5ms";
 inline constexpr std::string_view kBusyBackups =
     "backups=1 moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
+inline constexpr std::string_view kBank =
+    "bank=1 shards=3 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 quiet=0 "
+    "proxies=2 think=20ms page-bytes=48 expire-every=100ms time=3s calls=500 faults=transfer";
+inline constexpr std::string_view kMovingBank =
+    "bank=1 shards=3 moves=1 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 quiet=0 "
+    "proxies=2 think=20ms move-gap=200ms gap=150ms faults=proxy";
+inline constexpr std::string_view kTroubledBank =
+    "bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 quiet=0 "
+    "proxies=2 think=20ms deadline=10s silence=500ms silence-every=200ms gap=500ms "
+    "faults=partition,freeze,break-links";
+inline constexpr std::string_view kBankBackups =
+    "backups=1 bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
+    "quiet=0 proxies=2 think=20ms log-hold=1073741824 time=6s calls=500 faults=transfer";
+inline constexpr std::string_view kBrokenBank =
+    "accounts with the sum|of its . entries|not in its history|not strictly serializable|a shelf";
 
 inline constexpr Mutant kMutants[] = {
     // Votes and terms.
@@ -179,6 +198,52 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 50, "slots are of different moments", kBusyBackups},
     {"old_owner_supplies", "a restore takes a moved slot from the group that has handed it over",
      Finder::kCluster, 50, "never had during the mark", kBusyBackups},
+    {"restore_drops_decisions", "a restore has the home's half of a transaction, but not the rest",
+     Finder::kCluster, 20, kBrokenBank, kBankBackups},
+    {"loose_mark_ignores_steps", "a mark of the archive has a run, but not its loan",
+     Finder::kCluster, 50, kBrokenBank, kBankBackups},
+    {"cut_ignores_loans", "a time between two marks of the archive parts a run from its loan",
+     Finder::kCluster, 50, kBrokenBank, kBankBackups},
+
+    // Commands across groups.
+    {"read_ignores_loan", "a read sees a lent slot before a committed run has returned it",
+     Finder::kKvTest, 1, "LenderTest.ALentSlotRefusesOpsReadsAndUndeclaredKeys"},
+    {"write_ignores_loan", "a write changes a lent slot, and the return overwrites it",
+     Finder::kCluster, 20, "while it was lent", kBank},
+    {"expiry_ignores_loan", "a lender deletes an expired key that the home still counts",
+     Finder::kCluster, 20, "while it was lent|counts .* keys", kBank},
+    {"miss_commits", "a run that lacked a record commits what it made of that", Finder::kCluster,
+     20, "of its . entries|accounts with the sum|a shelf|were damaged", kBank},
+    {"reads_leftovers", "the home looks for a missed record in its own engine", Finder::kCluster,
+     20, "of its . entries|accounts with the sum|a shelf|were damaged", kBank},
+    {"run_keeps_borrowed_changes", "the home stores records of slots that it does not own",
+     Finder::kCluster, 20, "which is absent", kBank},
+    {"run_keeps_rev", "a run gives a borrowed key a version that it had before", Finder::kKvTest, 1,
+     "RunTest.ARunLiftsRevAndLogTime"},
+    {"return_keeps_rev", "a lender gives a key a version that a run has given it before",
+     Finder::kCluster, 20, "ahead of its group", kBank},
+    {"return_keeps_bounds", "only a restarted lender deletes what a return has left to expire",
+     Finder::kCluster, 20, "garbage is not collected|another state than others", kBank},
+    {"late_run_commits", "a run commits after its lender has heard that it never will",
+     Finder::kKvTest, 1, "RunTest.ALenderIsToldToWaitUntilTheDeadline"},
+    {"retry_in_doubt", "a proxy aborts and repeats a run that may have committed", Finder::kCluster,
+     100, kBrokenBank, kTroubledBank},
+    {"frozen_is_lent", "a slot is lent, and changed, after its move has sent the last records",
+     Finder::kKvTest, 1, "LenderTest.ItLendsAllSlotsOrNone"},
+    {"move_ignores_loan", "a lent slot is handed over, so its return is lost", Finder::kCluster, 50,
+     "handed over the lent slot|with other data than", kMovingBank},
+    {"abort_before_deadline", "a lender hears of an abort while the run can still commit",
+     Finder::kKvTest, 1, "RunTest.ALenderIsToldToWaitUntilTheDeadline"},
+    {"needs_publishes", "a script publishes its messages in each of its runs", Finder::kKvTest, 1,
+     "RunTest.OnlyTheRunThatCommitsPublishes"},
+    {"home_not_held", "the home's keys change between two runs, so the next needs other keys",
+     Finder::kKvTest, 1, "RunTest.ARunWithMissesChangesNothingAndHoldsTheHomesSlots"},
+    {"no_claims", "rounds that follow each other keep a slot from an older command",
+     Finder::kKvTest, 1, "ClaimTest.TheOldestGoesFirst"},
+    {"forget_before_returns", "a lender that was down aborts a run that has committed",
+     Finder::kServerTest, 1, "SettlerTest.AHomeForgetsOnlyWhenEveryLenderHasAnswered"},
+    {"last_slot_leaves_decisions", "a home retires with a decision, so its lenders abort the run",
+     Finder::kServerTest, 1, "LentMoveTest.AHomeKeepsItsLastSlotUntilItsDecisionsAreDelivered"},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
