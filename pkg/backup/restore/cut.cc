@@ -172,7 +172,12 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
       *cut.add_groups() = from;
       continue;
     }
-    if (to == nullptr) return Uncertain(from.gid(), "gave its slots away");
+    // The archive may leave out the last entries of a group without slots.
+    if (to == nullptr ||
+        (!HasSlots(*to) &&
+         absl::IsDataLoss(log.Cover(from.gid(), from.index(), to->index()).status()))) {
+      return Uncertain(from.gid(), "gave its slots away");
+    }
     KDB_ASSIGN_OR_RETURN(*cut.add_groups(),
                          CutGroup(from, time_ms - before.time_ms(), *to, after.time_ms() - time_ms,
                                   took_ms, log, &spread_ms));
