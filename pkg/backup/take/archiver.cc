@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <tuple>
 #include <utility>
 
@@ -12,7 +11,6 @@
 #include "pkg/backup/stored_log.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/apply_levels.h"
-#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 
 namespace kdb::backup {
@@ -24,20 +22,7 @@ constexpr std::chrono::milliseconds kLogPatience{30'000};
 constexpr uint64_t kLeastLogForBackup = 1 << 30;
 // The metrics wait this long for the marks that follow a backup.
 constexpr int64_t kUploadLagMs = 30'000;
-constexpr int64_t kWrongClockMs = 1000;
 static_assert(int64_t{Archiver::kMaxWaitingMarks} * kLongestMarkGap.count() <= kLongestSpanMs);
-constexpr std::chrono::seconds kRepeatSilenceAfter{60};
-
-// A group of the catalog that has slots, and is not in `mark`, keeps its place in `before`.
-void AddStaleGroups(const backuppb::Mark& before, const catalog::Catalog& catalog,
-                    backuppb::Mark& mark) {
-  for (const catalog::Group& group : catalog.groups()) {
-    const backuppb::GroupMark* old = FindMark(before, group.gid());
-    if (old == nullptr || !HasSlots(*old) || FindMark(mark, group.gid()) != nullptr) continue;
-    *mark.add_groups() = *old;
-    mark.mutable_groups()->rbegin()->set_stale(true);
-  }
-}
 
 bool IsListed(const catalog::Catalog& catalog, uint64_t gid) {
   return std::ranges::find(catalog.groups(), gid, &catalog::Group::gid) != catalog.groups().end();
@@ -62,126 +47,6 @@ Archiver::Archiver(Parts parts, Random random)
       marker_(parts_.servers, parts_.clock),
       keeper_(parts_.servers, random.Next()),
       log_(parts_.servers, parts_.repository) {}
-
-// Adds the groups that did not answer, as stale. False: a slot was moving; the next mark has it.
-absl::StatusOr<bool> Archiver::Complete(const catalog::Catalog& catalog,
-                                        backuppb::Mark& mark) const {
-  absl::Status supplied = marker_.Explain(CheckSupplies(mark, catalog));
-  if (supplied.ok()) return true;
-  if (mark.groups().empty() || catalog.slots().empty()) return supplied;
-  if (marker_.reached_all()) return false;
-  AddStaleGroups(previous_, catalog, mark);
-  if (!CheckSupplies(mark, catalog).ok()) return supplied;
-  return true;
-}
-
-// The groups answer at different moments, so a mark may have a run and lack its lend. It is
-// replaced by an exact one, unless no loan has changed. False: this second has no mark.
-absl::StatusOr<bool> Archiver::MakeWhole(const catalog::Catalog& catalog, backuppb::Mark& mark) {
-  const int missed = std::exchange(missed_marks_, 0);
-  if (HasSameLoanSteps(whole_, mark) || KDB_MUTANT(loose_mark_ignores_steps)) return true;
-  absl::StatusOr<backuppb::Mark> exact = marker_.TakeExact(catalog.cluster_id(), hold_.limit());
-  if (exact.ok()) {
-    hold_.Succeeded();
-    KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, *exact));
-    if (complete) whole_ = mark = *std::move(exact);
-    return complete;
-  }
-  if (!absl::IsAborted(exact.status())) return exact.status();
-  hold_.Failed();
-  if (IsStale(mark)) return true;  // it promises no whole transactions
-  parts_.metrics.missed_marks.Increment();
-  missed_marks_ = missed + 1;
-  if (std::chrono::seconds(missed_marks_) >= kLongestMarkGap) return exact.status();
-  return false;
-}
-
-absl::Status Archiver::TakeMark() {
-  const catalog::Catalog catalog = parts_.servers.Catalog();
-  KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
-  KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, mark));
-  if (!complete) return absl::OkStatus();
-  KDB_ASSIGN_OR_RETURN(const bool whole, MakeWhole(catalog, mark));
-  if (!whole) return absl::OkStatus();
-  TellOfSilence(mark);
-  previous_ = mark;
-  Waiting waiting{std::move(mark), backuppb::Users()};
-  *waiting.users->mutable_users() = catalog.users();
-  const std::string users = waiting.users->SerializeAsString();
-  if (std::exchange(users_, users) == users) waiting.users.reset();
-  backuppb::Mark ordered;
-  {
-    MutexLock lock(mu_);
-    KeepOrderLocked(waiting.mark);
-    if (waiting_.size() >= kMaxWaitingMarks) {
-      if (!waiting_[1].users) waiting_[1].users = std::move(waiting_[0].users);
-      waiting_.pop_front();
-    }
-    ordered = newest_mark_ = waiting.mark;
-    waiting_.push_back(std::move(waiting));
-  }
-  TellOfClocks(ordered);
-  return absl::OkStatus();
-}
-
-// An election takes less time than a gap, and is not worth a warning.
-void Archiver::TellOfSilence(const backuppb::Mark& mark) {
-  std::vector<uint64_t> silent;
-  for (const backuppb::GroupMark& group : mark.groups()) {
-    if (group.stale()) silent.push_back(group.gid());
-  }
-  const Clock::Duration now = parts_.clock.Monotonic();
-  if (silent.empty()) {
-    if (std::exchange(told_of_silence_, false)) parts_.logger->info("all groups answer again");
-    tell_of_silence_at_ = now + kLongestMarkGap;
-  } else if (now >= tell_of_silence_at_) {
-    const absl::Status why = marker_.Explain(
-        absl::UnavailableError(fmt::format("group {} does not answer", fmt::join(silent, ", "))));
-    parts_.logger->warn("{}: for now, only --allow-stale restores newer times",
-                        std::string(why.message()));
-    told_of_silence_ = true;
-    tell_of_silence_at_ = now + kRepeatSilenceAfter;
-  }
-}
-
-bool Archiver::HasWaitingMarks() {
-  MutexLock lock(mu_);
-  return !waiting_.empty();
-}
-
-void Archiver::TellOfClocks(const backuppb::Mark& mark) {
-  const int64_t ahead_ms = marker_.own_clock_ahead_ms();
-  ahead_ms_ = std::max<int64_t>(ahead_ms, 0);
-  const bool wrong = std::abs(ahead_ms) > kWrongClockMs && !mark.untimed();
-  if (!std::exchange(own_clock_wrong_, wrong) && wrong) {
-    parts_.logger->warn("this machine's clock is {} ms {} the cluster's; marks use the cluster's",
-                        std::abs(ahead_ms), ahead_ms > 0 ? "ahead of" : "behind");
-  }
-  if (std::exchange(untimed_, mark.untimed()) == mark.untimed()) return;
-  if (!mark.untimed()) return parts_.logger->info("times can be restored again");
-  parts_.logger->warn(
-      "the clocks have jumped, or are behind {} in the store: for now, only the newest moment can "
-      "be restored",
-      FormatTime(mark.time_ms()));
-}
-
-void Archiver::KeepLog() {
-  const catalog::Catalog catalog = parts_.servers.Catalog();
-  std::map<uint64_t, uint64_t> after;
-  for (const catalog::Group& group : catalog.groups())
-    after[group.gid()] = log_.needed_after(group.gid());
-  keeper_.Keep(after);
-}
-
-// Names need times that grow, also if the clocks are set back. Such a time is not a true one.
-void Archiver::KeepOrderLocked(backuppb::Mark& mark) {
-  const int64_t shift_ms = std::max<int64_t>(latest_ms_ + 1 - mark.time_ms(), 0);
-  latest_ms_ = mark.time_ms() + shift_ms;
-  mark.set_time_ms(latest_ms_);
-  mark.set_ended_ms(mark.ended_ms() + shift_ms);
-  if (shift_ms > 1) mark.set_untimed(true);
-  if (shift_ms > kLongestMarkGap.count()) run_.reset();  // it ends in the future
-}
 
 // Goes on with the chain of the newest marks. Whether the servers still have its log shows later.
 absl::Status Archiver::Resume() {
