@@ -43,7 +43,9 @@ class Coordinator final : public routing::CrossGroup {
 
   void Take(routing::ShardOp& op) override;
   routing::ScriptPlan PlanScript(routing::ShardOp& op) override { return scripts_.Plan(op); }
-  void NoteStayed(const routing::ShardOp& op) override { scripts_.NoteStayed(op); }
+  void NoteStayed(const routing::ShardOp& op, bool in_its_slots) override {
+    scripts_.NoteStayed(op, in_its_slots);
+  }
   void Claim(const routing::ShardOp& read, uint64_t gid,
              std::span<const shard::Slot> slots) override;
   void EndClaims(const routing::ShardOp& read) override;

@@ -63,9 +63,21 @@ TEST_F(RoundsTest, ATrustedScriptMayStrayWhereNoLaterCommandWent) {
   EXPECT_EQ(Await(seen), "$-1");
 }
 
-TEST_F(RoundsTest, AnUndeclaredSlotOfTheSameGroupEarnsNoTrust) {
+// The group might refuse the command, and still let the script reach its key.
+TEST_F(RoundsTest, ANewScriptWaitsForEarlierCommandsAtItsGroup) {
+  WarmUp();
+  const uint64_t before = group(1).entries;
+  routing::ClientOrder client;
+  Send({"SET", KeyAt(1, 1), "first"}, client);
+  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)}, client);
+  EXPECT_EQ(Await(seen), "$5 first");
+  EXPECT_EQ(group(1).entries - before, 2);
+}
+
+TEST_F(RoundsTest, AnUndeclaredSlotOfTheSameGroupEndsTrustForGood) {
+  Call({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)});
   for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
-    Call({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)});
+    Call({"EVAL", kReadsArgument, "1", a_, a_});
   }
   routing::ClientOrder client;
   const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);

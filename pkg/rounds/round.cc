@@ -139,8 +139,12 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
 bool Round::HasRoomFor(size_t bytes) {
   constexpr size_t kCopies = 3;  // here, in the run's op, and in its batch
   routing::ReplyRoom* room = parts_.router.reply_room();
-  return room == nullptr || parcel_bytes_ <= kSmallParcelBytes ||
-         room->Extend(room_, kCopies * bytes, {.client = this}, /*others_first=*/false);
+  if (room == nullptr || parcel_bytes_ <= kSmallParcelBytes) return true;
+  // Any member's client may have overdrawn the room with a reply that waits for this round.
+  return std::ranges::any_of(members_, [&](const Member& member) {
+    return room->Extend(room_, kCopies * bytes, {member.op->client, member.op->number},
+                        /*others_first=*/false);
+  });
 }
 
 void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> moved,

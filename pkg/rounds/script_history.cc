@@ -41,10 +41,11 @@ routing::ScriptPlan ScriptHistory::Plan(routing::ShardOp& op) const {
                                         : routing::ScriptPlan::kGuarded;
 }
 
-void ScriptHistory::NoteStayed(const routing::ShardOp& op) {
+void ScriptHistory::NoteStayed(const routing::ShardOp& op, bool in_its_slots) {
   if (op.script_id == 0) return;
   MakeRoom();
   uint32_t& stays = stays_[op.script_id];
+  if (!in_its_slots) stays = kStrayed;
   if (stays < kCallsForTrust) ++stays;
 }
 

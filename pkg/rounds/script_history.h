@@ -14,13 +14,13 @@ namespace kdb::rounds {
 // Not thread-safe. When it is full it forgets everything, which only costs time.
 class ScriptHistory {
  public:
-  // A script is trusted once this many calls have stayed in their group, and none has left it.
+  // A script is trusted once this many calls have stayed in their slots, and none has left them.
   static constexpr uint32_t kCallsForTrust = 100;
   static constexpr size_t kMaxEntries = 4096;
 
   // Also sets the op's `script_id`.
   routing::ScriptPlan Plan(routing::ShardOp& op) const;
-  void NoteStayed(const routing::ShardOp& op);
+  void NoteStayed(const routing::ShardOp& op, bool in_its_slots);
   // The op has needed a slot of another group that it does not name.
   void NoteStrayed(const routing::ShardOp& op);
 

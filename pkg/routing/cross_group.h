@@ -39,8 +39,8 @@ class CrossGroup {
 
   // The router asks only if several groups have slots.
   virtual ScriptPlan PlanScript(ShardOp& op) = 0;
-  // A guarded op has stayed in its group.
-  virtual void NoteStayed(const ShardOp& op) = 0;
+  // A guarded op has run at its group. `in_its_slots`: it has used no slot that it does not name.
+  virtual void NoteStayed(const ShardOp& op, bool in_its_slots) = 0;
 
   // A read keeps meeting loans at group `gid`. It gets the slots next.
   virtual void Claim(const ShardOp& read, uint64_t gid, std::span<const shard::Slot> slots) = 0;

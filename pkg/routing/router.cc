@@ -16,7 +16,6 @@ constexpr auto kPublishInterval = std::chrono::milliseconds(250);
 
 // A key in another slot of the same group counts, too: an earlier command on it may be refused.
 bool StayedInItsSlots(const ShardOp& op, const wire::Result& result) {
-  if (result.reply.starts_with('-')) return false;
   if (result.script_keys.empty()) return true;  // the group is of an earlier release
   const redis::ScriptKeys used = redis::DecodeScriptKeys(result.script_keys);
   auto is_named = [&op](std::string_view key) {
@@ -218,8 +217,8 @@ void Router::NoteReply(const ShardOp& op, const wire::Result& result) {
 
 void Router::OnReply(OpPtr op, const wire::Result& result) {
   NoteReply(*op, result);
-  if (op->guards && cross_group_ != nullptr && StayedInItsSlots(*op, result)) {
-    cross_group_->NoteStayed(*op);
+  if (op->guards && cross_group_ != nullptr && !result.reply.starts_with('-')) {
+    cross_group_->NoteStayed(*op, StayedInItsSlots(*op, result));
   }
   LeaveGroup(*op);
   if (op->partly_executed() && result.reply.starts_with('-')) {

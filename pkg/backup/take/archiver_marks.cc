@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/take/archiver.h"
 #include "pkg/backup/time_text.h"
