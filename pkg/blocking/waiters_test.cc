@@ -239,6 +239,13 @@ TEST_F(WaitersTest, APopThatCannotBlockIsOneOpUnlessTheGroupsRefuseThat) {
   EXPECT_EQ(replies_[1], kNull);
 }
 
+TEST_F(WaitersTest, ABlockingPopWhoseRoundFailsGoesOnKeyByKey) {
+  Block(1, "blpop a b 0");
+  EXPECT_THAT(Sent(), ElementsAre("blpop a b 0"));
+  Answer("-ERR nothing was executed: the clocks differ\r\n");
+  EXPECT_THAT(Sent(), ElementsAre("blpop a 0"));
+}
+
 TEST_F(WaitersTest, AKeyThatBecomesAnotherTypeIsPassedOver) {
   Sleep(1, "blpop a q 0");
   Signal("q");

@@ -100,8 +100,12 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
   const bool apart = redis::PopsKeysApart(request.command());
   const bool other_type = waiter->found_empty && reply.starts_with("-WRONGTYPE") &&
                           (apart || request.command().pop == redis::Pop::kStream);
-  // Groups that are still being upgraded run no op together.
-  if (keys > 1 && (other_type || (apart && reply.starts_with("-CROSSSLOT")))) {
+  // Groups that are still being upgraded run no op together. A move can also make a round of a
+  // blocking pop's try, and that fails if the groups' clocks differ.
+  const bool refused =
+      reply.starts_with("-CROSSSLOT") ||
+      (!TriesAllKeysAtOnce(request.command()) && reply.starts_with("-ERR nothing was executed"));
+  if (keys > 1 && (other_type || (apart && refused))) {
     attempt->key_by_key = true;
     return Send(*waiter);
   }
