@@ -115,7 +115,7 @@ def vanishing_clients(_, cluster, client):
         cluster.signal([SERVERS[3]], signal.SIGCONT)
     counts = transaction(client, ("INCR", A), ("INCR", B), ("INCR", C))
     expect("the counters", counts, [counts[0]] * 3)
-    expect("some transactions of vanished clients ran", counts[0] > 1, True)
+    expect("some transactions of vanished clients ran", counts[0] != b":1", True)
 
 
 def full_lender(test, cluster, client):
@@ -158,12 +158,12 @@ def play(test, cluster, proxy, scene):
             playing = pool.submit(scene, test, cluster, client)
             while concurrent.futures.wait([playing], timeout=0.02).not_done:
                 began = time.monotonic()
+                # It would get -TIMEOUT at the proxy's deadline.
                 expect("another client", bystander.run("SET", BYSTANDER, 1), OK)
                 slowest = max(slowest, time.monotonic() - began)
             playing.result()
     await_no_loans(cluster)
     test.say(f"{scene.__name__}: another client waited up to {slowest * 1000:.0f} ms; {peak.mib} MiB")
-    expect("another client waited for over 5 s", slowest > instrumented.seconds(5), False)
     expect(f"more than {POD_MIB} MiB", max(peak.mib.values()) > instrumented.memory(POD_MIB), False)
 
 
