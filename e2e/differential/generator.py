@@ -369,9 +369,8 @@ def channel(_):
     return [b"channel"]
 
 
-# Their replies are the same bytes, also as elements of EXEC's.
-IN_TRANSACTIONS = ("copy", "lcs", "msetnx", "rename", "renamenx", "bitop", "del", "incr", "lmove", "mget", "mset", "rpush", "smove",
-                   "zunionstore")
+# Their replies are the same bytes, also as elements of EXEC's. MSET is missing: we refuse an odd one when it is queued.
+IN_TRANSACTIONS = ("copy", "lcs", "msetnx", "rename", "renamenx", "bitop", "del", "incr", "lmove", "mget", "rpush", "smove", "zunionstore")
 
 G = Generator
 ROWS = {
