@@ -1,4 +1,4 @@
-// What coordinators count; shared by those of one process.
+// Counts rounds. All coordinators of one process share these metrics.
 #pragma once
 
 #include "pkg/obs/metrics.h"

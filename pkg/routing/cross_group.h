@@ -1,4 +1,4 @@
-// What a router needs from the class that runs ops across shard groups (pkg/rounds).
+// A router uses this interface to hand ops across shard groups to pkg/rounds.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ enum class ScriptPlan : uint8_t {
   kBorrows,  // straight to a round
 };
 
-// What a router knows about a group.
+// Holds a group's leader, level and log time, as far as the router knows them.
 struct GroupView {
   bool has_leader = false;
   bool level_known = false;

@@ -67,7 +67,7 @@ struct Parcel {
   std::string_view records = {};  // as ChangesBuilder encodes them; a deletion means "absent"
 };
 
-// What a committed run has done to one lender's slots. Proxies pass it on as bytes.
+// Holds a committed run's changes to one lender's slots. Proxies pass it on as bytes.
 struct Outcome {
   LoanId id;
   uint64_t rev = 0;  // the lender's rev and log time become at least these

@@ -29,7 +29,7 @@ struct Decision {
   std::vector<uint64_t> lenders;  // ascending
 };
 
-// What a group has lent and decided at one moment.
+// Lists a group's loans and decisions at one moment.
 struct LoanBook {
   std::map<wire::LoanId, Loan> loans;
   std::map<wire::LoanId, Decision> decisions;

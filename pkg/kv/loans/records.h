@@ -1,4 +1,4 @@
-// What lenders and homes need to know about the records that pass between them.
+// Checks and accounts for the records that pass between lenders and homes.
 #pragma once
 
 #include <string_view>

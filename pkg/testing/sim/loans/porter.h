@@ -20,7 +20,7 @@ struct Shelf {
   Words ListingOf(const std::string& key) const;
 };
 
-// What all porters share.
+// All porters share this state.
 struct Stock {
   enum Type : uint8_t { kLists, kSets, kSortedSets };
   // With small pages, a loan brings only the edges of a collection of this size.

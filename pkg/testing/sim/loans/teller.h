@@ -12,7 +12,7 @@
 
 namespace kdb::sim {
 
-// What all tellers share.
+// All tellers share this state.
 struct Accounts {
   static constexpr size_t kCount = 6;
 
