@@ -1,0 +1,123 @@
+// For tests: waiters whose tries the test answers.
+#pragma once
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+
+#include "pkg/blocking/waiters.h"
+#include "pkg/redis/databases.h"
+#include "pkg/redis/stream_read.h"
+#include "pkg/redis/words.h"
+#include "pkg/testing/manual.h"
+
+namespace kdb::blocking {
+
+inline constexpr char kNull[] = "*-1\r\n";
+inline constexpr char kJob[] = "*2\r\n$1\r\nq\r\n$3\r\njob\r\n";
+
+// It plays the shard groups and the uplink. The key "far" has another owner than all others.
+class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
+ protected:
+  explicit WaitersTest(bool transactions = false)
+      : waiters_({*this, *this, 0, executor_, clock_, metrics_,
+                  transactions ? Transactions() : nullptr}) {}
+
+  void Block(uint64_t client, std::string_view line) {
+    const std::vector<std::string_view> args = redis::Words(line);
+    waiters_.Block(
+        client,
+        std::make_shared<Request>(*redis::FindCommand(args[0]), args, resp::Version::kResp2),
+        [this, client](std::string reply, Clock::Duration) {
+          replies_[client] = std::move(reply);
+        });
+  }
+  // Blocks, and finds the keys empty before and after they are registered.
+  void Sleep(uint64_t client, std::string_view line) {
+    Block(client, line);
+    AnswerAll(kNull);
+    Confirm();
+    AnswerAll(kNull);
+  }
+
+  std::vector<std::string> Sent() const {
+    std::vector<std::string> lines;
+    lines.reserve(sent_.size());
+    for (const auto& [line, done] : sent_) lines.push_back(line);
+    return lines;
+  }
+  void Answer(const std::string& reply) {
+    ASSERT_FALSE(sent_.empty());
+    routing::ReplyDone done = std::move(sent_.front().second);
+    sent_.pop_front();
+    done(reply);
+    executor_.RunReady();
+  }
+  void AnswerNewest(const std::string& reply) {
+    ASSERT_FALSE(sent_.empty());
+    std::rotate(sent_.begin(), sent_.end() - 1, sent_.end());
+    Answer(reply);
+  }
+  void AnswerAll(const std::string& reply) {
+    for (int most = 100; most > 0 && !sent_.empty(); --most) Answer(reply);
+  }
+
+  void Happen(pubsub::Happening happening) {
+    waiters_.Deliver({std::move(happening)});
+    executor_.RunReady();
+  }
+  void Confirm() {
+    for (const pubsub::Ticket& ticket : std::exchange(tickets_, {}))
+      Happen(pubsub::Outcome{.ticket = ticket});
+  }
+  void Signal(std::string_view key, redis::Awaited type = redis::Awaited::kList) {
+    auto message = std::make_shared<pubsubpb::Message>();
+    message->set_kind(pubsubpb::SIGNAL);
+    message->set_channel(redis::SignalName(0, key, type));
+    Happen(pubsub::MessageRef(message));
+  }
+  void Pass(Clock::Duration time) {
+    clock_.now += time;
+    for (size_t timers = executor_.timers(); timers > 0; --timers) executor_.FireTimer();
+  }
+
+  testing::ManualClock clock_;
+  testing::ManualExecutor executor_;
+  obs::Registry metrics_;
+  std::deque<std::pair<std::string, routing::ReplyDone>> sent_;
+  std::vector<pubsub::Ticket> tickets_;
+  int interests_ = 0;
+  std::map<uint64_t, std::string> replies_;
+  Waiters waiters_;
+
+ private:
+  // A transaction shows as its commands, with semicolons between them.
+  SubmitTransaction Transactions() {
+    return [this](const std::vector<routing::QueuedCommand>& commands, routing::ClientMode,
+                  routing::ClientOrder&, routing::ReplyDone done) {
+      std::string line;
+      for (const routing::QueuedCommand& queued : commands) {
+        for (size_t i = 0; i < queued.args.size(); ++i) {
+          line.append(i > 0 ? " " : line.empty() ? "" : "; ").append(queued.args[i]);
+        }
+      }
+      sent_.emplace_back(line, std::move(done));
+    };
+  }
+  void Submit(const redis::Command&, const std::vector<std::string_view>& args, routing::ClientMode,
+              routing::ClientOrder&, routing::ReplyDone done) override {
+    std::string line;
+    for (const std::string_view arg : args) line.append(line.empty() ? "" : " ").append(arg);
+    sent_.emplace_back(line, std::move(done));
+  }
+  uint64_t OwnerOf(shard::Slot slot) const override { return slot == shard::SlotOf("far") ? 2 : 1; }
+  void Subscribe(const pubsub::Ticket& ticket, pubsub::Changes changes) override {
+    for (const pubsub::Change& change : *changes) interests_ += change.more ? 1 : -1;
+    if (ticket.client != 0) tickets_.push_back(ticket);
+  }
+  void Submit(const pubsub::Ticket&, uint64_t, pubsubpb::Request) override { ADD_FAILURE(); }
+};
+
+}  // namespace kdb::blocking
