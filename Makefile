@@ -34,12 +34,14 @@ deps: build-deps  ## also those of tests, lint and benchmarks; servers among the
 core-test-deps: build-deps
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-8.8 redis-server=8.8 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/valkey-9.1 valkey-server=9.1 || [ $$? -eq 77 ]; fi
 
 client-test-deps: core-test-deps
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/client_packages.txt; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/seaweedfs seaweedfs=4.18 || [ $$? -eq 77 ]; fi
 
-test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba Redis 7.4 and SeaweedFS
+test-deps: deps client-test-deps  ## everything: also pip, npm, Maven, Sidekiq, PHP, and with micromamba newer Redis, Valkey and SeaweedFS
 
 # What a preset's build directory takes its name from: build/release, build/asan, ...
 define build_preset

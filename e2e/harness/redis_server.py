@@ -26,16 +26,29 @@ def redis_7_0():
 
 
 def redis_7_4():
-    program = pathlib.Path(__file__).resolve().parents[2] / "build/tools/redis-7.4/bin/redis-server"
+    return _installed("redis", "7.4")
+
+
+def redis_8():
+    return _installed("redis", "8.8")
+
+
+def valkey_9():
+    return _installed("valkey", "9.1")
+
+
+def _installed(name, version):
+    """Returns a program that make has installed from conda-forge."""
+    program = pathlib.Path(__file__).resolve().parents[2] / f"build/tools/{name}-{version}/bin/{name}-server"
     if not program.exists():
-        raise missing("Redis 7.4")
-    return _with_version(program, "7.4")
+        raise missing(f"{name.capitalize()} {version}")
+    return _with_version(program, version)
 
 
 def _with_version(program, wanted):
     version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
     if f"v={wanted}." not in version:
-        raise Failure(f"the reference is redis-server {wanted}.x, not {version.strip()}")
+        raise Failure(f"the reference is {program.name} {wanted}.x, not {version.strip()}")
     return program
 
 
