@@ -6,6 +6,7 @@
 
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
 #include "pkg/datadir/quarantine.h"
 
 namespace kdb::datadir {
@@ -17,6 +18,7 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileSystem& f
   KDB_RETURN_IF_ERROR(CreateDirs(fs, directory->path_));
   KDB_ASSIGN_OR_RETURN(directory->lock_, fs.Lock(directory->path_ + "/LOCK"));
   KDB_ASSIGN_OR_RETURN(Identity identity, LoadIdentity(fs, directory->path_, kind, random));
+  KDB_ASSIGN_OR_RETURN(directory->abandoned_, IsAbandoned(fs, directory->path_));
   absl::Status quarantined = CheckNotQuarantined(fs, directory->path_);
   MutexLock lock(directory->mu_);
   directory->identity_ = std::move(identity);
@@ -52,6 +54,12 @@ absl::Status DataDirectory::EnterQuarantine(const absl::Status& damage) {
   MutexLock lock(mu_);
   quarantined_ = quarantined;
   return quarantined;
+}
+
+absl::Status DataDirectory::Abandon() {
+  KDB_RETURN_IF_ERROR(datadir::Abandon(fs_, path_));
+  abandoned_ = true;
+  return absl::OkStatus();
 }
 
 }  // namespace kdb::datadir

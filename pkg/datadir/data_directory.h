@@ -1,6 +1,7 @@
 // A server's data directory, held for this process alone.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -10,7 +11,7 @@
 
 namespace kdb::datadir {
 
-// Thread-safe, but for AcceptBirth and EnterQuarantine: one call at a time while either writes.
+// Thread-safe, but only one call of AcceptBirth, EnterQuarantine or Abandon may write at a time.
 class DataDirectory {
  public:
   // Creates what is missing. FAILED_PRECONDITION: another process has it, or it belongs to another
@@ -29,12 +30,17 @@ class DataDirectory {
   // durable.
   absl::Status EnterQuarantine(const absl::Status& damage);
 
+  // Whether the directory is fenced, durably (abandoned.h).
+  bool abandoned() const { return abandoned_; }
+  absl::Status Abandon();
+
  private:
   DataDirectory(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
 
   FileSystem& fs_;
   const std::string path_;
   std::unique_ptr<FileLock> lock_;
+  std::atomic<bool> abandoned_ = false;
 
   mutable Mutex mu_;
   Identity identity_ ABSL_GUARDED_BY(mu_);

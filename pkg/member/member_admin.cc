@@ -5,6 +5,7 @@
 
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
 #include "pkg/member/group_view.h"
 #include "pkg/member/member_plan.h"
 #include "pkg/rpc/channel.h"
@@ -49,6 +50,16 @@ void FillTrouble(Replica& replica, shardpb::StatusReply* reply) {
   }
   reply->set_trouble_code(replica.Ready().ok() ? shardpb::StatusReply::OTHER
                                                : shardpb::StatusReply::NOT_READY);
+}
+
+// The advice of a quarantine is left out, because this member can no longer be replaced.
+void FillAbandoned(const datadir::DataDirectory& directory, shardpb::StatusReply* reply) {
+  const bool damaged = !directory.Quarantined().ok();
+  reply->set_role("abandoned");
+  reply->set_trouble(datadir::AbandonedAdvice(directory.path()) +
+                     (damaged ? ". Its data is damaged, so the rescue does not use it" : ""));
+  reply->set_trouble_code(damaged ? shardpb::StatusReply::QUARANTINED
+                                  : shardpb::StatusReply::NOT_READY);
 }
 
 // One that is missing is the keeper's to refuse.
@@ -162,6 +173,7 @@ grpc::ServerUnaryReactor* MemberAdmin::Status(grpc::CallbackServerContext* conte
     FillRaft(member->replica().RaftStatus(), reply);
     FillStatus(*member, reply);
   }
+  if (directory_.abandoned()) FillAbandoned(directory_, reply);
   return Answer(context, absl::OkStatus());
 }
 

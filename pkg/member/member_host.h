@@ -1,5 +1,5 @@
 // The member that a server runs on its data directory: started at its birth, started anew to
-// install a snapshot, stopped for good by damage.
+// install a snapshot or to be fenced, stopped for good by damage.
 #pragma once
 
 #include <atomic>
@@ -83,6 +83,13 @@ class MemberHost {
       if (absl::Status started = Start(); !started.ok()) Fail(started);
     });
   }
+  // Fences the directory (datadir/abandoned.h), and restarts a member that runs. Safe to repeat.
+  // Returns at once, and `done` runs on the host's thread. An error also ends the process if a
+  // member ran.
+  void Fence(absl::AnyInvocable<void(absl::Status)> done) {
+    strand_->Post(
+        [this, done = std::move(done)]() mutable { done(closed_ ? Stopping() : FenceOnce()); });
+  }
   // The member must not go on. Damage puts the directory in quarantine and stops the member behind
   // what is under way: the server stays. Anything else ends the process. From any thread.
   void Fail(const absl::Status& why) {
@@ -130,6 +137,20 @@ class MemberHost {
       parts_.end(started);
     }
     return started;
+  }
+  // The member stops first, so it acknowledges nothing once the fence is on the disk.
+  absl::Status FenceOnce() {
+    if (directory().abandoned()) return absl::OkStatus();
+    const bool ran = member_ != nullptr;
+    Take().reset();
+    absl::Status fenced = WithContext("fencing the member", directory().Abandon());
+    if (!ran) return fenced;
+    if (!fenced.ok()) {
+      parts_.end(fenced);
+    } else if (absl::Status started = Start(); !started.ok()) {
+      Fail(started);
+    }
+    return fenced;
   }
   // Damage that the start meets puts the directory in quarantine.
   absl::Status StartOnce() {

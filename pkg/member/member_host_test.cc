@@ -62,6 +62,11 @@ class MemberHostTest : public ::testing::Test {
     member.set_uuid(directory_->identity().uuid);
     return certificate;
   }
+  absl::Status Fence() {
+    std::promise<absl::Status> result;
+    host_->Fence([&result](const absl::Status& fenced) { result.set_value(fenced); });
+    return result.get_future().get();
+  }
   // Returns when what was asked for before has happened.
   void Settle() { host_->StartIfBorn().IgnoreError(); }
 
@@ -211,6 +216,43 @@ TEST_F(MemberHostTest, NothingStartsOnceItIsClosed) {
   EXPECT_TRUE(absl::IsUnavailable(host_->StartIfBorn()));
   EXPECT_EQ(starts_, 1);
   member.reset();
+}
+
+TEST_F(MemberHostTest, AFenceIsWrittenBetweenTheStopAndTheNextStart) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  stopping_ = [this] { EXPECT_FALSE(directory_->abandoned()); };
+  starting_ = [this] { EXPECT_TRUE(directory_->abandoned()); };
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(Fence().ok());
+  EXPECT_EQ(starts_, 2);
+  stopping_ = nullptr;
+  host_.reset();
+  directory_.reset();
+  fs_.Crash();
+  Open();
+  EXPECT_TRUE(directory_->abandoned());
+}
+
+TEST_F(MemberHostTest, AQuarantinedDirectoryIsFencedAndStartsNoMember) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  host_->Fail(DamageError("a bad block"));
+  EXPECT_TRUE(Fence().ok());
+  EXPECT_TRUE(directory_->abandoned());
+  EXPECT_EQ(running_, 0);
+}
+
+TEST_F(MemberHostTest, AFenceNeedsNoRoomOnTheDisk) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  const FileSystem::Space space = fs_.DiskSpace("/data").value();
+  fs_.SetCapacity(space.total_bytes - space.available_bytes);
+  EXPECT_TRUE(Fence().ok());
+}
+
+TEST_F(MemberHostTest, AFenceThatIsNotDurableEndsTheProcess) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  fs_.faults().Fail(FsOp::kSync, "abandoned", 0, absl::DataLossError("EIO"));
+  EXPECT_THAT(Fence().ToString(), HasSubstr("fencing the member"));
+  EXPECT_FALSE(end_.ok());
+  EXPECT_EQ(running_, 0);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
 #include "pkg/obs/stop_log.h"
 
 namespace kdb::member {
@@ -87,6 +88,9 @@ void MemberServer::Stop() {
 }
 
 absl::Status MemberServer::Ready() const {
+  if (directory_->abandoned()) {
+    return absl::UnavailableError(datadir::AbandonedAdvice(directory_->path()));
+  }
   KDB_RETURN_IF_ERROR(directory_->Quarantined());
   if (auto member = host_.Use()) return member->replica().Ready();
   const datadir::Identity identity = directory_->identity();
@@ -97,6 +101,7 @@ absl::Status MemberServer::Ready() const {
 }
 
 absl::Status MemberServer::Started() const {
+  if (directory_->abandoned()) return absl::OkStatus();
   if (!directory_->identity().birth || !directory_->Quarantined().ok()) return absl::OkStatus();
   if (auto member = host_.Use()) return member->replica().Started();
   return absl::UnavailableError("the member is starting");

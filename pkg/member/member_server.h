@@ -43,7 +43,7 @@ class MemberServer {
   // As the probes answer. OK: a voter that knows its leader and has applied nearly all that is
   // committed. Else why not.
   absl::Status Ready() const;
-  // OK: what was committed when the server started is applied, or no member runs here.
+  // OK: what was committed when the server started is applied, or no member serves here.
   absl::Status Started() const;
 
  protected:

@@ -4,6 +4,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
 
 namespace kdb::member {
 
@@ -24,9 +25,10 @@ Replica::Replica(const catalog::BirthCertificate& birth, raft::NodeId self,
 
 Replica::~Replica() { KDB_CHECK(node_ == nullptr); }
 
-absl::Status Replica::StartNode(const raftnode::Options& options,
-                                const catalog::BirthCertificate& birth,
+absl::Status Replica::StartNode(raftnode::Options options, const catalog::BirthCertificate& birth,
                                 raftnode::StateMachine& machine) {
+  KDB_ASSIGN_OR_RETURN(fenced_, datadir::IsAbandoned(env_.fs, options.paths.dir));
+  options.fenced = fenced_;
   group_.Connect(env_.transport);
   KDB_ASSIGN_OR_RETURN(
       node_, raftnode::RaftNode::Start(options, group_.self(), raftnode::BirthMembership(birth),
@@ -70,7 +72,8 @@ void Replica::OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader
 void Replica::OnDisk(const raftnode::DiskStatus& disk) {
   group_.SetDisk(disk);
   hash_check_.SetRoom(disk.level == raftnode::DiskLevel::kRoom);
-  env_.on_disk(disk.level);
+  // A full disk drops checkpoints. A fenced member needs no room, and a rescue may be reading one.
+  if (!fenced_) env_.on_disk(disk.level);
 }
 
 void Replica::OnTornTail(uint64_t bytes) {

@@ -52,6 +52,8 @@ class Replica : protected raftnode::Observer {
 
   raftnode::RaftNode& node() { return *node_; }
   GroupView& group() { return group_; }
+  // It started on an abandoned directory, so it takes no part in its group.
+  bool fenced() const { return fenced_; }
 
   raft::RaftStatus RaftStatus() const { return node_->Status(); }
   // UNAVAILABLE, with how far it has come, until what was committed when the replica started is
@@ -73,7 +75,7 @@ class Replica : protected raftnode::Observer {
 
   // With the errors of RaftNode::Start. `group_` knows the members by then. The observer is called
   // from now on, also before this returns.
-  absl::Status StartNode(const raftnode::Options& options, const catalog::BirthCertificate& birth,
+  absl::Status StartNode(raftnode::Options options, const catalog::BirthCertificate& birth,
                          raftnode::StateMachine& machine);
   // Every derived destructor calls it, before what the observer and callbacks use is gone.
   void StopNode();
@@ -113,6 +115,7 @@ class Replica : protected raftnode::Observer {
   }
 
   const uint64_t ready_lag_;
+  bool fenced_ = false;  // set before the node starts
   std::unique_ptr<raftnode::RaftNode> node_;
   std::unique_ptr<Periodic> look_;
 };

@@ -8,6 +8,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/mutant.h"
 
 namespace kdb::raftnode {
 namespace {
@@ -101,6 +102,11 @@ void Driver::Start() {
 raft::RaftStatus Driver::Status() const {
   MutexLock lock(status_mu_);
   return status_;
+}
+
+LogEnd Driver::End() const {
+  MutexLock lock(status_mu_);
+  return end_;
 }
 
 void Driver::PostEvent(Task event) {
@@ -253,6 +259,7 @@ void Driver::Refuse(Inbox inbox, const absl::Status& why) {
 }
 
 void Driver::Step(std::vector<raft::Message> messages) {
+  if (!TakesPart()) return;
   bool disk_full = troubles_.contains(Trouble::kLogDiskFull);
   for (raft::Message& m : messages) {
     if (m.wall_ms != 0) observer_.OnPeerClock(m.from, m.wall_ms);
@@ -343,6 +350,9 @@ void Driver::NoteLeadership() {
   observer_.OnLeadership(now.role, now.term, now.leader);
 }
 
+// The core starts as a follower, and only ticks and messages make it do anything but apply.
+bool Driver::TakesPart() const { return !options_.fenced || KDB_MUTANT(not_fenced); }
+
 void Driver::Tick() {
   if (failed_) return;
   Clock::Duration now = clock_.Monotonic();
@@ -364,8 +374,10 @@ void Driver::Tick() {
   }
   NotePersisted();
   NoteApplied();
-  raft_.Tick();
-  Found();
+  if (TakesPart()) {
+    raft_.Tick();
+    Found();
+  }
   CheckStall(now);
   CheckCordon(now);
   Cut(maintenance_.OnTick(now, applier_.spent()));
@@ -410,7 +422,7 @@ void Driver::CheckRoom() {
 }
 
 void Driver::Cut(raft::Index index) {
-  if (index == 0) return;
+  if (index == 0 || options_.fenced) return;
   cache_.CutPrefix(index);
   writer_.CutPrefix(index);
 }
@@ -458,8 +470,10 @@ void Driver::Publish() {
   // Clients of a full leader wait while it hands over: the next one may have room.
   const bool handing_over = status.transferee != raft::kNoNode;
   if (!handing_over && room_.Update(status)) observer_.OnDisk(room_.status());
+  const LogEnd end{cache_.LastIndex(), cache_.TermAt(cache_.LastIndex()).value_or(0)};
   MutexLock lock(status_mu_);
   status_ = std::move(status);
+  end_ = end;
 }
 
 }  // namespace kdb::raftnode

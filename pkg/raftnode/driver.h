@@ -64,6 +64,7 @@ class Driver final : private RoleEvents {
   void TellStateHash(const raft::StateHash& hash) { sender_.SetStateHash(hash); }
   void TellDigest(const raft::MemberDigest& digest) { sender_.SetDigest(digest); }
   raft::RaftStatus Status() const;
+  LogEnd End() const;
 
   void Start();
 
@@ -98,6 +99,7 @@ class Driver final : private RoleEvents {
   void NeedSnapshot(raft::Index index);
   void NoteLeadership();
 
+  bool TakesPart() const;
   void Tick();
   void Found();
   void NotePersisted();
@@ -163,6 +165,7 @@ class Driver final : private RoleEvents {
 
   mutable Mutex status_mu_;
   raft::RaftStatus status_ ABSL_GUARDED_BY(status_mu_);
+  LogEnd end_ ABSL_GUARDED_BY(status_mu_);
 };
 
 }  // namespace kdb::raftnode

@@ -1,5 +1,6 @@
 #include "pkg/raftnode/raft_node.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -31,6 +32,13 @@ absl::StatusOr<std::unique_ptr<wal::Wal>> OpenLog(const Options& options, FileSy
   KDB_ASSIGN_OR_RETURN(auto log, wal::Wal::Open(fs, paths.log(), wal, recovered));
   if (!wal.must_exist) KDB_RETURN_IF_ERROR(datadir::NoteLogCreated(fs, paths.dir));
   return log;
+}
+
+// Whether the state machine could flush all that a start applies.
+bool HasRoomToFlush(const Options& options, FileSystem& fs) {
+  const absl::StatusOr<FileSystem::Space> space = fs.DiskSpace(options.paths.log());
+  return space.ok() &&
+         space->available_bytes >= options.flush_log_bytes + options.disk.min_free_bytes;
 }
 
 class DrivenRaftNode final : public RaftNode {
@@ -106,6 +114,7 @@ class DrivenRaftNode final : public RaftNode {
   }
 
   raft::RaftStatus Status() const override { return driver_.Status(); }
+  LogEnd End() const override { return driver_.End(); }
 
  private:
   void AddProposal(Payload data, std::unique_ptr<ConfProposal> change,
@@ -137,6 +146,12 @@ absl::StatusOr<std::unique_ptr<RaftNode>> RaftNode::Start(
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<wal::Wal> log, OpenLog(options, fs, &recovered));
   KDB_ASSIGN_OR_RETURN(StartPoint start,
                        CheckStart(*log, recovered, machine.applied(), birth, options.paths.log()));
+  // A rescue needs a checkpoint, which flushes first and must have an entry. The rescue takes the
+  // rest from the log.
+  if (options.fenced && !HasRoomToFlush(options, fs)) {
+    raft::Index& commit = start.initial.hard_state.commit;
+    commit = std::min(commit, std::max<raft::Index>(start.initial.applied, 1));
+  }
   if (recovered.dropped_tail_bytes > 0) observer.OnTornTail(recovered.dropped_tail_bytes);
   return std::make_unique<DrivenRaftNode>(
       Driver::Parts{options, id, fs, executors, machine, transport, observer, clock, metrics},

@@ -51,6 +51,15 @@ struct Options {
   std::chrono::seconds flush_interval{120};
   std::chrono::milliseconds fsync_stall{1000};  // a sync that takes longer gives up leadership
   DiskLimits disk;                              // of the disk that the log is on
+  // The node applies what it knew to be committed, and its log can be read. It never votes,
+  // campaigns, acknowledges or cuts its log.
+  bool fenced = false;
+};
+
+// Names the last entry of a log, or of the snapshot before an empty one.
+struct LogEnd {
+  raft::Index index = 0;
+  raft::Term term = 0;
 };
 
 // Each runs one task at a time, as every Executor does: a role's state needs no lock, and a
@@ -175,14 +184,16 @@ class RaftNode {
   // 0: it may.
   virtual void Cordon(Clock::Duration ttl) = 0;
 
-  // For readers outside the group, such as backups. Reads entries of [lo, hi), which the state
-  // machine has applied, with the limit and the errors of wal::Wal::Read.
+  // For readers outside the group, such as backups. Reads entries of [lo, hi), with the limit and
+  // the errors of wal::Wal::Read. The state machine has applied them, unless the node is fenced.
   virtual void ReadLog(raft::Index lo, raft::Index hi, size_t max_bytes, EntriesDone done) = 0;
   // As LogBudget::Keep.
   virtual void KeepLog(uint64_t reader, std::optional<raft::Index> after) = 0;
 
   // A copy, at most one tick old.
   virtual raft::RaftStatus Status() const = 0;
+  // As old as Status.
+  virtual LogEnd End() const = 0;
 };
 
 }  // namespace kdb::raftnode

@@ -24,6 +24,7 @@ class IdleRaftNode : public raftnode::RaftNode {
   void ReadLog(raft::Index, raft::Index, size_t, raftnode::EntriesDone) override {}
   void KeepLog(uint64_t, std::optional<raft::Index>) override {}
   raft::RaftStatus Status() const override { return {}; }
+  raftnode::LogEnd End() const override { return {}; }
 };
 
 }  // namespace kdb::testing

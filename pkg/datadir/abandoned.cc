@@ -1,0 +1,34 @@
+#include "pkg/datadir/abandoned.h"
+
+#include <fmt/format.h>
+
+#include "pkg/base/status.h"
+
+namespace kdb::datadir {
+namespace {
+
+std::string FenceIn(const std::string& dir) { return dir + "/abandoned"; }
+
+}  // namespace
+
+// The file is empty, so a full disk still has room for it.
+absl::Status Abandon(FileSystem& fs, const std::string& dir) {
+  KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(FenceIn(dir), OpenMode::kCreateOrTruncate));
+  KDB_RETURN_IF_ERROR(file->Sync());
+  KDB_RETURN_IF_ERROR(file->Close());
+  return fs.SyncDir(dir);
+}
+
+absl::StatusOr<bool> IsAbandoned(FileSystem& fs, const std::string& dir) {
+  return fs.Exists(FenceIn(dir));
+}
+
+std::string AbandonedAdvice(const std::string& dir) {
+  return fmt::format(
+      "a rescue has abandoned this member's group, so it never votes or serves again. Keep this "
+      "server running until the rescue has ended: it may have the best copy. Then stop it, and "
+      "delete {} once you have checked the rescued data",
+      dir);
+}
+
+}  // namespace kdb::datadir
