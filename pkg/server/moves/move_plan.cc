@@ -4,6 +4,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "pkg/base/mutant.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::server {
 namespace {
@@ -81,6 +82,7 @@ std::optional<MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& at
   some = FirstGroup(facts, [&](shard::Slot slot, const SlotRecord& record) {
     // A restore imports slots that have no owner yet, and meta knows no move for them.
     if (facts.table.owner(slot).gid == 0) return false;
+    if (shard::IsBeingRescued(facts.table.catalog(), slot, record.move)) return false;
     // The catalog can show the slot as this group's before reads see that `own` is applied.
     return record.state == SlotState::kImporting && HasLeftMove(facts, slot, record.move) &&
            facts.table.owner(slot).epoch != record.move;
@@ -88,6 +90,8 @@ std::optional<MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& at
   if (!some.slots.empty()) {
     return MoveStep{.kind = MoveStep::Kind::kDrop, .move = some.move, .slots = some.slots};
   }
+  // These records may be the only ones left of a slot that went to a lost group.
+  if (facts.table.catalog().has_rescue() && !KDB_MUTANT(purge_during_rescue)) return std::nullopt;
   some = FirstGroup(facts, [&](shard::Slot slot, const SlotRecord& record) {
     if (record.state != SlotState::kMoved) return false;
     if (KDB_MUTANT(purge_before_own)) return true;
@@ -100,7 +104,7 @@ std::optional<MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& at
 std::optional<HandedOver> NextToAnnounce(const MoveFacts& facts) {
   HandedOver some = FirstGroup(facts, [&](shard::Slot slot, const SlotRecord& record) {
     return record.state == SlotState::kMoved && facts.acknowledged[slot] < record.move &&
-           !CatalogKnows(facts, slot);
+           !CatalogKnows(facts, slot) && !shard::IsAbandoned(facts.table.catalog(), record.peer);
   });
   if (some.slots.empty()) return std::nullopt;
   return some;

@@ -28,11 +28,11 @@ struct MoveFacts {
 // The next entry that needs no other group: one that ends a cancelled move, serves slots that an
 // abandoned attempt left frozen, or deletes data that is no longer needed. Slots in `attempted`
 // belong to the attempt under way. Moved slots are purged when their whole move is over, or at once
-// if `disk_short`.
+// if `disk_short`, but never during a rescue.
 std::optional<kv::MoveStep> NextStep(const MoveFacts& facts, const exec::SlotSet& attempted,
                                      bool disk_short);
 
-// Slots that were handed over, and whose target may not know it.
+// Slots that were handed over, and whose target may not know it. An abandoned one is not told.
 struct HandedOver {
   uint64_t move = 0;
   uint64_t to = 0;

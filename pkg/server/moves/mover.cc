@@ -6,6 +6,7 @@
 
 #include "pkg/base/shortage.h"
 #include "pkg/redis/table/internal_commands.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::server {
 namespace {
@@ -91,6 +92,7 @@ void Mover::FollowTerm(raft::Term term) {
   history_.clear();
   logging_ = false;
   step_failed_ = false;
+  announcement_.Renew();
   announcing_since_.reset();
   unannounced_.reset();
   frozen_since_.reset();
@@ -99,6 +101,7 @@ void Mover::FollowTerm(raft::Term term) {
 }
 
 void Mover::Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view) {
+  LeaveAbandonedTarget();
   for (const catalog::Move& move : table_->catalog().moves()) {
     if (attempt_ == nullptr || move.from() != parts_.gid || !move.cancelled()) continue;
     if (move.index() != attempt_->portion().move || move.to() != attempt_->portion().to) continue;
@@ -123,6 +126,18 @@ void Mover::Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view) {
   }
 }
 
+// The sender goes too, or it would keep repeating its ops. Work for another group starts again.
+void Mover::LeaveAbandonedTarget() {
+  const bool attempted = attempt_ != nullptr && IsAbandoned(attempt_->portion().to);
+  const bool announced = unannounced_ && IsAbandoned(unannounced_->second);
+  if (!attempted && !announced) return;
+  if (attempt_ != nullptr) EndAttempt(Obstacle{});
+  announcement_.Renew();
+  announcing_since_.reset();
+  frozen_since_.reset();
+  RetireSender();
+}
+
 void Mover::LogStep(const kv::MoveStep& step) {
   logging_ = true;
   log_.Log(step, in_term_.Guard([this, step](const absl::StatusOr<raft::Index>& index) {
@@ -144,12 +159,14 @@ void Mover::Announce(HandedOver handed_over) {
                          .move = handed_over.move,
                          .rev = stats.rev,
                          .log_time_ms = stats.log_time_ms,
-                         .slots = handed_over.slots};
+                         .slots = handed_over.slots,
+                         .expired_until_ms = stats.hold.ExpiredUntil(stats.log_time_ms)};
   const uint64_t to = handed_over.to;
-  Sender().Send(to, own,
-                in_term_.Guard([this, handed_over = std::move(handed_over)](const auto& answer) {
-                  OnAnnounced(handed_over, answer.status());
-                }));
+  Sender().Send(
+      to, own,
+      announcement_.Guard([this, handed_over = std::move(handed_over)](const auto& answer) {
+        OnAnnounced(handed_over, answer.status());
+      }));
 }
 
 void Mover::OnAnnounced(const HandedOver& handed_over, const absl::Status& status) {
@@ -292,6 +309,8 @@ void Mover::FillProgress(const MoveId& id, metapb::MoveProgress& progress) {
   Obstacle obstacle = attempted && attempt_->exported() ? Obstacle() : history.obstacle;
   if (parts_.source.state().stats().apply_level < kMoveLevel) {
     obstacle = ObstacleAtTarget(parts_.gid, absl::UnimplementedError(""));
+  } else if (IsAbandoned(id.second)) {
+    obstacle = {metapb::MoveProgress::TARGET, fmt::format("the rescue of group {}", id.second)};
   } else if (silence > kNoticeableSilence) {
     obstacle = ObstacleAtTarget(id.second, absl::UnavailableError(""));
   } else if (obstacle.text.empty() && !attempted && id != unannounced_ &&
@@ -310,6 +329,8 @@ routing::ImportSender& Mover::Sender() {
   }
   return *sender_;
 }
+
+bool Mover::IsAbandoned(uint64_t gid) const { return shard::IsAbandoned(table_->catalog(), gid); }
 
 // A session that does not hear of this expires by itself.
 void Mover::RetireSender() {

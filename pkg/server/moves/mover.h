@@ -66,6 +66,7 @@ class Mover {
   void Look();
   void FollowTerm(raft::Term term);
   void Act(const MoveFacts& facts, const kv::ShardState::SlotsView& view);
+  void LeaveAbandonedTarget();
   void LogStep(const kv::MoveStep& step);
   void Announce(HandedOver handed_over);
   void OnAnnounced(const HandedOver& handed_over, const absl::Status& status);
@@ -77,6 +78,7 @@ class Mover {
   void Report(const MoveFacts& facts, const kv::AllCounts& counts);
   void FillProgress(const MoveId& id, metapb::MoveProgress& progress);
   routing::ImportSender& Sender();
+  bool IsAbandoned(uint64_t gid) const;
   void RetireSender();
   void StopNoting();
 
@@ -96,6 +98,7 @@ class Mover {
   std::map<MoveId, History> history_;
   bool logging_ = false;      // a step outside an attempt
   bool step_failed_ = false;  // the last of those was not applied
+  Lifetime announcement_;
   std::optional<Clock::Duration> announcing_since_;
   std::optional<MoveId> unannounced_;  // its slots are handed over, and nobody serves them yet
   std::optional<Clock::Duration> frozen_since_;

@@ -215,6 +215,16 @@ class MoverTest : public ::testing::Test, private routing::ShardLinkFactory {
     for (catalog::Move& move : *catalog_.mutable_moves()) move.set_cancelled(true);
     Publish();
   }
+  // Begins a rescue of the group, whose members fence themselves.
+  void Abandon(uint64_t gid) {
+    group(gid).term = 0;
+    catalog_.add_abandoned(gid);
+    catalog_.mutable_rescue()->set_abandoned_at(catalog_.version() + 1);
+    for (catalog::Move& move : *catalog_.mutable_moves()) {
+      if (move.from() == gid || move.to() == gid) move.set_cancelled(true);
+    }
+    Publish();
+  }
   void Publish() {
     catalog_.set_version(catalog_.version() + 1);
     const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners_);
