@@ -12,6 +12,7 @@
 #include "pkg/base/shortage.h"
 #include "pkg/rounds/messenger.h"
 #include "pkg/routing/router.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::server {
 namespace {
@@ -72,6 +73,8 @@ Settler::Settler(Parts parts)
 Settler::~Settler() { metrics_.Show({}, 0); }
 
 void Settler::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
+  // No op for a newly abandoned group may be sent again, and no answer of it may be used.
+  if (table->catalog().abandoned_size() != table_->catalog().abandoned_size()) Reset();
   table_ = std::move(table);
   if (channel_ != nullptr) channel_->router.SetCatalog(table_);
 }
@@ -108,7 +111,7 @@ void Settler::StartPasses() {
   std::set<uint64_t> homes;
   std::set<uint64_t> lenders;
   for (const auto& [id, loan] : book_->loans) {
-    if (IsOld(loan)) homes.insert(id.home);
+    if (IsOld(loan) && !AwaitsRescue(id.home)) homes.insert(id.home);
   }
   for (const auto& [id, decision] : book_->decisions) {
     if (IsOld(decision)) lenders.insert(decision.lenders.begin(), decision.lenders.end());
@@ -117,6 +120,7 @@ void Settler::StartPasses() {
     if (asking_.insert(home).second) AskNext(BeforeAllOf(home));
   }
   for (const uint64_t lender : lenders) {
+    if (AwaitsRescue(lender)) continue;
     if (delivering_.insert(lender).second) DeliverNext(lender, BeforeAllOf(0));
   }
 }
@@ -209,6 +213,10 @@ void Settler::ForgetDelivered() {
 
 bool Settler::IsRetired(uint64_t gid) const {
   return std::ranges::binary_search(table_->catalog().retired(), gid);
+}
+
+bool Settler::AwaitsRescue(uint64_t gid) const {
+  return shard::IsAbandoned(table_->catalog(), gid) && !IsRetired(gid);
 }
 
 // Every look tries again, so only the first failure is a warning.

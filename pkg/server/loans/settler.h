@@ -92,6 +92,9 @@ class Settler {
     return now_ms_ - decision.since_ms >= kDecisionPatienceMs;
   }
   bool IsRetired(uint64_t gid) const;
+  // The group is abandoned and not retired yet. Its answers do not count: the rescue settles for
+  // it.
+  bool AwaitsRescue(uint64_t gid) const;
   // Whether the answer is kDone. Logs any other.
   bool Succeeded(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& answer);
   void OnReadError(const absl::Status& error);

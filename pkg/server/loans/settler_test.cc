@@ -142,6 +142,44 @@ TEST_F(SettlerTest, ARetiredLenderCountsAsDoneButAnUnknownOneDoesNot) {
   EXPECT_TRUE(BookOf(2).decisions.empty());
 }
 
+TEST_F(SettlerTest, AnAbandonedHomeIsNotAskedAndMeansAbortedOnlyOnceItIsRetired) {
+  Committed();
+  group(2).down = true;
+  loop_.RunFor(1500ms);  // the question is on its way
+  Abandon(2);
+  loop_.RunFor(1ms);
+  group(2).down = false;
+  const uint64_t entries = Entries();
+  loop_.RunFor(30s);
+  EXPECT_EQ(Entries(), entries);
+  EXPECT_EQ(ValueOf("a"), "");
+  Unlist(2, /*retired=*/true);
+  loop_.RunFor(200ms);
+  EXPECT_EQ(ValueOf("a"), "old");
+}
+
+// The rescue's copy of the lender may lack the return that its leader has acknowledged.
+TEST_F(SettlerTest, ADecisionStaysUntilItsAbandonedLenderIsRetired) {
+  Attempt attempt = Begin(3);
+  Lend(attempt, "a");
+  Lend(attempt, "b");
+  ASSERT_EQ(RunAtHome(attempt, "c"), wire::LoanCode::kDone);
+  group(1).down = true;
+  loop_.RunFor(3s);
+  ASSERT_EQ(ValueOf("b"), "new");
+  Abandon(2);
+  loop_.RunFor(50ms);
+  group(1).down = false;
+  const raft::Index index = group(2).state().applied().index;
+  loop_.RunFor(30s);
+  EXPECT_EQ(ValueOf("a"), "new");
+  EXPECT_EQ(group(2).state().applied().index, index);
+  EXPECT_EQ(BookOf(3).decisions.size(), 1);
+  Unlist(2, /*retired=*/true);
+  loop_.RunFor(300ms);
+  EXPECT_TRUE(BookOf(3).decisions.empty());
+}
+
 TEST_F(SettlerTest, ANewLeaderGoesOnAtAnyMoment) {
   for (auto lost_after = 1000ms; lost_after < 1110ms; lost_after += 3ms) {
     group(1).Run({"SET", "a", "old"});
