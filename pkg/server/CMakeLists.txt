@@ -1,1 +1,1 @@
-kdb_package(server PRECOMPILED network DEPS kdb_backup_proto kdb_hashcheck kdb_kv kdb_member kdb_obs kdb_pubsub kdb_rounds kdb_routing TEST_DEPS kdb_testing kdb_testing_disk kdb_testing_engine)
+kdb_package(server PRECOMPILED network DEPS kdb_backup_proto kdb_hashcheck kdb_kv kdb_member kdb_obs kdb_pubsub kdb_rescue_proto kdb_rounds kdb_routing TEST_DEPS kdb_testing kdb_testing_disk kdb_testing_engine)

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "pkg/rpc/channel.h"
+#include "pkg/server/copies/copy_source.h"
 #include "pkg/server/kv_replica.h"
 
 namespace kdb::server {
@@ -11,11 +12,14 @@ grpc::ServerUnaryReactor* AdminService::AcceptBirth(grpc::CallbackServerContext*
                                                     const shardpb::AcceptBirthRequest* request,
                                                     shardpb::AcceptBirthReply* reply) {
   absl::Status s = catalog_.CheckCluster(request->certificate().cluster_id());
+  if (s.ok()) s = CopySource::CheckBirth(catalog_.Get(), request->certificate());
   return s.ok() ? MemberAdmin::AcceptBirth(context, request, reply) : Answer(context, s);
 }
 
 void AdminService::FillStatus(member::GroupMember& member, shardpb::StatusReply* reply) const {
   reply->set_keys(ReplicaOf(member).ShardStats().keys);
+  reply->set_expiry_hold_left_ms(
+      ReplicaOf(member).ShardStats().hold.LeftMs(ReplicaOf(member).LogNowMs()));
   reply->set_bytes(member.EngineBytes());
   exec::SlotSet owned = ReplicaOf(member).owned();
   for (uint32_t slot = 0; slot < shard::kSlots; ++slot) {

@@ -115,7 +115,11 @@ void BackupSource::KeepLog(const backuppb::KeepLogRequest& request) {
 
 void BackupSource::ReadLog(const backuppb::ReadLogRequest& request,
                            Done<backuppb::ReadLogReply> done) {
-  const raft::Index last = std::min(request.last(), parts_.state.applied_index());
+  if (request.whole() && !parts_.fenced) {
+    return done(absl::FailedPreconditionError("this member is not fenced: its log may change"));
+  }
+  const raft::Index last = std::min(
+      request.last(), request.whole() ? parts_.node.End().index : parts_.state.applied_index());
   if (request.first() > last) return done(backuppb::ReadLogReply());
   auto answer =
       [done = std::move(done)](const absl::StatusOr<std::vector<raft::Entry>>& entries) mutable {

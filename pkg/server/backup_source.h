@@ -35,6 +35,7 @@ class BackupSource {
     raftnode::Executors executors;
     const Clock& clock;
     obs::Registry& metrics;
+    bool fenced = false;  // the node is
   };
   explicit BackupSource(const Parts& parts);
 

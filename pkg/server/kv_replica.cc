@@ -109,7 +109,7 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
   KDB_RETURN_IF_ERROR(StartNode(options_.raft, birth, *state_));
   proposer_.SetNode(&node(), state_.get());
   backups_ = std::make_unique<BackupSource>(BackupSource::Parts{
-      birth.gid(), node(), *state_, proposer_, env_.executors, env_.clock, env_.metrics});
+      birth.gid(), node(), *state_, proposer_, env_.executors, env_.clock, env_.metrics, fenced()});
   expiry_->Start();
   look_at_levels_ = std::make_unique<Periodic>(
       env_.executors.background, member::LevelWatch::kLookEvery, [this] { levels_->Look(); });
@@ -203,6 +203,11 @@ KvReplica::~KvReplica() {
   reads_.Revoke();
 }
 
+void KvReplica::FollowCatalog(const catalog::Catalog& catalog) {
+  cordon_.Follow(catalog);
+  imports_.Follow(catalog);
+}
+
 void KvReplica::Write(std::string_view batch, ReplyDone done) {
   absl::StatusOr<wire::BatchHeader> header = wire::DecodeBatchHeader(batch);
   if (!header.ok()) {
@@ -217,6 +222,8 @@ void KvReplica::Write(std::string_view batch, ReplyDone done) {
       throttled_.fetch_add(1, std::memory_order_relaxed) % one_in != 0) {
     return done(Payload(Refusal(batch, header->seq, absl::UnavailableError("a move catches up"))));
   }
+  std::string without_late_begins;
+  if (imports_.RefuseLateBegins(batch, &without_late_begins)) batch = without_late_begins;
   std::string without_growth;
   if (no_room_.load(std::memory_order_relaxed)) {
     const size_t refused = kv::RefuseGrowth(batch, env_.engine, &without_growth);

@@ -23,6 +23,7 @@
 #include "pkg/server/expiry.h"
 #include "pkg/server/log_time_watch.h"
 #include "pkg/server/logged_messages.h"
+#include "pkg/server/moves/import_gate.h"
 #include "pkg/server/moves/move_source.h"
 #include "pkg/server/proposer.h"
 #include "pkg/server/readers.h"
@@ -81,8 +82,8 @@ class KvReplica final : public member::Replica, public MoveSource {
 
   BackupSource& backups() { return *backups_; }
 
-  // What it says of this member's cordon is in force from now on.
-  void FollowCatalog(const catalog::Catalog& catalog) { cordon_.Follow(catalog); }
+  // Takes this member's cordon, and the moves that may still begin, from the catalog.
+  void FollowCatalog(const catalog::Catalog& catalog);
 
   bool leads() const { return leads_in_.load(std::memory_order_relaxed) != 0; }
   // Counts the large replies that are not sent yet.
@@ -157,6 +158,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   Readers readers_;
   Proposer proposer_;
   LogTimeWatch log_time_;
+  ImportGate imports_;
   std::unique_ptr<kv::LookupJournal> lookups_;
   std::unique_ptr<kv::ShardState> state_;
   std::unique_ptr<Expiry> expiry_;

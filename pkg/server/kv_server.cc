@@ -59,6 +59,11 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
       meta_(std::make_unique<rpc::MetaClient>(
           rpc::MetaClientOptions{.seeds = MetaServers(), .tls = options.listen.tls},
           Random(SystemSeed()))),
+      copies_service_({.directory = directory(),
+                       .host = host(),
+                       .env = env,
+                       .executor = *reporter_,
+                       .disk_warn_percent = options.member.raft.disk.warn_percent}),
       mover_(options.mover, env, options.listen.tls, [this] {
         if (reporter_->Backlog() == 0) urgent_reports_.Post([this] { Report(); });
       }) {
@@ -68,11 +73,12 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
 }
 
 absl::Status KvServer::Open() {
+  KDB_RETURN_IF_ERROR(copies_service_.FenceBeforeStart(catalog_.Get()));
   KDB_RETURN_IF_ERROR(ServeProbes());
   auto commands = [this](auto connection) { return commands_.Open(std::move(connection)); };
   auto pubsub = [this](auto connection) { return pubsub_.Open(std::move(connection)); };
   KDB_RETURN_IF_ERROR(
-      Listen({&admin_service_, &backup_service_},
+      Listen({&admin_service_, &backup_service_, &copies_service_},
              {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
   KDB_RETURN_IF_ERROR(StartIfBorn());
   StartMetaClients();
@@ -132,11 +138,12 @@ void KvServer::OnMemberStarted() {
   const auto member = host().Use();
   const catalog::BirthCertificate& birth = member->birth();
   KvReplica& replica = ReplicaOf(*member);
+  if (replica.fenced()) return;
+  catalog_.Adopt(birth.cluster_id());
   commands_.Attach(&replica, birth.cluster_id(), birth.gid());
   pubsub_.Attach({.cluster_id = birth.cluster_id(),
                   .gid = birth.gid(),
                   .leader_address = [&replica] { return replica.LeaderAddress(); }});
-  catalog_.Adopt(birth.cluster_id());
   mover_.Attach(replica, birth.gid());
   FollowCatalog();
 }
@@ -172,6 +179,7 @@ void KvServer::OnCatalog(const catalog::Catalog& catalog) {
 // The cached one, so that a member that starts while meta is down knows of its cordon.
 void KvServer::FollowCatalog() {
   const catalog::Catalog catalog = catalog_.Get();
+  copies_service_.FollowCatalog(catalog);
   if (const auto member = host().Use()) ReplicaOf(*member).FollowCatalog(catalog);
   mover_.SetCatalog(catalog);
 }

@@ -17,6 +17,7 @@
 #include "pkg/server/backup_service.h"
 #include "pkg/server/catalog_cache.h"
 #include "pkg/server/command_stream.h"
+#include "pkg/server/copies/copies_service.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/moves/mover_thread.h"
 
@@ -75,6 +76,7 @@ class KvServer final : public member::MemberServer {
   std::unique_ptr<rpc::MetaClient> meta_;
   const std::unique_ptr<Executor> reporter_ = NewThreadExecutor("report");
   GatedExecutor urgent_reports_{*reporter_};
+  CopiesService copies_service_;
   MoverThread mover_;
   std::unique_ptr<Periodic> report_;
   std::unique_ptr<rpc::CatalogWatcher> watcher_;

@@ -16,6 +16,7 @@
 #include "pkg/testing/engine/memory_engine.h"
 #include "pkg/testing/temporary_directory.h"
 #include "proto/meta.grpc.pb.h"
+#include "proto/rescue.grpc.pb.h"
 
 namespace kdb::server {
 namespace {
@@ -125,8 +126,9 @@ class KvServerTest : public ::testing::Test {
     address_ = fmt::format("127.0.0.1:{}", server_->port());
   }
 
-  // The only member of group 1.
-  void Bear() {
+  // Makes it the only member of group 1.
+  void Bear() { ASSERT_EQ(OfferBirth(), absl::OkStatus()); }
+  absl::Status OfferBirth() {
     catalog::BirthCertificate birth;
     birth.set_cluster_id("c1");
     birth.set_gid(1);
@@ -135,8 +137,58 @@ class KvServerTest : public ::testing::Test {
     member.set_id(1);
     member.set_address(address_);
     member.set_uuid(admin_.Identify({address_}, kClientPatience)[0]->uuid());
-    const auto born = admin_.AcceptBirth({address_}, birth, kClientPatience);
-    ASSERT_TRUE(born[0].ok()) << born[0].status();
+    return admin_.AcceptBirth({address_}, birth, kClientPatience)[0].status();
+  }
+  std::shared_ptr<grpc::Channel> Dial() const {
+    grpc::ChannelArguments arguments;
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+    return grpc::CreateCustomChannel(address_, grpc::InsecureChannelCredentials(), arguments);
+  }
+  rescuepb::ServerState Inspect() const {
+    grpc::ClientContext context;
+    rescuepb::ServerState state;
+    EXPECT_TRUE(rescuepb::Copies::NewStub(Dial())->Inspect(&context, {}, &state).ok());
+    return state;
+  }
+  absl::StatusOr<rescuepb::ServerState> Fence(const std::string& cluster_id, uint64_t gid) const {
+    rescuepb::FenceRequest request;
+    request.set_cluster_id(cluster_id);
+    request.set_gid(gid);
+    grpc::ClientContext context;
+    rescuepb::ServerState state;
+    const grpc::Status status = rescuepb::Copies::NewStub(Dial())->Fence(&context, request, &state);
+    if (!status.ok()) return rpc::FromGrpc(status);
+    return state;
+  }
+  // Returns the index of a new checkpoint.
+  uint64_t OpenCheckpoint() const {
+    backuppb::OpenCheckpointRequest request;
+    request.mutable_to()->set_cluster_id("c1");
+    request.mutable_to()->set_gid(1);
+    grpc::ClientContext context;
+    backuppb::OpenCheckpointReply reply;
+    const grpc::Status status =
+        backuppb::Source::NewStub(Dial())->OpenCheckpoint(&context, request, &reply);
+    EXPECT_TRUE(status.ok()) << status.error_message();
+    return reply.manifest().meta().index();
+  }
+  shardpb::StatusReply Status() const {
+    grpc::ClientContext context;
+    shardpb::StatusReply reply;
+    EXPECT_TRUE(shardpb::Admin::NewStub(Dial())->Status(&context, {}, &reply).ok());
+    return reply;
+  }
+  static catalog::Catalog AbandoningCatalog() {
+    catalog::Catalog catalog;
+    catalog.set_cluster_id("c1");
+    catalog.set_version(9);
+    catalog.add_abandoned(1);
+    return catalog;
+  }
+  void RestartWithCached(const catalog::Catalog& catalog) {
+    server_.reset();
+    CatalogCache(*fs_, datadir::Paths{dir_ / "kv"}.catalog(), obs::NullLogger()).Update(catalog);
+    Start(kNobody);
   }
   absl::Status OwnSlots() {
     shardpb::OwnSlotsRequest request;
@@ -171,7 +223,7 @@ class KvServerTest : public ::testing::Test {
                                  .open_engine =
                                      [this](const std::string&) {
                                        return std::make_unique<FullEngine>(
-                                           storage::NewMemoryEngine(), full_, damaged_);
+                                           storage::NewMemoryEngine(fs_.get()), full_, damaged_);
                                      },
                                  .on_fatal = [](const absl::Status& why) { ADD_FAILURE() << why; },
                                  .seed = SystemSeed()};
@@ -231,10 +283,66 @@ TEST_F(KvServerTest, AsksTheMetaServersThatItHeardOfBefore) {
   const FakeMeta meta(catalog);
   catalog.set_version(8);
   catalog.mutable_meta()->add_members()->set_address(meta.address());
-  server_.reset();
-  CatalogCache(*fs_, datadir::Paths{dir_ / "kv"}.catalog(), obs::NullLogger()).Update(catalog);
-  Start(kNobody);  // those were replaced
+  RestartWithCached(catalog);  // its seeds were replaced
   while (admin_.Query(address_, kClientPatience)->version() != 9) std::this_thread::yield();
+}
+
+TEST_F(KvServerTest, AFencedLeaderServesOnlyItsCopyAndSaysWhy) {
+  Bear();
+  while (!OwnSlots().ok()) std::this_thread::yield();
+  const rescuepb::ServerState state = Fence("c1", 1).value();
+  EXPECT_TRUE(state.fenced() && state.running() && !state.leads()) << state.DebugString();
+  EXPECT_GT(state.whole_until_ms(), 0);
+  EXPECT_EQ(metrics_.AddGauge("kdb_abandoned", "").Value(), 1);
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_EQ(Fence("c1", 1)->last_index(), state.last_index());
+    EXPECT_FALSE(OwnSlots().ok());
+    EXPECT_THAT(OpenCheckpoint(),
+                ::testing::AllOf(::testing::Gt(0), ::testing::Le(state.last_index())));
+    EXPECT_EQ(Status().role(), "abandoned");
+    EXPECT_THAT(Status().trouble(), HasSubstr("delete " + dir_ / "kv"));
+    EXPECT_THAT(server_->Ready().ToString(), HasSubstr("a rescue has abandoned"));
+    EXPECT_TRUE(server_->Started().ok());
+    Start(kNobody);
+  }
+}
+
+TEST_F(KvServerTest, AFenceForAnotherServerChangesNothing) {
+  EXPECT_TRUE(absl::IsUnavailable(Fence("c1", 1).status()));
+  EXPECT_EQ(Inspect().cluster_id(), "");
+  Bear();
+  EXPECT_TRUE(absl::IsUnavailable(Fence("c2", 1).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Fence("c1", 2).status()));
+  EXPECT_FALSE(Inspect().fenced());
+}
+
+TEST_F(KvServerTest, ACatalogOfMetaFencesIt) {
+  Bear();
+  const FakeMeta meta(AbandoningCatalog());
+  Start(meta.address());
+  while (!Inspect().fenced()) std::this_thread::yield();
+  EXPECT_FALSE(OwnSlots().ok());
+}
+
+TEST_F(KvServerTest, ACachedCatalogFencesItBeforeItStarts) {
+  Bear();
+  RestartWithCached(AbandoningCatalog());
+  EXPECT_TRUE(Inspect().fenced());
+}
+
+TEST_F(KvServerTest, AQuarantinedMemberIsFencedToo) {
+  damaged_ = true;
+  Bear();
+  while (!Inspect().quarantined()) std::this_thread::yield();
+  const rescuepb::ServerState state = Fence("c1", 1).value();
+  EXPECT_TRUE(state.fenced() && !state.running()) << state.DebugString();
+  EXPECT_EQ(Status().trouble_code(), shardpb::StatusReply::QUARANTINED);
+}
+
+TEST_F(KvServerTest, APassiveServerRefusesAnAbandonedGroup) {
+  RestartWithCached(AbandoningCatalog());
+  EXPECT_THAT(OfferBirth().ToString(), HasSubstr("a rescue has abandoned group 1"));
+  EXPECT_EQ(Status().role(), "passive");
 }
 
 }  // namespace
