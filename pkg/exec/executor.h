@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "pkg/base/siphash.h"
 #include "pkg/exec/keyspace/expiry_bounds.h"
+#include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/exec/log_calendar.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
@@ -105,6 +106,7 @@ struct Environment {
   // Memory for one op (budget.h). For a write it comes from the log entry. It has no default.
   size_t max_op_bytes;
   int64_t now_ms = 0;  // log time: what expires by it is hidden from readers and deleted by writers
+  ExpiryHold hold = {};  // the group's; a command that changes the record changes this too
   // For scripts, and for reads that tell when a key expires. The leader has converted the times in
   // a batch's own commands before the log.
   LogCalendar calendar = {};

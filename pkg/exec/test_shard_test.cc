@@ -49,6 +49,7 @@ Environment TestShard::Env(const storage::Reader& reader, storage::Overlay* writ
           .limits = limits_,
           .max_op_bytes = max_op_bytes_,
           .now_ms = now_ms_,
+          .hold = hold_,
           .calendar = calendar_,
           .rev = &rev_,
           .level = level_,
@@ -81,6 +82,7 @@ std::string TestShard::Execute(const std::vector<std::string>& args, const stora
   Environment env = Env(reader, writer);
   BeginOp(env);
   status = exec::Execute(*command, views, env, writer_of_reply);
+  hold_ = env.hold;
   return status.ok() ? reply : "STATUS " + status.ToString();
 }
 

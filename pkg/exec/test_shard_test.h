@@ -103,6 +103,7 @@ class TestShard {
   Limits limits_;
   size_t max_op_bytes_ = SIZE_MAX;
   int64_t now_ms_ = 1'700'000'000'000;
+  ExpiryHold hold_;  // as kdb.sethold has left it
   LogCalendar calendar_;
   ExpiryBounds expiries_;
   uint64_t rev_ = 0;

@@ -16,6 +16,7 @@
 #include "pkg/redis/table/cluster_rows.h"
 #include "pkg/redis/table/expired_keys.h"
 #include "pkg/redis/table/function_rows.h"
+#include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 
 namespace kdb::exec {
@@ -122,7 +123,8 @@ std::span<const redis::Command* const> InternalCommands() {
       &redis::kKdbFunctionStamp, &redis::kKdbFunctions,  &redis::kKdbSetFunctions,
       &redis::kKdbSlotKeys,      &redis::kKdbKeyspace,   &redis::kKdbScan,
       &redis::kKdbWatch,         &redis::kKdbExpireTime, &redis::kKdbEvents,
-      &redis::kKdbSetEvents,     &redis::kKdbImport,     &redis::kKdbOwn};
+      &redis::kKdbSetEvents,     &redis::kKdbImport,     &redis::kKdbOwn,
+      &redis::kKdbHold,          &redis::kKdbSetHold};
   return kCommands;
 }
 

@@ -23,7 +23,7 @@ absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
   int64_t next = kNoExpiry;
   for (it.Seek(begin); it.Valid() && it.key().starts_with(index); it.Next()) {
     const int64_t time = TimeOfExpiryKey(it.key());
-    if (time > env.now_ms || keys->size() == limit) {
+    if (time > HiddenUntil(env) || keys->size() == limit) {
       next = time;
       break;
     }
@@ -43,7 +43,7 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
     *slot %= shard::kSlots;
     for (const Partition partition : PartitionsOf(*slot)) {
       if (!env.owned[*slot]) env.expiries->Found(partition, kNoExpiry);
-      if (env.expiries->of(partition) > env.now_ms || env.lent[*slot]) continue;
+      if (env.expiries->of(partition) > HiddenUntil(env) || env.lent[*slot]) continue;
       KDB_RETURN_IF_ERROR(DueKeys(env, partition, limit, *it, &keys));
     }
     if (keys.size() < limit) *slot = (*slot + 1) % shard::kSlots;

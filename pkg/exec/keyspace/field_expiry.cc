@@ -39,7 +39,7 @@ absl::StatusOr<std::vector<DueHash>> TakeDueHashes(const Environment& env, Parti
   const auto it = FieldIndexFrom(env.reader, partition, env.expiries->of_fields(partition));
   for (; it->Valid() && hashes.size() < limit; it->Next()) {
     const int64_t first_ms = TimeOfExpiryKey(it->key());
-    if (first_ms > env.now_ms) break;
+    if (first_ms > HiddenUntil(env)) break;
     hashes.push_back({first_ms, std::string(it->key().substr(kExpiryPrefixBytes))});
   }
   KDB_RETURN_IF_ERROR(it->status());
@@ -137,7 +137,7 @@ absl::StatusOr<size_t> DeleteDueFields(Environment& env, size_t limit, size_t bu
     for (const Partition partition : PartitionsOf(slot)) {
       if (!env.owned[slot]) env.expiries->FoundFields(partition, kNoExpiry);
       if (env.lent[slot]) continue;
-      if (env.expiries->of_fields(partition) > env.now_ms || used == limit) continue;
+      if (env.expiries->of_fields(partition) > HiddenUntil(env) || used == limit) continue;
       KDB_ASSIGN_OR_RETURN(const size_t more,
                            DeleteFieldsIn(env, partition, limit - used, budget_bytes));
       used += more;

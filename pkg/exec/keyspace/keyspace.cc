@@ -45,7 +45,7 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
   if (entry->found_ && Expired(entry->head_)) {
     Rev();
     Erase(*entry, entry->head_.rev);
-    if (entry->head_.expire_ms.value_or(kNoExpiry) <= env_.now_ms) {
+    if (entry->head_.expire_ms.value_or(kNoExpiry) <= HiddenUntil(env_)) {
       Tell(redis::kExpiredEvents, "expired", *entry);
     } else {
       Tell(redis::kHashEvents, "hexpired", *entry);
@@ -169,13 +169,13 @@ void Keyspace::TellStored(const Entry& entry, std::optional<int64_t> expire_ms) 
 
 void Keyspace::StoreString(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms) {
   TellStored(entry, expire_ms);
-  if (expire_ms && *expire_ms <= env_.now_ms) {
+  if (expire_ms && IsPast(env_, *expire_ms)) {
     Tell(redis::kExpiredEvents, "expired", entry);
     // NOLOOP expects a notice for every successful SET.
     entry.found_ ? Erase(entry, Rev()) : InvalidateCaches(env_, entry.user_key_);
     return;
   }
-  Put(entry, value, expire_ms);
+  Put(entry, value, TimeToStore(env_, expire_ms));
 }
 
 void Keyspace::StoreKeepingExpiry(Entry& entry, std::string_view value) {
@@ -230,10 +230,10 @@ absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch
 }
 
 void Keyspace::SetExpiry(Entry& entry, std::optional<int64_t> expire_ms) {
-  if (expire_ms && *expire_ms <= env_.now_ms) return Erase(entry);
+  if (expire_ms && IsPast(env_, *expire_ms)) return Erase(entry);
   Head head = entry.head_;
   head.rev = Rev();
-  head.expire_ms = expire_ms;
+  head.expire_ms = TimeToStore(env_, expire_ms);
   if (entry.is_string() && !head.apart()) Place(entry, entry.head_.payload, &head);
   WriteHead(entry, head);
   Tell(redis::kGenericEvents, expire_ms ? "expire" : "persist", entry);

@@ -47,7 +47,23 @@ class Entry {
 
 // Commands do not see keys and fields that expire at this time or earlier.
 inline int64_t HiddenUntil(const Environment& env) {
-  return std::min(env.now_ms, env.hide_until_ms);
+  return std::min(env.hold.ExpiredUntil(env.now_ms), env.hide_until_ms);
+}
+
+// Whether a write with this expiry time deletes its key or field. During a hold none does.
+inline bool IsPast(const Environment& env, int64_t expire_ms) {
+  if (expire_ms > env.now_ms || env.hold.Holds(env.now_ms)) return false;
+  // A lender with a hold would keep the key, however early its time is.
+  if (env.newest_hidden_ms != nullptr && env.borrowing != nullptr) {
+    *env.newest_hidden_ms = env.now_ms;
+  }
+  return true;
+}
+
+// Returns the time to store for one that is not past. A time up to the hold's start would hide the
+// key, so it becomes the first time that does not.
+inline std::optional<int64_t> TimeToStore(const Environment& env, std::optional<int64_t> ms) {
+  return ms && env.hold.Holds(env.now_ms) ? std::max(*ms, env.hold.start_ms + 1) : ms;
 }
 
 // Whether this expiry time has come; notes it in `env` when it has.
@@ -147,7 +163,7 @@ class Keyspace {
     KDB_RETURN_IF_ERROR(Attach(key, /*replaces=*/true, *collection));
     return collection;
   }
-  // Like Save, for RESTORE. The key gets `expire_ms` if there is one, which is in the future.
+  // Like Save, for RESTORE. The key gets `expire_ms` if there is one, which is not past.
   void SaveRestored(Collection& collection, std::optional<int64_t> expire_ms);
   // Opens the key of an entry that was found and is no string.
   absl::StatusOr<std::unique_ptr<Collection>> OpenAny(const Entry& entry);

@@ -113,7 +113,7 @@ void Keyspace::SaveRestored(Collection& collection, std::optional<int64_t> expir
   status_.Update(FindForWrite(entry.user_key_, &entry));
   if (!status_.ok() || !entry.found_) return;
   Head head = entry.head_;
-  head.expire_ms = expire_ms;
+  head.expire_ms = TimeToStore(env_, expire_ms);
   WriteHead(entry, head);
 }
 

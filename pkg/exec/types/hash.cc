@@ -59,6 +59,8 @@ void Hash::OpenFields(const FieldTimes& times) {
   if (end <= rank_count()) FailForFieldIndex();
   expired_ = end - rank_count();
   newest_expired_ms_ = TimeAt(expired_ - 1);
+  // A write may delete hidden fields without a look at them, and a lender may hold their expiry.
+  if (work_.env().borrowing != nullptr) Expired(work_.env(), newest_expired_ms_);
 }
 
 FieldTimes Hash::field_times() const {
@@ -146,7 +148,8 @@ void Hash::RemoveAt(uint64_t rank) {
 void Hash::RemoveFirstExpired() { RemoveAt(RankAt(0)); }
 
 void Hash::SetExpiryAt(uint64_t rank, std::optional<int64_t> expire_ms) {
-  if (expire_ms && *expire_ms <= work_.env().now_ms) return RemoveAt(rank);
+  if (expire_ms && IsPast(work_.env(), *expire_ms)) return RemoveAt(rank);
+  expire_ms = TimeToStore(work_.env(), expire_ms);
   StoredField stored = DecodeField(tree_.At(rank).value);
   const std::optional<int64_t> before = std::exchange(stored.expire_ms, expire_ms);
   if (before == expire_ms) return;
