@@ -121,7 +121,8 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
 
 absl::Status ShardState::Write() {
   SlotsView slots = PublishedSlots();
-  const bool changed = state_->slots.changed() || state_->ledger.changed();
+  if (slots.hold != nullptr && *slots.hold != state_->hold) slots.hold = nullptr;
+  const bool changed = state_->slots.changed() || state_->ledger.changed() || slots.hold == nullptr;
   if (state_->slots.changed()) slots.counts = nullptr;
   if (state_->ledger.changed()) slots.loans = nullptr;
   if (state_->slots.ownership_changed()) slots.ownership = nullptr;
@@ -131,8 +132,8 @@ absl::Status ShardState::Write() {
   state_->ledger.WriteChanged(*batch_);
   batch_->Put(storage::SystemRecordKey(), storage::EncodeSystemRecord(state_->system));
   // In this order for readers: see NewView.
-  committed_log_time_ms_ = std::max(state_->system.log_time_ms, committed_log_time_ms_.load());
   if (changed) PublishSlots(slots);
+  committed_log_time_ms_ = std::max(state_->system.log_time_ms, committed_log_time_ms_.load());
   KDB_RETURN_IF_ERROR(engine_.Write(*batch_));
   if (!changed) return absl::OkStatus();
   if (slots.ownership == nullptr) {
@@ -140,6 +141,7 @@ absl::Status ShardState::Write() {
   }
   if (slots.counts == nullptr) slots.counts = std::make_shared<AllCounts>(state_->slots.counts());
   if (slots.loans == nullptr) slots.loans = std::make_shared<LoanBook>(state_->ledger.book());
+  if (slots.hold == nullptr) slots.hold = std::make_shared<exec::ExpiryHold>(state_->hold);
   PublishSlots(std::move(slots));
   return absl::OkStatus();
 }

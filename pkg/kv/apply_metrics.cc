@@ -55,6 +55,9 @@ ApplyMetrics::ApplyMetrics(obs::Registry& registry)
       log_time_(registry.AddGauge("kdb_apply_log_time_seconds",
                                   "Log time of the last applied entry, in seconds since 1970")),
       apply_level_(registry.AddGauge("kdb_apply_level", "Apply level in force in the group")),
+      hold_end_(registry.AddGauge(
+          "kdb_expiry_hold_end_timestamp_seconds",
+          "When the hold on expiry ends or ended, in seconds since 1970; 0 if it was released")),
       batches_(ByCode(registry, "kdb_apply_batches_total", "Batches applied", kBatchNames)),
       ops_(ByCode(registry, "kdb_apply_ops_total", "Ops in applied batches, by result",
                   kResultNames)),
@@ -78,6 +81,10 @@ void ApplyMetrics::OnWritten(const ApplyCounts& counts, const ShardStats& stats,
   apply_level_.Set(stats.apply_level);
   write_seconds_.Observe(Seconds(took));
   write_entries_.Observe(static_cast<double>(counts.entries));
+}
+
+void ApplyMetrics::SetHold(const exec::ExpiryHold& hold) {
+  hold_end_.Set(static_cast<double>(hold.end_ms) / 1000);
 }
 
 void ApplyMetrics::OnRead(const ResultCounts& results, std::chrono::nanoseconds took) const {

@@ -22,6 +22,7 @@ struct ShardStats {
   uint64_t expiries_set = 0;  // since the state was loaded
   uint64_t applied_index = 0;
   uint64_t digest = 0;  // the running digest at that index; 0 below kDigestLevel
+  exec::ExpiryHold hold = {};
 };
 
 // Thread-safe.
@@ -31,6 +32,7 @@ class ApplyMetrics {
 
   void OnExecuted(std::chrono::nanoseconds took);
   void OnWritten(const ApplyCounts& counts, const ShardStats& stats, std::chrono::nanoseconds took);
+  void SetHold(const exec::ExpiryHold& hold);
   void OnFailedWrite() { failed_writes_.Increment(); }
   void OnRead(const ResultCounts& results, std::chrono::nanoseconds took) const;
   void OnReadNeedsTick() const { read_ticks_.Increment(); }
@@ -49,6 +51,7 @@ class ApplyMetrics {
   obs::Gauge& owned_slots_;
   obs::Gauge& log_time_;
   obs::Gauge& apply_level_;
+  obs::Gauge& hold_end_;
   std::array<obs::Counter*, kBatchCodes> batches_;
   std::array<obs::Counter*, kResultCodes> ops_;
   std::array<obs::Counter*, kResultCodes> read_ops_;

@@ -170,6 +170,7 @@ absl::StatusOr<std::string> EntryExecutor::ExecuteNext(const wire::BatchHeader& 
   wire::BatchReplyBuilder results;
   results.Start(header.session, header.seq, system_.log_time_ms);
   KDB_RETURN_IF_ERROR(RunOps(*batch, env, results));
+  state_.hold = env.hold;
   ++parts_.counts.batches[static_cast<size_t>(wire::BatchCode::kExecuted)];
   return results.Finish();
 }
@@ -221,7 +222,7 @@ absl::Status EntryExecutor::RunLoanOp(const wire::Op& op, bool spent, exec::Envi
   const wire::CommandArgs& args = op.commands.front();
   std::string answer;
   if (args[0] == wire::kLoanCommand) {
-    Lender lender(parts_.group.gid, state_, parts_.overlay);
+    Lender lender(parts_.group.gid, state_, env.hold, parts_.overlay);
     KDB_ASSIGN_OR_RETURN(answer, lender.Execute(args[1], spent));
   } else if (spent) {
     answer = wire::EncodeLoanMessage(wire::RunAnswer{.code = wire::LoanCode::kBusy});
@@ -317,6 +318,7 @@ exec::Environment EntryExecutor::NewEnvironment(size_t max_op_bytes) {
           .limits = parts_.rules.limits,
           .max_op_bytes = max_op_bytes,
           .now_ms = system_.log_time_ms,
+          .hold = state_.hold,
           .rev = &system_.rev,
           .level = system_.apply_level,
           .expiries = &state_.expiries,
@@ -331,7 +333,10 @@ void EntryExecutor::AddToDigest(std::string_view result) {
                                          uint64_t{Crc32c(result)} << 32 ^ result.size()};
   std::array<char, sizeof(uint64_t) * 5> bytes{};
   for (size_t i = 0; i < words.size(); ++i) StoreLittle(&bytes[i * sizeof(uint64_t)], words[i]);
-  const uint64_t digest = SipHash24(parts_.group.hash_seed, {bytes.data(), bytes.size()});
+  uint64_t digest = SipHash24(parts_.group.hash_seed, {bytes.data(), bytes.size()});
+  if (state_.hold.Holds(system_.log_time_ms)) {
+    digest ^= SipHash24(parts_.group.hash_seed, exec::EncodeHold(state_.hold));
+  }
   system_.digest = std::max<uint64_t>(digest, 1);  // 0 means that there is none
 }
 

@@ -44,6 +44,7 @@ struct GroupState {
   Sessions sessions;
   Ledger ledger;
   exec::ExpiryBounds expiries;
+  exec::ExpiryHold hold;
 
   // Lets the expiry step look at the slot if it has keys with an expiry, or garbage.
   absl::Status LookForExpiries(const storage::Reader& reader, shard::Slot slot);

@@ -253,6 +253,7 @@ class LogPlayer {
                         .rev = line.Number("rev", uint64_t{0}),
                         .log_time_ms = log_.now_ms + line.Number("ahead", int64_t{0}),
                         .slots = *shard::ParseSlots(line.Text("slots"))};
+    if (line.Has("expired")) import.expired_until_ms = log_.now_ms;
     if (import.kind == wire::ImportKind::kPut) import.changes = frozen_records_;
     if (import.kind == wire::ImportKind::kSeal) {
       import.counts = {

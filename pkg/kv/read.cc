@@ -71,7 +71,7 @@ ShardState::SlotsView ShardState::PublishedSlots() const {
 // over (design 5). The apply thread unpublishes the ownership before a write that changes it and
 // publishes the new one after: when the same one is published before and after the snapshot is
 // taken, no such write fell in between. Otherwise the snapshot's own records tell. The same goes
-// for the counts and the loans.
+// for the counts, the loans and the hold on expiry.
 absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
   View view;
   const SlotsView before = PublishedSlots();
@@ -89,6 +89,14 @@ absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
     view.lent = after.loans->lent;
   } else {
     KDB_ASSIGN_OR_RETURN(view.lent, ReadLentSlots(*view.snapshot));
+  }
+  if (after.hold != nullptr && before.hold == after.hold) {
+    view.hold = *after.hold;
+  } else {
+    // A later entry's time would hide keys that a later hold keeps.
+    KDB_ASSIGN_OR_RETURN(view.hold, exec::ReadHold(*view.snapshot));
+    KDB_ASSIGN_OR_RETURN(const auto system, storage::ReadSystemRecord(*view.snapshot));
+    view.committed_log_time_ms = system.log_time_ms;
   }
   MutexLock lock(mu_);
   view.rev = stats_.rev;
@@ -131,13 +139,16 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
                         .limits = rules_.limits,
                         .max_op_bytes = local_.op_memory,
                         .now_ms = now,
+                        .hold = view.hold,
                         .calendar = options.calendar,
                         .rev = &rev,
                         .newest_hidden_ms = &newest_hidden_ms,
                         .scripts = &scripts_,
                         .subscribers = options.subscribers,
                         .quick = options.memory_only};
-  if (options.expired == ExpiredKeys::kShow) env.hide_until_ms = view.committed_log_time_ms;
+  // A hold that has ended only by the local clock may still be extended.
+  const int64_t expired_for_good_ms = view.hold.ExpiredUntil(view.committed_log_time_ms);
+  if (options.expired == ExpiredKeys::kShow) env.hide_until_ms = expired_for_good_ms;
   ResultCounts counts = {};
   OpRunner runner(*view.ownership, env, counts);
   if (batch->header.may_borrow) runner.AllowBorrowing();
@@ -149,7 +160,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   if (!fits) return ReadResult{.reply = {}, .needs_room = true};
 
   const bool needs_tick =
-      newest_hidden_ms > view.committed_log_time_ms && !KDB_MUTANT(expire_by_local_clock);
+      newest_hidden_ms > expired_for_good_ms && !KDB_MUTANT(expire_by_local_clock);
   if (needs_tick) metrics_.OnReadNeedsTick();
   metrics_.OnRead(counts, stopwatch_.Monotonic() - start);
   return ReadResult{.reply = results.Finish(), .needs_tick = needs_tick};

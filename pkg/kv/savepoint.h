@@ -35,6 +35,7 @@ class Savepoint {
     env_.writer->RollBack();
     slots_->RollBack();
     *env_.rev = rev_;
+    env_.hold = hold_;
     env_.usage.published_bytes = published_bytes_;
   }
 
@@ -42,6 +43,7 @@ class Savepoint {
   exec::Environment& env_;
   Slots* const slots_;
   const uint64_t rev_;
+  const exec::ExpiryHold hold_ = env_.hold;
   const size_t published_bytes_ = env_.usage.published_bytes;
   size_t messages_ = 0;  // for subscribers
 };

@@ -85,6 +85,7 @@ absl::Status ShardState::Load() {
   }
   KDB_ASSIGN_OR_RETURN(state->slots, Slots::Load(engine_));
   KDB_ASSIGN_OR_RETURN(state->ledger, Ledger::Load(engine_));
+  KDB_ASSIGN_OR_RETURN(state->hold, exec::ReadHold(engine_));
   SessionLimits limits{rules_.session_window_batches, rules_.session_window_bytes};
   KDB_ASSIGN_OR_RETURN(state->sessions, Sessions::Load(limits, engine_));
   std::string events;
@@ -98,7 +99,8 @@ absl::Status ShardState::Load() {
   carried_.meter.emplace(overlay_);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),
                 std::make_shared<AllCounts>(state_->slots.counts()),
-                std::make_shared<LoanBook>(state_->ledger.book())});
+                std::make_shared<LoanBook>(state_->ledger.book()),
+                std::make_shared<exec::ExpiryHold>(state_->hold)});
   Publish();
   return absl::OkStatus();
 }
@@ -149,7 +151,11 @@ void ShardState::Publish() {
   const storage::SystemRecord& system = state_->system;
   applied_log_time_ms_ = system.log_time_ms;
   applied_index_ = system.applied_index;
-  earliest_expiry_ms_ = state_->expiries.earliest();
+  const exec::ExpiryHold& hold = state_->hold;
+  const int64_t earliest_ms = state_->expiries.earliest();
+  earliest_expiry_ms_ =
+      earliest_ms <= hold.start_ms ? earliest_ms : std::max(earliest_ms, hold.end_ms);
+  metrics_.SetHold(hold);
   committed_log_time_ms_ = std::max(system.log_time_ms, committed_log_time_ms_.load());
   MutexLock lock(mu_);
   stats_ = {.apply_level = system.apply_level,
@@ -160,7 +166,8 @@ void ShardState::Publish() {
             .log_time_ms = system.log_time_ms,
             .expiries_set = state_->expiries.lowered(),
             .applied_index = system.applied_index,
-            .digest = system.digest};
+            .digest = system.digest,
+            .hold = hold};
 }
 
 void ShardState::PublishSlots(SlotsView slots) {

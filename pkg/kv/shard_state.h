@@ -143,10 +143,12 @@ class ShardState final : public raftnode::StateMachine {
   using OwnershipView = std::shared_ptr<const Ownership>;
   using CountsView = std::shared_ptr<const AllCounts>;
   using LoansView = std::shared_ptr<const LoanBook>;
+  using HoldView = std::shared_ptr<const exec::ExpiryHold>;
   struct SlotsView {
     OwnershipView ownership;
     CountsView counts;
     LoansView loans = nullptr;
+    HoldView hold = nullptr;  // ReadSlots may leave it null
   };
   // The slots and their loans at one moment, applied_index() or later. Errors are the engine's.
   absl::StatusOr<SlotsView> ReadSlots() const;
@@ -163,6 +165,7 @@ class ShardState final : public raftnode::StateMachine {
     int64_t committed_log_time_ms = 0;
     exec::SlotSet lent;
     uint64_t rev = 0;
+    exec::ExpiryHold hold;
   };
 
   ShardState(const ShardOptions& options, GroupRecord group, raftnode::Membership birth,

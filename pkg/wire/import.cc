@@ -17,7 +17,8 @@ std::string EncodeImport(const Import& import) {
   AppendLittle(out, kImportVersion);
   AppendLittle(out, static_cast<uint8_t>(import.kind));
   AppendLittle(out, import.move);
-  AppendLittle(out, import.attempt);
+  const bool owns = import.kind == ImportKind::kOwn;
+  AppendLittle(out, owns ? static_cast<uint64_t>(import.expired_until_ms) : import.attempt);
   AppendLittle(out, import.level);
   AppendLittle(out, import.rev);
   AppendLittle(out, import.log_time_ms);
@@ -36,7 +37,11 @@ absl::StatusOr<Import> DecodeImport(std::string_view bytes) {
   const auto version = in.Little<uint8_t>();
   import.kind = static_cast<ImportKind>(in.Little<uint8_t>());
   import.move = in.Little<uint64_t>();
-  import.attempt = in.Little<uint64_t>();
+  if (import.kind == ImportKind::kOwn) {
+    import.expired_until_ms = in.Little<int64_t>();
+  } else {
+    import.attempt = in.Little<uint64_t>();
+  }
   import.level = in.Little<uint32_t>();
   import.rev = in.Little<uint64_t>();
   import.log_time_ms = in.Little<int64_t>();

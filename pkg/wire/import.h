@@ -38,6 +38,7 @@ struct Import {
   std::vector<uint16_t> slots = {};       // ascending
   std::vector<ImportCounts> counts = {};  // kSeal: one for each slot
   std::string_view changes = {};          // kPut: as ChangesBuilder encodes them
+  int64_t expired_until_ms = 0;           // kOwn: a hold on expiry starts no earlier than this
 
   friend bool operator==(const Import&, const Import&) = default;
 };

@@ -9,7 +9,12 @@ TEST(ImportTest, EachKindComesBackAndNoPrefixOfItDoes) {
   const std::vector<Import> imports = {
       {.kind = ImportKind::kBegin, .move = 9, .attempt = 70, .level = 3, .slots = {1, 1023}},
       {.kind = ImportKind::kSeal, .move = 9, .slots = {4}, .counts = {{3, 2, 1}}},
-      {.kind = ImportKind::kOwn, .move = 9, .rev = 77, .log_time_ms = 1234, .slots = {4}}};
+      {.kind = ImportKind::kOwn,
+       .move = 9,
+       .rev = 77,
+       .log_time_ms = 1234,
+       .slots = {4},
+       .expired_until_ms = 1200}};
   for (const Import& import : imports) {
     const std::string bytes = EncodeImport(import);
     EXPECT_EQ(*DecodeImport(bytes), import);

@@ -91,7 +91,8 @@ void DirtyRecords::NoteKeyLocked(std::string_view key, size_t value_bytes) {
   const bool followed = slot < shard::kSlots
                             ? slots_[slot]
                             : key.starts_with(exec::ScriptStore::TextKeys().first) ||
-                                  key == exec::EventsKey() || key == exec::LibrarySetKey();
+                                  key == exec::EventsKey() || key == exec::LibrarySetKey() ||
+                                  key == exec::HoldKey();
   if (!followed) return;
   DirtySlot& dirty = dirty_[slot];
   if (dirty.all) return;

@@ -24,7 +24,7 @@ struct DirtySlot {
   bool all = false;                                 // every record; `keys` is empty then
   std::map<std::string, size_t, std::less<>> keys;  // with the size of each one's newest value
 };
-// Scripts, libraries and the key events setting are under shard::kSystemSlot.
+// Scripts, libraries, the key events setting and the hold on expiry are under shard::kSystemSlot.
 using DirtySlots = std::map<shard::Slot, DirtySlot>;
 
 struct DirtySize {

@@ -34,7 +34,7 @@ bool Accepts(const SlotRecord& record, const wire::Import& import) {
   return false;
 }
 
-// Scripts, libraries and the key events setting belong to no slot, and go along with each.
+// Scripts, libraries, the key events setting and the hold belong to no slot, and go with each.
 bool IsShared(const wire::Change& change, uint32_t level) {
   const auto [first, end] = exec::ScriptStore::TextKeys();
   switch (change.kind) {
@@ -49,6 +49,9 @@ bool IsShared(const wire::Change& change, uint32_t level) {
       if (change.key == exec::LibrarySetKey()) {
         return level >= kStreamLevel && exec::DecodeLibrarySet(change.value).has_value();
       }
+      if (change.key == exec::HoldKey()) {
+        return level >= kHoldLevel && exec::DecodeHold(change.value).has_value();
+      }
       return exec::ScriptStore::IsText(change.key, change.value);
   }
   return false;
@@ -60,6 +63,11 @@ bool IsInside(const wire::Change& change, const exec::SlotSet& slots) {
   if (slot >= shard::kSlots || !slots[slot]) return false;
   return change.kind != wire::Change::Kind::kDeleteRange ||
          change.value <= RecordsOfSlot(slot).upper;
+}
+
+void StoreHold(const exec::ExpiryHold& hold, exec::Environment& env) {
+  env.writer->Put(exec::HoldKey(), exec::EncodeHold(hold));
+  env.hold = hold;
 }
 
 }  // namespace
@@ -168,6 +176,11 @@ absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet
     if (serves) return absl::OkStatus();
     env_.writer->Put(change.key, change.value);
     env_.outbox->SetEvents(*redis::ParseEventClasses(change.value));
+  } else if (change.key == exec::HoldKey()) {
+    // With several sources, an older record can come last.
+    const exec::ExpiryHold hold = exec::DecodeHold(change.value).value();
+    const bool adopts = !serves && hold.changed_ms >= env_.hold.changed_ms;
+    if (adopts && !KDB_MUTANT(hold_stays_at_source)) StoreHold(hold, env_);
   } else if (change.key == exec::LibrarySetKey()) {
     return exec::AdoptLibraries(env_, change.value).status();
   } else if (change.kind == wire::Change::Kind::kPut) {
@@ -187,7 +200,8 @@ void Importer::Seal(const wire::Import& import) {
 }
 
 // Versions and generations come from rev, so it must not repeat a value that the records have. A
-// key that the source has hidden as expired must not come back, so log time follows, too.
+// key that the source has hidden as expired must not come back, so log time and a hold's start
+// follow, too.
 void Importer::Own(const wire::Import& import) {
   for (shard::Slot slot : import.slots) {
     SlotRecord record = slots_.record(slot);
@@ -197,6 +211,9 @@ void Importer::Own(const wire::Import& import) {
     slots_.Set(slot, record);
     *env_.rev = std::max(*env_.rev, KDB_MUTANT(rev_not_lifted) ? 0 : import.rev);
     log_time_ms_ = std::max(log_time_ms_, import.log_time_ms);
+    exec::ExpiryHold hold = env_.hold;
+    hold.start_ms = std::max(hold.start_ms, std::min(import.expired_until_ms, log_time_ms_));
+    if (hold.Holds(log_time_ms_) && hold != env_.hold) StoreHold(hold, env_);
   }
   env_.now_ms = log_time_ms_;
   env_.owned = slots_.ownership().owned;

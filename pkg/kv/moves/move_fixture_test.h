@@ -109,6 +109,7 @@ struct TestAttempt {
     const ShardStats stats = from.replica.state().stats();
     wire::Import import{kind, move, attempt, stats.apply_level, stats.rev, stats.log_time_ms,
                         slots};
+    import.expired_until_ms = stats.hold.ExpiredUntil(stats.log_time_ms);
     for (shard::Slot slot : slots) {
       const SlotRecord record = from.Record(slot);
       if (kind == wire::ImportKind::kSeal) {

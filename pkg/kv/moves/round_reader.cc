@@ -34,8 +34,11 @@ absl::StatusOr<bool> RoundReader::ReadSlot(shard::Slot slot, DirtySlot& dirty) {
   for (; !dirty.keys.empty(); dirty.keys.erase(dirty.keys.begin())) {
     const std::string& key = dirty.keys.begin()->first;
     KDB_ASSIGN_OR_RETURN(const bool found, snapshot_->Get(key, &value));
-    // These two are never deleted, so they were never set.
-    if (!found && (key == exec::EventsKey() || key == exec::LibrarySetKey())) continue;
+    // These are never deleted, so they were never set.
+    if (!found &&
+        (key == exec::EventsKey() || key == exec::LibrarySetKey() || key == exec::HoldKey())) {
+      continue;
+    }
     if (!Add(found ? wire::Change{.kind = Kind::kPut, .key = key, .value = value}
                    : wire::Change{.kind = Kind::kDelete, .key = key})) {
       return false;
@@ -62,6 +65,7 @@ absl::StatusOr<bool> RoundReader::ReadAll(shard::Slot slot, DirtySlot& dirty) {
   if (shared) {
     dirty.keys.emplace(exec::EventsKey(), 0);
     dirty.keys.emplace(exec::LibrarySetKey(), 0);
+    dirty.keys.emplace(exec::HoldKey(), 0);
   } else {
     KDB_RETURN_IF_ERROR(CheckCounts(slot));
   }
