@@ -27,8 +27,9 @@ class RdbExport::Impl {
     if (TakesAll() && options_.databases.takes_all()) {
       KDB_RETURN_IF_ERROR(KeepNewestLibraries(state));
     }
+    KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(state));
     exec::KeyExport out(state, file_,
-                        {options_.now_ms, options_.drop_field_expiry, options_.padding});
+                        {options_.now_ms, hold, options_.drop_field_expiry, options_.padding});
     for (const shard::Slot slot : slots) {
       // Redis refuses a file that has a key twice.
       if (slot >= shard::kSlots || added_[slot]) {
@@ -38,6 +39,7 @@ class RdbExport::Impl {
       KDB_RETURN_IF_ERROR(AddSlot(state, slot, out));
     }
     expiring_fields_ += out.expiring_fields();
+    held_keys_ += out.held_keys();
     return absl::OkStatus();
   }
 
@@ -50,6 +52,7 @@ class RdbExport::Impl {
 
   uint64_t keys() const { return keys_; }
   uint64_t expiring_fields() const { return expiring_fields_; }
+  uint64_t held_keys() const { return held_keys_; }
 
  private:
   bool TakesAll() const { return options_.match.empty() || options_.match == "*"; }
@@ -118,6 +121,7 @@ class RdbExport::Impl {
   std::string library_stamp_;
   uint64_t keys_ = 0;
   uint64_t expiring_fields_ = 0;
+  uint64_t held_keys_ = 0;
 };
 
 RdbExport::RdbExport(Sink sink, Options options)
@@ -130,5 +134,6 @@ absl::Status RdbExport::AddSlots(const storage::Reader& state, std::span<const s
 absl::Status RdbExport::Finish() { return impl_->Finish(); }
 uint64_t RdbExport::keys() const { return impl_->keys(); }
 uint64_t RdbExport::expiring_fields() const { return impl_->expiring_fields(); }
+uint64_t RdbExport::held_keys() const { return impl_->held_keys(); }
 
 }  // namespace kdb::backup

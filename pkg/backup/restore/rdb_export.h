@@ -55,6 +55,8 @@ class RdbExport {
   uint64_t keys() const;
   // How many of the written fields of hashes have an expiry, dropped or not.
   uint64_t expiring_fields() const;
+  // How many of the written keys are due, or have fields that are, while a hold keeps them.
+  uint64_t held_keys() const;
 
  private:
   class Impl;

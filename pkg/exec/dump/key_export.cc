@@ -243,13 +243,17 @@ KeyExport::KeyExport(const storage::Reader& state, rdb::FileWriter& file, Option
            .counts = *counts_,
            .limits = {},
            .max_op_bytes = SIZE_MAX,
-           .now_ms = options.now_ms} {}
+           .now_ms = options.now_ms,
+           .hold = options.hold} {}
 
 absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_view record_value,
                                     uint8_t database) {
   Head head;
   if (!DecodeHead(record_value, &head)) return BadHead(record_value);
   if (Expired(env_, head)) return false;
+  const bool due = head.expire_ms.value_or(kNoExpiry) <= env_.now_ms ||
+                   (head.fields.count > 0 && head.fields.first_ms <= env_.now_ms);
+  if (due && env_.hold.Holds(env_.now_ms)) ++held_keys_;
   KeyWriter writer(env_, file_, record_key, head, database);
   try {
     switch (head.type) {

@@ -19,6 +19,7 @@ class KeyExport {
  public:
   struct Options {
     int64_t now_ms = 0;              // keys and fields that have expired by then are left out
+    ExpiryHold hold = {};            // but not those that this keeps
     bool drop_field_expiry = false;  // the other fields are written without their expiry
     rdb::Padding padding = rdb::Padding::kUnknown;
   };
@@ -33,6 +34,8 @@ class KeyExport {
 
   // Counts the written fields that have an expiry in `state`.
   uint64_t expiring_fields() const { return expiring_fields_; }
+  // Counts the written keys that only the hold keeps, or that have such fields.
+  uint64_t held_keys() const { return held_keys_; }
 
  private:
   rdb::FileWriter& file_;
@@ -41,6 +44,7 @@ class KeyExport {
   const std::unique_ptr<KeyCounts> counts_;
   Environment env_;
   uint64_t expiring_fields_ = 0;
+  uint64_t held_keys_ = 0;
 };
 
 }  // namespace kdb::exec
