@@ -8,6 +8,7 @@ namespace kdb::acl {
 namespace {
 
 constexpr std::string_view kAbsentNames =
+    // Redis 7.4, and Redis Stack
     "acl|load bgrewriteaof bgsave cluster|addslots cluster|addslotsrange cluster|bumpepoch "
     "cluster|count-failure-reports cluster|delslots cluster|delslotsrange cluster|failover "
     "cluster|flushslots cluster|forget cluster|links cluster|meet cluster|myshardid "
@@ -15,15 +16,35 @@ constexpr std::string_view kAbsentNames =
     "config|rewrite debug failover lastsave latency|doctor latency|graph lolwut memory|doctor "
     "memory|malloc-stats memory|purge memory|stats migrate module|load module|loadex module|unload "
     "pfdebug pfselftest psync replconf replicaof restore-asking save script|debug shutdown slaveof "
-    "sync ";
+    "sync tfcall tfcallasync tfunction "
+    // Redis 8
+    "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
+    "armset arnext arop arring arscan arseek arset cluster|migration cluster|slot-stats "
+    "cluster|syncslots hotkeys increx trimslots vadd vcard vdim vemb vgetattr vinfo "
+    "vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord xnack "
+    // Valkey 9
+    "client|capa client|import-source cluster|cancelslotmigrations cluster|flushslot "
+    "cluster|getslotmigrations cluster|migrateslots clusterscan commandlog script|show";
+
+// Stored users may deny these. So a command that is added later needs its category too.
+constexpr std::string_view kAbsentCategories =
+    "array bloom cms cuckoo json search tdigest timeseries topk";
 
 }  // namespace
 
+// The commands of modules have a dot, as in FT.SEARCH.
 bool IsAbsentCommand(std::string_view name) {
   const std::string_view container = name.substr(0, name.find('|'));
+  const size_t dot = container.find('.');
+  if (dot != container.npos) return dot > 0 && dot + 1 < container.size();
   return std::ranges::any_of(SplitRules(kAbsentNames), [&](std::string_view absent) {
     return absent == name || absent == container;
   });
+}
+
+bool IsAbsentCategory(std::string_view name) {
+  const std::vector<std::string_view> absent = SplitRules(kAbsentCategories);
+  return std::ranges::find(absent, name) != absent.end();
 }
 
 }  // namespace kdb::acl

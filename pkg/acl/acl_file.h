@@ -1,4 +1,4 @@
-// Redis's ACL file: lines of "user NAME RULE...".
+// Redis's ACL file, or the output of ACL LIST: lines of "user NAME RULE...".
 #pragma once
 
 #include <string>
@@ -15,8 +15,9 @@ struct NamedUser {
   User user;
 };
 
-// Returns the users in the file's order. It takes any line ends, a byte-order mark, blank lines and
-// lines that begin with '#'. INVALID_ARGUMENT names the line, and quotes nothing from the file.
+// Returns the users in the file's order. It takes any line ends, a byte-order mark, blank lines,
+// lines that begin with '#', and redis-cli's numbers, quotes and prompts. INVALID_ARGUMENT names
+// the line, and quotes nothing from the file.
 absl::StatusOr<std::vector<NamedUser>> ParseAclFile(std::string_view content);
 
 }  // namespace kdb::acl

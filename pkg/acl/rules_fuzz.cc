@@ -16,7 +16,8 @@ namespace {
 constexpr std::string_view kFuzzWords =
     "\nuser a ,\r\nuser b , on, off, nopass, reset, resetkeys, allkeys, resetchannels, >p, <p, ~*, "
     "~k*, %R~*, %W~*, %RW~, &*, &c?, +@all, -@all, +@read, -@write, +get, -set, +select|, +client, "
-    "-client|kill, +sort, +debug, (,(,), clearselectors";
+    "-client|kill, +sort, +debug, (,(,), clearselectors, db=0, db=1, resetdbs, alldbs, "
+    "-@json, -@blocking, +wait,\n1) \"user c ,\",\\x";
 
 std::string ExpandWords(std::string_view in) {
   static const std::vector<std::string> kWords = absl::StrSplit(std::string(kFuzzWords), ',');

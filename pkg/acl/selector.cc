@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pkg/acl/absent_commands.h"
+#include "pkg/base/status.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/command_info.h"
 #include "pkg/redis/glob.h"
@@ -70,10 +71,11 @@ absl::Status Selector::Apply(std::string_view rule, Source source) {
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
     return AddCommands(rule, source);
   } else if (source == Source::kPerson && is("alldbs")) {
-    // Valkey lists it for every user. It changes nothing here, so it is never stored.
-  } else if (source == Source::kPerson && (is("resetdbs") || rule.starts_with("db="))) {
-    return absl::InvalidArgumentError(
-        "Valkey's db= and resetdbs are not supported: a user has all databases");
+    databases_ = {};  // never stored, so earlier releases can read the users that need no db=
+  } else if (is("resetdbs")) {
+    databases_.SetNone();
+  } else if (redis::EqualsIgnoreCase(rule.substr(0, 3), "db=")) {
+    return databases_.SetList(rule.substr(3));
   } else {
     return BadSyntax();
   }
@@ -114,7 +116,8 @@ absl::Status Selector::Resolve(CommandRule& rule) {
   const std::string_view name = rule.name;
   if (name.starts_with('@')) {
     rule.category = redis::FindCategory(name.substr(1));
-    return rule.category != 0 ? absl::OkStatus() : UnknownName();
+    return rule.category != 0 || IsAbsentCategory(name.substr(1)) ? absl::OkStatus()
+                                                                  : UnknownName();
   }
   rule.command = redis::FindByFullName(name);
   if (rule.command != nullptr || IsAbsentCommand(name)) return absl::OkStatus();
@@ -144,8 +147,12 @@ absl::Status Selector::AddCommands(std::string_view rule, Source source) {
       return earlier.name == added.name || earlier.name.starts_with(below);
     });
   }
+  const bool denies_blocking = !added.allows && added.category == redis::acl::kBlocking;
   commands_.push_back(std::move(added));
-  return absl::OkStatus();
+  if (source == Source::kStored || !denies_blocking) return absl::OkStatus();
+  // Redis 7.4 has these two in @blocking. Our categories cannot change, because replicas use them.
+  KDB_RETURN_IF_ERROR(AddCommands("-wait", source));
+  return AddCommands("-waitaof", source);
 }
 
 bool Selector::CommandRule::Covers(const redis::Command& called, Args args) const {
@@ -221,15 +228,33 @@ Denial Selector::CheckChannels(const redis::Command& command, Args args) const {
   return {};
 }
 
-Denial Selector::Check(const redis::Command& command, Args args) const {
+Denial Selector::Check(const redis::Command& command, Args args, uint8_t database) const {
+  if (const std::optional<int> at = databases_.Check(command, args, database)) {
+    return {Denial::kDatabase, *at};
+  }
   if (!AllowsCommand(command, args)) return {Denial::kCommand};
   const Denial denial = CheckKeys(command, args);
   return denial ? denial : CheckChannels(command, args);
 }
 
 bool Selector::unrestricted() const {
-  return all_keys_ && all_channels_ && all_commands_ &&
+  return all_keys_ && all_channels_ && all_commands_ && databases_.allows_all() &&
          std::ranges::all_of(commands_, &CommandRule::allows);
+}
+
+bool Selector::Names(const redis::Command& command) const {
+  return std::ranges::any_of(commands_, [&command](const CommandRule& rule) {
+    return rule.command != nullptr && rule.Covers(command, {});
+  });
+}
+
+std::vector<std::string> Selector::IdleRules() const {
+  std::vector<std::string> idle;
+  for (const CommandRule& rule : commands_) {
+    if (rule.command != nullptr || rule.category != 0) continue;
+    idle.push_back((rule.allows ? "+" : "-") + rule.name);
+  }
+  return idle;
 }
 
 std::string Selector::CommandsText() const {
@@ -255,6 +280,7 @@ std::string Selector::Text() const {
   std::string text = KeysText();
   if (!all_channels_) AppendWord(text, "resetchannels");
   AppendWord(text, ChannelsText());
+  AppendWord(text, databases_.Text());
   AppendWord(text, CommandsText());
   return text;
 }

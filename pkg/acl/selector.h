@@ -1,5 +1,5 @@
-// One set of permissions: commands, keys and channels. A user has one, and another for each pair of
-// parentheses in its rules.
+// One set of permissions: commands, keys, channels and databases. A user has one, and another for
+// each pair of parentheses in its rules.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "pkg/acl/database_rule.h"
 #include "pkg/redis/command.h"
 
 namespace kdb::acl {
@@ -20,10 +21,10 @@ enum class Source : uint8_t { kPerson, kStored };
 
 // Why a command may not run. Of several selectors' reasons, the greatest is reported.
 struct Denial {
-  enum Reason : uint8_t { kNone, kCommand, kKey, kChannel };
+  enum Reason : uint8_t { kNone, kDatabase, kCommand, kKey, kChannel };
 
   Reason reason = kNone;
-  int at = 0;  // the position of the key or the channel in the arguments
+  int at = 0;  // the position of the key, the channel or the database in the arguments
 
   explicit operator bool() const { return reason != kNone; }
   auto operator<=>(const Denial&) const = default;
@@ -35,14 +36,19 @@ class Selector {
   // INVALID_ARGUMENT has Redis's reason, without the rule.
   absl::Status Apply(std::string_view rule, Source source);
 
-  // `command` is what redis::Resolve gave for `args`.
-  Denial Check(const redis::Command& command, Args args) const;
+  // `command` is what redis::Resolve gave for `args`, and `database` is the selected one.
+  Denial Check(const redis::Command& command, Args args, uint8_t database) const;
   bool AllowsCommand(const redis::Command& command, Args args) const;
   // As in Redis, a subscription's pattern must equal one of the selector's.
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   // Whether one pattern lets it read all keys that begin with `prefix`.
   bool ReadsAllWith(std::string_view prefix) const;
   bool unrestricted() const;
+  const DatabaseRule& databases() const { return databases_; }
+  // Whether a rule covers the command by its name or its container's.
+  bool Names(const redis::Command& command) const;
+  // Returns the rules about commands and categories that this release lacks.
+  std::vector<std::string> IdleRules() const;
 
   // The fields of ACL GETUSER.
   std::string CommandsText() const;
@@ -84,6 +90,7 @@ class Selector {
   std::vector<KeyPattern> keys_;
   bool all_channels_ = false;
   std::vector<std::string> channels_;
+  DatabaseRule databases_;
 };
 
 // Names and patterns must have no white space and no zero byte: rules are separated by spaces.

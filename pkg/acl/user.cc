@@ -205,20 +205,26 @@ bool User::Accepts(std::string_view hash) const {
   return enabled_ && found;
 }
 
-Denial User::Check(const redis::Command& command, Args args) const {
+bool User::has_database_rules() const {
+  return std::ranges::any_of(
+      selectors_, [](const Selector& selector) { return !selector.databases().allows_all(); });
+}
+
+Denial User::Check(const redis::Command& command, Args args, uint8_t database) const {
   Denial greatest;
   for (const Selector& selector : selectors_) {
-    const Denial denial = selector.Check(command, args);
+    const Denial denial = selector.Check(command, args, database);
     if (!denial) return denial;
     greatest = std::max(greatest, denial);
   }
   return greatest;
 }
 
-std::string_view User::CheckSortPatterns(const redis::Command& command, Args args) const {
+std::string_view User::CheckSortPatterns(const redis::Command& command, Args args,
+                                         uint8_t database) const {
   if (!command.is(redis::kDerivesKeys)) return {};
   for (const Selector& selector : selectors_) {
-    if (selector.ReadsAllWith("") && !selector.Check(command, args)) return {};
+    if (selector.ReadsAllWith("") && !selector.Check(command, args, database)) return {};
   }
   for (redis::Arguments rest(args.subspan(2)); !rest.done(); rest.Next()) {
     if (rest.Option("GET", 1)) {
@@ -243,7 +249,7 @@ bool User::MayGetAllWith(std::string_view prefix) const {
   const std::string_view args[] = {"get", ""};
   return std::ranges::any_of(selectors_, [&](const Selector& selector) {
     return selector.AllowsCommand(*redis::FindCommand("get"), args) &&
-           selector.ReadsAllWith(prefix);
+           selector.ReadsAllWith(prefix) && selector.databases().Allows(0);
   });
 }
 
@@ -251,6 +257,11 @@ std::string DenialText(Denial denial, std::string_view user, const redis::Comman
                        Args args, bool verbose) {
   if (denial.reason == Denial::kCommand) {
     return fmt::format("User {} has no permissions to run the '{}' command", user, command.name);
+  }
+  if (denial.reason == Denial::kDatabase) {
+    if (!verbose) return "No permissions to access database";
+    const std::string text = fmt::format("User {} has no permissions to access database", user);
+    return denial.at == 0 ? text : fmt::format("{} {}", text, args[static_cast<size_t>(denial.at)]);
   }
   const std::string_view what = denial.reason == Denial::kKey ? "key" : "channel";
   if (!verbose) return fmt::format("No permissions to access a {}", what);

@@ -38,7 +38,7 @@ class User {
   std::string Text() const;
   // The same with "#<hidden>" for each hash.
   std::string PublicText() const;
-  // Only the rules about commands, keys and channels.
+  // Only the rules about commands, keys, channels and databases.
   std::string PermissionsText() const;
 
   bool enabled() const { return enabled_; }
@@ -48,15 +48,17 @@ class User {
   // The first one has the rules outside parentheses.
   const std::vector<Selector>& selectors() const { return selectors_; }
   bool unrestricted() const { return selectors_.front().unrestricted(); }
+  bool has_database_rules() const;
 
   // Whether it is on, and takes the password with this HashPassword.
   bool Accepts(std::string_view hash) const;
-  // `command` is what redis::Resolve gave for `args`.
-  Denial Check(const redis::Command& command, Args args) const;
+  // `command` is what redis::Resolve gave for `args`, and `database` is the selected one.
+  Denial Check(const redis::Command& command, Args args, uint8_t database = 0) const;
   // SORT's options BY and GET need the right to read all keys. Returns the error, or nothing.
-  std::string_view CheckSortPatterns(const redis::Command& command, Args args) const;
+  std::string_view CheckSortPatterns(const redis::Command& command, Args args,
+                                     uint8_t database = 0) const;
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
-  // Whether it may GET all keys that begin with `prefix`.
+  // Whether it may GET all keys of database 0 that begin with `prefix`.
   bool MayGetAllWith(std::string_view prefix) const;
 
  private:

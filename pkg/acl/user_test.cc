@@ -25,15 +25,6 @@ std::string Verdict(std::string_view rules, std::string_view line) {
   return user.CheckSortPatterns(*command, args).empty() ? "ok" : "pattern";
 }
 
-TEST(UserTest, TakesValkeysRuleForAllDatabasesAndNamesTheOthers) {
-  EXPECT_EQ(User::Parse("on alldbs +@all (alldbs +get)").value().Text(),
-            User::Parse("on +@all (+get)").value().Text());
-  EXPECT_FALSE(User::Parse("on alldbs", Source::kStored).ok());
-  for (const char* rules : {"on db=0,1", "on resetdbs"}) {
-    EXPECT_THAT(User::Parse(rules).status().ToString(), HasSubstr("db= and resetdbs"));
-  }
-}
-
 TEST(UserTest, TheLastRuleThatCoversACommandDecides) {
   EXPECT_EQ(Verdict("~* +@all -@write +set", "set k v"), "ok");
   EXPECT_EQ(Verdict("~* +set -@write", "set k v"), "command");
@@ -122,7 +113,9 @@ TEST(UserTest, StoredRulesMayNameCommandsOfANewerRelease) {
 TEST(UserTest, RulesMayNameCommandsThatOnlyRedisHas) {
   EXPECT_TRUE(User::Parse("-debug +module|load -config|rewrite").ok());
   for (const redis::Command* command : redis::AllCommands()) {
-    EXPECT_FALSE(IsAbsentCommand(command->name));
+    EXPECT_FALSE(IsAbsentCommand(command->name))
+        << "stored users may deny " << command->name
+        << " by a category in absent_commands.cc: add that category before you drop the name";
     for (const redis::Command& below : command->subcommands) {
       EXPECT_FALSE(IsAbsentCommand(below.name));
     }

@@ -71,6 +71,8 @@ ScriptHost::ScriptHost(Environment& env, bool read_only)
   // Rules that cannot be parsed allow nothing.
   user_ = acl::User::Parse(env.user.substr(user_name_.size()), acl::Source::kStored)
               .value_or(acl::User());
+  // Earlier releases cannot parse these.
+  if (env.level < kHoldLevel && user_->has_database_rules()) user_ = acl::User();
 }
 
 acl::Denial ScriptHost::CheckUser(const redis::Command& command,
@@ -79,7 +81,7 @@ acl::Denial ScriptHost::CheckUser(const redis::Command& command,
   if (!meter.TrySpend(args.size() * env_.user.size() / kRuleBytesPerStep)) {
     return {acl::Denial::kCommand};
   }
-  return user_->Check(command, args);
+  return user_->Check(command, args, env_.database);
 }
 
 std::string_view ScriptHost::JudgeUser(const redis::Command& command,
@@ -87,7 +89,7 @@ std::string_view ScriptHost::JudgeUser(const redis::Command& command,
                                        script::Meter& meter) {
   if (!user_.has_value()) return {};
   const acl::Denial denial = CheckUser(command, args, meter);
-  if (!denial) return user_->CheckSortPatterns(command, args);
+  if (!denial) return user_->CheckSortPatterns(command, args, env_.database);
   denial_ = std::string(acl::kScriptDenial) + acl::DenialText(denial, user_name_, command, args);
   return denial_;
 }
@@ -203,7 +205,7 @@ absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
   if (env_.calendar.right()) return Execute(command, args, meter, reply);
   std::vector<std::string_view> converted(args.begin(), args.end());
   std::string time;
-  const bool changed = ConvertToLogTime(command, env_.calendar, converted, &time);
+  const bool changed = ConvertToLogTime(command, env_.calendar, converted, &time, env_.level);
   return Execute(changed ? *redis::FindCommand(converted[0]) : command, converted, meter, reply);
 }
 

@@ -8,7 +8,7 @@
 namespace kdb::proxy {
 namespace {
 
-constexpr std::string_view kDenialReasons[] = {"auth", "command", "key", "channel"};
+constexpr std::string_view kDenialReasons[] = {"auth", "command", "key", "channel", "database"};
 // As in Redis, an event joins one of the ten newest entries.
 constexpr size_t kJoinableEntries = 10;
 constexpr int64_t kJoinWithinMs = 60'000;
@@ -44,7 +44,8 @@ DenialLog::Event DenialLog::EventOf(acl::Denial denial, const redis::Command& co
   if (denial.reason == acl::Denial::kCommand) {
     return {Reason::kCommand, context, std::string(command.name), {}, {}};
   }
-  const Reason reason = denial.reason == acl::Denial::kKey ? Reason::kKey : Reason::kChannel;
+  Reason reason = denial.reason == acl::Denial::kKey ? Reason::kKey : Reason::kChannel;
+  if (denial.reason == acl::Denial::kDatabase) reason = Reason::kDatabase;
   const std::string_view object = args[static_cast<size_t>(denial.at)];
   return {reason, context, std::string(object.substr(0, kMaxTextBytes)), {}, {}};
 }

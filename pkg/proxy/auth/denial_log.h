@@ -22,11 +22,11 @@ class DenialLog {
   static constexpr size_t kMaxEntries = 128;
   static constexpr size_t kMaxTextBytes = 256;  // of a user's name, a key or a channel
 
-  enum class Reason : uint8_t { kAuth, kCommand, kKey, kChannel };
+  enum class Reason : uint8_t { kAuth, kCommand, kKey, kChannel, kDatabase };
   struct Event {
     Reason reason = Reason::kAuth;
     std::string_view context;  // a literal: "toplevel", "multi" or "lua"
-    std::string object;        // the command, key or channel
+    std::string object;        // the command, key, channel or database
     std::string user;
     std::string client;  // as CLIENT INFO describes it
   };
@@ -55,7 +55,7 @@ class DenialLog {
  private:
   const Clock& clock_;
   obs::LimitedLog log_;
-  std::array<obs::Counter*, 4> counters_{};  // by Reason
+  std::array<obs::Counter*, 5> counters_{};  // by Reason
 
   mutable Mutex mu_;
   std::deque<Entry> entries_ ABSL_GUARDED_BY(mu_);

@@ -85,14 +85,20 @@ void ReplySelector(const acl::Selector& selector, resp::ReplyWriter& reply) {
   reply.Bulk(selector.KeysText());
   reply.Bulk("channels");
   reply.Bulk(selector.ChannelsText());
+  if (selector.databases().allows_all()) return;
+  reply.Bulk("databases");
+  reply.Bulk(selector.databases().Text());
 }
+
+// Redis has no field for databases, so only a selector with such a rule shows it.
+size_t FieldsOf(const acl::Selector& selector) { return selector.databases().allows_all() ? 3 : 4; }
 
 void AclGetUser(LocalCall& call) {
   const AccountPtr account = call.proxy.users.Find(call.args[2]);
   resp::ReplyWriter& reply = call.reply;
   if (account == nullptr) return reply.Null();
   const acl::User user = call.proxy.users.Definition(*account);
-  reply.Map(6);
+  reply.Map(3 + FieldsOf(user.selectors().front()));
   reply.Bulk("flags");
   reply.Set(user.Flags().size());
   for (const std::string_view flag : user.Flags()) reply.Bulk(flag);
@@ -102,7 +108,7 @@ void AclGetUser(LocalCall& call) {
   reply.Bulk("selectors");
   reply.Array(user.selectors().size() - 1);
   for (const acl::Selector& selector : std::span(user.selectors()).subspan(1)) {
-    reply.Map(3);
+    reply.Map(FieldsOf(selector));
     ReplySelector(selector, reply);
   }
 }
@@ -157,7 +163,7 @@ void AclDryRun(LocalCall& call) {
   if (!redis::ArityMatches(*command, args.size())) {
     return call.reply.Error(redis::ErrorText(resolved));
   }
-  const acl::Denial denial = account->user.Check(*command, args);
+  const acl::Denial denial = account->user.Check(*command, args, call.client.database);
   if (!denial) return call.reply.Ok();
   call.reply.Bulk(acl::DenialText(denial, account->name, *command, args, /*verbose=*/true));
 }

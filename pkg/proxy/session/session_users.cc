@@ -14,7 +14,8 @@ namespace {
 
 // Indexed by acl::Denial::Reason.
 constexpr std::string_view kExecReasons[] = {
-    "", "no permission to execute the command or subcommand",
+    "", "no permission to access the database",
+    "no permission to execute the command or subcommand",
     "no permission to touch the specified keys",
     "no permission to access one of the channels used as arguments"};
 
@@ -111,9 +112,9 @@ void Session::AwaitUsers(const redis::Command& command, ArgSpan args) {
   });
 }
 
-acl::Denial Session::Authorize(const redis::Command& command, ArgSpan args,
+acl::Denial Session::Authorize(const redis::Command& command, ArgSpan args, uint8_t database,
                                std::string_view context) {
-  const acl::Denial denial = info_.login.account->user.Check(command, args);
+  const acl::Denial denial = info_.login.account->user.Check(command, args, database);
   if (denial) LogDenial(DenialLog::EventOf(denial, command, args, context));
   return denial;
 }
@@ -126,23 +127,26 @@ void Session::LogDenial(DenialLog::Event event) {
 
 std::string Session::Refusal(const redis::Command& command, ArgSpan args) {
   const bool queues = transaction_.open();
-  if (const acl::Denial denial = Authorize(command, args, queues ? "multi" : "toplevel")) {
+  const uint8_t database = transaction_.NextDatabase(info_.database);
+  if (const acl::Denial denial =
+          Authorize(command, args, database, queues ? "multi" : "toplevel")) {
     return "NOPERM " + acl::DenialText(denial, info_.login.name(), command, args);
   }
   if (queues || !command.is(redis::kDerivesKeys)) return {};
-  return std::string(info_.login.account->user.CheckSortPatterns(command, args));
+  return std::string(info_.login.account->user.CheckSortPatterns(command, args, database));
 }
 
 std::string Session::RefusalAtExec(const routing::QueuedCommand& queued) {
   std::vector<std::string_view> args;
   queued.args.Views(&args);
-  if (const acl::Denial denial = Authorize(*queued.command, args, "multi")) {
+  if (const acl::Denial denial = Authorize(*queued.command, args, queued.database, "multi")) {
     return fmt::format(
         "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC "
         "call. This command is no longer allowed for the following reason: {}",
         kExecReasons[denial.reason]);
   }
-  return std::string(info_.login.account->user.CheckSortPatterns(*queued.command, args));
+  return std::string(
+      info_.login.account->user.CheckSortPatterns(*queued.command, args, queued.database));
 }
 
 routing::ClientMode Session::ScriptMode() const {
@@ -165,6 +169,8 @@ void Session::NoteScriptReply(std::string_view reply) {
     event.object = text.substr(0, text.find('\''));
   } else if (text.find("access a channel") != text.npos) {
     event.reason = DenialLog::Reason::kChannel;
+  } else if (text.find("access database") != text.npos) {
+    event.reason = DenialLog::Reason::kDatabase;
   }
   LogDenial(std::move(event));
 }
