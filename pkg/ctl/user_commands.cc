@@ -2,8 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <fstream>
+#include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "pkg/acl/acl_file.h"
+#include "pkg/acl/differences.h"
 #include "pkg/acl/user.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
@@ -20,6 +24,27 @@ std::string RulesToShow(const catalog::User& stored) {
   return user.ok() ? user->PublicText() : "(rules of a newer release)";
 }
 
+std::vector<std::string> IdleRulesOf(const catalog::User& stored) {
+  const absl::StatusOr<acl::User> user = acl::User::Parse(stored.rules(), acl::Source::kStored);
+  return user.ok() ? acl::IdleRules(*user) : std::vector<std::string>();
+}
+
+// The limit is far above what the catalog takes, and stops an endless input.
+absl::StatusOr<std::string> ReadUsersFile(const std::string& path) {
+  constexpr size_t kMaxFileBytes = 8 << 20;
+  std::ifstream file;
+  if (path != "-") file.open(path, std::ios::binary);
+  std::istream& in = path == "-" ? std::cin : file;
+  std::string content(kMaxFileBytes, '\0');
+  in.read(content.data(), kMaxFileBytes);
+  if (in.good()) return absl::InvalidArgumentError("the file has 8 MiB or more: it is no ACL file");
+  if (!in.eof() || in.bad()) {
+    return absl::ErrnoToStatus(errno, fmt::format("cannot read {}", Printable(path)));
+  }
+  content.resize(static_cast<size_t>(in.gcount()));
+  return content;
+}
+
 }  // namespace
 
 std::string FormatUsers(const metapb::UsersReply& users, Output output) {
@@ -30,6 +55,8 @@ std::string FormatUsers(const metapb::UsersReply& users, Output output) {
     const std::string rules = RulesToShow(user);
     text += Printable(fmt::format("user {} {}", user.name(), rules));
     if (!user.declared_by().empty()) text += Printable("  # declared by " + user.declared_by());
+    const std::vector<std::string> idle = IdleRulesOf(user);
+    if (!idle.empty()) text += Printable(fmt::format("  # no effect: {}", fmt::join(idle, " ")));
     text += "\n";
     nlohmann::json json{{"declared_by", user.declared_by()}};
     AddBytes(json, "name", user.name());
@@ -56,6 +83,43 @@ absl::StatusOr<rpc::UserChanges> PlanSetUser(const metapb::UsersReply& now, cons
   return rpc::UserChanges{rpc::Replacement(now, name, user.Text())};
 }
 
+// Every Redis without a password lists an open `default`. Taking it would open this cluster too.
+absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::string_view file) {
+  KDB_ASSIGN_OR_RETURN(const std::vector<acl::NamedUser> users, acl::ParseAclFile(file));
+  if (users.empty()) return absl::InvalidArgumentError("the file has no user");
+  UsersImport import;
+  for (const auto& [name, user] : users) {
+    std::vector<std::string> notes = acl::Differences(user);
+    const bool is_default = name == acl::kDefaultUser;
+    if (is_default && user.enabled() && user.nopass() && user.unrestricted()) {
+      notes = {"left as it is, because the file gives it all rights without a password"};
+    } else {
+      import.changes.push_back(rpc::Replacement(now, name, user.Text()));
+      if (is_default) notes.emplace_back("the proxies' password-file no longer counts");
+    }
+    for (const std::string& note : notes) import.notes.push_back(fmt::format("{}: {}", name, note));
+  }
+  return import;
+}
+
+std::string FormatImport(const UsersImport& import, bool dry_run, Output output) {
+  std::string text;
+  nlohmann::json names = nlohmann::json::array();
+  nlohmann::json notes = nlohmann::json::array();
+  for (const catalog::UserChange& change : import.changes) {
+    names.push_back(Printable(change.name()));
+  }
+  for (const std::string& note : import.notes) {
+    text += Printable(note) + "\n";
+    notes.push_back(Printable(note));
+  }
+  if (output == Output::kJson) {
+    return nlohmann::json{{"dry_run", dry_run}, {"users", names}, {"notes", notes}}.dump() + "\n";
+  }
+  return text + fmt::format("{} {}\n", dry_run ? "would import" : "imported",
+                            Counted(names.size(), "user"));
+}
+
 UserCommands::UserCommands(const ClusterOptions& options)
     : options_(options), meta_(options.ForMeta(), Random(SystemSeed())) {}
 
@@ -66,7 +130,30 @@ absl::Status UserCommands::List() {
 }
 
 absl::Status UserCommands::Set(const std::string& name, std::string_view rules) {
-  return Edit([&](const metapb::UsersReply& now) { return PlanSetUser(now, name, rules); });
+  std::string stored;
+  KDB_RETURN_IF_ERROR(Edit([&](const metapb::UsersReply& now) {
+    absl::StatusOr<rpc::UserChanges> changes = PlanSetUser(now, name, rules);
+    if (changes.ok()) stored = changes->front().rules();
+    return changes;
+  }));
+  KDB_ASSIGN_OR_RETURN(const acl::User user, acl::User::Parse(stored, acl::Source::kStored));
+  for (const std::string& note : acl::Differences(user)) {
+    fmt::print(stderr, "{}\n", Printable(fmt::format("{}: {}", name, note)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status UserCommands::Import(const std::string& path, bool dry_run) {
+  KDB_ASSIGN_OR_RETURN(const std::string file, ReadUsersFile(path));
+  // A bad file is refused, and a dry run answered, without meta.
+  KDB_ASSIGN_OR_RETURN(const UsersImport planned, PlanImport({}, file));
+  auto edit = [&file](const metapb::UsersReply& now) -> absl::StatusOr<rpc::UserChanges> {
+    KDB_ASSIGN_OR_RETURN(UsersImport import, PlanImport(now, file));
+    return std::move(import.changes);
+  };
+  if (!dry_run) KDB_RETURN_IF_ERROR(rpc::EditUsers(meta_, edit, options_.timeout).status());
+  fmt::print("{}", FormatImport(planned, dry_run, options_.output));
+  return absl::OkStatus();
 }
 
 absl::Status UserCommands::Delete(const std::string& name) {

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "pkg/ctl/cluster.h"
@@ -16,6 +17,16 @@ std::string FormatUsers(const metapb::UsersReply& users, Output output);
 absl::StatusOr<rpc::UserChanges> PlanSetUser(const metapb::UsersReply& now, const std::string& name,
                                              std::string_view rules);
 
+struct UsersImport {
+  rpc::UserChanges changes;
+  std::vector<std::string> notes;  // each begins with its user's name
+};
+// The changes of `user import`. Each user of `file` replaces the one of its name. Errors are those
+// of acl::ParseAclFile, or say that the file has no user.
+absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::string_view file);
+// As `user import` prints it. It never shows a hash.
+std::string FormatImport(const UsersImport& import, bool dry_run, Output output);
+
 // Each prints to stdout on OK. Errors are those of rpc::EditUsers.
 class UserCommands {
  public:
@@ -23,6 +34,8 @@ class UserCommands {
 
   absl::Status List();
   absl::Status Set(const std::string& name, std::string_view rules);
+  // Takes all users of an ACL file, or none. The path "-" is standard input.
+  absl::Status Import(const std::string& path, bool dry_run);
   // NOT_FOUND: the catalog has no such user.
   absl::Status Delete(const std::string& name);
 

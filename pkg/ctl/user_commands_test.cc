@@ -33,6 +33,26 @@ TEST(UserCommandsTest, SetChangesTheStoredVersion) {
   EXPECT_EQ(changes.at(0).rules(), "on nopass sanitize-payload ~a* resetchannels -@all +get +set");
 }
 
+TEST(UserCommandsTest, AnImportReplacesUsersAndReportsIdleRules) {
+  const UsersImport import =
+      PlanImport(OneStoredUser(), "user app on +set -@search\nuser default off\n").value();
+  EXPECT_EQ(import.changes.at(0).version(), 7u);
+  EXPECT_EQ(import.changes.at(0).rules(), "on sanitize-payload resetchannels -@all +set -@search");
+  EXPECT_EQ(FormatImport(import, /*dry_run=*/false, Output::kText),
+            "app: ERaftKDB lacks the commands of these rules: -@search\n"
+            "default: the proxies' password-file no longer counts\nimported 2 users\n");
+  metapb::UsersReply users = OneStoredUser();
+  users.mutable_users(0)->set_rules(import.changes[0].rules());
+  EXPECT_THAT(FormatUsers(users, Output::kText), ::testing::EndsWith("# no effect: -@search\n"));
+}
+
+TEST(UserCommandsTest, AnImportDoesNotOpenTheClusterToEveryone) {
+  const UsersImport import = PlanImport({}, "user default on nopass ~* &* +@all").value();
+  EXPECT_TRUE(import.changes.empty());
+  EXPECT_THAT(import.notes, ::testing::ElementsAre(::testing::HasSubstr("left as it is")));
+  EXPECT_FALSE(PlanImport({}, "# nothing\n").ok());
+}
+
 TEST(UserCommandsTest, RedefiningDefaultMustSayHowToLogIn) {
   EXPECT_TRUE(absl::IsInvalidArgument(PlanSetUser({}, "default", "-flushall").status()));
   for (const char* rules : {"off", "nopass", ">secret"}) {
