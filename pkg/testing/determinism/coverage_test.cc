@@ -62,6 +62,7 @@ constexpr char kRemovalEnds[] = "a removal that ends after several steps";
 constexpr char kScriptKeys[] = "a report of the keys of a script";
 constexpr char kMeetsLoan[] = "an op that meets a lent slot";
 constexpr char kReturnsChanges[] = "a return with changes";
+constexpr char kHeldKey[] = "a key that is due and outlives an expiry step";
 
 // The first number in the cursor of a copy.
 uint64_t GenerationOf(std::string_view cursor) { return ByteReader(cursor).Varint(); }
@@ -85,10 +86,11 @@ std::string NameOf(kv::EntryKind kind) {
 }  // namespace
 
 Coverage::Coverage()
-    : rows_(testing::ShardRows()), others_{kStepLimit,     kStepBudget,  kStepGarbage,  kWatchHolds,
-                                           kWatchFails,    kCopyEnds,    kCopyRestarts, kCopyLapses,
-                                           kCopyMoves,     kRemovalEnds, kScriptKeys,   kMeetsLoan,
-                                           kReturnsChanges} {
+    : rows_(testing::ShardRows()), others_{kStepLimit,      kStepBudget, kStepGarbage,
+                                           kWatchHolds,     kWatchFails, kCopyEnds,
+                                           kCopyRestarts,   kCopyLapses, kCopyMoves,
+                                           kRemovalEnds,    kScriptKeys, kMeetsLoan,
+                                           kReturnsChanges, kHeldKey} {
   std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
@@ -162,6 +164,8 @@ void Coverage::NoteStep(const wire::Op& op, const wire::Result& result) {
 void Coverage::NoteLapsedCopy() { others_.erase(kCopyLapses); }
 
 void Coverage::NoteMovedCopy() { others_.erase(kCopyMoves); }
+
+void Coverage::NoteHeldKey() { others_.erase(kHeldKey); }
 
 void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage) {
   if (garbage) return static_cast<void>(others_.erase(kStepGarbage));

@@ -23,6 +23,7 @@ class Coverage {
   void NoteLapsedCopy();
   // A slot with an open copy is handed over.
   void NoteMovedCopy();
+  void NoteHeldKey();
 
   const std::vector<const redis::Command*>& missing_rows() const { return rows_; }
   // Names all rows, limits and kinds of entries that the log lacks so far.

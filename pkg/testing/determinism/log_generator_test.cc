@@ -1,5 +1,7 @@
 #include "pkg/testing/determinism/log_generator_test.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "pkg/exec/keyspace/garbage.h"
@@ -69,7 +71,24 @@ void LogGenerator::AddSomething() {
   if (draw < 46) return AddLimitCase();
   if (draw < 54 && level() >= kStepLevel) return AddLargeKeyCase();
   if (draw < 66 && level() >= kLoanLevel) return AddRound();
+  if (draw < 70 && level() >= kHoldLevel) return AddHold();
   AddClientBatch();
+}
+
+// Holds are short, so that most entries still see keys expire. The peers of rounds never hold.
+void LogGenerator::AddHold() {
+  AddExpiringFields();
+  const uint64_t kind = random_.Uniform(4);
+  if (kind == 0) {
+    Send({OpOf("kdb.sethold for 0")}, 1 << 20);
+  } else {
+    Send({OpOf("kdb.sethold for 1"), OpOf("set {a}held v pxat 1")}, 1 << 20);
+  }
+  if (kind == 1) Send({OpOf(fmt::format("kdb.sethold from {}", log_.now_ms + 20))}, 1 << 20);
+  AddExpiryStep();
+  if (Send({OpOf("pttl {a}held")}, 1 << 20).results.at(0).reply == ":0\r\n") {
+    coverage_.NoteHeldKey();
+  }
 }
 
 const Outcome& LogGenerator::Add(EntryKind kind, std::string_view body) {

@@ -51,6 +51,7 @@ class LogGenerator {
   const Outcome& Add(kv::EntryKind kind, std::string_view body = {});
   void AddOther();
   void AddQuietStretch();
+  void AddHold();
   void AddExpiryStep();
   bool HasGarbage() const;
 

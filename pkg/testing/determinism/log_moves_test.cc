@@ -48,7 +48,8 @@ void LogGenerator::AddMove() {
           .move = move_,
           .rev = outcome_.rev + random_.Uniform(100),
           .log_time_ms = log_.now_ms + 3,
-          .slots = {slot}});
+          .slots = {slot},
+          .expired_until_ms = log_.now_ms - 50});
 }
 
 uint64_t LogGenerator::Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt) {
