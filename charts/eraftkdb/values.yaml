@@ -157,6 +157,13 @@ restore:
   resources: {}
   podTemplate: {labels: {}, annotations: {}, spec: {}}
 
+# Gives up shard groups that have lost their majority, and rescues their slots. The condition Ready has the values.
+rescue: {}
+#   groups: [2]
+#   acceptDataLoss: TOKEN
+#   acceptEmptySlots: TOKEN  # slots that no copy has become empty
+#   chooseAgain: TOKEN       # the chosen copy is lost too
+
 # How long a node may be away before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m
 

@@ -6,7 +6,6 @@
 #include "pkg/config/values.h"
 
 namespace kdb::api {
-namespace {
 
 BackupPods ParseBackupPods(const kube::Json& spec) {
   using kube::TextAt;
@@ -29,6 +28,8 @@ BackupPods ParseBackupPods(const kube::Json& spec) {
           .scratch_size = TextAt(spec, "/scratch/size"),
           .scratch_class = TextAt(spec, "/scratch/className")};
 }
+
+namespace {
 
 absl::StatusOr<std::chrono::seconds> ParseAge(const std::string& text) {
   const absl::StatusOr<std::chrono::milliseconds> age = config::ParseDuration(text);

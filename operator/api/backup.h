@@ -66,6 +66,8 @@ struct Restore {
   kube::Json Request() const;
 };
 
+// Takes spec.backup or spec.restore.
+BackupPods ParseBackupPods(const kube::Json& spec);
 // These take the field of the spec, and return nothing if it names no store.
 absl::StatusOr<std::optional<Backup>> ParseBackup(const kube::Json& spec);
 std::optional<Restore> ParseRestore(const kube::Json& spec);

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "operator/api/backup.h"
+#include "operator/api/rescue.h"
 #include "operator/api/tls.h"
 #include "operator/kube/api.h"
 
@@ -88,6 +89,7 @@ struct Cluster {
   Tls tls;
   std::optional<Backup> backup;
   std::optional<Restore> restore;
+  Rescue rescue;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
   bool hibernate = false;
   bool paused = false;

@@ -139,8 +139,12 @@ Condition Ready(const Scope& scope, const Outcome& outcome) {
   }
   // A replacement needs nobody's help, although its pod may fit on no node for a while.
   if (outcome.reason == "NodeLost") return {"False", outcome.reason, outcome.message};
+  // A rescue reports its own obstacles, and takes hours with much data.
+  if (outcome.reason == "Rescuing") return {"False", outcome.reason, outcome.message};
   // The cause comes before what follows from it.
-  if (auto cause = tasks::FindObstacle(scope, scope.VitalGroups())) return Obstructed(*cause);
+  tasks::Gids needed = scope.VitalGroups();
+  std::erase_if(needed, [&](uint64_t gid) { return scope.outage.IsGivenUp(gid); });
+  if (auto cause = tasks::FindObstacle(scope, needed)) return Obstructed(*cause);
   if (trouble && trouble->reason == "DiskFull") return Obstructed(*trouble);
   Condition ready{"False", outcome.reason, outcome.message};
   if (outcome.done() && outdated) {

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "operator/controller/conditions.h"
+#include "operator/controller/rescue_status.h"
 
 namespace kdb::controller {
 namespace {
@@ -62,6 +63,19 @@ std::optional<Event> RestoreEvent(const api::Cluster& cluster, const kube::Json&
   return Event{true, kept ? "KeptVolumes" : "RestoredWithWarnings", caveat};
 }
 
+// The end of a rescue also makes its token useless, which needs no second Event.
+std::optional<Event> RescueEvent(const api::Cluster& cluster, const kube::Json& status) {
+  const auto is_new = [&](const char* field) {
+    const std::string text = TextAt(status, field);
+    return !text.empty() && text != TextAt(cluster.status, field);
+  };
+  if (is_new("/rescue/ended")) {
+    return Event{true, "Rescued", RescueSummary(kube::PartAt(status, "/rescue"))};
+  }
+  if (!is_new("/rescue/ignored")) return std::nullopt;
+  return Event{true, "RescueIgnored", TextAt(status, "/rescue/ignored")};
+}
+
 }  // namespace
 
 std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass,
@@ -70,7 +84,7 @@ std::vector<Event> EventsOf(const api::Cluster& cluster, const tasks::Pass& pass
   for (const auto& event : {ReadyEvent(cluster, pass.Worst(tasks::Concern::kHealth), status),
                             ScalingEvent(cluster, pass.Worst(tasks::Concern::kScaling), status),
                             RoundsEvent(cluster, status), BackupEvent(cluster, status),
-                            RestoreEvent(cluster, status)}) {
+                            RestoreEvent(cluster, status), RescueEvent(cluster, status)}) {
     if (event) events.push_back(*event);
   }
   return events;

@@ -105,7 +105,7 @@ TEST_F(ReplacementTest, TwoEmptyVolumesOfThreeAreNamedAtOnceWithTheWayOut) {
   ExpectNoMajority(
       "group 2 has no majority: the volume data-my-shard-2-0 is empty; the volume "
       "data-my-shard-2-1 is empty");
-  EXPECT_THAT(Message("Ready"), HasSubstr("restore a backup"));
+  EXPECT_THAT(Message("Ready"), HasSubstr("Waiting does not help"));
 }
 
 TEST_F(ReplacementTest, SoAreTwoDeletedClaimsWhosePodsAreGone) {
@@ -153,7 +153,8 @@ TEST_F(ReplacementTest, AMajorityThatANodeCanBringBackIsNotGivenUp) {
   LoseVolume(AddressOf("my-shard-1-0"));
   LoseNode("node-1");
   ExpectNoMajority("my-shard-1-1 is away because node node-1 is not ready");
-  EXPECT_THAT(Message("Ready"), Not(HasSubstr("restore a backup")));
+  EXPECT_THAT(Message("Ready"), HasSubstr("Bring the members that are away back"));
+  EXPECT_THAT(Message("Ready"), Not(HasSubstr("Waiting does not help")));
   ServerIn("my-shard-1-2").set_role("leader");
   Pass();
   EXPECT_EQ(Condition("Stalled"), "False NoFailure");

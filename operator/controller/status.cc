@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/controller/backup_health.h"
+#include "operator/controller/rescue_status.h"
 #include "operator/controller/security.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/volumes.h"
@@ -41,6 +42,12 @@ Json MemberJson(const Scope& scope, const catalog::Member& member) {
   return json;
 }
 
+const char* StateOfGroup(const catalog::Group& group) {
+  if (group.state() == catalog::Group::ABANDONED) return "Abandoned";
+  if (group.state() == catalog::Group::LEAVING) return "Leaving";
+  return shard::HasJoined(group) ? "Joined" : "Joining";
+}
+
 Json GroupJson(const Scope& scope, const catalog::Group& group) {
   std::vector<shard::Slot> slots;
   for (const catalog::SlotRange& range : scope.catalog->slots()) {
@@ -48,9 +55,7 @@ Json GroupJson(const Scope& scope, const catalog::Group& group) {
     for (uint32_t slot = range.first(); slot <= range.last(); ++slot) slots.push_back(slot);
   }
   Json json{{"gid", group.gid()}, {"leader", 0}, {"members", Json::array()}};
-  json["state"] = group.state() == catalog::Group::LEAVING ? "Leaving"
-                  : shard::HasJoined(group)                ? "Joined"
-                                                           : "Joining";
+  json["state"] = StateOfGroup(group);
   if (group.gid() != 0) json["slots"] = shard::FormatSlots(slots);
   for (const Server* server : scope.Group(group.gid())) {
     if (server->Leads()) json["leader"] = server->status->member_id();
@@ -81,9 +86,10 @@ Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
   if (!outcome.done() || before.empty() || !pass.SkippedAny(tasks::Concern::kScaling)) {
     return outcome;
   }
-  return tasks::Wait(before, scope.cluster.hibernate
-                                 ? "scaling goes on when the cluster wakes"
-                                 : "the operator is paused; moves that have begun go on");
+  if (scope.cluster.hibernate) return tasks::Wait(before, "scaling goes on when the cluster wakes");
+  return tasks::Wait(before, scope.cluster.paused
+                                 ? "the operator is paused; moves that have begun go on"
+                                 : "scaling goes on when the cluster is repaired");
 }
 
 // `summary` is a column of `kubectl get`.
@@ -170,6 +176,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
     const std::string caveat = RestoreCaveat(RestoredStatus(scope));
     if (!caveat.empty()) ready.message += "; " + caveat;
   }
+  if (!scope.outage.ignored.empty()) ready.message += "; " + scope.outage.ignored;
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const auto healthy =
       std::count_if(scope.servers.begin(), scope.servers.end(),
@@ -198,6 +205,8 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (!scaling.done()) status["scaling"] = ScalingJson(scope, scaling);
   if (Json tls = TlsStatus(scope); !tls.is_null()) status["tls"] = std::move(tls);
   if (scope.catalog) status["groups"] = Groups(scope);
+  if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
+  if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);
   AddBackups(scope, pass, now, &status);
   return status;
 }

@@ -196,7 +196,7 @@ Json BackupPod(const api::Cluster& cluster, const api::BackupPods& pods, const I
   if (run.verb == "archive") pod["metadata"]["annotations"][kEvictableAnnotation] = "kdb-scratch";
   if (!run.role.empty()) AddCallerTls(cluster, run.role, &pod);
   AddUsersParts(cluster, pods, &pod);
-  if (pods.scratch_size.empty() && (run.verb == "verify" || run.verb == "restore")) {
+  if (pods.scratch_size.empty() && run.verb != "create" && run.verb != "archive") {
     LimitScratch(cluster, &pod["spec"]["containers"][0]["resources"]);
   }
   if (!pods.store.service_account.empty()) {
@@ -346,6 +346,38 @@ Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore) {
   mark["data"]["restoredFrom"] = restore.Source();
   if (restore.allow_stale) mark["data"]["allowStale"] = "true";
   return {kube::kConfigMap, std::move(mark)};
+}
+
+Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
+                  const std::set<uint64_t>& targets) {
+  const api::Rescue& rescue = cluster.rescue;
+  Invocation run{.verb = "rescue",
+                 .flags = {fmt::format("{}", fmt::join(rescue.groups, ",")),
+                           "--meta=" + MetaSeed(cluster), "--accept-data-loss"},
+                 .role = "admin",
+                 .cluster_id = cluster_id};
+  for (const uint64_t gid : targets) {
+    run.flags.push_back(fmt::format("--to={}={}", gid, fmt::join(Addresses(cluster, gid), ",")));
+  }
+  if (rescue.accept_empty) run.flags.emplace_back("--empty");
+  if (rescue.choose_again) run.flags.emplace_back("--choose-again");
+  const Json request{{"groups", rescue.groups},
+                     {"token", rescue.token},
+                     {"acceptEmptySlots", rescue.accept_empty},
+                     {"chooseAgain", rescue.choose_again}};
+  Json job = JobTemplate(cluster, rescue.pods, run);
+  job["metadata"]["annotations"][kRequestAnnotation] = request.dump();
+  return Owned(kube::kJob, cluster, RescueName(cluster), Json::object(), job);
+}
+
+std::set<uint64_t> GroupsOfRescueJob(const Json& job) {
+  const Json request =
+      Json::parse(kube::AnnotationOf(job, kRequestAnnotation), nullptr, /*allow_exceptions=*/false);
+  std::set<uint64_t> gids;
+  for (const Json& gid : kube::PartAt(request, "/groups")) {
+    gids.insert(kube::At<uint64_t>(gid, "", 0));
+  }
+  return gids;
 }
 
 }  // namespace kdb::resources

@@ -11,13 +11,13 @@
 
 namespace kdb::resources {
 
-// The label of Jobs and pods that has the verb of kdb-backup: create, verify, archive or restore.
+// The label of Jobs and pods that has the verb of kdb-backup, such as create or restore.
 inline constexpr char kVerbLabel[] = "kdb.eraft.io/verb";
 // The annotation of Jobs and pods that has their BackupLocation.
 inline constexpr char kLocationAnnotation[] = "kdb.eraft.io/location";
 // The annotation of Jobs that has a checksum of their pod template.
 inline constexpr char kJobStampAnnotation[] = "kdb.eraft.io/job-template";
-// The annotation of a restore's Job that has api::Restore::Request.
+// The annotation of the Job of a restore or a rescue that says what it was asked to do.
 inline constexpr char kRequestAnnotation[] = "kdb.eraft.io/request";
 inline constexpr char kBackupContainer[] = "backup";
 
@@ -27,6 +27,7 @@ inline std::string VerifyName(const api::Cluster& cluster) { return cluster.name
 inline std::string ArchiveName(const api::Cluster& cluster) { return cluster.name + "-archive"; }
 // The Job, and the ConfigMap that marks the volumes as half restored.
 inline std::string RestoreName(const api::Cluster& cluster) { return cluster.name + "-restore"; }
+inline std::string RescueName(const api::Cluster& cluster) { return cluster.name + "-rescue"; }
 
 // Where the backups of the cluster with this id lie. Results from another location say nothing
 // about them.
@@ -48,5 +49,11 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
                    const std::set<uint64_t>& gids);
 // It is kept with the volumes.
 Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore);
+
+// Rescues the groups of spec.rescue into the groups `targets`.
+Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
+                  const std::set<uint64_t>& targets);
+// Returns the lost groups that such a Job was made for.
+std::set<uint64_t> GroupsOfRescueJob(const kube::Json& job);
 
 }  // namespace kdb::resources

@@ -1,1 +1,1 @@
-kdb_package(operator_tasks PRECOMPILED network DEPS kdb_operator_resources kdb_acl kdb_rpc kdb_shard kdb_tls)
+kdb_package(operator_tasks PRECOMPILED network DEPS kdb_operator_resources kdb_acl kdb_rescue kdb_rpc kdb_shard kdb_tls)

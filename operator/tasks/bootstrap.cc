@@ -10,6 +10,7 @@
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
 #include "operator/tasks/defaults.h"
+#include "operator/tasks/no_majority.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
 
@@ -47,11 +48,27 @@ Outcome Foreign(const Server& server, const std::string& cluster_id) {
 std::string RecoverCommand(const Scope& scope) {
   std::vector<std::string> meta;
   for (const Server* server : scope.Group(0)) meta.push_back(server->address);
+  const Gids lost = scope.outage.Shards();
   return fmt::format(
       "kubectl -n {} exec {} -- kdbctl --timeout=60 recover --cluster {} --meta {} --kv {} "
-      "--accept-data-loss",
+      "{}--accept-data-loss",
       scope.cluster.ns, resources::PodName(scope.cluster, 0, 0), scope.cluster_id,
-      fmt::join(meta, ","), resources::KvSeed(scope.cluster));
+      fmt::join(meta, ","), resources::KvSeed(scope.cluster),
+      lost.empty() ? "" : fmt::format("--lost {} ", fmt::join(lost, ",")));
+}
+
+std::string RecoverAdvice(const Scope& scope) {
+  const Gids lost = scope.outage.Shards();
+  if (lost.empty()) {
+    return fmt::format(
+        "The shard groups' volumes are still there. If meta's are gone for good, run `{}`",
+        RecoverCommand(scope));
+  }
+  return fmt::format(
+      "Also, {}. If the missing volumes are gone for good, run `{}`. That abandons {} for good, "
+      "and "
+      "the reason NoMajority then has the patch for the rescue",
+      DescribeLostShards(scope), RecoverCommand(scope), GroupsText(lost));
 }
 
 Outcome MetaLost(const Scope& scope, bool shards_are_empty) {
@@ -59,15 +76,13 @@ Outcome MetaLost(const Scope& scope, bool shards_are_empty) {
       fmt::format("all volumes of {} are empty, but the ConfigMap {} says that this is cluster {}",
                   resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
                   scope.cluster_id);
-  return Fail("MetaLost",
-              fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
-                          "and all its claims, and create it again",
-                          lost,
-                          shards_are_empty
-                              ? "The shard groups have no data either: restore a backup"
-                              : fmt::format("The shard groups' volumes are still there. If meta's "
-                                            "are gone for good, run `{}`",
-                                            RecoverCommand(scope))));
+  return Fail(
+      "MetaLost",
+      fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
+                  "and all its claims, and create it again",
+                  lost,
+                  shards_are_empty ? "The shard groups have no data either: restore a backup"
+                                   : RecoverAdvice(scope)));
 }
 
 // A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.

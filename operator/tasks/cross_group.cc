@@ -82,6 +82,8 @@ Outcome AwaitProxies(const Scope& scope) {
 
 Outcome RecordCrossGroup(Scope& scope) {
   if (!scope.moves || scope.cluster_id.empty() || scope.roster.founding) return Done();
+  // While a single group is rescued, two groups own slots.
+  if (scope.catalog->has_rescue()) return Done();
   const api::Cluster& cluster = scope.cluster;
   const kube::Object record =
       scope.store.Get(kube::kConfigMap, cluster.ns, resources::CrossGroupName(cluster));

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/tls/context.h"
 #include "proto/meta.pb.h"
+#include "proto/rescue.pb.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::tasks {
@@ -40,6 +41,11 @@ class Database {
   // In the order of the addresses.
   virtual std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) = 0;
+  // The same for what kv servers have of their groups' data.
+  virtual std::vector<absl::StatusOr<rescuepb::ServerState>> Inspect(
+      const std::vector<std::string>& addresses) = 0;
+  // Returns the last catalog that the kv server at this address got from meta.
+  virtual absl::StatusOr<catalog::Catalog> CachedCatalog(const std::string& address) = 0;
   // Makes the servers at these addresses the meta group. Returns the cluster's id.
   virtual absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) = 0;
 
@@ -64,6 +70,8 @@ class Database {
   // These need meta's apply level 3.
   virtual absl::StatusOr<metapb::UsersReply> ListUsers() = 0;
   virtual absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) = 0;
+  // This needs meta's apply level 4.
+  virtual absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() = 0;
 };
 
 // Opens the database behind a meta seed. `cluster_id`: servers of another cluster refuse calls;

@@ -23,14 +23,17 @@ struct FakeServers {
   std::vector<std::string> calls;  // that change something
   absl::Status meta = absl::OkStatus();
   absl::Status meta_leader = absl::OkStatus();
+  absl::Status inspecting = absl::OkStatus();
   absl::Status founding = absl::OkStatus();
   absl::Status set_groups = absl::OkStatus();
   absl::Status user_calls = absl::OkStatus();
   uint32_t meta_level = 2;
+  int64_t log_time_ms = 1'800'000'000'000;  // of the last entry of every member
   uint64_t last_member = 10;  // the id of the member that was added last, in any group
   metapb::ListCrossSlotReply cross_slot;
   std::map<uint64_t, metapb::GroupUsage> usage;
-  metapb::MoveProgress progress;                      // of every move
+  metapb::MoveProgress progress;  // of every move
+  std::vector<rescuepb::ProxyState> proxy_reports;
   std::map<std::string, LoadedCertificates> proxies;  // by the address of the admin port
   std::map<std::string, std::string> metrics;         // the same
   // Whether the server at an address takes a call with these credentials.
@@ -152,6 +155,39 @@ class FakeDatabase final : public Database {
       }
     }
     return replies;
+  }
+  std::vector<absl::StatusOr<rescuepb::ServerState>> Inspect(
+      const std::vector<std::string>& addresses) override {
+    std::vector<absl::StatusOr<rescuepb::ServerState>> replies;
+    for (const auto& status : Status(addresses)) {
+      if (!status.ok() || !servers_.inspecting.ok()) {
+        replies.emplace_back(status.ok() ? servers_.inspecting : status.status());
+        continue;
+      }
+      rescuepb::ServerState state;
+      state.set_uuid(status->uuid());
+      state.set_cluster_id(status->cluster_id());
+      state.set_gid(status->gid());
+      state.set_member_id(status->member_id());
+      state.set_quarantined(status->role() == "quarantined");
+      state.set_running(status->member_id() != 0 && !state.quarantined());
+      for (const auto& member : status->progress()) state.add_voters(member.id());
+      state.set_last_term(status->term());
+      state.set_last_index(status->last_index());
+      state.set_whole_until_ms(servers_.log_time_ms);
+      replies.emplace_back(state);
+    }
+    return replies;
+  }
+  absl::StatusOr<catalog::Catalog> CachedCatalog(const std::string&) override {
+    return servers_.catalog;
+  }
+  absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override {
+    KDB_RETURN_IF_ERROR(servers_.meta_leader);
+    rescuepb::SurveyReply reply;
+    *reply.mutable_catalog() = servers_.catalog;
+    reply.mutable_proxies()->Add(servers_.proxy_reports.begin(), servers_.proxy_reports.end());
+    return reply;
   }
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override {
     if (!servers_.founding.ok()) return servers_.founding;

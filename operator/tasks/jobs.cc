@@ -45,6 +45,15 @@ constexpr FlagField kFlagFields[] = {{"--store", "store"},
                                      {"--allow-mismatch", "allowMismatch", true},
                                      {"--any-architecture", "anyArchitecture", true}};
 
+std::string FieldOrWord(const std::string& word, const std::string& verb) {
+  if (verb == "rescue" && word == "--empty") return "spec.rescue.acceptEmptySlots";
+  if (verb == "rescue" && word == "--choose-again") return "spec.rescue.chooseAgain";
+  const bool restores = verb == "restore";
+  const auto* found = std::ranges::find(kFlagFields, word, &FlagField::flag);
+  const bool known = found != std::end(kFlagFields) && (restores || !found->only_restore);
+  return known ? fmt::format("spec.{}.{}", restores ? "restore" : "backup", found->field) : word;
+}
+
 // The oldest first.
 std::vector<kube::Object> PodsOfJob(const Scope& scope, const kube::Json& job) {
   auto pods = BackupObjects(scope, kube::kPod, kube::LabelOf(job, resources::kVerbLabel));
@@ -173,14 +182,11 @@ JobState StateOfJob(const Scope& scope, const kube::Json& job) {
 }
 
 std::string WithFieldNames(const std::string& message, const std::string& verb) {
-  const bool restores = verb == "restore";
   std::string text;
   for (size_t at = 0; at < message.size();) {
     const size_t end = message.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-", at);
     const std::string word = message.substr(at, std::max<size_t>(end - at, 1));
-    const auto* found = std::ranges::find(kFlagFields, word, &FlagField::flag);
-    const bool known = found != std::end(kFlagFields) && (restores || !found->only_restore);
-    text += known ? fmt::format("spec.{}.{}", restores ? "restore" : "backup", found->field) : word;
+    text += FieldOrWord(word, verb);
     at += word.size();
   }
   return text;

@@ -5,15 +5,21 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "operator/resources/names.h"
 #include "operator/tasks/nodes.h"
+#include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
-#include "pkg/shard/group_name.h"
+#include "pkg/rescue/report.h"
+#include "pkg/rescue/survivors.h"
+#include "pkg/shard/group_state.h"
 
 namespace kdb::tasks {
 namespace {
+
+constexpr int kMostCatalogCalls = 3;
 
 // Counts the voters of a group.
 struct Census {
@@ -47,6 +53,12 @@ absl::StatusOr<std::optional<Absence>> WhyAway(const Scope& scope, const Server&
   const kube::Object pod = scope.PodOf(server);
   const kube::Object claim = scope.ClaimOf(server);
   if (server.status || pod == nullptr) return std::nullopt;
+  // The pods of a deleted node stay for about a minute.
+  const std::string node = kube::TextAt(*pod, "/spec/nodeName");
+  if (!node.empty() && scope.store.HasAny(kube::kNode) &&
+      scope.store.Get(kube::kNode, "", node) == nullptr) {
+    return Absence{fmt::format("node {} was deleted", node), scope.wall_millis};
+  }
   std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
   if (absence || claim == nullptr) return absence;
   return AbsenceOfVolume(scope, *pod, *claim);
@@ -72,36 +84,100 @@ absl::StatusOr<Census> CountVoters(const Scope& scope, const catalog::Group& gro
   return census;
 }
 
-std::string WayOut(const Scope& scope, uint64_t gid, const Census& census) {
-  if (2 * census.gone < census.voters) {
-    return "Bring the members that are away back, and delete no claim. If they are lost for good, "
-           "see \"A lost majority\" in the manual";
-  }
-  if (gid == 0) {
-    return fmt::format(
-        "Waiting does not help. Delete all claims and pods of {}: the reason MetaLost then has the "
-        "command that recovers meta from the shard groups",
-        resources::ServersName(scope.cluster, 0));
-  }
-  return "Waiting does not help. Keep the other claims, and restore a backup into a new "
-         "KDBCluster. Its spec.restore.allowStale keeps what other groups have written since";
+// A deleted pod or claim is gone long before its successor shows what became of the member. The
+// last status covers that time, so that neither Stalled nor the token changes meanwhile.
+bool StaysLost(const Scope& scope, uint64_t gid, const LostGroup& before) {
+  return std::ranges::any_of(scope.Group(gid), [&](const Server* server) {
+    if (server->status) return false;
+    const kube::Object pod = scope.PodOf(*server);
+    return before.for_good || pod == nullptr || kube::IsDeleting(*pod) ||
+           kube::TextAt(*pod, "/status/phase") == "Pending";
+  });
 }
 
-// A deleted claim is gone long before its successor answers as empty. The last status covers that
-// time, so that Stalled does not turn False meanwhile.
-Outcome RepeatLostMajority(const Scope& scope, uint64_t gid, const std::string& headline) {
-  const auto answers = [](const Server* server) { return server->status.has_value(); };
-  if (std::ranges::all_of(scope.Group(gid), answers)) return Done();
-  for (const kube::Json& condition : kube::PartAt(scope.cluster.status, "/conditions")) {
-    const std::string message = kube::TextAt(condition, "/message");
-    // Members that were only away may be back, with another trouble.
-    const bool lost =
-        message.starts_with(headline) && message.find("Waiting does not help") != message.npos;
-    if (kube::TextAt(condition, "/type") == "Ready" && lost) {
-      return Fail("NoMajority", message);
+// Returns nothing if the group has a leader, or the members that may be left could elect one.
+absl::StatusOr<std::optional<LostGroup>> JudgeGroup(const Scope& scope, const catalog::Group& group,
+                                                    const LostGroup* before) {
+  if (group.state() == catalog::Group::ABANDONED) {
+    return LostGroup{.for_good = true, .abandoned = true, .causes = "it is abandoned"};
+  }
+  const uint64_t gid = group.gid();
+  if (!shard::HasJoined(group) || std::ranges::any_of(scope.Group(gid), &Server::Leads)) {
+    return std::nullopt;
+  }
+  KDB_ASSIGN_OR_RETURN(const Census census, CountVoters(scope, group));
+  if (!census.causes.empty() && 2 * (census.gone + census.away) >= census.voters) {
+    return LostGroup{.for_good = 2 * census.gone >= census.voters,
+                     .causes = fmt::format("{}", fmt::join(census.causes, "; "))};
+  }
+  if (before == nullptr || !StaysLost(scope, gid, *before)) return std::nullopt;
+  return LostGroup{.for_good = before->for_good, .causes = before->causes};
+}
+
+// Returns the last term of the best copy, or 0.
+uint64_t NoteBestCopy(const Scope& scope, uint64_t gid, LostGroup* lost) {
+  std::vector<std::string> addresses;
+  for (const Server* server : scope.Group(gid)) {
+    if (server->status) addresses.push_back(server->address);
+  }
+  if (gid == 0 || addresses.empty()) return 0;
+  auto replies = scope.database.Inspect(addresses);
+  std::vector<rescue::Answer> answers;
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    if (replies[i].ok()) {
+      answers.push_back({addresses[i], *std::move(replies[i])});
+    } else if (scope.At(addresses[i])->status->cluster_id() == scope.cluster_id) {
+      lost->copy = "perhaps the one at " + addresses[i];
     }
   }
-  return Done();
+  const catalog::Copy best =
+      rescue::BestCopy(rescue::SurvivorsOf(scope.cluster_id, gid, answers), catalog::Copy());
+  if (best.kind() == catalog::Copy::NONE) return 0;
+  lost->copy = rescue::Describe(best);
+  if (best.time_ms() != 0) lost->whole_until = rescue::FormatTime(best.time_ms());
+  return best.term();
+}
+
+// The term never falls when a survivor restarts. Once the group is abandoned, it stays as it is.
+uint64_t TermOfToken(const LostGroup& lost, const LostGroup* before, uint64_t seen) {
+  if (before == nullptr) return seen;
+  return lost.abandoned ? before->term : std::max(before->term, seen);
+}
+
+// Without meta, the kv servers still know the groups and their members.
+std::optional<catalog::Catalog> NewestCachedCatalog(const Scope& scope) {
+  std::optional<catalog::Catalog> newest;
+  int calls = 0;
+  for (const Server& server : scope.servers) {
+    if (server.gid == 0 || !server.status || server.status->cluster_id() != scope.cluster_id) {
+      continue;
+    }
+    absl::StatusOr<catalog::Catalog> cached = scope.database.CachedCatalog(server.address);
+    if (cached.ok() && cached->cluster_id() == scope.cluster_id &&
+        (!newest || cached->version() > newest->version())) {
+      newest = *std::move(cached);
+    }
+    if (++calls == kMostCatalogCalls) break;
+  }
+  return newest;
+}
+
+absl::StatusOr<Outage> OutageIn(const Scope& scope, const catalog::Catalog& catalog) {
+  const auto last = ParseLostGroups(kube::PartAt(scope.cluster.status, "/outage/groups"));
+  std::vector<const catalog::Group*> groups{&catalog.meta()};
+  for (const catalog::Group& group : catalog.groups()) groups.push_back(&group);
+  Outage outage{.known = true};
+  for (const catalog::Group* group : groups) {
+    const uint64_t gid = group->gid();
+    const LostGroup* before = last.contains(gid) ? &last.at(gid) : nullptr;
+    KDB_ASSIGN_OR_RETURN(std::optional<LostGroup> lost, JudgeGroup(scope, *group, before));
+    if (!lost) continue;
+    const uint64_t seen = std::max(NoteBestCopy(scope, gid, &*lost), group->leader_term());
+    lost->term = TermOfToken(*lost, before, seen);
+    outage.groups[gid] = *std::move(lost);
+  }
+  JudgeRescue(scope.cluster.rescue, scope.cluster_id, catalog, &outage);
+  return outage;
 }
 
 }  // namespace
@@ -118,16 +194,16 @@ bool HasEmptyVolume(const Scope& scope, const catalog::Group& group,
   });
 }
 
-Outcome CheckMajority(const Scope& scope, const catalog::Group& group) {
-  if (std::ranges::any_of(scope.Group(group.gid()), &Server::Leads)) return Done();
-  const absl::StatusOr<Census> census = CountVoters(scope, group);
-  if (!census.ok()) return ApiError(census.status());
-  const std::string headline = shard::GroupName(group.gid()) + " has no majority";
-  if (census->causes.empty() || 2 * (census->gone + census->away) < census->voters) {
-    return RepeatLostMajority(scope, group.gid(), headline);
-  }
-  return Fail("NoMajority", fmt::format("{}: {}. {}", headline, fmt::join(census->causes, "; "),
-                                        WayOut(scope, group.gid(), *census)));
+Outcome FindOutage(Scope& scope) {
+  if (scope.cluster_id.empty() || scope.cluster.hibernate) return Done();
+  const std::optional<catalog::Catalog> cached =
+      scope.catalog ? std::nullopt : NewestCachedCatalog(scope);
+  const std::optional<catalog::Catalog>& catalog = scope.catalog ? scope.catalog : cached;
+  if (!catalog) return Done();
+  absl::StatusOr<Outage> outage = OutageIn(scope, *catalog);
+  if (!outage.ok()) return ApiError(outage.status());
+  scope.outage = *std::move(outage);
+  return Done();
 }
 
 }  // namespace kdb::tasks

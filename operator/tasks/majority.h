@@ -1,16 +1,11 @@
 // Finds out whether a group has lost so many members that it cannot repair itself.
 #pragma once
 
-#include "operator/tasks/outcome.h"
 #include "operator/tasks/scope.h"
 
 namespace kdb::tasks {
 
 // The member's address answers from an empty directory, which is no member yet.
 bool HasEmptyVolume(const Scope& scope, const catalog::Group& group, const catalog::Member& member);
-
-// Fails with NoMajority if the group has no leader, and the members that are not known to be lost
-// cannot elect one. May call the API server.
-Outcome CheckMajority(const Scope& scope, const catalog::Group& group);
 
 }  // namespace kdb::tasks

@@ -75,9 +75,8 @@ Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
 Outcome KeepMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (!shard::HasJoined(*group)) continue;
-    Outcome outcome = CheckMajority(scope, *group);
-    if (outcome.done()) outcome = ReplaceLost(scope, *group);
+    if (!shard::HasJoined(*group) || scope.outage.groups.contains(group->gid())) continue;
+    Outcome outcome = ReplaceLost(scope, *group);
     if (outcome.done()) outcome = RemoveSurplus(scope, *group);
     if (outcome.done()) outcome = AddMissing(scope, *group);
     KeepWorse(outcome, &worst);

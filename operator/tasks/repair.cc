@@ -150,11 +150,13 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
 Outcome RepairMembers(Scope& scope) {
   Outcome worst;
   for (const catalog::Group* group : scope.AllGroups()) {
-    if (shard::HasJoined(*group)) KeepWorse(RepairGroup(scope, *group), &worst);
+    if (!shard::HasJoined(*group) || scope.outage.groups.contains(group->gid())) continue;
+    KeepWorse(RepairGroup(scope, *group), &worst);
   }
   for (const Server& server : scope.servers) {
     if (scope.IsMember(server) || server.ordinal >= scope.cluster.ServersOf(server.gid).replicas)
       continue;
+    if (scope.outage.groups.contains(server.gid)) continue;
     KeepWorse(RepairNewcomer(scope, server), &worst);
   }
   return worst;

@@ -139,21 +139,30 @@ Outcome RenewStuckPods(Scope& scope) {
   for (const Server& server : scope.servers) gids.insert(server.gid);
   Outcome worst;
   for (uint64_t gid : gids) {
+    // A rescue reads from the survivors of an abandoned group.
+    if (scope.outage.IsAbandoned(gid)) continue;
     if (MakesNewPods(scope, gid)) KeepWorse(RenewGroup(scope, gid), &worst);
   }
   return worst;
 }
 
-// Groups that have not joined are left out: they may never get their pods.
+// Groups that have not joined or are given up are left out: they may never get their pods.
 Outcome RestartServers(Scope& scope) {
+  const auto rolls = [&](const Server& server) {
+    return scope.IsCore(server.gid) && !scope.outage.IsGivenUp(server.gid);
+  };
   std::vector<std::pair<const Server*, kube::Object>> outdated;
   for (const Server& server : scope.servers) {
-    kube::Object pod = scope.IsCore(server.gid) ? OldPodOf(scope, server) : nullptr;
+    kube::Object pod = rolls(server) ? OldPodOf(scope, server) : nullptr;
     if (pod != nullptr) outdated.emplace_back(&server, std::move(pod));
   }
   if (outdated.empty()) return Done();
+  const bool rescues = !scope.outage.accepted.empty() || scope.catalog->has_rescue();
+  if (rescues && !scope.rescue_is_stuck) {
+    return Wait("Restarting", "servers with an older template restart after the rescue");
+  }
   for (const Server& server : scope.servers) {
-    const char* awaited = scope.IsCore(server.gid) ? AwaitedFrom(scope, server) : nullptr;
+    const char* awaited = rolls(server) ? AwaitedFrom(scope, server) : nullptr;
     if (awaited == nullptr) continue;
     return Wait("Restarting",
                 fmt::format("{} servers run an older template; the next one restarts when {} {}",

@@ -6,6 +6,7 @@
 
 #include "operator/resources/names.h"
 #include "pkg/shard/group_state.h"
+#include "pkg/shard/rescues.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::tasks {
@@ -75,13 +76,14 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
   Roster roster{.founding = !AllSlotsAreOwned(catalog), .waiting = objects.sets};
   roster.waiting.insert(objects.others.begin(), objects.others.end());
   for (uint64_t gid : catalog.retired()) {
-    if (roster.waiting.erase(gid) > 0 || objects.claims.contains(gid)) roster.retired.insert(gid);
+    const bool has_objects = roster.waiting.erase(gid) > 0 || objects.claims.contains(gid);
+    if (has_objects && !shard::IsAbandoned(catalog, gid)) roster.retired.insert(gid);
   }
   Gids staying, leaving;
   for (const catalog::Group& group : catalog.groups()) {
     roster.waiting.erase(group.gid());
     if (!RunsInOurPods(cluster, group)) continue;
-    if (!shard::HasJoined(group)) {
+    if (!shard::HasJoined(group) && group.state() != catalog::Group::ABANDONED) {
       roster.waiting.insert(group.gid());
       continue;
     }
@@ -94,7 +96,8 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
       if (roster.chosen.size() < count) roster.chosen.insert(gid);
     }
   }
-  for (uint64_t gid = HighestId(catalog, objects) + 1; roster.chosen.size() < count; ++gid) {
+  roster.unused_id = HighestId(catalog, objects) + 1;
+  for (uint64_t gid = roster.unused_id; roster.chosen.size() < count; ++gid) {
     roster.chosen.insert(gid);
     roster.fresh.insert(gid);
   }
@@ -106,6 +109,14 @@ Gids SlotOwners(const catalog::Catalog& catalog) {
   Gids owners;
   for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());
   return owners;
+}
+
+Gids RescuedGroups(const catalog::Catalog& catalog) {
+  Gids rescued;
+  for (const uint64_t gid : catalog.retired()) {
+    if (shard::IsAbandoned(catalog, gid)) rescued.insert(gid);
+  }
+  return rescued;
 }
 
 }  // namespace kdb::tasks

@@ -25,11 +25,13 @@ struct Roster {
   bool founding = false;
   // The `count` groups that should share the slots. Empty while the catalog is not known.
   Gids chosen = {};
-  // The groups that the cluster consists of now: joined ones, and the chosen ones while founding.
+  // The groups that the cluster consists of now: joined and abandoned ones, and the chosen ones
+  // while founding.
   Gids core = {};
-  Gids waiting = {};  // these have objects or are registered, but have not joined
-  Gids fresh = {};    // chosen ids that have no objects yet
-  Gids retired = {};  // meta has retired these, and some of their objects are left
+  Gids waiting = {};       // these have objects or are registered, but have not joined
+  Gids fresh = {};         // chosen ids that have no objects yet
+  Gids retired = {};       // these gave their slots away, and some of their objects are left
+  uint64_t unused_id = 0;  // the lowest id for a new group; 0 while the catalog is not known
 };
 
 // The shard group in the object's labels; 0: none.
@@ -43,5 +45,7 @@ Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
 
 // The groups that own slots.
 Gids SlotOwners(const catalog::Catalog& catalog);
+// The groups that a rescue has retired.
+Gids RescuedGroups(const catalog::Catalog& catalog);
 
 }  // namespace kdb::tasks

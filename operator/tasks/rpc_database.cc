@@ -53,6 +53,7 @@ RpcDatabase::RpcDatabase(const Clock& clock, std::string meta_seed, std::string 
 
 void RpcDatabase::Connect(const tls::Policy& policy) {
   admin_ = std::make_unique<rpc::AdminClient>(policy);
+  copies_ = std::make_unique<rpc::CopiesClient>(policy);
   rpc::MetaClientOptions options{.seeds = {meta_seed_}, .cluster_id = cluster_id_};
   options.tls = policy;
   meta_ = std::make_unique<rpc::MetaClient>(std::move(options), Random(SystemSeed()));
@@ -88,6 +89,15 @@ absl::StatusOr<std::string> RpcDatabase::Metrics(const std::string& address) {
 std::vector<absl::StatusOr<shardpb::StatusReply>> RpcDatabase::Status(
     const std::vector<std::string>& addresses) {
   return admin_->Status(addresses, kStatusTimeout);
+}
+
+std::vector<absl::StatusOr<rescuepb::ServerState>> RpcDatabase::Inspect(
+    const std::vector<std::string>& addresses) {
+  return copies_->Inspect(addresses, kStatusTimeout);
+}
+
+absl::StatusOr<catalog::Catalog> RpcDatabase::CachedCatalog(const std::string& address) {
+  return admin_->Query(address, kStatusTimeout);
 }
 
 absl::StatusOr<std::string> RpcDatabase::Bootstrap(const std::vector<std::string>& addresses) {
@@ -163,6 +173,10 @@ absl::Status RpcDatabase::ChangeUsers(const std::vector<catalog::UserChange>& ch
   metapb::ChangeUsersRequest request;
   request.mutable_changes()->Add(changes.begin(), changes.end());
   return meta_->ChangeUsers(request, kChangeTimeout).status();
+}
+
+absl::StatusOr<rescuepb::SurveyReply> RpcDatabase::SurveyRescue() {
+  return meta_->SurveyRescue(kQueryTimeout);
 }
 
 }  // namespace kdb::tasks

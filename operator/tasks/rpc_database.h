@@ -9,6 +9,7 @@
 #include "operator/tasks/database.h"
 #include "pkg/base/clock.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/copies_client.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::tasks {
@@ -26,6 +27,9 @@ class RpcDatabase final : public Database {
   absl::StatusOr<std::string> Metrics(const std::string& address) override;
   std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
       const std::vector<std::string>& addresses) override;
+  std::vector<absl::StatusOr<rescuepb::ServerState>> Inspect(
+      const std::vector<std::string>& addresses) override;
+  absl::StatusOr<catalog::Catalog> CachedCatalog(const std::string& address) override;
   absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override;
   absl::StatusOr<catalog::Catalog> Catalog() override;
   absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses) override;
@@ -41,6 +45,7 @@ class RpcDatabase final : public Database {
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override;
   absl::StatusOr<metapb::UsersReply> ListUsers() override;
   absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override;
+  absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override;
 
  private:
   void Connect(const tls::Policy& policy);
@@ -50,6 +55,7 @@ class RpcDatabase final : public Database {
   const std::string cluster_id_;
   tls::Pem credentials_;
   std::unique_ptr<rpc::AdminClient> admin_;
+  std::unique_ptr<rpc::CopiesClient> copies_;
   std::unique_ptr<rpc::MetaClient> meta_;
 };
 

@@ -13,6 +13,7 @@
 #include "operator/tasks/backup_record.h"
 #include "operator/tasks/certificates.h"
 #include "operator/tasks/database.h"
+#include "operator/tasks/outage.h"
 #include "operator/tasks/outcome.h"
 #include "operator/tasks/roster.h"
 
@@ -46,6 +47,9 @@ struct Memory {
   std::string user_inputs;
   std::chrono::nanoseconds next_user_check{0};
   Outcome users;
+
+  // When a rescue began to wait for a proxy that has an old catalog.
+  std::optional<std::chrono::nanoseconds> old_catalog_since;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.
@@ -79,6 +83,11 @@ struct Scope {
   std::optional<metapb::ListMovesReply> moves = {};
   Roster roster = {};
   std::vector<Server> servers = {};  // of meta, the core groups and the waiting groups
+
+  // FindOutage sets it.
+  Outage outage = {};
+  // RescueGroups sets it: the rescue needs a person's help, which may be a new image.
+  bool rescue_is_stuck = false;
 
   // KeepPassword sets it. Empty: clients need none, or it could not be read.
   std::string password = {};

@@ -18,6 +18,8 @@ Outcome KeepCertificates(Scope& scope);
 Outcome ChooseTls(Scope& scope);
 // Asks all servers and meta for their state, and decides which groups the cluster should have.
 Outcome AskServers(Scope& scope);
+// Finds the groups that have lost their majority, and judges the token of spec.rescue.
+Outcome FindOutage(Scope& scope);
 // Records the commands that would fail across groups, before a restart resets their counts.
 Outcome RecordCrossGroup(Scope& scope);
 // Applies or deletes the NetworkPolicies.
@@ -40,8 +42,17 @@ Outcome RenewStuckPods(Scope& scope);
 Outcome DeleteLostPods(Scope& scope);
 // Founds the cluster, once in the life of its volumes.
 Outcome Bootstrap(Scope& scope);
+// Fails while a group has no majority and nobody has accepted its rescue.
+Outcome ReportOutage(Scope& scope);
+// Adds the groups and runs the Job of spec.rescue. Is done when no rescue is asked for or under
+// way.
+Outcome RescueGroups(Scope& scope);
 // Is done when the catalog is known.
 Outcome RequireCatalog(Scope& scope);
+// Restarts a proxy that a rescue waits for, because it keeps an old catalog.
+Outcome RestartOldProxies(Scope& scope);
+// Deletes the objects of rescued groups, except their claims.
+Outcome RemoveRescuedGroups(Scope& scope);
 // Joins the first groups of a new cluster, and gives them even shares of the slots.
 Outcome AssignSlots(Scope& scope);
 // Makes a member of a server that lost its volume or was added, and removes surplus members.
@@ -88,7 +99,7 @@ struct Task {
   std::string_view name;
   Outcome (*run)(Scope& scope);
   // Earlier tasks. This one is skipped unless all of them are done in the same pass.
-  std::array<std::string_view, 3> needs = {};
+  std::array<std::string_view, 4> needs = {};
   Concern concern = Concern::kHealth;
   bool needs_pods = false;  // it is skipped while the cluster hibernates
   bool looks = false;       // it also runs while the cluster is paused, and changes nothing then
@@ -99,6 +110,7 @@ inline constexpr Task kTasks[] = {
     {.name = "certificates", .run = KeepCertificates, .looks = true},
     {.name = "tls", .run = ChooseTls, .looks = true},
     {.name = "servers", .run = AskServers, .looks = true},
+    {.name = "outage", .run = FindOutage, .looks = true},
     {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
@@ -111,10 +123,14 @@ inline constexpr Task kTasks[] = {
     {"stuck", RenewStuckPods, {"finalizer"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
     {"bootstrap", Bootstrap, {"finalizer", "restore"}, Concern::kHealth, true},
+    {.name = "majority", .run = ReportOutage, .looks = true},
     {"catalog", RequireCatalog, {"bootstrap"}},
+    {"rescue", RescueGroups, {"finalizer", "outage"}},
+    {"stale", RestartOldProxies, {"catalog"}},
+    {"rescued", RemoveRescuedGroups, {"catalog"}},
     {"slots", AssignSlots, {"catalog"}},
-    {"members", KeepMembers, {"catalog"}},
-    {"repair", RepairMembers, {"catalog"}},
+    {"members", KeepMembers, {"catalog", "outage"}},
+    {"repair", RepairMembers, {"catalog", "outage"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
     {"restart", RestartServers, {"objects", "slots"}},
     {"switch", AwaitTls, {"finalizer"}},
@@ -123,10 +139,10 @@ inline constexpr Task kTasks[] = {
     {"backups", KeepBackups, {"finalizer"}, Concern::kBackups},
     {"requests", RunRequestedBackups, {"finalizer"}, Concern::kTuning},
     {.name = "results", .run = ReadBackups, .concern = Concern::kBackups, .looks = true},
-    {"add", AddGroups, {"objects", "proxies", "slots"}, Concern::kScaling},
-    {"spread", SpreadSlots, {"objects", "proxies", "slots"}, Concern::kScaling},
-    {"remove", RemoveGroups, {"catalog"}, Concern::kScaling},
-    {"leaders", BalanceLeaders, {"members", "restart"}, Concern::kTuning},
+    {"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
+    {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
+    {"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling},
+    {"leaders", BalanceLeaders, {"majority", "rescue", "members", "restart"}, Concern::kTuning},
     {"tidy", TidyObjects, {"objects", "proxies"}, Concern::kTuning},
 };
 

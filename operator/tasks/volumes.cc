@@ -119,7 +119,9 @@ uint64_t GrantedBytes(const Scope& scope, const std::string& component) {
 Outcome GrowVolumes(Scope& scope) {
   if (scope.cluster.hibernate) return Done();  // a file system grows only under a pod
   Outcome worst = GrowGroup(scope, 0);
-  for (uint64_t gid : scope.roster.core) KeepWorse(GrowGroup(scope, gid), &worst);
+  for (uint64_t gid : scope.roster.core) {
+    if (!scope.outage.IsGivenUp(gid)) KeepWorse(GrowGroup(scope, gid), &worst);
+  }
   return worst;
 }
 

@@ -711,6 +711,46 @@ spec:
                     scratch: *scratch
                     resources: *backupResources
                     podTemplate: *backupPods
+                rescue:
+                  description: >-
+                    Gives up shard groups that have lost their majority, and fills their slots into new groups from the best copies.
+                    Acknowledged writes may be lost. The condition Ready has the patch. The Job uses the store, scratch, resources and
+                    podTemplate of `backup`.
+                  type: object
+                  default: {}
+                  x-kubernetes-validations:
+                    - rule: (has(self.groups) && size(self.groups) > 0) == has(self.acceptDataLoss)
+                      message: "a rescue needs both groups and acceptDataLoss: the condition Ready has the patch"
+                    - rule: has(self.acceptDataLoss) || !(has(self.acceptEmptySlots) || has(self.chooseAgain))
+                      message: "acceptEmptySlots and chooseAgain belong to a rescue: set groups and acceptDataLoss, or remove them too"
+                  properties:
+                    groups:
+                      description: Ids of the lost shard groups.
+                      type: array
+                      maxItems: 1024
+                      items:
+                        type: integer
+                        format: int64
+                        minimum: 1
+                    acceptDataLoss:
+                      description: >-
+                        The token in status.outage.token. It names the cluster, the groups and their last terms, so it is ignored at
+                        any other outage.
+                      type: string
+                      maxLength: 16384
+                      x-kubernetes-validations: &token
+                        - rule: self.matches('^[-0-9a-zA-Z]+-g[0-9]+t[0-9]+$')
+                          message: "not the token of an outage: copy it from status.outage.token"
+                    acceptEmptySlots:
+                      description: The same token, to let slots become empty if no member and no store has them.
+                      type: string
+                      maxLength: 16384
+                      x-kubernetes-validations: *token
+                    chooseAgain:
+                      description: The same token, to take the next best copy if the chosen one is lost too.
+                      type: string
+                      maxLength: 16384
+                      x-kubernetes-validations: *token
                 replacementDelay:
                   description: >-
                     How long a node may be away before its members get new volumes on other nodes, such as 30s, 10m or 1h30m. Never
@@ -851,6 +891,82 @@ spec:
                     allowStale:
                       description: Its allowStale. It is present with the store.
                       type: boolean
+                outage:
+                  description: Present while groups have no majority.
+                  type: object
+                  properties:
+                    token:
+                      description: The value for spec.rescue.acceptDataLoss that gives up all of these shard groups.
+                      type: string
+                    command:
+                      description: The kubectl command that sets spec.rescue.
+                      type: string
+                    groups:
+                      description: The lost groups; gid 0 is meta.
+                      type: array
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [gid]
+                      items:
+                        type: object
+                        required: [gid]
+                        properties:
+                          gid:
+                            description: Number of the group.
+                            type: integer
+                            format: int64
+                          term:
+                            description: The last term in which it had a leader.
+                            type: integer
+                            format: int64
+                          forGood:
+                            description: True if waiting does not help. False if members that are away could bring the majority back.
+                            type: boolean
+                          abandoned:
+                            description: True if it never serves again, whichever members return.
+                            type: boolean
+                          causes:
+                            description: What became of its members.
+                            type: string
+                          bestCopy:
+                            description: The member that has the newest data. The backup store may have newer data.
+                            type: string
+                          wholeUntil:
+                            description: That member has every write that was acknowledged before this time.
+                            type: string
+                            format: date-time
+                rescue:
+                  description: The rescue that is under way, or else the last one.
+                  type: object
+                  properties:
+                    groups:
+                      description: Ids of the groups that it gives up.
+                      type: array
+                      items:
+                        type: integer
+                        format: int64
+                    slotsLeft:
+                      description: Slots that are not served yet. It is present once the copies are replayed.
+                      type: integer
+                      format: int32
+                    wholeUntil:
+                      description: Writes to these groups that were acknowledged after this time may be lost. Absent if not known.
+                      type: string
+                      format: date-time
+                    report:
+                      description: Where each slot comes from, and what may be lost.
+                      type: string
+                    ended:
+                      description: When it ended.
+                      type: string
+                      format: date-time
+                    keptClaims:
+                      description: The claims of rescued groups. They stay until you delete them.
+                      type: array
+                      items:
+                        type: string
+                    ignored:
+                      description: Why spec.rescue has no effect.
+                      type: string
                 proxyReplicas:
                   description: Number of proxy pods.
                   type: integer
@@ -889,7 +1005,9 @@ spec:
                         type: integer
                         format: int64
                       state:
-                        description: Joining, Joined, Leaving (it gives its slots away) or Retired (its objects are being deleted).
+                        description: >-
+                          Joining, Joined, Leaving (it gives its slots away), Abandoned (a rescue takes them) or Retired (its objects
+                          are being deleted).
                         type: string
                       leader:
                         description: Id of the member that leads; 0 if none is known.

@@ -1,0 +1,7 @@
+# a rescue needs both groups and acceptDataLoss
+apiVersion: kdb.eraft.io/v1alpha1
+kind: KDBCluster
+metadata: {name: refused}
+spec:
+  image: eraftkdb/eraftkdb:0.7.0
+  rescue: {acceptDataLoss: 3fa9-g2t5}

@@ -1,0 +1,114 @@
+#include "operator/tasks/no_majority.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include "operator/resources/names.h"
+#include "operator/tasks/pods.h"
+#include "operator/tasks/tasks.h"
+
+namespace kdb::tasks {
+namespace {
+
+constexpr size_t kMostDescribedGroups = 5;
+
+constexpr char kBringThemBack[] = "Bring the members that are away back, and delete no claim";
+
+std::string DescribeCopy(const LostGroup& group) {
+  if (group.copy.empty()) return "No member reports a copy of its data";
+  if (group.whole_until.empty()) return "Its best copy is " + group.copy + ", of an unknown time";
+  return fmt::format("Its best copy is {}: writes that were acknowledged after {} may be lost",
+                     group.copy, group.whole_until);
+}
+
+// Returns why a pod with a new claim does not run.
+std::optional<Problem> ProblemOfNewMeta(const Scope& scope) {
+  for (const Server* server : scope.Group(0)) {
+    const kube::Object pod = scope.PodOf(*server);
+    const kube::Object claim = scope.ClaimOf(*server);
+    if (pod == nullptr || claim == nullptr || !kube::TextAt(*claim, "/spec/volumeName").empty()) {
+      continue;
+    }
+    if (auto problem = ProblemOf(*pod)) return problem;
+  }
+  return std::nullopt;
+}
+
+// Meta is formed again from the catalog that the kv servers keep, so its last volume is not needed.
+std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
+  if (const auto problem = ProblemOfNewMeta(scope)) {
+    return "Its recovery needs all of its pods, but " + problem->message;
+  }
+  const api::Cluster& cluster = scope.cluster;
+  const std::string start = meta.for_good
+                                ? "Waiting does not help:"
+                                : fmt::format("{}. If they are lost for good,", kBringThemBack);
+  const auto has_catalog = [&](const Server& server) {
+    return server.gid != 0 && server.status && server.status->cluster_id() == scope.cluster_id;
+  };
+  if (std::ranges::none_of(scope.servers, has_catalog)) {
+    return start + " restore a backup. Meta cannot be recovered while no kv server answers";
+  }
+  return fmt::format(
+      "{0} run `kubectl -n {1} delete pvc -l {2} --wait=false && kubectl -n {1} delete pod -l {2} "
+      "--force`. The reason MetaLost then has the command that recovers meta from the shard groups",
+      start, cluster.ns,
+      fmt::format("{}={},{}=meta", resources::kInstanceLabel, cluster.name,
+                  resources::kComponentLabel));
+}
+
+std::string ShardsWayOut(const Scope& scope) {
+  const bool for_good = std::ranges::all_of(scope.outage.groups,
+                                            [](const auto& lost) { return lost.second.for_good; });
+  return fmt::format("{} accept the loss, and rescue the slots into new groups: `{}`",
+                     for_good ? "Waiting does not help. Keep the claims,"
+                              : fmt::format("{}. If they are lost for good,", kBringThemBack),
+                     AcceptCommand(scope));
+}
+
+}  // namespace
+
+std::string DescribeLostShards(const Scope& scope) {
+  const Gids gids = scope.outage.Shards();
+  std::vector<std::string> parts;
+  for (const uint64_t gid : gids) {
+    if (parts.size() == kMostDescribedGroups) {
+      parts.push_back(fmt::format("status.outage has all {} groups", gids.size()));
+      break;
+    }
+    const LostGroup& group = scope.outage.groups.at(gid);
+    parts.push_back(
+        fmt::format("group {} has no majority: {}. {}", gid, group.causes, DescribeCopy(group)));
+  }
+  if (scope.cluster.backup) {
+    parts.emplace_back("The backup store may have a newer copy, which a rescue would take");
+  }
+  return fmt::format("{}", fmt::join(parts, ". "));
+}
+
+std::string AcceptCommand(const Scope& scope) {
+  const Gids gids = scope.outage.Shards();
+  return RescuePatch(
+      scope.cluster,
+      {{"groups", gids}, {"acceptDataLoss", RescueToken(scope.cluster_id, scope.outage, gids)}});
+}
+
+// A rescue needs meta, so meta comes first.
+Outcome ReportOutage(Scope& scope) {
+  const Outage& outage = scope.outage;
+  if (!outage.known) return Done();
+  const Gids shards = outage.Shards();
+  if (const auto meta = outage.groups.find(0); meta != outage.groups.end()) {
+    return Fail("NoMajority",
+                fmt::format("the meta group has no majority{}: {}. {}",
+                            shards.empty() ? "" : ", like shard " + GroupsText(shards),
+                            meta->second.causes, MetaWayOut(scope, meta->second)));
+  }
+  if (shards == outage.accepted) return Done();
+  return Fail("NoMajority", fmt::format("{}. {}", DescribeLostShards(scope), ShardsWayOut(scope)));
+}
+
+}  // namespace kdb::tasks

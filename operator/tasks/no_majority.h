@@ -1,0 +1,16 @@
+// Tells people what an outage leaves, and which commands end it.
+#pragma once
+
+#include <string>
+
+#include "operator/tasks/scope.h"
+
+namespace kdb::tasks {
+
+// Says for each lost shard group why it has no majority, and what its best copy has.
+std::string DescribeLostShards(const Scope& scope);
+
+// Returns the command that accepts the rescue of all lost shard groups.
+std::string AcceptCommand(const Scope& scope);
+
+}  // namespace kdb::tasks

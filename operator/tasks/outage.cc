@@ -1,0 +1,100 @@
+#include "operator/tasks/outage.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "pkg/shard/rescues.h"
+
+namespace kdb::tasks {
+namespace {
+
+// Returns an empty string if the token fits.
+std::string WhyIgnored(const api::Rescue& rescue, const std::string& cluster_id,
+                       const catalog::Catalog& catalog, const Outage& outage) {
+  if (!rescue.token.starts_with(cluster_id + "-g")) return "its token is not of this cluster";
+  const Gids lost = outage.Shards();
+  for (const uint64_t gid : rescue.groups) {
+    if (lost.contains(gid)) continue;
+    return shard::IsAbandoned(catalog, gid)
+               ? fmt::format("the rescue of group {} has ended", gid)
+               : fmt::format("group {} has not lost its majority", gid);
+  }
+  if (rescue.token != RescueToken(cluster_id, outage, rescue.groups)) {
+    return "its token is for an earlier outage, or for other groups";
+  }
+  for (const uint64_t gid : lost) {
+    if (rescue.groups.contains(gid) || !outage.IsAbandoned(gid)) continue;
+    return fmt::format("it leaves out group {}, which is abandoned", gid);
+  }
+  return "";
+}
+
+}  // namespace
+
+Gids Outage::Shards() const {
+  Gids gids;
+  for (const auto& [gid, group] : groups) {
+    if (gid != 0) gids.insert(gid);
+  }
+  return gids;
+}
+
+std::string RescueToken(const std::string& cluster_id, const Outage& outage, const Gids& gids) {
+  std::string token = cluster_id;
+  for (const uint64_t gid : gids) token += fmt::format("-g{}t{}", gid, outage.groups.at(gid).term);
+  return token;
+}
+
+void JudgeRescue(const api::Rescue& rescue, const std::string& cluster_id,
+                 const catalog::Catalog& catalog, Outage* outage) {
+  if (rescue.token.empty()) return;
+  const std::string why = WhyIgnored(rescue, cluster_id, catalog, *outage);
+  if (why.empty()) {
+    outage->accepted = rescue.groups;
+  } else {
+    outage->ignored = "spec.rescue is ignored: " + why;
+  }
+}
+
+std::string RescuePatch(const api::Cluster& cluster, const kube::Json& fields) {
+  kube::Json patch;
+  patch["spec"]["rescue"] = fields;
+  return fmt::format("kubectl -n {} patch kdb {} --type=merge -p '{}'", cluster.ns, cluster.name,
+                     patch.dump());
+}
+
+kube::Json LostGroupsJson(const Outage& outage) {
+  kube::Json groups = kube::Json::array();
+  for (const auto& [gid, group] : outage.groups) {
+    kube::Json json{{"gid", gid},
+                    {"term", group.term},
+                    {"forGood", group.for_good},
+                    {"abandoned", group.abandoned},
+                    {"causes", group.causes}};
+    if (!group.copy.empty()) json["bestCopy"] = group.copy;
+    if (!group.whole_until.empty()) json["wholeUntil"] = group.whole_until;
+    groups.push_back(std::move(json));
+  }
+  return groups;
+}
+
+std::map<uint64_t, LostGroup> ParseLostGroups(const kube::Json& groups) {
+  std::map<uint64_t, LostGroup> lost;
+  for (const kube::Json& json : groups) {
+    lost[kube::At<uint64_t>(json, "/gid", 0)] = {
+        .term = kube::At<uint64_t>(json, "/term", 0),
+        .for_good = kube::At<bool>(json, "/forGood", false),
+        .abandoned = kube::At<bool>(json, "/abandoned", false),
+        .causes = kube::TextAt(json, "/causes"),
+        .copy = kube::TextAt(json, "/bestCopy"),
+        .whole_until = kube::TextAt(json, "/wholeUntil")};
+  }
+  return lost;
+}
+
+std::string GroupsText(const Gids& gids) {
+  return fmt::format("group{} {}", gids.size() == 1 ? "" : "s", fmt::join(gids, ", "));
+}
+
+}  // namespace kdb::tasks

@@ -1,0 +1,239 @@
+// Carries out spec.rescue: a new group for each lost one, and a Job that runs `kdb-backup rescue`.
+// That program keeps its progress in meta, so the operator and the Job may end at any step.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "operator/resources/backup.h"
+#include "operator/resources/names.h"
+#include "operator/tasks/groups.h"
+#include "operator/tasks/jobs.h"
+#include "operator/tasks/nodes.h"
+#include "operator/tasks/objects.h"
+#include "operator/tasks/obstacles.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/shard/rescues.h"
+
+namespace kdb::tasks {
+namespace {
+
+constexpr uint32_t kMetaLevelOfRescues = 4;
+// A healthy proxy reports a new catalog to meta well within this time.
+constexpr std::chrono::seconds kOldCatalogPatience{20};
+
+// Groups without data that an earlier pass, or a scale-out, has begun to add.
+Gids SpareGroups(const Scope& scope) {
+  const catalog::Catalog& catalog = *scope.catalog;
+  Gids spare = scope.roster.waiting;
+  for (const uint64_t gid : scope.roster.core) {
+    if (scope.FindGroup(gid)->state() == catalog::Group::JOINED) spare.insert(gid);
+  }
+  for (const uint64_t gid : SlotOwners(catalog)) spare.erase(gid);
+  for (const catalog::Move& move : catalog.moves()) {
+    spare.erase(move.from());
+    spare.erase(move.to());
+  }
+  for (const uint64_t gid : catalog.wanted()) spare.erase(gid);
+  for (const uint64_t gid : scope.outage.Shards()) spare.erase(gid);
+  return spare;
+}
+
+// Follows from the catalog and the objects alone, so each pass picks the same groups.
+Gids RescueTargets(const Scope& scope) {
+  const Gids& lost = scope.outage.accepted;
+  Gids targets, needy = lost, lost_targets;
+  for (const catalog::LostGroup& group : scope.catalog->rescue().groups()) {
+    if (lost.contains(group.to())) {
+      lost_targets.insert(group.to());
+    } else if (group.to() != 0) {
+      targets.insert(group.to());
+      needy.erase(group.gid());
+    }
+  }
+  // The Job takes one new group for each that needs one, or one for all. A lost target shares its
+  // successor with the group that it replaced.
+  const bool shares = needy.size() == lost_targets.size() + 1;
+  const size_t wanted = targets.size() + (shares ? 1 : needy.size());
+  for (const uint64_t gid : SpareGroups(scope)) {
+    if (targets.size() < wanted) targets.insert(gid);
+  }
+  for (uint64_t gid = scope.roster.unused_id; targets.size() < wanted; ++gid) targets.insert(gid);
+  return targets;
+}
+
+Outcome ApplyTargets(Scope& scope, const Gids& targets) {
+  for (const uint64_t gid : targets) {
+    if (scope.IsCore(gid)) continue;
+    Outcome outcome =
+        ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid)));
+    if (!outcome.done()) return outcome;
+  }
+  return Done();
+}
+
+// The Job joins the new groups, which takes all of their servers.
+Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
+  for (const uint64_t gid : targets) {
+    if (scope.IsCore(gid)) continue;
+    if (Outcome outcome = CheckVolumes(scope, gid); !outcome.done()) return outcome;
+    const auto servers = scope.Group(gid);
+    const auto answers = [](const Server* server) { return server->status.has_value(); };
+    if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
+    if (const auto cause = FindObstacle(scope, targets)) {
+      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message);
+    }
+    return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid));
+  }
+  return Done();
+}
+
+Outcome StartRescue(Scope& scope, const Gids& targets, const resources::Desired& job) {
+  Outcome outcome = AwaitTargets(scope, targets);
+  if (outcome.done()) {
+    outcome = CheckStore(scope, scope.cluster.rescue.pods.store, "spec.backup.store");
+  }
+  if (outcome.done()) outcome = CreateOnce(scope, job);
+  return outcome.done() ? Wait("Rescuing", "the Job starts") : outcome;
+}
+
+std::string RescueProgress(const catalog::Rescue& rescue) {
+  if (rescue.groups().empty()) return "checks the servers";
+  if (rescue.move() == 0) return "replays the best copies";
+  return fmt::format("fills the new groups: {} slots left", rescue.left_size());
+}
+
+// A refusal may name a choice that only a person can make.
+Outcome RescueRefused(const Scope& scope, const std::string& job, const std::string& trouble) {
+  const api::Cluster& cluster = scope.cluster;
+  std::string message =
+      fmt::format("{}; to go on, remove the cause and run `kubectl -n {} delete job {}`", trouble,
+                  cluster.ns, job);
+  for (const std::string field : {"acceptEmptySlots", "chooseAgain"}) {
+    if (trouble.find("spec.rescue." + field) == std::string::npos) continue;
+    kube::Json fields;
+    fields[field] = cluster.rescue.token;
+    message += fmt::format(", or set {}: `{}`", field, RescuePatch(cluster, fields));
+  }
+  return Fail("RescueFailed", message);
+}
+
+Outcome FollowRescue(Scope& scope, const kube::Json& job, const kube::Json& wanted) {
+  const JobState state = StateOfJob(scope, job);
+  const std::string name = kube::NameOf(job);
+  const bool runs = state.phase == JobState::Phase::kRunning;
+  const bool other_request = kube::AnnotationOf(job, resources::kRequestAnnotation) !=
+                             kube::AnnotationOf(wanted, resources::kRequestAnnotation);
+  if (!IsOwned(scope.cluster, job) || other_request || (!runs && IsOutdatedJob(job, wanted))) {
+    const Outcome outcome = DeleteJob(scope, job);
+    return outcome.done() ? Wait("Rescuing", "the Job starts again") : outcome;
+  }
+  if (state.phase == JobState::Phase::kFailed) return RescueRefused(scope, name, state.trouble);
+  if (state.Finished()) return Wait("Rescuing", "the Job has ended; waiting for meta to show that");
+  const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
+  if (runs) {
+    return Wait("Rescuing", fmt::format("the Job {} {}{}", name,
+                                        RescueProgress(scope.catalog->rescue()), trouble));
+  }
+  // This reason stalls the cluster if it lasts.
+  return Wait(trouble.empty() ? "Rescuing" : "WaitingForPods",
+              fmt::format("the Job {} has no running pod{}", name, trouble));
+}
+
+Outcome AdvanceRescue(Scope& scope, const kube::Object& job) {
+  if (scope.catalog->apply_level() < kMetaLevelOfRescues) {
+    return Fail("UpgradeNeeded",
+                "some meta servers run a release that cannot rescue a group: set a newer "
+                "spec.image");
+  }
+  // A follower's catalog may lack the targets that meta has recorded.
+  if (!scope.moves) return Wait("MetaUnavailable", "the rescue waits for meta's leader to answer");
+  const Gids targets = RescueTargets(scope);
+  if (Outcome outcome = ApplyTargets(scope, targets); !outcome.done()) return outcome;
+  const resources::Desired wanted = resources::RescueJob(scope.cluster, scope.cluster_id, targets);
+  return job == nullptr ? StartRescue(scope, targets, wanted)
+                        : FollowRescue(scope, *job, wanted.object);
+}
+
+// A Job that has abandoned its groups goes on: they would only stay unavailable otherwise.
+Outcome StopUnwantedJob(Scope& scope, const kube::Object& job) {
+  if (job == nullptr || StateOfJob(scope, *job).Finished()) return Done();
+  if (scope.cluster.hibernate) return DeleteJob(scope, *job);
+  if (!scope.moves) return Done();  // the catalog may be an old one
+  const auto abandoned = [&](uint64_t gid) { return shard::IsAbandoned(*scope.catalog, gid); };
+  return std::ranges::any_of(resources::GroupsOfRescueJob(*job), abandoned)
+             ? Done()
+             : DeleteJob(scope, *job);
+}
+
+// Returns null if no proxy reports a catalog from before the last group was abandoned. A proxy's
+// id begins with its setting `instance`, which is the name of its pod.
+kube::Object ProxyWithOldCatalog(const Scope& scope, const rescuepb::SurveyReply& survey) {
+  for (const kube::Object& pod : scope.ProxyPods()) {
+    const auto is_behind = [&](const rescuepb::ProxyState& proxy) {
+      return proxy.proxy().starts_with(kube::NameOf(*pod) + "/") && proxy.has_catalog_version() &&
+             proxy.catalog_version() < survey.catalog().rescue().abandoned_at();
+    };
+    if (!kube::IsDeleting(*pod) && std::ranges::any_of(survey.proxies(), is_behind)) return pod;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Outcome RescueGroups(Scope& scope) {
+  const api::Cluster& cluster = scope.cluster;
+  const kube::Object job = scope.store.Get(kube::kJob, cluster.ns, resources::RescueName(cluster));
+  if (cluster.hibernate) return StopUnwantedJob(scope, job);
+  if (!scope.catalog) return Done();  // RequireCatalog reports that
+  if (!scope.outage.accepted.empty()) {
+    Outcome outcome = AdvanceRescue(scope, job);
+    scope.rescue_is_stuck = outcome.kind == Outcome::Kind::kFail;
+    return outcome;
+  }
+  if (Outcome outcome = StopUnwantedJob(scope, job); !outcome.done()) return outcome;
+  return scope.catalog->has_rescue() ? Wait("Rescuing", "waiting for spec.rescue") : Done();
+}
+
+// Such a proxy could still reach old members that return, so the Job waits for it.
+Outcome RestartOldProxies(Scope& scope) {
+  auto& since = scope.memory.old_catalog_since;
+  if (!scope.catalog->has_rescue() || scope.outage.accepted.empty()) {
+    since.reset();
+    return Done();
+  }
+  const absl::StatusOr<rescuepb::SurveyReply> survey = scope.database.SurveyRescue();
+  if (!survey.ok()) return Retry("MetaUnavailable", survey.status());
+  const kube::Object pod = ProxyWithOldCatalog(scope, *survey);
+  if (pod == nullptr) {
+    since.reset();
+    return Done();
+  }
+  if (!since) since = scope.now;
+  if (scope.now - *since < kOldCatalogPatience) return Done();
+  // An eviction could wait for good: the other proxies may have been on the lost nodes.
+  if (absl::Status s = DeleteObject(scope, kube::kPod, *pod); !s.ok()) return ApiError(s);
+  since.reset();
+  return Wait("Rescuing", kube::NameOf(*pod) + " restarts, because it keeps an old catalog");
+}
+
+// The claims stay: they may hold writes that the rescue did not take.
+Outcome RemoveRescuedGroups(Scope& scope) {
+  const Gids gids = RescuedGroups(*scope.catalog);
+  if (gids.empty()) return Done();
+  for (const kube::Kind& kind : {kube::kStatefulSet, kube::kService, kube::kDisruptionBudget}) {
+    for (const kube::Object& object : scope.ObjectsOf(kind, gids)) {
+      if (absl::Status s = DeleteObject(scope, kind, *object); !s.ok()) return ApiError(s);
+    }
+  }
+  for (const kube::Object& pod : scope.ObjectsOf(kube::kPod, gids)) {
+    if (!kube::IsDeleting(*pod) || !AbsenceOfNode(scope, *pod)) continue;
+    const absl::Status status = DeleteObject(scope, kube::kPod, *pod, {.force = true});
+    if (!status.ok()) return ApiError(status);
+  }
+  return Done();
+}
+
+}  // namespace kdb::tasks
