@@ -74,6 +74,7 @@ void FrameShardLinkFactory::SetCatalog(const catalog::Catalog& catalog) {
   cluster_id_ = catalog.cluster_id();
   auto before = std::exchange(members_, {});
   for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() == catalog::Group::ABANDONED) continue;
     for (const catalog::Member& member : group.members()) {
       const std::pair key(group.gid(), member.address());
       auto known = before.find(key);

@@ -90,6 +90,14 @@ void GroupSession::Retire() {
   });
 }
 
+// Its old majority may be back. Whatever that executes or reads is not the cluster's state.
+void GroupSession::Abandon() {
+  if (std::exchange(abandoned_, true)) return;
+  retired_ = given_up_ = true;
+  Leave({});
+  router_.WantFlush();
+}
+
 void GroupSession::EvictAll() {
   if (!window_.empty() && (given_up_ || !window_.AnyDoubtful())) {
     window_.NoteLinkLost();
@@ -182,7 +190,7 @@ void GroupSession::DropUnwanted(std::vector<OpPtr>& ops) {
 }
 
 void GroupSession::Connect() {
-  if (idle() || !leader_.Connect()) return;
+  if (abandoned_ || idle() || !leader_.Connect()) return;
   backing_off_ = {};
   Flush();
 }

@@ -70,6 +70,8 @@ class GroupSession final : private ShardLinkHandler {
   // The group has left the cluster: its ops go back to the router. Batches that it may have
   // executed get a little time for their answer, and then their outcome is unknown.
   void Retire();
+  // The group is lost for good: as Retire, but the link closes at once and no answer is awaited.
+  void Abandon();
   // It is retired and has no op any more.
   bool ended() const { return retired_ && idle(); }
 
@@ -186,6 +188,7 @@ class GroupSession final : private ShardLinkHandler {
   std::string leave_hint_;
   bool closing_ = false;  // CloseWhenIdle
   bool retired_ = false;
+  bool abandoned_ = false;
   bool given_up_ = false;  // the time for the answers of a retired group is over
 
   LeaderLink leader_;  // last: its callbacks need the rest

@@ -57,6 +57,7 @@ Router::Group& Router::GroupOf(uint64_t gid) {
                        static_cast<size_t>(options_.max_batches_in_flight), options_.reply_room};
     group.session = std::make_unique<GroupSession>(gid, limits, links_, executor_, clock_,
                                                    random_.Next(), metrics_, *this);
+    if (IsAbandoned(gid)) group.session->Abandon();
   }
   return group;
 }
@@ -69,6 +70,7 @@ void Router::Route(OpPtr op) {
     std::string end = PlaceKeyless(*op);
     if (!end.empty()) return AnswerHere(std::move(op), std::move(end));
   }
+  if (any_abandoned_ && FailsForRescue(op)) return;
   if (op->strays) return Borrow(std::move(op));
   if (IsWide(*op)) return Split(std::move(op));
   if (!routes_.HaveOneOwner(op->slots)) {
@@ -244,7 +246,8 @@ void Router::OnOutcomeUnknown(OpPtr op) {
   const uint64_t gid = op->gid;
   LeaveGroup(*op);
   metrics_.unknowns.Increment();
-  Answer(*op, PartEnd::kUnknown, ForgottenText(gid));
+  Answer(*op, PartEnd::kUnknown,
+         IsAbandoned(gid) ? AbandonedText(gid, /*in_round=*/false) : ForgottenText(gid));
   Release(std::move(op));
 }
 

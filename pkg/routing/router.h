@@ -73,6 +73,9 @@ using ReplyDone = absl::AnyInvocable<void(std::string reply)>;
 // if slots moved to it meanwhile.
 using RepliesDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
 
+// Whether a question for all groups fails while one of them is abandoned, or leaves that one out.
+enum class Coverage : uint8_t { kAllGroups, kLiveGroups };
+
 // Not thread-safe. Moves ops from state to state (shard_op.h). Parts: submitting (router_submit.cc,
 // router_transaction.cc), routing and results (router.cc), deadlines (router_deadlines.cc), parked
 // ops, catalogs and rounds (router_park.cc), refusals (router_refusals.cc), scripts
@@ -86,7 +89,8 @@ class Router final {
   Router(const Router&) = delete;
   Router& operator=(const Router&) = delete;
 
-  // A newer catalog; older versions are ignored. Parked commands go on.
+  // A newer catalog; older versions are ignored. Parked commands go on. After the call, nothing is
+  // sent to a group that the catalog lists as abandoned, and no answer of it is accepted.
   void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
 
   // Runs a command of route kSingle, kSplitKeys, kAllGroups or kScan. `args` need not outlive the
@@ -102,7 +106,8 @@ class Router final {
   // Runs a read at every group that owns slots; the replies are not merged. `client` as above, or
   // null: nobody's, in no order.
   void SubmitToAll(const redis::Command& command, const std::vector<std::string_view>& args,
-                   resp::Version version, ClientOrder* client, RepliesDone done);
+                   resp::Version version, ClientOrder* client, RepliesDone done,
+                   Coverage coverage = Coverage::kAllGroups);
   // Runs a command that names no key at group `gid` alone, which the catalog has.
   void SubmitToGroup(uint64_t gid, const redis::Command& command,
                      const std::vector<std::string_view>& args, ClientOrder& client,
@@ -117,6 +122,8 @@ class Router final {
 
   // The group that owns the slot, as far as the router knows; 0: none.
   uint64_t OwnerOf(shard::Slot slot) const { return routes_[slot].owner.gid; }
+  // Stays true after the group's rescue has ended.
+  bool IsAbandoned(uint64_t gid) const;
 
   // --- For pkg/rounds.
 
@@ -131,7 +138,8 @@ class Router final {
   static void AddScriptTexts(ShardOp& op);
   // Each of these three takes an op back from CrossGroup. `result` is a reply or kLate.
   void EndRound(ShardOp& op, uint64_t home, const wire::Result& result);
-  void EndRoundInDoubt(ShardOp& op, uint64_t home);
+  // `gid` is the home, or a group of the round that is abandoned.
+  void EndRoundInDoubt(ShardOp& op, uint64_t gid);
   void LeaveRound(ShardOp& op);  // it is unwanted
 
   // --- Load.
@@ -277,7 +285,11 @@ class Router final {
   // --- Parked ops.
   bool AnyOwner() const { return table_ != nullptr && !table_->serving_groups().empty(); }
   void LearnOwner(shard::Slot slot, const shard::SlotOwner& owner);
-  // Ends the sessions with groups that have lost their slots, or have left.
+  // Drops what `moved` has said about slots that an abandoned group gave away or received.
+  void ForgetHints();
+  // Answers the op and returns true if it needs an abandoned group, or has watched a key there.
+  bool FailsForRescue(OpPtr& op);
+  // Ends the sessions with groups that have lost their slots, have left, or are abandoned.
   void ReviewGroups();
   // Unpark at the next Flush: some parked ops may go.
   void WantUnpark();
@@ -319,6 +331,7 @@ class Router final {
   CrossGroup* cross_group_ = nullptr;
 
   std::shared_ptr<const shard::SlotTable> table_;  // null: none yet. Shared by all routers
+  bool any_abandoned_ = false;                     // the catalog lists such a group
   SlotRoutes routes_;
   std::vector<int> positions_;  // scratch
   CrossSlotTally cross_slots_;

@@ -96,9 +96,29 @@ std::string RetiredReply(uint64_t gid) {
   return fmt::format("-ERR shard group {} has left the cluster; nothing was executed\r\n", gid);
 }
 
+std::string RescueText(uint64_t gid) {
+  return fmt::format(
+      "CLUSTERDOWN shard group {} is being rescued; nothing was executed. Try again later", gid);
+}
+
+std::string RescueReply(uint64_t gid) { return fmt::format("-{}\r\n", RescueText(gid)); }
+
+std::string AbandonedText(uint64_t gid, bool in_round) {
+  return fmt::format(
+      "UNKNOWN shard group {} was lost and is being rescued; the command may or may not have been "
+      "executed{}",
+      gid, in_round ? ", perhaps in part" : "");
+}
+
 std::string UpgradeReply(std::string_view command, uint64_t gid) {
   if (command.starts_with(kInternal)) command.remove_prefix(kInternal.size());  // WATCH asks so
   return fmt::format("-ERR '{}' {} {} is not finished\r\n", command, kNotYet, gid);
+}
+
+std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid) {
+  if (command.level > level || command.form_level <= level) return UpgradeReply(command.name, gid);
+  return fmt::format("-ERR this form of '{}' {} {} is not finished\r\n", command.name, kNotYet,
+                     gid);
 }
 
 bool IsUpgradeReply(std::string_view reply) {

@@ -2,7 +2,8 @@
 // word is the code (docs/commands.md says what each means), and the rest says what was missing.
 // Texts have neither '-' nor line end; constants are whole replies.
 //
-// -TIMEOUT promises that nothing was executed and nothing will be; -UNKNOWN promises nothing.
+// -TIMEOUT and -CLUSTERDOWN promise that nothing was executed and nothing will be; -UNKNOWN
+// promises nothing.
 #pragma once
 
 #include <chrono>
@@ -47,8 +48,15 @@ std::string PartlyText(std::string_view failure);
 std::string NotForShardsReply(std::string_view command);
 // For a command that was meant for this group alone.
 std::string RetiredReply(uint64_t gid);
+// The command needs an abandoned group, which has not got it.
+std::string RescueText(uint64_t gid);
+std::string RescueReply(uint64_t gid);
+// The group was abandoned while it had the command, or a part of its round.
+std::string AbandonedText(uint64_t gid, bool in_round);
 // The group's apply level is below the command's.
 std::string UpgradeReply(std::string_view command, uint64_t gid);
+// The same, or that `level` knows the command, but not one of its options.
+std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid);
 bool IsUpgradeReply(std::string_view reply);
 std::string LongKeyReply(size_t bytes, size_t limit);
 std::string LongTransactionReply(size_t bytes, size_t limit);

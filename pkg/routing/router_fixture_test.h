@@ -56,6 +56,23 @@ inline std::shared_ptr<const shard::SlotTable> TableOf(uint64_t version,
   return *shard::SlotTable::Build(std::move(catalog));
 }
 
+// Group `gid` is abandoned. If the table still has it, its rescue into group `to` is under way.
+inline std::shared_ptr<const shard::SlotTable> WithAbandoned(
+    uint64_t gid, uint64_t to, const std::shared_ptr<const shard::SlotTable>& table) {
+  catalog::Catalog catalog = table->catalog();
+  catalog.add_abandoned(gid);
+  const bool ended = table->group(gid) == nullptr;
+  if (ended) catalog.add_retired(gid);
+  catalog::LostGroup& lost =
+      *(ended ? catalog.add_rescues() : catalog.mutable_rescue())->add_groups();
+  lost.set_gid(gid);
+  lost.set_to(to);
+  for (catalog::Group& group : *catalog.mutable_groups()) {
+    if (group.gid() == gid) group.set_state(catalog::Group::ABANDONED);
+  }
+  return *shard::SlotTable::Build(std::move(catalog));
+}
+
 // A key, "k<n>", of the slots [first, last].
 inline std::string KeyIn(uint32_t first, uint32_t last, int nth = 0) {
   for (int i = 0;; ++i) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "pkg/routing/router.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::routing {
 namespace {
@@ -26,6 +27,8 @@ std::string LeaderOf(const catalog::Group& group) {
 void Router::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
   if (table_ != nullptr && table->version() <= table_->version()) return;
   table_ = std::move(table);
+  any_abandoned_ = !table_->catalog().abandoned().empty();
+  if (any_abandoned_) ForgetHints();
   for (const catalog::Group& group : table_->catalog().groups()) {
     GroupOf(group.gid()).session->SetMembers(Addresses(group), LeaderOf(group));
   }
@@ -34,11 +37,51 @@ void Router::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
   Unpark();
 }
 
+bool Router::IsAbandoned(uint64_t gid) const {
+  return any_abandoned_ && shard::IsAbandoned(table_->catalog(), gid);
+}
+
+// The other side of such a move may never serve the slot. Only the rescue finds that out.
+void Router::ForgetHints() {
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    SlotRoute& route = routes_[slot];
+    const shard::SlotOwner& listed = table_->owner(slot);
+    route.abandoned = IsAbandoned(route.owner.gid);
+    if (listed.gid != 0 && (route.abandoned || IsAbandoned(listed.gid))) route.owner.epoch = 0;
+    if (route.abandoned) route.refused = route.paused = false;
+  }
+}
+
+bool Router::FailsForRescue(OpPtr& op) {
+  auto is_lost = [this](const WatchedKey& watched) { return IsAbandoned(watched.gid); };
+  if (op->transaction != nullptr && std::ranges::any_of(op->transaction->watches, is_lost)) {
+    std::string changed;
+    resp::ReplyWriter(resp::Version{op->resp_version}, changed).NullArray();
+    AnswerHere(std::move(op), std::move(changed));
+    return true;
+  }
+  const uint64_t gid = routes_.AbandonedOwner(op->slots);
+  if (gid == 0) return false;
+  if (op->skips_abandoned) {
+    auto is_abandoned = [this](shard::Slot slot) { return routes_[slot].abandoned; };
+    op->slots.erase(std::remove_if(op->slots.begin(), op->slots.end(), is_abandoned),
+                    op->slots.end());
+    if (!op->slots.empty()) return false;
+  }
+  if (op->partly_executed()) {
+    metrics_.unknowns.Increment();
+    Answer(*op, PartEnd::kUnknown, PartlyText(RescueText(gid)));
+  }
+  AnswerHere(std::move(op), RescueReply(gid));  // does not replace an answer
+  return true;
+}
+
 void Router::ReviewGroups() {
   const auto& retired = table_->catalog().retired();
   std::set<uint64_t> owners;  // `moved` may have told of one that the catalog does not show yet
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) owners.insert(routes_[slot].owner.gid);
   for (auto& [gid, group] : groups_) {
+    if (IsAbandoned(gid)) group.session->Abandon();
     // Meta retires a group when it has neither slots nor sessions.
     const bool serves = owners.contains(gid);
     if (std::exchange(group.serves, serves) && !serves) group.session->CloseWhenIdle();
@@ -53,6 +96,7 @@ void Router::ReviewGroups() {
 void Router::LearnOwner(shard::Slot slot, const shard::SlotOwner& owner) {
   uint64_t former = routes_[slot].owner.gid;
   if (!routes_.Learn(slot, owner)) return;
+  routes_[slot].abandoned = IsAbandoned(owner.gid);
   GroupOf(owner.gid).serves = true;
   WantUnpark();
   // An op sent to the new owner must not overtake one that the former has yet to answer.
@@ -99,6 +143,7 @@ void Router::TakeBack(OpPtr op) {
   }
   Leave(*op);
   if (op->unwanted()) return Release(std::move(op));
+  if (any_abandoned_ && routes_.AbandonedOwner(op->slots) != 0) WantUnpark();  // Route fails it
   routes_.Park(std::move(op));
 }
 
@@ -107,7 +152,7 @@ void Router::Evict(OpPtr op) {
   if (!op->slots.empty()) return TakeBack(std::move(op));
   const uint64_t gid = op->gid;
   LeaveGroup(*op);
-  AnswerHere(std::move(op), RetiredReply(gid));
+  AnswerHere(std::move(op), IsAbandoned(gid) ? RescueReply(gid) : RetiredReply(gid));
 }
 
 // --- Rounds. An op stays parked during its round, so its client's later ops wait as usual.
@@ -177,10 +222,11 @@ void Router::EndRound(ShardOp& op, uint64_t home, const wire::Result& result) {
   LeaveRound(op);
 }
 
-void Router::EndRoundInDoubt(ShardOp& op, uint64_t home) {
+void Router::EndRoundInDoubt(ShardOp& op, uint64_t gid) {
   if (!op.answered) {
     metrics_.unknowns.Increment();
-    Answer(op, PartEnd::kUnknown, UnsettledText(home));
+    Answer(op, PartEnd::kUnknown,
+           IsAbandoned(gid) ? AbandonedText(gid, /*in_round=*/true) : UnsettledText(gid));
   }
   LeaveRound(op);
 }

@@ -45,6 +45,12 @@ std::string ScanEnd(std::span<const std::string_view> args) {
   return fmt::format("-{}\r\n", std::string(options.status().message()));
 }
 
+// SCRIPT LOAD and SCRIPT EXISTS. A group may lack a script anyway, and then gets its text later.
+bool FillsOrReadsScriptCache(const redis::Command& command) {
+  return command.route == redis::Route::kAllGroups && command.is(redis::kAboutScripts) &&
+         (command.is(redis::kLoadsScript) || !redis::Writes(command));
+}
+
 // Of `count` keys. Many are sorted by a bit set first: the thread's other clients wait meanwhile.
 template <typename KeyOf>
 void AddSlots(ShardOp& op, size_t count, KeyOf key_of) {
@@ -106,6 +112,7 @@ void Router::Submit(const redis::Command& command, const std::vector<std::string
                     ClientMode mode, ClientOrder& client, ReplyDone done) {
   OpPtr op = NewOp(command, mode, client.state());
   op->done = std::move(done);
+  op->skips_abandoned = FillsOrReadsScriptCache(command);
   Own(args, &op->args);
   std::string reply = Place(command, args, mode.database, *op);
   cross_slots_.CountCommand();
@@ -121,11 +128,13 @@ void Router::Submit(const redis::Command& command, const std::vector<std::string
 }
 
 void Router::SubmitToAll(const redis::Command& command, const std::vector<std::string_view>& args,
-                         resp::Version version, ClientOrder* client, RepliesDone done) {
+                         resp::Version version, ClientOrder* client, RepliesDone done,
+                         Coverage coverage) {
   OpPtr op = NewOp(command, version, client == nullptr ? ClientRef() : client->state());
   Own(args, &op->args);
   op->call = std::make_shared<SplitCall>(command, version, std::move(done));
   op->part = op->call->AddPart({});
+  op->skips_abandoned = coverage == Coverage::kLiveGroups;
   Start(std::move(op), {});
 }
 

@@ -75,6 +75,7 @@ struct WatchedKey {
   std::string key;
   uint64_t version;
   uint8_t database = 0;
+  uint64_t gid = 0;  // the group that told the version; 0: not known
 };
 struct Transaction {
   std::vector<QueuedCommand> commands;
@@ -126,6 +127,8 @@ struct ShardOp {
   bool was_held = false;  // it has waited for room for its reply
   bool met_loan = false;  // it was refused because a slot is lent
   bool claims = false;    // a read that has claimed lent slots
+  // It is for all groups, but can do without the slots of abandoned ones.
+  bool skips_abandoned = false;
   // These are for ops across groups (cross_group.h).
   bool whole_database = false;  // it uses all keys of a database, which no round can borrow
   bool guards = false;          // ScriptPlan::kGuarded

@@ -42,6 +42,13 @@ bool SlotRoutes::SpanGroups(const ShardOp::Slots& slots) const {
   return false;
 }
 
+uint64_t SlotRoutes::AbandonedOwner(const ShardOp::Slots& slots) const {
+  for (shard::Slot slot : slots) {
+    if (slots_[slot].abandoned) return slots_[slot].owner.gid;
+  }
+  return 0;
+}
+
 bool SlotRoutes::MustWait(const ShardOp& op) const {
   return BehindParked(op) || std::any_of(op.slots.begin(), op.slots.end(),
                                          [this](shard::Slot slot) { return !slots_[slot].open(); });

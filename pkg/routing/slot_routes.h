@@ -15,11 +15,12 @@ struct SlotRoute {
   uint64_t draining = 0;  // the former owner, while it has unresolved ops of the slot
   // The owner refused a logged op of the slot. It stays closed until all batches are answered.
   bool refused = false;
-  bool paused = false;  // that op had no other slot: `refused` also lasts until the next retry
+  bool paused = false;     // that op had no other slot: `refused` also lasts until the next retry
+  bool abandoned = false;  // the owner is lost for good, and ops fail until a rescue fills the slot
   uint64_t first_parked = UINT64_MAX;   // the lowest number among parked ops of the slot
   uint64_t first_outside = UINT64_MAX;  // the same without the ops in rounds
 
-  bool open() const { return owner.gid != 0 && draining == 0 && !refused; }
+  bool open() const { return owner.gid != 0 && draining == 0 && !refused && !abandoned; }
 };
 
 // Not thread-safe.
@@ -34,6 +35,8 @@ class SlotRoutes {
   bool HaveOneOwner(const ShardOp::Slots& slots) const;
   // Whether two groups have some of them; others may have no owner.
   bool SpanGroups(const ShardOp::Slots& slots) const;
+  // Returns an abandoned group that owns one of them, or 0.
+  uint64_t AbandonedOwner(const ShardOp::Slots& slots) const;
 
   // Whether `op`, which is not parked, has to be: a slot is not open, or an older op of the client
   // may wait for the slot and another one. A script counts as using every slot. That must not hold
