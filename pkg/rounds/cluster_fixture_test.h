@@ -193,6 +193,19 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
     }
     EXPECT_TRUE(proxy_->router.idle());
   }
+  static std::shared_ptr<const shard::SlotTable> Table() {
+    catalog::Catalog catalog;
+    catalog.set_version(1);
+    for (uint64_t gid = 1; gid <= 3; ++gid) {
+      catalog::Group& group = *catalog.add_groups();
+      group.set_gid(gid);
+      group.add_members()->set_address("member");
+    }
+    std::array<shard::SlotOwner, shard::kSlots> owners;
+    for (size_t slot = 0; slot < owners.size(); ++slot) owners[slot] = {slot % 3 + 1, 1};
+    for (const catalog::SlotRange& range : shard::ToRanges(owners)) *catalog.add_slots() = range;
+    return shard::SlotTable::Build(std::move(catalog)).value();
+  }
   TestGroup& group(uint64_t gid) { return groups_.at(gid); }
 
   const std::string a_ = KeyAt(1), b_ = KeyAt(2), c_ = KeyAt(3);
@@ -208,19 +221,6 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
   std::unique_ptr<routing::ShardLink> Connect(uint64_t gid, const std::string& /*address*/,
                                               routing::ShardLinkHandler& handler) override {
     return std::make_unique<TestLink>(group(gid), *executor_, handler);
-  }
-  static std::shared_ptr<const shard::SlotTable> Table() {
-    catalog::Catalog catalog;
-    catalog.set_version(1);
-    for (uint64_t gid = 1; gid <= 3; ++gid) {
-      catalog::Group& group = *catalog.add_groups();
-      group.set_gid(gid);
-      group.add_members()->set_address("member");
-    }
-    std::array<shard::SlotOwner, shard::kSlots> owners;
-    for (size_t slot = 0; slot < owners.size(); ++slot) owners[slot] = {slot % 3 + 1, 1};
-    for (const catalog::SlotRange& range : shard::ToRanges(owners)) *catalog.add_slots() = range;
-    return shard::SlotTable::Build(std::move(catalog)).value();
   }
   static const redis::Command& Resolved(const std::vector<std::string_view>& args) {
     const redis::Command* command = nullptr;

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 
 #include "absl/container/flat_hash_set.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/rounds/round_errors.h"
+#include "pkg/routing/op_keys.h"
 
 namespace kdb::rounds {
 namespace {
@@ -110,7 +112,7 @@ void Coordinator::Schedule() {
   const Clock::Duration now = clock_.Monotonic();
   const SlotSet resting = stuck_.Resting(now);
   std::vector<Draft> drafts;
-  std::vector<routing::ShardOp*> refused;
+  std::vector<std::pair<routing::ShardOp*, std::string>> refused;  // with their replies
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto member = next++;
     if (member->op->unwanted()) {
@@ -120,12 +122,23 @@ void Coordinator::Schedule() {
     }
     if (ahead.HasClient(*member)) continue;
     const std::vector<uint64_t> groups = GroupsOf(*member);
+    if (const uint64_t lost = FindAbandoned(router_, groups); lost != 0) {
+      refused.emplace_back(member->op, routing::RescueReply(lost));
+      waiting_.erase(member);
+      continue;
+    }
     const bool rests = member->not_before > now || (member->slots & resting).any();
     const Readiness readiness = rests ? kWaits : Check(groups);
+    if (std::string reply = readiness == kReady ? CheckLevels(*member->op, groups) : "";
+        !reply.empty()) {
+      refused.emplace_back(member->op, std::move(reply));
+      waiting_.erase(member);
+      continue;
+    }
     Draft* draft = nullptr;
     if (readiness == kReady && !ahead.HasSlot(*member)) draft = DraftFor(*member, groups, drafts);
     if (readiness == kTooOld) {
-      refused.push_back(member->op);
+      refused.emplace_back(member->op, kOldLevelReply);
     } else if (draft != nullptr) {
       draft->Add(std::move(*member), groups);
     } else {
@@ -135,8 +148,8 @@ void Coordinator::Schedule() {
     waiting_.erase(member);
   }
   for (Draft& draft : drafts) Start(std::move(draft));
-  for (routing::ShardOp* op : refused) {
-    router_.EndRound(*op, 0, {.code = wire::ResultCode::kFailed, .reply = kOldLevelReply});
+  for (const auto& [op, reply] : refused) {
+    router_.EndRound(*op, 0, {.code = wire::ResultCode::kFailed, .reply = reply});
   }
   if (waiting_.empty() || std::exchange(look_armed_, true)) return;
   messenger_.Later(kLookEvery, [this] {
@@ -145,7 +158,7 @@ void Coordinator::Schedule() {
   });
 }
 
-// No lender may be above its home. So an op that may need any slot runs at the highest group.
+// No lender may be above its home. So an op that may need any slot runs at the highest live group.
 std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
   std::vector<uint64_t> groups;
   auto add = [&groups](uint64_t gid) {
@@ -161,7 +174,7 @@ std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
     const uint64_t owner = router_.OwnerOf(slot);
     if (member.restarts >= kRestartsBeforeAllSlots && owner != 0) member.slots.set(slot);
     if (member.slots[slot]) add(owner);
-    highest = std::max(highest, owner);
+    if (owner > highest && !router_.IsAbandoned(owner)) highest = owner;
   }
   if (member.strays) add(highest);
   return groups;
@@ -181,6 +194,18 @@ Coordinator::Readiness Coordinator::Check(const std::vector<uint64_t>& groups) {
     Greet(gid);
   }
   return readiness;
+}
+
+std::string Coordinator::CheckLevels(const routing::ShardOp& op,
+                                     const std::vector<uint64_t>& groups) {
+  for (const uint64_t gid : groups) {
+    const uint32_t level = router_.ViewOf(gid).level;
+    const redis::Command* later = routing::CommandAbove(op, level);
+    if (later == nullptr) continue;
+    Greet(gid);  // its level may have risen
+    return routing::UpgradeReply(*later, level, gid);
+  }
+  return {};
 }
 
 // Any answer tells the router the group's leader, level and log time.

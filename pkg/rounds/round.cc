@@ -36,6 +36,12 @@ wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
   return {id, std::max<int64_t>(1, router.ViewOf(gid).log_time_ms + left_ms)};
 }
 
+uint64_t FindAbandoned(const routing::Router& router, std::span<const uint64_t> groups) {
+  const auto found =
+      std::ranges::find_if(groups, [&router](uint64_t gid) { return router.IsAbandoned(gid); });
+  return found == groups.end() ? 0 : *found;
+}
+
 Round::Round(const Parts& parts, std::list<Member> members, std::vector<uint64_t> groups,
              Listener listener)
     : parts_(parts),

@@ -25,6 +25,9 @@ namespace kdb::rounds {
 wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
                           Clock::Duration until_deadline);
 
+// Returns the first of these groups that is abandoned, or 0.
+uint64_t FindAbandoned(const routing::Router& router, std::span<const uint64_t> groups);
+
 // Not thread-safe. It must be in a shared_ptr: answers that come after its end are dropped.
 class Round : public std::enable_shared_from_this<Round> {
  public:
@@ -76,6 +79,8 @@ class Round : public std::enable_shared_from_this<Round> {
     };
   }
   uint64_t home() const { return groups_.back(); }
+  // Returns one of its groups that is abandoned, or 0.
+  uint64_t AbandonedGroup() const { return FindAbandoned(parts_.router, groups_); }
   wire::Claimant ClaimantAt(uint64_t gid) const;
 
   // --- Gathering, in round.cc.

@@ -40,7 +40,8 @@ void Round::SendRun() {
     if (unwanted) parts_.router.LeaveRound(*member.op);
     return unwanted;
   });
-  if (members_.empty()) return Restart();
+  // An abandoned lender's records may be newer than those that its rescue keeps.
+  if (members_.empty() || AbandonedGroup() != 0) return Restart();
   const Clock::Duration now = parts_.clock.Monotonic();
   const routing::GroupView view = parts_.router.ViewOf(home());
   routing::OpEncoder encoder;
@@ -172,6 +173,8 @@ void Round::SendReturn(uint64_t gid) {
 }
 
 void Round::OnReturned(uint64_t gid, const absl::StatusOr<wire::LoanAnswer>& answer) {
+  // The rescue may keep a state from before the commit or the return. It needs the decision then.
+  if (AbandonedGroup() != 0) return GiveUp();
   if (answer.ok() && answer->code == wire::LoanCode::kDone) {
     if (--pending_ == 0) Finish();
     return;
@@ -199,8 +202,9 @@ void Round::GiveUp() {
     parts_.metrics.unknown.Increment();
     listener_.released({});
   }
+  const uint64_t lost = AbandonedGroup();
   for (const Member& member : std::exchange(members_, {})) {
-    parts_.router.EndRoundInDoubt(*member.op, home());
+    parts_.router.EndRoundInDoubt(*member.op, lost != 0 ? lost : home());
   }
   End();
 }
