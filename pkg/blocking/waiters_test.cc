@@ -97,6 +97,19 @@ TEST_F(WaitersTest, KeepsTryingAfterATimeoutOfTheGroupButPassesOnUnknown) {
   EXPECT_THAT(replies_[1], StartsWith("-UNKNOWN"));
 }
 
+TEST_F(WaitersTest, KeepsTryingThroughARescue) {
+  Sleep(1, "blpop q 0");
+  Happen(pubsub::Gap());
+  for (int i = 0; i < 3; ++i) {
+    Answer("-CLUSTERDOWN shard group 1 is being rescued\r\n");
+    EXPECT_THAT(Sent(), IsEmpty());
+    Pass(seconds(1));
+  }
+  EXPECT_THAT(replies_, IsEmpty());
+  Answer(kJob);
+  EXPECT_EQ(replies_[1], kJob);
+}
+
 TEST_F(WaitersTest, NullNeedsATryThatFoundNothing) {
   Block(1, "blpop q 1");
   Pass(seconds(10));

@@ -11,6 +11,8 @@ namespace {
 
 constexpr size_t kLargestBatch = 256;
 constexpr std::chrono::milliseconds kPauseAfterTimeout{100};
+// Tries fail at once then, and each may cost the client's other groups a log entry.
+constexpr std::chrono::milliseconds kPauseDuringRescue{500};
 
 std::vector<std::string_view> Views(const std::vector<std::string>& args) {
   return {args.begin(), args.end()};
@@ -20,6 +22,8 @@ std::vector<std::string_view> Views(const std::vector<std::string>& args) {
 bool TriesAllKeysAtOnce(const redis::Command& command) {
   return redis::ReadsStreams(command) || command.timeout_at == 0;
 }
+
+bool AwaitsRescue(std::string_view reply) { return reply.starts_with("-CLUSTERDOWN"); }
 
 }  // namespace
 
@@ -113,7 +117,8 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
     attempt->first = attempt->last;
     return attempt->first < request.keys() ? Send(*waiter) : OnEmpty(*waiter);
   }
-  if (reply.starts_with("-TIMEOUT")) return OnTimeout(*waiter, std::move(reply));
+  if (reply.starts_with("-TIMEOUT") || AwaitsRescue(reply))
+    return OnTimeout(*waiter, std::move(reply));
   if (waiter->turn != nullptr)
     waiter->turn->batch = std::min(waiter->turn->batch + 1, kLargestBatch);
   Remove (*waiter)(std::move(reply), attempt->began);
@@ -146,7 +151,8 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
   Queue* turn = waiter.turn;
   EndTurn(waiter);
   if (turn != nullptr) Pump(*turn);
-  parts_.executor.PostAfter(kPauseAfterTimeout, [self = self_, attempt = waiter.current] {
+  const auto pause = AwaitsRescue(reply) ? kPauseDuringRescue : kPauseAfterTimeout;
+  parts_.executor.PostAfter(pause, [self = self_, attempt = waiter.current] {
     Waiter* still = *self == nullptr ? nullptr : (*self)->WaiterOf(attempt);
     if (still == nullptr) return;
     attempt->first = 0;

@@ -1,9 +1,12 @@
 #include "pkg/pubsub/feed.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "pkg/pubsub/limits.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::pubsub {
 namespace {
@@ -30,7 +33,9 @@ Feed::~Feed() { *self_ = nullptr; }
 
 void Feed::SetCatalog(const shard::SlotTable& table) {
   const std::vector<uint64_t>& serving = table.serving_groups();
+  DropAbandoned(table.catalog());
   for (const catalog::Group& listed : table.catalog().groups()) {
+    if (shard::IsAbandoned(table.catalog(), listed.gid())) continue;
     const bool serves = std::binary_search(serving.begin(), serving.end(), listed.gid());
     const bool joined =
         listed.state() == catalog::Group::JOINED || listed.state() == catalog::Group::LEAVING;
@@ -72,9 +77,25 @@ void Feed::DropLeft() {
     const Group& group = entry.second;
     if (!group.left_at.has_value()) return false;
     if (group.feed->has_leader() && clock_.Monotonic() - *group.left_at < kLinger) return false;
-    group.feed->Close();
+    group.feed->Close(
+        fmt::format("TIMEOUT shard group {} has left; nothing was published", entry.first));
     return true;
   });
+}
+
+// Its slots may go back in time without any event. So this is a gap even if the group still
+// answers.
+void Feed::DropAbandoned(const catalog::Catalog& catalog) {
+  const int before = std::exchange(abandoned_, catalog.abandoned_size());
+  if (before == abandoned_ || groups_.empty()) return;
+  std::erase_if(groups_, [&catalog](const auto& entry) {
+    if (!shard::IsAbandoned(catalog, entry.first)) return false;
+    entry.second.feed->Close(
+        fmt::format("CLUSTERDOWN shard group {} is being rescued; nothing was published. Try again",
+                    entry.first));
+    return true;
+  });
+  OnHappening(Gap());
 }
 
 // --- Subscriptions.

@@ -81,6 +81,8 @@ class Feed final : private GroupFeed::Owner {
 
   void Join(const catalog::Group& listed, bool serves);
   void DropLeft();
+  // Leaves the groups that are newly abandoned, and reports a gap.
+  void DropAbandoned(const catalog::Catalog& catalog);
   // The best group that stays; null: there is none.
   GroupFeed* AnyGroup();
   // The group that takes the messages for `gid`; null: they have to wait.
@@ -122,6 +124,7 @@ class Feed final : private GroupFeed::Owner {
   bool retry_posted_ = false;
   std::vector<std::vector<Happening>> happenings_;  // by receiver, to be delivered
   bool flush_posted_ = false;
+  int abandoned_ = 0;  // groups in the last catalog's list
   std::map<uint64_t, Group> groups_;
   std::map<uint64_t, uint64_t> brokers_;  // for each gid given to Submit, the group that it uses
 };

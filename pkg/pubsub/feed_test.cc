@@ -132,6 +132,11 @@ class FeedTest : public ::testing::Test, private BrokerLinks {
       range.set_gid(gid);
       range.set_epoch(1);
     }
+    if (abandoned_ != 0) {
+      catalog.add_abandoned(abandoned_);
+      catalog.mutable_groups(static_cast<int>(abandoned_) - 1)
+          ->set_state(catalog::Group::ABANDONED);
+    }
     feed_.SetCatalog(**shard::SlotTable::Build(catalog));
     Run();
   }
@@ -179,6 +184,7 @@ class FeedTest : public ::testing::Test, private BrokerLinks {
   std::vector<Stream*> open_;
   Thread thread_, other_;
   uint64_t version_ = 0;
+  uint64_t abandoned_ = 0;  // in the next catalogs
   Feed feed_{{}, *this, *executor_, clock_, Random(1), {&thread_, &other_}};
 };
 
@@ -347,6 +353,35 @@ TEST_F(FeedTest, AGroupThatLeavesAnswersItsRequests) {
   Publish(1, "a", 2);
   SetGroups(1);
   EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("1: TIMEOUT shard group 2 has left")));
+}
+
+TEST_F(FeedTest, AnAbandonedGroupIsOneGapAndIsHeardNoMore) {
+  SetGroups(2);
+  To(1).Lead();
+  To(2).Lead();
+  Subscribe(1, "a");
+  To(1).KnowAll();
+  To(2).KnowAll();
+  Publish(2, "in flight", 2);
+  thread_.Take();
+  abandoned_ = 2;
+  SetGroups(2);
+  EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("2: UNKNOWN"), "gap"));
+  SetGroups(2);
+  Subscribe(3, "b");
+  To(1).KnowAll();
+  Publish(4, "elsewhere", 2);
+  EXPECT_THAT(thread_.Take(), ElementsAre("3: 0"));
+  EXPECT_THAT(To(1).requests, ElementsAre("elsewhere"));
+  EXPECT_EQ(open_.size(), 1u);
+}
+
+TEST_F(FeedTest, AMessageThatWaitsForAnAbandonedGroupFailsAtOnce) {
+  SetGroups(2);
+  Publish(1, "a", 2);
+  abandoned_ = 2;
+  SetGroups(2);
+  EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("1: CLUSTERDOWN shard group 2")));
 }
 
 TEST_F(FeedTest, SubscribesAtAJoinedGroupBeforeItHasSlots) {

@@ -211,11 +211,9 @@ void GroupFeed::Flush(uint64_t change) {
   SendFrame();
 }
 
-void GroupFeed::Close() {
+void GroupFeed::Close(const std::string& error) {
   DropLink({});
-  for (Pending& pending : std::exchange(waiting_, {})) {
-    Fail(pending, fmt::format("TIMEOUT shard group {} has left; nothing was published", gid_));
-  }
+  for (Pending& pending : std::exchange(waiting_, {})) Fail(pending, error);
 }
 
 // --- Time.

@@ -85,8 +85,8 @@ class GroupFeed final : private BrokerLinkHandler {
   void Flush(uint64_t change);
   // Several times a second.
   void Tick();
-  // The group is gone: so are its requests.
-  void Close();
+  // The group is gone. Requests that were not sent get `error`.
+  void Close(const std::string& error);
 
  private:
   struct Pending {
