@@ -12,11 +12,16 @@ routing::CrossSlotTally CrossSlotTotals::Get() const {
   return tally_;
 }
 
-void CrossSlotReporter::Turn(Clock::Duration uptime) {
-  if (turns_to_wait_-- > 0) return;
+void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& catalogs) {
+  const bool awaited =
+      reported_version_ < catalogs.abandoned_at && catalogs.abandoned_at <= catalogs.version;
+  if (turns_to_wait_-- > 0 && !awaited) return;
+  reported_version_ = catalogs.version;
   turns_to_wait_ = kTurnsPerReport - 1;
   metapb::ReportProxyRequest request;
   request.set_proxy(proxy_);
+  request.set_host(host_);
+  request.set_catalog_version(catalogs.version);
   request.set_period_ms(
       static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count()));
   const routing::CrossSlotTally tally = totals_.Get();

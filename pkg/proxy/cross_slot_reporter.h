@@ -1,6 +1,6 @@
 // Tells meta which commands of this proxy had keys in several slots. `kdbctl rebalance --dry-run`
 // and the operator read the sums before a cluster gets its second group. `kdbctl rounds` shows
-// the keys of those that ran in rounds.
+// the keys of those that ran in rounds. A rescue waits for the catalog version in the report.
 #pragma once
 
 #include <atomic>
@@ -27,6 +27,12 @@ class CrossSlotTotals {
   routing::CrossSlotTally tally_ ABSL_GUARDED_BY(mu_);
 };
 
+// Describes the catalogs of a proxy's I/O threads.
+struct CatalogsInForce {
+  uint64_t version = 0;       // the lowest
+  uint64_t abandoned_at = 0;  // of the rescue in the newest; 0: none is under way
+};
+
 // Turn is called from one thread. The reporter outlives the calls that `meta` has under way.
 class CrossSlotReporter {
  public:
@@ -34,21 +40,28 @@ class CrossSlotReporter {
   static constexpr int kTurnsPerReport = 10;
 
   // `proxy` differs with every start.
-  CrossSlotReporter(std::string proxy, const CrossSlotTotals& totals, CatalogAdmin& meta,
-                    obs::Logger logger)
-      : proxy_(std::move(proxy)), totals_(totals), meta_(meta), logger_(std::move(logger)) {}
+  CrossSlotReporter(std::string proxy, std::string host, const CrossSlotTotals& totals,
+                    CatalogAdmin& meta, obs::Logger logger)
+      : proxy_(std::move(proxy)),
+        host_(std::move(host)),
+        totals_(totals),
+        meta_(meta),
+        logger_(std::move(logger)) {}
 
   // Every kTurn. The first call reports, also without counts: meta learns that the proxy runs.
-  void Turn(Clock::Duration uptime);
+  // So does the first call at which all threads know of a newly abandoned group.
+  void Turn(Clock::Duration uptime, const CatalogsInForce& catalogs);
 
  private:
   void OnAnswer(const absl::Status& status);
 
   const std::string proxy_;
+  const std::string host_;
   const CrossSlotTotals& totals_;
   CatalogAdmin& meta_;
   const obs::Logger logger_;
   int turns_to_wait_ = 0;
+  uint64_t reported_version_ = 0;
   std::atomic<bool> failing_ = false;
 };
 

@@ -16,7 +16,7 @@ class CrossSlotReporterTest : public ::testing::Test {
   void RunFor(std::chrono::milliseconds span) {
     for (const auto end = uptime_ + span; uptime_ < end;) {
       uptime_ += CrossSlotReporter::kTurn;
-      reporter_.Turn(uptime_);
+      reporter_.Turn(uptime_, catalogs_);
     }
   }
   void CountExec(std::string_view key) {
@@ -29,7 +29,8 @@ class CrossSlotReporterTest : public ::testing::Test {
   std::ostringstream log_;
   CrossSlotTotals totals_;
   ScriptedCatalog meta_;
-  CrossSlotReporter reporter_{"p/1", totals_, meta_, obs::StreamLogger(log_)};
+  CatalogsInForce catalogs_{.version = 7};
+  CrossSlotReporter reporter_{"p/1", "proxy-0", totals_, meta_, obs::StreamLogger(log_)};
 };
 
 TEST_F(CrossSlotReporterTest, ReportsAtOnceAndThenEveryFiveSecondsAllSinceTheStart) {
@@ -72,6 +73,25 @@ TEST_F(CrossSlotReporterTest, ReportsRoundsAndWhatNeedsOneGroup) {
   EXPECT_THAT(report.patterns(0).prefixes(), ::testing::ElementsAre("new:", "old:"));
   ASSERT_EQ(report.counts_size(), 1);
   EXPECT_TRUE(report.counts(0).needs_one_group());
+}
+
+TEST_F(CrossSlotReporterTest, ReportsOutOfTurnOnceAllThreadsKnowOfAnAbandonedGroup) {
+  RunFor(CrossSlotReporter::kTurn);
+  EXPECT_EQ(meta_.reports.at(0).host(), "proxy-0");
+  EXPECT_EQ(meta_.reports.at(0).catalog_version(), 7u);
+  catalogs_ = {.version = 8, .abandoned_at = 9};
+  RunFor(CrossSlotReporter::kTurn);
+  EXPECT_EQ(meta_.reports.size(), 1u) << "a thread still routes by the old catalog";
+  catalogs_.version = 9;
+  RunFor(CrossSlotReporter::kTurn);
+  ASSERT_EQ(meta_.reports.size(), 2u);
+  EXPECT_EQ(meta_.reports[1].catalog_version(), 9u);
+  catalogs_.version = 12;
+  RunFor(2 * CrossSlotReporter::kTurn);
+  EXPECT_EQ(meta_.reports.size(), 2u) << "the rescue's later steps are not urgent";
+  catalogs_ = {.version = 13, .abandoned_at = 13};
+  RunFor(CrossSlotReporter::kTurn);
+  EXPECT_EQ(meta_.reports.size(), 3u) << "a second group has joined the rescue";
 }
 
 TEST_F(CrossSlotReporterTest, IsQuietAboutAnOldMetaAndLogsOtherFailuresOnce) {

@@ -6,11 +6,24 @@
 
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::proxy {
 
 void EventsKeeper::SetCatalog(const shard::SlotTable& table) {
-  const std::vector<uint64_t>& serving = table.serving_groups();  // sorted
+  std::vector<uint64_t> serving = table.serving_groups();  // sorted
+  std::erase_if(serving,
+                [&table](uint64_t gid) { return shard::IsAbandoned(table.catalog(), gid); });
+  // A rescue brings the setting of the lost group's copy, which may be an old one.
+  const auto& ended = table.catalog().rescues();
+  const bool has_ended = !table.catalog().has_rescue() && !ended.empty() && !groups_.empty();
+  for (const catalog::LostGroup& lost :
+       (has_ended ? *ended.rbegin() : table.catalog().rescue()).groups()) {
+    const bool is_new = !std::ranges::binary_search(groups_, lost.to());
+    if (!std::ranges::binary_search(serving, lost.to()) || (has_ended && !is_new)) continue;
+    joined_.insert(lost.to());
+    wanted_ = true;
+  }
   wanted_ |= !std::includes(groups_.begin(), groups_.end(), serving.begin(), serving.end());
   groups_ = serving;
 }
@@ -18,7 +31,7 @@ void EventsKeeper::SetCatalog(const shard::SlotTable& table) {
 void EventsKeeper::Turn(Clock::Duration now) {
   if (!wanted_ || stopped_ || missing_ > 0 || now - asked_at_ < kPause) return;
   wanted_ = false;
-  if (groups_.size() < 2) return;
+  if (groups_.size() < 2) return joined_.clear();
   asked_at_ = now;
   answers_.clear();
   missing_ = groups_.size();

@@ -77,6 +77,32 @@ class EventsKeeperTest : public routing::RouterFixture {
   std::set<uint64_t> opened_{1};
 };
 
+TEST_F(EventsKeeperTest, AGroupThatARescueFillsLosesTheSettingOfItsCopy) {
+  const auto table =
+      routing::WithAbandoned(2, 3, TableOf(2, {{1, 0, 0}, {2, 1, 1, 2}, {3, 2, 1023, 9}}));
+  router_->SetCatalog(table);
+  keeper_->SetCatalog(*table);
+  Look();
+  Answer(1, kKea);
+  Answer(3, kNone);
+  EXPECT_THAT(TakeTold(3), ElementsAre("kdb.setevents AKE"));
+  Look();
+  Answer(1, kKea);
+  Answer(3, kKea);
+  Look();
+  EXPECT_EQ(Questions(), 2u) << "the abandoned group is no reason to look again";
+}
+
+TEST_F(EventsKeeperTest, TheOnlyGroupPassesItsSettingOnAfterItsRescue) {
+  keeper_->SetCatalog(*routing::WithAbandoned(9, 1, TableOf(1, {{1, 0, 1022}, {9, 1023, 1023}})));
+  Look();
+  SetGroups(2);
+  Look();
+  Answer(1, kKea);
+  Answer(2, kNever);
+  EXPECT_THAT(TakeTold(2), ElementsAre("kdb.setevents AKE"));
+}
+
 TEST_F(EventsKeeperTest, AGroupThatJoinsGetsTheSetting) {
   EXPECT_EQ(Questions(), 0u) << "one group alone has nobody to ask";
   SetGroups(2);

@@ -8,6 +8,7 @@
 
 #include "pkg/redis/table/function_rows.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::proxy {
 namespace {
@@ -61,6 +62,15 @@ void SubmitFunctionChange(routing::Router& router, const redis::Command& command
                   if (!ConfirmsLibraries(reply)) return done(std::move(reply));
                   CopyToAllSlots(router, client, std::move(reply), std::move(done));
                 });
+}
+
+void FunctionKeeper::SetCatalog(const shard::SlotTable& table) {
+  std::vector<uint64_t> groups = table.serving_groups();
+  std::erase_if(groups,
+                [&table](uint64_t gid) { return shard::IsAbandoned(table.catalog(), gid); });
+  // A rescue's new group has the libraries of a copy that may be old, so the next turn compares.
+  if (table.catalog().has_rescue() && !std::ranges::includes(groups_, groups)) asked_at_ -= kPause;
+  groups_ = std::move(groups);
 }
 
 void FunctionKeeper::Turn(Clock::Duration now) {

@@ -30,7 +30,7 @@ class FunctionKeeper {
 
   explicit FunctionKeeper(routing::Router& router) : router_(router) {}
 
-  void SetCatalog(const shard::SlotTable& table) { groups_ = table.serving_groups(); }
+  void SetCatalog(const shard::SlotTable& table);
   // Call it several times a second.
   void Turn(Clock::Duration now);
   // Sends no more, so that the router becomes idle.
@@ -43,7 +43,7 @@ class FunctionKeeper {
 
   routing::Router& router_;
   routing::ClientOrder order_;
-  std::vector<uint64_t> groups_;            // that own slots
+  std::vector<uint64_t> groups_;            // that own slots, and are not abandoned
   std::map<uint64_t, std::string> stamps_;  // of the groups that have answered in this round
   std::string newest_;                      // the greatest of them
   size_t unanswered_ = 0;

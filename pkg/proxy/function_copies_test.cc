@@ -121,6 +121,21 @@ TEST_F(FunctionCopiesTest, TheKeeperCopiesTheNewestSetUntilAllGroupsHaveIt) {
   EXPECT_TRUE(router_->idle());
 }
 
+TEST_F(FunctionCopiesTest, AGroupThatARescueFillsGetsNewerLibrariesWithoutAPause) {
+  const auto table =
+      routing::WithAbandoned(2, 3, routing::TableOf(2, {{1, 0, 0}, {2, 1, 1}, {3, 2, 1023, 9}}));
+  router_->SetCatalog(table);
+  keeper_->SetCatalog(*table);
+  keeper_->Turn(clock_.Monotonic());
+  Settle();
+  links_.Of(3)->Opened(10, kStreamLevel);
+  Settle();
+  AnswerReads(1, "$1\r\n2\r\n");
+  AnswerReads(3, "$1\r\n1\r\n");
+  AnswerReads(1, "$3\r\nset\r\n");
+  EXPECT_THAT(AnswerWrites(3), ElementsAre("kdb.setfunctions set"));
+}
+
 TEST_F(FunctionCopiesTest, TheKeeperAsksASilentGroupAgainUntilItIsStopped) {
   for (int round = 0; round < 2; ++round) {
     Look();

@@ -293,6 +293,7 @@ void IoThread::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
     links_.SetCatalog(table->catalog());
     subscribers_.SetCatalog(table);
     router_->SetCatalog(table);
+    catalog_version_.store(std::max(catalog_version_.load(), table->version()));
     if (events_keeper_) events_keeper_->SetCatalog(*table);
     if (function_keeper_) function_keeper_->SetCatalog(*table);
     if (!draining_) links_.Hold();

@@ -104,6 +104,8 @@ class IoThread {
   // As ClientGate::Refuse.
   void Refuse(asio::ip::tcp::socket socket, std::string_view reply);
   void SetCatalog(std::shared_ptr<const shard::SlotTable> table);
+  // Of the catalog that its router has taken; 0: none yet.
+  uint64_t catalog_version() const { return catalog_version_.load(); }
   // No client moves from here to another thread once `done` is called, on this thread.
   void KeepClients(Task done);
   // After KeepClients of all threads. Lets clients send one more command, finishes what is in
@@ -216,6 +218,7 @@ class IoThread {
   std::chrono::nanoseconds cpu_noted_{0};
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> drained_ = false;
+  std::atomic<uint64_t> catalog_version_ = 0;
   std::atomic<Clock::Duration> last_tick_{};
 
   asio::executor_work_guard<asio::io_context::executor_type> work_;

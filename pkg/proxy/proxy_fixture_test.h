@@ -57,6 +57,12 @@ class TinyShard final : public shardpb::Admin::Service {
     if (anew || user.created() == 0) user.set_created(catalog_version_);
   }
 
+  // The catalog gives group 1 up, but this server goes on answering for it.
+  void Abandon() {
+    MutexLock lock(mu_);
+    abandoned_at_ = ++catalog_version_;
+  }
+
   std::atomic<bool> serves_catalog = true;
   std::atomic<int> voters = 1;       // in the catalog; all at this address
   std::atomic<bool> silent = false;  // takes requests and answers none
@@ -73,10 +79,14 @@ class TinyShard final : public shardpb::Admin::Service {
       MutexLock lock(mu_);
       catalog.set_version(catalog_version_);
       for (const auto& [name, user] : users_) *catalog.add_users() = user;
+      if (abandoned_at_ != 0) {
+        catalog.add_abandoned(1);
+        catalog.mutable_rescue()->set_abandoned_at(abandoned_at_);
+      }
     }
     catalog::Group& group = *catalog.add_groups();
     group.set_gid(1);
-    group.set_state(catalog::Group::JOINED);
+    group.set_state(catalog.has_rescue() ? catalog::Group::ABANDONED : catalog::Group::JOINED);
     for (int i = 0; i < voters; ++i) group.add_members()->set_address(address());
     catalog::SlotRange& range = *catalog.add_slots();
     range.set_last(1023);
@@ -189,6 +199,7 @@ class TinyShard final : public shardpb::Admin::Service {
   std::map<std::string, uint64_t> versions_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, catalog::User> users_ ABSL_GUARDED_BY(mu_);
   uint64_t catalog_version_ ABSL_GUARDED_BY(mu_) = 1;
+  uint64_t abandoned_at_ ABSL_GUARDED_BY(mu_) = 0;
   std::atomic<uint64_t> sessions_ = 0;
   SystemClock clock_;
   obs::Registry metrics_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <asio/ip/host_name.hpp>
 #include <utility>
 
 #include "pkg/base/status.h"
@@ -24,6 +25,12 @@ std::string NewRunId(Random& random) {
   std::string id;
   while (id.size() < 40) id.append(fmt::format("{:016x}", random.Next()));
   return id.substr(0, 40);
+}
+
+// Empty if the system does not tell.
+std::string HostName() {
+  asio::error_code error;
+  return asio::ip::host_name(error);
 }
 
 }  // namespace
@@ -68,8 +75,8 @@ ProxyServer::ProxyServer(const ProxyOptions& options, const Clock& clock, Random
   info_.max_clients = options.max_clients;
   info_.deadline = options.deadline;
   info_.started = clock_.Monotonic();
-  reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), shared_.cross_slots,
-                    *catalog_, logger_);
+  reporter_.emplace(fmt::format("{}/{}", options.name, info_.run_id), HostName(),
+                    shared_.cross_slots, *catalog_, logger_);
 }
 
 absl::Status ProxyServer::Start() {
@@ -99,11 +106,19 @@ absl::Status ProxyServer::Start() {
   housekeeping_ = NewThreadExecutor("housekeeping");
   password_check_ =
       std::make_unique<Periodic>(*housekeeping_, kPasswordCheck, [this] { passwords_.Check(); });
-  cross_slot_report_ = std::make_unique<Periodic>(*housekeeping_, CrossSlotReporter::kTurn, [this] {
-    // The catalog names the cluster, and a report must not reach another one.
-    if (loaded_.load()) reporter_->Turn(clock_.Monotonic() - info_.started);
-  });
+  cross_slot_report_ =
+      std::make_unique<Periodic>(*housekeeping_, CrossSlotReporter::kTurn, [this] { Report(); });
   return absl::OkStatus();
+}
+
+void ProxyServer::Report() {
+  // The catalog names the cluster, and a report must not reach another one.
+  if (!loaded_.load()) return;
+  CatalogsInForce catalogs{.version = UINT64_MAX, .abandoned_at = abandoned_at_.load()};
+  for (const auto& thread : threads_) {
+    catalogs.version = std::min(catalogs.version, thread->catalog_version());
+  }
+  reporter_->Turn(clock_.Monotonic() - info_.started, catalogs);
 }
 
 void ProxyServer::CreateThreads() {
@@ -200,9 +215,15 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
   info_.certain_replicas.store(CertainReplicas(catalog));
   if (!(*table)->serving_groups().empty()) shared_.shards.Expect(clock_.Monotonic());
   // First: who was answered by the table finds the server ready.
-  loaded_.store(true);
-  feed_.SetCatalog(*table);  // before the threads can name a new group to it
+  const bool is_first = !loaded_.exchange(true);
+  abandoned_at_.store(catalog.rescue().abandoned_at());
+  // The feed needs a new group before the threads name it. But it reports a gap for an abandoned
+  // one, and no client may read from that group after the gap.
+  const int known = std::exchange(abandoned_groups_, catalog.abandoned_size());
+  const bool feed_first = is_first || known == abandoned_groups_;
+  if (feed_first) feed_.SetCatalog(*table);
   for (const auto& thread : threads_) thread->SetCatalog(*table);
+  if (!feed_first) feed_.SetCatalog(*table);
 }
 
 // A client that is between two threads catches up with its next command.

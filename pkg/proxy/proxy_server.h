@@ -93,6 +93,7 @@ class ProxyServer {
   void WatchCatalog();
   void OnCatalog(const catalog::Catalog& catalog);
   void OnUsersChanged();
+  void Report();
 
   const ProxyOptions options_;
   const Clock& clock_;
@@ -114,6 +115,8 @@ class ProxyServer {
   std::optional<CrossSlotReporter> reporter_;  // ends after catalog_, which calls it back
   std::atomic<bool> loaded_ = false;
   std::atomic<bool> draining_ = false;
+  std::atomic<uint64_t> abandoned_at_ = 0;  // of the newest catalog's rescue
+  int abandoned_groups_ = 0;                // in that catalog; only OnCatalog uses it
   bool stopped_ = false;
 
   std::vector<std::unique_ptr<IoThread>> threads_;

@@ -8,6 +8,20 @@
 #include "pkg/redis/command.h"
 
 namespace kdb::proxy {
+namespace {
+
+// No other proxy could do better then, and this one tells clients about the rescue.
+bool OnlyAbandonedGroupsHaveSlots(const routing::Router& router) {
+  bool any = false;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    const uint64_t gid = router.OwnerOf(slot);
+    if (gid != 0 && !router.IsAbandoned(gid)) return false;
+    any |= gid != 0;
+  }
+  return any;
+}
+
+}  // namespace
 
 void ShardWatch::Expect(Clock::Duration now) {
   Clock::Duration none{};
@@ -28,14 +42,16 @@ absl::Status ShardWatch::Check(Clock::Duration now) const {
 }
 
 void ShardProbe::Turn(Clock::Duration now) {
-  if (router_.TakeAnswered()) return watch_.NoteAnswer(now);
+  if (router_.TakeAnswered() || OnlyAbandonedGroupsHaveSlots(router_))
+    return watch_.NoteAnswer(now);
   if (!asks_ || watch_.Silence(now) < kAskAfter || now - asked_at_ < kAskAfter) return;
   asked_at_ = now;
   // One question waits for all groups, also for those that are dead while others live: a new one
   // takes its place.
   router_.Forget(order_);
-  router_.SubmitToAll(*redis::FindCommand("dbsize"), {"dbsize"}, resp::Version::kResp2, &order_,
-                      [](const std::vector<std::string>&) {});
+  router_.SubmitToAll(
+      *redis::FindCommand("dbsize"), {"dbsize"}, resp::Version::kResp2, &order_,
+      [](const std::vector<std::string>&) {}, routing::Coverage::kLiveGroups);
 }
 
 void ShardProbe::Stop() {

@@ -16,6 +16,7 @@ class ShardWatchTest : public routing::RouterFixture {
  protected:
   void SetUp() override {
     RouterFixture::SetUp();
+    Settle();  // to the watch, time 0 means that no answer is expected
     probe_ = std::make_unique<ShardProbe>(*router_, watch_, /*asks=*/true);
   }
   // Group 1 answers what it is asked while it lives; others never do.
@@ -89,6 +90,24 @@ TEST_F(ShardWatchTest, OneLiveGroupOfManyIsEnough) {
     TurnFor(seconds(1));
     EXPECT_TRUE(ready()) << i;
   }
+}
+
+TEST_F(ShardWatchTest, StaysReadyDuringARescueWhileTheLiveGroupAnswers) {
+  router_->SetCatalog(
+      routing::WithAbandoned(2, 3, routing::TableOf(1, {{1, 0, 511}, {2, 512, 1023}})));
+  watch_.Expect(Now());
+  TurnFor(seconds(20));
+  EXPECT_TRUE(ready());
+  lives_ = false;
+  TurnFor(seconds(20));
+  EXPECT_FALSE(ready());
+}
+
+TEST_F(ShardWatchTest, IsReadyWhileTheOnlyGroupIsBeingRescued) {
+  router_->SetCatalog(routing::WithAbandoned(2, 3, routing::TableOf(1, {{2, 0, 1023}})));
+  watch_.Expect(Now());
+  TurnFor(seconds(20));
+  EXPECT_TRUE(ready());
 }
 
 TEST_F(ShardWatchTest, NothingIsExpectedBeforeAnyGroupOwnsSlots) {

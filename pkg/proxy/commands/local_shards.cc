@@ -3,6 +3,9 @@
 #include <memory>
 #include <utility>
 
+#include "pkg/redis/table/hold_rows.h"
+#include "pkg/redis/table/internal_commands.h"
+
 namespace kdb::proxy {
 
 void AskAllShards(routing::Router& router, Executor& executor, const redis::Command& command,
@@ -14,7 +17,10 @@ void AskAllShards(routing::Router& router, Executor& executor, const redis::Comm
   };
   executor.PostAfter(kShardsPatience,
                      [finish] { finish({"-TIMEOUT not every shard group answered in time\r\n"}); });
-  router.SubmitToAll(command, args, resp::Version::kResp2, /*client=*/nullptr, finish);
+  // Any group knows a setting, but a count without some groups would mislead.
+  const bool is_setting = &command == &redis::kKdbEvents || &command == &redis::kKdbHold;
+  const auto coverage = is_setting ? routing::Coverage::kLiveGroups : routing::Coverage::kAllGroups;
+  router.SubmitToAll(command, args, resp::Version::kResp2, /*client=*/nullptr, finish, coverage);
 }
 
 void AskMeta(CatalogAdmin& catalog, Executor& executor, CatalogAdmin::QueryDone done) {

@@ -32,6 +32,7 @@ constexpr CodeRow kCodes[] = {
     {"WRONGTYPE", absl::StatusCode::kFailedPrecondition},
     {"OOM", absl::StatusCode::kResourceExhausted},
     {"TRYAGAIN", absl::StatusCode::kUnavailable},
+    {"CLUSTERDOWN", absl::StatusCode::kUnavailable},
     {"BUSY", absl::StatusCode::kUnavailable},
 };
 // The errors of a shard that are the caller's doing; any other ERR is ours.

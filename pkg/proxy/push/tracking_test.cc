@@ -52,6 +52,23 @@ TEST_F(TrackingTest, AReadInThePipelineOfTrackingOnIsTracked) {
   Expect(reader, "RESET\r\nCLIENT GETREDIR", "+RESET\r\n:-1\r\n");
 }
 
+TEST_F(TrackingTest, AnAbandonedGroupEndsCachesSubscriptionsAndWatches) {
+  Client reader(server_->port()), subscriber(server_->port()), watcher(server_->port());
+  UseResp3(reader);
+  Expect(reader, "CLIENT TRACKING ON\r\nGET a", "+OK\r\n$-1\r\n");
+  Expect(subscriber, "SUBSCRIBE c", "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+  Expect(watcher, "WATCH a\r\nMULTI\r\nSET a 1", "+OK\r\n+OK\r\n+QUEUED\r\n");
+  shard_.Abandon();
+  ExpectPush(reader, kInvalidateAll);
+  reader.Send("GET a\r\n");
+  EXPECT_THAT(reader.ReadLine(), ::testing::StartsWith("-CLUSTERDOWN shard group 1"));
+  subscriber.ReadAll();
+  Expect(watcher, "EXEC", "*-1\r\n");
+  EXPECT_EQ(shard_.Value("a"), "");
+  watcher.Send("INFO\r\n");
+  EXPECT_THAT(watcher.ReadBulk(), ::testing::HasSubstr("# Server"));
+}
+
 TEST_F(TrackingTest, ClientCachingCoversOneCommandOrTransaction) {
   Client reader(server_->port()), writer(second_->port());
   UseResp3(reader);

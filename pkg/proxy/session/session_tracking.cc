@@ -48,7 +48,8 @@ void Session::Track(TrackingOptions options, LocalCall::Done done) {
     next(std::move(error));
   };
   thread_.router().SubmitToAll(redis::kKdbExpired, {redis::kKdbExpired.name}, resp::Version::kResp2,
-                               /*client=*/nullptr, std::move(checked));
+                               /*client=*/nullptr, std::move(checked),
+                               routing::Coverage::kLiveGroups);
 }
 
 std::function<void(std::string)> Session::NextTrackingStep(void (Session::*step)()) {

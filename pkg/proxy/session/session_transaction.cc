@@ -6,6 +6,7 @@
 
 #include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
+#include "pkg/redis/parse.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
@@ -45,6 +46,9 @@ struct Session::Execution {
       const bool local = IsLocal(*commands[i].command);
       std::string refusal =
           !local && session.restricted() ? session.RefusalAtExec(commands[i]) : "";
+      if (refusal.empty() && redis::LacksAValue(*commands[i].command, commands[i].args.size())) {
+        refusal = redis::ErrorText(redis::WrongArgumentCount(commands[i].command->name));
+      }
       if (local || !refusal.empty()) {
         replies.resize(commands.size());
         replies[i] = std::move(refusal);
@@ -115,7 +119,8 @@ void Session::Watch(const redis::Command& command, const resp::Args& args) {
       [this, number,
        keys = std::vector<std::string>(args.begin() + 1, args.end())](std::string versions) {
         held_ = false;
-        Complete(number, transaction_.Watch(keys, info_.database, std::move(versions)));
+        Complete(number,
+                 transaction_.Watch(keys, info_.database, std::move(versions), &thread_.router()));
       });
 }
 

@@ -7,11 +7,13 @@
 #include "pkg/base/free_memory.h"
 #include "pkg/redis/databases.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/shard/database.h"
 
 namespace kdb::proxy {
 namespace {
 
 constexpr std::string_view kOk = "+OK\r\n";
+constexpr size_t kBytesPerWatchedKey = 48;  // beside its name
 
 }  // namespace
 
@@ -75,7 +77,7 @@ std::string Transaction::Queue(const redis::Command& command, const resp::Args& 
 }
 
 std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
-                               std::string versions) {
+                               std::string versions, const routing::Router* router) {
   if (versions.starts_with('-')) return versions;
   const std::optional<resp::Reply> reply = resp::ReadReply(versions);
   if (!reply || reply->elements.size() != keys.size()) {
@@ -84,11 +86,14 @@ std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
   for (size_t i = 0; i < keys.size(); ++i) {
     std::pair key(database, std::move(keys[i]));
     if (watches_.contains(key)) continue;
-    if (!Fits(sizeof(routing::WatchedKey) + key.second.size())) {
+    if (!Fits(kBytesPerWatchedKey + key.second.size())) {
       return fmt::format("-ERR the watched keys take more than {} MiB; watch fewer keys\r\n",
                          kMaxQueuedBytes >> 20);
     }
-    watches_.emplace(std::move(key), static_cast<uint64_t>(reply->elements[i].integer));
+    const uint64_t gid =
+        router == nullptr ? 0 : router->OwnerOf(shard::SlotOf(key.second, database));
+    watches_.emplace(std::move(key),
+                     Watched{static_cast<uint64_t>(reply->elements[i].integer), gid});
   }
   return std::string(kOk);
 }
@@ -96,7 +101,9 @@ std::string Transaction::Watch(std::vector<std::string> keys, uint8_t database,
 std::vector<routing::WatchedKey> Transaction::TakeWatches() {
   std::vector<routing::WatchedKey> watches;
   watches.reserve(watches_.size());
-  for (auto& [key, version] : watches_) watches.push_back({key.second, version, key.first});
+  for (const auto& [key, watched] : watches_) {
+    watches.push_back({key.second, watched.version, key.first, watched.gid});
+  }
   watches_.clear();
   return watches;
 }

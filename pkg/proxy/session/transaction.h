@@ -40,6 +40,8 @@ class Transaction {
   bool failed() const { return failed_; }
   size_t commands() const { return commands_.size(); }
   std::span<const routing::QueuedCommand> queued() const { return commands_; }
+  // Returns the database of the next command, which a queued SELECT may have changed.
+  uint8_t NextDatabase(uint8_t selected) const { return database_.value_or(selected); }
   // Counts its commands and watched keys.
   size_t bytes() const { return bytes_; }
 
@@ -49,13 +51,19 @@ class Transaction {
   std::string Queue(const redis::Command& command, const resp::Args& args, uint8_t selected);
   void Fail();
   // The encoded reply to WATCH, of which the shard group said `versions` (kdb.watch). A key that is
-  // watched already keeps its version.
-  std::string Watch(std::vector<std::string> keys, uint8_t database, std::string versions);
+  // watched already keeps its version. `router`, if not null, tells which groups gave the versions.
+  std::string Watch(std::vector<std::string> keys, uint8_t database, std::string versions,
+                    const routing::Router* router = nullptr);
 
   std::vector<routing::QueuedCommand> TakeCommands() { return std::move(commands_); }
   std::vector<routing::WatchedKey> TakeWatches();
 
  private:
+  struct Watched {
+    uint64_t version;
+    uint64_t gid;
+  };
+
   bool Fits(size_t bytes);
 
   bool open_ = false;
@@ -63,7 +71,7 @@ class Transaction {
   size_t bytes_ = 0;
   std::vector<routing::QueuedCommand> commands_;
   std::optional<uint8_t> database_;  // of the last SELECT that was queued
-  absl::flat_hash_map<std::pair<uint8_t, std::string>, uint64_t> watches_;  // by database and key
+  absl::flat_hash_map<std::pair<uint8_t, std::string>, Watched> watches_;  // by database and key
 };
 
 }  // namespace kdb::proxy
