@@ -31,6 +31,17 @@ bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark) {
          });
 }
 
+backuppb::Mark WithStaleGroupsOf(const backuppb::Mark& base, const backuppb::Mark& mark) {
+  if (!IsStale(mark)) return mark;
+  backuppb::Mark raised = mark;
+  for (backuppb::GroupMark& group : *raised.mutable_groups()) {
+    if (!group.stale() || IndexOf(base, group.gid()) <= group.index()) continue;
+    group = *FindMark(base, group.gid());
+    group.set_stale(true);
+  }
+  return SuppliersOf(raised).ok() ? raised : mark;
+}
+
 bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& later) {
   if (earlier.stale() || later.stale()) return false;
   if (later.index() < earlier.index()) return true;
@@ -61,6 +72,13 @@ bool HasSameLoanSteps(const backuppb::Mark& earlier, const backuppb::Mark& later
 bool MayDecideFor(const backuppb::GroupMark& home, const backuppb::GroupMark& lender) {
   return home.decisions() > 0 &&
          std::ranges::count(lender.loans(), home.gid(), &backuppb::OpenLoan::home) > 0;
+}
+
+bool IsReplayed(const backuppb::GroupMark& group, const backuppb::Mark& mark,
+                const shard::SlotGroups& suppliers) {
+  auto waits = [&](const backuppb::GroupMark& lender) { return MayDecideFor(group, lender); };
+  return std::ranges::find(suppliers, group.gid()) != suppliers.end() ||
+         std::ranges::any_of(mark.groups(), waits);
 }
 
 absl::StatusOr<shard::SlotGroups> SuppliersOf(const backuppb::Mark& mark) {

@@ -17,6 +17,9 @@ uint64_t IndexOf(const backuppb::Mark& mark, uint64_t gid);
 bool IsStale(const backuppb::Mark& mark);
 // Compares the indexes as well as the times, because the clocks of two machines differ.
 bool Precedes(const backuppb::Mark& base, const backuppb::Mark& mark);
+// Returns `mark`, in which a stale group has its place in `base` if that is later. A backup can
+// have entries that the archive never got.
+backuppb::Mark WithStaleGroupsOf(const backuppb::Mark& base, const backuppb::Mark& mark);
 // Whether no log leads from `earlier` to `later`: the group went back in time between them.
 bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& later);
 // Servers of release 0.3.0 put no term, rev, digest or log time into a mark.
@@ -38,5 +41,8 @@ bool HasSlots(const backuppb::GroupMark& mark);
 bool HasSameLoanSteps(const backuppb::Mark& earlier, const backuppb::Mark& later);
 // Whether `home` has decisions, and `lender` has an open loan to it.
 bool MayDecideFor(const backuppb::GroupMark& home, const backuppb::GroupMark& lender);
+// Whether a restore of `mark` needs the group: it supplies a slot, or may decide for a lender.
+bool IsReplayed(const backuppb::GroupMark& group, const backuppb::Mark& mark,
+                const shard::SlotGroups& suppliers);
 
 }  // namespace kdb::backup

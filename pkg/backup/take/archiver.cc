@@ -12,6 +12,7 @@
 #include "pkg/backup/time_text.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::backup {
 namespace {
@@ -72,6 +73,7 @@ absl::Status Archiver::Resume() {
   MutexLock lock(mu_);
   if (read.ok()) {
     chain_ms_ = last.chain_ms;
+    resumed_at_ = last_uploaded_;
     timeline_ = last.timeline;
     for (const MarkSpan& span : spans) {
       if (span.chain_ms == last.chain_ms) ExtendRun(span, run_);
@@ -146,6 +148,8 @@ absl::Status Archiver::BreakChain(const Waiting& newest, bool went_back, const s
 }
 
 void Archiver::Forget(int64_t through_ms) {
+  while (user_times_.size() > 1 && *std::next(user_times_.begin()) <= through_ms)
+    user_times_.erase(user_times_.begin());
   MutexLock lock(mu_);
   for (; !waiting_.empty() && waiting_[0].mark.time_ms() <= through_ms; waiting_.pop_front())
     log_.Reach(waiting_[0].mark);
@@ -180,19 +184,11 @@ absl::Status Archiver::Upload() {
   if (!has_last_marks)
     return BreakChain(newest, /*went_back=*/false,
                       "the store has lost the marks that were written last");
-  if (!absl::IsAborted(logs)) {
-    std::erase_if(batch, [this](const Waiting& each) { return !HasLog(each.mark); });
-  } else if (newest.mark.time_ms() - batch.front().mark.time_ms() >= kLogPatience.count() ||
-             std::ssize(batch) > kLogPatience / std::chrono::seconds(1)) {
-    Batch fitted;
-    for (Waiting& each : batch) {
-      if (FitToLog(each.mark)) fitted.push_back(std::move(each));
-    }
-    batch = std::move(fitted);
-  } else {
-    return logs;
-  }
-  KDB_RETURN_IF_ERROR(UploadMarks(batch));
+  const bool patient =
+      newest.mark.time_ms() - batch.front().mark.time_ms() < kLogPatience.count() &&
+      std::ssize(batch) <= kLogPatience / std::chrono::seconds(1);
+  if (absl::IsAborted(logs) && patient) return logs;
+  KDB_RETURN_IF_ERROR(UploadMarks(FitToLog(std::move(batch), absl::IsAborted(logs))));
   if (absl::IsOutOfRange(logs))
     return BreakChain(newest, /*went_back=*/false, std::string(logs.message()));
   Forget(newest.mark.time_ms());
@@ -204,6 +200,7 @@ absl::Status Archiver::UploadUsers(const Batch& batch) {
     if (!each.users) continue;
     KDB_RETURN_IF_ERROR(
         parts_.repository.Write(Repository::UsersName(each.mark.time_ms()), *each.users));
+    user_times_.insert(each.mark.time_ms());
   }
   return absl::OkStatus();
 }
@@ -223,7 +220,7 @@ absl::StatusOr<bool> Archiver::StoreHasLastMarks() {
 // Returns a group that went back in time, if there is one. OUT_OF_RANGE: needed log is gone.
 // ABORTED: a group does not answer. In both cases the logs of the other groups are uploaded. A
 // group that has left the cluster is no error: its slots are in the others' logs, so only its own
-// last marks cannot be restored.
+// last marks cannot be restored. Nor is an abandoned one, which is asked until it has failed once.
 absl::StatusOr<std::optional<uint64_t>> Archiver::UploadLogs(const Batch& batch) {
   std::vector<backuppb::Mark> marks;
   std::map<uint64_t, std::vector<backuppb::GroupMark>> by_group;
@@ -239,12 +236,18 @@ absl::StatusOr<std::optional<uint64_t>> Archiver::UploadLogs(const Batch& batch)
   absl::Status cut;
   absl::Status silence;
   for (auto& [gid, group_marks] : by_group) {
+    if (lost_logs_.contains(gid)) continue;
     const absl::StatusOr<bool> same = log_.Copy(std::move(group_marks));
     const absl::Status& status = same.status();
     if (status.ok() && !*same) return std::optional<uint64_t>(gid);
     if (status.ok()) continue;
     if (!absl::IsAborted(status) && !absl::IsOutOfRange(status)) return status;
-    if (log_.uploaded(gid) >= needed[gid] || !IsListed(parts_.servers.Catalog(), gid)) continue;
+    const catalog::Catalog catalog = parts_.servers.Catalog();
+    if (shard::IsAbandoned(catalog, gid)) {
+      lost_logs_.insert(gid);
+      continue;
+    }
+    if (log_.uploaded(gid) >= needed[gid] || !IsListed(catalog, gid)) continue;
     (absl::IsAborted(status) ? silence : cut).Update(status);
   }
   KDB_RETURN_IF_ERROR(cut.ok() ? silence : cut);
@@ -257,16 +260,22 @@ bool Archiver::HasLog(const backuppb::Mark& mark) const {
   });
 }
 
-// Puts groups whose log is missing back to their last uploaded mark. False: slots are missing then.
-bool Archiver::FitToLog(backuppb::Mark& mark) const {
-  for (backuppb::GroupMark& group : *mark.mutable_groups()) {
-    if (!HasSlots(group) || group.index() <= log_.uploaded(group.gid())) continue;
-    const backuppb::GroupMark* old = FindMark(last_uploaded_, group.gid());
-    if (old == nullptr) return false;
-    group = *old;
-    group.set_stale(true);
+// Puts groups whose log is missing back to their last mark that has it. Marks that still lack log
+// or slots are left out.
+Archiver::Batch Archiver::FitToLog(Batch batch, bool also_silent) const {
+  Batch fitted;
+  for (Waiting& each : batch) {
+    const backuppb::Mark& before = fitted.empty() ? last_uploaded_ : fitted.back().mark;
+    for (backuppb::GroupMark& group : *each.mark.mutable_groups()) {
+      if (!HasSlots(group) || group.index() <= log_.uploaded(group.gid())) continue;
+      const backuppb::GroupMark* old = FindMark(before, group.gid());
+      if (old == nullptr || (!also_silent && !lost_logs_.contains(group.gid()))) continue;
+      group = *old;
+      group.set_stale(true);
+    }
+    if (HasLog(each.mark) && SuppliersOf(each.mark).ok()) fitted.push_back(std::move(each));
   }
-  return SuppliersOf(mark).ok();
+  return fitted;
 }
 
 // An object has marks of one kind, without a gap. So its name tells which times it restores.
@@ -282,8 +291,10 @@ absl::Status Archiver::UploadMarks(const Batch& batch) {
            next->mark.untimed() == span.untimed &&
            next->mark.time_ms() - span.last_ms <= kLongestMarkGap.count();
          ++next) {
-      *marks.add_marks() = next->mark;
       span.last_ms = next->mark.time_ms();
+      backuppb::Mark& mark = *marks.add_marks() = next->mark;
+      const auto later_users = user_times_.upper_bound(span.last_ms);
+      if (later_users != user_times_.begin()) mark.set_users_ms(*std::prev(later_users));
     }
     {
       MutexLock lock(mu_);
@@ -334,13 +345,14 @@ absl::Status Archiver::RefreshBackups() {
 absl::StatusOr<std::string> Archiver::WhyBackUp() {
   KDB_RETURN_IF_ERROR(FindStartOfRun());
   KDB_RETURN_IF_ERROR(RefreshBackups());
+  const catalog::Catalog catalog = parts_.servers.Catalog();
   std::string id;
   KnownBackup backup;
   backuppb::Mark newest;
   uint64_t timeline = 0;
   {
     MutexLock lock(mu_);
-    if (!chain_ms_) return "";
+    if (!chain_ms_ || catalog.has_rescue() || IsStale(newest_mark_)) return "";
     for (const auto& each : backups_) {
       if (each.second.mark.time_ms() >= backup.mark.time_ms()) std::tie(id, backup) = each;
     }
@@ -355,6 +367,9 @@ absl::StatusOr<std::string> Archiver::WhyBackUp() {
     if (FindMark(backup.mark, group.gid()) == nullptr) {
       return fmt::format("group {} is new", group.gid());
     }
+  }
+  for (const uint64_t gid : catalog.abandoned()) {
+    if (FindMark(backup.mark, gid) != nullptr) return fmt::format("group {} was rescued", gid);
   }
   if (!newest.groups().empty() && HasDigests(newest) && !HasDigests(backup.mark))
     return "the last one is from before the upgrade";

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,7 +55,8 @@ class Archiver {
   absl::Status Upload();
   // Whether Upload has anything to upload. Thread-safe.
   bool HasWaitingMarks();
-  // Now and then. Returns why a new backup is needed, or nothing.
+  // Now and then. Returns why a new backup is needed, or nothing. It returns nothing while a group
+  // is silent or being rescued, because no backup can be taken then.
   absl::StatusOr<std::string> WhyBackUp();
   // This machine's time, less what it was ahead of the cluster's at the last mark. Thread-safe.
   int64_t ClusterNowMs() const { return parts_.clock.WallMillis() - ahead_ms_; }
@@ -70,7 +72,7 @@ class Archiver {
   };
   using Batch = std::vector<Waiting>;
 
-  absl::StatusOr<bool> Complete(const catalog::Catalog& catalog, backuppb::Mark& mark) const;
+  absl::StatusOr<bool> Complete(const catalog::Catalog& catalog, backuppb::Mark& mark);
   absl::StatusOr<bool> MakeWhole(const catalog::Catalog& catalog, backuppb::Mark& mark);
   void TellOfSilence(const backuppb::Mark& mark);
   void TellOfClocks(const backuppb::Mark& mark);
@@ -83,7 +85,8 @@ class Archiver {
   absl::Status UploadMarks(const Batch& batch);
   absl::StatusOr<bool> StoreHasLastMarks();
   bool HasLog(const backuppb::Mark& mark) const;
-  bool FitToLog(backuppb::Mark& mark) const;
+  // Without `also_silent`, only abandoned groups are put back.
+  Batch FitToLog(Batch batch, bool also_silent) const;
   void Forget(int64_t through_ms);
   absl::Status RefreshBackups();
   absl::StatusOr<bool> IsOfOtherHistory(const std::string& id, const backuppb::Mark& backup,
@@ -115,6 +118,8 @@ class Archiver {
   bool found_marks_ = false;                    // of an earlier archive
   bool went_back_ = false;                      // before the chain began
   std::optional<backuppb::Users> early_users_;  // of marks that Resume has dropped
+  std::set<int64_t> user_times_;                // of uploaded users that waiting marks may need
+  std::set<uint64_t> lost_logs_;                // abandoned groups whose last entries nobody has
   backuppb::Mark last_uploaded_;
   std::optional<MarkSpan> last_span_;  // the marks that were written last
 
@@ -123,6 +128,7 @@ class Archiver {
 
   Mutex mu_;
   std::deque<Waiting> waiting_ ABSL_GUARDED_BY(mu_);
+  backuppb::Mark resumed_at_ ABSL_GUARDED_BY(mu_);  // the last mark of an earlier archive
   backuppb::Mark newest_mark_ ABSL_GUARDED_BY(mu_);
   int64_t latest_ms_ ABSL_GUARDED_BY(mu_) =
       0;  // no mark of this archive or an earlier one is later

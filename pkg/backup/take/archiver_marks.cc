@@ -32,13 +32,16 @@ void AddStaleGroups(const backuppb::Mark& before, const catalog::Catalog& catalo
 }  // namespace
 
 // Adds the groups that did not answer, as stale. False: a slot was moving; the next mark has it.
-absl::StatusOr<bool> Archiver::Complete(const catalog::Catalog& catalog,
-                                        backuppb::Mark& mark) const {
+absl::StatusOr<bool> Archiver::Complete(const catalog::Catalog& catalog, backuppb::Mark& mark) {
   absl::Status supplied = marker_.Explain(CheckSupplies(mark, catalog));
   if (supplied.ok()) return true;
   if (mark.groups().empty() || catalog.slots().empty()) return supplied;
   if (marker_.reached_all()) return false;
   AddStaleGroups(previous_, catalog, mark);
+  if (previous_.groups().empty()) {
+    MutexLock lock(mu_);
+    AddStaleGroups(resumed_at_, catalog, mark);
+  }
   if (!CheckSupplies(mark, catalog).ok()) return supplied;
   return true;
 }

@@ -44,6 +44,16 @@ std::string NewBackupId(int64_t now_ms, Random& random) {
       now_ms % 1000 * kPerMillisecond + random.Uniform(kPerMillisecond));
 }
 
+absl::Status CheckNoRescue(const catalog::Catalog& catalog) {
+  if (!catalog.has_rescue()) return absl::OkStatus();
+  std::vector<uint64_t> lost;
+  for (const catalog::LostGroup& group : catalog.rescue().groups()) lost.push_back(group.gid());
+  return absl::FailedPreconditionError(fmt::format(
+      "group {} is being rescued, and a backup needs all slots; take it when kdbctl rescue has "
+      "finished",
+      fmt::join(lost, ", ")));
+}
+
 class Creator {
  public:
   Creator(Servers& servers, Repository& repository, const Clock& clock, Random random,
@@ -180,6 +190,7 @@ class Creator {
 
   absl::StatusOr<backuppb::Mark> TryMark(bool exact, bool all_groups, milliseconds hold) {
     const catalog::Catalog catalog = servers_.Catalog();
+    KDB_RETURN_IF_ERROR(CheckNoRescue(catalog));
     KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
     KDB_RETURN_IF_ERROR(marker_.Explain(CheckSupplies(mark, catalog)));
     if (all_groups && !marker_.reached_all())

@@ -65,6 +65,11 @@ backuppb::Mark Marker::Join(const Answers& answers, MarkClock::Readings began) {
 absl::StatusOr<backuppb::Mark> Marker::Take(const catalog::Catalog& catalog) {
   const std::map<uint64_t, std::string> known = std::exchange(leaders_, {});
   errors_.clear();
+  // Such a group is not asked: its old majority may answer, with a state that no longer counts.
+  for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() != catalog::Group::ABANDONED) continue;
+    errors_[group.gid()] = absl::UnavailableError("it is abandoned, and a rescue is under way");
+  }
   Answers answers;
   MarkClock::Readings began = ReadClocks();
   size_t asked = 0;

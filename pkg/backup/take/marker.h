@@ -19,8 +19,8 @@ class Marker {
   // Both outlive the marker.
   Marker(Servers& servers, const Clock& clock) : servers_(servers), clock_(clock) {}
 
-  // Holds no write, and leaves out the groups that do not answer. The mark has every write of the
-  // others that was acknowledged before its time. Only final errors fail it.
+  // Holds no write, and leaves out the groups that are silent or abandoned. The mark has every
+  // write of the others that was acknowledged before its time. Only final errors fail it.
   absl::StatusOr<backuppb::Mark> Take(const catalog::Catalog& catalog);
   // Holds the writes of the groups that the last Take reached, so that the mark is the state of one
   // moment. ABORTED: one of them did not answer within `hold`, or lost its leader.
