@@ -6,6 +6,7 @@
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/complete_times.h"
 #include "pkg/backup/find.h"
 #include "pkg/backup/restore/verify.h"
 #include "pkg/backup/time_text.h"
@@ -27,9 +28,14 @@ absl::Status ListCluster(backup::Repository& repository) {
   }
   for (const absl::Status& damage : inventory.damaged)
     Print(stdout, "{}\n", std::string(damage.message()));
-  const std::vector<backup::Window> windows = backup::WindowsOf(inventory);
+  KDB_ASSIGN_OR_RETURN(auto complete, backup::CompleteTimes::Read(repository, inventory));
+  for (const std::string& line : complete.incomplete()) Print(stdout, "{}\n", line);
+  KDB_ASSIGN_OR_RETURN(const auto windows, complete.Windows());
+  KDB_ASSIGN_OR_RETURN(const auto with_stale, complete.Windows(/*with_stale=*/true));
+  if (windows != backup::WindowsOf(inventory))
+    Print(stdout, "some times lack objects, and are left out; kdb-backup verify names them\n");
   Print(stdout, "restorable:\n{}", backup::DescribeWindows(windows));
-  if (const auto with_stale = backup::WindowsOf(inventory, true); with_stale != windows) {
+  if (with_stale != windows) {
     Print(stdout,
           "with --allow-stale, which takes an older state of groups that did not answer "
           "(perhaps half of a transaction), and marks from a wrong clock:\n{}",

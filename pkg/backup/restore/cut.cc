@@ -155,6 +155,7 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
                                           int64_t time_ms, StoredLog& log) {
   backuppb::Mark cut;
   cut.set_time_ms(time_ms);
+  cut.set_users_ms(after.users_ms() <= time_ms ? after.users_ms() : before.users_ms());
   cut.set_follows_loans(before.follows_loans() && after.follows_loans());
   cut.set_architecture(before.architecture() == after.architecture() ? after.architecture()
                                                                      : "mixed");

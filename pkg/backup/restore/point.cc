@@ -117,13 +117,19 @@ absl::StatusOr<Point> PointFinder::Find(const Choice& choice) {
                       repository_.cluster_id(), absl::CHexEscape(choice.backup)));
     }
     KDB_ASSIGN_OR_RETURN(point, OfBackup(*backup));
-  } else if (choice.at_ms) {
-    KDB_ASSIGN_OR_RETURN(point, At(*choice.at_ms, choice.allow_stale));
   } else {
-    KDB_ASSIGN_OR_RETURN(point, Newest(choice.allow_stale));
+    absl::StatusOr<Point> chosen = Choose(choice);
+    const absl::Status missing = chosen.ok() ? CheckPiecesOf(*chosen) : chosen.status();
+    if (!missing.ok() && !absl::IsDataLoss(missing)) return missing;
+    if (!missing.ok()) chosen = AroundMissing(choice, std::move(chosen), missing);
+    KDB_ASSIGN_OR_RETURN(point, std::move(chosen));
   }
   AddWarnings(point);
   return point;
+}
+
+absl::StatusOr<Point> PointFinder::Choose(const Choice& choice) {
+  return choice.at_ms ? At(*choice.at_ms, choice.allow_stale) : Newest(choice.allow_stale);
 }
 
 absl::StatusOr<Point> PointFinder::Newest(bool allow_stale) {
@@ -339,11 +345,12 @@ absl::StatusOr<Point> PointFinder::OnBestBase(const Archived& archived) {
   for (size_t i = inventory_.backups.size(); i-- > 0;) {
     const BackupSummary& backup = inventory_.backups[i];
     if (backup.mark.time_ms() < archived.span.chain_ms) break;
-    if (!Precedes(backup.mark, mark)) continue;
+    const backuppb::Mark raised = WithStaleGroupsOf(backup.mark, mark);
+    if (!Precedes(backup.mark, raised)) continue;
     KDB_ASSIGN_OR_RETURN(const backuppb::Manifest base, ReadManifest(repository_, backup.id));
     KDB_ASSIGN_OR_RETURN(const bool continues, Log(archived.span.timeline).Continues(base));
     if (!continues) continue;
-    absl::StatusOr<Point> point = Plan(base, mark, archived.span.timeline);
+    absl::StatusOr<Point> point = Plan(base, raised, archived.span.timeline);
     const bool whole = std::ranges::all_of(mark.groups(), [&](const backuppb::GroupMark& group) {
       return !HasSlots(group) || FindMark(backup.mark, group.gid()) != nullptr;
     });
@@ -373,12 +380,11 @@ absl::StatusOr<Point> PointFinder::Plan(const backuppb::Manifest& base, const ba
   KDB_ASSIGN_OR_RETURN(const shard::SlotGroups suppliers, SuppliersOf(mark));
   for (const backuppb::GroupMark& group_mark : mark.groups()) {
     const uint64_t gid = group_mark.gid();
+    if (!IsReplayed(group_mark, mark, suppliers)) continue;
     GroupPoint group;
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (suppliers[slot] == gid) group.slots.push_back(slot);
     }
-    auto waits = [&](const auto& lender) { return MayDecideFor(group_mark, lender); };
-    if (group.slots.empty() && std::ranges::none_of(mark.groups(), waits)) continue;
     group.mark = group_mark;
     const auto backup = std::ranges::find(base.groups(), gid, &backuppb::GroupBackup::gid);
     if (backup != base.groups().end()) group.backup = *backup;
@@ -430,6 +436,11 @@ absl::Status PointFinder::FollowOldMarks(Point& point) {
 
 absl::Status PointFinder::UpdateUsers(int64_t since_ms, Point& point) {
   KDB_ASSIGN_OR_RETURN(const std::vector<int64_t> times, repository_.ListUsers());
+  const int64_t needed_ms = point.mark.users_ms();
+  if (needed_ms > since_ms && !std::ranges::binary_search(times, needed_ms)) {
+    return absl::DataLossError(fmt::format("{}/{} is missing", repository_.cluster_id(),
+                                           Repository::UsersName(needed_ms)));
+  }
   const auto next = std::ranges::upper_bound(times, point.mark.time_ms());
   if (next == times.begin() || *std::prev(next) <= since_ms) return absl::OkStatus();
   backuppb::Users users;

@@ -48,7 +48,8 @@ class PointFinder {
       : repository_(repository), inventory_(inventory) {}
 
   // NOT_FOUND: the choice cannot be restored. DATA_LOSS: an object is missing or damaged, or the
-  // store mixes two histories. Both name the nearest times that can be restored.
+  // store mixes two histories. Both name the nearest times that can be restored. While a backup
+  // lacks a piece, an older one is the base if the log allows that.
   absl::StatusOr<Point> Find(const Choice& choice);
   // Takes the last mark or backup that is not after `time_ms`, however old and whatever its clock.
   absl::StatusOr<Point> LastUpTo(int64_t time_ms, bool allow_stale = false);
@@ -70,6 +71,13 @@ class PointFinder {
     std::optional<Archived> after;   // it begins at the time or later
   };
 
+  // --- point_gaps.cc
+  absl::Status CheckPiecesOf(const Point& point);
+  // `first` is what Choose has returned, and `missing` why that cannot be replayed.
+  absl::StatusOr<Point> AroundMissing(const Choice& choice, absl::StatusOr<Point> first,
+                                      const absl::Status& missing);
+
+  absl::StatusOr<Point> Choose(const Choice& choice);
   absl::StatusOr<Point> Newest(bool allow_stale);
   absl::StatusOr<Point> At(int64_t time_ms, bool allow_stale);
   absl::StatusOr<Point> Between(const Archived& before, const Archived& after, int64_t time_ms);

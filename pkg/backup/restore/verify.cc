@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "pkg/backup/complete_times.h"
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
@@ -69,6 +70,12 @@ absl::StatusOr<std::vector<std::string>> VerifyObjects(Repository& repository,
     problems.push_back(
         fmt::format("time {}: {}", FormatTime(time_ms), std::string(found.message())));
   }
+  if (!problems.empty()) return problems;
+  KDB_ASSIGN_OR_RETURN(CompleteTimes complete, CompleteTimes::Read(repository, inventory));
+  KDB_ASSIGN_OR_RETURN(const std::vector<Window> windows, complete.Windows());
+  if (windows != WindowsOf(complete.inventory()))
+    problems.emplace_back(
+        "some times lack their log or their users; kdb-backup list has the others");
   return problems;
 }
 

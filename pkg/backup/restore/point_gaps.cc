@@ -1,0 +1,44 @@
+// Chooses a point in a store that lacks objects, as a replica of a bucket does for a while.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "pkg/backup/complete_times.h"
+#include "pkg/backup/restore/point.h"
+#include "pkg/backup/time_text.h"
+#include "pkg/base/status.h"
+
+namespace kdb::backup {
+
+absl::Status PointFinder::CheckPiecesOf(const Point& point) {
+  KDB_ASSIGN_OR_RETURN(const PieceSizes sizes, repository_.ListPieces());
+  backuppb::Manifest used;
+  for (const GroupPoint& group : point.groups) *used.add_groups() = group.backup;
+  return CheckPieces(used, sizes);
+}
+
+// If no complete backup helps, a point with missing pieces stands: it restores the other groups.
+absl::StatusOr<Point> PointFinder::AroundMissing(const Choice& choice, absl::StatusOr<Point> first,
+                                                 const absl::Status& missing) {
+  KDB_ASSIGN_OR_RETURN(CompleteTimes complete, CompleteTimes::Read(repository_, inventory_));
+  if (!choice.at_ms) {
+    KDB_ASSIGN_OR_RETURN(const std::vector<Window> windows, complete.Windows(choice.allow_stale));
+    const std::vector<Window> listed = WindowsOf(inventory_, choice.allow_stale);
+    if (!windows.empty() && windows.back().to_ms < listed.back().to_ms) {
+      const std::string why(missing.message());
+      return absl::DataLossError(fmt::format(
+          "the store lacks objects of its newest moment: {}. The nearest time that can be restored "
+          "is {}",
+          why.substr(0, why.find(". The nearest")), FormatTime(windows.back().to_ms)));
+    }
+  }
+  if (!complete.incomplete().empty() && !complete.inventory().backups.empty()) {
+    absl::StatusOr<Point> other = PointFinder(repository_, complete.inventory()).Choose(choice);
+    const bool older = other.ok() && first.ok() && other->mark.time_ms() < first->mark.time_ms();
+    if (!first.ok() || (other.ok() && !older)) return other;
+  }
+  if (first.ok()) first->warnings.emplace_back(missing.message());
+  return first;
+}
+
+}  // namespace kdb::backup
