@@ -5,7 +5,7 @@ set -euo pipefail
 build=$1 version=$2 image=$3 out=$4
 architecture=$(dpkg --print-architecture)
 # These libraries are compiled into the programs, so the image has no package of them.
-header_libraries=(libarchive-dev libasio-dev libcli11-dev nlohmann-json3-dev)
+header_libraries=(libarchive-dev libasio-dev libcli11-dev libxxhash-dev nlohmann-json3-dev)
 
 die() {
   echo "release: $*" >&2

@@ -24,6 +24,10 @@ std::optional<int64_t> WallTime(const absl::StatusOr<Expiry>& expiry) {
   return ms.ok() ? std::optional(*ms) : std::nullopt;
 }
 
+absl::StatusOr<redis::FieldOptions> FieldOptionsOf(const Arguments& args, AbsoluteTime where) {
+  return where == AbsoluteTime::kHsetex ? redis::ParseHSetEx(args, 0) : redis::ParseHGetEx(args, 0);
+}
+
 // RESTORE key time value ... ABSTTL.
 std::optional<int64_t> RestoresAt(const Arguments& args) {
   const std::optional<int64_t> ms = redis::ParseInteger(args[2]);
@@ -33,14 +37,23 @@ std::optional<int64_t> RestoresAt(const Arguments& args) {
   return absolute && ms && *ms > 0 ? ms : std::nullopt;
 }
 
-std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where) {
+std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where, uint32_t level) {
   switch (where) {
     case AbsoluteTime::kSet: {
-      absl::StatusOr<redis::SetOptions> options = redis::ParseSetOptions(args);
+      absl::StatusOr<redis::SetOptions> options = redis::ParseSetOptions(args, level);
       return options.ok() ? WallTime(options->expiry) : std::nullopt;
     }
     case AbsoluteTime::kGetex:
       return WallTime(redis::ParseGetexOptions(args));
+    case AbsoluteTime::kMsetex: {
+      const absl::StatusOr<redis::MultiSet> set = redis::ParseMultiSet(args);
+      return set.ok() ? WallTime(set->expiry) : std::nullopt;
+    }
+    case AbsoluteTime::kHsetex:
+    case AbsoluteTime::kHgetex: {
+      const absl::StatusOr<redis::FieldOptions> options = FieldOptionsOf(args, where);
+      return options.ok() ? WallTime(options->expiry) : std::nullopt;
+    }
     case AbsoluteTime::kRestore:
       return RestoresAt(args);
     case AbsoluteTime::kSeconds:
@@ -64,34 +77,42 @@ std::optional<int64_t> WallTime(const Arguments& args, AbsoluteTime where) {
   return std::nullopt;
 }
 
-// Whether a value to compare with follows, which may look like an option.
-bool TakesValue(std::string_view option) {
-  return EqualsIgnoreCase(option, "IFEQ") || EqualsIgnoreCase(option, "IFNE");
-}
-
-// `args` have a WallTime. An option may be there more than once.
-void SetTime(Arguments& args, AbsoluteTime where, std::string_view ms) {
-  if (where != AbsoluteTime::kSet && where != AbsoluteTime::kGetex) {
-    const bool fields = where == AbsoluteTime::kFieldSeconds || where == AbsoluteTime::kFieldMillis;
-    if (where != AbsoluteTime::kRestore) args[0] = fields ? "HPEXPIREAT" : "PEXPIREAT";
-    args[2] = ms;
-    return;
-  }
-  for (size_t i = where == AbsoluteTime::kSet ? 3 : 2; i < args.size(); ++i) {
-    if (TakesValue(args[i])) {
-      ++i;
-    } else if (EqualsIgnoreCase(args[i], "EXAT") || EqualsIgnoreCase(args[i], "PXAT")) {
-      args[i] = "PXAT";
-      args[++i] = ms;
+// Replaces each EXAT and PXAT among these options: one may be there more than once.
+void SetTimeOptions(std::span<std::string_view> options, std::string_view ms) {
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (redis::Compares(redis::ParseCondition(options[i]))) {
+      ++i;  // its operand may look like an option
+    } else if (EqualsIgnoreCase(options[i], "EXAT") || EqualsIgnoreCase(options[i], "PXAT")) {
+      options[i] = "PXAT";
+      options[++i] = ms;
     }
   }
+}
+
+// `args` have a WallTime, so they parse.
+void SetTime(Arguments& args, AbsoluteTime where, std::string_view ms) {
+  const std::span<std::string_view> all(args);
+  if (where == AbsoluteTime::kSet) return SetTimeOptions(all.subspan(3), ms);
+  if (where == AbsoluteTime::kGetex) return SetTimeOptions(all.subspan(2), ms);
+  if (where == AbsoluteTime::kMsetex) {
+    return SetTimeOptions(all.subspan(2 + redis::ParseMultiSet(args)->pairs.size()), ms);
+  }
+  if (where == AbsoluteTime::kHsetex || where == AbsoluteTime::kHgetex) {
+    const redis::ArgSpan fields = FieldOptionsOf(args, where)->fields;
+    const auto first = static_cast<size_t>(fields.data() - args.data());
+    SetTimeOptions(all.subspan(2, first - 2), ms);
+    return SetTimeOptions(all.subspan(first + fields.size()), ms);
+  }
+  const bool fields = where == AbsoluteTime::kFieldSeconds || where == AbsoluteTime::kFieldMillis;
+  if (where != AbsoluteTime::kRestore) args[0] = fields ? "HPEXPIREAT" : "PEXPIREAT";
+  args[2] = ms;
 }
 
 }  // namespace
 
 bool ConvertToLogTime(const redis::Command& command, const LogCalendar& calendar,
-                      std::vector<std::string_view>& args, std::string* time) {
-  const std::optional<int64_t> wall_ms = WallTime(args, command.absolute_time);
+                      std::vector<std::string_view>& args, std::string* time, uint32_t level) {
+  const std::optional<int64_t> wall_ms = WallTime(args, command.absolute_time, level);
   if (!wall_ms || calendar.LogOf(*wall_ms) == *wall_ms) return false;
   *time = std::to_string(calendar.LogOf(*wall_ms));
   SetTime(args, command.absolute_time, *time);

@@ -11,8 +11,10 @@
 namespace kdb::exec {
 
 // Returns whether `args` have changed: they point into
-// `*time` then, and EXPIREAT has become PEXPIREAT, or HEXPIREAT HPEXPIREAT.
+// `*time` then, and EXPIREAT has become PEXPIREAT, or HEXPIREAT HPEXPIREAT. Arguments that the
+// apply level `level` refuses stay as they are.
 bool ConvertToLogTime(const redis::Command& command, const LogCalendar& calendar,
-                      std::vector<std::string_view>& args, std::string* time);
+                      std::vector<std::string_view>& args, std::string* time,
+                      uint32_t level = UINT32_MAX);
 
 }  // namespace kdb::exec

@@ -16,6 +16,7 @@ Executors AllExecutors() {
   Executors all;
   for (std::span<const ExecutorRow> family : {BitmapExecutors(),
                                               HashExpireExecutors(),
+                                              HoldExecutors(),
                                               HyperLogLogExecutors(),
                                               GeoExecutors(),
                                               SortExecutors(),
@@ -28,6 +29,7 @@ Executors AllExecutors() {
                                               KeyInspectExecutors(),
                                               KeyTransferExecutors(),
                                               StringCompareExecutors(),
+                                              StringConditionExecutors(),
                                               StringReadExecutors(),
                                               StringWriteExecutors(),
                                               StringRangeExecutors(),
@@ -40,6 +42,7 @@ Executors AllExecutors() {
                                               PublishExecutors(),
                                               ScriptExecutors(),
                                               HashExecutors(),
+                                              HashFieldExecutors(),
                                               ListExecutors(),
                                               ListPopExecutors(),
                                               SetExecutors(),
@@ -50,6 +53,7 @@ Executors AllExecutors() {
                                               StreamGroupExecutors(),
                                               StreamInfoExecutors(),
                                               StreamPendingExecutors(),
+                                              StreamRemovalExecutors(),
                                               StreamReadExecutors()}) {
     for (const ExecutorRow& row : family) all.emplace(row.name, row.run);
   }

@@ -78,20 +78,17 @@ absl::Status UnknownSubcommand(std::string_view container, std::string_view name
                                  UpToNul(name).substr(0, 128), ToUpper(UpToNul(container))));
 }
 
-// MSET and MSETNX: judged before the keys are looked for, which lie elsewhere when one is missing.
-bool LacksAValue(const Command& command, size_t arguments) {
-  return command.last_key < 0 && command.key_step == 2 && arguments % 2 == 0;
-}
-
 void AddCountedKeys(const Command& command, std::span<const std::string_view> args,
                     std::vector<int>* positions) {
   const auto at = static_cast<size_t>(command.key_count_at);
   if (args.size() <= at) return;
   const std::optional<int64_t> count = resp::ParseInteger(args[at]);
-  if (!count.has_value() || *count < 0 || static_cast<size_t>(*count) > args.size() - at - 1)
-    return;
-  for (int64_t i = 1; i <= *count; ++i)
-    positions->push_back(command.key_count_at + static_cast<int>(i));
+  const auto spec = std::ranges::find_if(command.keys, &KeySpec::counted);
+  const int step = spec == command.keys.end() ? 1 : spec->step;
+  const int64_t room = (static_cast<int64_t>(args.size() - at - 1) + step - 1) / step;
+  if (!count.has_value() || *count > room) return;
+  for (int64_t i = 0; i < *count; ++i)
+    positions->push_back(command.key_count_at + 1 + static_cast<int>(i) * step);
 }
 
 }  // namespace
@@ -144,6 +141,10 @@ absl::Status Resolve(std::span<const std::string_view> args, const Command** com
 bool ArityMatches(const Command& command, size_t arguments) {
   const auto n = static_cast<int64_t>(arguments);
   return command.arity >= 0 ? n == command.arity : n >= -command.arity;
+}
+
+bool LacksAValue(const Command& command, size_t arguments) {
+  return command.last_key < 0 && command.key_step == 2 && arguments % 2 == 0;
 }
 
 void KeyPositions(const Command& command, std::span<const std::string_view> args,

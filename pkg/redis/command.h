@@ -69,6 +69,7 @@ enum Trait : uint32_t {
   // Outside transactions and scripts, these take several log entries for a large key.
   kCopiesInSteps = 1u << 26,   // only the last step changes a key
   kRemovesInSteps = 1u << 27,  // each step changes the key
+  kTrimsStream = 1u << 28,     // it is not kQuick with the option DELREF or ACKED
 };
 
 // ACL categories, in the order in which Redis lists them.
@@ -128,18 +129,24 @@ struct KeySpec {
 // Appends the positions of the keys that follow a keyword. `args` has the command's arity.
 using KeyFinder = void (*)(std::span<const std::string_view> args, std::vector<int>* positions);
 
+// Says whether a call has an option that is newer than its command. `args` has the command's arity.
+using FormTest = bool (*)(std::span<const std::string_view> args);
+
 // Where a command has a Unix time, which shard groups convert to or from log time.
 enum class AbsoluteTime : uint8_t {
   kNone,
   kSet,
   kGetex,
+  kMsetex,
   kRestore,
   kSeconds,
   kMillis,
   kReply,
-  kFieldSeconds,  // the last three are for the fields of a hash
+  kFieldSeconds,  // this and the following are for the fields of a hash
   kFieldMillis,
   kFieldReply,
+  kHsetex,
+  kHgetex,
 };
 
 // How a command's reply shows that a key was missing, for INFO's keyspace_misses.
@@ -236,6 +243,9 @@ struct Command {
   std::string_view advice = {};
   // The read that does the same if the call stores nothing: "georadius_ro".
   std::string_view read_form = {};
+  // Calls that pass this test need the apply level `form_level` instead of `level`.
+  FormTest is_newer_form = nullptr;
+  uint32_t form_level = 0;
 
   bool has_keys() const { return first_key != 0 || key_count_at != 0 || find_keys != nullptr; }
   bool is(Trait trait) const { return (traits & trait) != 0; }
@@ -281,6 +291,10 @@ absl::Status UnknownCommand(std::span<const std::string_view> args);
 
 // The number of arguments, name included, is one that the command takes.
 bool ArityMatches(const Command& command, size_t arguments);
+
+// Whether MSET or MSETNX has a key without a value. Resolve refuses that, so that no proxy splits
+// such a command. In a transaction the error must wait until EXEC, as in Redis.
+bool LacksAValue(const Command& command, size_t arguments);
 
 // Positions of the keys in `args`, instead of what `positions` held; `command` must be Resolve's.
 // Counted keys are left out if their number is no number, or larger than what follows.

@@ -15,6 +15,7 @@
 #include "pkg/base/crc64.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/dump_payload.h"
+#include "pkg/redis/field_times.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/parse_bits.h"
 #include "pkg/resp/reply_reader.h"
@@ -112,6 +113,12 @@ void ParseOptions(std::string_view command, const Args& args) {
   } else if (command == "getex") {
     const auto expiry = ParseGetexOptions(args);
     if (Accepts(expiry)) CheckExpiry(*expiry, command);
+  } else if (command == "msetex") {
+    const auto set = ParseMultiSet(args);
+    if (Accepts(set)) CheckExpiry(set->expiry, command);
+  } else if (command == "hsetex" || command == "hgetex") {
+    const auto options = command == "hsetex" ? ParseHSetEx(args, kNow) : ParseHGetEx(args, kNow);
+    if (Accepts(options)) KDB_CHECK(!options->fields.empty());
   } else if (command == "bitfield") {
     CheckBitField(args);
   } else if (command == "scan") {
@@ -161,6 +168,7 @@ void Run(const Args& args) {
   KDB_CHECK(ArityMatches(*command, args.size()));
   std::vector<int> positions;
   KeyPositions(*command, args, &positions);
+  if (command->is_newer_form != nullptr) command->is_newer_form(args);
   for (int at : positions) KDB_CHECK(at > 0 && static_cast<size_t>(at) < args.size());
   ParseOptions(command->name, args);
 }

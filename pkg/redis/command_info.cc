@@ -122,8 +122,8 @@ void AppendSearches(const KeySpec& spec, ReplyWriter& reply) {
     reply.Integer(spec.first);
   }
   if (spec.counted) {
-    return AppendSearch("find_keys", "keynum", {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", 1}},
-                        reply);
+    return AppendSearch("find_keys", "keynum",
+                        {{"keynumidx", 0}, {"firstkey", 1}, {"keystep", spec.step}}, reply);
   }
   // The last key is relative to the first, or counts from the end.
   const int last = spec.last < 0 || !spec.keyword.empty() ? spec.last : spec.last - spec.first;

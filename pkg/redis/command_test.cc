@@ -114,6 +114,8 @@ TEST(KeyPositions, FollowTheRow) {
   EXPECT_THAT(Keys({"mget", "a", "b", "c"}), ElementsAre(1, 2, 3));
   EXPECT_THAT(Keys({"mset", "a", "1", "b", "2"}), ElementsAre(1, 3));
   EXPECT_THAT(Keys({"rename", "a", "b"}), ElementsAre(1, 2));
+  EXPECT_THAT(Keys({"msetex", "2", "a", "1", "b", "2", "nx"}), ElementsAre(2, 4));
+  EXPECT_THAT(Keys({"msetex", "3", "a", "1", "b", "2"}), ElementsAre());
   EXPECT_THAT(Keys({"bitop", "and", "a", "b", "c"}), ElementsAre(2, 3, 4));
   EXPECT_THAT(Keys({"object", "encoding", "a"}), ElementsAre(2));
   EXPECT_THAT(Keys({"ping"}), IsEmpty());

@@ -18,12 +18,14 @@ absl::StatusOr<double> ParseGeoSize(std::string_view text, std::string_view what
 
 class GeoSearchParser {
  public:
-  GeoSearchParser(ArgSpan args, GeoSearchForm form, bool key_exists, GeoLocator locate)
+  GeoSearchParser(ArgSpan args, GeoSearchForm form, bool key_exists, GeoLocator locate,
+                  uint32_t level)
       : name_(args[0]),
         args_(args.subspan(form.stores_first() ? 3 : 2)),
         form_(form),
         key_exists_(key_exists),
-        locate_(locate) {
+        locate_(locate),
+        level_(level) {
     if (form.stores_first()) search_.store = args[1];
   }
 
@@ -47,6 +49,8 @@ class GeoSearchParser {
   using Center = GeoSearchForm::Center;
   using Order = GeoSearch::Order;
 
+  bool is_polygon() const { return !search_.shape.vertices.empty(); }
+
   bool TakeFlag() {
     auto flag = [this](std::string_view name, auto& field, auto value) {
       const bool given = args_.Option(name);
@@ -64,6 +68,11 @@ class GeoSearchParser {
   absl::Status TakeOperands() {
     if (args_.Option("COUNT", 1)) return TakeCount();
     if (form_.center == Center::kOption) {
+      const bool has_center = has_point_ || has_member_;
+      const bool may_be_polygon = !has_center && !has_circle_ && !search_.shape.is_box;
+      if (level_ >= kHoldLevel && may_be_polygon && args_.Option("BYPOLYGON", 2))
+        return TakePolygon();
+      if (is_polygon()) return SyntaxError();
       if (!has_point_ && args_.Option("FROMMEMBER", 1)) return TakeMember();
       if (!has_member_ && args_.Option("FROMLONLAT", 2)) return TakePoint();
       if (!search_.shape.is_box && args_.Option("BYRADIUS", 2)) return TakeCircle();
@@ -116,15 +125,31 @@ class GeoSearchParser {
     return absl::OkStatus();
   }
 
+  // Valkey 9 has this option, and these are its errors.
+  absl::Status TakePolygon() {
+    const std::optional<int64_t> count = ParseInteger(args_.Next());
+    if (!count || *count < INT32_MIN || *count > INT32_MAX) {
+      return ClientError("ERR invalid number of vertices");
+    }
+    if (*count < 3 || *count > std::ssize(args_.rest()) / 2) {
+      return ClientError("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    }
+    search_.shape.vertices.resize(static_cast<size_t>(*count));
+    for (GeoPoint& vertex : search_.shape.vertices) {
+      KDB_ASSIGN_OR_RETURN(vertex, ParseGeoPoint(args_));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status Check() const {
     if (search_.store && (search_.with_distance || search_.with_hash || search_.with_point)) {
       return ClientError(
           fmt::format("ERR {} is not compatible with WITHDIST, WITHHASH and WITHCOORD options",
                       form_.stores_first() ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS"));
     }
-    if (form_.center == Center::kOption && !has_member_ && !has_point_)
-      return NeedsOneOf("FROMMEMBER or FROMLONLAT");
-    if (form_.center == Center::kOption && !has_circle_ && !search_.shape.is_box)
+    const bool needs_options = form_.center == Center::kOption && !is_polygon();
+    if (needs_options && !has_member_ && !has_point_) return NeedsOneOf("FROMMEMBER or FROMLONLAT");
+    if (needs_options && !has_circle_ && !search_.shape.is_box)
       return NeedsOneOf("BYRADIUS and BYBOX");
     if (search_.any && search_.count == 0)
       return ClientError("ERR the ANY argument requires COUNT argument");
@@ -141,6 +166,7 @@ class GeoSearchParser {
   const GeoSearchForm form_;
   const bool key_exists_;
   const GeoLocator locate_;
+  const uint32_t level_;
   GeoSearch search_;
   bool has_point_ = false;
   bool has_member_ = false;
@@ -169,8 +195,8 @@ absl::StatusOr<double> ParseGeoUnit(std::string_view text) {
 }
 
 absl::StatusOr<GeoSearch> ParseGeoSearch(ArgSpan args, GeoSearchForm form, bool key_exists,
-                                         GeoLocator locate) {
-  return GeoSearchParser(args, form, key_exists, locate).Parse();
+                                         GeoLocator locate, uint32_t level) {
+  return GeoSearchParser(args, form, key_exists, locate, level).Parse();
 }
 
 }  // namespace kdb::redis

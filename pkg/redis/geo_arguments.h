@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
@@ -24,13 +25,14 @@ absl::StatusOr<GeoPoint> ParseGeoPoint(Arguments& args);
 // Returns the meters of one unit.
 absl::StatusOr<double> ParseGeoUnit(std::string_view text);
 
-// A circle or a box. Sizes are in meters.
+// A circle, a box or a polygon. Sizes are in meters.
 struct GeoShape {
   bool is_box = false;
   double radius = 0;
   double width = 0;
   double height = 0;
   double unit = 1;  // the meters of the unit in which the client wants distances
+  std::vector<GeoPoint> vertices = {};  // of a polygon
 };
 
 // Tells the six commands that search apart.
@@ -46,7 +48,7 @@ struct GeoSearchForm {
 struct GeoSearch {
   enum class Order : uint8_t { kNone, kNearestFirst, kFarthestFirst };
 
-  GeoPoint center;
+  GeoPoint center;  // a polygon has none
   GeoShape shape;
   Order order = Order::kNone;
   uint64_t count = 0;  // 0: all
@@ -62,6 +64,6 @@ struct GeoSearch {
 using GeoLocator = absl::FunctionRef<std::optional<GeoPoint>(std::string_view member)>;
 // `args` is the whole command. If the source key is missing, Redis checks fewer arguments.
 absl::StatusOr<GeoSearch> ParseGeoSearch(ArgSpan args, GeoSearchForm form, bool key_exists,
-                                         GeoLocator locate);
+                                         GeoLocator locate, uint32_t level);
 
 }  // namespace kdb::redis

@@ -9,6 +9,7 @@
 #include <limits>
 
 #include "absl/strings/cord.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 #include "pkg/resp/integer.h"
 
@@ -21,15 +22,6 @@ constexpr int64_t kMaxInt = std::numeric_limits<int64_t>::max();
 constexpr int64_t kMinInt = std::numeric_limits<int64_t>::min();
 
 bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-
-// The option that takes a time, kNone when `name` is none.
-Expiry::Kind TimeOption(std::string_view name) {
-  if (EqualsIgnoreCase(name, "EX")) return Expiry::Kind::kSeconds;
-  if (EqualsIgnoreCase(name, "PX")) return Expiry::Kind::kMillis;
-  if (EqualsIgnoreCase(name, "EXAT")) return Expiry::Kind::kSecondsAt;
-  if (EqualsIgnoreCase(name, "PXAT")) return Expiry::Kind::kMillisAt;
-  return Expiry::Kind::kNone;
-}
 
 // Takes the expiry option at args[*i], with its operand; false when it is none or contradicts an
 // earlier one. The same option may come again: the last one counts. `bare` is the command's option
@@ -48,23 +40,22 @@ bool TakeExpiry(ArgSpan args, size_t* i, std::string_view bare, Expiry::Kind bar
   return true;
 }
 
-SetOptions::Condition ConditionOption(std::string_view name) {
-  using Condition = SetOptions::Condition;
-  if (EqualsIgnoreCase(name, "NX")) return Condition::kIfAbsent;
-  if (EqualsIgnoreCase(name, "XX")) return Condition::kIfPresent;
-  if (EqualsIgnoreCase(name, "IFEQ")) return Condition::kIfEqual;
-  if (EqualsIgnoreCase(name, "IFNE")) return Condition::kIfDifferent;
-  return Condition::kAlways;
+// Sets `*slot`, unless it has another condition already.
+bool Choose(Condition wanted, Condition* slot) {
+  if (*slot != Condition::kAlways && *slot != wanted) return false;
+  *slot = wanted;
+  return true;
 }
 
 // As TakeExpiry, for the condition at args[*i].
-bool TakeCondition(ArgSpan args, size_t* i, SetOptions* options) {
-  using Condition = SetOptions::Condition;
-  const Condition wanted = ConditionOption(args[*i]);
+bool TakeCondition(ArgSpan args, size_t* i, uint32_t level, SetOptions* options) {
+  const Condition wanted = ParseCondition(args[*i], level);
   if (wanted == Condition::kAlways) return false;
-  if (options->condition != Condition::kAlways && options->condition != wanted) return false;
-  options->condition = wanted;
-  if (!options->compares()) return true;
+  if (!Compares(wanted)) {
+    const bool follows = options->compares() && level >= kHoldLevel;
+    return Choose(wanted, follows ? &options->presence : &options->condition);
+  }
+  if (options->presence != Condition::kAlways || !Choose(wanted, &options->condition)) return false;
   if (*i + 1 == args.size()) return false;
   options->match = args[++*i];
   return true;
@@ -172,6 +163,14 @@ std::string FormatLongDouble(long double value) {
   return text == "-0" ? "0" : std::string(text);
 }
 
+Expiry::Kind TimeOption(std::string_view name) {
+  if (EqualsIgnoreCase(name, "EX")) return Expiry::Kind::kSeconds;
+  if (EqualsIgnoreCase(name, "PX")) return Expiry::Kind::kMillis;
+  if (EqualsIgnoreCase(name, "EXAT")) return Expiry::Kind::kSecondsAt;
+  if (EqualsIgnoreCase(name, "PXAT")) return Expiry::Kind::kMillisAt;
+  return Expiry::Kind::kNone;
+}
+
 absl::StatusOr<int64_t> ExpiryMillis(const Expiry& expiry, int64_t now_ms,
                                      std::string_view command) {
   using Kind = Expiry::Kind;
@@ -185,17 +184,44 @@ absl::StatusOr<int64_t> ExpiryMillis(const Expiry& expiry, int64_t now_ms,
   return time + now_ms;
 }
 
-absl::StatusOr<SetOptions> ParseSetOptions(ArgSpan args) {
+Condition ParseCondition(std::string_view name, uint32_t level) {
+  if (EqualsIgnoreCase(name, "NX")) return Condition::kIfAbsent;
+  if (EqualsIgnoreCase(name, "XX")) return Condition::kIfPresent;
+  if (EqualsIgnoreCase(name, "IFEQ")) return Condition::kIfEqual;
+  if (EqualsIgnoreCase(name, "IFNE")) return Condition::kIfDifferent;
+  if (level < kHoldLevel) return Condition::kAlways;
+  if (EqualsIgnoreCase(name, "IFDEQ")) return Condition::kIfDigestEqual;
+  if (EqualsIgnoreCase(name, "IFDNE")) return Condition::kIfDigestDifferent;
+  return Condition::kAlways;
+}
+
+absl::StatusOr<SetOptions> ParseSetOptions(ArgSpan args, uint32_t level) {
   SetOptions options;
   for (size_t i = 3; i < args.size(); ++i) {
     if (EqualsIgnoreCase(args[i], "GET")) {
       options.get = true;
-    } else if (!TakeCondition(args, &i, &options) &&
+    } else if (!TakeCondition(args, &i, level, &options) &&
                !TakeExpiry(args, &i, "KEEPTTL", Expiry::Kind::kKeep, &options.expiry)) {
       return SyntaxError();
     }
   }
   return options;
+}
+
+absl::StatusOr<MultiSet> ParseMultiSet(ArgSpan args) {
+  const int64_t count = ParseInteger(args[1]).value_or(0);
+  if (count < 1 || count > INT32_MAX) return ClientError("ERR invalid numkeys value");
+  const size_t end = 2 + 2 * static_cast<size_t>(count);
+  if (end > args.size()) return ClientError("ERR wrong number of key-value pairs");
+  MultiSet set{args.subspan(2, end - 2)};
+  for (size_t i = end; i < args.size(); ++i) {
+    const Condition wanted = ParseCondition(args[i]);
+    const bool taken = wanted == Condition::kAlways
+                           ? TakeExpiry(args, &i, "KEEPTTL", Expiry::Kind::kKeep, &set.expiry)
+                           : !Compares(wanted) && Choose(wanted, &set.condition);
+    if (!taken) return SyntaxError();
+  }
+  return set;
 }
 
 absl::StatusOr<Expiry> ParseGetexOptions(ArgSpan args) {

@@ -1,6 +1,6 @@
-// Parsers of command arguments that executors share. They accept and refuse exactly what Redis 7.0
-// does; an error's message is the text of the RESP error ("ERR syntax error"). Pure functions;
-// views point into the arguments.
+// Parsers of command arguments that executors share. They accept and refuse what Redis does; an
+// error's message is the text of the RESP error ("ERR syntax error"). Options above the apply level
+// `level` are unknown. Pure functions; views point into the arguments.
 #pragma once
 
 #include <cstdint>
@@ -74,26 +74,55 @@ struct Expiry {
   bool has_time() const { return kind >= Kind::kSeconds; }
 };
 
+// Returns the kind of EX, PX, EXAT or PXAT, and kNone for any other word.
+Expiry::Kind TimeOption(std::string_view name);
+
 // The absolute expiry in ms of an `expiry` with has_time(), or NotAnInteger() /
 // InvalidExpireTime(command). `command` is the lower-case name in the error's text. GETEX judges it
 // only after it found the key.
 absl::StatusOr<int64_t> ExpiryMillis(const Expiry& expiry, int64_t now_ms,
                                      std::string_view command);
 
-struct SetOptions {
-  // -, NX, XX, and of apply level 1 IFEQ, IFNE
-  enum class Condition : uint8_t { kAlways, kIfAbsent, kIfPresent, kIfEqual, kIfDifferent };
-  Condition condition = Condition::kAlways;
-  std::string_view match;  // the operand of the last two
+// What a write wants of the string that it replaces or deletes.
+enum class Condition : uint8_t {
+  kAlways,
+  kIfAbsent,           // NX
+  kIfPresent,          // XX
+  kIfEqual,            // IFEQ; this and the following have an operand
+  kIfDifferent,        // IFNE
+  kIfDigestEqual,      // IFDEQ
+  kIfDigestDifferent,  // IFDNE
+};
+// Returns kAlways if `name` is no condition.
+Condition ParseCondition(std::string_view name, uint32_t level = UINT32_MAX);
+inline bool Compares(Condition condition) { return condition >= Condition::kIfEqual; }
+inline bool ComparesDigest(Condition condition) { return condition >= Condition::kIfDigestEqual; }
 
-  bool compares() const { return condition >= Condition::kIfEqual; }
+struct SetOptions {
+  using Condition = redis::Condition;
+
+  Condition condition = Condition::kAlways;
+  std::string_view match;  // the operand of a comparison
+  // NX or XX after a comparison; then both must hold. Redis 8 takes them only in this order.
+  Condition presence = Condition::kAlways;
+
+  bool compares() const { return Compares(condition); }
 
   bool get = false;
   Expiry expiry;
 };
 
 // `args` is the whole command, SET key value ...
-absl::StatusOr<SetOptions> ParseSetOptions(ArgSpan args);
+absl::StatusOr<SetOptions> ParseSetOptions(ArgSpan args, uint32_t level = UINT32_MAX);
+
+struct MultiSet {
+  ArgSpan pairs;                             // keys and values in turn
+  Condition condition = Condition::kAlways;  // it does not compare
+  Expiry expiry = {};
+};
+
+// `args` is the whole command, MSETEX numkeys ...
+absl::StatusOr<MultiSet> ParseMultiSet(ArgSpan args);
 // `args` is the whole command, GETEX key ...; the kind is kNone, kPersist or one with a time.
 absl::StatusOr<Expiry> ParseGetexOptions(ArgSpan args);
 

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/status.h"
 
 namespace kdb::redis {
@@ -81,6 +82,17 @@ absl::StatusOr<uint64_t> BitOffset(std::string_view text, size_t max_bytes) {
   const auto bit = static_cast<uint64_t>(*offset);
   if (bit / 8 >= max_bytes) return BadOffset();
   return bit;
+}
+
+absl::StatusOr<BitOperation> ParseBitOperation(std::string_view name, uint32_t level) {
+  constexpr std::string_view kNames[] = {"AND",  "OR",    "XOR",   "NOT",
+                                         "DIFF", "DIFF1", "ANDOR", "ONE"};
+  for (size_t i = 0; i < std::size(kNames); ++i) {
+    const auto operation = static_cast<BitOperation>(i);
+    const bool known = operation < BitOperation::kDiff || level >= kHoldLevel;
+    if (known && EqualsIgnoreCase(name, kNames[i])) return operation;
+  }
+  return SyntaxError();
 }
 
 absl::StatusOr<BitRange> ParseBitCountRange(ArgSpan args) {

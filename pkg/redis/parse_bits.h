@@ -28,6 +28,10 @@ absl::StatusOr<BitRange> ParseBitCountRange(ArgSpan args);
 // `args` is what follows the bit: nothing, or start [end [BYTE | BIT]].
 absl::StatusOr<BitRange> ParseBitPosRange(ArgSpan args);
 
+// Those from kDiff on need kHoldLevel.
+enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
+absl::StatusOr<BitOperation> ParseBitOperation(std::string_view name, uint32_t level);
+
 // One step of BITFIELD.
 struct BitFieldStep {
   enum class Kind : uint8_t { kGet, kSet, kIncrBy };

@@ -1,52 +1,81 @@
 // BITOP.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "pkg/exec/call.h"
-#include "pkg/redis/parse.h"
+#include "pkg/redis/parse_bits.h"
 
 namespace kdb::exec {
 namespace {
 
-enum class BitOperation : uint8_t { kAnd, kOr, kXor, kNot };
+using redis::BitOperation;
 
 // Of all sources: they are read while the log waits, and one key may be named many times.
 constexpr size_t kMaxSourceBytes = 128 << 20;
 
-std::optional<BitOperation> OperationOf(std::string_view name) {
-  if (redis::EqualsIgnoreCase(name, "AND")) return BitOperation::kAnd;
-  if (redis::EqualsIgnoreCase(name, "OR")) return BitOperation::kOr;
-  if (redis::EqualsIgnoreCase(name, "XOR")) return BitOperation::kXor;
-  if (redis::EqualsIgnoreCase(name, "NOT")) return BitOperation::kNot;
-  return std::nullopt;
+// Whether the operation compares its first source with the union of the others.
+bool SetsFirstApart(BitOperation operation) {
+  return operation == BitOperation::kDiff || operation == BitOperation::kDiff1 ||
+         operation == BitOperation::kAndOr;
 }
 
-template <typename Function>
-void Apply(std::string_view source, std::string& result, Function function) {
-  std::transform(source.begin(), source.end(), result.begin(), result.begin(), function);
-}
+// Combines the sources one by one. Shorter ones go on with zeros.
+class BitCombiner {
+ public:
+  explicit BitCombiner(BitOperation operation) : operation_(operation) {}
 
-// Adds a source to the result of those before it. The shorter one goes on with zeros.
-void CombineBits(BitOperation operation, std::string_view source, std::string& result) {
-  result.resize(std::max(result.size(), source.size()), '\0');
-  switch (operation) {
-    case BitOperation::kAnd:
-      Apply(source, result, std::bit_and<>());
-      std::fill(result.begin() + static_cast<ptrdiff_t>(source.size()), result.end(), '\0');
-      return;
-    case BitOperation::kOr:
-      return Apply(source, result, std::bit_or<>());
-    case BitOperation::kXor:
-      return Apply(source, result, std::bit_xor<>());
-    case BitOperation::kNot:
-      return Apply(source, result, [](char from, char) { return static_cast<char>(~from); });
+  void AddFirst(std::string_view source) {
+    if (SetsFirstApart(operation_) || operation_ == BitOperation::kOne) other_.assign(source);
+    SetsFirstApart(operation_) ? result_.assign(source.size(), '\0') : result_.assign(source);
   }
-}
 
-// Replies, and returns false, when the command ends with an error.
-absl::StatusOr<bool> CombineAll(Call& call, BitOperation operation, std::string* result) {
+  void Add(std::string_view source) {
+    result_.resize(std::max(result_.size(), source.size()), '\0');
+    if (operation_ == BitOperation::kAnd) {
+      Apply(source, result_, std::bit_and<>());
+      std::fill(result_.begin() + std::ssize(source), result_.end(), '\0');
+    } else if (operation_ == BitOperation::kXor) {
+      Apply(source, result_, std::bit_xor<>());
+    } else if (operation_ == BitOperation::kOne) {
+      other_.resize(result_.size(), '\0');
+      for (size_t i = 0; i < source.size(); ++i) {
+        result_[i] = static_cast<char>((result_[i] & ~source[i]) | (source[i] & ~other_[i]));
+      }
+      Apply(source, other_, std::bit_or<>());
+    } else {
+      Apply(source, result_, std::bit_or<>());
+    }
+  }
+
+  std::string Finish() && {
+    if (SetsFirstApart(operation_)) other_.resize(result_.size(), '\0');
+    if (operation_ == BitOperation::kNot) Apply(result_, result_, [](char a, char) { return ~a; });
+    if (operation_ == BitOperation::kDiff)
+      Apply(other_, result_, [](char a, char b) { return a & ~b; });
+    if (operation_ == BitOperation::kDiff1)
+      Apply(other_, result_, [](char a, char b) { return ~a & b; });
+    if (operation_ == BitOperation::kAndOr) Apply(other_, result_, std::bit_and<>());
+    return std::move(result_);
+  }
+
+ private:
+  // Replaces each byte of `target` by the function of the source's byte and its own.
+  template <typename Function>
+  static void Apply(std::string_view source, std::string& target, Function function) {
+    std::transform(source.begin(), source.end(), target.begin(), target.begin(),
+                   [function](char a, char b) { return static_cast<char>(function(a, b)); });
+  }
+
+  const BitOperation operation_;
+  std::string result_;
+  std::string other_;  // the first source if that is set apart; for ONE, the union so far
+};
+
+absl::StatusOr<std::string> CombineAll(Call& call, BitOperation operation) {
+  BitCombiner combiner(operation);
   size_t bytes = 0;
   Entry entry;
   for (size_t i = 3; i < call.args.size(); ++i) {
@@ -54,28 +83,25 @@ absl::StatusOr<bool> CombineAll(Call& call, BitOperation operation, std::string*
     if (entry.found() && !entry.is_string()) return WrongType();
     bytes += entry.length();
     if (bytes > kMaxSourceBytes) {
-      call.reply.Error("ERR the strings have more than 128 MiB together: combine fewer at once");
-      return false;
+      return ClientError("ERR the strings have more than 128 MiB together: combine fewer at once");
     }
     KDB_ASSIGN_OR_RETURN(const std::string_view source, call.keys.Value(entry));
-    if (i == 3 && operation != BitOperation::kNot) {
-      result->assign(source);
-    } else {
-      CombineBits(operation, source, *result);
-    }
+    i == 3 ? combiner.AddFirst(source) : combiner.Add(source);
   }
-  return true;
+  return std::move(combiner).Finish();
 }
 
 absl::Status BitOp(Call& call) {
-  const std::optional<BitOperation> operation = OperationOf(call.args[1]);
-  if (!operation) return redis::SyntaxError();
-  if (*operation == BitOperation::kNot && call.args.size() != 4) {
+  KDB_ASSIGN_OR_RETURN(const BitOperation operation,
+                       redis::ParseBitOperation(call.args[1], call.env.level));
+  if (operation == BitOperation::kNot && call.args.size() != 4) {
     return ReplyError(call, "ERR BITOP NOT must be called with a single source key.");
   }
-  std::string result;
-  KDB_ASSIGN_OR_RETURN(const bool combined, CombineAll(call, *operation, &result));
-  if (!combined) return absl::OkStatus();
+  if (SetsFirstApart(operation) && call.args.size() == 4) {
+    return ClientError(fmt::format("ERR BITOP {} must be called with at least two source keys.",
+                                   redis::ToUpper(call.args[1])));
+  }
+  KDB_ASSIGN_OR_RETURN(const std::string result, CombineAll(call, operation));
   Entry target;
   KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[2], &target));
   if (!result.empty()) {

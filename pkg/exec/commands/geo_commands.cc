@@ -118,7 +118,8 @@ std::vector<GeoMatch> FindGeoMatches(Work& work, SortedSet& set, const GeoSearch
       const double score = set.At(position).score;
       const GeoPoint point = GeoPointOf(score);
       if (!area.MayContain(point)) continue;
-      work.Spend(kStepsPerDistance * (search.shape.is_box ? 2 : 1));
+      work.Spend(kStepsPerDistance * (search.shape.is_box ? 2 : 1) +
+                 std::ssize(search.shape.vertices));
       const std::optional<double> meters = area.Estimate(point);
       if (!meters) continue;
       work.Hold(kBytesPerGeoMatch);
@@ -182,8 +183,9 @@ absl::Status SearchGeo(Call& call, GeoSearchForm form) {
   KDB_ASSIGN_OR_RETURN(const auto set,
                        call.keys.Open<SortedSet>(call.args[form.stores_first() ? 2 : 1]));
   auto locate = [&set](std::string_view member) { return LocateMember(*set, member); };
-  KDB_ASSIGN_OR_RETURN(const GeoSearch search,
-                       redis::ParseGeoSearch(call.args, form, !set->empty(), locate));
+  KDB_ASSIGN_OR_RETURN(const GeoSearch search, redis::ParseGeoSearch(call.args, form, !set->empty(),
+                                                                     locate, call.env.level));
+  call.keys.work().Spend(kStepsPerDistance * std::ssize(search.shape.vertices));
   const GeoArea area(script::MathOf(call.env.level), search.center, search.shape);
   std::vector<GeoMatch> matches = FindGeoMatches(call.keys.work(), *set, search, area);
   OrderGeoMatches(call.keys.work(), search, area, matches);

@@ -15,8 +15,6 @@ constexpr int64_t kFieldRefused = 0;
 constexpr int64_t kFieldChanged = 1;
 constexpr int64_t kFieldDeleted = 2;
 
-constexpr char kBadFieldCount[] = "ERR Number of fields must be a positive integer";
-
 // Replies with an integer for each field. `visit` gives it for those that exist.
 void ReplyPerField(Call& call, Hash& hash, redis::ArgSpan fields,
                    absl::FunctionRef<int64_t(uint64_t rank)> visit) {
@@ -31,15 +29,13 @@ absl::Status ExpireFields(Call& call, redis::ExpireUnit unit) {
   KDB_ASSIGN_OR_RETURN(const auto hash, call.keys.Open<Hash>(call.args[1]));
   KDB_ASSIGN_OR_RETURN(const int64_t when_ms, redis::ParseFieldTime(call.args[2], call.command.name,
                                                                     unit, call.env.now_ms));
-  redis::Arguments args = call.ArgumentsFrom(3);
-  const redis::ExpireFlags condition = redis::TakeFieldCondition(args);
-  KDB_ASSIGN_OR_RETURN(
-      const redis::ArgSpan fields,
-      redis::ParseFields(args, "ERR Parameter `numFields` should be greater than 0"));
-  const bool deletes = when_ms <= call.env.now_ms;
+  KDB_ASSIGN_OR_RETURN(const redis::ExpiringFields wanted,
+                       redis::ParseExpiringFields(call.ArgumentsFrom(3), call.env.level));
+  const bool deletes = IsPast(call.env, when_ms);
   bool changed = false;
-  ReplyPerField(call, *hash, fields, [&](uint64_t rank) {
-    if (!redis::ExpireAllowed(condition, hash->ExpiryAt(rank), when_ms)) return kFieldRefused;
+  ReplyPerField(call, *hash, wanted.fields, [&](uint64_t rank) {
+    if (!redis::ExpireAllowed(wanted.condition, hash->ExpiryAt(rank), when_ms))
+      return kFieldRefused;
     hash->SetExpiryAt(rank, when_ms);
     changed = true;
     return deletes ? kFieldDeleted : kFieldChanged;
@@ -51,8 +47,7 @@ absl::Status ExpireFields(Call& call, redis::ExpireUnit unit) {
 // Unlike those of keys, these times are rounded up to seconds.
 absl::Status ReplyFieldTimes(Call& call, redis::ExpireUnit unit) {
   KDB_ASSIGN_OR_RETURN(const auto hash, call.keys.Open<Hash>(call.args[1]));
-  KDB_ASSIGN_OR_RETURN(const redis::ArgSpan fields,
-                       redis::ParseFields(call.ArgumentsFrom(2), kBadFieldCount));
+  KDB_ASSIGN_OR_RETURN(const redis::ArgSpan fields, redis::ParseFields(call.ArgumentsFrom(2)));
   ReplyPerField(call, *hash, fields, [&](uint64_t rank) {
     const std::optional<int64_t> expire_ms = hash->ExpiryAt(rank);
     if (!expire_ms) return kFieldPersistent;
@@ -65,8 +60,7 @@ absl::Status ReplyFieldTimes(Call& call, redis::ExpireUnit unit) {
 
 absl::Status HPersist(Call& call) {
   KDB_ASSIGN_OR_RETURN(const auto hash, call.keys.Open<Hash>(call.args[1]));
-  KDB_ASSIGN_OR_RETURN(const redis::ArgSpan fields,
-                       redis::ParseFields(call.ArgumentsFrom(2), kBadFieldCount));
+  KDB_ASSIGN_OR_RETURN(const redis::ArgSpan fields, redis::ParseFields(call.ArgumentsFrom(2)));
   bool changed = false;
   ReplyPerField(call, *hash, fields, [&](uint64_t rank) {
     if (!hash->ExpiryAt(rank)) return kFieldPersistent;

@@ -97,12 +97,13 @@ TEST_F(KeyTransferTest, DelExDeletesIfTheValueIsAsTold) {
         {"DELEX a IFEQ 1", ":1\r\n"},
         {"DELEX a IFEQ 1", ":0\r\n"},
         {"DELEX a IFNE 1", ":0\r\n"},
-        {"DELEX a IFEQ", ":0\r\n"},
+        {"DELEX a EQ 1", ":0\r\n"},
+        {"DELEX a IFEQ", "-ERR wrong number of arguments for 'delex' command\r\n"},
         {"DELEX b ifne 2", ":0\r\n"},
         {"DELEX b ifne 3", ":1\r\n"},
         {"DELEX c IFEQ", "-ERR wrong number of arguments for 'delex' command\r\n"},
         {"DELEX c IFEQ 3 4", "-ERR wrong number of arguments for 'delex' command\r\n"},
-        {"DELEX c EQ 3", "-ERR Invalid condition. Use IFEQ or IFNE\r\n"},
+        {"DELEX c EQ 3", "-ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE\r\n"},
         {"DELEX c", ":1\r\n"}});
 }
 

@@ -16,14 +16,17 @@ namespace kdb::exec {
 namespace {
 
 enum class Operation : uint8_t { kUnion, kIntersection, kDifference };
-enum class Aggregate : uint8_t { kSum, kMin, kMax };
+enum class Aggregate : uint8_t { kSum, kMin, kMax, kCount };
 enum class Result : uint8_t { kReply, kStore, kCount };
 
 struct Source {
   std::unique_ptr<Dictionary> members;
   double weight = 1;
 
-  double ScoreAt(uint64_t rank) const { return weight * members->ScoreAt(rank); }
+  // COUNT adds up the weights.
+  double ScoreAt(uint64_t rank, Aggregate aggregate) const {
+    return aggregate == Aggregate::kCount ? weight : weight * members->ScoreAt(rank);
+  }
 };
 
 struct Formula {
@@ -41,7 +44,8 @@ using VisitMember = absl::FunctionRef<bool(std::string_view member, double score
 double ZeroIfNan(double score) { return std::isnan(score) ? 0 : score; }
 
 double Combine(Aggregate aggregate, double so_far, double next) {
-  if (aggregate == Aggregate::kSum) return ZeroIfNan(so_far + next);
+  if (aggregate == Aggregate::kSum || aggregate == Aggregate::kCount)
+    return ZeroIfNan(so_far + next);
   return (aggregate == Aggregate::kMin ? next < so_far : next > so_far) ? next : so_far;
 }
 
@@ -63,7 +67,7 @@ void Unite(const Formula& formula, Work& work, VisitMember visit) {
     while (!heap.empty() && std::get<0>(heap.top()) == key) {
       const auto [unused, source, rank] = heap.top();
       heap.pop();
-      const double next = ZeroIfNan(formula.sources[source].ScoreAt(rank));
+      const double next = ZeroIfNan(formula.sources[source].ScoreAt(rank, formula.aggregate));
       score = score ? Combine(formula.aggregate, *score, next) : next;
       push(source, rank + 1);
     }
@@ -76,12 +80,13 @@ void Filter(const Formula& formula, VisitMember visit) {
   const bool in_all = formula.operation == Operation::kIntersection;
   const Source& first = formula.sources.front();
   for (uint64_t rank = 0; rank < first.members->size(); ++rank) {
-    double score = ZeroIfNan(first.ScoreAt(rank));
+    double score = ZeroIfNan(first.ScoreAt(rank, formula.aggregate));
     const std::string_view member = first.members->MemberAt(rank);
     const bool kept =
         std::all_of(formula.sources.begin() + 1, formula.sources.end(), [&](const Source& other) {
           const std::optional<uint64_t> there = other.members->Find(member);
-          if (there) score = Combine(formula.aggregate, score, other.ScoreAt(*there));
+          if (there)
+            score = Combine(formula.aggregate, score, other.ScoreAt(*there, formula.aggregate));
           return there.has_value() == in_all;
         });
     if (kept && !visit(member, score)) return;
@@ -180,7 +185,8 @@ absl::Status ParseWeights(redis::Arguments& args, Formula& formula) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<Aggregate> ParseAggregate(redis::Arguments& args) {
+absl::StatusOr<Aggregate> ParseAggregate(redis::Arguments& args, uint32_t level) {
+  if (level >= kHoldLevel && args.Option("COUNT")) return Aggregate::kCount;
   if (args.Option("SUM")) return Aggregate::kSum;
   KDB_ASSIGN_OR_RETURN(const bool min, args.Either("MIN", "MAX"));
   return min ? Aggregate::kMin : Aggregate::kMax;
@@ -202,7 +208,7 @@ absl::StatusOr<Formula> ParseScored(Call& call, Operation operation, Result resu
     if (weighs && args.Option("WEIGHTS", formula.sources.size())) {
       KDB_RETURN_IF_ERROR(ParseWeights(args, formula));
     } else if (weighs && args.Option("AGGREGATE", 1)) {
-      KDB_ASSIGN_OR_RETURN(formula.aggregate, ParseAggregate(args));
+      KDB_ASSIGN_OR_RETURN(formula.aggregate, ParseAggregate(args, call.env.level));
     } else if (result == Result::kReply && args.Option("WITHSCORES")) {
       formula.with_scores = true;
     } else if (result == Result::kCount && args.Option("LIMIT", 1)) {

@@ -5,6 +5,7 @@
 
 #include "pkg/exec/call.h"
 #include "pkg/exec/types/stream.h"
+#include "pkg/redis/stream_trim.h"
 
 namespace kdb::exec {
 
@@ -21,6 +22,10 @@ void AppendEntries(Call& call, Stream& stream, Ranks ranks);
 inline Ranks FirstOf(Ranks ranks, uint64_t count) {
   return {ranks.first, ranks.first + std::min(count, ranks.size())};
 }
+
+// Returns how many entries it has removed. `added` has the fields of XADD's entry.
+uint64_t TrimEntries(Call& call, Stream& stream, const redis::StreamTrim& trim,
+                     redis::ArgSpan added = {});
 
 // Finds the group, or returns the error NOGROUP, which ends with `context`.
 absl::StatusOr<Stream::Group> RequireGroup(Stream& stream, std::string_view key,

@@ -6,92 +6,6 @@
 namespace kdb::exec {
 namespace {
 
-// With "~", entries stay until they would fill one of Redis's nodes. Most XADDs then leave the
-// oldest pages alone.
-constexpr uint64_t kTrimStep = 100;
-constexpr uint64_t kTrimStepBytes = 4 << 10;
-constexpr uint64_t kAddsPerWeighing = 16;
-
-struct StreamTrim {
-  bool wanted() const { return max_length || min_id; }
-
-  std::optional<uint64_t> max_length;
-  std::optional<StreamId> min_id;
-  bool approximate = false;
-  std::optional<uint64_t> limit;  // 0: none
-};
-
-// Returns false if the next argument is no option of trimming.
-absl::StatusOr<bool> TakeTrimOption(redis::Arguments& args, StreamTrim& trim) {
-  if (args.Option("LIMIT", 1)) {
-    KDB_ASSIGN_OR_RETURN(const int64_t limit, args.Integer());
-    if (limit < 0) return ClientError("ERR The LIMIT argument must be >= 0.");
-    trim.limit = limit;
-    return true;
-  }
-  const bool by_length = args.Option("MAXLEN", 1);
-  if (!by_length && !args.Option("MINID", 1)) return false;
-  if (trim.wanted()) {
-    return ClientError(
-        "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
-  }
-  trim.approximate = args.Option("~", 1);
-  if (!trim.approximate) args.Option("=", 1);
-  if (!by_length) {
-    KDB_ASSIGN_OR_RETURN(trim.min_id, redis::ParseStreamId(args.Next()));
-    return true;
-  }
-  KDB_ASSIGN_OR_RETURN(const int64_t length, args.Integer());
-  if (length < 0) return ClientError("ERR The MAXLEN argument must be >= 0.");
-  trim.max_length = length;
-  return true;
-}
-
-absl::Status CheckTrim(const StreamTrim& trim, bool required) {
-  if (trim.limit.value_or(0) != 0 && !trim.wanted()) {
-    return ClientError(
-        "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
-  }
-  if (required && !trim.wanted()) {
-    return ClientError("ERR syntax error, XTRIM must be called with a trimming strategy");
-  }
-  if (trim.limit && !trim.approximate) {
-    return ClientError("ERR syntax error, LIMIT cannot be used without the special ~ option");
-  }
-  return absl::OkStatus();
-}
-
-// Whether these surplus entries fill a step. `added` has the fields of XADD's entry, and is empty
-// for XTRIM. Most XADDs take them to be as large as their own entry, so they read no further page.
-bool FillTrimStep(Stream& stream, Ranks entries, redis::ArgSpan added) {
-  uint64_t added_bytes = 0;
-  for (const std::string_view field : added) added_bytes += 1 + field.size();
-  if (added_bytes * entries.size() >= kTrimStepBytes) return true;
-  if (!added.empty() && entries.size() % kAddsPerWeighing != 1) return false;
-  uint64_t bytes = 0;
-  for (uint64_t rank = entries.first; rank < entries.last && bytes < kTrimStepBytes; ++rank) {
-    bytes += stream.BytesAt(rank);
-  }
-  return bytes >= kTrimStepBytes;
-}
-
-// Returns how many entries it has removed.
-uint64_t TrimEntries(const Call& call, Stream& stream, const StreamTrim& trim,
-                     redis::ArgSpan added = {}) {
-  if (!trim.wanted()) return 0;
-  const Ranks all = stream.Entries();
-  const uint64_t kept = trim.min_id ? stream.Entries({.first = *trim.min_id}).size()
-                                    : std::min(all.size(), trim.max_length.value_or(0));
-  uint64_t count = all.size() - kept;
-  if (trim.approximate && kept > 0) {
-    const Ranks rest{all.first + count - count % kTrimStep, all.first + count};
-    if (call.env.level < kStepLevel || !FillTrimStep(stream, rest, added)) count -= rest.size();
-  }
-  if (const uint64_t limit = trim.limit.value_or(0); limit != 0) count = std::min(count, limit);
-  stream.Erase(FirstOf(all, count));
-  return count;
-}
-
 // XADD's id. The parts that are "*" are not set.
 struct WantedId {
   std::optional<uint64_t> ms;
@@ -122,14 +36,11 @@ absl::StatusOr<StreamId> ChooseId(const WantedId& wanted, StreamId last, int64_t
 
 absl::Status XAdd(Call& call) {
   redis::Arguments args = call.ArgumentsFrom(2);
-  StreamTrim trim;
   bool creates = true;
-  for (bool is_option = true; is_option;) {
-    while (args.Option("NOMKSTREAM")) creates = false;
-    KDB_ASSIGN_OR_RETURN(is_option, TakeTrimOption(args, trim));
-  }
+  KDB_ASSIGN_OR_RETURN(const redis::StreamTrim trim,
+                       redis::TakeTrimOptions(args, call.env.level, &creates));
   KDB_ASSIGN_OR_RETURN(const WantedId wanted, ParseWantedId(args.done() ? "*" : args.Next()));
-  KDB_RETURN_IF_ERROR(CheckTrim(trim, /*required=*/false));
+  KDB_RETURN_IF_ERROR(redis::CheckTrim(trim, /*required=*/false));
   if (args.done() || args.rest().size() % 2 != 0) return redis::WrongArgumentCount("xadd");
   if (wanted.ms == 0U && wanted.sequence == 0U) {
     return ClientError("ERR The ID specified in XADD must be greater than 0-0");
@@ -150,12 +61,10 @@ absl::Status XAdd(Call& call) {
 }
 
 absl::Status XTrim(Call& call) {
-  StreamTrim trim;
-  for (redis::Arguments args = call.ArgumentsFrom(2); !args.done();) {
-    KDB_ASSIGN_OR_RETURN(const bool is_option, TakeTrimOption(args, trim));
-    if (!is_option) return redis::SyntaxError();
-  }
-  KDB_RETURN_IF_ERROR(CheckTrim(trim, /*required=*/true));
+  redis::Arguments args = call.ArgumentsFrom(2);
+  KDB_ASSIGN_OR_RETURN(const redis::StreamTrim trim, redis::TakeTrimOptions(args, call.env.level));
+  KDB_RETURN_IF_ERROR(args.End());
+  KDB_RETURN_IF_ERROR(redis::CheckTrim(trim, /*required=*/true));
   KDB_ASSIGN_OR_RETURN(const auto stream, call.keys.Open<Stream>(call.args[1]));
   const uint64_t removed = TrimEntries(call, *stream, trim);
   if (removed > 0) call.keys.Save(*stream, "xtrim");

@@ -1,4 +1,4 @@
-// DELEX LCS.
+// LCS.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -9,28 +9,6 @@
 
 namespace kdb::exec {
 namespace {
-
-// Redis 8.4 judges the condition only of a key that is there.
-absl::Status DelEx(Call& call) {
-  Entry entry;
-  KDB_RETURN_IF_ERROR(call.keys.FindForWrite(call.args[1], &entry));
-  bool deletes = entry.found();
-  if (entry.found() && call.args.size() > 2) {
-    if (call.args.size() != 4) {
-      return redis::WrongArgumentCount(call.command.name);
-    }
-    const bool if_equal = redis::EqualsIgnoreCase(call.args[2], "IFEQ");
-    if (!if_equal && !redis::EqualsIgnoreCase(call.args[2], "IFNE")) {
-      return ReplyError(call, "ERR Invalid condition. Use IFEQ or IFNE");
-    }
-    if (!entry.is_string()) return WrongType();
-    KDB_ASSIGN_OR_RETURN(const bool equal, call.keys.Equals(entry, call.args[3]));
-    deletes = equal == if_equal;
-  }
-  if (deletes) call.keys.Erase(entry);
-  call.reply.Integer(deletes ? 1 : 0);
-  return absl::OkStatus();
-}
 
 struct LcsOptions {
   bool length = false;
@@ -186,7 +164,7 @@ absl::Status LongestCommonSubsequence(Call& call) {
   return absl::OkStatus();
 }
 
-constexpr ExecutorRow kStringCompareRows[] = {{"delex", DelEx}, {"lcs", LongestCommonSubsequence}};
+constexpr ExecutorRow kStringCompareRows[] = {{"lcs", LongestCommonSubsequence}};
 
 }  // namespace
 

@@ -19,7 +19,7 @@ std::vector<std::string> CollectionGenerator::Next() {
   // The errors of strings and bitmaps follow Redis 7.0.
   const bool fragile = form.starts_with("zadd $X") || args[0].ends_with("scan") ||
                        redis::FindCommand(args[0])->event_class == redis::kStringEvents;
-  if (args.size() < 2 || fragile || !random_.OneIn(12)) return args;
+  if (!spoils_ || args.size() < 2 || fragile || !random_.OneIn(12)) return args;
   const auto at = args.begin() + 1 + static_cast<ptrdiff_t>(random_.Uniform(args.size() - 1));
   if (random_.OneIn(3)) {
     args.erase(at);

@@ -18,13 +18,14 @@ bool Makes(Forms forms, std::string_view name);
 // Draws from the forms, and spoils some commands.
 class CollectionGenerator : private kdb::testing::FormExpander {
  public:
-  CollectionGenerator(Forms forms, uint64_t seed, uint64_t members)
-      : FormExpander(seed, members), forms_(forms) {}
+  CollectionGenerator(Forms forms, uint64_t seed, uint64_t members, bool spoils = true)
+      : FormExpander(seed, members), forms_(forms), spoils_(spoils) {}
 
   std::vector<std::string> Next();
 
  private:
   Forms forms_;
+  bool spoils_;
 };
 
 }  // namespace kdb::exec

@@ -10,9 +10,6 @@
 namespace kdb::exec {
 namespace {
 
-// `make test-deps` installs it. Tests run in their package's folder.
-constexpr char kRedis74[] = "../../build/tools/redis-7.4/bin/redis-server";
-
 uint64_t SettingOfRun(const char* name, uint64_t otherwise) {
   const char* text = std::getenv(name);
   return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
@@ -43,16 +40,19 @@ std::string RedisComparison::Describe(const resp::Reply& reply, bool sorted, boo
 }
 
 void RedisComparison::SetUp() {
-  if (!std::filesystem::exists(kRedis74)) {
-    constexpr char kMissing[] = "Redis 7.4 is missing: install micromamba, and run make test-deps";
-    if (const char* ci = std::getenv("CI"); ci != nullptr && *ci != '\0') FAIL() << kMissing;
-    GTEST_SKIP() << kMissing;
+  // `make test-deps` installs it. Tests run in their package's folder.
+  const std::string program = "../../build/tools/" + server_name_ + "/bin/redis-server";
+  if (!std::filesystem::exists(program)) {
+    const std::string missing =
+        server_name_ + " is missing: install micromamba, and run make test-deps";
+    if (const char* ci = std::getenv("CI"); ci != nullptr && *ci != '\0') FAIL() << missing;
+    GTEST_SKIP() << missing;
   }
   // With these, Redis keeps the order of insertion for as long as we do.
   server_.emplace(Args{"--hash-max-listpack-entries", "512", "--hash-max-listpack-value", "1000",
                        "--zset-max-listpack-entries", "512", "--zset-max-listpack-value", "1000",
                        "--notify-keyspace-events", "EAn", "--locale-collate", "C"},
-                  std::filesystem::absolute(kRedis74));
+                  std::filesystem::absolute(program));
   redis_.emplace(server_->socket_path());
   events_.emplace(server_->socket_path());
   events_->Pipeline({{"PSUBSCRIBE", "*"}});
@@ -114,15 +114,15 @@ void RedisComparison::Play(CollectionGenerator generator, uint64_t commands, siz
   }
 }
 
-void RedisComparison::PlayAll(Forms forms, uint64_t commands) {
+void RedisComparison::PlayAll(Forms forms, uint64_t commands, bool spoils) {
   const uint64_t seed = SettingOfRun("KDB_SEED", 1);
   SCOPED_TRACE("KDB_SEED=" + std::to_string(seed));
   commands = SettingOfRun("KDB_COMMANDS", commands);
-  Play({forms, seed, 12}, commands, 64);
-  Play({forms, seed + 1000, 400}, commands, 1024);
+  Play({forms, seed, 12, spoils}, commands, 64);
+  Play({forms, seed + 1000, 400, spoils}, commands, 1024);
   redis_->Pipeline({{"HELLO", "3"}});
   shard_.set_version(resp::Version::kResp3);
-  Play({forms, seed + 2000, 60}, commands, 48);
+  Play({forms, seed + 2000, 60, spoils}, commands, 48);
 }
 
 void RedisComparison::CompareRow(std::string_view name) {

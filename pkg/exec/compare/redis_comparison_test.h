@@ -1,5 +1,5 @@
-// For tests: sends the same commands to the executors and to Redis 7.4. Replies and key events must
-// be the same. KDB_SEED and KDB_COMMANDS in the environment change a run.
+// For tests: sends the same commands to the executors and to a real server. Replies and key events
+// must be the same. KDB_SEED and KDB_COMMANDS in the environment change a run.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -23,7 +23,10 @@ class RedisComparison : public ::testing::Test {
  protected:
   using Args = std::vector<std::string>;
 
-  // Skips the test if Redis 7.4 is not installed.
+  // `server` names a folder of build/tools.
+  explicit RedisComparison(std::string_view server = "redis-7.4") : server_name_(server) {}
+
+  // Skips the test if the server is not installed.
   void SetUp() override;
 
   // Runs the command on both, and compares.
@@ -34,7 +37,8 @@ class RedisComparison : public ::testing::Test {
   static std::string Describe(const resp::Reply& reply, bool sorted = false, bool blank = false);
 
   // Compares three runs of generated commands, with small and large pages, in RESP2 and RESP3.
-  void PlayAll(Forms forms, uint64_t commands);
+  // With `spoils`, some commands get wrong arguments.
+  void PlayAll(Forms forms, uint64_t commands, bool spoils = true);
   // Compares the command's COMMAND INFO.
   void CompareRow(std::string_view name);
 
@@ -50,6 +54,8 @@ class RedisComparison : public ::testing::Test {
 
  private:
   void Play(CollectionGenerator generator, uint64_t commands, size_t page_bytes);
+
+  const std::string server_name_;
 };
 
 }  // namespace kdb::exec

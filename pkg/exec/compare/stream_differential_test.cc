@@ -82,7 +82,7 @@ TEST_F(StreamDifferentialTest, RepliesAndEventsAreThoseOfRedis) { PlayAll(kStrea
 
 TEST_F(StreamDifferentialTest, RowsAreAsCommandInfoSays) {
   for (const redis::Command* container : redis::AllCommands()) {
-    if (container->group != "stream") continue;
+    if (container->group != "stream" || container->level != kStreamLevel) continue;
     EXPECT_TRUE(Makes(kStreamForms, container->name)) << container->name;
     if (container->subcommands.empty()) CompareRow(container->name);
     for (const redis::Command& command : container->subcommands) CompareRow(command.name);

@@ -85,6 +85,34 @@ double WidenAt(const MathFunctions& math, double latitude, double arc) {
   return sine < 0.999 ? math.asin(sine) / kRadiansPerDegree : 180;
 }
 
+GeoPoint MeanOnSphere(const MathFunctions& math, const std::vector<GeoPoint>& points) {
+  double x = 0, y = 0, z = 0;
+  for (const GeoPoint& point : points) {
+    const double east = point.longitude * kRadiansPerDegree;
+    const double north = point.latitude * kRadiansPerDegree;
+    x += math.cos(north) * math.cos(east);
+    y += math.cos(north) * math.sin(east);
+    z += math.sin(north);
+  }
+  return {math.atan2(y, x) / kRadiansPerDegree,
+          math.atan2(z, std::sqrt(x * x + y * y)) / kRadiansPerDegree};
+}
+
+// A ray from a point inside crosses an odd number of edges. As in Valkey, edges are straight lines
+// in longitude and latitude.
+bool PolygonContains(const std::vector<GeoPoint>& vertices, GeoPoint point) {
+  bool inside = false;
+  GeoPoint from = vertices.back();
+  for (const GeoPoint& to : vertices) {
+    if ((from.latitude > point.latitude) != (to.latitude > point.latitude)) {
+      const double share = (point.latitude - to.latitude) / (from.latitude - to.latitude);
+      inside ^= point.longitude < to.longitude + share * (from.longitude - to.longitude);
+    }
+    from = to;
+  }
+  return inside;
+}
+
 }  // namespace
 
 double GeoScore(GeoPoint point) {
@@ -129,6 +157,16 @@ std::string FormatDistance(double distance) {
 
 GeoArea::GeoArea(const MathFunctions& math, GeoPoint center, const GeoShape& shape)
     : math_(math), center_(center), shape_(shape) {
+  if (!shape.vertices.empty()) {
+    center_ = MeanOnSphere(math, shape.vertices);
+    for (const GeoPoint& vertex : shape.vertices) {
+      latitude_reach_ = std::max(latitude_reach_, std::abs(vertex.latitude - center_.latitude));
+      longitude_reach_ = std::max(longitude_reach_, std::abs(vertex.longitude - center_.longitude));
+    }
+    latitude_reach_ += kSlackDegrees;
+    longitude_reach_ = std::min(longitude_reach_ + kSlackDegrees, kMaxLongitude);
+    return;
+  }
   const double arc = (shape.is_box ? shape.height / 2 : shape.radius) / kEarthRadiusMeters;
   latitude_reach_ = arc / kRadiansPerDegree + kSlackDegrees;
   if (shape.is_box) {
@@ -184,6 +222,10 @@ double GeoArea::EstimateBetween(GeoPoint a, GeoPoint b, double limit) const {
 
 // As in Redis, the width of a box is measured at the point's own latitude.
 std::optional<double> GeoArea::Estimate(GeoPoint point) const {
+  if (!shape_.vertices.empty()) {
+    if (!PolygonContains(shape_.vertices, point)) return std::nullopt;
+    return EstimateBetween(center_, point, /*limit=*/0);
+  }
   const double half_width = shape_.width / 2;
   if (shape_.is_box &&
       (MetersAlongMeridian(point.latitude, center_.latitude) > shape_.height / 2 ||

@@ -40,7 +40,7 @@ struct GeoCell {
   double end;
 };
 
-// A shape around a center.
+// A shape around a center. A polygon's center is the mean of its vertices on the sphere.
 class GeoArea {
  public:
   GeoArea(const script::MathFunctions& math, GeoPoint center, const GeoShape& shape);

@@ -63,7 +63,7 @@ class Stream final : public Collection {
   size_t BytesAt(uint64_t rank) { return tree_.At(rank).value.size(); }
   // `id` is above those of all entries.
   void Append(StreamId id, std::span<const std::string_view> fields);
-  // Erases entries. Only XDEL also sets max_deleted.
+  // Erases entries. It leaves max_deleted alone, as trimming does.
   void Erase(Ranks ranks);
 
   // The first entry's id, or 0-0.

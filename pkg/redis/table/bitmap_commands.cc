@@ -1,3 +1,4 @@
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -25,8 +26,9 @@ constexpr Command kBitmapCommands[] = {
              "O(1) for each GET"),
     kBitmaps.Write("bitop", -4, Key(2, kOW | kUpdate), Keys(3, -1, kRO | kAccess))
         .Level(kTransactionLevel)
+        .NewerForm(kHoldLevel, IsNewerBitOp)
         .Grows()
-        .Doc("2.6.0", "AND | OR | XOR | NOT destkey key [key ...]",
+        .Doc("2.6.0", "AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destkey key [key ...]",
              "Combines strings bit by bit and stores the result",
              "O(N) with N the length of all strings"),
     kBitmaps.Read("bitpos", -3, Key(1, kRO | kAccess))

@@ -1,5 +1,6 @@
 // In complexities, N is the number of members that the key has.
 #include "pkg/redis/ascii.h"
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -83,21 +84,23 @@ constexpr Command kGeoCommands[] = {
              "Returns the members around a member", kGeoSearchCost),
     kGeo.Read("geosearch", -7, kGeoSource)
         .Level(kStreamLevel)
+        .NewerForm(kHoldLevel, IsNewerGeoSearch)
         .Advice(kGeoSearchAdvice)
         .Doc("6.2.0",
-             "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | "
-             "FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] "
-             "[WITHCOORD] [WITHDIST] [WITHHASH]",
-             "Returns the members in a circle or a box", kGeoSearchCost),
+             "key <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | "
+             "FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count longitude "
+             "latitude ...> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+             "Returns the members in a circle, a box or a polygon", kGeoSearchCost),
     kGeo.Write("geosearchstore", -8, Key(1, kOW | kUpdate), Key(2, kRO | kAccess))
         .Level(kStreamLevel)
+        .NewerForm(kHoldLevel, IsNewerGeoStore)
         .Grows()
         .Advice(kGeoSearchAdvice)
         .Doc("6.2.0",
-             "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
-             "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] "
-             "[COUNT count [ANY]] [STOREDIST]",
-             "Stores the members in a circle or a box", kGeoSearchCost),
+             "destination source <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
+             "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count "
+             "longitude latitude ...> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+             "Stores the members in a circle, a box or a polygon", kGeoSearchCost),
 };
 
 }  // namespace

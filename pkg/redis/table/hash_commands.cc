@@ -23,6 +23,13 @@ constexpr Command kHashCommands[] = {
         .Tips("nondeterministic_output_order")
         .Advice("use HSCAN")
         .Doc("2.0.0", "key", "Returns all fields with their values", "O(N)"),
+    kHashes.Write("hgetdel", -5, Key(1, kRW | kAccess | kDelete))
+        .Level(kHoldLevel)
+        .Fast()
+        .Is(kQuick)
+        .Advice("ask for fewer fields at once")
+        .Doc("8.0.0", "key FIELDS numfields field [field ...]",
+             "Returns the values of fields and removes them", "O(M log N) for M arguments"),
     kHashes.Write("hincrby", 4, Key(1, kRW | kAccess | kUpdate))
         .Level(kCollectionLevel)
         .Fast()

@@ -1,4 +1,5 @@
 // The commands for the expiry of fields. In complexities, N is the number of fields of the hash.
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -10,6 +11,7 @@ constexpr Row SetsFieldTime(std::string_view name, uint32_t level, std::string_v
                             std::string_view summary) {
   return kHashes.Write(name, -6, Key(1, kRW | kUpdate))
       .Level(level)
+      .NewerForm(kHoldLevel, IsNewerFieldExpiry)
       .Fast()
       .Grows()
       .Is(kQuick)
@@ -34,6 +36,17 @@ constexpr Command kHashExpireCommands[] = {
     ReadsFieldTime("hexpiretime", kStreamLevel,
                    "Returns the Unix times in seconds at which fields expire")
         .Time(AbsoluteTime::kFieldReply),
+    kHashes.Write("hgetex", -5, Key(1, kRW | kAccess | kUpdate))
+        .Level(kHoldLevel)
+        .Fast()
+        .Is(kQuick)
+        .Time(AbsoluteTime::kHgetex)
+        .KeyNotes("RW and UPDATE because it changes the TTL")
+        .Advice("ask for fewer fields at once")
+        .Doc("8.0.0",
+             "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+             "unix-time-milliseconds | PERSIST] FIELDS numfields field [field ...]",
+             "Returns the values of fields and changes their expiry", kPerField),
     kHashes.Write("hpersist", -5, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
         .Fast()
@@ -52,6 +65,17 @@ constexpr Command kHashExpireCommands[] = {
                    "Returns the Unix times in milliseconds at which fields expire")
         .Time(AbsoluteTime::kFieldReply),
     ReadsFieldTime("hpttl", kStreamLevel, "Returns the milliseconds until fields expire"),
+    kHashes.Write("hsetex", -6, Key(1, kRW | kUpdate))
+        .Level(kHoldLevel)
+        .Fast()
+        .Grows()
+        .Is(kQuick | kChangesUnlessZero)
+        .Time(AbsoluteTime::kHsetex)
+        .Doc("8.0.0",
+             "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | "
+             "PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value "
+             "...]",
+             "Sets fields and their expiry, all or none", kPerField),
     ReadsFieldTime("httl", kStreamLevel, "Returns the seconds until fields expire"),
 };
 

@@ -15,8 +15,8 @@ constexpr KeySpec Keys(int first, int last, uint16_t flags, int step = 1) {
   return {flags, first, last, step};
 }
 // The argument at `count_at` says how many keys follow it.
-constexpr KeySpec CountedKeys(int count_at, uint16_t flags) {
-  return {.flags = flags, .first = count_at, .counted = true};
+constexpr KeySpec CountedKeys(int count_at, uint16_t flags, int step = 1) {
+  return {.flags = flags, .first = count_at, .step = step, .counted = true};
 }
 // These two only describe keys. The row's KeyFinder finds them.
 constexpr KeySpec KeysAfter(std::string_view keyword, int from, uint16_t flags, int last = 0,
@@ -69,6 +69,9 @@ class Row {
   constexpr Row ReadForm(std::string_view name) const { return Set(&Command::read_form, name); }
   constexpr Row Blocks(int timeout_at) const {
     return Flags(kBlocking).Set(&Command::timeout_at, timeout_at);
+  }
+  constexpr Row NewerForm(uint32_t level, FormTest test) const {
+    return Set(&Command::form_level, level).Set(&Command::is_newer_form, test);
   }
   constexpr Row FindsKeys(KeyFinder find) const {
     return Flags(kMovableKeys).Set(&Command::find_keys, find);

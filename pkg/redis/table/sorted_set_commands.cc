@@ -1,4 +1,5 @@
 // In complexities, N is the number of elements that the key has.
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -66,10 +67,11 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key increment member", "Adds to a member's score", "O(log N)"),
     kSortedSets.Read("zinter", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .NewerForm(kHoldLevel, IsNewerAggregate)
         .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
-             "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] "
-             "[WITHSCORES]",
+             "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | "
+             "COUNT] [WITHSCORES]",
              "Returns the members that all keys have",
              "O(N log N) with N the elements of all keys"),
     kSortedSets.Read("zintercard", -3, CountedKeys(1, kRO | kAccess))
@@ -79,11 +81,12 @@ constexpr Command kSortedSetCommands[] = {
              "Counts the members that all keys have", "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zinterstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
+        .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
-             "| MAX]",
+             "| MAX | COUNT]",
              "Stores the result of ZINTER", "O(N log N) with N the elements of all keys"),
     kSortedSets.Read("zlexcount", 4, Key(1, kRO | kAccess))
         .Level(kCollectionLevel)
@@ -195,18 +198,20 @@ constexpr Command kSortedSetCommands[] = {
         .Doc("1.2.0", "key member", "Returns a member's score", "O(log N)"),
     kSortedSets.Read("zunion", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
+        .NewerForm(kHoldLevel, IsNewerAggregate)
         .Advice(kScoredReadAdvice)
         .Doc("6.2.0",
-             "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] "
-             "[WITHSCORES]",
+             "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | "
+             "COUNT] [WITHSCORES]",
              "Returns the members that any key has", "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zunionstore", -4, Key(1, kOW | kUpdate), CountedKeys(2, kRO | kAccess))
         .Level(kCollectionLevel)
+        .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
-             "| MAX]",
+             "| MAX | COUNT]",
              "Stores the result of ZUNION", "O(N log N) with N the elements of all keys"),
 };
 

@@ -1,4 +1,5 @@
 // The rows of streams and their consumer groups.
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/redis/table/rows.h"
 
@@ -7,6 +8,7 @@ namespace {
 
 constexpr std::string_view kStreamCountAdvice = "use a smaller COUNT";
 constexpr std::string_view kReplyVaries = "nondeterministic_output";
+constexpr std::string_view kPerIdAndGroup = "O(M G log N) for M arguments and G groups";
 
 constexpr KeySpec KeysAfterStreams(int from) {
   return KeysAfter("STREAMS", from, kRO | kAccess, /*last=*/-1, /*limit=*/2);
@@ -68,16 +70,22 @@ constexpr Command kStreamCommands[] = {
         .Is(kQuick)
         .Doc("5.0.0", "key group id [id ...]", "Acknowledges entries, which then are not pending",
              "O(M log N) for M arguments"),
+    kStreams.Write("xackdel", -6, Key(1, kRW | kUpdate | kDelete))
+        .Level(kHoldLevel)
+        .Fast()
+        .Doc("8.2.0", "key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+             "Acknowledges entries and removes them", kPerIdAndGroup),
     kStreams.Write("xadd", -5, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
+        .NewerForm(kHoldLevel, IsNewerTrim)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kTrimsStream)
         .Tips(kReplyVaries)
         .KeyNotes("UPDATE instead of INSERT because of the optional trimming feature")
         .Doc("5.0.0",
-             "key [NOMKSTREAM] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value "
-             "[field value ...]",
+             "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [MAXLEN | MINID [= | ~] threshold "
+             "[LIMIT count]] * | id field value [field value ...]",
              "Appends an entry", "O(log N)"),
     kStreams.Write("xautoclaim", -6, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
@@ -101,6 +109,11 @@ constexpr Command kStreamCommands[] = {
         .Fast()
         .Is(kQuick)
         .Doc("5.0.0", "key id [id ...]", "Removes entries", "O(M log N) for M arguments"),
+    kStreams.Write("xdelex", -5, Key(1, kRW | kDelete))
+        .Level(kHoldLevel)
+        .Fast()
+        .Doc("8.2.0", "key [KEEPREF | DELREF | ACKED] IDS numids id [id ...]",
+             "Removes entries, with regard to consumer groups", kPerIdAndGroup),
     kStreams.Other("xgroup", -2)
         .Level(kStreamLevel)
         .OnlyAcl(0)
@@ -161,9 +174,11 @@ constexpr Command kStreamCommands[] = {
              "Sets the last id and the counters of a stream", "O(log N)"),
     kStreams.Write("xtrim", -4, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
-        .Is(kQuick)
+        .NewerForm(kHoldLevel, IsNewerTrim)
+        .Is(kQuick | kTrimsStream)
         .Tips(kReplyVaries)
-        .Doc("5.0.0", "key MAXLEN | MINID [= | ~] threshold [LIMIT count]",
+        .Doc("5.0.0",
+             "key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
              "Removes the oldest entries", "O(log N)"),
 };
 

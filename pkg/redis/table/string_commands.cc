@@ -1,3 +1,4 @@
+#include "pkg/redis/newer_forms.h"
 #include "pkg/redis/table/rows.h"
 
 namespace kdb::redis {
@@ -91,6 +92,18 @@ constexpr Command kStringCommands[] = {
         .Tips("request_policy:multi_shard response_policy:all_succeeded")
         .Doc("1.0.1", "key value [key value ...]", "Sets several strings; atomic per shard group",
              "O(N) with N the number of keys"),
+    kStrings.Write("msetex", -4, CountedKeys(1, kOW | kUpdate, 2))
+        .Level(kHoldLevel)
+        .Grows()
+        .Is(kNotifiesExpiry)
+        .Time(AbsoluteTime::kMsetex)
+        .Tips("request_policy:multi_shard response_policy:all_succeeded")
+        .Advice("set fewer keys at once")
+        .Doc("8.4.0",
+             "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT "
+             "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+             "Sets several strings and their expiry, all or none",
+             "O(N) with N the number of keys"),
     kStrings.Write("msetnx", -3, Keys(1, -1, kOW | kInsert, 2))
         .Level(kFirstLevel)
         .Grows()
@@ -106,13 +119,15 @@ constexpr Command kStringCommands[] = {
              "Sets a string and its expiry, in milliseconds from now"),
     kStrings.Write("set", -3, Key(1, kRW | kAccess | kUpdate | kVariableFlags))
         .Level(kFirstLevel)
+        .NewerForm(kHoldLevel, IsNewerSet)
         .Grows()
         .Is(kNotifiesExpiry | kAlwaysChanges)
         .Time(AbsoluteTime::kSet)
         .KeyNotes("RW and ACCESS due to the optional `GET` argument")
         .Doc("1.0.0",
-             "key value [NX | XX | IFEQ value | IFNE value] [GET] [EX seconds | PX milliseconds | "
-             "EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+             "key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] "
+             "[EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds "
+             "| KEEPTTL]",
              "Sets a string"),
     kStrings.Write("setex", 4, Key(1, kOW | kUpdate))
         .Level(kFirstLevel)

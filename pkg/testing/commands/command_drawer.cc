@@ -75,6 +75,9 @@ CommandDrawer::CommandDrawer(uint64_t seed, Options options)
     const redis::Command& row = RowOfWords(redis::Words(text));
     if (groups.contains(row.group)) forms_.push_back({&row, text});
   }
+  for (const std::string_view text : options_.newer ? NewerForms() : Forms()) {
+    forms_.push_back({&RowOfWords(redis::Words(text)), text});
+  }
 }
 
 bool CommandDrawer::HasForm(const redis::Command& row) const {
@@ -114,9 +117,10 @@ std::vector<std::string> CommandDrawer::Begin(const Form& form, int64_t now_ms) 
 }
 
 void CommandDrawer::Append(const std::string& word, std::vector<std::string>* args) {
-  if (word == "$fields") {
-    std::vector<std::string> fields = Expand("+$m");
-    args->insert(args->end(), {"fields", std::to_string(fields.size())});
+  if (word == "$fields" || word == "$pairs") {
+    const bool pairs = word == "$pairs";
+    std::vector<std::string> fields = Expand(pairs ? "+$m,$v" : "+$m");
+    args->insert(args->end(), {"fields", std::to_string(fields.size() / (pairs ? 2 : 1))});
     args->insert(args->end(), fields.begin(), fields.end());
   } else if (word == "$call" || word == "$call_ro") {
     const Caller caller = word == "$call" ? Caller::kScript : Caller::kReadingScript;

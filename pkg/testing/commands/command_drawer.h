@@ -30,6 +30,7 @@ class CommandDrawer : private FormExpander {
     int64_t longest_ttl_ms = 2000;
     // If set, Next and scripts use only the rows that it accepts. It is called for each draw.
     std::function<bool(const redis::Command&)> allows = nullptr;
+    bool newer = true;  // it also draws from NewerForms
   };
 
   static constexpr size_t kKeysPerPrefix = 48;  // at most, in each database

@@ -207,8 +207,40 @@ constexpr std::string_view kDrawerForms[] = {
     "fcall $function $call",
     "fcall_ro $function_ro $call_ro"};
 
+// The digest is that of the empty string.
+constexpr std::string_view kNewerForms[] = {
+    "set $A $v ifdeq|ifdne 2d06800538d394c2 ?xx ?get ?pxat,$at_ms",
+    "delex $A ifdeq|ifdne 2d06800538d394c2",
+    "delifeq $A $m",
+    "digest $A|$B",
+    "msetex 1 $A $v ?nx|xx ?keepttl",
+    "msetex 2 $A $v $A $v ?nx|xx px $ms",
+    "msetex 3 $A $v $N 1 $W 2 ?nx|xx pxat $at_ms",
+    "bitop diff|diff1|andor|one $B $B|$A $B ?$A",
+
+    "hsetex $H ?nx|xx ?fnx|fxx ?keepttl $pairs",
+    "hsetex $H ?fnx|fxx px $ms $pairs",
+    "hsetex $H $pairs pxat $at_ms",
+    "hgetex $H ?persist $fields",
+    "hgetex $H px $ms $fields",
+    "hgetex $H $fields exat $at",
+    "hgetdel $H $fields",
+    "hpexpireat $H $at_ms $fields nx|xx|gt|lt",
+
+    "zunionstore $Z 2 $Z $Z|$S ?weights,$s,$s aggregate count",
+    "zinter 2 $Z $Z|$S aggregate count withscores",
+    "geosearchstore $Z $G bypolygon 3 -3 $degrees 3 -3 $degrees 4 ?storedist",
+
+    "xadd $T keepref|delref|acked maxlen ?=|~ 2|5|50 $id $m $v",
+    "xadd $U delref|acked maxlen = 10 limit 2 * $m $v",
+    "xtrim $T|$U maxlen ?=|~ 0|3|30 keepref|delref|acked",
+    "xtrim $T delref|acked minid ~ $d ?limit,$c",
+    "xdelex $T ?keepref|delref|acked ids 3 $d $d $d",
+    "xackdel $T $g ?keepref|delref|acked ids 3 $d $d $d"};
+
 }  // namespace
 
 Forms DrawerForms() { return kDrawerForms; }
+Forms NewerForms() { return kNewerForms; }
 
 }  // namespace kdb::testing

@@ -19,6 +19,8 @@ using Forms = std::span<const std::string_view>;
 Forms CollectionForms();
 // The forms of all other commands. They use the placeholders of CommandDrawer, too.
 Forms DrawerForms();
+// More of those: the commands and options of kHoldLevel.
+Forms NewerForms();
 
 class FormExpander {
  public:
