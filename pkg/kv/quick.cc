@@ -2,14 +2,14 @@
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/kv/shard_state.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/stream_trim.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::kv {
 namespace {
 
 // Reads that ride the log may go through all keys, and generic commands through all of a value.
-bool IsQuickWrite(std::string_view name, size_t arguments) {
-  const redis::Command* command = redis::FindCommand(name);
+bool IsQuickWrite(const redis::Command* command, size_t arguments) {
   if (command == nullptr) return false;
   const bool bare = arguments == static_cast<size_t>(std::abs(command->arity));
   return command->is(redis::kQuick) || (bare && command->is(redis::kQuickWithoutOptions));
@@ -39,14 +39,22 @@ bool ShardState::IsQuick(const raft::Entry& entry) const {
   if (entry.type != raft::EntryType::kNormal) return false;
   auto decoded = DecodeEntry(entry.data.view());
   size_t writes = 0;
-  auto quick = [&writes](std::string_view name, size_t arguments) {
-    return ++writes <= kMaxQuickWrites && IsQuickWrite(name, arguments);
+  const redis::Command* command = nullptr;
+  auto quick = [&](std::string_view name, size_t arguments) {
+    command = redis::FindCommand(name);
+    return ++writes <= kMaxQuickWrites && IsQuickWrite(command, arguments);
+  };
+  // A field or a value that looks like such an option only takes the slower way.
+  auto stays_quick = [&command](std::string_view argument) {
+    constexpr auto kKeep = redis::StreamRefs::kKeep;
+    return !command->is(redis::kTrimsStream) ||
+           redis::ParseStreamRefs(argument).value_or(kKeep) == kKeep;
   };
   if (!decoded.ok()) return false;
   const bool is_batch =
       decoded->kind == EntryKind::kBatch ||
       (decoded->kind == EntryKind::kStampedBatch && TakeBatchStamp(&decoded->body).ok());
-  return is_batch && wire::AllCommands(decoded->body, quick);
+  return is_batch && wire::AllCommands(decoded->body, quick, stays_quick);
 }
 
 }  // namespace kdb::kv

@@ -31,6 +31,12 @@ TEST_F(QuickTest, NothingThatMayGoThroughAllKeys) {
   EXPECT_FALSE(IsQuickEntry(EncodeEntry(EntryKind::kExpireKeys, kNoon, {})));
 }
 
+TEST_F(QuickTest, NoTrimThatLooksAtPendingEntries) {
+  EXPECT_TRUE(IsQuick({"XADD s KEEPREF MAXLEN 5 * f v", "SET k acked"}));
+  EXPECT_FALSE(IsQuick({"XADD s ACKED MAXLEN 5 * f v"}));
+  EXPECT_FALSE(IsQuick({"XTRIM s MAXLEN 5 delref"}));
+}
+
 // They are many only in a transaction.
 TEST_F(QuickTest, NotTooManyAtOnce) {
   EXPECT_TRUE(IsQuick(std::vector<std::string>(512, "SET k v")));

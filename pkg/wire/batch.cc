@@ -137,7 +137,7 @@ bool ReadOp(StrictReader& in, Op* op, uint8_t* version) {
   return in.ok() && least > kVersion;
 }
 
-bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
+bool AllCommandsOfOp(StrictReader& in, CommandTest holds, ArgumentTest holds_for_argument) {
   const bool extended = (in.Little<uint8_t>() & kKindMask) == kExtended;
   if (extended) {
     const auto more = in.Little<uint8_t>();
@@ -155,7 +155,9 @@ bool AllCommandsOfOp(StrictReader& in, CommandTest holds) {
     if (extended) in.Little<uint8_t>();
     size_t arguments = in.Count(kMinArgumentBytes);
     if (arguments == 0 || !holds(in.LengthPrefixed(), arguments)) return false;
-    while (--arguments > 0) in.LengthPrefixed();
+    while (--arguments > 0) {
+      if (!holds_for_argument(in.LengthPrefixed())) return false;
+    }
   }
   return in.ok();
 }
@@ -241,10 +243,14 @@ uint32_t LevelOfBatch(std::string_view bytes) {
 }
 
 bool AllCommands(std::string_view bytes, CommandTest holds) {
+  return AllCommands(bytes, holds, [](std::string_view /*argument*/) { return true; });
+}
+
+bool AllCommands(std::string_view bytes, CommandTest holds, ArgumentTest holds_for_argument) {
   if (!DecodeBatchHeader(bytes).ok()) return false;
   StrictReader in(bytes.substr(kHeadBytes));
   for (auto ops = LoadLittle<uint32_t>(bytes.data() + kOpsAt); ops > 0; --ops) {
-    if (!AllCommandsOfOp(in, holds)) return false;
+    if (!AllCommandsOfOp(in, holds, holds_for_argument)) return false;
   }
   return in.done();
 }

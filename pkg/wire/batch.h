@@ -99,6 +99,9 @@ using CommandTest = absl::FunctionRef<bool(std::string_view name, size_t argumen
 // Whether `holds` for each command, cheaply: nothing is allocated. False when the bytes
 // cannot be followed to their end.
 bool AllCommands(std::string_view bytes, CommandTest holds);
+// The same, and after each command `holds_for_argument` gets the arguments that follow its name.
+using ArgumentTest = absl::FunctionRef<bool(std::string_view argument)>;
+bool AllCommands(std::string_view bytes, CommandTest holds, ArgumentTest holds_for_argument);
 
 enum class ResultCode : uint8_t {
   kReply = 0,     // reply: RESP bytes in the op's version
