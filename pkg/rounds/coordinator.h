@@ -61,6 +61,8 @@ class Coordinator final : public routing::CrossGroup {
   // Returns them in ascending order. It may add slots to the member.
   std::vector<uint64_t> GroupsOf(Member& member) const;
   Readiness Check(const std::vector<uint64_t>& groups);
+  // Returns the error if one of the groups does not know a command of the op yet.
+  std::string CheckLevels(const routing::ShardOp& op, const std::vector<uint64_t>& groups);
   void Greet(uint64_t gid);
   // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.
   Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups,

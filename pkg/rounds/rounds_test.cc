@@ -159,6 +159,15 @@ TEST_F(RoundsTest, AWrongClockFailsTheOp) {
   ExpectNothingOpen();
 }
 
+TEST_F(RoundsTest, LaterCommandsAndOptionsNeedTheUpgrade) {
+  EXPECT_THAT(Call({"MSETEX", "2", a_, "1", b_, "1"}),
+              StartsWith("-ERR 'msetex' is not available yet"));
+  EXPECT_THAT(Call({"BITOP", "ONE", a_, b_}),
+              StartsWith("-ERR this form of 'bitop' is not available yet"));
+  EXPECT_EQ(Call({"BITOP", "OR", a_, b_}), ":0");
+  ExpectNothingOpen();
+}
+
 class UpgradeTest : public RoundsTest {
  protected:
   UpgradeTest() : RoundsTest(kStepLevel) {}

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pkg/routing/group_session.h"
+#include "pkg/routing/op_keys.h"
 #include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
 
@@ -34,11 +35,7 @@ const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
   if (op.user != nullptr && apply_level_ < kUserLevel) return op.command;
   // Its slot has moved here, and this session has not heard the group's level yet.
   if (!op.cursor.empty() && apply_level_ < kStepLevel) return op.command;
-  if (op.transaction == nullptr) return nullptr;
-  for (const QueuedCommand& queued : op.transaction->commands) {
-    if (queued.command->level > apply_level_) return queued.command;
-  }
-  return nullptr;
+  return CommandAbove(op, apply_level_);
 }
 
 void GroupSession::RefuseLater(std::vector<OpPtr>& reads) {
@@ -47,7 +44,7 @@ void GroupSession::RefuseLater(std::vector<OpPtr>& reads) {
   std::vector<OpPtr> refused(std::make_move_iterator(later), std::make_move_iterator(reads.end()));
   reads.erase(later, reads.end());
   for (OpPtr& op : refused) {
-    const std::string reply = UpgradeReply(LaterCommand(*op)->name, gid_);
+    const std::string reply = UpgradeReply(*LaterCommand(*op), apply_level_, gid_);
     Refuse(std::move(op), reply);
   }
 }

@@ -84,7 +84,7 @@ std::vector<OpPtr> GroupSession::NextOps(bool first) {
     } else if (router_.MustWait(*op)) {
       router_.TakeBack(std::move(op));
     } else if (const redis::Command* later = LaterCommand(*op); later != nullptr) {
-      KeepOut(std::move(op), UpgradeReply(later->name, gid_));
+      KeepOut(std::move(op), UpgradeReply(*later, apply_level_, gid_));
     } else {
       bytes += op->bytes();
       args += op->args.size();

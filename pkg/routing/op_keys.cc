@@ -23,4 +23,20 @@ void ForEachKey(const ShardOp& op,
   for (const WatchedKey& watched : op.transaction->watches) visit(watched.key, watched.database);
 }
 
+const redis::Command* CommandAbove(const ShardOp& op, uint32_t level) {
+  std::vector<std::string_view> args;
+  auto is_above = [&](const redis::Command& command, const OwnedArgs& owned) {
+    if (command.level > level) return true;
+    if (command.form_level <= level) return false;
+    owned.Views(&args);
+    return redis::ArityMatches(command, args.size()) && command.is_newer_form(args);
+  };
+  if (is_above(*op.command, op.args)) return op.command;
+  if (op.transaction == nullptr) return nullptr;
+  for (const QueuedCommand& queued : op.transaction->commands) {
+    if (is_above(*queued.command, queued.args)) return queued.command;
+  }
+  return nullptr;
+}
+
 }  // namespace kdb::routing

@@ -65,6 +65,23 @@ TEST_F(RouterLevels, ALaterWriteIsRefusedUntilTheGroupHasItsLevel) {
   EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("bitop a"));
 }
 
+TEST_F(RouterLevels, SoIsALaterOptionOfAnOlderCommand) {
+  ScriptedLink& link = ReadyAt0();
+  link.handler.OnApplyLevel(kHoldLevel - 1);
+  Send("bitop diff a a a");
+  Send("bitop and a a a");
+  Settle();
+  EXPECT_THAT(TakeReplies(),
+              ElementsAre("bitop diff a a a: -ERR this form of 'bitop' is not available "
+                          "yet: the upgrade of shard group 1 is not finished"));
+  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("bitop and"));
+  link.Executed(0);
+  link.handler.OnApplyLevel(kHoldLevel);
+  Send("bitop diff a a a");
+  Settle();
+  EXPECT_THAT(Commands(link.writes.at(1)), ElementsAre("bitop diff"));
+}
+
 TEST_F(RouterLevels, ARestrictedUsersScriptNeedsAGroupThatChecksIt) {
   ScriptedLink& link = ReadyAt0();
   ClientMode mode(resp::Version::kResp2);
