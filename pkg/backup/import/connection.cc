@@ -119,7 +119,7 @@ class TlsConnection final : public Connection {
       return absl::UnavailableError(fmt::format("TLS with {}: {}", host_, why));
     };
     if (state == State::kOk) return absl::OkStatus();
-    if (state == State::kEnd) return failed("the proxy closed the connection");
+    if (state == State::kEnd) return failed("the server closed the connection");
     if (state == State::kBroken) return failed(stream_->error());
     pollfd wanted{.fd = tcp_->socket(),
                   .events = static_cast<short>(state == State::kWantRead ? POLLIN : POLLOUT),

@@ -1,4 +1,4 @@
-// A blocking connection to a proxy.
+// A blocking connection to a proxy or to Redis.
 #pragma once
 
 #include <chrono>
@@ -22,7 +22,7 @@ class Connection {
 };
 
 // `address` is host:port. `timeout` bounds the attempt to connect, and each later wait. With
-// TLS the proxy's certificate must name the host.
+// TLS the server's certificate must name the host.
 absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
                                                     std::chrono::seconds timeout,
                                                     const tls::Policy& tls = {});
