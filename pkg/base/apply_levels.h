@@ -28,5 +28,7 @@ inline constexpr uint32_t kDigestLevel = 8;
 inline constexpr uint32_t kStepLevel = 9;
 // Groups lend slots to each other, for ops whose keys lie in several groups.
 inline constexpr uint32_t kLoanLevel = 10;
+// The hold on expiry, and the commands that Redis 8 and Valkey 9 have added.
+inline constexpr uint32_t kHoldLevel = 11;
 
 }  // namespace kdb
