@@ -25,6 +25,7 @@ ALLOWED = {
     "pkg/snapshot": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/obs", "pkg/storage", "pkg/wal", "proto"],
     "pkg/rocks": ["pkg/base", "pkg/env", "pkg/obs", "pkg/storage"],
     "pkg/shard": ["pkg/base", "proto"],
+    "pkg/rescue": ["pkg/shard", "proto"],
     "pkg/wire": ["pkg/base"],
     "pkg/resp": ["pkg/base"],
     "pkg/rdb": ["pkg/base", "pkg/resp"],
@@ -43,7 +44,7 @@ ALLOWED = {
                    "pkg/raftnode", "pkg/rpc", "pkg/shard", "pkg/snapshot", "pkg/storage", "pkg/tls", "proto"],
     "pkg/meta": ["pkg/acl", "pkg/base", "pkg/datadir", "pkg/hashcheck", "pkg/member", "pkg/net", "pkg/obs",
                  "pkg/raftnode", "pkg/rpc", "pkg/shard", "pkg/storage", "proto"],
-    "pkg/server": ["pkg/base", "pkg/env", "pkg/hashcheck", "pkg/kv", "pkg/member", "pkg/net",
+    "pkg/server": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/kv", "pkg/member", "pkg/net",
                    "pkg/obs", "pkg/pubsub", "pkg/raftnode", "pkg/redis", "pkg/rounds", "pkg/routing", "pkg/rpc",
                    "pkg/shard", "pkg/storage", "pkg/wire", "proto"],
     "pkg/routing": ["pkg/base", "pkg/net", "pkg/obs", "pkg/redis", "pkg/resp", "pkg/shard", "pkg/wire", "proto"],
@@ -51,20 +52,20 @@ ALLOWED = {
     "pkg/blocking": ["pkg/base", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/routing", "pkg/shard"],
     "pkg/proxy": ["pkg/acl", "pkg/base", "pkg/blocking", "pkg/http2", "pkg/net", "pkg/obs", "pkg/pubsub", "pkg/redis", "pkg/resp", "pkg/rounds",
                   "pkg/routing", "pkg/rpc", "pkg/shard", "pkg/tls", "pkg/wire", "proto"],
-    "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/env", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
+    "pkg/ctl": ["pkg/acl", "pkg/base", "pkg/env", "pkg/obs", "pkg/rescue", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/backup/store": ["pkg/base", "pkg/env"],
     "pkg/backup": ["pkg/backup/store", "pkg/base", "pkg/config", "pkg/datadir", "pkg/env", "pkg/exec", "pkg/hashcheck", "pkg/kv",
-                   "pkg/net", "pkg/obs", "pkg/raft", "pkg/rdb", "pkg/redis", "pkg/resp", "pkg/routing", "pkg/rpc", "pkg/shard",
-                   "pkg/snapshot", "pkg/storage", "pkg/tls", "pkg/wire", "proto"],
-    "operator": ["pkg/acl", "pkg/base", "pkg/config", "pkg/obs", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
+                   "pkg/net", "pkg/obs", "pkg/raft", "pkg/rdb", "pkg/redis", "pkg/rescue", "pkg/resp", "pkg/rounds", "pkg/routing",
+                   "pkg/rpc", "pkg/shard", "pkg/snapshot", "pkg/storage", "pkg/tls", "pkg/wire", "proto"],
+    "operator": ["pkg/acl", "pkg/base", "pkg/config", "pkg/obs", "pkg/rescue", "pkg/rpc", "pkg/shard", "pkg/tls", "proto"],
     "pkg/testing": ["*"],
     "cmd": ["*"],
     "e2e": ["*"],
     "scripts": [],
 }
 
-# Only tests may include these folders. They run rounds against real states, and mark a backup's groups with the servers' code.
-ALLOWED_IN_TESTS = {"pkg/rounds": ["pkg/kv", "pkg/resp", "pkg/storage", "proto"], "pkg/backup": ["pkg/server"]}
+# Only tests may include these folders. They run rounds against real states, and backups and rescues against the servers' code.
+ALLOWED_IN_TESTS = {"pkg/rounds": ["pkg/kv", "pkg/resp", "pkg/storage", "proto"], "pkg/backup": ["pkg/meta", "pkg/server"]}
 
 # Libraries that only some folders may know. An <include> that starts so is an error elsewhere.
 CONFINED = {

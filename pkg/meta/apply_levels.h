@@ -15,7 +15,10 @@ inline constexpr uint32_t kUsersLevel = 3;
 // The level that brings `recover`.
 inline constexpr uint32_t kRecoveryLevel = 3;
 
+// The level that brings rescues.
+inline constexpr uint32_t kRescueLevel = 4;
+
 // The newest level that this program applies.
-inline constexpr uint32_t kApplyLevel = 3;
+inline constexpr uint32_t kApplyLevel = 4;
 
 }  // namespace kdb::meta

@@ -10,6 +10,7 @@
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
+#include "pkg/shard/rescues.h"
 #include "pkg/shard/slot.h"
 
 namespace kdb::meta {
@@ -49,6 +50,7 @@ absl::Status NoSuchGroup(const catalog::Catalog& catalog, uint64_t gid) {
 
 absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid) {
   if (gid == 0) return absl::OkStatus();
+  KDB_RETURN_IF_ERROR(CheckNotAbandoned(catalog, gid));
   for (const catalog::Group& group : catalog.groups()) {
     if (group.gid() != gid) continue;
     if (group.state() != catalog::Group::REGISTERED) return absl::OkStatus();
@@ -59,6 +61,7 @@ absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid) {
 }
 
 absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid) {
+  KDB_RETURN_IF_ERROR(CheckNotAbandoned(catalog, gid));
   for (const catalog::Group& group : catalog.groups()) {
     if (group.gid() != gid) continue;
     if (shard::HasJoined(group)) return absl::OkStatus();
@@ -74,6 +77,22 @@ absl::Status CheckNotLeaving(const catalog::Group& group) {
       fmt::format("group {} is leaving the cluster: to keep it, list it in kdbctl rebalance "
                   "--groups; nothing was changed",
                   group.gid()));
+}
+
+absl::Status CheckNotAbandoned(const catalog::Catalog& catalog, uint64_t gid) {
+  if (!shard::IsAbandoned(catalog, gid)) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format(
+      "group {} was abandoned by a rescue, and never serves again; nothing was changed", gid));
+}
+
+absl::Status CheckNoRescue(const catalog::Catalog& catalog) {
+  if (!catalog.has_rescue()) return absl::OkStatus();
+  std::vector<uint64_t> lost;
+  for (const catalog::LostGroup& group : catalog.rescue().groups()) lost.push_back(group.gid());
+  return absl::FailedPreconditionError(
+      fmt::format("a rescue is under way: finish it first, with kdbctl rescue {}; nothing was "
+                  "changed",
+                  fmt::join(lost, ",")));
 }
 
 absl::Status CheckSlots(const google::protobuf::RepeatedField<uint32_t>& slots) {

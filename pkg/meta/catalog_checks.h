@@ -20,13 +20,16 @@ absl::Status CheckAddresses(const std::vector<std::string>& addresses, size_t ma
 absl::Status NoSuchGroup(const catalog::Catalog& catalog, uint64_t gid);
 
 // OK: the group (0: meta) has members. NOT_FOUND: there is none; FAILED_PRECONDITION: it is only
-// registered.
+// registered, or abandoned.
 absl::Status CheckBorn(const catalog::Catalog& catalog, uint64_t gid);
 
-// NOT_FOUND: there is no such group. FAILED_PRECONDITION: it has not joined yet.
+// NOT_FOUND: there is no such group. FAILED_PRECONDITION: it has not joined yet, or is abandoned.
 absl::Status CheckJoined(const catalog::Catalog& catalog, uint64_t gid);
 // FAILED_PRECONDITION says how to take the group back.
 absl::Status CheckNotLeaving(const catalog::Group& group);
+absl::Status CheckNotAbandoned(const catalog::Catalog& catalog, uint64_t gid);
+// FAILED_PRECONDITION while a rescue is under way: it may need any group's records.
+absl::Status CheckNoRescue(const catalog::Catalog& catalog);
 
 // INVALID_ARGUMENT: the list is empty, or a slot is out of range.
 absl::Status CheckSlots(const google::protobuf::RepeatedField<uint32_t>& slots);

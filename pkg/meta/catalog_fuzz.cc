@@ -121,6 +121,7 @@ class Script {
   std::string Entry() {
     metalog::Command command;
     const uint8_t kind = Byte();
+    if (kind >= 224) return RescueEntry(kind).SerializeAsString();
     if (kind >= 128) return MoveEntry(kind).SerializeAsString();
     switch (kind % 10) {
       case 0:
@@ -168,7 +169,7 @@ class Script {
     switch (kind % 8) {
       case 0:
         JoinGroup(Gid());
-        command.mutable_raise_level()->set_level(Byte() % 4);
+        command.mutable_raise_level()->set_level(Byte() % (kApplyLevel + 1));
         break;
       case 1:
         command.mutable_set_groups();
@@ -192,6 +193,32 @@ class Script {
         if (state().assignments().empty()) break;
         command.mutable_slots_owned()->set_gid(state().assignments(0).gid());
         command.mutable_slots_owned()->set_assignment(state().assignments(0).index());
+    }
+    return command;
+  }
+
+  metalog::Command RescueEntry(uint8_t kind) {
+    metalog::Command command;
+    catalog::RescueStep& step = *command.mutable_rescue();
+    const catalog::Rescue& rescue = state().catalog().rescue();
+    step.set_abandoned_at(rescue.abandoned_at());
+    const uint32_t slot = Byte() % 17 * 64;
+    switch (kind % 4) {
+      case 0:
+        step.mutable_abandon()->add_groups()->set_gid(Gid());
+        step.mutable_abandon()->mutable_groups(0)->set_to(Gid());
+        break;
+      case 1:
+        step.mutable_plan()->add_parts()->set_to(Gid());
+        step.mutable_plan()->mutable_parts(0)->add_slots(slot);
+        break;
+      case 2:
+        step.mutable_owned()->set_gid(Gid());
+        step.mutable_owned()->set_epoch(rescue.move());
+        step.mutable_owned()->add_slots(slot);
+        break;
+      default:
+        step.mutable_finish();
     }
     return command;
   }

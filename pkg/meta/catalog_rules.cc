@@ -13,6 +13,7 @@
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/recovery_rules.h"
+#include "pkg/meta/rescue/rescue_rules.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/user_rules.h"
 
@@ -72,6 +73,8 @@ class Rules {
         return Changed(ApplyChangeUsers(command.change_users(), index_, state_->mutable_catalog()));
       case metalog::Command::kRecover:
         return Changed(ApplyRecover(command.recover(), state_));
+      case metalog::Command::kRescue:
+        return Changed(ApplyRescueStep(command.rescue(), index_, state_));
       case metalog::Command::kRaiseLevel:
         return RaiseLevel(command.raise_level().level());
       // CatalogState handles these.
@@ -124,10 +127,10 @@ class Rules {
     return CheckFree(command.gid(), seen);
   }
 
-  // No server is a member of two groups.
+  // No server is a member of two groups. New servers may take an abandoned group's addresses.
   absl::Status CheckFree(uint64_t gid, const std::set<std::string_view>& names) const {
     for (const catalog::Group& group : state_->catalog().groups()) {
-      if (group.gid() == gid) continue;
+      if (group.gid() == gid || group.state() == catalog::Group::ABANDONED) continue;
       for (const catalog::Member& member : group.members()) {
         if (!names.contains(member.address()) && !names.contains(member.uuid())) continue;
         return absl::FailedPreconditionError(
@@ -300,6 +303,7 @@ class Rules {
     if (group->state() == catalog::Group::REGISTERED) {
       return absl::FailedPreconditionError(fmt::format("group {} is not born", command.gid()));
     }
+    KDB_RETURN_IF_ERROR(CheckNotAbandoned(state_->catalog(), command.gid()));
     if (command.members().empty()) {
       return absl::InvalidArgumentError(fmt::format("group {} without members", command.gid()));
     }
@@ -367,6 +371,11 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
+  const catalog::Catalog& recovered = command.recover().catalog();
+  const bool rescues =
+      command.has_rescue() || !recovered.abandoned().empty() ||
+      std::ranges::count(recovered.groups(), catalog::Group::ABANDONED, &catalog::Group::state) > 0;
+  if (rescues) return kRescueLevel;
   if (command.has_change_users()) return kUsersLevel;
   if (command.has_recover()) return kRecoveryLevel;
   const bool moves = command.has_plan_moves() || command.has_cancel_move() ||

@@ -39,6 +39,7 @@ std::string Shortened(const std::string& text, size_t bytes) {
 void GroupReports::Record(const metapb::ReportRequest& report, const catalog::Catalog& catalog) {
   Report kept{.at = clock_.Now(),
               .term = report.term(),
+              .applied = report.applied(),
               .usage = UsageIn(report),
               .undeclared_scripts = report.undeclared_scripts(),
               .whole_database_calls = report.whole_database_calls(),
@@ -169,6 +170,19 @@ std::vector<metapb::GroupUsage> GroupReports::Usage(const catalog::Catalog& cata
     if (report == reports_.end()) continue;
     const auto age = (clock_.Now() - report->second.at) / std::chrono::milliseconds(1);
     groups.emplace_back(report->second.usage).set_age_ms(static_cast<uint64_t>(age));
+  }
+  return groups;
+}
+
+std::vector<rescuepb::HeardGroup> GroupReports::Heard() const {
+  std::vector<rescuepb::HeardGroup> groups;
+  MutexLock lock(mu_);
+  for (const auto& [gid, report] : reports_) {
+    rescuepb::HeardGroup& heard = groups.emplace_back();
+    heard.set_gid(gid);
+    heard.set_applied(report.applied);
+    heard.set_age_ms(
+        static_cast<uint64_t>((clock_.Now() - report.at) / std::chrono::milliseconds(1)));
   }
   return groups;
 }

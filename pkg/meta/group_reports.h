@@ -49,11 +49,13 @@ class GroupReports {
   metapb::MoveProgress ProgressOf(const catalog::Move& move) const;
   std::vector<metapb::GroupUsage> Usage(const catalog::Catalog& catalog) const;
   GroupCounts CrossSlotCounts(const catalog::Catalog& catalog) const;
+  std::vector<rescuepb::HeardGroup> Heard() const;
 
  private:
   struct Report {
     SteadyTime at;
     uint64_t term = 0;
+    uint64_t applied = 0;
     metapb::GroupUsage usage;
     uint64_t undeclared_scripts = 0;
     uint64_t whole_database_calls = 0;

@@ -54,7 +54,7 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
 absl::Status MetaServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());
   KDB_RETURN_IF_ERROR(StartIfBorn());
-  return Listen({&meta_service_, &admin_service_, &recovery_service_});
+  return Listen({&meta_service_, &admin_service_, &recovery_service_, &rescue_service_});
 }
 
 MetaServer::~MetaServer() {

@@ -13,6 +13,7 @@
 #include "pkg/meta/peer_probe.h"
 #include "pkg/meta/reconciler.h"
 #include "pkg/meta/recovery_service.h"
+#include "pkg/meta/rescue/rescue_service.h"
 #include "pkg/meta/state_hub.h"
 #include "pkg/meta/worker_pool.h"
 
@@ -63,6 +64,7 @@ class MetaServer final : public member::MemberServer {
   WorkerPool long_calls_, short_calls_;  // their threads use all of the above
   MetaService meta_service_;
   RecoveryService recovery_service_{operations_, long_calls_};
+  RescueService rescue_service_{operations_, long_calls_};
 };
 
 }  // namespace kdb::meta

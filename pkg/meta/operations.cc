@@ -16,6 +16,7 @@
 #include "pkg/rpc/refusals.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::meta {
 namespace {
@@ -63,7 +64,7 @@ absl::Status CheckAddress(const catalog::Catalog& catalog,
   std::vector<const catalog::Group*> others = {&catalog.meta()};
   for (const catalog::Group& group : catalog.groups()) others.push_back(&group);
   for (const catalog::Group* group : others) {
-    if (group->gid() == request.gid()) continue;
+    if (group->gid() == request.gid() || shard::IsAbandoned(catalog, group->gid())) continue;
     for (const catalog::Member& member : group->members()) {
       if (member.address() != address) continue;
       return absl::FailedPreconditionError(
@@ -103,6 +104,7 @@ absl::Status Operations::Register(const metapb::RegisterRequest& request, Steady
 absl::Status Operations::Join(const metapb::JoinRequest& request, SteadyTime deadline) {
   KDB_ASSIGN_OR_RETURN(StatePtr state, Fresh(request.cluster_id(), deadline));
   const uint64_t gid = request.gid();
+  KDB_RETURN_IF_ERROR(CheckNotAbandoned(state->catalog(), gid));
   std::vector<std::string> addresses(request.addresses().begin(), request.addresses().end());
   const catalog::Group* group = FindGroup(*state, gid);
   if (group != nullptr) {
@@ -210,6 +212,7 @@ absl::StatusOr<uint64_t> Operations::Report(const metapb::ReportRequest& request
   // Once a second from every group, also from one that has left: only a change is worth a log
   // entry.
   if (group == nullptr) return NoSuchGroup(state->catalog(), request.gid());
+  KDB_RETURN_IF_ERROR(CheckNotAbandoned(state->catalog(), request.gid()));
   reports_.groups.Record(request, state->catalog());
   hub_.Poke();
   if (request.members_index() > group->members_index()) {
@@ -239,14 +242,14 @@ absl::StatusOr<uint64_t> Operations::Recover(const catalog::Catalog& catalog, ui
   KDB_RETURN_IF_ERROR(
       rpc::CheckCluster(hub_.Latest()->catalog().cluster_id(), catalog.cluster_id()));
   KDB_RETURN_IF_ERROR(log_.AwaitRaise(deadline));
-  if (LevelOf(hub_.Latest()->catalog()) < kRecoveryLevel) {
+  metalog::Command command;
+  *command.mutable_recover()->mutable_catalog() = catalog;
+  command.mutable_recover()->set_index_base(index_base);
+  if (LevelOf(hub_.Latest()->catalog()) < LevelOf(command)) {
     return absl::UnavailableError(
         "not every meta server has told the leader that it supports recovery: check that all of "
         "them are up, reach each other, and run this release");
   }
-  metalog::Command command;
-  *command.mutable_recover()->mutable_catalog() = catalog;
-  command.mutable_recover()->set_index_base(index_base);
   absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
   reconciler_.Kick();
   return version;

@@ -12,6 +12,7 @@
 #include "pkg/meta/reconciler.h"
 #include "pkg/rpc/admin_calls.h"
 #include "proto/meta.pb.h"
+#include "proto/rescue.pb.h"
 
 namespace kdb::meta {
 
@@ -55,6 +56,11 @@ class Operations {
                          metapb::UsersReply* reply);
   absl::Status ChangeUsers(const metapb::ChangeUsersRequest& request, SteadyTime deadline,
                            metapb::UsersReply* reply);
+  // These two are in rescue/operations_rescue.cc.
+  absl::Status SurveyRescue(const rescuepb::SurveyRequest& request, SteadyTime deadline,
+                            rescuepb::SurveyReply* reply);
+  absl::Status StepRescue(const rescuepb::StepRequest& request, SteadyTime deadline,
+                          rescuepb::StepReply* reply);
   // The catalog's version.
   absl::StatusOr<uint64_t> Report(const metapb::ReportRequest& request, SteadyTime deadline);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request);

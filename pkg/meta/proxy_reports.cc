@@ -111,6 +111,8 @@ absl::Status ProxyReports::Record(const metapb::ReportProxyRequest& report) {
     KDB_RETURN_IF_ERROR(CheckName("command", count.command()));
     AddCount(count, kept.counted.add_counts());
   }
+  if (report.has_catalog_version()) kept.counted.set_catalog_version(report.catalog_version());
+  if (report.host().size() <= kMaxText) kept.counted.set_host(report.host());
   kept.counted.set_runs_rounds(report.runs_rounds());
   kept.counted.set_commands(report.commands());
   kept.counted.set_round_commands(report.round_commands());
@@ -139,6 +141,24 @@ void ProxyReports::ForgetSilentLocked() {
   std::erase_if(reports_, [now](const auto& kept) { return now - kept.second.at > kForgetAfter; });
 }
 
+bool ProxyReports::HasHeardAllLocked(uint64_t term) const {
+  return term == term_ && clock_.Now() - hears_all_since_ >= kHearAllWithin;
+}
+
+void ProxyReports::FillSurvey(uint64_t term, rescuepb::SurveyReply& reply) {
+  MutexLock lock(mu_);
+  ForgetSilentLocked();
+  for (const auto& [name, report] : reports_) {
+    rescuepb::ProxyState& proxy = *reply.add_proxies();
+    proxy.set_proxy(name);
+    proxy.set_host(report.counted.host());
+    if (report.counted.has_catalog_version()) {
+      proxy.set_catalog_version(report.counted.catalog_version());
+    }
+  }
+  reply.set_heard_all_proxies(HasHeardAllLocked(term));
+}
+
 metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& groups) {
   CountSums sums;
   AddScripts(kUndeclared, groups.undeclared_scripts, /*needs_one_group=*/false, sums);
@@ -163,7 +183,7 @@ metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& 
   ListMostFrequent(patterns, reply);
   JudgeShare(reply);
   reply.set_proxies(static_cast<uint32_t>(reports_.size()));
-  reply.set_complete(term == term_ && clock_.Now() - hears_all_since_ >= kHearAllWithin);
+  reply.set_complete(HasHeardAllLocked(term));
   // A group that stays silent may be of any release.
   reply.set_runs_rounds(!some_older && (!groups.some_silent || !reply.complete()));
   return reply;

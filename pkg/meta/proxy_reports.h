@@ -11,6 +11,7 @@
 #include "pkg/base/clock.h"
 #include "pkg/base/mutex.h"
 #include "proto/meta.pb.h"
+#include "proto/rescue.pb.h"
 
 namespace kdb::meta {
 
@@ -51,6 +52,8 @@ class ProxyReports {
   absl::Status Record(const metapb::ReportProxyRequest& report);
   // `term` is that of this leader. The groups' counts become rows of their own.
   metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
+  // Adds the proxies and their catalog versions.
+  void FillSurvey(uint64_t term, rescuepb::SurveyReply& reply);
 
  private:
   struct Report {
@@ -59,6 +62,7 @@ class ProxyReports {
   };
 
   void ForgetSilentLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasHeardAllLocked(uint64_t term) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const Clock& clock_;
 

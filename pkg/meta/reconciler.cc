@@ -144,6 +144,7 @@ absl::Status Reconciler::PlanSpread(const metalog::State& state) {
 
 absl::Status Reconciler::RetireDrained(const metalog::State& state) {
   reports_.groups.Follow(state);
+  if (state.catalog().has_rescue()) return absl::OkStatus();  // it may need their records
   for (const catalog::Group& group : state.catalog().groups()) {
     if (group.state() != catalog::Group::LEAVING || !reports_.groups.IsDrained(group.gid())) {
       continue;
@@ -170,7 +171,9 @@ void Reconciler::ShowMoves(const metalog::State* state) {
 }
 
 absl::Status Reconciler::ReconcileGroup(const metalog::State& state, const catalog::Group& group) {
-  if (group.state() == catalog::Group::REGISTERED) return absl::OkStatus();
+  if (group.state() == catalog::Group::REGISTERED || group.state() == catalog::Group::ABANDONED) {
+    return absl::OkStatus();
+  }
   // A recovery loses the certificate of a group whose members have changed.
   const catalog::BirthCertificate* birth = FindBirth(state, group.gid());
   if (birth == nullptr) birth = &catalog::BirthCertificate::default_instance();
@@ -206,7 +209,7 @@ void Reconciler::FindSilent(const metalog::State& state) {
   add(meta_birth_, state.catalog().meta());
   for (const catalog::Group& group : state.catalog().groups()) {
     const catalog::BirthCertificate* birth = FindBirth(state, group.gid());
-    if (birth != nullptr) add(*birth, group);
+    if (birth != nullptr && group.state() != catalog::Group::ABANDONED) add(*birth, group);
   }
   silent_.clear();
   if (addresses.empty()) return;

@@ -7,6 +7,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/meta/catalog_checks.h"
+#include "pkg/meta/rescue/rescue_rules.h"
 #include "pkg/shard/slot_table.h"
 
 namespace kdb::meta {
@@ -16,7 +17,7 @@ namespace {
 constexpr uint64_t kMaxIndexBase = uint64_t{1} << 52;
 
 uint64_t HighestIndexIn(const catalog::Catalog& catalog) {
-  uint64_t highest = 0;
+  uint64_t highest = std::max(catalog.rescue().move(), catalog.rescue().abandoned_at());
   for (const auto& range : catalog.slots()) highest = std::max(highest, range.epoch());
   for (const auto& move : catalog.moves()) highest = std::max(highest, move.index());
   for (const auto& user : catalog.users()) highest = std::max(highest, user.version());
@@ -37,6 +38,16 @@ absl::Status CheckRecoveredMove(const catalog::Move& move, const shard::SlotTabl
                   move.index(), move.from(), move.to()));
 }
 
+absl::Status CheckRecoveredRescue(const catalog::Catalog& catalog) {
+  const catalog::Rescue& rescue = catalog.rescue();
+  if (!rescue.left().empty()) KDB_RETURN_IF_ERROR(CheckSlots(rescue.left()));
+  for (const catalog::RescuedSlots& part : rescue.parts()) {
+    KDB_RETURN_IF_ERROR(CheckSlots(part.slots()));
+  }
+  if (std::ranges::is_sorted(catalog.abandoned())) return absl::OkStatus();
+  return absl::InvalidArgumentError("the catalog's abandoned groups are not in order");
+}
+
 absl::Status CheckRecovered(const metalog::Recover& command, const catalog::Catalog& own) {
   const catalog::Catalog& catalog = command.catalog();
   if (catalog.cluster_id() != own.cluster_id() ||
@@ -51,7 +62,7 @@ absl::Status CheckRecovered(const metalog::Recover& command, const catalog::Cata
   for (const catalog::Move& move : catalog.moves()) {
     KDB_RETURN_IF_ERROR(CheckRecoveredMove(move, *table));
   }
-  return absl::OkStatus();
+  return CheckRecoveredRescue(catalog);
 }
 
 // A group that still has its founders has this certificate. That of any other is not known.
@@ -91,6 +102,7 @@ absl::StatusOr<bool> ApplyRecover(const metalog::Recover& command, metalog::Stat
   *state->mutable_catalog() = std::move(catalog);
   state->set_index_base(command.index_base());
   RebuildBirths(state);
+  AbandonMarkedGroups(command.index_base(), state);
   return true;
 }
 

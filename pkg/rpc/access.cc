@@ -65,6 +65,11 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ChangeMembers", kAdmins, kAudited},
 
     {"/kdb.recoverypb.Recovery/Recover", kAdmins, kAudited},
+
+    {"/kdb.rescuepb.Copies/Inspect", kAdmins},
+    {"/kdb.rescuepb.Copies/Fence", kAdmin, kAudited},
+    {"/kdb.rescuepb.Rescue/Survey", kAdmins},
+    {"/kdb.rescuepb.Rescue/Step", kAdmin, kAudited},
 };
 
 constexpr Rule kRaftStream{"the Raft stream", kPeers};

@@ -17,6 +17,7 @@
 #include "proto/backup.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/recovery.grpc.pb.h"
+#include "proto/rescue.grpc.pb.h"
 #include "proto/shard.grpc.pb.h"
 
 namespace kdb::rpc {
@@ -32,7 +33,8 @@ std::vector<std::string> AllMethods() {
   for (const auto* file :
        {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file(),
         backuppb::MarkRequest::descriptor()->file(),
-        recoverypb::RecoverRequest::descriptor()->file()}) {
+        recoverypb::RecoverRequest::descriptor()->file(),
+        rescuepb::StepRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
       const auto& service = *file->service(s);
       for (int m = 0; m < service.method_count(); ++m) {
@@ -59,7 +61,8 @@ class AccessTest : public ::testing::Test {
     }
     server_ = Server::Start({.address = "127.0.0.1:0", .tls = tls},
                             {loop_, clock_, metrics_, obs::StreamLogger(log_)},
-                            {&admin_, &meta_, &source_, &recovery_}, std::move(streams))
+                            {&admin_, &meta_, &source_, &recovery_, &copies_, &rescue_},
+                            std::move(streams))
                   .value();
   }
   std::shared_ptr<grpc::Channel> Channel(const tls::Policy& tls) {
@@ -106,6 +109,8 @@ class AccessTest : public ::testing::Test {
   }
   static std::set<std::string> AdminCallsAnd(std::set<std::string> more) {
     for (const std::string& path : AllMethods()) {
+      // A rescue also reads data, so a meta server's files must not be enough to begin one.
+      if (path.ends_with("/Fence") || path.ends_with("/Step")) continue;
       if (!path.starts_with("/kdb.backuppb.")) more.insert(path.substr(path.rfind('.') + 1));
     }
     more.insert("Source/Mark");
@@ -127,6 +132,8 @@ class AccessTest : public ::testing::Test {
   metapb::Meta::Service meta_;
   backuppb::Source::Service source_;
   recoverypb::Recovery::Service recovery_;
+  rescuepb::Copies::Service copies_;
+  rescuepb::Rescue::Service rescue_;
   std::unique_ptr<Server> server_;
 };
 
@@ -143,7 +150,8 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
   EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
             ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/Join", "Meta/Leave", "Meta/Move",
                       "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
-  EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)), AdminCallsAnd(BackupCallsAnd({"C"})));
+  EXPECT_EQ(Usable(ca_.Require(Role::kAdmin)),
+            AdminCallsAnd(BackupCallsAnd({"C", "Copies/Fence", "Rescue/Step"})));
   EXPECT_EQ(Usable(ca_.Require(Role::kBackup)), ReadsAnd(BackupCallsAnd({})));
   EXPECT_EQ(Usable(ca_.Require(Role::kMeta)), AdminCallsAnd({}));
 }

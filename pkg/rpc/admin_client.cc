@@ -1,10 +1,9 @@
 #include "pkg/rpc/admin_client.h"
 
-#include <deque>
 #include <utility>
 
-#include "pkg/base/revocable.h"
 #include "pkg/base/status.h"
+#include "pkg/rpc/call_all.h"
 #include "pkg/rpc/channel.h"
 
 namespace kdb::rpc {
@@ -12,33 +11,7 @@ template <typename Reply, typename Request, typename Start>
 AdminClient::Replies<Reply> AdminClient::CallAll(const std::vector<std::string>& addresses,
                                                  const Request& request, Timeout timeout,
                                                  Start start) {
-  struct Call {
-    Call(CallGroup& group, Timeout timeout) : context(group, timeout) {}
-    std::shared_ptr<const Connections<shardpb::Admin>::Connection> server;
-    CallContext context;
-    Reply reply;
-    grpc::Status status;
-  };
-  std::deque<Call> calls;
-  Revocable<std::deque<Call>> unanswered(&calls);  // used by the callbacks
-  for (const std::string& address : addresses) {
-    Call& call = calls.emplace_back(calls_, timeout);
-    call.server = connections_.To(address);
-    start(
-        *call.server->stub->async(), &call.context, &request, &call.reply,
-        [&call, use = unanswered.Use()](grpc::Status status) { call.status = std::move(status); });
-  }
-  unanswered.Revoke();
-  Replies<Reply> replies;
-  for (size_t i = 0; i < addresses.size(); ++i) {
-    absl::Status status = FromServer(addresses[i], calls[i].status);
-    if (status.ok()) {
-      replies.emplace_back(std::move(calls[i].reply));
-    } else {
-      replies.emplace_back(std::move(status));
-    }
-  }
-  return replies;
+  return CallEach<Reply>(connections_, calls_, addresses, request, timeout, start);
 }
 
 AdminClient::Replies<shardpb::IdentifyReply> AdminClient::Identify(

@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/audit.h"
 #include "pkg/rpc/channel.h"
+#include "proto/rescue.grpc.pb.h"
 
 namespace kdb::rpc {
 namespace {
@@ -199,6 +201,17 @@ absl::Status MetaClient::ReportProxy(const metapb::ReportProxyRequest& request, 
   return Run(&Stub::ReportProxy, request, timeout).status();
 }
 
+absl::StatusOr<rescuepb::SurveyReply> MetaClient::SurveyRescue(Timeout timeout) {
+  return Run(&rescuepb::Rescue::Stub::Survey, rescuepb::SurveyRequest(), timeout);
+}
+
+absl::StatusOr<rescuepb::StepReply> MetaClient::StepRescue(const catalog::RescueStep& step,
+                                                           Timeout timeout) {
+  rescuepb::StepRequest request;
+  *request.mutable_step() = step;
+  return Run(&rescuepb::Rescue::Stub::Step, request, timeout);
+}
+
 void MetaClient::Learn(const std::vector<std::string>& servers, const std::string& cluster_id) {
   MutexLock lock(mu_);
   servers_ = WithLearned(options_.seeds, servers);
@@ -212,9 +225,9 @@ void MetaClient::Cancel() {
   cancel_cv_.NotifyAll();
 }
 
-template <typename Request, typename Reply>
-absl::StatusOr<Reply> MetaClient::Run(grpc::Status (Stub::*method)(grpc::ClientContext*,
-                                                                   const Request&, Reply*),
+template <typename Request, typename Reply, typename AnyStub>
+absl::StatusOr<Reply> MetaClient::Run(grpc::Status (AnyStub::*method)(grpc::ClientContext*,
+                                                                      const Request&, Reply*),
                                       Request request, Timeout timeout) {
   std::string cluster_id;
   // Bootstrap's has none: it makes the cluster.
@@ -257,10 +270,10 @@ absl::StatusOr<Reply> MetaClient::Run(grpc::Status (Stub::*method)(grpc::ClientC
   }
 }
 
-template <typename Request, typename Reply>
+template <typename Request, typename Reply, typename AnyStub>
 absl::Status MetaClient::Try(const Server& server,
-                             grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
-                                                          Reply*),
+                             grpc::Status (AnyStub::*method)(grpc::ClientContext*, const Request&,
+                                                             Reply*),
                              const Request& request, Clock::time_point deadline, Reply* reply,
                              std::string* hint) {
   const auto left = [&](Clock::duration limit) {
@@ -271,7 +284,13 @@ absl::Status MetaClient::Try(const Server& server,
   }
   CallContext context(calls_, left(options_.attempt));
   if (options_.from_proxy) context.AddMetadata(kFromProxyMetadata, "1");
-  grpc::Status status = (server.stub.get()->*method)(&context, request, reply);
+  grpc::Status status;
+  if constexpr (std::is_same_v<AnyStub, Stub>) {
+    status = (server.stub.get()->*method)(&context, request, reply);
+  } else {
+    AnyStub stub(server.channel);
+    status = (stub.*method)(&context, request, reply);
+  }
   if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) *hint = LeaderHint(context);
   return FromGrpc(status);
 }

@@ -17,6 +17,7 @@
 #include "pkg/rpc/call_group.h"
 #include "pkg/rpc/connections.h"
 #include "proto/meta.grpc.pb.h"
+#include "proto/rescue.pb.h"
 
 namespace kdb::rpc {
 
@@ -80,6 +81,9 @@ class MetaClient {
   absl::StatusOr<metapb::QueryReply> Query(Timeout timeout);
   absl::StatusOr<metapb::ReportReply> Report(const metapb::ReportRequest& request, Timeout timeout);
   absl::Status ReportProxy(const metapb::ReportProxyRequest& request, Timeout timeout);
+  // These two are described in proto/rescue.proto.
+  absl::StatusOr<rescuepb::SurveyReply> SurveyRescue(Timeout timeout);
+  absl::StatusOr<rescuepb::StepReply> StepRescue(const catalog::RescueStep& step, Timeout timeout);
 
   // Beside the seeds, these servers are tried from now on. Calls are for this cluster, unless one
   // was named before.
@@ -92,15 +96,15 @@ class MetaClient {
   using Stub = metapb::Meta::Stub;
   using Server = Connections<metapb::Meta>::Connection;
 
-  // A request that names no cluster is for cluster_id_.
-  template <typename Request, typename Reply>
-  absl::StatusOr<Reply> Run(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
-                                                         Reply*),
+  // A request that names no cluster is for cluster_id_. `AnyStub` is of a service of meta servers.
+  template <typename Request, typename Reply, typename AnyStub>
+  absl::StatusOr<Reply> Run(grpc::Status (AnyStub::*method)(grpc::ClientContext*, const Request&,
+                                                            Reply*),
                             Request request, Timeout timeout);
-  // One try at one server; `hint`: the leader's address as that server knows it.
-  template <typename Request, typename Reply>
+  // Makes one try at one server. `hint` gets the leader's address as that server knows it.
+  template <typename Request, typename Reply, typename AnyStub>
   absl::Status Try(const Server& server,
-                   grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&, Reply*),
+                   grpc::Status (AnyStub::*method)(grpc::ClientContext*, const Request&, Reply*),
                    const Request& request, Clock::time_point deadline, Reply* reply,
                    std::string* hint);
   // Whether who refused a call for this cluster is none of its meta servers.

@@ -147,6 +147,7 @@ absl::StatusOr<bool> ApplyPlanMoves(const metalog::PlanMoves& command, uint64_t 
   catalog::Catalog* catalog = state->mutable_catalog();
   const bool due = command.due_at() != 0;
   if (due && !catalog->plan_due()) return false;  // it was cancelled, or is logged already
+  KDB_RETURN_IF_ERROR(CheckNoRescue(*catalog));
   if (due && (command.due_at() != catalog->version() || !state->assignments().empty())) {
     return absl::UnavailableError("the catalog has changed since the plan was made");
   }
@@ -208,6 +209,7 @@ bool ApplySlotsMoved(const metalog::SlotsMoved& command, catalog::Catalog* catal
 
 absl::StatusOr<bool> ApplySetGroups(const metalog::SetGroups& command, metalog::State* state) {
   catalog::Catalog* catalog = state->mutable_catalog();
+  KDB_RETURN_IF_ERROR(CheckNoRescue(*catalog));
   KDB_ASSIGN_OR_RETURN(const std::set<uint64_t> listed, ListedGroups(command, *catalog));
   const bool same =
       std::equal(listed.begin(), listed.end(), catalog->wanted().begin(), catalog->wanted().end());
@@ -226,6 +228,7 @@ absl::StatusOr<bool> ApplySetGroups(const metalog::SetGroups& command, metalog::
 
 absl::Status CheckMayLeave(const metalog::State& state, uint64_t gid) {
   const catalog::Catalog& catalog = state.catalog();
+  KDB_RETURN_IF_ERROR(CheckNoRescue(catalog));
   const shard::SlotGroups groups = AssignedGroups(state);
   const auto owned = std::count(groups.begin(), groups.end(), gid);
   int outgoing = 0;

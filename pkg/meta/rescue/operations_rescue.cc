@@ -1,0 +1,64 @@
+// The calls of a rescue (proto/rescue.proto).
+#include <fmt/format.h>
+
+#include "pkg/base/status.h"
+#include "pkg/meta/apply_levels.h"
+#include "pkg/meta/catalog_rules.h"
+#include "pkg/meta/operations.h"
+#include "pkg/shard/rescues.h"
+
+namespace kdb::meta {
+namespace {
+
+absl::Status CheckRescueLevel(const catalog::Catalog& catalog) {
+  if (LevelOf(catalog) >= kRescueLevel) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "a rescue needs release 0.7.0 on every meta server: upgrade them, and replace or remove one "
+      "that is gone for good (kdbctl member); nothing was changed");
+}
+
+// The caller may be cut off from a group that works.
+absl::Status CheckSilent(const catalog::RescueStep::Abandon& step, const catalog::Catalog& catalog,
+                         const std::vector<rescuepb::HeardGroup>& heard) {
+  for (const catalog::LostGroup& lost : step.groups()) {
+    const auto report = std::ranges::find(heard, lost.gid(), &rescuepb::HeardGroup::gid);
+    if (report == heard.end() || shard::IsAbandoned(catalog, lost.gid())) continue;
+    if (report->age_ms() >= shard::kSilentBeforeAbandonMs) continue;
+    return absl::FailedPreconditionError(
+        fmt::format("group {} has a leader: it reported to meta {} ms ago; nothing was changed",
+                    lost.gid(), report->age_ms()));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status Operations::SurveyRescue(const rescuepb::SurveyRequest& request, SteadyTime deadline,
+                                      rescuepb::SurveyReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  KDB_RETURN_IF_ERROR(CheckRescueLevel(state->catalog()));
+  *reply->mutable_catalog() = state->catalog();
+  reports_.proxies.FillSurvey(log_.leadership().term, *reply);
+  for (const rescuepb::HeardGroup& heard : reports_.groups.Heard()) *reply->add_groups() = heard;
+  return absl::OkStatus();
+}
+
+absl::Status Operations::StepRescue(const rescuepb::StepRequest& request, SteadyTime deadline,
+                                    rescuepb::StepReply* reply) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  KDB_RETURN_IF_ERROR(CheckRescueLevel(state->catalog()));
+  KDB_RETURN_IF_ERROR(
+      CheckSilent(request.step().abandon(), state->catalog(), reports_.groups.Heard()));
+  metalog::Command command;
+  *command.mutable_rescue() = request.step();
+  // A newer caller's fields must not reach the log at this level.
+  command.DiscardUnknownFields();
+  const absl::StatusOr<uint64_t> version = log_.Propose(command, deadline);
+  if (!absl::IsAlreadyExists(version.status())) KDB_RETURN_IF_ERROR(version.status());
+  reply->set_version(version.value_or(0));
+  *reply->mutable_catalog() = hub_.Latest()->catalog();
+  reconciler_.Kick();
+  return absl::OkStatus();
+}
+
+}  // namespace kdb::meta

@@ -1,0 +1,56 @@
+// The calls of a rescue, on real meta servers. The tests report in place of groups and proxies.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "pkg/meta/test_cluster_test.h"
+
+namespace kdb::meta {
+namespace {
+
+using ::testing::HasSubstr;
+
+TEST(RescueCallsTest, AnAbandonedGroupsReportsAreRefused) {
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  rpc::MetaClient& meta = cluster.client();
+  const auto kvs = FakeKvs(1);
+  kvs[0]->Lead(true, 1);
+  ASSERT_EQ(meta.Join(1, AddressesOf(kvs), kPatience), absl::OkStatus());
+  catalog::RescueStep step;
+  step.mutable_abandon()->add_groups()->set_gid(1);
+  const rescuepb::StepReply reply = meta.StepRescue(step, kPatience).value();
+  EXPECT_EQ(reply.catalog().rescue().abandoned_at(), reply.version());
+
+  metapb::ReportRequest report;
+  report.set_cluster_id(reply.catalog().cluster_id());
+  report.set_gid(1);
+  EXPECT_THAT(std::string(meta.Report(report, kPatience).status().message()),
+              HasSubstr("abandoned"));
+  step.mutable_finish();
+  EXPECT_EQ(meta.StepRescue(step, kPatience)->version(), 0) << "it names no rescue";
+}
+
+TEST(RescueCallsTest, ASurveyTellsOlderProxiesFromNewOnes) {
+  TestCluster cluster(1);
+  cluster.Bootstrap();
+  metapb::ReportProxyRequest report;
+  report.set_proxy("a");
+  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience), absl::OkStatus());
+  report.set_proxy("b");
+  report.set_catalog_version(0);
+  ASSERT_EQ(cluster.client().ReportProxy(report, kPatience), absl::OkStatus());
+  const rescuepb::SurveyReply reply = cluster.client().SurveyRescue(kPatience).value();
+  ASSERT_EQ(reply.proxies_size(), 2);
+  EXPECT_FALSE(reply.proxies(0).has_catalog_version());
+  EXPECT_TRUE(reply.proxies(1).has_catalog_version());
+}
+
+TEST(RescueCallsTest, AnOlderMetaServerRefuses) {
+  TestCluster cluster(1, kUsersLevel);
+  cluster.Bootstrap();
+  EXPECT_THAT(std::string(cluster.client().SurveyRescue(kPatience).status().message()),
+              HasSubstr("0.7.0 on every meta server"));
+}
+
+}  // namespace
+}  // namespace kdb::meta

@@ -1,0 +1,23 @@
+// The steps of a rescue (FORMAT.md). Like all rules, these are pure functions of the state and the
+// command.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "proto/meta_log.pb.h"
+
+namespace kdb::meta {
+
+// The catalog keeps this many reports.
+inline constexpr int kMaxRescueReports = 8;
+
+// Returns whether the catalog changed. A refusal leaves the state as it was. ALREADY_EXISTS:
+// another run has changed or ended the rescue.
+absl::StatusOr<bool> ApplyRescueStep(const catalog::RescueStep& step, uint64_t index,
+                                     metalog::State* state);
+
+// Makes the groups that a recovered catalog marks as ABANDONED part of its rescue.
+void AbandonMarkedGroups(uint64_t index, metalog::State* state);
+
+}  // namespace kdb::meta

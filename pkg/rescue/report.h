@@ -1,0 +1,25 @@
+// Puts a rescue's plan and its report into words, for kdb-backup, kdbctl and the operator.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "proto/catalog.pb.h"
+
+namespace kdb::rescue {
+
+// Such as "member 3 at 10.0.0.3:7001, term 4, entry 1200".
+std::string Describe(const catalog::Copy& copy);
+
+// Such as "2026-01-02T03:04:05.678Z", or "an unknown time" for 0.
+std::string FormatTime(int64_t time_ms);
+
+// Returns the earliest time of its parts and its copies: writes that were acknowledged later may
+// be lost. 0: a part has no known time.
+int64_t WholeUntil(const catalog::Rescue& rescue);
+
+// Several lines, each with a line break: the groups and their copies, where each slot comes from,
+// and what may be lost.
+std::string FormatRescue(const catalog::Rescue& rescue);
+
+}  // namespace kdb::rescue
