@@ -1,4 +1,4 @@
-add_library(kdb_backup_verbs STATIC import.cc inspecting.cc invocation.cc removed_on_signal.cc restoring.cc scratch.cc taking.cc)
+add_library(kdb_backup_verbs STATIC compare.cc import.cc inspecting.cc invocation.cc removed_on_signal.cc rescuing.cc restoring.cc scratch.cc taking.cc)
 kdb_use_precompiled(kdb_backup_verbs network)
 target_link_libraries(kdb_backup_verbs PUBLIC kdb_backup kdb_process kdb_rocks nlohmann_json::nlohmann_json)
 add_executable(kdb-backup main.cc)

@@ -68,13 +68,17 @@ absl::StatusOr<std::unique_ptr<backup::RpcServers>> Invocation::Connect() {
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> meta, ParseServers("--meta", flags_.meta));
   KDB_ASSIGN_OR_RETURN(const tls::Policy tls, Tls());
   KDB_ASSIGN_OR_RETURN(auto servers, backup::RpcServers::Connect(meta, tls, logger_));
-  const std::string id = servers->Catalog().cluster_id();
+  KDB_RETURN_IF_ERROR(CheckCluster(servers->Catalog().cluster_id()));
+  return servers;
+}
+
+absl::Status Invocation::CheckCluster(const std::string& id) {
   if (!flags_.cluster.empty() && absl::AsciiStrToLower(std::string(Trim(flags_.cluster))) != id) {
     return absl::FailedPreconditionError(
         fmt::format("the servers belong to cluster {}, not to that of --cluster", id));
   }
   Note("cluster", id);
-  return servers;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<backup::Choice> Invocation::Choice() const {

@@ -52,6 +52,12 @@ struct BackupFlags {
   std::string server;  // that an export is for
   bool deep = false;
   bool dry_run = false;
+
+  std::vector<std::string> lost;
+  bool accept_data_loss = false;
+  bool accept_empty = false;
+  bool choose_again = false;
+  bool json = false;
 };
 
 // Not thread-safe.
@@ -71,6 +77,8 @@ class Invocation {
   // The policy follows the files of --tls-dir.
   absl::StatusOr<tls::Policy> Tls();
   absl::StatusOr<std::unique_ptr<backup::RpcServers>> Connect();
+  // FAILED_PRECONDITION: --cluster names another one than the servers'.
+  absl::Status CheckCluster(const std::string& id);
   absl::StatusOr<backup::Choice> Choice() const;
 
   // These fill the file of --report.

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <string>
 
+#include "cmd/kdb-backup/compare.h"
 #include "cmd/kdb-backup/import.h"
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/verbs.h"
@@ -58,12 +59,55 @@ CLI::App* AddImport(CLI::App& app, ImportFlags& flags) {
   return verb;
 }
 
+// `flag` is --from or --to, and `variable` the start of the names in the environment.
+void AddLogin(CLI::App& verb, const std::string& flag, const std::string& variable,
+              CompareFlags::Login& login) {
+  verb.add_option(flag + "-user", login.user, "The user to log in as")->envname(variable + "USER");
+  verb.add_option(flag + "-password", login.password, "Its password")
+      ->envname(variable + "PASSWORD");
+  verb.add_flag(flag + "-tls", login.tls, "Use TLS; the next three flags imply it");
+  verb.add_option(flag + "-cacert", login.tls_files.authorities,
+                  "File with the CAs of the server's certificate (default: the system's)")
+      ->envname(variable + "CACERT");
+  verb.add_option(flag + "-cert", login.tls_files.certificate, "File with a client certificate");
+  verb.add_option(flag + "-key", login.tls_files.key, "File with its key");
+}
+
+CLI::App* AddCompare(CLI::App& app, CompareFlags& flags) {
+  constexpr double kMaxSeconds = 86400;
+  CLI::App* verb = app.add_subcommand(
+      "compare",
+      "Report how the data of two running servers differs. Exit code: 0 equal, 1 different, 2 "
+      "error, 3 some data kept changing or could not be read");
+  verb->add_option("--from", flags.sources,
+                   "host:port of each source, comma-separated, or of one node of a Redis Cluster")
+      ->delimiter(',')
+      ->required();
+  AddLogin(*verb, "--from", "KDB_FROM_", flags.source_login);
+  verb->add_option("--to", flags.target, "host:port of the target")->required();
+  AddLogin(*verb, "--to", "KDB_", flags.target_login);
+  verb->add_option("--sample", flags.sample,
+                   "Only this many keys of each database and server, and the counts of keys")
+      ->check(CLI::Range(int64_t{1}, INT64_MAX));
+  verb->add_option("--tolerance", flags.tolerance_seconds, "Seconds by which expiry may differ")
+      ->check(CLI::Range(0.0, kMaxSeconds))
+      ->capture_default_str();
+  verb->add_option("--wait", flags.wait_seconds, "Seconds to keep looking at keys that differ")
+      ->check(CLI::Range(0.0, kMaxSeconds))
+      ->capture_default_str();
+  verb->add_option("--show", flags.shown, "How many findings of each kind to print")
+      ->check(CLI::NonNegativeNumber)
+      ->capture_default_str();
+  return verb;
+}
+
 class Verbs {
  public:
   explicit Verbs(CLI::App& app) : app_(app) {
     AddTaking();
     AddInspecting();
     AddRestoring();
+    AddRescue();
   }
 
   absl::Status Run() {
@@ -131,11 +175,15 @@ class Verbs {
                  "Accept an older state of groups that did not answer at that time, and marks "
                  "from a wrong clock. An older state may have half of a transaction across groups")
         ->envname("KDB_ALLOW_STALE");
+    AddReplay(app, "the largest group");
+  }
+
+  void AddReplay(CLI::App& app, const std::string& needed) {
     app.add_flag("--allow-mismatch", flags_.allow_mismatch,
                  "Accept a replay that ends in another state than the servers had")
         ->envname("KDB_ALLOW_MISMATCH");
     flags_.scratch = "/var/tmp";
-    app.add_option("--scratch", flags_.scratch, "Directory with room for the largest group")
+    app.add_option("--scratch", flags_.scratch, "Directory with room for " + needed)
         ->envname("TMPDIR")
         ->capture_default_str();
     app.add_option("--keep-free", flags_.keep_free, "Percent of that disk that must stay free")
@@ -217,6 +265,27 @@ class Verbs {
     AddPoint(rdb);
   }
 
+  void AddRescue() {
+    CLI::App& rescue = Add(
+        "rescue", "Fill the slots of groups that lost their majority into new groups", RescueVerb);
+    rescue.get_option("--store")->required(false);
+    AddServers(rescue, "admin");
+    rescue.add_option("GROUPS", flags_.lost, "Ids of the lost groups, such as 2 or 1,2")
+        ->required();
+    rescue
+        .add_option("--to", flags_.groups,
+                    "A new group and its empty servers, such as 5=a:8088,b:8088,c:8088; once for "
+                    "all lost groups, or once for each")
+        ->allow_extra_args(false);
+    rescue.add_flag("--accept-data-loss", flags_.accept_data_loss,
+                    "Carry the plan out. Without it, the plan is only printed");
+    rescue.add_flag("--empty", flags_.accept_empty, "Let slots that no copy has become empty");
+    rescue.add_flag("--choose-again", flags_.choose_again,
+                    "Give up the copy that an earlier run chose, and take the best that is left");
+    rescue.add_flag("--json", flags_.json, "Print the plan or the report as JSON");
+    AddReplay(rescue, "all lost groups");
+  }
+
   CLI::App& app_;
   BackupFlags flags_;
   Verb chosen_ = nullptr;
@@ -235,8 +304,11 @@ int main(int argc, char** argv) {
   kdb::Verbs verbs(app);
   kdb::ImportFlags import_flags;
   const CLI::App* import_verb = kdb::AddImport(app, import_flags);
+  kdb::CompareFlags compare_flags;
+  const CLI::App* compare_verb = kdb::AddCompare(app, compare_flags);
   CLI11_PARSE(app, argc, argv);
 
+  if (compare_verb->parsed()) return kdb::Compare(compare_flags);
   absl::Status status = import_verb->parsed() ? kdb::Import(import_flags) : verbs.Run();
   if (std::ferror(stdout) != 0) {
     status.Update(absl::UnknownError("the work is done, but standard output could not be written"));

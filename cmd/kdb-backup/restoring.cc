@@ -104,6 +104,12 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
                             : ", so the file needs Redis 7.4 or later. For an older one or for "
                               "Valkey, pass --drop-field-expiry");
   }
+  if (rdb.held_keys() > 0) {
+    run.logger()->warn(
+        "expiry was held at that moment: {} keys in the file are due, or have fields that are. A "
+        "server that loads the file drops what is due; kdb-backup restore keeps it",
+        rdb.held_keys());
+  }
   return rdb.keys();
 }
 

@@ -19,4 +19,7 @@ absl::Status VerifyVerb(Invocation& run);
 absl::Status RestoreVerb(Invocation& run);
 absl::Status ExportVerb(Invocation& run);
 
+// In rescuing.cc. Its store is optional.
+absl::Status RescueVerb(Invocation& run);
+
 }  // namespace kdb

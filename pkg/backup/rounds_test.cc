@@ -1,7 +1,7 @@
 // Backups and archived times have whole transactions across groups. Group 1 lends, and 2 is the
 // home.
-#include "absl/strings/str_split.h"
-#include "pkg/backup/history_test.h"
+#include "pkg/backup/rounds_test.h"
+
 #include "pkg/backup/restore/fill.h"
 #include "pkg/backup/restore/verify.h"
 #include "pkg/backup/take/hold_limit.h"
@@ -12,109 +12,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using ::testing::HasSubstr;
-
-class RoundsTest : public HistoryTest {
- protected:
-  struct Attempt {
-    wire::LoanId id;
-    std::string parcel = {};
-    std::string outcome = {};
-  };
-
-  std::string SendLoanOp(uint64_t gid, const wire::CommandArgs& command) {
-    wire::Op op;
-    op.commands.push_back(command);
-    wire::BatchBuilder batch;
-    batch.AddOp(op);
-    const uint64_t seq = ++cluster_.group(gid).seq;
-    const std::string reply = cluster_.Log(gid, kv::EntryKind::kBatch,
-                                           batch.Finish({cluster_.group(gid).session, seq, seq,
-                                                         /*may_step=*/true, /*may_borrow=*/true}));
-    return std::string(wire::DecodeBatchReply(reply).value().results.at(0).reply);
-  }
-  // Returns the answer's body.
-  std::string Tell(uint64_t gid, const wire::LoanOp& op) {
-    const std::string reply = SendLoanOp(gid, {wire::kLoanCommand, wire::EncodeLoanMessage(op)});
-    const auto answer = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value();
-    EXPECT_EQ(answer.code, wire::LoanCode::kDone);
-    return std::string(answer.body);
-  }
-
-  Attempt Lend(bool with_key = true) {
-    Attempt attempt{{.home = 2, .deadline_ms = Now() + 30'000, .high = ++attempts_, .low = 1}};
-    LendTo(attempt, with_key);
-    return attempt;
-  }
-  void LendTo(Attempt& attempt, bool with_key) {
-    wire::LoanOp op{.kind = wire::LoanKind::kLend, .id = attempt.id, .slots = {lent_slot_}};
-    if (with_key) op.wants.push_back({.slot = lent_slot_, .key = lent_});
-    attempt.parcel = Tell(1, op);
-  }
-  // Runs a transaction that sends `line` to both keys; "$" stands for the key.
-  wire::LoanCode Run(Attempt& attempt, std::string_view line = "APPEND $ +") {
-    const std::vector<std::string> words = absl::StrSplit(std::string(line), ' ');
-    wire::Op op;
-    op.kind = wire::OpKind::kMulti;
-    op.slots = {lent_slot_, shard::SlotOf(home_)};
-    for (const std::string* key : {&lent_, &home_}) {
-      wire::CommandArgs& args = op.commands.emplace_back();
-      for (const std::string& word : words) args.emplace_back(word == "$" ? *key : word);
-    }
-    wire::BatchBuilder batch;
-    batch.AddOp(op);
-    const wire::Run run{.id = attempt.id,
-                        .patience_ms = 30'000,
-                        .slots = {shard::SlotOf(home_)},
-                        .parcels = {attempt.parcel}};
-    const std::string reply =
-        SendLoanOp(2, {wire::kRunCommand, wire::EncodeLoanMessage(run), batch.Finish({})});
-    const auto answer = wire::DecodeLoanMessage<wire::RunAnswer>(reply).value();
-    if (!answer.outcomes.empty()) attempt.outcome = answer.outcomes[0].outcome;
-    return answer.code;
-  }
-  Attempt Commit(std::string_view line = "APPEND $ +") {
-    Attempt attempt = Lend();
-    EXPECT_EQ(Run(attempt, line), wire::LoanCode::kDone);
-    return attempt;
-  }
-  void Return(const Attempt& attempt, uint64_t gid = 1) {
-    Tell(gid, {.kind = wire::LoanKind::kReturn, .id = attempt.id, .outcome = attempt.outcome});
-  }
-  void Forget(const Attempt& attempt) {
-    Tell(2, {.kind = wire::LoanKind::kForget, .settled = {attempt.id}});
-  }
-  void Finish(const Attempt& attempt) {
-    Return(attempt);
-    Forget(attempt);
-  }
-
-  // Unlike Pass, it writes nothing.
-  absl::Status MarkAfter(int64_t ms) {
-    clock_.Advance(milliseconds(ms));
-    absl::Status status = archiver_->TakeMark();
-    status.Update(archiver_->Upload());
-    return status;
-  }
-  void CountHolds() {
-    cluster_.before = [this](std::string_view method) {
-      holds_ += method == "Hold" ? 1 : 0;
-      return absl::OkStatus();
-    };
-  }
-  // For a new cluster of two groups.
-  static FillPlan SameShape() {
-    FillPlan plan;
-    for (size_t slot = 0; slot < shard::kSlots; ++slot)
-      plan.owners[slot] = 1 + slot * 2 / shard::kSlots;
-    return plan;
-  }
-
-  const std::string lent_ = KeyIn(1);
-  const std::string home_ = KeyIn(2);
-  const shard::Slot lent_slot_ = shard::SlotOf(lent_);
-  uint64_t attempts_ = 0;
-  int holds_ = 0;
-};
 
 TEST_F(RoundsTest, ABackupBetweenARunAndItsReturnHasTheWholeTransaction) {
   const std::string large = "SET $ " + std::string(300'000, 'x') + " EX 100000";

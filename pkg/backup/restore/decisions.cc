@@ -30,8 +30,9 @@ absl::StatusOr<bool> ReturnLoan(uint64_t gid, const wire::LoanId& id, std::strin
                                 kv::GroupState& state, storage::Engine& engine) {
   storage::Overlay overlay(engine);
   const wire::LoanOp op{.kind = wire::LoanKind::kReturn, .id = id, .outcome = outcome};
-  KDB_ASSIGN_OR_RETURN(const std::string reply,
-                       kv::Lender(gid, state, overlay).Execute(wire::EncodeLoanMessage(op)));
+  KDB_ASSIGN_OR_RETURN(
+      const std::string reply,
+      kv::Lender(gid, state, exec::ExpiryHold(), overlay).Execute(wire::EncodeLoanMessage(op)));
   KDB_ASSIGN_OR_RETURN(const auto answer, wire::DecodeLoanMessage<wire::LoanAnswer>(reply));
   if (answer.code != wire::LoanCode::kDone) return false;
   const std::unique_ptr<storage::WriteBatch> batch = engine.NewBatch();
@@ -44,6 +45,12 @@ absl::StatusOr<bool> ReturnLoan(uint64_t gid, const wire::LoanId& id, std::strin
 }
 
 }  // namespace
+
+absl::StatusOr<bool> ApplyOutcome(uint64_t gid, const wire::LoanId& id, std::string_view outcome,
+                                  storage::Engine& engine) {
+  KDB_ASSIGN_OR_RETURN(const auto state, LoadLenderState(engine));
+  return ReturnLoan(gid, id, outcome, *state, engine);
+}
 
 // A file that stays goes with the scratch directory.
 Decisions::~Decisions() {

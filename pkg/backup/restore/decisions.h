@@ -17,6 +17,11 @@
 
 namespace kdb::backup {
 
+// Applies an outcome to a loan in the replayed state of group `gid`. False: it does not fit the
+// loan, and nothing has changed.
+absl::StatusOr<bool> ApplyOutcome(uint64_t gid, const wire::LoanId& id, std::string_view outcome,
+                                  storage::Engine& engine);
+
 // The outcomes wait in a file, so memory holds only one at a time. Not thread-safe.
 class Decisions {
  public:

@@ -11,6 +11,7 @@
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/kv/moves/round_reader.h"
 #include "pkg/kv/slots.h"
 #include "pkg/storage/system_record.h"
@@ -18,19 +19,17 @@
 namespace kdb::backup {
 namespace {
 
-// The number of the move, and so the slots' epoch. It is that of a first assignment, and below the
-// number of every move that meta can plan.
-constexpr uint64_t kRestoreMove = 1;
 constexpr size_t kPortionSlots = 16;
 constexpr size_t kPutBytes = 512 << 10;
+constexpr int64_t kLeastHoldMs = 3'600'000;
 constexpr int kPortionTries = 10;  // each outlasts an election
 
 // Sends the slots of one replayed group.
 class GroupSender {
  public:
-  GroupSender(const storage::Engine& engine, const GroupPoint& group, const Progress& progress,
+  GroupSender(const storage::Engine& engine, uint64_t from, const Progress& progress,
               ImportTarget& target, FillPlan& plan)
-      : engine_(engine), group_(group), progress_(progress), target_(target), plan_(plan) {}
+      : engine_(engine), from_(from), progress_(progress), target_(target), plan_(plan) {}
 
   absl::Status SendAll(const std::map<uint64_t, std::vector<shard::Slot>>& by_owner) {
     KDB_ASSIGN_OR_RETURN(system_, storage::ReadSystemRecord(engine_));
@@ -55,14 +54,14 @@ class GroupSender {
     KDB_RETURN_IF_ERROR(Insist([&] { return SendRecords(gid, portion, with_shared); }));
     wire::Import own = NewOp(wire::ImportKind::kOwn, portion);
     own.attempt = 0;
-    own.rev = system_.rev;
+    own.rev = std::max(system_.rev, plan_.least_rev);
     own.log_time_ms = system_.log_time_ms;
     KDB_RETURN_IF_ERROR(Insist([&] { return target_.Send(gid, own); }));
     for (const shard::Slot slot : portion) {
       plan_.done.set(slot);
       sent_keys_ += slots_.Keys(slot);
     }
-    return absl::OkStatus();
+    return plan_.on_owned ? plan_.on_owned(gid, portion) : absl::OkStatus();
   }
 
   absl::Status Insist(absl::FunctionRef<absl::Status()> send) {
@@ -75,7 +74,7 @@ class GroupSender {
     }
   }
 
-  // Scripts, libraries and the key events setting are the shared records.
+  // Scripts, libraries, the key events setting and the hold on expiry are the shared records.
   absl::Status SendRecords(uint64_t gid, Portion portion, bool with_shared) {
     KDB_RETURN_IF_ERROR(target_.Send(gid, NewOp(wire::ImportKind::kBegin, portion)));
     kv::DirtySlots dirty;
@@ -86,12 +85,13 @@ class GroupSender {
     while (!reader.done()) {
       const absl::StatusOr<std::string> changes = reader.Next(kPutBytes);
       if (!changes.ok())
-        return absl::DataLossError(fmt::format("group {} of the backup: {}", group_.mark.gid(),
+        return absl::DataLossError(fmt::format("the copy of group {}: {}", from_,
                                                std::string(changes.status().message())));
       put.changes = *changes;
       if (!changes->empty()) KDB_RETURN_IF_ERROR(target_.Send(gid, put));
       progress_(activity_, sent_keys_ + reader.keys(), total_keys_);
     }
+    if (with_shared) KDB_RETURN_IF_ERROR(RenewHold(gid, portion));
     // `own` follows only if every op was answered OK, so the seal need not wait for the puts.
     wire::Import seal = NewOp(wire::ImportKind::kSeal, portion);
     for (const shard::Slot slot : portion) {
@@ -100,20 +100,37 @@ class GroupSender {
     return target_.Send(gid, seal);
   }
 
+  // Otherwise the hold may have ended by now, and its keys would be deleted as they arrive.
+  absl::Status RenewHold(uint64_t gid, Portion portion) {
+    KDB_ASSIGN_OR_RETURN(exec::ExpiryHold hold, exec::ReadHold(engine_));
+    if (plan_.now_ms == 0 || !hold.Holds(system_.log_time_ms)) return absl::OkStatus();
+    hold.end_ms = plan_.now_ms + std::max(hold.LeftMs(system_.log_time_ms), kLeastHoldMs);
+    hold.changed_ms = std::max(hold.changed_ms, plan_.now_ms);
+    if (plan_.held_until_ms == 0 || hold.end_ms < plan_.held_until_ms) {
+      plan_.held_until_ms = hold.end_ms;
+    }
+    wire::ChangesBuilder builder;
+    builder.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold)});
+    const std::string changes = builder.Finish();
+    wire::Import put = NewOp(wire::ImportKind::kPut, portion);
+    put.changes = changes;
+    return target_.Send(gid, put);
+  }
+
   wire::Import NewOp(wire::ImportKind kind, Portion portion) const {
     return {.kind = kind,
-            .move = kRestoreMove,
+            .move = plan_.move,
             .attempt = plan_.attempt,
             .level = system_.apply_level,
             .slots = {portion.begin(), portion.end()}};
   }
 
   const storage::Engine& engine_;
-  const GroupPoint& group_;
+  const uint64_t from_;
   const Progress& progress_;
   ImportTarget& target_;
   FillPlan& plan_;
-  const std::string activity_ = fmt::format("sending the keys of group {}", group_.mark.gid());
+  const std::string activity_ = fmt::format("sending the keys of group {}", from_);
   storage::SystemRecord system_;
   kv::Slots slots_;
   uint64_t total_keys_ = 0;
@@ -122,13 +139,19 @@ class GroupSender {
 
 }  // namespace
 
+absl::Status FillFrom(const storage::Engine& state, uint64_t gid,
+                      std::span<const shard::Slot> slots, const Progress& progress,
+                      ImportTarget& target, FillPlan& plan) {
+  std::map<uint64_t, std::vector<shard::Slot>> by_owner;
+  for (const shard::Slot slot : slots) by_owner[plan.owners[slot]].push_back(slot);
+  return GroupSender(state, gid, progress, target, plan).SendAll(by_owner);
+}
+
 absl::Status Fill(Repository& repository, const Point& point, const ReplayOptions& options,
                   ImportTarget& target, FillPlan& plan) {
   auto send = [&](const GroupPoint& group, const ReplayedGroup& state,
                   std::span<const shard::Slot> slots) {
-    std::map<uint64_t, std::vector<shard::Slot>> by_owner;
-    for (const shard::Slot slot : slots) by_owner[plan.owners[slot]].push_back(slot);
-    return GroupSender(state.engine(), group, options.progress, target, plan).SendAll(by_owner);
+    return FillFrom(state.engine(), group.mark.gid(), slots, options.progress, target, plan);
   };
   return ReplayPoint(repository, point, options, send,
                      {.skipped = plan.done, .go_on_after_damage = true});

@@ -1,8 +1,9 @@
-// Sends a restore's ops to running groups, over their command streams.
+// Sends the ops of a restore or a rescue to running groups, over their command streams.
 #pragma once
 
 #include <cstddef>
 #include <memory>
+#include <string>
 
 #include "pkg/backup/restore/import_target.h"
 #include "pkg/base/clock.h"
@@ -11,6 +12,7 @@
 #include "pkg/routing/frame_shard_link.h"
 #include "pkg/routing/import_sender.h"
 #include "pkg/shard/slot_table.h"
+#include "pkg/wire/loan.h"
 
 namespace kdb::backup {
 
@@ -22,8 +24,13 @@ class FrameTarget final : public ImportTarget {
   absl::Status Send(uint64_t gid, const wire::Import& import) override;
   absl::Status Drain() override;
 
+  void SetCatalog(const std::shared_ptr<const shard::SlotTable>& table);
+  // Blocks, and returns the encoded wire::LoanAnswer. Errors are those of rounds::Messenger.
+  absl::StatusOr<std::string> SendLoanOp(uint64_t gid, const wire::LoanOp& op);
+
  private:
   static constexpr size_t kOpsInFlight = 4;
+  struct LoanChannel;
 
   void OnAnswer(const absl::Status& status);
 
@@ -36,6 +43,7 @@ class FrameTarget final : public ImportTarget {
   // Used on the loop, which is declared last so that it stops first.
   std::unique_ptr<routing::FrameShardLinkFactory> links_;
   std::unique_ptr<routing::ImportSender> sender_;
+  std::unique_ptr<LoanChannel> loans_;
   net::Loop loop_;
 };
 

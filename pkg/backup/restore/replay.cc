@@ -25,22 +25,6 @@ namespace {
 // The default of op-memory on a small server.
 constexpr size_t kLeastOpMemory = 48 << 20;
 
-absl::Status CheckRoom(uint64_t bytes, const ReplayOptions& options) {
-  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
-  const uint64_t kept = space.total_bytes / 100 * options.keep_free_percent;
-  if (kept <= space.available_bytes && bytes <= space.available_bytes - kept)
-    return absl::OkStatus();
-  const std::string reserve =
-      kept == 0
-          ? ""
-          : fmt::format(" and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
-                        kept >> 20);
-  return absl::ResourceExhaustedError(
-      fmt::format("it needs {} in {}, which has {} MiB free{}; choose another --scratch",
-                  bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), options.dir,
-                  space.available_bytes >> 20, reserve));
-}
-
 // Checks that each name is a plain file name, and that the files fit.
 absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
                                     const ReplayOptions& options) {
@@ -57,7 +41,7 @@ absl::StatusOr<uint64_t> CheckFiles(const backuppb::GroupBackup& group,
         fmt::format("its manifest is damaged: {}", std::string(valid.message())));
   }
   const uint64_t bytes = snapshot::TotalBytes(manifest);
-  KDB_RETURN_IF_ERROR(CheckRoom(bytes, options));
+  KDB_RETURN_IF_ERROR(CheckScratchRoom(bytes, options));
   return bytes;
 }
 
@@ -145,7 +129,7 @@ absl::Status ApplyLog(Repository& repository, const GroupPoint& group, LogApplie
   KDB_RETURN_IF_ERROR(applied);
   KDB_RETURN_IF_ERROR(ForEachSegment(repository, group, [&](backuppb::Segment& segment) {
     applied = applier.Apply(std::move(segment), last);
-    if (applied.ok() && options.keep_free_percent > 0) applied = CheckRoom(0, options);
+    if (applied.ok() && options.keep_free_percent > 0) applied = CheckScratchRoom(0, options);
     options.progress(activity, applier.index() - first, last - first);
     return applied.ok();
   }));
@@ -189,6 +173,22 @@ void WarnOfDoubts(const LogApplier& applier, uint64_t gid, const obs::Logger& lo
 
 }  // namespace
 
+absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options) {
+  KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, options.fs.DiskSpace(options.dir));
+  const uint64_t kept = space.total_bytes / 100 * options.keep_free_percent;
+  if (kept <= space.available_bytes && bytes <= space.available_bytes - kept)
+    return absl::OkStatus();
+  const std::string reserve =
+      kept == 0
+          ? ""
+          : fmt::format(" and must keep {} MiB (--keep-free; on Kubernetes, set scratch.size)",
+                        kept >> 20);
+  return absl::ResourceExhaustedError(
+      fmt::format("it needs {} in {}, which has {} MiB free{}; choose another --scratch",
+                  bytes == 0 ? "more room" : fmt::format("{} MiB", (bytes >> 20) + 1), options.dir,
+                  space.available_bytes >> 20, reserve));
+}
+
 absl::Status CheckReplayable(const Point& point, const ReplayOptions& options) {
   for (const GroupPoint& group : point.groups) {
     if (group.mark.apply_level() <= kv::kApplyLevel) continue;
@@ -209,12 +209,10 @@ absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository&
                                                                      const Point& point,
                                                                      const GroupPoint& group,
                                                                      const ReplayOptions& options) {
-  std::unique_ptr<ReplayedGroup> replayed(new ReplayedGroup(options));
+  std::unique_ptr<ReplayedGroup> replayed;
   auto replay = [&]() -> absl::Status {
-    KDB_RETURN_IF_ERROR(RemoveTree(options.fs, options.dir));
-    KDB_RETURN_IF_ERROR(CreateDirs(options.fs, options.dir));
-    KDB_RETURN_IF_ERROR(Download(repository, group.backup, options));
-    KDB_ASSIGN_OR_RETURN(replayed->engine_, options.open_engine(options.dir));
+    KDB_ASSIGN_OR_RETURN(
+        replayed, Open(options, [&] { return Download(repository, group.backup, options); }));
     KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
                          storage::ReadSystemRecord(*replayed->engine_));
     size_t op_memory = SIZE_MAX;
@@ -237,6 +235,16 @@ absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Replay(Repository&
                        status);
   }
   return replayed;
+}
+
+absl::StatusOr<std::unique_ptr<ReplayedGroup>> ReplayedGroup::Open(
+    const ReplayOptions& options, absl::FunctionRef<absl::Status()> download) {
+  std::unique_ptr<ReplayedGroup> opened(new ReplayedGroup(options));
+  KDB_RETURN_IF_ERROR(RemoveTree(options.fs, options.dir));
+  KDB_RETURN_IF_ERROR(CreateDirs(options.fs, options.dir));
+  KDB_RETURN_IF_ERROR(download());
+  KDB_ASSIGN_OR_RETURN(opened->engine_, options.open_engine(options.dir));
+  return opened;
 }
 
 // The next replay deletes what is left, or reports why it cannot.

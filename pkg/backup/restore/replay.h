@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "pkg/backup/progress.h"
 #include "pkg/backup/repository.h"
 #include "pkg/backup/restore/point.h"
@@ -32,6 +33,9 @@ struct ReplayOptions {
 // FAILED_PRECONDITION: this program or this processor could come to another state than the servers.
 absl::Status CheckReplayable(const Point& point, const ReplayOptions& options);
 
+// RESOURCE_EXHAUSTED: the disk of `options.dir`, which exists, has no room for that much more.
+absl::Status CheckScratchRoom(uint64_t bytes, const ReplayOptions& options);
+
 // Its lent slots may lack a committed transaction. ReplayPoint (point_replay.h) adds those.
 class ReplayedGroup {
  public:
@@ -41,6 +45,9 @@ class ReplayedGroup {
                                                                const Point& point,
                                                                const GroupPoint& group,
                                                                const ReplayOptions& options);
+  // Empties the directory, has `download` put a checkpoint or nothing into it, and opens that.
+  static absl::StatusOr<std::unique_ptr<ReplayedGroup>> Open(
+      const ReplayOptions& options, absl::FunctionRef<absl::Status()> download);
   // Deletes the state.
   ~ReplayedGroup();
   ReplayedGroup(const ReplayedGroup&) = delete;

@@ -185,7 +185,15 @@ class Restorer {
     KDB_ASSIGN_OR_RETURN(const auto table, Table());
     FrameTarget target(table, options_.tls);
     KDB_ASSIGN_OR_RETURN(FillPlan plan, Plan(target));
+    plan.now_ms = clock_.WallMillis();
     absl::Status filled = Fill(repository_, result_.point, replay_, target, plan);
+    if (plan.held_until_ms != 0) {
+      result_.point.warnings.push_back(
+          fmt::format("expiry was held at that moment, and is now held until {}. Keys that are due "
+                      "expire then; CONFIG SET expiry-hold changes that time",
+                      FormatTime(plan.held_until_ms)));
+      options_.logger->warn("{}", result_.point.warnings.back());
+    }
     if (!filled.ok() && !absl::IsDataLoss(filled)) return filled;
     if (filled.ok()) KDB_RETURN_IF_ERROR(Join(further));
     std::bitset<shard::kSlots> missing;

@@ -1,0 +1,130 @@
+// The verb that rescues groups which lost their majority.
+#include <fmt/format.h>
+#include <google/protobuf/util/json_util.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "absl/strings/numbers.h"
+#include "cmd/kdb-backup/print.h"
+#include "cmd/kdb-backup/scratch.h"
+#include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/rescue/rescue.h"
+#include "pkg/backup/rescue/rpc_cluster.h"
+#include "pkg/base/status.h"
+#include "pkg/config/values.h"
+#include "pkg/rescue/report.h"
+
+namespace kdb {
+namespace {
+
+absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
+  backup::RescueOptions options{
+      .lost = {}, .accept_empty = flags.accept_empty, .choose_again = flags.choose_again};
+  for (const std::string& list : flags.lost) {
+    for (const std::string& id : config::SplitList(list)) {
+      if (absl::SimpleAtoi(id, &options.lost.emplace_back())) continue;
+      return absl::InvalidArgumentError("name the lost groups by their ids, such as 2 or 1,2");
+    }
+  }
+  std::set<std::string> all;
+  for (const std::string& group : flags.groups) {
+    const size_t equals = group.find('=');
+    uint64_t gid = 0;
+    if (!absl::SimpleAtoi(group.substr(0, equals), &gid) || gid == 0 ||
+        options.targets.contains(gid)) {
+      return absl::InvalidArgumentError(
+          "each --to is ID=HOST:PORT,HOST:PORT,... with an ID that no group has had");
+    }
+    std::vector<std::string>& servers = options.targets[gid];
+    if (equals == std::string::npos) continue;
+    KDB_ASSIGN_OR_RETURN(servers, ParseServers("--to", group.substr(equals + 1)));
+    for (const std::string& server : servers) {
+      if (!all.insert(server).second) return absl::InvalidArgumentError(server + " is named twice");
+    }
+  }
+  return options;
+}
+
+// Returns null without --store. A store that is still empty is fine.
+absl::StatusOr<std::unique_ptr<backup::Repository>> OpenOwnStore(Invocation& run,
+                                                                 const std::string& cluster_id) {
+  if (run.flags().store.location.empty()) return nullptr;
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> clusters, backup::ListClusters(*store));
+  if (!clusters.empty() && std::ranges::count(clusters, cluster_id) == 0) {
+    return absl::FailedPreconditionError(
+        fmt::format("the store has backups of another cluster ({}), and none of cluster {}; "
+                    "nothing was changed",
+                    fmt::join(clusters, ", "), cluster_id));
+  }
+  return std::make_unique<backup::Repository>(*store, cluster_id);
+}
+
+absl::Status PrintRescueAsJson(const catalog::Rescue& rescue) {
+  std::string text;
+  google::protobuf::util::JsonPrintOptions style;
+  style.preserve_proto_field_names = true;
+  style.always_print_primitive_fields = true;
+  if (!google::protobuf::util::MessageToJsonString(rescue, &text, style).ok()) {
+    return absl::InternalError("cannot write the report as JSON");
+  }
+  nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) return absl::InternalError("cannot write the report as JSON");
+  json["done"] = rescue.ended_ms() != 0;
+  json["whole_until_ms"] = rescue::WholeUntil(rescue);
+  Print(stdout, "{}\n", json.dump(2));
+  return absl::OkStatus();
+}
+
+void PrintRescue(const catalog::Rescue& rescue, bool has_store) {
+  if (rescue.ended_ms() != 0) {
+    return Print(stdout, "The rescue ended at {}.\n{}", rescue::FormatTime(rescue.ended_ms()),
+                 rescue::FormatRescue(rescue));
+  }
+  Print(stdout, "{}\n{}",
+        rescue.index() == 0
+            ? "The plan:"
+            : fmt::format("This rescue has begun; {} planned slots are left. The plan:",
+                          rescue.left_size()),
+        rescue::FormatRescue(rescue));
+  if (!has_store) Print(stdout, "A backup store may have a newer copy: --store considers it.\n");
+  const bool needs_target = std::ranges::count(rescue.groups(), 0, &catalog::LostGroup::to) > 0;
+  Print(stdout,
+        "The report may give an earlier time for slots that were moving or lent.\n"
+        "Nothing was changed. To abandon the lost groups for good, add {}--accept-data-loss.\n",
+        needs_target ? "--to ID=HOST:PORT,... and " : "");
+}
+
+}  // namespace
+
+absl::Status RescueVerb(Invocation& run) {
+  const BackupFlags& flags = run.flags();
+  KDB_ASSIGN_OR_RETURN(const backup::RescueOptions options, ParseRescue(flags));
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> meta, ParseServers("--meta", flags.meta));
+  KDB_ASSIGN_OR_RETURN(const tls::Policy tls, run.Tls());
+  const auto servers = backup::RpcServers::Connect(meta, tls, run.logger());
+  if (!servers.ok()) {
+    return absl::Status(
+        servers.status().code(),
+        fmt::format("{}. If meta has lost its majority too, begin with kdbctl recover --lost {}",
+                    std::string(servers.status().message()), fmt::join(options.lost, ",")));
+  }
+  const std::string cluster_id = (*servers)->Catalog().cluster_id();
+  KDB_RETURN_IF_ERROR(run.CheckCluster(cluster_id));
+  KDB_ASSIGN_OR_RETURN(const auto repository, OpenOwnStore(run, cluster_id));
+  KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
+  backup::RpcRescueCluster cluster(meta, cluster_id, tls);
+  const backup::RescueParts parts{**servers, cluster, repository.get(), run.clock(),
+                                  scratch->options()};
+  KDB_ASSIGN_OR_RETURN(const catalog::Rescue rescue, flags.accept_data_loss
+                                                         ? backup::RunRescue(parts, options)
+                                                         : backup::PlanRescue(parts, options));
+  run.Note("time", rescue::FormatTime(rescue::WholeUntil(rescue)));
+  if (flags.json) return PrintRescueAsJson(rescue);
+  PrintRescue(rescue, repository != nullptr);
+  return absl::OkStatus();
+}
+
+}  // namespace kdb

@@ -1,0 +1,174 @@
+#include "pkg/backup/rescue/rescue.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "pkg/backup/rescue/checks.h"
+#include "pkg/backup/rescue/round.h"
+#include "pkg/base/status.h"
+#include "pkg/shard/rescues.h"
+
+namespace kdb::backup {
+namespace {
+
+// Begins the rescue in meta, and runs rounds until it has ended.
+class Rescuer {
+ public:
+  Rescuer(const RescueParts& parts, RescueOptions options)
+      : parts_(parts), options_(std::move(options)) {}
+
+  absl::StatusOr<catalog::Rescue> Run() {
+    absl::StatusOr<CheckedRescue> checked = Check();
+    if (!checked.ok()) return WithEnding(checked.status(), "nothing was changed");
+    if (checked->ended) return std::move(checked->plan);
+    KDB_RETURN_IF_ERROR(Begin(*checked));
+    absl::StatusOr<catalog::Rescue> report = RunRounds(checked->plan);
+    if (report.ok()) return report;
+    return WithEnding(report.status(), "the same command resumes the rescue");
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kRoundPause{250};
+  static constexpr std::chrono::seconds kRoundsWithoutProgress{60};
+  static constexpr std::chrono::seconds kFirstFollowPatience{15};
+
+  // Changes whenever any run gets further.
+  using Position = std::pair<uint64_t, size_t>;
+  static Position PositionOf(const catalog::Catalog& catalog) {
+    return {catalog.rescue().abandoned_at(), shard::DisputedSlots(catalog).count()};
+  }
+
+  static absl::Status WithEnding(const absl::Status& error, std::string_view ending) {
+    const std::string text(error.message());
+    return text.ends_with(ending) ? error
+                                  : absl::Status(error.code(), fmt::format("{}; {}", text, ending));
+  }
+
+  static bool MayPass(const absl::Status& error) {
+    return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error) ||
+           absl::IsAborted(error) || absl::IsUnknown(error);
+  }
+
+  absl::StatusOr<CheckedRescue> Check() {
+    KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts_, options_, survey_));
+    if (checked.ended) return checked;
+    for (const catalog::LostGroup& lost : checked.plan.groups()) {
+      if (lost.to() != 0) continue;
+      return absl::InvalidArgumentError(fmt::format(
+          "group {} needs a new group for its slots: --to ID=HOST:PORT,HOST:PORT,HOST:PORT",
+          lost.gid()));
+    }
+    // Once a rescue has begun, the rounds judge this with the copies at hand.
+    if (checked.catalog.rescue().parts().empty()) {
+      const std::vector parts(checked.plan.parts().begin(), checked.plan.parts().end());
+      KDB_RETURN_IF_ERROR(CheckEmptySlots(parts, options_));
+    }
+    return checked;
+  }
+
+  absl::Status Abandon(const catalog::Rescue& plan, bool with_targets) {
+    catalog::RescueStep step;
+    for (catalog::LostGroup lost : plan.groups()) {
+      lost.clear_copy();
+      if (!with_targets) lost.clear_to();
+      *step.mutable_abandon()->add_groups() = std::move(lost);
+    }
+    return parts_.cluster.Step(step).status();
+  }
+
+  bool ReusesAddress(const CheckedRescue& checked) const {
+    for (const catalog::LostGroup& lost : checked.plan.groups()) {
+      for (const catalog::Member& member : GroupOf(checked.catalog, lost.gid())->members()) {
+        for (const auto& [gid, servers] : options_.targets) {
+          if (std::ranges::count(servers, member.address()) > 0) return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  // The new groups join first if they can, so that a failure there leaves the lost ones alone.
+  absl::Status Begin(const CheckedRescue& checked) {
+    if (ReusesAddress(checked)) KDB_RETURN_IF_ERROR(Abandon(checked.plan, /*with_targets=*/false));
+    for (const auto& [gid, servers] : options_.targets) {
+      if (shard::FindLost(checked.plan, gid) != nullptr) continue;
+      KDB_RETURN_IF_ERROR(parts_.cluster.Join(gid, servers));
+    }
+    return Abandon(checked.plan, /*with_targets=*/true);
+  }
+
+  // Returns the first answer of meta in which the rescue has ended, or the run that has taken over
+  // has got no further for a while.
+  absl::StatusOr<catalog::Catalog> Follow(catalog::Catalog catalog) {
+    parts_.replay.logger->info("another run of this rescue is at work: following it");
+    Clock::Duration since = parts_.clock.Monotonic();
+    while (catalog.has_rescue() && parts_.clock.Monotonic() - since < follow_patience_) {
+      KDB_RETURN_IF_ERROR(parts_.servers.Pause(kRoundPause));
+      KDB_ASSIGN_OR_RETURN(rescuepb::SurveyReply meta, parts_.cluster.Survey());
+      if (PositionOf(meta.catalog()) != PositionOf(catalog)) since = parts_.clock.Monotonic();
+      catalog = std::move(*meta.mutable_catalog());
+    }
+    // A portion may take longer than this, and two runs must not take turns for ever.
+    follow_patience_ *= 2;
+    return catalog;
+  }
+
+  absl::StatusOr<catalog::Rescue> RunRounds(const catalog::Rescue& shown) {
+    Position position;
+    Clock::Duration failing_since = parts_.clock.Monotonic();
+    absl::Status last;
+    uint64_t own_move = 0;
+    for (;;) {
+      KDB_ASSIGN_OR_RETURN(rescuepb::SurveyReply meta, parts_.cluster.Survey());
+      catalog::Catalog catalog = std::move(*meta.mutable_catalog());
+      const bool overtaken =
+          absl::IsAborted(last) || (own_move != 0 && catalog.rescue().move() != own_move);
+      if (overtaken && catalog.has_rescue()) {
+        KDB_ASSIGN_OR_RETURN(catalog, Follow(std::move(catalog)));
+        last = absl::OkStatus();
+      }
+      if (const catalog::Rescue* report = ReportOf(catalog, options_.lost[0])) return *report;
+      if (!catalog.has_rescue()) return absl::InternalError("meta has no record of the rescue");
+      if (!last.ok() && !MayPass(last)) return last;
+
+      if (std::exchange(position, PositionOf(catalog)) != PositionOf(catalog) || last.ok()) {
+        failing_since = parts_.clock.Monotonic();
+      }
+      if (parts_.clock.Monotonic() - failing_since > kRoundsWithoutProgress) return last;
+      RescueRound round({parts_, options_, shown, survey_, sources_, loans_}, std::move(catalog));
+      const absl::Status status = round.Run();
+      own_move = round.move();
+      if (round.has_chosen()) options_.choose_again = false;
+      if (absl::IsCancelled(status)) return status;
+      if (MayPass(status) && !absl::IsAborted(status) && status != last) {
+        parts_.replay.logger->warn("trying again: {}", std::string(status.message()));
+      }
+      last = status;
+      if (!last.ok()) KDB_RETURN_IF_ERROR(parts_.servers.Pause(kRoundPause));
+    }
+  }
+
+  const RescueParts& parts_;
+  RescueOptions options_;
+  RescueSurvey survey_{parts_};
+  Sources sources_{parts_, survey_};
+  OpenLoans loans_{parts_, sources_};
+  Clock::Duration follow_patience_ = kFirstFollowPatience;
+};
+
+}  // namespace
+
+absl::StatusOr<catalog::Rescue> PlanRescue(const RescueParts& parts, const RescueOptions& options) {
+  RescueSurvey survey(parts);
+  KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts, options, survey));
+  return std::move(checked.plan);
+}
+
+absl::StatusOr<catalog::Rescue> RunRescue(const RescueParts& parts, const RescueOptions& options) {
+  return Rescuer(parts, options).Run();
+}
+
+}  // namespace kdb::backup

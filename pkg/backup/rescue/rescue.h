@@ -1,0 +1,45 @@
+// Abandons groups that lost their majority, and fills their slots into new groups. All progress is
+// in meta and in those groups, so a run can be repeated after a crash. README.md has the steps.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/backup/repository.h"
+#include "pkg/backup/rescue/cluster.h"
+#include "pkg/backup/restore/replay.h"
+#include "pkg/backup/servers.h"
+#include "pkg/base/clock.h"
+
+namespace kdb::backup {
+
+struct RescueOptions {
+  std::vector<uint64_t> lost;
+  // The servers of each new group: one group for all, or one for each lost group in the order of
+  // their ids. A plan needs none, nor does a rescue that has begun. Nor needs a joined group any.
+  std::map<uint64_t, std::vector<std::string>> targets = {};
+  bool accept_empty = false;  // slots that nobody has become empty
+  bool choose_again = false;  // gives up a chosen copy that is no longer there
+};
+
+// All outlive the call. Each copy gets a folder below `replay.dir`.
+struct RescueParts {
+  Servers& servers;
+  RescueCluster& cluster;
+  Repository* repository;  // null: there is no store
+  const Clock& clock;
+  const ReplayOptions& replay;
+};
+
+// Returns what RunRescue would do, and changes nothing. It replays no copy, so slots that were
+// moving may come from another place. If the groups are rescued already, it returns the report.
+// NOT_FOUND, INVALID_ARGUMENT, FAILED_PRECONDITION and RESOURCE_EXHAUSTED name the cause.
+absl::StatusOr<catalog::Rescue> PlanRescue(const RescueParts& parts, const RescueOptions& options);
+
+// Returns the report. It first makes the checks of PlanRescue, and changes nothing if they fail.
+absl::StatusOr<catalog::Rescue> RunRescue(const RescueParts& parts, const RescueOptions& options);
+
+}  // namespace kdb::backup

@@ -1,0 +1,234 @@
+// A rescue from its plan to its report: the copies, the refusals, and runs that are interrupted.
+#include "pkg/backup/rescue/fixture_test.h"
+#include "pkg/rescue/report.h"
+#include "pkg/rescue/survivors.h"
+
+namespace kdb::backup {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+class RescueTest : public RescueFixture {
+ protected:
+  // Also checks that nothing has changed.
+  std::string RefusalOf(const RescueOptions& options) {
+    const std::string before = cluster_.catalog.SerializeAsString();
+    const absl::Status status = Rescue(options).status();
+    EXPECT_EQ(cluster_.catalog.SerializeAsString(), before);
+    EXPECT_TRUE(fenced_.empty());
+    EXPECT_THAT(std::string(status.message()), ::testing::EndsWith("nothing was changed"));
+    return std::string(status.message());
+  }
+  // Fails every call from the `count`th on, as if the process had been killed.
+  void KillAfter(int count) {
+    cluster_.before = [count](std::string_view) mutable {
+      return count-- > 0 ? absl::OkStatus() : absl::CancelledError("killed");
+    };
+  }
+  void Revive() { KillAfter(INT_MAX); }
+
+  const RescueOptions two_to_three_{{2}, {{3, {}}}};
+};
+
+TEST_F(RescueTest, ThePlanNamesSlotsCopyAndTimeAndChangesNothing) {
+  Write(2, "last");
+  const int64_t last_ms = Now();
+  Lose(2);
+  const std::string before = cluster_.catalog.SerializeAsString();
+  const catalog::Rescue plan = PlanRescue(Parts(), {{2}}).value();
+  EXPECT_EQ(rescue::WholeUntil(plan), last_ms - rescue::kClockMarginMs);
+  EXPECT_THAT(rescue::FormatRescue(plan), HasSubstr("copy: member 3 at 2.2, term 1"));
+  EXPECT_THAT(rescue::FormatRescue(plan),
+              HasSubstr("slots 512-1023: to a new group, from the copy of group 2"));
+  EXPECT_EQ(cluster_.catalog.SerializeAsString(), before);
+  EXPECT_TRUE(fenced_.empty());
+}
+
+TEST_F(RescueTest, TheSurvivorsSlotsComeToTheNewGroup) {
+  const Records before = cluster_.Served();
+  Lose(2);
+  const catalog::Rescue report = Rescue(2).value();
+  EXPECT_TRUE(Live() == before);
+  EXPECT_THAT(fenced_, ElementsAre("2.2"));
+  EXPECT_THAT(cluster_.catalog.retired(), ElementsAre(2));
+  EXPECT_GT(cluster_.group(3).state->stats().rev, uint64_t{1} << 40);
+  EXPECT_NE(report.ended_ms(), 0);
+  EXPECT_EQ(Rescue(2).value().ended_ms(), report.ended_ms());
+}
+
+TEST_F(RescueTest, EntriesThatTheSurvivorHasNotAppliedCount) {
+  Write(2, "tail");
+  const Records before = cluster_.Served();
+  const raftpb::Entry tail = cluster_.group(2).log.back();
+  cluster_.RollBack(2, End(2) - 1);
+  ASSERT_FALSE(cluster_.Served() == before);
+  cluster_.group(2).log.push_back(tail);
+  cluster_.group(2).log.back().set_index(End(2));
+  cluster_.group(2).log.back().set_term(cluster_.group(2).term);
+  Lose(2);
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, ASurvivorWithoutACheckpointGivesItsLogFromTheStart) {
+  const Records before = cluster_.Served();
+  Lose(2);
+  cluster_.before = [](std::string_view method) {
+    return method == "OpenCheckpoint" ? absl::InvalidArgumentError("no state") : absl::OkStatus();
+  };
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, TheStoreWinsOverASurvivorThatIsBehindIt) {
+  Begin();
+  Pass(3);
+  const Records archived = cluster_.Served();
+  const int64_t archived_ms = Now();
+  with_store_ = true;
+  Lose(2);
+  EXPECT_EQ(PlanRescue(Parts(), {{2}})->groups(0).copy().kind(), catalog::Copy::MEMBER);
+  edit_ = [](const std::string&, rescuepb::ServerState& state) {
+    state.set_last_index(state.last_index() - 1);
+    state.set_whole_until_ms(0);
+    return absl::OkStatus();
+  };
+  const catalog::Rescue report = Rescue(2).value();
+  EXPECT_EQ(report.groups(0).copy().kind(), catalog::Copy::STORE);
+  EXPECT_EQ(rescue::WholeUntil(report), archived_ms - rescue::kClockMarginMs);
+  EXPECT_TRUE(Live() == archived);
+}
+
+TEST_F(RescueTest, SlotsThatNobodyHasNeedConsent) {
+  Lose(2, /*all=*/true);
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots 512-1023"));
+  const catalog::Rescue report =
+      Rescue({.lost = {2}, .targets = {{3, {}}}, .accept_empty = true}).value();
+  EXPECT_THAT(rescue::FormatRescue(report), HasSubstr("slots 512-1023: to group 3, EMPTY"));
+  EXPECT_EQ(rescue::WholeUntil(report), 0);
+  EXPECT_FALSE(Live().empty());
+  EXPECT_EQ(cluster_.group(3).state->stats().keys, 0);
+}
+
+TEST_F(RescueTest, RefusalsNameTheirCauseAndChangeNothing) {
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("could elect a leader"));
+  Lose(2);
+  EXPECT_THAT(RefusalOf({{7}, {{3, {}}}}), HasSubstr("there is no group 7"));
+  EXPECT_THAT(RefusalOf({{0}, {{3, {}}}}), HasSubstr("kdbctl recover"));
+  EXPECT_THAT(RefusalOf({{2}}), HasSubstr("--to"));
+  EXPECT_THAT(RefusalOf({{2}, {{1, {}}}}), HasSubstr("group 1 has data"));
+  EXPECT_THAT(RefusalOf({{2}, {{4, {"2.2"}}}}), HasSubstr("2.2 has data of group 2"));
+  EXPECT_THAT(RefusalOf({{2}, {{4, {"2.0"}}}}), HasSubstr("2.0 does not answer"));
+
+  cluster_.down.insert("1.0");
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("group 1 has no leader either"));
+  cluster_.down.erase("1.0");
+
+  edit_ = [](const std::string&, rescuepb::ServerState& state) {
+    state.set_room_bytes(10);
+    return absl::OkStatus();
+  };
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("has room for 0 MiB"));
+  edit_ = [](const std::string& address, rescuepb::ServerState& state) {
+    state.set_bytes(uint64_t{1} << 60);
+    state.set_room_bytes(UINT64_MAX);
+    return address == "1.1" ? absl::UnimplementedError("") : absl::OkStatus();
+  };
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("1.1 is no kv server of release 0.7.0"));
+  cluster_.down.insert("1.1");
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("choose another --scratch"));
+  proxy_.clear_catalog_version();
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("a proxy runs a release before"));
+
+  Repository other(store_, "00000000-0000-4000-8000-000000000002");
+  EXPECT_THAT(
+      std::string(
+          RunRescue({cluster_, *this, &other, clock_, replay_}, two_to_three_).status().message()),
+      HasSubstr("the store belongs to cluster"));
+}
+
+TEST_F(RescueTest, NoSlotIsFilledWhileAProxyHasAnOldCatalog) {
+  Lose(2);
+  proxy_.set_catalog_version(1);
+  proxy_.set_host("proxy-a");
+  EXPECT_THAT(std::string(Rescue(2).status().message()), HasSubstr("proxy-a"));
+  EXPECT_TRUE(cluster_.group(3).state->owned().none());
+  proxy_.set_catalog_version(cluster_.catalog.rescue().abandoned_at());
+  EXPECT_EQ(Rescue(2).status(), absl::OkStatus());
+}
+
+TEST_F(RescueTest, ARunThatIsKilledAgainAndAgainStillEnds) {
+  const Records before = cluster_.Served();
+  Lose(2);
+  int kills = 0;
+  for (; kills < 500 && cluster_.catalog.rescues().empty(); ++kills) {
+    KillAfter(kills);
+    const absl::Status status = Rescue(2).status();
+    ASSERT_TRUE(status.ok() || absl::IsCancelled(status)) << status;
+  }
+  EXPECT_GT(kills, 20);
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, AResumedRunKeepsItsCopyUnlessItMayChooseAgain) {
+  Begin();
+  const Records before = cluster_.Served();
+  with_store_ = true;
+  Lose(2);
+  cluster_.before = [](std::string_view method) {
+    return method == "OpenCheckpoint" ? absl::CancelledError("killed") : absl::OkStatus();
+  };
+  ASSERT_FALSE(Rescue(2).ok());
+  Revive();
+  Lose(2, /*all=*/true);
+  EXPECT_THAT(std::string(Rescue({{2}}).status().message()), HasSubstr("--choose-again"));
+  const catalog::Rescue report = Rescue({.lost = {2}, .choose_again = true}).value();
+  EXPECT_EQ(report.groups(0).copy().kind(), catalog::Copy::STORE);
+  EXPECT_TRUE(Live() == before);
+}
+
+// The second run begins the first one's slots between its seal and its `own`, and is then killed.
+TEST_F(RescueTest, ARunNeverMakesAGroupOwnWhatAnotherHasOnlyBegun) {
+  for (int i = 0; i < 200; ++i) cluster_.Run(fmt::format("SET more{} v", i));
+  const Records before = cluster_.Served();
+  Lose(2);
+  int sends = 0;
+  bool nested = false;
+  cluster_.before = [&](std::string_view method) {
+    if (method != "Send") return absl::OkStatus();
+    ++sends;
+    if (nested) return sends > 5 ? absl::CancelledError("killed") : absl::OkStatus();
+    if (sends != 4) return absl::OkStatus();
+    nested = true;
+    ReplayOptions replay = replay_;
+    replay.dir = "/second";
+    EXPECT_TRUE(absl::IsCancelled(
+        RunRescue({cluster_, *this, nullptr, clock_, replay}, two_to_three_).status()));
+    nested = false;
+    return absl::OkStatus();
+  };
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, ATargetThatIsLostMidwayJoinsTheRescue) {
+  cluster_.AddGroup();
+  const Records before = cluster_.Served();
+  Lose(2);
+  cluster_.before = [this](std::string_view) {
+    const bool midway = cluster_.group(3).state->owned().count() > 100;
+    return midway ? absl::CancelledError("killed") : absl::OkStatus();
+  };
+  ASSERT_FALSE(Rescue(2).ok());
+  Revive();
+  EXPECT_THAT(std::string(Rescue({{2}, {{4, {}}}}).status().message()),
+              HasSubstr("has begun with group 3"));
+  Lose(3);
+  ASSERT_EQ(Rescue({{2, 3}, {{4, {}}}}).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+  EXPECT_THAT(cluster_.catalog.retired(), ElementsAre(2, 3));
+}
+
+}  // namespace
+}  // namespace kdb::backup

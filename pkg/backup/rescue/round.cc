@@ -1,0 +1,255 @@
+#include "pkg/backup/rescue/round.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "pkg/backup/marks.h"
+#include "pkg/backup/rescue/checks.h"
+#include "pkg/backup/restore/fill.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/mutant.h"
+#include "pkg/base/status.h"
+#include "pkg/rescue/report.h"
+#include "pkg/shard/rescues.h"
+#include "pkg/storage/system_record.h"
+
+namespace kdb::backup {
+namespace {
+
+// No group reaches this many writes in its lost entries, so no version that WATCH saw repeats.
+constexpr uint64_t kRevLift = uint64_t{1} << 40;
+// Meta forgets a silent proxy after 30 s. A proxy that reports takes a new catalog within seconds.
+constexpr std::chrono::seconds kProxyPatience{60};
+constexpr std::chrono::milliseconds kProxyPause{200};
+
+// Returns what keeps the fill from starting; empty: nothing.
+std::string LaggingProxies(const rescuepb::SurveyReply& meta, uint64_t version) {
+  if (!meta.heard_all_proxies()) return "meta's new leader to hear from all proxies";
+  std::vector<std::string> hosts;
+  for (const rescuepb::ProxyState& proxy : meta.proxies()) {
+    if (proxy.catalog_version() >= version) continue;
+    hosts.push_back(proxy.host().empty() ? "an older release" : absl::CHexEscape(proxy.host()));
+  }
+  if (hosts.empty()) return "";
+  return fmt::format("proxies to learn of the rescue, or to stop: {}", fmt::join(hosts, ", "));
+}
+
+}  // namespace
+
+absl::Status RescueRound::Run() {
+  const auto lost_groups = catalog_.rescue().groups();
+  for (const catalog::LostGroup& lost : lost_groups) KDB_RETURN_IF_ERROR(FenceAndChoose(lost));
+  has_chosen_ = true;
+  KDB_RETURN_IF_ERROR(StopImports());
+  // From here on, no live group can come to own a slot of a lost one by an old move.
+  KDB_ASSIGN_OR_RETURN(const backuppb::Mark live, parts_.survey.LiveMark(catalog_));
+  for (const backuppb::GroupMark& group : live.groups()) {
+    highest_rev_ = std::max(highest_rev_, group.rev());
+    KDB_RETURN_IF_ERROR(parts_.loans.SettleLive(catalog_, group));
+  }
+  KDB_ASSIGN_OR_RETURN(Supply supply, FindSuppliers(live));
+  for (const catalog::RescueStep::Owned& kept : supply.kept) {
+    const std::vector<uint32_t> slots(kept.slots().begin(), kept.slots().end());
+    KDB_RETURN_IF_ERROR(RecordOwned(kept.gid(), kept.epoch(), slots));
+  }
+  KDB_RETURN_IF_ERROR(CheckEmptySlots(supply.parts, parts_.options));
+  for (catalog::RescuedSlots& part : supply.parts) KDB_RETURN_IF_ERROR(Prepare(live, part));
+  catalog::RescueStep settled;
+  *settled.mutable_settled() = parts_.loans.counts();
+  KDB_RETURN_IF_ERROR(Record(settled).status());
+  if (!supply.parts.empty()) {
+    KDB_RETURN_IF_ERROR(AwaitProxies());
+    KDB_RETURN_IF_ERROR(Fill(live, supply.parts));
+  }
+  return Finish();
+}
+
+absl::StatusOr<uint64_t> RescueRound::Record(catalog::RescueStep step) {
+  step.set_abandoned_at(abandoned_at_);
+  KDB_ASSIGN_OR_RETURN(rescuepb::StepReply reply, parts_.rescue.cluster.Step(step));
+  const bool ours = step.has_finish() || reply.catalog().rescue().abandoned_at() == abandoned_at_;
+  if (reply.version() == 0 || !ours)
+    return absl::AbortedError("another run has changed the rescue");
+  catalog_ = std::move(*reply.mutable_catalog());
+  return reply.version();
+}
+
+absl::Status RescueRound::RecordOwned(uint64_t gid, uint64_t epoch,
+                                      std::span<const uint32_t> slots) {
+  catalog::RescueStep step;
+  step.mutable_owned()->set_gid(gid);
+  step.mutable_owned()->set_epoch(epoch);
+  step.mutable_owned()->mutable_slots()->Assign(slots.begin(), slots.end());
+  return Record(step).status();
+}
+
+// Returns the survivors. Members that do not answer fence themselves when they see a catalog.
+absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
+  KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> members, parts_.survey.Members(catalog_, gid));
+  Servers::Calls<rescuepb::FenceRequest> calls;
+  for (const rescue::Answer& member : members) {
+    calls.push_back({member.address, {}});
+    calls.back().request.set_cluster_id(catalog_.cluster_id());
+    calls.back().request.set_gid(gid);
+  }
+  auto replies = parts_.rescue.cluster.Fence(calls);
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (members[i].state.quarantined()) continue;  // it never runs again anyway
+    if (!replies[i].ok()) {
+      return WithContext(fmt::format("cannot fence a member of group {}", gid),
+                         replies[i].status());
+    }
+    members[i].state = *std::move(replies[i]);
+  }
+  return rescue::SurvivorsOf(catalog_.cluster_id(), gid, members);
+}
+
+absl::Status RescueRound::FenceAndChoose(const catalog::LostGroup& lost) {
+  KDB_ASSIGN_OR_RETURN(const auto survivors, Fence(lost.gid()));
+  if (!NeedsChoice(lost, parts_.options)) return absl::OkStatus();
+  catalog::Copy copy = rescue::BestCopy(survivors, parts_.survey.StoredCopy(lost.gid()));
+  if (const catalog::LostGroup* shown = shard::FindLost(parts_.shown, lost.gid())) {
+    const catalog::Copy& promised = shown->copy();
+    if (std::pair(copy.term(), copy.index()) < std::pair(promised.term(), promised.index())) {
+      return absl::UnavailableError(fmt::format("the best copy of group {} no longer answers: {}",
+                                                lost.gid(), rescue::Describe(promised)));
+    }
+    // A member that has restarted for the fence may not have applied its log again yet.
+    copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));
+  }
+  catalog::RescueStep step;
+  step.mutable_choose()->set_gid(lost.gid());
+  step.mutable_choose()->set_again(lost.has_copy() && copy.kind() != catalog::Copy::NONE);
+  if (parts_.options.choose_again) step.mutable_choose()->set_again(true);
+  *step.mutable_choose()->mutable_copy() = std::move(copy);
+  KDB_RETURN_IF_ERROR(Record(step).status());
+  logger()->info("the copy of group {}: {}", lost.gid(),
+                 rescue::Describe(shard::FindLost(catalog_.rescue(), lost.gid())->copy()));
+  return absl::OkStatus();
+}
+
+// An old leader that no fence has reached could still complete a move, and make a second owner.
+absl::Status RescueRound::StopImports() {
+  auto is_open = [this](const catalog::Move& move) {
+    return shard::IsAbandoned(catalog_, move.from()) && !shard::IsAbandoned(catalog_, move.to());
+  };
+  if (std::ranges::none_of(catalog_.moves(), is_open) || KDB_MUTANT(plan_before_drop)) {
+    return absl::OkStatus();
+  }
+  KDB_ASSIGN_OR_RETURN(const backuppb::Mark live, parts_.survey.LiveMark(catalog_));
+  for (const catalog::Move& move : catalog_.moves()) {
+    const backuppb::GroupMark* target = FindMark(live, move.to());
+    if (!is_open(move) || target == nullptr) continue;
+    const SlotClaims claims = ClaimsOf(*target);
+    std::vector<shard::Slot> slots(move.slots().begin(), move.slots().end());
+    std::erase_if(
+        slots, [&](shard::Slot slot) { return claims.at(slot).kind != backuppb::SlotClaim::GONE; });
+    if (const absl::Status stopped = StopImport(move.to(), slots); !stopped.ok()) {
+      return WithContext(fmt::format("cannot end move {} in group {}", move.index(), move.to()),
+                         stopped);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A `begin` of a later move replaces the import, and the group refuses the old move from then on.
+// It refuses the `begin` for a slot that it has come to own, or that an earlier run has stopped.
+absl::Status RescueRound::StopImport(uint64_t gid, const std::vector<shard::Slot>& slots) {
+  if (slots.empty()) return absl::OkStatus();
+  RescueCluster& cluster = parts_.rescue.cluster;
+  absl::Status status = cluster.Send(gid, {.move = abandoned_at_, .attempt = 1, .slots = slots});
+  status.Update(cluster.Drain());
+  if (!absl::IsFailedPrecondition(status)) return status;
+  if (slots.size() == 1) return absl::OkStatus();
+  for (const shard::Slot slot : slots) KDB_RETURN_IF_ERROR(StopImport(gid, {slot}));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Supply> RescueRound::FindSuppliers(const backuppb::Mark& live) {
+  std::vector<Candidate> candidates;
+  parts_.survey.AddCandidates(live, candidates);
+  // A run that was killed near its end needs no copy any more.
+  Supply supply = ChooseSuppliers(catalog_, candidates);
+  if (supply.parts.empty()) return supply;
+  for (const catalog::LostGroup& lost : catalog_.rescue().groups()) {
+    KDB_ASSIGN_OR_RETURN(const Sources::State* copy, parts_.sources.Copy(catalog_, lost.gid()));
+    if (copy == nullptr) continue;
+    KDB_ASSIGN_OR_RETURN(SlotClaims claims, ReadClaims(copy->group->engine()));
+    candidates.insert(candidates.begin(), {catalog::RescuedSlots::COPY, lost.gid(),
+                                           lost.copy().time_ms(), std::move(claims)});
+  }
+  return ChooseSuppliers(catalog_, candidates);
+}
+
+absl::Status RescueRound::Prepare(const backuppb::Mark& live, catalog::RescuedSlots& part) {
+  if (part.to() == 0 || shard::IsAbandoned(catalog_, part.to())) {
+    return absl::FailedPreconditionError("the rescue has no new group yet: name one with --to");
+  }
+  KDB_ASSIGN_OR_RETURN(Sources::State * state, parts_.sources.Of(part, catalog_, live));
+  KDB_RETURN_IF_ERROR(parts_.loans.SettleCopy(catalog_, part.from(), *state));
+  part.set_time_ms(std::min(part.time_ms(), rescue::SafeTime(state->undecided_since_ms)));
+  KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
+                       storage::ReadSystemRecord(state->group->engine()));
+  highest_rev_ = std::max(highest_rev_, system.rev);
+  return absl::OkStatus();
+}
+
+// A proxy with an old catalog could still be served by two old members that have returned.
+absl::Status RescueRound::AwaitProxies() {
+  const Clock& clock = parts_.rescue.clock;
+  const Clock::Duration deadline = clock.Monotonic() + kProxyPatience;
+  for (std::string told;;) {
+    KDB_ASSIGN_OR_RETURN(const rescuepb::SurveyReply meta, parts_.rescue.cluster.Survey());
+    const std::string lagging = LaggingProxies(meta, abandoned_at_);
+    if (lagging.empty()) return absl::OkStatus();
+    if (clock.Monotonic() > deadline) return absl::UnavailableError("it waits for " + lagging);
+    if (std::exchange(told, lagging) != lagging) logger()->info("waiting for {}", lagging);
+    KDB_RETURN_IF_ERROR(parts_.rescue.servers.Pause(kProxyPause));
+  }
+}
+
+// Each round has a move of its own. `own` names no attempt, so with a shared move one run could
+// make a group own the slots that another run has only begun to send.
+absl::Status RescueRound::Fill(const backuppb::Mark& live,
+                               const std::vector<catalog::RescuedSlots>& parts) {
+  catalog::RescueStep step;
+  step.mutable_plan()->mutable_parts()->Assign(parts.begin(), parts.end());
+  KDB_ASSIGN_OR_RETURN(move_, Record(step));
+  FillPlan plan;
+  plan.move = move_;
+  plan.least_rev = KDB_MUTANT(rescue_keeps_rev) ? 0 : highest_rev_ + kRevLift;
+  plan.on_owned = [this](uint64_t gid, std::span<const shard::Slot> slots) -> absl::Status {
+    KDB_RETURN_IF_ERROR(RecordOwned(gid, move_, std::vector<uint32_t>(slots.begin(), slots.end())));
+    if (catalog_.rescue().move() == move_) return absl::OkStatus();
+    return absl::AbortedError("another run has taken over");
+  };
+  for (const catalog::RescuedSlots& part : parts) {
+    KDB_ASSIGN_OR_RETURN(const Sources::State* state, parts_.sources.Of(part, catalog_, live));
+    const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
+    for (const shard::Slot slot : slots) plan.owners[slot] = part.to();
+    logger()->info("filling slots {} into group {}", shard::FormatSlots(slots), part.to());
+    const absl::Status filled =
+        FillFrom(state->group->engine(), part.from(), slots, parts_.rescue.replay.progress,
+                 parts_.rescue.cluster, plan);
+    // The target refuses if another run has begun these slots, and while it raises its level.
+    const bool refused = absl::IsFailedPrecondition(filled) || absl::IsUnimplemented(filled);
+    if (!filled.ok()) return refused ? absl::UnavailableError(filled.message()) : filled;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RescueRound::Finish() {
+  if (const size_t open = shard::DisputedSlots(catalog_).count(); open > 0) {
+    return absl::UnavailableError(
+        fmt::format("it waits for live groups to end the moves of {} slots", open));
+  }
+  catalog::RescueStep step;
+  step.mutable_finish()->set_ended_ms(parts_.rescue.clock.WallMillis());
+  return Record(step).status();
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,158 @@
+#include "pkg/backup/rescue/survey.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "pkg/backup/inventory.h"
+#include "pkg/backup/marks.h"
+#include "pkg/base/damage.h"
+#include "pkg/base/status.h"
+#include "pkg/shard/group_state.h"
+#include "pkg/shard/rescues.h"
+
+namespace kdb::backup {
+namespace {
+
+// Together they outlast an election.
+constexpr int kLiveMarkTries = 12;
+constexpr std::chrono::milliseconds kLiveMarkPause{250};
+
+// A stale mark keeps the log times at which its group last answered.
+int64_t StoredTimeOf(const backuppb::GroupMark& mark) {
+  return rescue::SafeTime(std::max(mark.asked_log_time_ms(), mark.log_time_ms()));
+}
+
+}  // namespace
+
+const catalog::Group* GroupOf(const catalog::Catalog& catalog, uint64_t gid) {
+  const auto found = std::ranges::find(catalog.groups(), gid, &catalog::Group::gid);
+  return found == catalog.groups().end() ? nullptr : &*found;
+}
+
+const catalog::Rescue* ReportOf(const catalog::Catalog& catalog, uint64_t gid) {
+  for (const catalog::Rescue& report : catalog.rescues()) {
+    if (shard::FindLost(report, gid) != nullptr) return &report;
+  }
+  return nullptr;
+}
+
+absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog) {
+  if (parts_.repository == nullptr) return absl::OkStatus();
+  if (parts_.repository->cluster_id() != catalog.cluster_id()) {
+    return absl::FailedPreconditionError(
+        fmt::format("the store belongs to cluster {}, and the servers to cluster {}",
+                    parts_.repository->cluster_id(), catalog.cluster_id()));
+  }
+  KDB_ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(*parts_.repository));
+  if (inventory.backups.empty() && inventory.damaged.empty()) {
+    parts_.replay.logger->warn("the store has no backup of this cluster yet");
+    return absl::OkStatus();
+  }
+  absl::StatusOr<Point> point =
+      PointFinder(*parts_.repository, inventory).Find({.allow_stale = true});
+  if (!point.ok()) {
+    return WithContext("cannot use the store; without --store, only the members' copies count",
+                       point.status());
+  }
+  point_ = *std::move(point);
+  return absl::OkStatus();
+}
+
+const GroupPoint* RescueSurvey::Stored(uint64_t gid) const {
+  if (!point_) return nullptr;
+  const auto found = std::ranges::find(point_->groups, gid,
+                                       [](const GroupPoint& group) { return group.mark.gid(); });
+  return found == point_->groups.end() ? nullptr : &*found;
+}
+
+catalog::Copy RescueSurvey::StoredCopy(uint64_t gid) const {
+  catalog::Copy copy;
+  const GroupPoint* group = Stored(gid);
+  if (group == nullptr) return copy;
+  copy.set_kind(catalog::Copy::STORE);
+  copy.set_term(group->mark.term());
+  copy.set_index(group->mark.index());
+  copy.set_time_ms(StoredTimeOf(group->mark));
+  for (const backuppb::CheckpointFile& file : group->backup.files()) {
+    copy.set_bytes(copy.bytes() + file.bytes());
+  }
+  return copy;
+}
+
+absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Inspect(
+    const std::vector<std::string>& addresses) {
+  std::vector<rescue::Answer> answers;
+  if (addresses.empty()) return answers;
+  auto replies = parts_.cluster.Inspect(addresses);
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    if (absl::IsUnimplemented(replies[i].status())) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{} is no kv server of release 0.7.0 or later: upgrade it first", addresses[i]));
+    }
+    if (IsFinal(replies[i].status())) return replies[i].status();
+    if (replies[i].ok()) answers.push_back({addresses[i], *std::move(replies[i])});
+  }
+  return answers;
+}
+
+absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog::Catalog& catalog,
+                                                                  uint64_t gid) {
+  std::vector<rescue::Answer> members;
+  std::set<std::string> asked;
+  std::vector<std::string> next;
+  auto learn = [&](const auto& listed) {
+    for (const catalog::Member& member : listed) {
+      if (asked.insert(member.address()).second) next.push_back(member.address());
+    }
+  };
+  if (const catalog::Group* group = GroupOf(catalog, gid)) learn(group->members());
+  while (!next.empty()) {
+    KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> answers, Inspect(std::exchange(next, {})));
+    for (rescue::Answer& answer : answers) {
+      if (answer.state.cluster_id() != catalog.cluster_id() || answer.state.gid() != gid) continue;
+      learn(answer.state.members());
+      members.push_back(std::move(answer));
+    }
+  }
+  return members;
+}
+
+absl::StatusOr<backuppb::Mark> RescueSurvey::LiveMark(const catalog::Catalog& catalog) {
+  catalog::Catalog live;
+  live.set_cluster_id(catalog.cluster_id());
+  for (const catalog::Group& group : catalog.groups()) {
+    if (shard::HasJoined(group)) *live.add_groups() = group;
+  }
+  for (int tries = 1;; ++tries) {
+    KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(live));
+    const auto silent = std::ranges::find_if(live.groups(), [&](const catalog::Group& group) {
+      return FindMark(mark, group.gid()) == nullptr;
+    });
+    if (silent == live.groups().end()) return mark;
+    if (tries == kLiveMarkTries) {
+      return marker_.Explain(absl::UnavailableError(fmt::format(
+          "group {} has no leader either, and may have slots or transactions of the lost groups: "
+          "bring it back, or rescue it too",
+          silent->gid())));
+    }
+    KDB_RETURN_IF_ERROR(parts_.servers.Pause(kLiveMarkPause));
+  }
+}
+
+void RescueSurvey::AddCandidates(const backuppb::Mark& live,
+                                 std::vector<Candidate>& candidates) const {
+  for (const backuppb::GroupMark& group : live.groups()) {
+    candidates.push_back({catalog::RescuedSlots::HANDED_OVER, group.gid(), 0, ClaimsOf(group)});
+  }
+  if (!point_) return;
+  for (const GroupPoint& group : point_->groups) {
+    candidates.push_back({catalog::RescuedSlots::STORE, group.mark.gid(), StoredTimeOf(group.mark),
+                          ClaimsOf(group.mark)});
+  }
+}
+
+}  // namespace kdb::backup

@@ -1,0 +1,57 @@
+// Looks at the cluster and the store for a rescue. Nothing here changes either.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/backup/rescue/rescue.h"
+#include "pkg/backup/rescue/suppliers.h"
+#include "pkg/backup/take/marker.h"
+#include "pkg/rescue/survivors.h"
+
+namespace kdb::backup {
+
+// Returns null if the catalog has no such group.
+const catalog::Group* GroupOf(const catalog::Catalog& catalog, uint64_t gid);
+// Returns the report of the rescue that retired this group, or null.
+const catalog::Rescue* ReportOf(const catalog::Catalog& catalog, uint64_t gid);
+
+// Not thread-safe.
+class RescueSurvey {
+ public:
+  // `parts` outlives it.
+  explicit RescueSurvey(const RescueParts& parts)
+      : parts_(parts), marker_(parts.servers, parts.clock) {}
+
+  // Reads the store's newest moment, if there is a store.
+  absl::Status ReadStore(const catalog::Catalog& catalog);
+  // Null if no store has a backup.
+  const Point* point() const { return point_ ? &*point_ : nullptr; }
+  // Null if the store has nothing of this group that is still needed.
+  const GroupPoint* Stored(uint64_t gid) const;
+  // Its kind is NONE if Stored is null.
+  catalog::Copy StoredCopy(uint64_t gid) const;
+
+  // Leaves out the servers that do not answer. FAILED_PRECONDITION: one runs an older release.
+  absl::StatusOr<std::vector<rescue::Answer>> Inspect(const std::vector<std::string>& addresses);
+  // Returns the group's own members that answer, also those that only another member knows of.
+  absl::StatusOr<std::vector<rescue::Answer>> Members(const catalog::Catalog& catalog,
+                                                      uint64_t gid);
+
+  // Returns a mark of all groups that are not abandoned. UNAVAILABLE: one of them has no leader.
+  absl::StatusOr<backuppb::Mark> LiveMark(const catalog::Catalog& catalog);
+  // Of a group in the last LiveMark.
+  std::string leader(uint64_t gid) const { return marker_.leader(gid); }
+
+  // Adds the live groups and the store's groups, which rank below the copies.
+  void AddCandidates(const backuppb::Mark& live, std::vector<Candidate>& candidates) const;
+
+ private:
+  const RescueParts& parts_;
+  Marker marker_;
+  std::optional<Point> point_;
+};
+
+}  // namespace kdb::backup
