@@ -20,6 +20,7 @@
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/table/cluster_rows.h"
+#include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -44,7 +45,8 @@ bool HasScript(const wire::Op& op) {
   });
 }
 
-// Commands without keys would starve beside rounds. Only flushes and the KV API's scan wait.
+// Commands without keys would starve beside rounds. Only flushes and the KV API's scan wait, and a
+// change of the hold on expiry, which a parcel has already taken to the home.
 bool IgnoresLoans(const wire::Op& op, uint32_t level) {
   const redis::Command* command = nullptr;
   if (op.kind != wire::OpKind::kSingle || op.commands.size() != 1 ||
@@ -52,7 +54,9 @@ bool IgnoresLoans(const wire::Op& op, uint32_t level) {
     return false;
   }
   if (command == &redis::kKdbSlotKeys) return true;
-  if (command->has_keys() || command == &redis::kKdbScan) return false;
+  if (command->has_keys() || command == &redis::kKdbScan || command == &redis::kKdbSetHold) {
+    return false;
+  }
   return (command->flags & redis::kWrite) == 0 ||
          (command->categories & redis::acl::kKeyspace) == 0;
 }

@@ -59,7 +59,7 @@ struct SlotTotals {
 struct Parcel {
   LoanId id;
   uint64_t lender = 0;
-  uint32_t level = 0;  // the lender's; these four and `slots` are empty in the answer to a fetch
+  uint32_t level = 0;  // of the records; these four and `slots` are empty in the answer to a fetch
   uint64_t rev = 0;
   int64_t log_time_ms = 0;
   bool no_room = false;  // its disks are nearly full

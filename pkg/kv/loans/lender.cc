@@ -22,6 +22,7 @@ bool WantsOnly(const wire::LoanOp& op, const exec::SlotSet& slots) {
       op.wants, [&slots](const wire::Want& want) { return IsValid(want) && slots[want.slot]; });
 }
 
+// Adds the wanted records to those that `parcel` has.
 absl::StatusOr<std::string> AnswerWithRecords(const storage::Reader& reader, const wire::LoanOp& op,
                                               wire::Parcel parcel, size_t max_bytes) {
   Packer packer(reader);
@@ -29,7 +30,8 @@ absl::StatusOr<std::string> AnswerWithRecords(const storage::Reader& reader, con
   for (; served < op.wants.size() && packer.bytes() < max_bytes; ++served) {
     KDB_RETURN_IF_ERROR(packer.Add(op.wants[served]));
   }
-  const std::string records = packer.Finish();
+  std::string records = packer.Finish();
+  records.append(parcel.records);
   parcel.records = records;
   const std::string body = wire::EncodeLoanMessage(parcel);
   return wire::EncodeLoanMessage(wire::LoanAnswer{.served = served, .body = body});
@@ -104,11 +106,18 @@ absl::StatusOr<std::string> Lender::Lend(const wire::LoanOp& op, const exec::Slo
   ledger.Release(op.claimant.id, exec::SlotSet().set(), now_ms(), overlay_);
   wire::Parcel parcel{.id = op.id,
                       .lender = gid_,
-                      .level = state_.system.apply_level,
+                      .level = RecordLevel(state_.system.apply_level),
                       .rev = state_.system.rev,
                       .log_time_ms = now_ms(),
                       .no_room = op.no_room};
   for (const uint16_t slot : op.slots) parcel.slots.push_back(TotalsOf(state_.slots, slot));
+  wire::ChangesBuilder hold;
+  if (hold_.Holds(now_ms()) && !KDB_MUTANT(hold_is_not_lent)) {
+    parcel.level = kHoldLevel;  // a home that knows no holds refuses it
+    hold.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold_)});
+  }
+  const std::string first_records = hold.Finish();
+  parcel.records = first_records;
   return AnswerWithRecords(overlay_, op, std::move(parcel), max_bytes);
 }
 

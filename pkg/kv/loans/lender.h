@@ -19,9 +19,9 @@ class Lender {
   static constexpr size_t kMaxLentBytes = 256 << 10;
   static constexpr size_t kMaxFetchedBytes = 2 << 20;
 
-  // `state` and `overlay` outlive it.
-  Lender(uint64_t gid, GroupState& state, storage::Overlay& overlay)
-      : gid_(gid), state_(state), overlay_(overlay) {}
+  // `state` and `overlay` outlive it. `hold` is the group's, after the batch's earlier ops.
+  Lender(uint64_t gid, GroupState& state, const exec::ExpiryHold& hold, storage::Overlay& overlay)
+      : gid_(gid), state_(state), hold_(hold), overlay_(overlay) {}
 
   // Takes an encoded wire::LoanOp, and returns a wire::LoanAnswer. An error is the engine's.
   // `spent`: the entry's budget is used up, so the answer carries no records.
@@ -37,6 +37,7 @@ class Lender {
 
   const uint64_t gid_;
   GroupState& state_;
+  const exec::ExpiryHold hold_;
   storage::Overlay& overlay_;
 };
 

@@ -42,7 +42,7 @@ TEST_F(LenderTest, AParcelHasTheCountsTheHeadAndWhatIsAbsent) {
   const wire::Parcel parcel = ParcelOf(Lend(id_, "{a}k"));
   EXPECT_EQ(parcel.id, id_);
   EXPECT_EQ(parcel.lender, 1);
-  EXPECT_EQ(parcel.level, kApplyLevel);
+  EXPECT_EQ(parcel.level, kLoanLevel);
   EXPECT_EQ(parcel.rev, a_.stats().rev);
   EXPECT_EQ(parcel.log_time_ms, kNoon);
   EXPECT_THAT(parcel.slots, ElementsAre(wire::SlotTotals{slot_a_, 1, 1, 0}));

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/kv/slots.h"
@@ -10,6 +11,12 @@
 #include "pkg/wire/loan.h"
 
 namespace kdb::kv {
+
+// Returns the level that last changed the format of a slot's records, as of an apply level with
+// loans. Groups with the same one can share a round.
+constexpr uint32_t RecordLevel(uint32_t apply_level) {
+  return apply_level == kHoldLevel ? kLoanLevel : apply_level;
+}
 
 // Whether the key belongs to a slot's data, and has the length of its kind.
 bool IsRecordKey(std::string_view key);

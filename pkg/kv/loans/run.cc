@@ -83,6 +83,8 @@ class RunExecutor {
   LoanCode Admit(const exec::SlotSet& named);
   LoanCode Unpack(std::string_view bytes);
   LoanCode TakeLoan(const wire::Parcel& parcel);
+  exec::ExpiryHold SharedHoldAt(int64_t now_ms) const;
+  bool HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const;
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
   int64_t TimeFor(const wire::Op& op) const;
   bool LacksRoom(const wire::Op& op) const;
@@ -108,6 +110,10 @@ class RunExecutor {
   int64_t last_lend_ms_ = 0;
   bool names_all_slots_ = false;  // of the home
   size_t published_bytes_ = 0;
+  // The holds on expiry of the home and of each loan. They differ only while a change of them is
+  // under way, or after it has failed.
+  std::vector<exec::ExpiryHold> expiry_holds_{entry_.hold};
+  bool hid_held_key_ = false;
 
   std::map<shard::Slot, Borrowed> borrowed_;
   exec::SlotSet full_;                        // slots of lenders without room
@@ -127,7 +133,7 @@ absl::StatusOr<std::string> RunExecutor::Execute(wire::Batch& batch, const exec:
   const bool needs = reader_.missed() && !KDB_MUTANT(miss_commits);
   // Any other error comes from borrowed records that do not fit together.
   LoanCode code = status.ok() ? LoanCode::kDone : LoanCode::kMalformed;
-  if (!needs && status.ok()) code = SortChanges();
+  if (!needs && status.ok()) code = hid_held_key_ ? LoanCode::kLevel : SortChanges();
   if (!needs && code == LoanCode::kDone) return Commit(results.Finish());
   parts_.outbox.Rewind(KDB_MUTANT(needs_publishes) ? parts_.outbox.size() : messages);
   return needs ? Hold(named) : RunAnswerOf(code);
@@ -167,6 +173,12 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
   const auto records = wire::DecodeChanges(parcel->records);
   if (!records.ok()) return LoanCode::kMalformed;
   for (const wire::Change& record : *records) {
+    if (parcel->level == kHoldLevel && !parcel->slots.empty() && record.key == exec::HoldKey()) {
+      const std::optional<exec::ExpiryHold> hold = exec::DecodeHold(record.value);
+      if (!hold) return LoanCode::kMalformed;
+      expiry_holds_.back() = *hold;
+      continue;
+    }
     if (!IsSound(record)) return LoanCode::kMalformed;
     const auto slot = borrowed_.find(exec::SlotOfRecord(record.key));
     if (slot == borrowed_.end() || slot->second.lender != parcel->lender) {
@@ -179,7 +191,8 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
 
 // The lender answered during the attempt, so at most `patience_ms` ago.
 LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
-  if (parcel.level != state_.system.apply_level) return LoanCode::kLevel;
+  const uint32_t level = state_.system.apply_level;
+  if (parcel.level < RecordLevel(level) || parcel.level > level) return LoanCode::kLevel;
   const int64_t ahead_ms = parcel.log_time_ms - state_.system.log_time_ms;
   if (ahead_ms > kMaxSkewMs || -ahead_ms - kMaxSkewMs > run_.patience_ms) return LoanCode::kSkew;
   rev_ = std::max(rev_, KDB_MUTANT(run_keeps_rev) ? 0 : parcel.rev);
@@ -192,7 +205,25 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
     full_[totals.slot] = parcel.no_room;
   }
   outcomes_.try_emplace(parcel.lender);
+  expiry_holds_.emplace_back();
   return LoanCode::kDone;
+}
+
+// The ops see no key that one of the groups would hide, because no hidden key may come back.
+exec::ExpiryHold RunExecutor::SharedHoldAt(int64_t now_ms) const {
+  exec::ExpiryHold shared = expiry_holds_.front();
+  for (const exec::ExpiryHold& hold : expiry_holds_) {
+    if (!hold.Holds(now_ms)) return {};
+    shared.start_ms = std::max(shared.start_ms, hold.start_ms);
+  }
+  return shared;
+}
+
+// Such a run must not commit: the key may belong to the group that holds it.
+bool RunExecutor::HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const {
+  return std::ranges::any_of(expiry_holds_, [&](const exec::ExpiryHold& hold) {
+    return newest_hidden_ms > hold.ExpiredUntil(now_ms);
+  });
 }
 
 // The ops keep their order as in a session: after one that is not executed, those that may share a
@@ -200,6 +231,7 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
 absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results) {
   const storage::Overlay::Meter meter(overlay_);
   exec::Borrowing borrowing;
+  int64_t newest_hidden_ms = 0;
   exec::Environment env{.reader = overlay_,
                         .writer = &overlay_,
                         .hash_seed = entry_.hash_seed,
@@ -213,6 +245,7 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
                         .calendar = entry_.calendar,
                         .rev = &rev_,
                         .level = entry_.level,
+                        .newest_hidden_ms = &newest_hidden_ms,
                         .expiries = &expiries_,
                         .outbox = &parts_.outbox,
                         .scripts = &parts_.scripts,
@@ -236,9 +269,12 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     reader_.BeginOp(i);
     op.no_room = LacksRoom(op);
     env.now_ms = TimeFor(op);
+    env.hold = SharedHoldAt(env.now_ms);
+    newest_hidden_ms = INT64_MIN;
     borrowing.random_seed = Random(run_.id.low + i).Next();
     const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results);
     entry_.usage.steps += env.usage.steps;
+    hid_held_key_ |= HidesHeldKey(newest_hidden_ms, env.now_ms);
     KDB_RETURN_IF_ERROR(status);
   }
   published_bytes_ = env.usage.published_bytes;

@@ -87,8 +87,8 @@ TEST_F(RunLimitsTest, ALendersLogTimeMayBeBehindByASecondAndThePatience) {
   EXPECT_EQ(Across(kBoth), "+OK\r\n");
 }
 
-TEST_F(RunLimitsTest, AllGroupsNeedTheSameLevel) {
-  for (const uint32_t level : {kApplyLevel - 1, kApplyLevel + 1}) {
+TEST_F(RunLimitsTest, AllGroupsNeedTheSameLevelOfRecords) {
+  for (const uint32_t level : {kLoanLevel - 1, kApplyLevel + 1}) {
     EXPECT_EQ(RefusalOfParcel(kBoth, [level](wire::Parcel& parcel) { parcel.level = level; }),
               LoanCode::kLevel);
   }
