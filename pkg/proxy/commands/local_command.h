@@ -80,6 +80,10 @@ class LocalCall {
   using Done = absl::AnyInvocable<void(std::string reply)>;
   // One encoded reply per shard group that owns slots, or an error alone.
   using ShardsDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
+  // Runs a command at every shard group, in order with the client's other commands. It may be
+  // called again from `done`, which is dropped with the connection.
+  using ShardsRunner = std::function<void(const redis::Command& command,
+                                          std::vector<std::string_view> args, ShardsDone done)>;
 
   virtual ~LocalCall() = default;
 
@@ -95,6 +99,8 @@ class LocalCall {
   // reply, or is dropped with the connection.
   virtual void TellShards(const redis::Command& command, std::vector<std::string_view> args,
                           Done done) = 0;
+  // For a command that takes several steps at the shard groups. The result outlives this call.
+  virtual ShardsRunner Shards() = 0;
   // Queries meta; `done` is called as that of AskShards.
   virtual void AskMeta(CatalogAdmin::QueryDone done) = 0;
   // Has every I/O thread add its newest counts to the totals; `done` is called as that of

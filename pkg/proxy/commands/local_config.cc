@@ -4,15 +4,19 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "pkg/base/status.h"
 #include "pkg/proxy/commands/local_command.h"
+#include "pkg/proxy/commands/local_hold.h"
 #include "pkg/redis/event_classes.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/routing/router_errors.h"
@@ -33,8 +37,9 @@ std::string Fixed(const ProxyContext&) {
   return kValue;
 }
 
-// Set at every shard group, which publishes the events.
+// Every shard group stores these two.
 constexpr std::string_view kEvents = "notify-keyspace-events";
+constexpr std::string_view kExpiryHold = "expiry-hold";
 
 constexpr char kEmpty[] = "";
 constexpr char kZero[] = "0";
@@ -97,12 +102,17 @@ std::string CheckEvents(const ProxyContext&, std::string_view value) {
   return {};
 }
 
+std::string CheckHold(const ProxyContext&, std::string_view value) {
+  return SetInteger(value, 0, redis::kMaxHoldSeconds, [](int64_t) {});
+}
+
 // By name. Values that tools expect are what ERaftKDB is like: everything is logged and synced,
 // nothing is evicted.
 constexpr Parameter kParameters[] = {
     {"appendfsync", Fixed<kAlways>},
     {"appendonly", Fixed<kYes>},
     {"databases", Fixed<kSixteen>},
+    {kExpiryHold, nullptr, CheckHold},
     {"latency-monitor-threshold", SpikeThreshold, SetSpikeThreshold},
     {"maxclients", MaxClients, SetMaxClients},
     {"maxmemory", Fixed<kZero>},
@@ -133,56 +143,70 @@ void WriteValues(const Values& values, resp::ReplyWriter& reply) {
   }
 }
 
-// All groups have the same, but for one that was away when it was set. Nobody can tell without an
-// answer: who asks for nothing else gets an error.
-absl::Status TakeEvents(const std::vector<std::string>& replies, Values* values) {
-  std::string error;
+// All groups have the same, but for one that was away when it was set.
+absl::StatusOr<std::string> EventsOf(const std::vector<std::string>& replies) {
+  std::string letters;
   for (const std::string& bytes : replies) {
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
     // A group that is being upgraded publishes none.
     if (routing::IsUpgradeReply(bytes)) continue;
     if (bytes.starts_with('-') || !reply) {
-      error = bytes.substr(1, bytes.find('\r') - 1);
-      continue;
+      return absl::UnavailableError(bytes.substr(1, bytes.find('\r') - 1));
     }
-    for (auto& [name, value] : *values) {
-      if (name == kEvents && value.empty()) value = reply->text;
-    }
+    if (letters.empty()) letters = reply->text;
   }
-  if (error.empty()) return absl::OkStatus();
-  if (values->size() == 1) return absl::UnavailableError(error);
-  std::erase_if(*values, [](const auto& value) { return value.first == kEvents; });
-  return absl::OkStatus();
+  return letters;
 }
 
-void ConfigGet(LocalCall& call) {
-  std::vector<const Parameter*> found;
-  for (const Parameter& p : kParameters) {
-    for (std::string_view pattern : call.args.subspan(2)) {
-      if (!redis::GlobMatch(redis::ToLower(pattern), p.name)) continue;
-      found.push_back(&p);
-      break;
-    }
-  }
-  const bool asks =
-      std::any_of(found.begin(), found.end(), [](const Parameter* p) { return p->get == nullptr; });
+absl::StatusOr<std::string> HoldOf(const std::vector<std::string>& replies) {
+  KDB_ASSIGN_OR_RETURN(const HoldSummary hold, SummarizeHolds(replies));
+  return std::to_string(hold.seconds);
+}
+
+// CONFIG GET while it waits for the shard groups. Their answers share it, and the last one ends it.
+struct PendingValues {
   Values values;
-  for (const Parameter* p : found) {
-    values.emplace_back(p->name, p->get == nullptr ? std::string() : p->get(call.proxy));
+  resp::Version version;
+  LocalCall::Done done;
+  size_t awaited;
+
+  // A value that the groups cannot tell is left out. If no other is left, the reply is the error.
+  void Take(std::string_view name, const absl::StatusOr<std::string>& value) {
+    const auto at = std::ranges::find(values, name, &Values::value_type::first);
+    if (value.ok()) {
+      at->second = *value;
+    } else {
+      values.erase(at);
+    }
+    if (--awaited > 0) return;
+    std::string out;
+    resp::ReplyWriter reply(version, out);
+    values.empty() ? reply.Error(redis::ErrorText(value.status())) : WriteValues(values, reply);
+    done(std::move(out));
   }
-  if (!asks) return WriteValues(values, call.reply);
-  call.AskShards(redis::kKdbEvents, {redis::kKdbEvents.name},
-                 [values = std::move(values), version = call.client.version,
-                  done = call.Later()](const std::vector<std::string>& replies) mutable {
-                   std::string out;
-                   resp::ReplyWriter reply(version, out);
-                   if (absl::Status status = TakeEvents(replies, &values); status.ok()) {
-                     WriteValues(values, reply);
-                   } else {
-                     reply.Error(redis::ErrorText(status));
-                   }
-                   done(std::move(out));
-                 });
+};
+
+void ConfigGet(LocalCall& call) {
+  Values values;
+  std::vector<std::string_view> asked;
+  for (const Parameter& p : kParameters) {
+    auto matches = [&p](std::string_view glob) {
+      return redis::GlobMatch(redis::ToLower(glob), p.name);
+    };
+    if (std::ranges::none_of(call.args.subspan(2), matches)) continue;
+    values.emplace_back(p.name, p.get == nullptr ? std::string() : p.get(call.proxy));
+    if (p.get == nullptr) asked.push_back(p.name);
+  }
+  if (asked.empty()) return WriteValues(values, call.reply);
+  auto pending = std::make_shared<PendingValues>(
+      PendingValues{std::move(values), call.client.version, call.Later(), asked.size()});
+  for (const std::string_view name : asked) {
+    const redis::Command& question = name == kEvents ? redis::kKdbEvents : redis::kKdbHold;
+    call.AskShards(question, {question.name},
+                   [pending, name](const std::vector<std::string>& replies) {
+                     pending->Take(name, name == kEvents ? EventsOf(replies) : HoldOf(replies));
+                   });
+  }
 }
 
 std::string Failure(std::string_view name, std::string_view why) {
@@ -210,6 +234,8 @@ std::string ParseChanges(const ProxyContext& proxy, std::span<const std::string_
     bool repeated = std::any_of(changes->begin(), changes->end(),
                                 [p](const Change& c) { return c.parameter == p; });
     if (repeated) return Failure(args[i], "duplicate parameter");
+    // Its reply must tell whether all groups have it, whatever becomes of other parameters.
+    if (p->name == kExpiryHold && args.size() > 2) return Failure(args[i], "set it on its own");
     changes->push_back({p, args[i + 1]});
   }
   return {};
@@ -228,6 +254,9 @@ void Set(LocalCall& call) {
     if (!why.empty()) return call.reply.Error(Failure(change.parameter->name, why));
   }
   for (const Change& change : changes) {
+    if (change.parameter->name == kExpiryHold) {
+      return SetHold(call.Shards(), redis::ParseInteger(change.value).value(), call.Later());
+    }
     if (change.parameter->name != kEvents) continue;
     return call.TellShards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, change.value},
                            call.Later());

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -94,7 +95,9 @@ class LocalCommandTest : public ::testing::Test {
   std::vector<std::string> shard_replies_{"*2\r\n:5\r\n:1\r\n", "*2\r\n:7\r\n:2\r\n"};
   std::vector<std::string> expired_replies_{":3\r\n", ":4\r\n"};
   std::vector<std::string> expired_field_replies_{":10\r\n", ":20\r\n"};
-  std::vector<std::string> told_;  // with TellShards
+  std::vector<std::string> hold_replies_{"*2\r\n:0\r\n:0\r\n"};
+  std::deque<std::vector<std::string>> step_replies_;  // to the steps of Shards, in turn
+  std::vector<std::string> told_;                      // with TellShards and Shards
   std::string told_reply_ = "+OK\r\n";
   Passwords open_{"", obs::NullLogger()};
   Passwords* passwords_ = &open_;
@@ -121,11 +124,22 @@ class LocalCommandTest::Call final : public LocalCall {
                  ShardsDone done) override {
     EXPECT_EQ(asked.route, redis::Route::kAllGroups);
     if (with.back() == "fields") return done(test_.expired_field_replies_);
+    if (asked.name == "kdb.hold") return done(test_.hold_replies_);
     done(asked.name == "kdb.expired" ? test_.expired_replies_ : test_.shard_replies_);
   }
   void TellShards(const redis::Command&, std::vector<std::string_view> args, Done done) override {
     for (std::string_view arg : args) test_.told_.emplace_back(arg);
     done(test_.told_reply_);
+  }
+  ShardsRunner Shards() override {
+    return [&test = test_](const redis::Command&, const std::vector<std::string_view>& with,
+                           ShardsDone done) {
+      test.told_.insert(test.told_.end(), with.begin(), with.end());
+      ASSERT_FALSE(test.step_replies_.empty()) << "a step too many";
+      std::vector<std::string> replies = std::move(test.step_replies_.front());
+      test.step_replies_.pop_front();
+      done(std::move(replies));
+    };
   }
   void AskMeta(CatalogAdmin::QueryDone done) override { proxy.catalog.Query(std::move(done)); }
   void CollectCounts(absl::AnyInvocable<void()> done) override { done(); }

@@ -118,7 +118,13 @@ std::string ExpiryAndTrackingFields(const Facts& facts) {
   auto line = [](std::string_view name, std::optional<int64_t> count) {
     return count ? fmt::format("{}:{}\r\n", name, *count) : "";
   };
+  std::string held;
+  if (const std::optional<HoldSummary>& hold = facts.expired.hold) {
+    held = line("expiry_hold_seconds", hold->seconds) +
+           line("expiry_hold_uneven", hold->uneven ? 1 : 0);
+  }
   return line("expired_subkeys", facts.expired.fields) + line("expired_keys", facts.expired.keys) +
+         held +
          fmt::format(
              "tracking_total_keys:{}\r\ntracking_total_items:{}\r\ntracking_total_prefixes:{}\r\n",
              tracking.keys.load(), tracking.items.load(), tracking.prefixes.load());
@@ -324,6 +330,8 @@ std::string MetaSection(const absl::StatusOr<metapb::QueryReply>& meta) {
         fmt::format("meta server:\r\nserver_id: {},server_address: {},status: {},Role: {}\r\n",
                     server.id() - 1, server.address(), status, role));
   }
+  const std::string& cluster_id = meta->catalog().cluster_id();
+  if (!cluster_id.empty()) fields.append(fmt::format("cluster_id:{}\r\n", cluster_id));
   return text + fields + MoveFields(meta->catalog());
 }
 

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "pkg/proxy/commands/local_command.h"
+#include "pkg/proxy/commands/local_hold.h"
 #include "proto/meta.pb.h"
 
 namespace kdb::proxy {
@@ -16,6 +17,7 @@ namespace kdb::proxy {
 struct ExpiredCounts {
   std::optional<int64_t> keys = {};
   std::optional<int64_t> fields = {};
+  std::optional<HoldSummary> hold = {};
 };
 
 // Whether INFO with these lower-case arguments shows `section`: "all" and "everything" show all;

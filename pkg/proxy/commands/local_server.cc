@@ -12,6 +12,7 @@
 #include "pkg/redis/command_info.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/expired_keys.h"
+#include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 
 namespace kdb::proxy {
@@ -49,7 +50,7 @@ void Info(LocalCall& call) {
   const bool wants_meta = InfoWants(sections, "meta");
   const bool wants_keyspace = InfoWants(sections, "keyspace");
   const bool wants_stats = InfoWants(sections, "stats");
-  const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 2 : 0);
+  const int awaited = 1 + (wants_meta ? 1 : 0) + (wants_keyspace ? 1 : 0) + (wants_stats ? 3 : 0);
   auto info = std::make_shared<PendingInfo>(PendingInfo{
       call.proxy, call.usage, std::move(sections), call.client.version, call.Later(), awaited});
   call.CollectCounts([info] { Arrive(*info); });
@@ -62,6 +63,12 @@ void Info(LocalCall& call) {
     call.AskShards(redis::kKdbExpired, {redis::kKdbExpired.name, "fields"},
                    [info](const std::vector<std::string>& replies) {
                      info->expired.fields = SumOfExpired(replies);
+                     Arrive(*info);
+                   });
+    call.AskShards(redis::kKdbHold, {redis::kKdbHold.name},
+                   [info](const std::vector<std::string>& replies) {
+                     const absl::StatusOr<HoldSummary> hold = SummarizeHolds(replies);
+                     if (hold.ok()) info->expired.hold = *hold;
                      Arrive(*info);
                    });
   }

@@ -42,6 +42,13 @@ class Session::Call final : public LocalCall {
     session_.thread_.router().Submit(told, with, session_.info_.version, session_.order_,
                                      std::move(done));
   }
+  ShardsRunner Shards() override {
+    return [&session = session_](const redis::Command& sent,
+                                 const std::vector<std::string_view>& with, ShardsDone done) {
+      session.thread_.router().SubmitToAll(sent, with, resp::Version::kResp2, &session.order_,
+                                           std::move(done));
+    };
+  }
   void AskMeta(CatalogAdmin::QueryDone done) override {
     proxy::AskMeta(proxy.catalog, session_.thread_.executor(), std::move(done));
   }

@@ -1,0 +1,27 @@
+// The parameter expiry-hold, which each shard group stores (pkg/kv/FORMAT.md).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/proxy/commands/local_command.h"
+
+namespace kdb::proxy {
+
+// The holds of all groups together.
+struct HoldSummary {
+  int64_t seconds = 0;   // until the first one ends, rounded up; 0: some group has none
+  int64_t start_ms = 0;  // the latest start
+  bool uneven = false;   // only some groups have one, or their starts differ
+};
+
+// Takes the replies to redis::kKdbHold. UNAVAILABLE has the text of a reply that is an error.
+// A group that is being upgraded has no hold.
+absl::StatusOr<HoldSummary> SummarizeHolds(const std::vector<std::string>& replies);
+
+// Holds expiry for `seconds` from now on, or releases it with 0. `done` gets the client's reply.
+void SetHold(const LocalCall::ShardsRunner& shards, int64_t seconds, LocalCall::Done done);
+
+}  // namespace kdb::proxy
