@@ -13,7 +13,7 @@ import itertools
 from e2e.differential import bitmap_args, collection_args, dump, value_args
 
 MAX_VALUE = 16 << 20  # bytes, of both servers
-NEWER = ("client|no-touch", "client|setinfo", "delex", "shardgroup")  # rows that Redis 7.0 does not have
+NEWER = ("client|no-touch", "client|setinfo", "shardgroup", *value_args.NEWEST)  # rows that Redis 7.0 does not have
 # The tests of pkg/exec compare streams and functions with Redis 7.4, acl_test.py does so for ACL, and those of pkg/proxy cover the rest.
 ELSEWHERE = ("acl", "x", "function", "fcall", "cluster", "asking", "readonly", "readwrite", "waitaof")  # beginnings of names
 
@@ -369,8 +369,9 @@ def channel(_):
     return [b"channel"]
 
 
-# Their replies are the same bytes, also as elements of EXEC's. MSET is missing: we refuse an odd one when it is queued.
-IN_TRANSACTIONS = ("copy", "lcs", "msetnx", "rename", "renamenx", "bitop", "del", "incr", "lmove", "mget", "rpush", "smove", "zunionstore")
+# Their replies are the same bytes, also as elements of EXEC's.
+IN_TRANSACTIONS = ("copy", "lcs", "mset", "msetnx", "rename", "renamenx", "bitop", "del", "incr", "lmove", "mget", "rpush", "smove",
+                   "zunionstore")
 
 G = Generator
 ROWS = {
@@ -422,7 +423,6 @@ ROWS = {
     "decr": Form(3, G.key),
     "decrby": Form(4, G.key, G.integer),
     "del": Form(3, G.keys),
-    "delex": fixed(1, lambda g: [b"nothing", b"IFEQ", b"x"]),
     "discard": fixed(1),
     "dump": Form(3, G.key),
     "echo": Form(1, G.value),

@@ -25,7 +25,7 @@ bool UsesCounts(const redis::Command& command) { return command.is(redis::kUsesC
 
 // The client's next command waits for the reply to these.
 bool RunsAlone(const redis::Command& command) {
-  return UsesCounts(command) || command.is(redis::kChangesUsers);
+  return UsesCounts(command) || command.is(redis::kChangesUsers) || command.name == "config|set";
 }
 
 std::string ErrorReply(std::string_view text) {
@@ -73,7 +73,10 @@ void Session::Close() {
 void Session::Start(const resp::Args& args) {
   const redis::Command* command = nullptr;
   absl::Status status = redis::Resolve(args, &command);
-  if (!status.ok()) {
+  const bool fails_at_exec = transaction_.open() && command != nullptr &&
+                             redis::ArityMatches(*command, args.size()) &&
+                             redis::LacksAValue(*command, args.size());
+  if (!status.ok() && !fails_at_exec) {
     if (IsHttp(args[0])) return connection_.End(CloseReason::kProtocolError);
     return Reject(command, std::string_view(status.message().data(), status.message().size()));
   }
