@@ -119,8 +119,8 @@ def other_dump_encoding(_, ours, theirs):
     return theirs.value[0] in theirs_by_ours.get(ours.value[:1], b"") and dump.crc64(ours.value[:-8]) == ours.value[-8:]
 
 
-OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"delex", b"shardgroup", b"waitaof")
-OURS_ONLY += tuple(row.encode() for row in value_args.FIELD_EXPIRY)
+OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"shardgroup", b"waitaof", b"xackdel", b"xdelex")
+OURS_ONLY += tuple(row.encode() for row in (*value_args.FIELD_EXPIRY, *value_args.NEWEST))
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")
 CHANGED += (b"cluster|shards", b"cluster|slots")
@@ -199,7 +199,8 @@ def info_text(reply):
     return reply.value.decode("latin-1").removeprefix("txt:")
 
 
-INFO_OURS = {"eraftkdb_version", "expired_subkeys", "total_blocking_keys", "total_blocking_keys_on_nokey"}  # Redis 7.0 lacks them
+INFO_OURS = {"eraftkdb_version", "expired_subkeys", "total_blocking_keys", "total_blocking_keys_on_nokey",
+             "expiry_hold_seconds", "expiry_hold_uneven"}  # Redis 7.0 lacks them
 INFO_BY_USE = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # whose fields tell what was done
 
 
@@ -263,7 +264,7 @@ DIFFERENCES = [
                "the subcommands that we have, in our words", own_help),
     Difference(("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
     Difference(value_args.FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
-    Difference(("delex",), "of Redis 8.4: golden.txt", unknown_to_redis),
+    Difference(tuple(value_args.NEWEST), "of Redis 8 or Valkey 9: newer_test.py", unknown_to_redis),
     Difference(("shardgroup", "shardgroup|help", "shardgroup|join", "shardgroup|leave", "shardgroup|move", "shardgroup|query"),
                "our own: golden.txt", unknown_to_redis),
     Difference(("command",), "we have other commands; those that both have are described alike", same_rows),

@@ -36,3 +36,7 @@ FIXED = {
 }
 # Redis 7.0 lacks these, so they must change nothing.
 FIXED |= {row: (words("nothing FIELDS 1 a" if row.endswith(("time", "ttl", "persist")) else "nothing 1 FIELDS 1 a"),) for row in FIELD_EXPIRY}
+# The same holds for these. newer_test.py compares them with Redis 8 and Valkey 9.
+NEWEST = {"delex": "nothing IFEQ x", "delifeq": "nothing x", "digest": "nothing", "hgetdel": "nothing FIELDS 1 a",
+          "hgetex": "nothing FIELDS 1 a", "hsetex": "nothing FXX FIELDS 1 a 1", "msetex": "1 nothing x XX"}
+FIXED |= {row: (words(arguments),) for row, arguments in NEWEST.items()}
