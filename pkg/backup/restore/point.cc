@@ -449,18 +449,6 @@ absl::Status PointFinder::UpdateUsers(int64_t since_ms, Point& point) {
   return absl::OkStatus();
 }
 
-absl::Status PointFinder::WithWindows(const absl::Status& error, bool with_stale) const {
-  std::string windows = DescribeWindows(WindowsOf(inventory_, with_stale));
-  windows.pop_back();
-  return {error.code(), fmt::format("{}. These times can be restored:\n{}",
-                                    std::string(error.message()), windows)};
-}
-
-absl::Status PointFinder::WithNearest(const absl::Status& error, const Point& point, uint64_t gid,
-                                      uint64_t good_index) {
-  return Refuse(error, point.mark.time_ms(), point.timeline, gid, good_index);
-}
-
 // Searches the marks since the last backup for the last one that has a plan and keeps the bound.
 absl::Status PointFinder::Refuse(const absl::Status& why, int64_t time_ms, uint64_t timeline,
                                  uint64_t gid, uint64_t good_index) {

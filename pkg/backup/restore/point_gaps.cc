@@ -1,4 +1,5 @@
-// Chooses a point in a store that lacks objects, as a replica of a bucket does for a while.
+// Chooses a point, or names other times, if the store lacks objects. A replica of a bucket does so
+// for a while.
 #include <fmt/format.h>
 
 #include <utility>
@@ -39,6 +40,18 @@ absl::StatusOr<Point> PointFinder::AroundMissing(const Choice& choice, absl::Sta
   }
   if (first.ok()) first->warnings.emplace_back(missing.message());
   return first;
+}
+
+absl::Status PointFinder::WithWindows(const absl::Status& error, bool with_stale) const {
+  std::string windows = DescribeWindows(WindowsOf(inventory_, with_stale));
+  windows.pop_back();
+  return {error.code(), fmt::format("{}. These times can be restored:\n{}",
+                                    std::string(error.message()), windows)};
+}
+
+absl::Status PointFinder::WithNearest(const absl::Status& error, const Point& point, uint64_t gid,
+                                      uint64_t good_index) {
+  return Refuse(error, point.mark.time_ms(), point.timeline, gid, good_index);
 }
 
 }  // namespace kdb::backup
