@@ -128,10 +128,11 @@ fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keep
 	@KEEP=$(KEEP) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
-sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB; FIRST=n repeats a run
+sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB and 200 with a rescue; FIRST=n repeats a run
 	$(call build_preset,release,kdb-sim)
 	@$(SIM) --seeds $(SEEDS)
 	@$(SIM) --seeds 50 engine=rocks
+	@$(SIM) --seeds 200 rescue=1
 
 mutants: build-deps  ## known bugs, one at a time: the simulation must find each; build/mutants/report.md
 	$(call build_preset,mutants)

@@ -151,6 +151,7 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
                   .answered = true};
   KDB_RETURN_IF_ERROR(ReadKeys(*restored, mark));
   KDB_RETURN_IF_ERROR(bank_.JudgeRestore(*restored, mark, exact));
+  if (on_restored) KDB_RETURN_IF_ERROR(on_restored(*restored, mark));
   KDB_ASSIGN_OR_RETURN(const uint64_t open_copies, restored->AuditAndCollect());
   if (open_copies > 0) ++world_.restored_copies;
   return absl::OkStatus();

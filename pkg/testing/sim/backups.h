@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -26,6 +27,11 @@ class Backups {
   ~Backups() { Stop(); }
   Backups(const Backups&) = delete;
   Backups& operator=(const Backups&) = delete;
+
+  backup::Repository& repository() { return repository_; }
+  size_t taken() const { return holds_.size(); }
+  // Judges more keys of each restore, as a read during `mark`.
+  std::function<absl::Status(RestoredCluster&, const Call& mark)> on_restored;
 
   // Runs until one more backup is complete, and stops. False: there was none in time.
   bool Finish();

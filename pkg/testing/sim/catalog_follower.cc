@@ -63,7 +63,7 @@ void CatalogFollower::Ask(const std::shared_ptr<State>& state, const std::string
     if (!newer.ok()) return;
     const bool meta = server->meta() != nullptr;
     auto take = [state, newer = *std::move(newer), meta] {
-      if (state->gone) return;
+      if (state->gone || state->world.uninformed.contains(state->endpoint)) return;
       state->answered |= meta;
       if (!newer.has_value() || newer->version() <= state->version) return;
       state->version = newer->version();

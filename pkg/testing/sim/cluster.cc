@@ -35,6 +35,13 @@ Cluster::Cluster(World& world) : world_(world) {
   }
 }
 
+ServerGroup& Cluster::AddGroup(int members) {
+  const int number = static_cast<int>(servers_.size()) + 1;
+  groups_.push_back(std::make_unique<ServerGroup>(world_, groups_.size(), number, members, 0));
+  for (const auto& server : groups_.back()->servers()) servers_.push_back(server.get());
+  return *groups_.back();
+}
+
 // Equal shares of the slots.
 void Cluster::StartOperators() {
   const Scenario& scenario = world_.scenario;

@@ -21,6 +21,9 @@ class Cluster {
   // False: it did not come to that.
   bool Boot();
 
+  // Starts passive servers for the next group id. Nobody joins them here.
+  ServerGroup& AddGroup(int members);
+
   ServerGroup& meta() { return *groups_.front(); }
   ServerGroup& shard() { return *groups_[1]; }  // the first
   // Meta's, then the shard groups.

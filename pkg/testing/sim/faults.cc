@@ -333,7 +333,9 @@ void Faults::KillProxy() {
   });
 }
 
-void Faults::DropConnection() { clients_[random_.Uniform(clients_.size())]->Reconnect(); }
+void Faults::DropConnection() {
+  if (!clients_.empty()) clients_[random_.Uniform(clients_.size())]->Reconnect();
+}
 
 Faults::Duration Faults::Between(Duration min, Duration max) {
   return min + Duration(random_.Uniform(static_cast<uint64_t>((max - min).count()) + 1));

@@ -44,19 +44,19 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   options.raft = raft;
   options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
   // These options decide results, and a restore replays the log with those of real servers.
-  if (world().scenario.backups) options.shard.rules = {};
+  if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();
-  follower_ = std::make_unique<CatalogFollower>(world(), machine().endpoint(),
-                                                [this](const catalog::Catalog& catalog) {
-                                                  if (catalog_.Update(catalog)) TellMover();
-                                                });
+  if (world().scenario.rescue) replica_->FollowCatalog(catalog_.Get());
+  follower_ = std::make_unique<CatalogFollower>(
+      world(), machine().endpoint(), [this](const auto& catalog) { OnCatalog(catalog); });
   report_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kReportEvery,
                                        [this] { Report(); });
   // The mover also settles loans.
-  if (world().scenario.moves || (world().scenario.rounds && world().scenario.shards > 1)) {
+  if (world().scenario.moves || world().scenario.rescue ||
+      (world().scenario.rounds && world().scenario.shards > 1)) {
     StartMover();
   }
   if (world().scenario.moves) broker_.emplace(machine().thread(SimMachine::kBackground));
@@ -70,6 +70,14 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
 
 void KvMember::OnLeadership() {
   if (signals_.has_value()) signals_->SetLeading(leads() ? group().leadership().term : 0);
+}
+
+void KvMember::OnCatalog(const catalog::Catalog& catalog) {
+  if (!catalog_.Update(catalog)) return;
+  TellMover();
+  if (!world().scenario.rescue) return;
+  replica_->FollowCatalog(catalog);
+  services_.on_catalog(catalog);
 }
 
 // A member that stops drops the tasks of its machine, so they may refer to it.

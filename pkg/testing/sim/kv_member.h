@@ -37,6 +37,7 @@ class KvMember final : public SimMember {
   std::unique_ptr<storage::Engine> OpenEngine(storage::Engine& disk) override;
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const raftnode::Options& raft, const member::ReplicaEnvironment& env) override;
+  void OnCatalog(const catalog::Catalog& catalog);
   void StartMover();
   void TellMover();
   // To meta's leader, while this member leads.

@@ -38,8 +38,14 @@ void MemberChanges::Start() {
   members_ = raftnode::BirthMembership(group_.servers().front()->member()->birth());
 }
 
+void MemberChanges::Stop() {
+  members_ = {};
+  change_.reset();
+  healed_ = true;
+}
+
 void MemberChanges::Any(Random random) {
-  if (!idle()) return;
+  if (!idle() || members_.members.empty()) return;
   random_ = random;
   const size_t voters = members_.conf.voters.size();
   SimServer* spare = Spare();
@@ -162,7 +168,7 @@ void MemberChanges::Meddle(SimServer& leader) {
 }
 
 void MemberChanges::OnAnswer(const Membership& now, const absl::Status& status) {
-  if (!IsSettled(now)) return;
+  if (idle() || !IsSettled(now)) return;
   const bool done = change_->done(now);
   if (!done && (status.ok() || change_->must)) return;
   world_.trace.Note("members", "{}: {}", raftnode::Describe(now),

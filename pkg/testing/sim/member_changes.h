@@ -25,6 +25,8 @@ class MemberChanges {
 
   // The group is born.
   void Start();
+  // Gives up the change under way, and makes no other. It is as before Start.
+  void Stop();
   // Each does nothing while a change is under way, or when the members do not allow for it. What it
   // does is drawn from `random`.
   void Any(Random random);  // adds, removes or replaces a member, or moves it to another address

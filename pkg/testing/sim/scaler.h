@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/random.h"
@@ -19,6 +20,8 @@ class Scaler {
   // Both outlive it and what it leaves in the loop.
   Scaler(World& world, Cluster& cluster);
 
+  // Its moves prefer these slots, instead of those of Client's keys.
+  void Prefer(std::vector<uint32_t> slots) { busy_slots_ = std::move(slots); }
   // Takes over from the cluster's operators, and makes calls at random.
   void Start();
   // From now on it only lists the moves.

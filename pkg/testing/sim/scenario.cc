@@ -69,6 +69,7 @@ void DrawMoves(Random& random, Scenario& s) {
 
 void DrawVariety(Random& random, Scenario& s) {
   s.drawn = !random.OneIn(4) && !s.quiet;
+  s.newer = s.drawn && s.seed > 1000;  // the mutants depend on the runs of the first seeds
   s.lulls = random.OneIn(3) && s.drawn;
   if (s.lulls) s.replica.expiry.keys_every = milliseconds(100);
   s.own_settings = !random.OneIn(4) || s.lulls;
@@ -133,6 +134,27 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   DrawCopies(random, s);
   s.rounds = true;
   s.bank = random.OneIn(2) && s.shards > 1 && !s.quiet && !s.flushes;
+  return s;
+}
+
+Scenario Scenario::WithRescue() const {
+  Random random(~seed);
+  Scenario s = *this;
+  s.rescue = s.rounds = true;
+  s.quiet = s.upgrades = s.flushes = s.queues = s.drawn = s.lulls = s.copies = s.bank = false;
+  std::erase(s.faults, Fault::kClock);
+  if (s.faults.empty()) s.faults.push_back(Fault::kKill);
+  s.fault_gap = OneOf(random, {milliseconds(500), milliseconds(1500)});
+  s.shards = OneOf(random, {2, 3});
+  s.servers = OneOf(random, {3, 3, 3, 3, 3, 3, 5, 1});
+  s.empty_shards = 0;
+  s.think = OneOf(random, {milliseconds(10), milliseconds(30)});
+  s.router.deadline = OneOf(random, {milliseconds(700), milliseconds(3000)});
+  s.backups = random.OneIn(3);
+  s.lost_groups = OneOf(random, {1, 1, 2});
+  s.loss = static_cast<LossAt>(random.Uniform(std::size(kLossNames)));
+  s.moves = random.OneIn(3) || (s.loss >= LossAt::kFrozen && s.loss <= LossAt::kReceiving);
+  if (s.loss == LossAt::kLearner || s.loss == LossAt::kJoint) s.spare_servers = 2;
   return s;
 }
 

@@ -48,6 +48,24 @@ inline constexpr std::string_view kFaultNames[] = {
 inline constexpr int kFaults = std::size(kFaultNames);
 constexpr std::string_view NameOf(Fault fault) { return kFaultNames[static_cast<int>(fault)]; }
 
+// A group loses its majority at such a moment (rescue/loss.h).
+enum class LossAt {
+  kAnyTime,
+  kIsolated,    // the survivor has been cut off: it is behind, or a deposed leader with a tail
+  kLearner,     // the group has a learner
+  kJoint,       // it is in a joint configuration
+  kFrozen,      // it has frozen a slot for a move
+  kHandedOver,  // it has handed a slot over, and meta does not know that yet
+  kImporting,   // it imports a slot
+  kReceiving,   // a source has handed it a slot
+  kLent,        // it has lent a slot to a command that its home has committed
+  kDecided,     // it is the home of such a command
+};
+// In the order of LossAt.
+inline constexpr std::string_view kLossNames[] = {
+    "any-time",    "isolated",  "learner",   "joint", "frozen",
+    "handed-over", "importing", "receiving", "lent",  "decided"};
+
 // What no scenario draws.
 server::KvReplicaOptions ReplicaDefaults();
 
@@ -59,8 +77,11 @@ struct Scenario {
   std::string ToText() const;
   // What the text does not name has its default. INVALID_ARGUMENT names the word that is wrong.
   static absl::StatusOr<Scenario> Parse(std::string_view text) { return Scenario().With(text); }
-  // As Parse, but what the text does not name stays as it is here.
+  // As Parse, but what the text does not name stays as it is here. A text that turns `rescue` on
+  // starts from WithRescue.
   absl::StatusOr<Scenario> With(std::string_view text) const;
+  // Turns `rescue` on, and draws the settings that it depends on again.
+  Scenario WithRescue() const;
 
   uint64_t seed = 0;
   EngineKind engine = EngineKind::kMemory;  // no seed draws another: RocksDB takes its time
@@ -108,6 +129,7 @@ struct Scenario {
   bool backups = false;  // they are taken, and restored at the end (backups.h); no seed draws it
 
   bool drawn = false;  // more clients draw from the whole command table (drawn/table_client.h)
+  bool newer = false;  // they also draw the commands and options of kHoldLevel
   bool lulls = false;  // all clients pause twice for some seconds (drawn/lull.h)
   bool own_settings = false;  // a kv server draws local settings at each start
   uint32_t old_level = 0;     // the newest apply level of the earlier release
@@ -119,7 +141,13 @@ struct Scenario {
   // FLUSHALL is atomic only in each group, so it would break the bank's invariants.
   bool has_bank() const { return bank && rounds && !flushes; }
   // Whether slots or records go from one group to another.
-  bool shares_slots() const { return moves || has_bank(); }
+  bool shares_slots() const { return moves || has_bank() || rescue; }
+
+  // Groups lose their majority and are rescued (rescue/rescue_run.h). Such a run has clients of its
+  // own. No seed draws it.
+  bool rescue = false;
+  int lost_groups = 1;
+  LossAt loss = LossAt::kAnyTime;  // of the first
 
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog

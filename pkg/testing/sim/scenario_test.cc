@@ -45,6 +45,17 @@ TEST(ScenarioTest, ASeedWithSettingsKeepsTheRest) {
   EXPECT_EQ(seed.With("engine=disk").status().message(), "scenario: 'disk' is no value of engine");
 }
 
+TEST(ScenarioTest, ARescueDrawsOnlyWhatTheTextDoesNotName) {
+  for (uint64_t seed = 0; seed < 50; ++seed) {
+    const absl::StatusOr<Scenario> drawn = Scenario::FromSeed(seed).With("rescue=1 loss=lent");
+    ASSERT_TRUE(drawn.ok()) << drawn.status();
+    EXPECT_EQ(drawn->loss, LossAt::kLent);
+    EXPECT_GE(drawn->shards, 2);
+    EXPECT_EQ(Scenario::Parse(drawn->ToText()).value().ToText(), drawn->ToText());
+  }
+  EXPECT_TRUE(ErrorOf("rescue=1 faults=clock").starts_with("scenario: a rescue needs"));
+}
+
 TEST(ScenarioTest, BadTextIsRefused) {
   EXPECT_EQ(ErrorOf("seed"), "scenario: 'seed' is not NAME=VALUE");
   EXPECT_EQ(ErrorOf("seed=1 seed=2"), "scenario: 'seed=2' comes twice");

@@ -67,6 +67,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("page-bytes", s.replica.shard.rules.limits.page_bytes);
   visit("backups", s.backups);
   visit("drawn", s.drawn);
+  visit("newer", s.newer);
   visit("lulls", s.lulls);
   visit("own-settings", s.own_settings);
   visit("old-level", s.old_level);
@@ -76,6 +77,9 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
   visit("rounds", s.rounds);
   visit("bank", s.bank);
+  visit("rescue", s.rescue);
+  visit("lost-groups", s.lost_groups);
+  visit("loss", s.loss);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
@@ -85,6 +89,8 @@ std::string Print(std::chrono::nanoseconds value) {
 }
 
 std::string Print(EngineKind engine) { return std::string(kEngineNames[static_cast<int>(engine)]); }
+
+std::string Print(LossAt loss) { return std::string(kLossNames[static_cast<int>(loss)]); }
 
 std::string Print(const std::vector<Fault>& faults) {
   std::vector<std::string_view> names;
@@ -130,6 +136,8 @@ bool ReadName(std::string_view text, const std::string_view (&names)[n], Enum& v
 bool Read(std::string_view text, EngineKind& engine) {
   return ReadName(text, kEngineNames, engine);
 }
+
+bool Read(std::string_view text, LossAt& loss) { return ReadName(text, kLossNames, loss); }
 
 // Calls read(word) for each between commas, while it is true.
 bool ReadList(std::string_view text, auto read) {
@@ -179,6 +187,12 @@ absl::Status Check(const Scenario& s) {
     return absl::InvalidArgumentError(
         fmt::format("scenario: old-level must be below {}", kv::kApplyLevel));
   }
+  // The reported time is only as true as the clocks.
+  if (s.rescue &&
+      (!s.rounds || s.upgrades || s.Has(Fault::kClock) || s.lost_groups < 1 || s.lost_groups > 2)) {
+    return absl::InvalidArgumentError(
+        "scenario: a rescue needs rounds=1, upgrades=0, 1 or 2 lost-groups, and no clock faults");
+  }
   if (s.move_gap.count() == 0 || s.mover.portion_slots == 0 || s.mover.op_bytes == 0) {
     return absl::InvalidArgumentError("scenario: move-gap, portion and op-bytes must not be 0");
   }
@@ -216,6 +230,7 @@ absl::StatusOr<Scenario> Scenario::With(std::string_view text) const {
     }
     KDB_RETURN_IF_ERROR(ReadSetting(word.substr(0, equals), word.substr(equals + 1), scenario));
   }
+  if (scenario.rescue && !rescue) return scenario.WithRescue().With(text);
   KDB_RETURN_IF_ERROR(Check(scenario));
   return scenario;
 }

@@ -33,6 +33,8 @@ struct MemberServices {
   std::function<void()> restart;
   // After every change of role, term or leader; also before Start has returned.
   std::function<void()> on_leadership;
+  // Gets each newer catalog of a shard group's member.
+  std::function<void(const catalog::Catalog&)> on_catalog;
 };
 
 // Not thread-safe; neither started nor destroyed by tasks of its machine.

@@ -23,6 +23,7 @@ SimProxy::~SimProxy() { Kill(); }
 
 void SimProxy::Start() {
   ++life_;
+  catalog_version_ = 0;
   router_ = std::make_unique<routing::Router>(world_.scenario.router, links_, *executor_, clock_,
                                               Random(world_.loop.random().Next()), metrics_);
   if (world_.scenario.rounds) {
@@ -48,6 +49,7 @@ void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
   if (world_.scenario.moves && owned < shard::kSlots) return;
   executor_->Post([this, table = *std::move(table)] {
     router_->SetCatalog(table);
+    catalog_version_ = table->catalog().version();
     if (blocked_ != nullptr) blocked_->SetCatalog(*table);
   });
 }

@@ -38,6 +38,8 @@ class SimProxy final {
   ProxyWaiters& blocked() { return *blocked_; }
   // Counts the starts: connections of an earlier life are gone.
   uint64_t life() const { return life_; }
+  // The version that its router has; 0: none yet.
+  uint64_t catalog_version() const { return catalog_version_; }
 
  private:
   void OnCatalog(const catalog::Catalog& catalog);
@@ -54,6 +56,7 @@ class SimProxy final {
   std::unique_ptr<ProxyWaiters> blocked_;
   std::unique_ptr<CatalogFollower> follower_;
   uint64_t life_ = 0;
+  uint64_t catalog_version_ = 0;
 };
 
 }  // namespace kdb::sim

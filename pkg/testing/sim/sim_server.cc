@@ -7,12 +7,15 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
+#include "pkg/server/copies/copy_source.h"
 
 namespace kdb::sim {
 namespace {
 
 constexpr std::chrono::milliseconds kRestartAfter{500};
 constexpr uint64_t kLongestUseMs = 1000;
+constexpr uint64_t kLongestFenceMs = 200;
 constexpr std::string_view kBySimulation = "simulated";  // in every error of a broken disk
 constexpr const char* kEndNames[] = {"stopped", "killed", "powered off"};
 
@@ -59,11 +62,42 @@ absl::Status SimServer::AcceptBirth(const catalog::BirthCertificate& certificate
 absl::Status SimServer::StartMember() {
   // One that starts has nothing to compare its clock with.
   machine_.clock.SetGlitch(0);
+  if (world_.scenario.rescue && kind_ == datadir::ServerKind::kKv) {
+    KDB_RETURN_IF_ERROR(UpdateFence());
+  }
   KDB_ASSIGN_OR_RETURN(member_, SimMember::Start(Services(), identity_));
   const raft::RaftStatus status = member_->node().Status();
   world_.trace.Note(name_, "started: member {} applied {}, last {}, term {}", status.id,
                     status.applied, status.last_index, status.term);
   return absl::OkStatus();
+}
+
+absl::Status SimServer::UpdateFence() {
+  FileSystem& files = machine_.disk.files();
+  const server::CatalogCache cached(files, datadir::Paths{kDataDir}.catalog(), obs::NullLogger());
+  if (fence_wanted_ || server::CopySource::MustFence(cached.Get(), identity_)) {
+    KDB_RETURN_IF_ERROR(datadir::Abandon(files, kDataDir));
+  }
+  KDB_ASSIGN_OR_RETURN(fenced_, datadir::IsAbandoned(files, kDataDir));
+  return absl::OkStatus();
+}
+
+void SimServer::Fence() {
+  if (fenced_ || member_ == nullptr) return;
+  world_.trace.Note(name_, "fences its member");
+  Stop(End::kStop);
+  fence_wanted_ = true;
+  Start();
+  fence_wanted_ = false;
+}
+
+void SimServer::OnCatalog(const catalog::Catalog& catalog) {
+  if (fenced_ || !server::CopySource::MustFence(catalog, identity_)) return;
+  // The member stops a little later, when nobody uses it any more.
+  const std::chrono::milliseconds in_use(world_.loop.random().Uniform(kLongestFenceMs));
+  world_.loop.After(in_use, [this, life = life_] {
+    if (life == life_) Fence();
+  });
 }
 
 MemberServices SimServer::Services() {
@@ -74,7 +108,8 @@ MemberServices SimServer::Services() {
           .apply_level = is_old() ? world_.scenario.old_level : kv::kApplyLevel,
           .on_fatal = [this](const absl::Status& status) { OnFatal(status); },
           .restart = [this] { Restart(); },
-          .on_leadership = [this] { OnLeadership(); }};
+          .on_leadership = [this] { OnLeadership(); },
+          .on_catalog = [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }};
 }
 
 // In its first life, if it founded its group: who comes later is a learner first.
@@ -121,10 +156,16 @@ void SimServer::Dismantle() {
   Stop(End::kPowerOff);
 }
 
+void SimServer::Return() {
+  dismantled_ = false;
+  Start();
+}
+
 void SimServer::LoseDisk() {
   Stop(End::kPowerOff);
   machine_.disk.Wipe();
   identity_ = {};
+  fenced_ = false;
 }
 
 void SimServer::Move() {

@@ -28,8 +28,13 @@ class SimServer {
   void Start();
   void Stop(End how);
 
-  // It stops, and never starts again.
+  // It stops, and starts no more until Return.
   void Dismantle();
+  void Return();
+  // Starts its member again behind the fence, as server::KvServer does. A fault may prevent that.
+  void Fence();
+  // Its member started on an abandoned directory.
+  bool fenced() const { return fenced_; }
   // Its power fails, and its disk comes back empty. It does not start by itself.
   void LoseDisk();
   // From now on it answers at another address, and at no other.
@@ -82,6 +87,8 @@ class SimServer {
   MemberServices Services();
   absl::Status Open();
   absl::Status StartMember();
+  absl::Status UpdateFence();
+  void OnCatalog(const catalog::Catalog& catalog);
   // The member is to start again, on what it fetched.
   void Restart();
   void OnLeadership();
@@ -101,6 +108,8 @@ class SimServer {
   bool running_ = false;
   bool powered_ = true;
   bool dismantled_ = false;
+  bool fence_wanted_ = false;  // by the start that is under way
+  bool fenced_ = false;
   End fatal_end_ = End::kPowerOff;
   std::optional<uint64_t> install_fails_after_;
   bool led_ = false;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -37,6 +38,7 @@ struct Report {
   uint64_t bank_transfers = 0;
   uint64_t decisions = 0;  // these two as SlotWatch has them
   uint64_t holds = 0;
+  std::map<std::string, uint64_t> rescues{};  // how often each case of a rescue came about
   double simulated_seconds = 0;
   std::set<std::string> rows{};  // of the command table, that have succeeded
 };

@@ -32,6 +32,15 @@ TEST(SimulationDeterminismTest, SameTraceWhileSlotsMove) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithARescue) {
+  const Scenario scenario =
+      *Scenario::FromSeed(1).With("rescue=1 loss=lent lost-groups=1 servers=3 backups=1");
+  Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.rescues["parts from COPY"], 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(SimulationDeterminismTest, SameTraceWithQueues) {
   const Scenario scenario =
       *Scenario::FromSeed(1).With("queues=1 page-bytes=48 shards=2 proxies=2 time=3s calls=500");

@@ -11,6 +11,7 @@
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/open_copies.h"
 #include "pkg/redis/table/internal_commands.h"
+#include "pkg/shard/rescues.h"
 #include "pkg/storage/system_record.h"
 #include "pkg/testing/sim/slot_history.h"
 
@@ -155,7 +156,9 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
     now.held_epoch = now.record.held() ? now.record.epoch : before.held_epoch;
     CheckChange(gid, slot, before, now);
     if (now.record.held()) CheckHeld(gid, slot, now, system.rev);
-    if (now.record.held() && on_held_) on_held_(slot, now.lent ? SlotHistory::kLent : now.digest);
+    if (now.record.held() && on_held_ && !shard::IsAbandoned(catalog_, gid)) {
+      on_held_(slot, now.lent ? SlotHistory::kLent : now.digest);
+    }
     KDB_CHECK(had_it || now.record.state == SlotState::kImporting || now.records == 0,
               "group {} has {} records of slot {}, which is absent", gid, now.records, slot);
     group.slots[slot] = now;
@@ -163,7 +166,8 @@ absl::Status SlotWatch::Written(uint64_t gid, const storage::Reader& state,
   group.applied = system.applied_index;
   group.level = system.apply_level;
   group.book = std::move(book);
-  return absl::OkStatus();
+  ++writes_;
+  return on_newer ? on_newer(gid, state, changed) : absl::OkStatus();
 }
 
 exec::SlotSet SlotWatch::FollowLoans(uint64_t gid, const kv::LoanBook& before,
@@ -207,8 +211,9 @@ void SlotWatch::CheckHeld(uint64_t gid, shard::Slot slot, const Seen& now, uint6
   const uint64_t newest = std::max(now.newest_rev, now.newest_copy);
   KDB_CHECK(newest <= rev, "slot {} has rev {}, ahead of its group {} with {}", slot, newest, gid,
             rev);
+  if (shard::IsAbandoned(catalog_, gid)) return;
   const Holder last = std::exchange(holders_[slot], {gid, now.record.epoch});
-  if (last.gid == 0 || last.gid == gid) return;
+  if (last.gid == 0 || last.gid == gid || shard::IsAbandoned(catalog_, last.gid)) return;
   ++moved_;
   const Seen& given = groups_[last.gid].slots[slot];
   KDB_CHECK(!given.record.held() && last.epoch < now.record.epoch,

@@ -5,6 +5,7 @@
 //   4. A source deletes a slot only after the target owns it.
 //   5. In an owned or frozen slot, the counts match the records, and no rev exceeds the group's.
 // keyspace_checks.h has the sixth: a command for all groups covers each slot once.
+// An abandoned group does not count as an owner.
 #pragma once
 
 #include <array>
@@ -40,8 +41,18 @@ class SlotWatch {
   // A replica of the group has written these slots. Errors are those of reading its state.
   absl::Status Written(uint64_t gid, const storage::Reader& state, const exec::SlotSet& slots);
 
+  // As the group has written them last.
+  const kv::SlotRecord& RecordOf(uint64_t gid, shard::Slot slot) {
+    return groups_[gid].slots[slot].record;
+  }
+  const kv::LoanBook& BookOf(uint64_t gid) { return groups_[gid].book; }
+  // Gets each newer state of a group, and the slots that have changed.
+  std::function<absl::Status(uint64_t gid, const storage::Reader&, const exec::SlotSet&)> on_newer;
+
   // How many groups can move slots, by their apply level.
   int groups_that_move() const;
+  // Newer states of any group.
+  uint64_t writes() const { return writes_; }
   // Changes of a slot's owner.
   uint64_t moved() const { return moved_; }
   // Committed runs, and runs that lacked records. A write of the engine can hide a short one.
@@ -88,6 +99,7 @@ class SlotWatch {
   const OnHeld on_held_;
   std::map<uint64_t, Group> groups_;
   std::array<Holder, shard::kSlots> holders_{};
+  uint64_t writes_ = 0;
   uint64_t moved_ = 0;
   uint64_t decisions_ = 0;
   uint64_t holds_ = 0;

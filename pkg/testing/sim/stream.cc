@@ -107,7 +107,9 @@ void Stream::Announce(const std::string& leader) { ToProxy(LeaderChanged(leader)
 void Stream::ToReplica(Call call) {
   ToServer([self = Self(), call = std::move(call)](SimServer& server) {
     if (server.kv() == nullptr) return self->CloseAtServer(true);
-    if (self->world().scenario.upgrades && !std::exchange(self->watches_level_, true)) {
+    // A new group, too, may raise its level after a stream has opened.
+    const bool may_rise = self->world().scenario.upgrades || self->world().scenario.rescue;
+    if (may_rise && !std::exchange(self->watches_level_, true)) {
       self->WatchApplyLevel(server);
     }
     call(server);

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,6 +77,7 @@ struct World {
   // With `copies`: the results `unfinished` and `held` that were sent to proxies.
   uint64_t steps = 0;
   uint64_t held = 0;
+  std::set<testing::EndpointId> uninformed;  // these processes get no catalog
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
   // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.

@@ -14,7 +14,7 @@ size_t AnySize(Random& random, std::initializer_list<size_t> sizes) {
 // (server::Expiry).
 size_t LeastOpMemory(const Scenario& scenario) {
   if (scenario.queues) return 16 << 20;
-  if (scenario.has_bank()) return 1 << 20;
+  if (scenario.has_bank() || scenario.rescue) return 1 << 20;
   const bool has_old_steps = scenario.upgrades && scenario.old_level >= kStreamLevel;
   // An earlier release copies a set at once.
   if (scenario.moves || has_old_steps || (scenario.copies && scenario.upgrades)) return 256 << 10;

@@ -65,7 +65,8 @@ testing::CommandDrawer TableClients::NewDrawer(std::vector<int> databases, bool 
                                  .members = members,
                                  .largest_value = 600,
                                  .longest_ttl_ms = 4000,
-                                 .allows = allows});
+                                 .allows = allows,
+                                 .newer = world_.scenario.newer});
 }
 
 size_t TableClients::MostKeys(const Scenario& scenario) {

@@ -36,6 +36,10 @@ class BankClient : public QueueUser {
   void Transaction(const std::vector<Words>& commands, std::vector<routing::WatchedKey> watches,
                    Then then);
 
+  // Opens a connection if it has none to this life of the proxy. A step does that, too.
+  void Connect() {
+    if (life_ != proxy_.life()) Reconnect();
+  }
   // Differs for each connection of a run.
   uint64_t connection() const { return connection_; }
   bool calm() const { return calm_; }

@@ -53,6 +53,7 @@ std::string ToJson(const Report& report) {
                       {"bank_transfers", report.bank_transfers},
                       {"decisions", report.decisions},
                       {"holds", report.holds},
+                      {"rescues", report.rescues},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
   // Values in problems may be any bytes.
@@ -86,6 +87,7 @@ Report FromJson(const std::string& text) {
           .bank_transfers = json["bank_transfers"],
           .decisions = json["decisions"],
           .holds = json["holds"],
+          .rescues = json["rescues"].get<std::map<std::string, uint64_t>>(),
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};
 }

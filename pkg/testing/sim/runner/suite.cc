@@ -29,6 +29,7 @@ constexpr uint64_t kManyRuns = 30;
 constexpr uint64_t kRunsWithMoves = 200;
 // SWAPDB is the rarest command that succeeds, in about one run of 25.
 constexpr uint64_t kRunsWithAllRows = 300;
+constexpr uint64_t kRunsWithNewerRows = 15;  // counts those with Scenario::newer
 // More are rarely more bugs.
 constexpr size_t kMaxMinimized = 3;
 
@@ -83,6 +84,8 @@ class Suite {
   uint64_t holds_ = 0;
   double simulated_seconds_ = 0;
   std::set<std::string> rows_;
+  uint64_t newer_runs_ = 0;
+  std::map<std::string, uint64_t> rescues_;
   std::map<Fault, uint64_t> faults_;
   std::map<uint64_t, Result> failed_;  // by number
 };
@@ -116,8 +119,13 @@ std::string Suite::Weakness() const {
         std::min({moved_slots_, cancels_, retired_, steps_, held_, decisions_, holds_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
-  if (options_.all_kinds && ended_ >= kRunsWithAllRows && !MissingRows().empty()) {
-    return fmt::format("these commands never succeeded: {}", fmt::join(MissingRows(), " "));
+  std::vector<std::string_view> missing = MissingRows();
+  std::erase_if(missing, [this](std::string_view name) {
+    const bool newer = redis::FindByFullName(name)->level >= kHoldLevel;
+    return newer ? newer_runs_ < kRunsWithNewerRows : ended_ < kRunsWithAllRows;
+  });
+  if (options_.all_kinds && !missing.empty()) {
+    return fmt::format("these commands never succeeded: {}", fmt::join(missing, " "));
   }
   return "";
 }
@@ -172,7 +180,9 @@ void Suite::Count(uint64_t number, Result result) {
   decisions_ += report.decisions;
   holds_ += report.holds;
   simulated_seconds_ += report.simulated_seconds;
+  newer_runs_ += result.scenario.newer ? 1 : 0;
   rows_.insert(report.rows.begin(), report.rows.end());
+  for (const auto& [what, count] : report.rescues) rescues_[what] += count;
   for (size_t i = 0; i < report.faults.size(); ++i) {
     faults_[static_cast<Fault>(i)] += report.faults[i];
   }
@@ -201,6 +211,7 @@ void Suite::PrintSummary() const {
   fmt::print("bank: {} transfers\n", bank_transfers_);
   fmt::print("restored: {} backups, {} times from the archive; {} with an open copy\n",
              restored_backups_, restored_times_, restored_copies_);
+  for (const auto& [what, count] : rescues_) fmt::print("rescues: {} {}\n", count, what);
   fmt::print("carried out: {}\nfaults tried:", CarriedOut());
   for (const auto& [fault, count] : faults_) fmt::print(" {} {}", NameOf(fault), count);
   fmt::print("\n");
