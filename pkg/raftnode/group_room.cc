@@ -28,7 +28,8 @@ std::string_view Meaning(DiskLevel level) {
 }  // namespace
 
 std::string Describe(const DiskStatus& disk) {
-  std::string all = fmt::format("{} ({})", Meaning(disk.level), disk.text);
+  std::string all(Meaning(disk.level));
+  if (!disk.text.empty()) all += fmt::format(" ({})", disk.text);
   if (disk.quorum_full) {
     all +=
         "; the disks of other members are nearly full too, and those with room do not form a "

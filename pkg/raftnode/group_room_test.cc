@@ -73,6 +73,11 @@ TEST_F(GroupRoomTest, TheTextIsThatOfTheMoment) {
   EXPECT_FALSE(room_.Update(leader_));
 }
 
+TEST_F(GroupRoomTest, ADiskThatWasNotMeasuredHasNoFigures) {
+  EXPECT_EQ(Describe(room_.status()), "the disk has room");
+  EXPECT_EQ(Describe(DiskStatus{.text = "5 %"}), "the disk has room (5 %)");
+}
+
 TEST_F(GroupRoomTest, TellsOfChangesAlone) {
   EXPECT_FALSE(room_.Update(leader_));
   SetFull({2});
