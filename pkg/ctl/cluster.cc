@@ -10,9 +10,12 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/moves/move_format.h"
+#include "pkg/ctl/printable.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/leave_group.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/shard/group_state.h"
 #include "pkg/shard/slot_table.h"
 #include "pkg/tls/certificate.h"
 
@@ -70,6 +73,25 @@ std::string Slots(const shardpb::StatusReply& status) {
   return shard::FormatSlots({status.slots().begin(), status.slots().end()});
 }
 
+// A group without slots gets no CONFIG SET, so its hold means nothing.
+std::chrono::seconds HoldOf(const shardpb::StatusReply& status) {
+  const std::chrono::milliseconds left(status.slots().empty() ? 0 : status.expiry_hold_left_ms());
+  return std::chrono::ceil<std::chrono::seconds>(left);
+}
+
+std::string HoldLine(const std::vector<MemberRow>& rows) {
+  std::vector<uint64_t> gids;
+  std::chrono::seconds left = std::chrono::seconds::max();
+  for (const MemberRow& row : rows) {
+    if (!row.status || row.status->role() != "leader" || HoldOf(*row.status).count() == 0) continue;
+    gids.push_back(row.gid);
+    left = std::min(left, HoldOf(*row.status));
+  }
+  if (gids.empty()) return "";
+  return fmt::format("expiry is held in {} for {} more (CONFIG SET expiry-hold)\n",
+                     GroupsText(gids), TimeText(left));
+}
+
 nlohmann::json ToJson(const MemberRow& row) {
   nlohmann::json json{
       {"group", row.gid}, {"id", row.id}, {"address", row.address}, {"cordoned", row.cordoned}};
@@ -87,6 +109,7 @@ nlohmann::json ToJson(const MemberRow& row) {
                {"keys", s.keys()},
                {"bytes", s.bytes()},
                {"slots", Slots(s)},
+               {"expiry_hold_seconds", HoldOf(s).count()},
                {"uuid", s.uuid()},
                {"version", s.version()},
                {"trouble", row.trouble}});
@@ -126,7 +149,32 @@ std::string MemberTable(const std::vector<MemberRow>& rows) {
     if (row.trouble.empty()) continue;
     text += fmt::format("member {} at {}: {}\n", row.id, row.address, row.trouble);
   }
-  return text;
+  return text + HoldLine(rows);
+}
+
+std::vector<uint64_t> GroupsWithoutLeader(const catalog::Catalog& catalog,
+                                          const std::vector<MemberRow>& rows) {
+  std::vector<uint64_t> gids;
+  for (const catalog::Group& group : catalog.groups()) {
+    // This machine may not reach the leader, although the followers do.
+    const bool led = std::ranges::any_of(rows, [&](const MemberRow& row) {
+      return row.gid == group.gid() && row.status.has_value() && row.status->leader() != 0;
+    });
+    if (shard::HasJoined(group) && !led) gids.push_back(group.gid());
+  }
+  return gids;
+}
+
+// A rescue that is under way must be named in the same command.
+std::string LeaderlessText(const catalog::Catalog& catalog, const std::vector<uint64_t>& gids) {
+  if (gids.empty()) return "";
+  std::vector<uint64_t> lost = AbandonedGroups(catalog);
+  lost.insert(lost.end(), gids.begin(), gids.end());
+  std::ranges::sort(lost);
+  return fmt::format(
+      "no leader in {}: start the missing members. If a majority is gone for good, kdbctl rescue "
+      "{} shows what can be saved (docs/rescue.md)\n",
+      GroupsText(gids), fmt::join(lost, ","));
 }
 
 nlohmann::json ToJson(const catalog::Catalog& catalog, const catalog::Group& group) {
@@ -153,9 +201,13 @@ StatusPages StatusOf(const catalog::Catalog& catalog, const tls::Policy& tls) {
                       {"catalog_version", catalog.version()},
                       {"members", nlohmann::json::array()}};
   json.update(ScalingJson(catalog));
+  json.update(RescuesJson(catalog));
+  const std::vector<uint64_t> leaderless = GroupsWithoutLeader(catalog, rows);
+  json["without_leader"] = leaderless;
   for (const MemberRow& row : rows) json["members"].push_back(ToJson(row));
   return {.text = fmt::format("cluster {}, catalog version {}\n{}{}", catalog.cluster_id(),
-                              catalog.version(), MemberTable(rows), ScalingText(catalog)),
+                              catalog.version(), MemberTable(rows), ScalingText(catalog)) +
+                  LeaderlessText(catalog, leaderless) + RescuesText(catalog),
           .json = json.dump(2) + "\n"};
 }
 

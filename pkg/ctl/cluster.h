@@ -40,8 +40,8 @@ class Cluster {
  public:
   explicit Cluster(const ClusterOptions& options);
 
-  // Groups, members, leader, term, lag, slots, keys, bytes, moves. A member is shown as unknown if
-  // it does not answer, or if a server with another directory answers at its address.
+  // Groups, members, leader, term, lag, slots, keys, bytes, moves, rescues. A member is shown as
+  // unknown if it does not answer, or if a server with another directory answers at its address.
   absl::Status Status();
   // Once in a cluster's life: makes the servers at these addresses the meta group.
   absl::Status Bootstrap(const std::vector<std::string>& addresses);

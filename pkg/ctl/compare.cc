@@ -11,7 +11,9 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/comparison.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/lacks_call.h"
 #include "pkg/rpc/meta_client.h"
 
 namespace kdb::ctl {
@@ -90,7 +92,7 @@ class GroupComparer {
     if (leader == result_.members.end()) return absl::UnavailableError("the group has no leader");
     const auto started = admin_.StartHashReport(
         leader->address, Request<shardpb::StartHashReportRequest>(), kCallTimeout);
-    if (LacksCall(started.status())) {
+    if (rpc::LacksCall(started.status())) {
       return absl::UnimplementedError(fmt::format(
           "its leader, member {}, runs an older release that cannot begin this check. Let an "
           "upgraded member lead: kdbctl transfer-leader {} MEMBER",
@@ -112,7 +114,7 @@ class GroupComparer {
       if (older_.contains(result_.members[i].id)) {
         replies.emplace(replies.begin() + static_cast<ptrdiff_t>(i), absl::UnimplementedError(""));
       }
-      if (LacksCall(replies[i].status())) older_.insert(result_.members[i].id);
+      if (rpc::LacksCall(replies[i].status())) older_.insert(result_.members[i].id);
     }
     return replies;
   }
@@ -142,9 +144,16 @@ absl::StatusOr<std::vector<uint64_t>> GroupsToCompare(const catalog::Catalog& ca
                                                       const CompareArgs& args) {
   std::vector<uint64_t> gids = {0};
   for (const catalog::Group& group : catalog.groups()) {
+    if (group.state() == catalog::Group::ABANDONED) continue;
     if (group.state() != catalog::Group::REGISTERED) gids.push_back(group.gid());
   }
-  if (!args.gid) return gids;
+  if (!args.gid) {
+    for (const uint64_t gid : AbandonedGroups(catalog)) {
+      fmt::print(stderr, "group {} is abandoned, and is not compared\n", gid);
+    }
+    return gids;
+  }
+  KDB_RETURN_IF_ERROR(CheckNotAbandoned(catalog, *args.gid));
   if (std::find(gids.begin(), gids.end(), *args.gid) != gids.end()) return std::vector{*args.gid};
   return absl::NotFoundError(fmt::format("there is no group {}; the groups are {} (0 is meta)",
                                          *args.gid, fmt::join(gids, ", ")));

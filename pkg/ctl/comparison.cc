@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "absl/strings/match.h"
+#include "pkg/rpc/lacks_call.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::ctl {
@@ -18,7 +18,7 @@ void TakeReport(const absl::StatusOr<shardpb::GetHashReportReply>& reply, uint64
     member.state = state;
     member.trouble = trouble;
   };
-  if (LacksCall(reply.status())) {
+  if (rpc::LacksCall(reply.status())) {
     return set(MemberHash::State::kOlder,
                "it runs an older release, and has not sent its hash to a leader of this release");
   }
@@ -147,12 +147,6 @@ bool Comparison::Differs() const {
 bool Comparison::Complete() const {
   return !members.empty() && std::all_of(members.begin(), members.end(),
                                          [](const MemberHash& m) { return m.hash.has_value(); });
-}
-
-// With TLS, a server refuses a call for which it has no rule (rpc::CheckAccess).
-bool LacksCall(const absl::Status& status) {
-  return absl::IsUnimplemented(status) || (absl::IsPermissionDenied(status) &&
-                                           absl::StrContains(status.message(), "unknown method"));
 }
 
 std::string FormatComparisons(const std::vector<Comparison>& groups, Output output) {

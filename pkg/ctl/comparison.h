@@ -49,9 +49,6 @@ struct Comparison {
   bool Complete() const;
 };
 
-// Returns whether the server's release does not know the call that failed with `status`.
-bool LacksCall(const absl::Status& status);
-
 std::string FormatComparisons(const std::vector<Comparison>& groups, Output output);
 // DATA_LOSS: the members of some group differ. UNAVAILABLE: some member has no hash.
 absl::Status OutcomeOf(const std::vector<Comparison>& groups);

@@ -8,6 +8,7 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/ask_leader.h"
 #include "pkg/rpc/channel.h"
 #include "pkg/shard/group_name.h"
@@ -33,6 +34,13 @@ std::string StateOf(const memberpb::MemberView& view, uint64_t leader) {
 std::string Remarks(const memberpb::MemberView& view) {
   return fmt::format("{}{}", view.cordoned() ? ", cordoned" : "",
                      view.disk_full() ? ", disk full" : "");
+}
+
+// A fenced member only says that it knows no leader, and that never changes.
+absl::Status CheckServerIsNotFenced(rpc::AdminClient& admin, const std::string& address) {
+  const auto reply = admin.Status({address}, kServerTimeout).front();
+  if (!reply.ok() || reply->role() != "abandoned") return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format("server {}: {}", address, reply->trouble()));
 }
 
 const memberpb::MemberView* Find(const memberpb::ListMembersReply& group, uint64_t id) {
@@ -111,11 +119,13 @@ MemberCommands::Clock::duration MemberCommands::Left() const {
 }
 
 absl::Status MemberCommands::AskServer(
-    absl::FunctionRef<absl::Status(const std::string& address, std::string* hint)> ask) const {
+    absl::FunctionRef<absl::Status(const std::string& address, std::string* hint)> ask) {
   const Clock::time_point unreachable = Clock::now() + options_.connect;
   while (true) {
     absl::Status status = rpc::AskLeader({args_.server}, ask);
     if (!absl::IsUnavailable(status) || Left() <= kLookEvery) return status;
+    if (!rpc::IsUnreachable(status))
+      KDB_RETURN_IF_ERROR(CheckServerIsNotFenced(admin_, args_.server));
     if (rpc::IsUnreachable(status) && Clock::now() >= unreachable) return status;
     std::this_thread::sleep_for(kLookEvery);
   }
@@ -162,6 +172,7 @@ absl::Status MemberCommands::ListAll() {
   KDB_ASSIGN_OR_RETURN(metapb::QueryReply reply, meta_.Query(options_.timeout));
   std::vector<uint64_t> gids = {0};
   for (const catalog::Group& group : reply.catalog().groups()) {
+    if (group.state() == catalog::Group::ABANDONED) continue;
     if (group.state() != catalog::Group::REGISTERED) gids.push_back(group.gid());
   }
   nlohmann::json known = nlohmann::json::array();
@@ -178,7 +189,8 @@ absl::Status MemberCommands::ListAll() {
       fmt::print("{}", FormatMembers(*group, options_.output));
     }
   }
-  if (options_.output == Output::kJson) fmt::print("{}\n", known.dump(2));
+  fmt::print("{}", options_.output == Output::kJson ? known.dump(2) + "\n"
+                                                    : RescueProgressText(reply.catalog()));
   if (troubles.empty()) return absl::OkStatus();
   return absl::UnavailableError(fmt::format("{}", fmt::join(troubles, "; ")));
 }

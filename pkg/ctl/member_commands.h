@@ -32,7 +32,7 @@ class MemberCommands {
   MemberCommands(const ClusterOptions& options, const MemberArgs& args);
 
   absl::Status List(uint64_t gid);
-  // The meta group and all others; UNAVAILABLE says which do not answer.
+  // Lists meta and all groups that are not abandoned. UNAVAILABLE says which do not answer.
   absl::Status ListAll();
   absl::Status Add(uint64_t gid, const std::string& address);
   absl::Status Replace(uint64_t gid, uint64_t id, const std::string& address);
@@ -47,7 +47,7 @@ class MemberCommands {
   absl::StatusOr<memberpb::ListMembersReply> Ask(uint64_t gid, Clock::duration timeout);
   // Asks the server, then whom it names, as often as it says that a repeat makes sense.
   absl::Status AskServer(
-      absl::FunctionRef<absl::Status(const std::string& address, std::string* hint)> ask) const;
+      absl::FunctionRef<absl::Status(const std::string& address, std::string* hint)> ask);
   // Says that the member comes, or that it has come.
   absl::Status Come(const memberpb::ChangeMembersRequest& request);
   absl::Status WaitFor(uint64_t gid, uint64_t id, uint64_t replaced);

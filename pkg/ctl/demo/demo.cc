@@ -16,6 +16,7 @@
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/ctl/demo/transcript.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/ctl/terminal.h"
 #include "pkg/env/errno_status.h"
 #include "pkg/env/file_system.h"
@@ -132,8 +133,9 @@ class Demo {
     // The script joins group 1 itself, and expects no other group.
     KDB_RETURN_IF_ERROR(play ? meta.Register(1, Addresses("kv", 1), kStartTimeout)
                              : BringUpGroups(meta));
-    if (!play) KDB_RETURN_IF_ERROR(AssignFreeSlots(meta, catalog));
-    KDB_RETURN_IF_ERROR(AwaitAll("proxy", 0, "/readyz"));
+    // During a rescue no slots can be assigned, and perhaps no group serves.
+    if (!play && !catalog.has_rescue()) KDB_RETURN_IF_ERROR(AssignFreeSlots(meta, catalog));
+    KDB_RETURN_IF_ERROR(AwaitAll("proxy", 0, catalog.has_rescue() ? "/livez" : "/readyz"));
     for (const std::string& server : Addresses("meta")) KDB_RETURN_IF_ERROR(AwaitGroup(server));
     Say(fmt::format("healthy after {} ms", std::chrono::duration_cast<milliseconds>(
                                                std::chrono::steady_clock::now() - start)
@@ -146,7 +148,7 @@ class Demo {
     }
     if (!played.ok()) Say(fmt::format("note: {}", std::string(played.message())));
     if (play && groups_.size() > 1) KDB_RETURN_IF_ERROR(BringUpGroups(meta));
-    Say(HowToConnect(options_, processes_));
+    Say(RescueProgressText(catalog) + HowToConnect(options_, processes_));
     while (!WaitForSignal(milliseconds(60'000))) {
     }
     return absl::OkStatus();

@@ -54,7 +54,7 @@ absl::StatusOr<std::vector<DemoProcess>> DemoGroupLayout(const DemoOptions& opti
 
 struct DemoGroup {
   uint64_t gid = 0;
-  bool leaving = false;
+  bool leaving = false;  // or abandoned: its servers run, but the demo does not wait for them
 
   friend bool operator==(const DemoGroup&, const DemoGroup&) = default;
 };

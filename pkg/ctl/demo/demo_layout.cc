@@ -135,7 +135,8 @@ std::vector<DemoGroup> ChooseDemoGroups(const catalog::Catalog& catalog, uint64_
   for (const catalog::Group& group : catalog.groups()) {
     taken.insert(group.gid());
     if (group.gid() != 1 && !has_data(group.gid())) continue;
-    groups.push_back({group.gid(), group.state() == catalog::Group::LEAVING});
+    groups.push_back({group.gid(), group.state() == catalog::Group::LEAVING ||
+                                       group.state() == catalog::Group::ABANDONED});
     if (!groups.back().leaving) ++staying;
   }
   for (uint64_t gid = 1; staying < count; ++gid) {

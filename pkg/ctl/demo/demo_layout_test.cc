@@ -88,5 +88,11 @@ TEST(DemoGroups, NewGroupsGetUnusedIds) {
               ElementsAre(DemoGroup{1}, DemoGroup{2, true}, DemoGroup{3}));
 }
 
+TEST(DemoGroups, AnAbandonedGroupIsNotAwaited) {
+  catalog::Catalog catalog = TwoGroups(512).catalog();
+  catalog.mutable_groups(1)->set_state(catalog::Group::ABANDONED);
+  EXPECT_THAT(Chosen(catalog, 1, true), ElementsAre(DemoGroup{1}, DemoGroup{2, true}));
+}
+
 }  // namespace
 }  // namespace kdb::ctl

@@ -33,7 +33,12 @@ absl::StatusOr<T> ExplainOldMeta(absl::StatusOr<T> reply) {
   return reply;
 }
 
-absl::Status EndedEarly(const Progress& progress) {
+absl::Status EndedEarly(const Progress& progress, const catalog::Catalog& catalog) {
+  if (catalog.has_rescue()) {
+    return absl::AbortedError(fmt::format(
+        "a group was abandoned, which ended the move with {} left; kdbctl status shows the rescue",
+        Counted(progress.slots_left, "slot")));
+  }
   return absl::AbortedError(fmt::format(
       "{} with {} left; slots that have moved stay with their new group",
       progress.state == Progress::State::kReplaced ? "another rebalance replaced this one"
@@ -192,7 +197,7 @@ absl::Status MoveCommands::Wait(uint64_t version, size_t slots, Judge judge) {
       if (progress.state == Progress::State::kGoing || progress.state == Progress::State::kDone) {
         bar.Show(progress);
       } else if (newest > version) {
-        return EndedEarly(progress);
+        return EndedEarly(progress, reply->catalog());
       }
       if (progress.state == Progress::State::kDone) return absl::OkStatus();
     } else if (terminal_.Now() - answered >= kMetaSilence) {

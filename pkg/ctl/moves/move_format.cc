@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "pkg/ctl/printable.h"
+#include "pkg/ctl/rescue_format.h"
 
 namespace kdb::ctl {
 namespace {
@@ -23,7 +24,8 @@ std::string LeavingLine(const catalog::Catalog& catalog, uint64_t gid) {
   const shard::SlotGroups owners = GroupsOfSlots(catalog);
   const auto slots = static_cast<uint64_t>(std::count(owners.begin(), owners.end(), gid));
   if (slots == 0) {
-    return fmt::format("group {} is LEAVING: it is empty, and is retired within a minute\n", gid);
+    return fmt::format("group {} is LEAVING: it is empty, and is retired {}\n", gid,
+                       catalog.has_rescue() ? "after the rescue" : "within a minute");
   }
   const bool drains =
       catalog.plan_due() ||
@@ -39,8 +41,9 @@ std::string LeavingLine(const catalog::Catalog& catalog, uint64_t gid) {
 std::string PendingLines(const catalog::Catalog& catalog) {
   std::string text;
   if (catalog.plan_due()) {
-    text = fmt::format("a rebalance over {} is about to be planned\n",
-                       GroupsText({catalog.wanted().begin(), catalog.wanted().end()}));
+    text = fmt::format("a rebalance over {} {}\n",
+                       GroupsText({catalog.wanted().begin(), catalog.wanted().end()}),
+                       catalog.has_rescue() ? "waits for the rescue" : "is about to be planned");
   }
   for (uint64_t gid : LeavingGroups(catalog)) text += LeavingLine(catalog, gid);
   return text;
@@ -127,7 +130,10 @@ std::string WaitText(const metapb::MoveProgress& progress) {
 }
 
 std::string MovesText(const metapb::ListMovesReply& reply) {
-  if (reply.moves().empty()) return "no slots are moving\n" + PendingLines(reply.catalog());
+  const std::string pending = PendingLines(reply.catalog()) + RescueProgressText(reply.catalog());
+  if (reply.moves().empty()) {
+    return reply.catalog().has_rescue() ? pending : "no slots are moving\n" + pending;
+  }
   constexpr const char* kRow = "{:<8}{:<6}{:<6}{:>12}{:>12}{:>8}  {}\n";
   std::string text =
       fmt::format(kRow, "PLAN", "FROM", "TO", "SLOTS LEFT", "KEYS LEFT", "MB/S", "STATE");
@@ -139,11 +145,12 @@ std::string MovesText(const metapb::ListMovesReply& reply) {
         fmt::format("{:.1f}", static_cast<double>(view.progress().bytes_per_second()) / 1e6),
         MoveState(view));
   }
-  return text + PendingLines(reply.catalog());
+  return text + pending;
 }
 
 nlohmann::json MovesJson(const metapb::ListMovesReply& reply) {
   nlohmann::json json = ScalingJson(reply.catalog());
+  json["rescue"] = RescuesJson(reply.catalog())["rescue"];
   json["moves"] = nlohmann::json::array();
   for (const metapb::MoveView& view : reply.moves()) {
     const metapb::MoveProgress& progress = view.progress();

@@ -11,6 +11,8 @@
 namespace kdb::ctl {
 namespace {
 
+constexpr char kTheRescue[] = "the rescue to end; see kdbctl status";
+
 // A move that waits for its turn is no reason to worry, so any other reason comes first.
 Progress SumOf(const std::vector<const metapb::MoveView*>& views) {
   Progress sum;
@@ -39,6 +41,7 @@ Progress AfterTheMoves(const catalog::Catalog& catalog, size_t uneven, size_t wi
   }
   for (const catalog::Group& group : catalog.groups()) {
     if (group.state() != catalog::Group::LEAVING) continue;
+    if (catalog.has_rescue()) return {.waits_for = kTheRescue};
     return {.waits_for = fmt::format("group {} to retire, within a minute", group.gid())};
   }
   return {.state = Progress::State::kDone};
@@ -79,6 +82,7 @@ Progress ProgressOfRebalance(const metapb::ListMovesReply& reply,
     return {.state = Progress::State::kReplaced, .slots_left = uneven};
   }
   if (catalog.plan_due()) {
+    if (catalog.has_rescue()) return {.slots_left = uneven, .waits_for = kTheRescue};
     return {.slots_left = uneven,
             .waits_for = catalog.moves().empty() ? "meta's plan" : "earlier moves to end"};
   }

@@ -10,6 +10,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/ctl/printable.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/shard/group_state.h"
 
 namespace kdb::ctl {
@@ -115,6 +116,11 @@ size_t CountOwners(const shard::SlotGroups& owners) {
 }
 
 absl::StatusOr<RebalancePlan> PlanFor(const catalog::Catalog& catalog, std::vector<uint64_t> gids) {
+  if (catalog.has_rescue()) {
+    return absl::FailedPreconditionError(
+        fmt::format("a rescue is under way, and must end first. If it has stopped: kdbctl {}",
+                    RescueArguments(catalog)));
+  }
   RebalancePlan plan;
   const bool listed = !gids.empty();
   for (uint64_t gid : gids) KDB_RETURN_IF_ERROR(CheckTakesSlots(catalog, gid));

@@ -81,15 +81,18 @@ class ReportCollector {
       if (!moves.ok()) return Note("moves.json", moves.status());
       Add("moves.json", MovesJson(*moves).dump(2) + "\n");
     });
-    PlanGroup(catalog.meta(), /*born=*/true);
+    PlanGroup(catalog.meta(), /*may_have_leader=*/true);
     for (const catalog::Group& group : catalog.groups()) {
-      PlanGroup(group, group.state() != catalog::Group::REGISTERED);
+      PlanGroup(group, group.state() != catalog::Group::REGISTERED &&
+                           group.state() != catalog::Group::ABANDONED);
     }
   }
 
-  void PlanGroup(const catalog::Group& group, bool born) {
+  void PlanGroup(const catalog::Group& group, bool may_have_leader) {
     const std::string name = group.gid() == 0 ? "meta" : fmt::format("group-{}", group.gid());
-    if (born) calls_.emplace_back([this, gid = group.gid(), name] { ReadMembers(gid, name); });
+    if (may_have_leader) {
+      calls_.emplace_back([this, gid = group.gid(), name] { ReadMembers(gid, name); });
+    }
     for (const catalog::Member& member : group.members()) {
       if (const auto admin = DefaultAdminAddress(member.address())) {
         PlanServer(*admin);
