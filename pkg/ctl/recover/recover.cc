@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <thread>
 
@@ -12,7 +13,9 @@
 #include "pkg/ctl/recover/recovery_checks.h"
 #include "pkg/ctl/recover/recovery_report.h"
 #include "pkg/ctl/recover/recovery_survey.h"
+#include "pkg/ctl/rescue_format.h"
 #include "pkg/rpc/ask_leader.h"
+#include "pkg/shard/rescues.h"
 #include "proto/recovery.grpc.pb.h"
 
 namespace kdb::ctl {
@@ -41,11 +44,13 @@ class MetaRecovery {
     KDB_RETURN_IF_ERROR(servers.status());
     recoverypb::RecoverRequest plan;
     KDB_RETURN_IF_ERROR(Repeat([&]() -> absl::Status {
-      absl::Status asked = survey_.AskGroups();
+      absl::Status asked = survey_.AskGroups(args_.lost);
       // The catalog of an interrupted run may reach the kv servers only now.
       if (recovered()) return absl::OkStatus();
       KDB_RETURN_IF_ERROR(asked);
-      KDB_ASSIGN_OR_RETURN(plan, PlanRecovery(survey_.catalog(), survey_.groups()));
+      KDB_ASSIGN_OR_RETURN(const std::set<uint64_t> lost,
+                           GroupsToAbandon(survey_.catalog(), args_.lost, survey_.answers()));
+      KDB_ASSIGN_OR_RETURN(plan, PlanRecovery(survey_.catalog(), survey_.groups(), lost));
       return absl::OkStatus();
     }));
     if (recovered()) return FinishEarlierRun();
@@ -65,7 +70,7 @@ class MetaRecovery {
         return CallRecover(address, plan, &reply, hint);
       });
     }));
-    return Finish(reply.catalog_version());
+    return Finish(reply.catalog_version(), plan.catalog());
   }
 
  private:
@@ -106,7 +111,7 @@ class MetaRecovery {
           "meta was recovered on these servers, but has no leader: see their logs. To recover it "
           "again, start all of them on empty directories");
     }));
-    return Finish(survey_.catalog().version());
+    return Finish(survey_.catalog().version(), survey_.catalog());
   }
 
   absl::Status CheckOldServers() {
@@ -152,9 +157,10 @@ class MetaRecovery {
   }
 
   // Waits for the kv servers that have answered before. They find meta by themselves, or never.
-  absl::Status Finish(uint64_t version) {
+  absl::Status Finish(uint64_t version, const catalog::Catalog& recovered) {
     std::set<std::string> waiting;
-    for (const auto& [_, addresses] : survey_.servers()) {
+    for (const auto& [gid, addresses] : survey_.servers()) {
+      if (shard::IsAbandoned(recovered, gid)) continue;  // they may be stopped at any time
       waiting.insert(addresses.begin(), addresses.end());
     }
     const absl::Status reached = Repeat([&] {
@@ -169,8 +175,22 @@ class MetaRecovery {
           fmt::join(waiting, ",")));
     });
     KDB_RETURN_IF_ERROR(reached);
-    Print(options_.output == Output::kJson ? "{\"ok\": true}\n" : "OK: meta is recovered\n");
+    Print(Outcome(recovered));
     return absl::OkStatus();
+  }
+
+  std::string Outcome(const catalog::Catalog& recovered) const {
+    const bool json = options_.output == Output::kJson;
+    if (AbandonedGroups(recovered).empty()) {
+      return json ? "{\"ok\": true}\n" : "OK: meta is recovered\n";
+    }
+    const std::string next =
+        fmt::format("kdbctl --meta {} {}", fmt::join(args_.meta, ","), RescueArguments(recovered));
+    if (json) return nlohmann::json{{"ok", true}, {"next", next}}.dump() + "\n";
+    return fmt::format(
+        "OK: meta is recovered\nThe slots of abandoned groups are served after this command. "
+        "Without its last flag, it prints the plan:\n{}\n",
+        next);
   }
 
   const ClusterOptions& options_;

@@ -1,6 +1,7 @@
 // kdbctl recover: founds a lost meta group again from what the kv servers know (docs/recover.md).
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,7 @@ struct RecoverArgs {
   std::vector<std::string> meta;  // all servers of the new group
   std::vector<std::string> kv;    // some kv servers
   bool accept_data_loss = false;
+  std::vector<uint64_t> lost = {};  // shard groups that lost their majority, too
 };
 
 // Prints the plan. Without `accept_data_loss` it then fails, and has changed nothing. The call can

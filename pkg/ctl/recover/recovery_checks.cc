@@ -8,6 +8,7 @@
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/recover/recovery_plan.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::ctl {
 namespace {
@@ -59,6 +60,32 @@ absl::Status CheckMetaIsLost(const catalog::Group& meta,
       "old meta servers still run at {}, without a majority. If the others cannot come back, stop "
       "these, start them on empty directories, and repeat this command; nothing was changed",
       fmt::join(survivors, ",")));
+}
+
+absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cached,
+                                                   const std::vector<uint64_t>& listed,
+                                                   std::span<const rescue::Answer> answers) {
+  std::set<uint64_t> lost;
+  for (const rescue::Answer& answer : answers) {
+    const rescuepb::ServerState& state = answer.state;
+    if (state.fenced() && state.cluster_id() == cached.cluster_id()) lost.insert(state.gid());
+  }
+  for (const uint64_t gid : listed) {
+    if (shard::IsAbandoned(cached, gid)) continue;
+    const auto group = std::ranges::find(cached.groups(), gid, &catalog::Group::gid);
+    if (group == cached.groups().end()) {
+      return absl::NotFoundError(
+          fmt::format("--lost: the newest catalog has no group {}; nothing was changed", gid));
+    }
+    if (group->state() == catalog::Group::REGISTERED) {
+      return absl::FailedPreconditionError(
+          fmt::format("--lost: group {} has never joined; nothing was changed", gid));
+    }
+    if (!lost.insert(gid).second) continue;
+    KDB_RETURN_IF_ERROR(
+        rescue::CheckMajorityIsLost(gid, rescue::SurvivorsOf(cached.cluster_id(), gid, answers)));
+  }
+  return lost;
 }
 
 bool IsRecoveredOn(const catalog::Catalog& catalog, const std::vector<NewMetaServer>& servers) {

@@ -1,11 +1,15 @@
 // Decides whether a meta group may be founded again, and with which certificate.
 #pragma once
 
+#include <cstdint>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/rescue/survivors.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::ctl {
@@ -14,6 +18,13 @@ namespace kdb::ctl {
 // members runs. Otherwise the error says what to do about them.
 absl::Status CheckMetaIsLost(const catalog::Group& meta,
                              const std::vector<absl::StatusOr<shardpb::StatusReply>>& answers);
+
+// Returns the groups to abandon: the `listed` ones, and those with a fenced member, because the
+// lost meta group had abandoned them. `answers` are those of all kv servers. NOT_FOUND and
+// FAILED_PRECONDITION: a listed group is unknown, has not joined, or could have a leader.
+absl::StatusOr<std::set<uint64_t>> GroupsToAbandon(const catalog::Catalog& cached,
+                                                   const std::vector<uint64_t>& listed,
+                                                   std::span<const rescue::Answer> answers);
 
 struct NewMetaServer {
   std::string address;

@@ -90,5 +90,60 @@ TEST_F(RecoveryChecksTest, AnEarlierRecoveryIsRecognised) {
   EXPECT_FALSE(IsRecoveredOn(cached_, servers_));
 }
 
+// Group 1 has three voters. Group 2 is only registered, and group 3 was rescued.
+class GroupsToAbandonTest : public ::testing::Test {
+ protected:
+  GroupsToAbandonTest() {
+    cached_.set_cluster_id("c1");
+    cached_.add_groups()->set_gid(1);
+    cached_.mutable_groups(0)->set_state(catalog::Group::JOINED);
+    cached_.add_groups()->set_gid(2);
+    cached_.add_abandoned(3);
+  }
+
+  rescuepb::ServerState& Runs(uint64_t id) {
+    rescuepb::ServerState& state = answers_.emplace_back().state;
+    state.set_cluster_id("c1");
+    state.set_gid(1);
+    state.set_member_id(id);
+    state.set_uuid(std::to_string(id));
+    state.set_running(true);
+    for (const uint64_t voter : {1, 2, 3}) {
+      state.add_voters(voter);
+      catalog::Member* member = state.add_members();
+      member->set_id(voter);
+      member->set_uuid(std::to_string(voter));
+    }
+    return state;
+  }
+  absl::StatusOr<std::set<uint64_t>> Listing(const std::vector<uint64_t>& gids) const {
+    return GroupsToAbandon(cached_, gids, answers_);
+  }
+
+  catalog::Catalog cached_;
+  std::vector<rescue::Answer> answers_;
+};
+
+TEST_F(GroupsToAbandonTest, OnlyAMinorityMayAnswer) {
+  EXPECT_THAT(Listing({}).value(), ::testing::IsEmpty());
+  Runs(1);
+  EXPECT_THAT(Listing({1, 3}).value(), ::testing::ElementsAre(1));
+  Runs(2);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Listing({1}).status()));
+}
+
+TEST_F(GroupsToAbandonTest, OneFencedMemberShowsThatMetaHadAbandonedTheGroup) {
+  Runs(1).set_fenced(true);
+  Runs(2).set_leads(true);
+  Runs(3);
+  EXPECT_THAT(Listing({}).value(), ::testing::ElementsAre(1));
+  EXPECT_THAT(Listing({1}).value(), ::testing::ElementsAre(1));
+}
+
+TEST_F(GroupsToAbandonTest, TheGroupMustHaveJoined) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(Listing({2}).status()));
+  EXPECT_TRUE(absl::IsNotFound(Listing({9}).status()));
+}
+
 }  // namespace
 }  // namespace kdb::ctl

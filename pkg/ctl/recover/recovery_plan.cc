@@ -1,6 +1,7 @@
 #include "pkg/ctl/recover/recovery_plan.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "pkg/base/status.h"
+#include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
 
 namespace kdb::ctl {
@@ -74,11 +76,25 @@ std::vector<GroupClaim> ClaimsOn(shard::Slot slot, const FactsByGroup& groups) {
   return claims;
 }
 
-absl::Status NoHolder(shard::Slot slot, uint64_t cached_owner, const FactsByGroup& groups) {
-  if (cached_owner != 0 && !groups.contains(cached_owner)) {
+bool IsAbandonedIn(const shard::SlotTable& cached, uint64_t gid) {
+  const catalog::Group* group = cached.group(gid);
+  return group != nullptr && group->state() == catalog::Group::ABANDONED;
+}
+
+bool IsLeftToRescue(const shard::SlotTable& cached, shard::Slot slot) {
+  return std::ranges::binary_search(cached.catalog().rescue().left(), slot);
+}
+
+absl::Status NoHolder(shard::Slot slot, const shard::SlotTable& cached,
+                      const FactsByGroup& groups) {
+  const uint64_t owner = cached.owner(slot).gid;
+  if (owner != 0 && !groups.contains(owner)) {
+    std::vector<uint64_t> silent = cached.serving_groups();
+    std::erase_if(silent, [&](uint64_t gid) { return groups.contains(gid); });
     return absl::UnavailableError(
-        fmt::format("group {} owns slot {}, but has no leader: start a majority of its members",
-                    cached_owner, slot));
+        fmt::format("group {} owns slot {}, but has no leader: start a majority of its members. If "
+                    "they are gone for good, use --lost {} (docs/rescue.md)",
+                    owner, slot, fmt::join(silent, ",")));
   }
   return absl::UnavailableError(
       fmt::format("slot {} had an owner, but no group that answers holds it: start all groups, and "
@@ -92,7 +108,13 @@ absl::StatusOr<SlotPlace> PlaceOf(shard::Slot slot, const shard::SlotTable& cach
   const shard::SlotOwner known = cached.owner(slot);
   const std::vector<GroupClaim> claims = ClaimsOn(slot, groups);
   if (claims.empty() && known.gid == 0) return SlotPlace();
-  if (claims.empty()) return NoHolder(slot, known.gid, groups);
+  // The rescue finds the holder of such a slot, because it can also read the lost groups' copies.
+  const bool planned = IsLeftToRescue(cached, slot);
+  const auto without_holder = [&]() -> absl::StatusOr<SlotPlace> {
+    if (planned || IsAbandonedIn(cached, known.gid)) return SlotPlace{.owner = known};
+    return NoHolder(slot, cached, groups);
+  };
+  if (claims.empty()) return without_holder();
   const auto& [gid, best] = claims.front();
   if (best.kind() == Claim::HELD && best.epoch() >= known.epoch) {
     uint64_t rival = best.epoch() == known.epoch ? known.gid : gid;
@@ -105,9 +127,9 @@ absl::StatusOr<SlotPlace> PlaceOf(shard::Slot slot, const shard::SlotTable& cach
         fmt::format("groups {} and {} both own slot {} at epoch {}: restore a backup", gid, rival,
                     slot, best.epoch()));
   }
-  if (best.kind() != Claim::MOVED || best.epoch() <= known.epoch ||
+  if (planned || best.kind() != Claim::MOVED || best.epoch() <= known.epoch ||
       (cached.group(best.peer()) == nullptr && !groups.contains(best.peer()))) {
-    return NoHolder(slot, known.gid, groups);
+    return without_holder();
   }
   // The source's record no longer has its own epoch, but the owner before it does.
   uint64_t before = std::max<uint64_t>(known.epoch, 1);
@@ -141,6 +163,10 @@ void KeepInMove(shard::Slot slot, const SlotPlace& place, const catalog::Catalog
 bool WasRebalancing(const shard::SlotTable& cached) {
   const catalog::Catalog& catalog = cached.catalog();
   if (catalog.wanted().empty()) return false;
+  // An abandoned group takes no slots, so the rebalance cannot go on.
+  for (const catalog::Group& group : catalog.groups()) {
+    if (IsAbandonedIn(cached, group.gid())) return false;
+  }
   std::map<uint64_t, int> shares;
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) ++shares[cached.owner(slot).gid];
   for (const catalog::Move& move : catalog.moves()) {
@@ -157,11 +183,31 @@ bool WasRebalancing(const shard::SlotTable& cached) {
   return all == shard::kSlots;
 }
 
+// Meta would have done this when it heard that the rescue's target holds these slots.
+void DropFilledSlots(const std::array<shard::SlotOwner, shard::kSlots>& owners,
+                     const shard::SlotTable& cached, catalog::Rescue& rescue) {
+  rescue.clear_left();
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    if (IsLeftToRescue(cached, slot) && owners[slot] == cached.owner(slot)) rescue.add_left(slot);
+  }
+}
+
+catalog::Catalog WithAbandoned(catalog::Catalog catalog, const std::set<uint64_t>& lost) {
+  for (catalog::Group& group : *catalog.mutable_groups()) {
+    if (lost.contains(group.gid())) group.set_state(catalog::Group::ABANDONED);
+  }
+  return catalog;
+}
+
 }  // namespace
 
 absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& cached,
-                                                        const FactsByGroup& groups) {
-  KDB_ASSIGN_OR_RETURN(const auto table, shard::SlotTable::Build(cached));
+                                                        FactsByGroup groups,
+                                                        const std::set<uint64_t>& lost) {
+  KDB_ASSIGN_OR_RETURN(const auto table, shard::SlotTable::Build(WithAbandoned(cached, lost)));
+  std::erase_if(groups, [&](const auto& group) {
+    return lost.contains(group.first) || shard::IsAbandoned(cached, group.first);
+  });
   std::array<shard::SlotOwner, shard::kSlots> owners{};
   MovesByName moves;
   uint64_t highest = cached.version();
@@ -174,10 +220,11 @@ absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& 
   recoverypb::RecoverRequest plan;
   plan.set_index_base(((highest + kUnseenEntries) / kIndexBaseStep + 1) * kIndexBaseStep);
   catalog::Catalog& catalog = *plan.mutable_catalog();
-  catalog = cached;
+  catalog = table->catalog();
   MergeGroups(groups, catalog);
   const std::vector<catalog::SlotRange> ranges = shard::ToRanges(owners);
   catalog.mutable_slots()->Assign(ranges.begin(), ranges.end());
+  if (catalog.has_rescue()) DropFilledSlots(owners, *table, *catalog.mutable_rescue());
   catalog.clear_moves();
   for (const auto& [_, move] : moves) *catalog.add_moves() = move;
   if (!moves.empty() && WasRebalancing(*table)) catalog.set_plan_due(true);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "absl/status/statusor.h"
 #include "proto/backup.pb.h"
@@ -29,9 +30,14 @@ using FactsByGroup = std::map<uint64_t, GroupFacts>;
 // slot that was handed over, but that its target does not hold yet, stays in its move: otherwise
 // the target would drop its copy.
 //
+// The groups in `lost` become abandoned. They, and those that are abandoned already, keep the slots
+// and moves that `cached` has, unless a live group holds a slot at a newer epoch. Their own answers
+// do not count. Rescues are kept.
+//
 // UNAVAILABLE: a group that may hold a slot is missing. FAILED_PRECONDITION: the groups contradict
 // each other or the catalog.
 absl::StatusOr<recoverypb::RecoverRequest> PlanRecovery(const catalog::Catalog& cached,
-                                                        const FactsByGroup& groups);
+                                                        FactsByGroup groups,
+                                                        const std::set<uint64_t>& lost = {});
 
 }  // namespace kdb::ctl

@@ -56,10 +56,10 @@ class RecoveryPlanTest : public ::testing::Test {
     for (uint32_t slot = 0; slot <= last; ++slot) move->add_slots(slot);
   }
 
-  recoverypb::RecoverRequest Plan() const { return PlanRecovery(cached_, groups_).value(); }
+  recoverypb::RecoverRequest Plan() const { return PlanRecovery(cached_, groups_, lost_).value(); }
   // The owners as slots:gid@epoch, and then the moves.
   std::string Outcome() const {
-    const auto plan = PlanRecovery(cached_, groups_);
+    const auto plan = PlanRecovery(cached_, groups_, lost_);
     if (!plan.ok()) return plan.status().ToString();
     std::vector<std::string> words;
     for (const catalog::SlotRange& r : plan->catalog().slots()) {
@@ -75,6 +75,7 @@ class RecoveryPlanTest : public ::testing::Test {
 
   catalog::Catalog cached_;
   FactsByGroup groups_;
+  std::set<uint64_t> lost_;
 };
 
 TEST_F(RecoveryPlanTest, AQuietClusterKeepsItsCatalog) {
@@ -175,6 +176,68 @@ TEST_F(RecoveryPlanTest, TwoOwnersAreRefused) {
   Has(1, 0, 1023, Claim::HELD, 1);
   Has(2, 7, 7, Claim::HELD, 1);
   EXPECT_THAT(Outcome(), ::testing::HasSubstr("groups 1 and 2 both own slot 7"));
+}
+
+TEST_F(RecoveryPlanTest, AllGroupsMayBeLost) {
+  Moving(9);
+  groups_.clear();
+  EXPECT_THAT(Outcome(), ::testing::HasSubstr("use --lost 1 "));
+  lost_ = {1, 2};
+  EXPECT_EQ(Outcome(), "0-1023:1@1 move 40 1>2 0-9");
+  const recoverypb::RecoverRequest plan = Plan();
+  for (const catalog::Group& group : plan.catalog().groups()) {
+    EXPECT_EQ(group.state(), catalog::Group::ABANDONED);
+  }
+  EXPECT_THAT(DescribeRecovery(plan, {}, groups_, {}, Output::kText),
+              ::testing::HasSubstr("group 2 is abandoned for good"));
+}
+
+TEST_F(RecoveryPlanTest, ALiveTargetKeepsWhatALostSourceHandedOver) {
+  Moving(511);
+  cached_.add_wanted(1);
+  cached_.add_wanted(2);
+  lost_ = {1};
+  Has(2, 0, 9, Claim::HELD, 40);
+  Has(2, 10, 19, Claim::GONE, 0);
+  EXPECT_EQ(Outcome(), "0-9:2@40 10-1023:1@1 move 40 1>2 10-511");
+  EXPECT_FALSE(Plan().catalog().plan_due());
+}
+
+TEST_F(RecoveryPlanTest, SlotsHandedOverToALostTargetStayInTheirMove) {
+  lost_ = {2};
+  Has(1, 0, 9, Claim::MOVED, 60, 2);
+  Has(1, 10, 1023, Claim::HELD, 1);
+  EXPECT_EQ(Outcome(), "0-1023:1@1 move 60 1>2 0-9");
+}
+
+TEST_F(RecoveryPlanTest, ARescueUnderWayIsKeptAndReturnedMembersDoNotCount) {
+  cached_.mutable_groups(1)->set_state(catalog::Group::ABANDONED);
+  cached_.add_abandoned(2);
+  cached_.add_rescues()->set_index(7);
+  cached_.mutable_rescue()->set_move(45);
+  for (const uint32_t slot : {0, 1}) cached_.mutable_rescue()->add_left(slot);
+  Answers(3);
+  Has(1, 0, 1, Claim::MOVED, 40, 2);
+  Has(1, 2, 1023, Claim::HELD, 1);
+  Has(2, 0, 1, Claim::HELD, 40);
+  Has(3, 0, 0, Claim::HELD, 45);
+  EXPECT_EQ(Outcome(), "0-0:3@45 1-1023:1@1");
+  const catalog::Catalog catalog = Plan().catalog();
+  EXPECT_EQ(catalog.groups(1).state(), catalog::Group::ABANDONED);
+  EXPECT_EQ(catalog.rescue().move(), 45u);
+  EXPECT_THAT(catalog.rescue().left(), ::testing::ElementsAre(1));
+  EXPECT_EQ(catalog.rescues(0).index(), 7u);
+  EXPECT_THAT(catalog.abandoned(), ::testing::ElementsAre(2));
+}
+
+TEST_F(RecoveryPlanTest, ARescuedGroupDoesNotComeBack) {
+  cached_.add_abandoned(7);
+  cached_.add_retired(7);
+  Answers(7);
+  Has(7, 0, 1023, Claim::HELD, 1);
+  Has(1, 0, 1023, Claim::HELD, 1);
+  EXPECT_EQ(Outcome(), "0-1023:1@1");
+  EXPECT_EQ(Plan().catalog().groups_size(), 2);
 }
 
 }  // namespace

@@ -42,6 +42,13 @@ std::vector<std::string> RecoveryNotes(const catalog::Catalog& catalog,
   }
   for (const catalog::Group& group : catalog.groups()) {
     if (group.state() == catalog::Group::REGISTERED) continue;
+    if (group.state() == catalog::Group::ABANDONED) {
+      notes.push_back(fmt::format(
+          "group {} is abandoned for good, even if its members come back. kdbctl rescue must "
+          "follow, and may lose its last writes",
+          group.gid()));
+      continue;
+    }
     if (!groups.contains(group.gid())) {
       notes.push_back(
           fmt::format("group {} has no leader; it is kept as the catalog has it", group.gid()));
@@ -89,7 +96,10 @@ std::string DescribeRecovery(const recoverypb::RecoverRequest& plan,
   for (const catalog::Group& group : catalog.groups()) {
     const std::vector<std::string> members = AddressesIn(group.members());
     const std::string owned = shard::FormatSlots(slots[group.gid()]);
-    json["groups"].push_back({{"gid", group.gid()}, {"members", members}, {"slots", owned}});
+    json["groups"].push_back({{"gid", group.gid()},
+                              {"members", members},
+                              {"slots", owned},
+                              {"abandoned", group.state() == catalog::Group::ABANDONED}});
     text += fmt::format("group {}: {}; {}\n", group.gid(), fmt::join(members, ","),
                         owned.empty() ? "no slots" : "slots " + owned);
   }

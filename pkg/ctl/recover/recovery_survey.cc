@@ -8,6 +8,8 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/ask_leader.h"
+#include "pkg/rpc/lacks_call.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::ctl {
 namespace {
@@ -19,6 +21,7 @@ constexpr int kMaxSurveyRounds = 8;
 
 RecoverySurvey::RecoverySurvey(rpc::AdminClient& admin, std::string cluster_id)
     : admin_(admin),
+      copies_(admin.tls()),
       sources_("recover", kMaxSources, admin.tls()),
       cluster_id_(std::move(cluster_id)) {}
 
@@ -87,7 +90,7 @@ absl::Status RecoverySurvey::FollowCatalog() {
   return absl::OkStatus();
 }
 
-absl::Status RecoverySurvey::AskGroups() {
+absl::Status RecoverySurvey::AskGroups(const std::vector<uint64_t>& lost) {
   if (std::exchange(asked_, true)) {
     const std::vector<std::string> silent = std::exchange(silent_, {});
     for (const std::string& address : silent) visited_.erase(address);
@@ -97,9 +100,14 @@ absl::Status RecoverySurvey::AskGroups() {
   for (int round = 0; round < kMaxSurveyRounds; ++round) {
     const std::pair known(visited_.size(), catalog_.version());
     groups_.clear();
+    answers_.clear();
     std::vector<std::string> members;
     for (const auto& [gid, _] : servers_) {
       if (std::ranges::binary_search(catalog_.retired(), gid)) continue;
+      const bool listed = std::ranges::count(lost, gid) > 0;
+      KDB_RETURN_IF_ERROR(Inspect(gid, listed, &members));
+      // Members that have come back may have elected a leader, whose answer is out of date.
+      if (listed || shard::IsAbandoned(catalog_, gid) || HasFencedMember(gid)) continue;
       absl::StatusOr<GroupFacts> facts = AskGroup(gid);
       if (absl::IsUnavailable(facts.status())) continue;
       if (!facts.ok()) return WithContext(fmt::format("group {}", gid), facts.status());
@@ -111,6 +119,30 @@ absl::Status RecoverySurvey::AskGroups() {
     if (known == std::pair(visited_.size(), catalog_.version())) return absl::OkStatus();
   }
   return absl::UnavailableError("the catalog keeps changing: the kv servers still reach meta");
+}
+
+absl::Status RecoverySurvey::Inspect(uint64_t gid, bool lost, std::vector<std::string>* members) {
+  const std::vector<std::string> addresses(servers_.at(gid).begin(), servers_.at(gid).end());
+  const auto replies = copies_.Inspect(addresses, kCallTimeout);
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    if (replies[i].ok()) {
+      answers_.push_back({addresses[i], *replies[i]});
+      for (const auto& member : replies[i]->members()) members->push_back(member.address());
+    } else if (lost && rpc::LacksCall(replies[i].status())) {
+      return absl::FailedPreconditionError(fmt::format(
+          "the server at {} runs an older release: upgrade it; nothing was changed", addresses[i]));
+    } else if (lost) {
+      // It has answered before, so it may be part of a majority.
+      return WithContext(fmt::format("group {}", gid), replies[i].status());
+    }
+  }
+  return absl::OkStatus();
+}
+
+bool RecoverySurvey::HasFencedMember(uint64_t gid) const {
+  return std::ranges::any_of(answers_, [gid](const rescue::Answer& answer) {
+    return answer.state.gid() == gid && answer.state.fenced();
+  });
 }
 
 absl::StatusOr<GroupFacts> RecoverySurvey::AskGroup(uint64_t gid) {

@@ -9,7 +9,9 @@
 
 #include "absl/status/status.h"
 #include "pkg/ctl/recover/recovery_plan.h"
+#include "pkg/rescue/survivors.h"
 #include "pkg/rpc/admin_client.h"
+#include "pkg/rpc/copies_client.h"
 #include "proto/backup.grpc.pb.h"
 
 namespace kdb::ctl {
@@ -26,13 +28,15 @@ class RecoverySurvey {
   // FAILED_PRECONDITION: one of `seeds` is no kv server, or belongs to another cluster.
   // UNAVAILABLE: none has a catalog.
   absl::Status Start(const std::vector<std::string>& seeds);
-  // Asks the leader of each group that is not retired. Groups without one are left out, and any
-  // other error is returned. It may find more servers, and so a newer catalog. A repeated call
-  // also tries the servers again that have not answered.
-  absl::Status AskGroups();
+  // Inspects all members, and asks the leader of each group that is not retired, abandoned or
+  // `lost`. Groups without one are left out, and any other error is returned. It may find more
+  // servers, and so a newer catalog. A repeated call also tries the silent servers again.
+  absl::Status AskGroups(const std::vector<uint64_t>& lost);
 
   const catalog::Catalog& catalog() const { return catalog_; }
   const FactsByGroup& groups() const { return groups_; }
+  // Lacks the members of older releases.
+  const std::vector<rescue::Answer>& answers() const { return answers_; }
   // The addresses at which a member of a group has answered, by group.
   const std::map<uint64_t, std::set<std::string>>& servers() const { return servers_; }
 
@@ -42,11 +46,15 @@ class RecoverySurvey {
   void ReadCatalog(const std::string& address);
   // Visits the servers of the newest catalog, until that names no new ones.
   absl::Status FollowCatalog();
+  // Adds the addresses that the members' own logs have to `members`.
+  absl::Status Inspect(uint64_t gid, bool lost, std::vector<std::string>* members);
+  bool HasFencedMember(uint64_t gid) const;
   absl::StatusOr<GroupFacts> AskGroup(uint64_t gid);
   absl::Status Mark(const std::string& address, uint64_t gid, backuppb::GroupMark* mark,
                     std::string* leader_hint);
 
   rpc::AdminClient& admin_;
+  rpc::CopiesClient copies_;
   rpc::CallGroup calls_;
   rpc::Connections<backuppb::Source> sources_;
   std::string cluster_id_;
@@ -57,6 +65,7 @@ class RecoverySurvey {
   catalog::Catalog catalog_;
   std::map<uint64_t, std::set<std::string>> servers_;
   FactsByGroup groups_;
+  std::vector<rescue::Answer> answers_;
 };
 
 }  // namespace kdb::ctl
