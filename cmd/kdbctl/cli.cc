@@ -4,72 +4,18 @@
 #include <iostream>
 #include <iterator>
 
+#include "cmd/kdbctl/validators.h"
 #include "cmd/process/process.h"
 #include "pkg/base/status.h"
-#include "pkg/config/addresses.h"
 #include "pkg/config/values.h"
 #include "pkg/ctl/compare.h"
 #include "pkg/ctl/moves/rebalance_plan.h"
-#include "pkg/ctl/recover/recover.h"
 #include "pkg/ctl/standalone/health.h"
 
 namespace kdb {
 namespace {
 
 constexpr std::chrono::seconds kUnreachable{5};
-
-// One address, or a list of them, which becomes one with commas only.
-const CLI::Validator kAddresses(
-    [](std::string& text) {
-      const std::vector<std::string> addresses = config::SplitList(text);
-      if (addresses.empty()) return std::string("address missing: write host:port");
-      for (const std::string& address : addresses) {
-        const absl::Status status = config::IsPeerAddress(address);
-        if (!status.ok()) return std::string(status.message());
-      }
-      text = CLI::detail::join(addresses, ",");
-      return std::string();
-    },
-    "host:port", "addresses");
-
-// CLI11 alone reads "010" as 8, and does not say why it refuses a number.
-const CLI::Validator kShardGroup(
-    [](std::string& text) {
-      const absl::StatusOr<uint64_t> gid = ctl::ParseGroup(config::Clean(text));
-      if (!gid.ok()) return std::string(gid.status().message());
-      text = std::to_string(*gid);
-      return std::string();
-    },
-    "");
-
-const CLI::Validator kDecimal(
-    [](std::string& text) {
-      const absl::StatusOr<uint64_t> number = config::ParseNumber(text);
-      if (!number.ok()) {
-        const bool digits = !text.empty() && text.find_first_not_of("0123456789") == text.npos;
-        return digits ? text + " is too large" : std::string(number.status().message());
-      }
-      text = std::to_string(*number);
-      return std::string();
-    },
-    "");
-
-// The shell splits "1, 2" into two words.
-std::vector<std::string> ItemsOf(const std::vector<std::string>& words) {
-  return config::SplitList(CLI::detail::join(words, ","));
-}
-
-// How many of `unit`: as a number, or as a duration.
-CLI::Validator CountOf(std::chrono::milliseconds unit) {
-  return {[unit](std::string& text) {
-            if (config::ParseNumber(text).ok()) return std::string();
-            const absl::StatusOr<std::chrono::milliseconds> duration = config::ParseDuration(text);
-            if (!duration.ok()) return std::string(duration.status().message());
-            text = std::to_string((*duration + unit - std::chrono::milliseconds(1)) / unit);
-            return std::string();
-          },
-          ""};
-}
 
 }  // namespace
 
@@ -115,6 +61,7 @@ Cli::Cli(CLI::App& app) {
   AddMaintenance(app);
   AddCompare(app);
   AddRecover(app);
+  AddRescue(app);
   AddReport(app);
   AddUsers(app);
   AddKv(app);
@@ -373,28 +320,6 @@ void Cli::AddCompare(CLI::App& app) {
       compare->add_option("gid", gid_, "Group; 0: meta; omitted: all groups")->transform(kDecimal);
 }
 
-void Cli::AddRecover(CLI::App& app) {
-  CLI::App* recover = Command(
-      app, "recover", "Form a lost meta group again, from what the kv servers know", [this] {
-        return ctl::Recover(ClusterOptions(), {.meta = config::SplitList(servers_),
-                                               .kv = config::SplitList(kv_servers_),
-                                               .accept_data_loss = accept_data_loss_});
-      });
-  AddClusterOption(*recover);
-  // KDB_META does not count here: it may be one name for several servers.
-  recover
-      ->add_option("--meta", servers_,
-                   "host:port of all new meta servers, which run on empty directories")
-      ->required()
-      ->transform(kAddresses);
-  recover->add_option("--kv", kv_servers_, "host:port of some kv servers; they name the others")
-      ->required()
-      ->transform(kAddresses);
-  recover->add_flag("--accept-data-loss", accept_data_loss_,
-                    "Carry out the plan. Changes of users and groups that no kv server has heard "
-                    "of are lost; keys are not");
-}
-
 void Cli::AddReport(CLI::App& app) {
   report_.version = process::kVersion;
   CLI::App* report = Command(
@@ -434,6 +359,11 @@ void Cli::AddUsers(CLI::App& app) {
                   "Rules in one pair of quotes, as in 'on >secret ~app:* +@all -@dangerous'; "
                   "-: read them from standard input")
       ->required();
+  CLI::App* import = Command(
+      *user, "import", "Take the users of an ACL file or of ACL LIST, from Redis or Valkey",
+      [this] { return ctl::UserCommands(ClusterOptions()).Import(users_file_, users_dry_run_); });
+  import->add_option("file", users_file_, "-: read standard input")->required();
+  import->add_flag("--dry-run", users_dry_run_, "Check the file, and change nothing");
 }
 
 absl::Status Cli::SetUser() const {

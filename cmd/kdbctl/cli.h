@@ -45,6 +45,7 @@ class Cli {
   void AddMaintenance(CLI::App& app);
   void AddCompare(CLI::App& app);
   void AddRecover(CLI::App& app);
+  void AddRescue(CLI::App& app);
   void AddReport(CLI::App& app);
   void AddLeadership(CLI::App& app);
   void AddMembers(CLI::App& app);
@@ -62,6 +63,8 @@ class Cli {
   ctl::MemberCommands Members() const { return {ClusterOptions(), member_args_}; }
   ctl::MoveCommands Moves();
   absl::Status Rebalance();
+  absl::Status Recover() const;
+  absl::Status Rescue(const std::vector<std::string>& args) const;
   ctl::KvCommands Kv() const;
   absl::Status LoadTls();
 
@@ -99,12 +102,15 @@ class Cli {
   CLI::Option* compared_group_ = nullptr;
   std::string user_name_;
   std::vector<std::string> user_rules_;
+  std::string users_file_;
+  bool users_dry_run_ = false;
   std::string key_, value_;
   uint64_t ttl_ms_ = 0;
   ctl::ScanArgs scan_;
   ctl::ReportArgs report_;
   std::string admin_;
   std::string kv_servers_;
+  CLI::Option* lost_groups_ = nullptr;
   bool accept_data_loss_ = false;
 };
 
