@@ -35,7 +35,7 @@ class BackupSource {
     raftnode::Executors executors;
     const Clock& clock;
     obs::Registry& metrics;
-    bool fenced = false;  // the node is
+    bool fenced = false;  // whether the node is fenced
   };
   explicit BackupSource(const Parts& parts);
 

@@ -9,6 +9,7 @@
 
 #include "pkg/backup/marks.h"
 #include "pkg/base/status.h"
+#include "pkg/rescue/report.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/rescues.h"
 
@@ -28,7 +29,9 @@ class RescueCheck {
   absl::StatusOr<CheckedRescue> Run() {
     KDB_ASSIGN_OR_RETURN(const catalog::Rescue* report, CheckIds());
     if (report != nullptr) return CheckedRescue{now(), *report, /*ended=*/true};
-    KDB_RETURN_IF_ERROR(survey_.ReadStore(now()));
+    std::vector<uint64_t> all_lost = options_.lost;
+    for (const catalog::LostGroup& lost : now().rescue().groups()) all_lost.push_back(lost.gid());
+    KDB_RETURN_IF_ERROR(survey_.ReadStore(now(), all_lost));
     KDB_RETURN_IF_ERROR(CheckReleases());
     after_ = now();
     for (const uint64_t gid : std::set(options_.lost.begin(), options_.lost.end())) Abandon(gid);
@@ -149,8 +152,13 @@ class RescueCheck {
 
   absl::Status FindCopy(catalog::LostGroup& lost) {
     KDB_ASSIGN_OR_RETURN(const auto survivors, AwaitSilence(lost));
-    if (NeedsChoice(lost, options_)) {
-      *lost.mutable_copy() = rescue::BestCopy(survivors, survey_.StoredCopy(lost.gid()));
+    const catalog::Copy best = rescue::BestCopy(survivors, survey_.StoredCopy(lost.gid()));
+    if (ReplacesChoice(plan(), lost, best, options_)) {
+      *lost.mutable_copy() = best;
+    } else if (IsNewer(best, lost.copy())) {
+      parts_.replay.logger->warn(
+          "group {} has a newer copy now ({}); --choose-again takes it for the slots that are left",
+          lost.gid(), rescue::Describe(best));
     }
     if (lost.copy().kind() == catalog::Copy::STORE && survey_.point() != nullptr) {
       return CheckReplayable(*survey_.point(), parts_.replay);
@@ -222,6 +230,7 @@ class RescueCheck {
     if (servers.empty()) {
       for (const catalog::Member& member : group->members()) servers.push_back(member.address());
     }
+    KDB_RETURN_IF_ERROR(CheckUnlisted(gid, servers));
     KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Inspect(servers));
     for (const std::string& server : servers) {
       const auto answer = std::ranges::find(answers, server, &rescue::Answer::address);
@@ -230,6 +239,20 @@ class RescueCheck {
       } else if (mark == nullptr) {
         return absl::UnavailableError(
             fmt::format("{} does not answer: start kdb-kv there, on an empty directory", server));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // A live group may still list a server whose directory is empty now.
+  absl::Status CheckUnlisted(uint64_t gid, const std::vector<std::string>& servers) const {
+    for (const catalog::Group& group : after_.groups()) {
+      if (group.gid() == gid || group.state() == catalog::Group::ABANDONED) continue;
+      for (const catalog::Member& member : group.members()) {
+        if (std::ranges::count(servers, member.address()) == 0) continue;
+        return absl::FailedPreconditionError(
+            fmt::format("{} is member {} of group {}, which may have data: use another server",
+                        member.address(), member.id(), group.gid()));
       }
     }
     return absl::OkStatus();
@@ -314,6 +337,13 @@ absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const Rescue
     KDB_ASSIGN_OR_RETURN(meta, parts.cluster.Survey());
     if (RescueStateOf(meta.catalog()) == before) return checked;
   }
+}
+
+bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
+                    const catalog::Copy& best, const RescueOptions& options) {
+  if (!lost.has_copy() || options.choose_again) return true;
+  const bool unused = rescue.move() == 0 || lost.copy().kind() == catalog::Copy::NONE;
+  return unused && IsNewer(best, lost.copy());
 }
 
 absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,

@@ -1,6 +1,8 @@
 // Checks a rescue before it changes anything, and predicts what it will do.
 #pragma once
 
+#include <utility>
+
 #include "pkg/backup/rescue/rescue.h"
 #include "pkg/backup/rescue/survey.h"
 
@@ -12,7 +14,7 @@ struct CheckedRescue {
   bool ended = false;
 };
 
-// Has the survey read the store. Errors are those of PlanRescue.
+// Afterwards `survey` knows the store. Errors are those of PlanRescue.
 absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const RescueOptions& options,
                                           RescueSurvey& survey);
 
@@ -20,9 +22,13 @@ absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const Rescue
 absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
                              const RescueOptions& options);
 
-// Whether the rescue shall choose this group's copy now.
-inline bool NeedsChoice(const catalog::LostGroup& lost, const RescueOptions& options) {
-  return lost.copy().kind() == catalog::Copy::NONE || options.choose_again;
+// Whether `best` shall replace the group's recorded copy. Once slots are planned, the choice stays,
+// so that they all come from one moment.
+bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
+                    const catalog::Copy& best, const RescueOptions& options);
+
+inline bool IsNewer(const catalog::Copy& copy, const catalog::Copy& other) {
+  return std::pair(copy.term(), copy.index()) > std::pair(other.term(), other.index());
 }
 
 }  // namespace kdb::backup

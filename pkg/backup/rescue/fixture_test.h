@@ -81,6 +81,9 @@ class RescueFixture : public RoundsTest, public RescueCluster {
   }
   absl::StatusOr<rescuepb::StepReply> Step(const catalog::RescueStep& step) override {
     KDB_RETURN_IF_ERROR(cluster_.before("Step"));
+    if (const auto replace = std::exchange(replace_copy_, nullptr)) {
+      replace(*cluster_.catalog.mutable_rescue()->mutable_groups(0)->mutable_copy());
+    }
     metalog::State state;
     *state.mutable_catalog() = cluster_.catalog;
     state.mutable_catalog()->set_version(meta_index_);
@@ -125,6 +128,8 @@ class RescueFixture : public RoundsTest, public RescueCluster {
   std::set<uint64_t> lost_;
   std::set<std::string> fenced_;
   rescuepb::ProxyState proxy_;
+  // Runs once before the next step, as another run's choice would.
+  std::function<void(catalog::Copy&)> replace_copy_;
   // Changes what a server says of itself.
   std::function<absl::Status(const std::string&, rescuepb::ServerState&)> edit_ =
       [](const std::string&, rescuepb::ServerState&) { return absl::OkStatus(); };

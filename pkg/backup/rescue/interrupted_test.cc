@@ -88,6 +88,23 @@ TEST_F(InterruptedTest, TheStoreHasASlotThatTheSourcePurgedAndTheCopyLacks) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(InterruptedTest, AMoveBackToAGroupThatHasNotPurgedCannotBegin) {
+  const Records before = cluster_.Served();
+  const shard::Slot slot = shard::SlotOf(KeyIn(1));
+  BeginMove(slot, 1, 2, 3);
+  catalog::Move& move = *cluster_.catalog.mutable_moves(0);
+  meta::Owners owners = meta::OwnersOf(cluster_.catalog);
+  owners[slot] = {.gid = 2, .epoch = move.index()};
+  meta::SetOwners(owners, &cluster_.catalog);
+  move.set_index(50);
+  move.set_from(2);
+  move.set_to(1);
+  Lose(2);
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_FALSE(cluster_.Send(1, {.move = 50, .attempt = 1, .slots = {slot}}).ok());
+  EXPECT_TRUE(Live() == before);
+}
+
 TEST_F(InterruptedTest, ALiveLenderGetsTheLostHomesDecision) {
   const Records whole = WithReturn(Commit());
   Lose(2);

@@ -8,6 +8,7 @@
 
 #include "pkg/backup/rescue/checks.h"
 #include "pkg/backup/rescue/round.h"
+#include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/rescues.h"
 
@@ -21,16 +22,22 @@ class Rescuer {
       : parts_(parts), options_(std::move(options)) {}
 
   absl::StatusOr<catalog::Rescue> Run() {
-    absl::StatusOr<CheckedRescue> checked = Check();
-    if (!checked.ok()) return WithEnding(checked.status(), "nothing was changed");
-    if (checked->ended) return std::move(checked->plan);
-    KDB_RETURN_IF_ERROR(Begin(*checked));
-    absl::StatusOr<catalog::Rescue> report = RunRounds(checked->plan);
-    if (report.ok()) return report;
-    return WithEnding(report.status(), "the same command resumes the rescue");
+    for (int tries = 0; tries < kBeginTries; ++tries) {
+      absl::StatusOr<CheckedRescue> checked = Check();
+      if (!checked.ok()) return WithEnding(checked.status(), "nothing was changed");
+      if (checked->ended) return std::move(checked->plan);
+      const absl::Status begun = Begin(*checked);
+      if (absl::IsAborted(begun)) continue;
+      KDB_RETURN_IF_ERROR(begun);
+      absl::StatusOr<catalog::Rescue> report = RunRounds(checked->plan);
+      if (report.ok()) return report;
+      return WithEnding(report.status(), "the same command resumes the rescue");
+    }
+    return absl::AbortedError("other runs keep changing the rescue");
   }
 
  private:
+  static constexpr int kBeginTries = 3;
   static constexpr std::chrono::milliseconds kRoundPause{250};
   static constexpr std::chrono::seconds kRoundsWithoutProgress{60};
   static constexpr std::chrono::seconds kFirstFollowPatience{15};
@@ -76,7 +83,8 @@ class Rescuer {
       if (!with_targets) lost.clear_to();
       *step.mutable_abandon()->add_groups() = std::move(lost);
     }
-    return parts_.cluster.Step(step).status();
+    KDB_ASSIGN_OR_RETURN(const rescuepb::StepReply reply, parts_.cluster.Step(step));
+    return reply.version() != 0 ? absl::OkStatus() : absl::AbortedError("another run has ended it");
   }
 
   bool ReusesAddress(const CheckedRescue& checked) const {
@@ -92,16 +100,23 @@ class Rescuer {
 
   // The new groups join first if they can, so that a failure there leaves the lost ones alone.
   absl::Status Begin(const CheckedRescue& checked) {
-    if (ReusesAddress(checked)) KDB_RETURN_IF_ERROR(Abandon(checked.plan, /*with_targets=*/false));
+    const bool abandons_first = ReusesAddress(checked);
+    if (abandons_first) KDB_RETURN_IF_ERROR(Abandon(checked.plan, /*with_targets=*/false));
+    absl::Status status;
     for (const auto& [gid, servers] : options_.targets) {
-      if (shard::FindLost(checked.plan, gid) != nullptr) continue;
-      KDB_RETURN_IF_ERROR(parts_.cluster.Join(gid, servers));
+      if (status.ok() && shard::FindLost(checked.plan, gid) == nullptr) {
+        status = parts_.cluster.Join(gid, servers);
+      }
     }
-    return Abandon(checked.plan, /*with_targets=*/true);
+    if (status.ok()) status = Abandon(checked.plan, /*with_targets=*/true);
+    if (status.ok()) return status;
+    return WithContext(abandons_first
+                           ? "the lost groups are abandoned, but their new groups are not set"
+                           : "the rescue may not have begun, though new groups may have joined",
+                       status);
   }
 
-  // Returns the first answer of meta in which the rescue has ended, or the run that has taken over
-  // has got no further for a while.
+  // Waits until the rescue has ended, or the other run has stalled. Returns the catalog of then.
   absl::StatusOr<catalog::Catalog> Follow(catalog::Catalog catalog) {
     parts_.replay.logger->info("another run of this rescue is at work: following it");
     Clock::Duration since = parts_.clock.Monotonic();
@@ -118,7 +133,8 @@ class Rescuer {
 
   absl::StatusOr<catalog::Rescue> RunRounds(const catalog::Rescue& shown) {
     Position position;
-    Clock::Duration failing_since = parts_.clock.Monotonic();
+    Clock::Duration failing_since{};
+    bool failing = false;
     absl::Status last;
     uint64_t own_move = 0;
     for (;;) {
@@ -134,7 +150,8 @@ class Rescuer {
       if (!catalog.has_rescue()) return absl::InternalError("meta has no record of the rescue");
       if (!last.ok() && !MayPass(last)) return last;
 
-      if (std::exchange(position, PositionOf(catalog)) != PositionOf(catalog) || last.ok()) {
+      const bool advanced = std::exchange(position, PositionOf(catalog)) != PositionOf(catalog);
+      if (!std::exchange(failing, !last.ok()) || advanced || last.ok()) {
         failing_since = parts_.clock.Monotonic();
       }
       if (parts_.clock.Monotonic() - failing_since > kRoundsWithoutProgress) return last;

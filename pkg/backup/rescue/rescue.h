@@ -19,7 +19,7 @@ namespace kdb::backup {
 struct RescueOptions {
   std::vector<uint64_t> lost;
   // The servers of each new group: one group for all, or one for each lost group in the order of
-  // their ids. A plan needs none, nor does a rescue that has begun. Nor needs a joined group any.
+  // their ids. A plan and a resumed rescue need no target, and a joined group needs no servers.
   std::map<uint64_t, std::vector<std::string>> targets = {};
   bool accept_empty = false;  // slots that nobody has become empty
   bool choose_again = false;  // gives up a chosen copy that is no longer there

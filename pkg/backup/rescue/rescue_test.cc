@@ -100,6 +100,66 @@ TEST_F(RescueTest, TheStoreWinsOverASurvivorThatIsBehindIt) {
   EXPECT_TRUE(Live() == archived);
 }
 
+TEST_F(RescueTest, TheTimeIsWallTimeWhileLogTimeIsAhead) {
+  constexpr int64_t kAheadMs = 600'000;
+  cluster_.group(2).lag_ms = -kAheadMs;
+  const kv::BatchStamp stamp{.right_from_ms = exec::LogCalendar(Now(), kAheadMs).right_from_ms()};
+  cluster_.Log(2, kv::EntryKind::kStampedBatch, kv::EncodeBatchStamp(stamp));
+  cluster_.group(2).cut = End(2) - 2;
+  const int64_t lost_ms = Now();
+  Lose(2);
+  EXPECT_NEAR(static_cast<double>(lost_ms - rescue::WholeUntil(Rescue(2).value())),
+              rescue::kClockMarginMs, 5);
+}
+
+TEST_F(RescueTest, ABetterCopyCountsUntilSlotsArePlanned) {
+  Begin();
+  const Records before = cluster_.Served();
+  Lose(2);
+  edit_ = [](const std::string&, rescuepb::ServerState& state) {
+    state.set_last_index(1);
+    return absl::OkStatus();
+  };
+  cluster_.before = [](std::string_view method) {
+    return method == "OpenCheckpoint" ? absl::CancelledError("killed") : absl::OkStatus();
+  };
+  ASSERT_FALSE(Rescue(2).ok());
+  EXPECT_EQ(cluster_.catalog.rescue().groups(0).copy().kind(), catalog::Copy::MEMBER);
+  with_store_ = true;
+  EXPECT_EQ(Rescue(2).value().groups(0).copy().kind(), catalog::Copy::STORE);
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, ARunStartsOverIfAnotherReplacesItsCopy) {
+  const Records before = cluster_.Served();
+  Lose(2);
+  bool replaced = false;
+  cluster_.before = [&](std::string_view method) {
+    if (method == "OpenCheckpoint" && !std::exchange(replaced, true)) {
+      replace_copy_ = [](catalog::Copy& copy) { copy.Clear(); };
+    }
+    return absl::OkStatus();
+  };
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_TRUE(replaced && Live() == before);
+}
+
+TEST_F(RescueTest, NewServersMayTakeTheLostOnesAddresses) {
+  Lose(2);
+  cluster_.down.erase("2.0");
+  edit_ = [](const std::string& address, rescuepb::ServerState& state) {
+    if (address == "2.0") state.clear_cluster_id();
+    return absl::OkStatus();
+  };
+  cluster_.before = [this](std::string_view method) {
+    if (method != "Join") return absl::OkStatus();
+    EXPECT_TRUE(shard::IsAbandoned(cluster_.catalog, 2));
+    return absl::UnavailableError("no leader");
+  };
+  EXPECT_THAT(std::string(Rescue({{2}, {{4, {"2.0"}}}}).status().message()),
+              HasSubstr("the lost groups are abandoned"));
+}
+
 TEST_F(RescueTest, SlotsThatNobodyHasNeedConsent) {
   Lose(2, /*all=*/true);
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots 512-1023"));
@@ -118,6 +178,7 @@ TEST_F(RescueTest, RefusalsNameTheirCauseAndChangeNothing) {
   EXPECT_THAT(RefusalOf({{0}, {{3, {}}}}), HasSubstr("kdbctl recover"));
   EXPECT_THAT(RefusalOf({{2}}), HasSubstr("--to"));
   EXPECT_THAT(RefusalOf({{2}, {{1, {}}}}), HasSubstr("group 1 has data"));
+  EXPECT_THAT(RefusalOf({{2}, {{4, {"1.2"}}}}), HasSubstr("1.2 is member 3 of group 1"));
   EXPECT_THAT(RefusalOf({{2}, {{4, {"2.2"}}}}), HasSubstr("2.2 has data of group 2"));
   EXPECT_THAT(RefusalOf({{2}, {{4, {"2.0"}}}}), HasSubstr("2.0 does not answer"));
 

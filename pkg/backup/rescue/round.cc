@@ -38,6 +38,11 @@ std::string LaggingProxies(const rescuepb::SurveyReply& meta, uint64_t version) 
   return fmt::format("proxies to learn of the rescue, or to stop: {}", fmt::join(hosts, ", "));
 }
 
+bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) {
+  auto copy_of = [](const catalog::LostGroup& lost) { return lost.copy().SerializeAsString(); };
+  return std::ranges::equal(rescue.groups(), other.groups(), {}, copy_of, copy_of);
+}
+
 }  // namespace
 
 absl::Status RescueRound::Run() {
@@ -45,11 +50,11 @@ absl::Status RescueRound::Run() {
   for (const catalog::LostGroup& lost : lost_groups) KDB_RETURN_IF_ERROR(FenceAndChoose(lost));
   has_chosen_ = true;
   KDB_RETURN_IF_ERROR(StopImports());
+  KDB_RETURN_IF_ERROR(AwaitProxies());
   // From here on, no live group can come to own a slot of a lost one by an old move.
   KDB_ASSIGN_OR_RETURN(const backuppb::Mark live, parts_.survey.LiveMark(catalog_));
   for (const backuppb::GroupMark& group : live.groups()) {
     highest_rev_ = std::max(highest_rev_, group.rev());
-    KDB_RETURN_IF_ERROR(parts_.loans.SettleLive(catalog_, group));
   }
   KDB_ASSIGN_OR_RETURN(Supply supply, FindSuppliers(live));
   for (const catalog::RescueStep::Owned& kept : supply.kept) {
@@ -58,22 +63,35 @@ absl::Status RescueRound::Run() {
   }
   KDB_RETURN_IF_ERROR(CheckEmptySlots(supply.parts, parts_.options));
   for (catalog::RescuedSlots& part : supply.parts) KDB_RETURN_IF_ERROR(Prepare(live, part));
-  catalog::RescueStep settled;
-  *settled.mutable_settled() = parts_.loans.counts();
-  KDB_RETURN_IF_ERROR(Record(settled).status());
   if (!supply.parts.empty()) {
-    KDB_RETURN_IF_ERROR(AwaitProxies());
-    KDB_RETURN_IF_ERROR(Fill(live, supply.parts));
+    catalog::RescueStep step;
+    step.mutable_plan()->mutable_parts()->Assign(supply.parts.begin(), supply.parts.end());
+    KDB_ASSIGN_OR_RETURN(move_, Record(step));
   }
+  // An aborted loan cannot be taken back, so this waits until the choice of the copies stands.
+  KDB_RETURN_IF_ERROR(SettleLive(live));
+  KDB_RETURN_IF_ERROR(Fill(live, supply.parts));
   return Finish();
+}
+
+absl::Status RescueRound::SettleLive(const backuppb::Mark& live) {
+  for (const backuppb::GroupMark& group : live.groups()) {
+    KDB_RETURN_IF_ERROR(parts_.loans.SettleLive(catalog_, group));
+  }
+  catalog::RescueStep step;
+  *step.mutable_settled() = parts_.loans.counts();
+  return Record(step).status();
 }
 
 absl::StatusOr<uint64_t> RescueRound::Record(catalog::RescueStep step) {
   step.set_abandoned_at(abandoned_at_);
   KDB_ASSIGN_OR_RETURN(rescuepb::StepReply reply, parts_.rescue.cluster.Step(step));
-  const bool ours = step.has_finish() || reply.catalog().rescue().abandoned_at() == abandoned_at_;
-  if (reply.version() == 0 || !ours)
+  const catalog::Rescue& now = reply.catalog().rescue();
+  const bool same = now.abandoned_at() == abandoned_at_ &&
+                    (step.has_choose() || HasSameCopies(catalog_.rescue(), now));
+  if (reply.version() == 0 || (!same && !step.has_finish())) {
     return absl::AbortedError("another run has changed the rescue");
+  }
   catalog_ = std::move(*reply.mutable_catalog());
   return reply.version();
 }
@@ -103,28 +121,30 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
       return WithContext(fmt::format("cannot fence a member of group {}", gid),
                          replies[i].status());
     }
-    members[i].state = *std::move(replies[i]);
   }
+  KDB_ASSIGN_OR_RETURN(members, parts_.survey.Members(catalog_, gid));
+  // One that has only just begun to answer may still change its log.
+  std::erase_if(members, [](const rescue::Answer& member) { return !member.state.fenced(); });
   return rescue::SurvivorsOf(catalog_.cluster_id(), gid, members);
 }
 
 absl::Status RescueRound::FenceAndChoose(const catalog::LostGroup& lost) {
   KDB_ASSIGN_OR_RETURN(const auto survivors, Fence(lost.gid()));
-  if (!NeedsChoice(lost, parts_.options)) return absl::OkStatus();
   catalog::Copy copy = rescue::BestCopy(survivors, parts_.survey.StoredCopy(lost.gid()));
+  const bool replaces = ReplacesChoice(catalog_.rescue(), lost, copy, parts_.options);
   if (const catalog::LostGroup* shown = shard::FindLost(parts_.shown, lost.gid())) {
     const catalog::Copy& promised = shown->copy();
-    if (std::pair(copy.term(), copy.index()) < std::pair(promised.term(), promised.index())) {
+    if (replaces && IsNewer(promised, copy)) {
       return absl::UnavailableError(fmt::format("the best copy of group {} no longer answers: {}",
                                                 lost.gid(), rescue::Describe(promised)));
     }
     // A member that has restarted for the fence may not have applied its log again yet.
     copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));
   }
+  if (!replaces) return absl::OkStatus();
   catalog::RescueStep step;
   step.mutable_choose()->set_gid(lost.gid());
-  step.mutable_choose()->set_again(lost.has_copy() && copy.kind() != catalog::Copy::NONE);
-  if (parts_.options.choose_again) step.mutable_choose()->set_again(true);
+  step.mutable_choose()->set_again(lost.has_copy());
   *step.mutable_choose()->mutable_copy() = std::move(copy);
   KDB_RETURN_IF_ERROR(Record(step).status());
   logger()->info("the copy of group {}: {}", lost.gid(),
@@ -144,16 +164,39 @@ absl::Status RescueRound::StopImports() {
   for (const catalog::Move& move : catalog_.moves()) {
     const backuppb::GroupMark* target = FindMark(live, move.to());
     if (!is_open(move) || target == nullptr) continue;
-    const SlotClaims claims = ClaimsOf(*target);
-    std::vector<shard::Slot> slots(move.slots().begin(), move.slots().end());
-    std::erase_if(
-        slots, [&](shard::Slot slot) { return claims.at(slot).kind != backuppb::SlotClaim::GONE; });
+    KDB_ASSIGN_OR_RETURN(const std::vector<shard::Slot> slots, SlotsToStop(move, *target));
     if (const absl::Status stopped = StopImport(move.to(), slots); !stopped.ok()) {
       return WithContext(fmt::format("cannot end move {} in group {}", move.index(), move.to()),
                          stopped);
     }
   }
   return absl::OkStatus();
+}
+
+// Stopping a slot deletes the records that the target has from an earlier hand-over. It keeps them
+// if the copy has no newer ones.
+absl::StatusOr<std::vector<shard::Slot>> RescueRound::SlotsToStop(
+    const catalog::Move& move, const backuppb::GroupMark& target) {
+  const SlotClaims claims = ClaimsOf(target);
+  SlotClaims copied(shard::kSlots);
+  auto was_moved = [&](uint32_t slot) {
+    return claims.at(slot).kind == backuppb::SlotClaim::MOVED;
+  };
+  if (std::ranges::any_of(move.slots(), was_moved)) {
+    KDB_ASSIGN_OR_RETURN(const Sources::State* copy, parts_.sources.Copy(catalog_, move.from()));
+    if (copy != nullptr) {
+      KDB_ASSIGN_OR_RETURN(copied, ReadClaims(copy->group->engine()));
+    }
+  }
+  std::vector<shard::Slot> slots;
+  for (const uint32_t slot : move.slots()) {
+    const bool superseded =
+        copied[slot].kind != backuppb::SlotClaim::GONE && copied[slot].epoch >= claims[slot].epoch;
+    if (claims[slot].kind == backuppb::SlotClaim::GONE || (was_moved(slot) && superseded)) {
+      slots.push_back(static_cast<shard::Slot>(slot));
+    }
+  }
+  return slots;
 }
 
 // A `begin` of a later move replaces the import, and the group refuses the old move from then on.
@@ -191,7 +234,8 @@ absl::Status RescueRound::Prepare(const backuppb::Mark& live, catalog::RescuedSl
   }
   KDB_ASSIGN_OR_RETURN(Sources::State * state, parts_.sources.Of(part, catalog_, live));
   KDB_RETURN_IF_ERROR(parts_.loans.SettleCopy(catalog_, part.from(), *state));
-  part.set_time_ms(std::min(part.time_ms(), rescue::SafeTime(state->undecided_since_ms)));
+  const int64_t undecided_ms = parts_.survey.WallTimeOf(part.from(), state->undecided_since_ms);
+  part.set_time_ms(std::min(part.time_ms(), rescue::SafeTime(undecided_ms)));
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
                        storage::ReadSystemRecord(state->group->engine()));
   highest_rev_ = std::max(highest_rev_, system.rev);
@@ -216,9 +260,6 @@ absl::Status RescueRound::AwaitProxies() {
 // make a group own the slots that another run has only begun to send.
 absl::Status RescueRound::Fill(const backuppb::Mark& live,
                                const std::vector<catalog::RescuedSlots>& parts) {
-  catalog::RescueStep step;
-  step.mutable_plan()->mutable_parts()->Assign(parts.begin(), parts.end());
-  KDB_ASSIGN_OR_RETURN(move_, Record(step));
   FillPlan plan;
   plan.move = move_;
   plan.least_rev = KDB_MUTANT(rescue_keeps_rev) ? 0 : highest_rev_ + kRevLift;

@@ -39,10 +39,13 @@ class RescueRound {
   absl::StatusOr<std::vector<rescue::Answer>> Fence(uint64_t gid);
   absl::Status FenceAndChoose(const catalog::LostGroup& lost);
   absl::Status StopImports();
+  absl::StatusOr<std::vector<shard::Slot>> SlotsToStop(const catalog::Move& move,
+                                                       const backuppb::GroupMark& target);
   absl::Status StopImport(uint64_t gid, const std::vector<shard::Slot>& slots);
   absl::StatusOr<Supply> FindSuppliers(const backuppb::Mark& live);
   absl::Status Prepare(const backuppb::Mark& live, catalog::RescuedSlots& part);
   absl::Status AwaitProxies();
+  absl::Status SettleLive(const backuppb::Mark& live);
   absl::Status Fill(const backuppb::Mark& live, const std::vector<catalog::RescuedSlots>& parts);
   absl::Status Finish();
 

@@ -11,6 +11,8 @@
 #include "pkg/backup/marks.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/log_calendar.h"
+#include "pkg/kv/entry.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/rescues.h"
 
@@ -21,10 +23,8 @@ namespace {
 constexpr int kLiveMarkTries = 12;
 constexpr std::chrono::milliseconds kLiveMarkPause{250};
 
-// A stale mark keeps the log times at which its group last answered.
-int64_t StoredTimeOf(const backuppb::GroupMark& mark) {
-  return rescue::SafeTime(std::max(mark.asked_log_time_ms(), mark.log_time_ms()));
-}
+// A member's newest entries are searched for a calendar.
+constexpr uint64_t kCalendarEntries = 256;
 
 }  // namespace
 
@@ -40,7 +40,8 @@ const catalog::Rescue* ReportOf(const catalog::Catalog& catalog, uint64_t gid) {
   return nullptr;
 }
 
-absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog) {
+absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog,
+                                     std::span<const uint64_t> lost) {
   if (parts_.repository == nullptr) return absl::OkStatus();
   if (parts_.repository->cluster_id() != catalog.cluster_id()) {
     return absl::FailedPreconditionError(
@@ -59,7 +60,55 @@ absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog) {
                        point.status());
   }
   point_ = *std::move(point);
+  for (const uint64_t gid : lost) {
+    const GroupPoint* group = Stored(gid);
+    if (group == nullptr || group->log.empty()) continue;
+    backuppb::Segment segment;
+    KDB_RETURN_IF_ERROR(
+        parts_.repository->Read(Repository::NameOf(gid, group->log.back()), &segment));
+    LearnCalendar(gid, segment.entries());
+  }
   return absl::OkStatus();
+}
+
+// The largest lead counts, because it gives the earliest times.
+void RescueSurvey::LearnCalendar(uint64_t gid, const Entries& entries) {
+  for (const raftpb::Entry& entry : entries) {
+    if (entry.type() != 0 || !kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch)) continue;
+    absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
+    if (!decoded.ok()) continue;  // apply refuses it, too
+    const absl::StatusOr<kv::BatchStamp> stamp = kv::TakeBatchStamp(&decoded->body);
+    if (stamp.ok()) right_from_ms_[gid] = std::max(right_from_ms_[gid], stamp->right_from_ms);
+  }
+}
+
+// The member sends only what it has applied, and may have cut its log close to the end.
+absl::Status RescueSurvey::ReadCalendar(const std::string& cluster_id,
+                                        const rescue::Answer& member) {
+  const uint64_t last = member.state.last_index();
+  auto call = CallTo<backuppb::ReadLogRequest>(member.address, cluster_id, member.state.gid());
+  call.request.set_last(last);
+  for (uint64_t count = std::min(kCalendarEntries, last); count > 0; count /= 2) {
+    call.request.set_first(last - count + 1);
+    const absl::StatusOr<backuppb::ReadLogReply> reply = parts_.servers.ReadLog(call);
+    if (absl::IsOutOfRange(reply.status())) continue;
+    if (reply.ok()) LearnCalendar(member.state.gid(), reply->entries());
+    // A member that restarts for its fence is asked again before its copy is chosen.
+    return IsFinal(reply.status()) ? reply.status() : absl::OkStatus();
+  }
+  return absl::OkStatus();
+}
+
+int64_t RescueSurvey::WallTimeOf(uint64_t gid, int64_t log_time_ms) const {
+  const auto known = right_from_ms_.find(gid);
+  if (known == right_from_ms_.end()) return log_time_ms;
+  return exec::LogCalendar::RightFrom(known->second).WallOf(log_time_ms);
+}
+
+// A stale mark keeps the log times at which its group last answered.
+int64_t RescueSurvey::StoredTimeOf(const backuppb::GroupMark& mark) const {
+  const int64_t log_time_ms = std::max(mark.asked_log_time_ms(), mark.log_time_ms());
+  return rescue::SafeTime(std::min(WallTimeOf(mark.gid(), log_time_ms), point_->mark.time_ms()));
 }
 
 const GroupPoint* RescueSurvey::Stored(uint64_t gid) const {
@@ -115,8 +164,12 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
     for (rescue::Answer& answer : answers) {
       if (answer.state.cluster_id() != catalog.cluster_id() || answer.state.gid() != gid) continue;
       learn(answer.state.members());
+      KDB_RETURN_IF_ERROR(ReadCalendar(catalog.cluster_id(), answer));
       members.push_back(std::move(answer));
     }
+  }
+  for (rescue::Answer& member : members) {
+    member.state.set_whole_until_ms(WallTimeOf(gid, member.state.whole_until_ms()));
   }
   return members;
 }

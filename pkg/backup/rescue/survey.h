@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -25,8 +26,8 @@ class RescueSurvey {
   explicit RescueSurvey(const RescueParts& parts)
       : parts_(parts), marker_(parts.servers, parts.clock) {}
 
-  // Reads the store's newest moment, if there is a store.
-  absl::Status ReadStore(const catalog::Catalog& catalog);
+  // Reads the store's newest moment, if there is a store. `lost` are groups whose times matter.
+  absl::Status ReadStore(const catalog::Catalog& catalog, std::span<const uint64_t> lost);
   // Null if no store has a backup.
   const Point* point() const { return point_ ? &*point_ : nullptr; }
   // Null if the store has nothing of this group that is still needed.
@@ -37,21 +38,33 @@ class RescueSurvey {
   // Leaves out the servers that do not answer. FAILED_PRECONDITION: one runs an older release.
   absl::StatusOr<std::vector<rescue::Answer>> Inspect(const std::vector<std::string>& addresses);
   // Returns the group's own members that answer, also those that only another member knows of.
+  // Their `whole_until_ms` is wall time.
   absl::StatusOr<std::vector<rescue::Answer>> Members(const catalog::Catalog& catalog,
                                                       uint64_t gid);
 
+  // Log time can stay far ahead of clocks that were set back. The leader then says so in its
+  // entries, and this converts by the newest ones that ReadStore and Members have seen.
+  int64_t WallTimeOf(uint64_t gid, int64_t log_time_ms) const;
+
   // Returns a mark of all groups that are not abandoned. UNAVAILABLE: one of them has no leader.
   absl::StatusOr<backuppb::Mark> LiveMark(const catalog::Catalog& catalog);
-  // Of a group in the last LiveMark.
+  // Returns the address at which the group answered the last LiveMark.
   std::string leader(uint64_t gid) const { return marker_.leader(gid); }
 
   // Adds the live groups and the store's groups, which rank below the copies.
   void AddCandidates(const backuppb::Mark& live, std::vector<Candidate>& candidates) const;
 
  private:
+  using Entries = google::protobuf::RepeatedPtrField<raftpb::Entry>;
+
+  void LearnCalendar(uint64_t gid, const Entries& entries);
+  absl::Status ReadCalendar(const std::string& cluster_id, const rescue::Answer& member);
+  int64_t StoredTimeOf(const backuppb::GroupMark& mark) const;
+
   const RescueParts& parts_;
   Marker marker_;
   std::optional<Point> point_;
+  std::map<uint64_t, int64_t> right_from_ms_;  // of each group's exec::LogCalendar
 };
 
 }  // namespace kdb::backup

@@ -1,11 +1,9 @@
 // The calls of a rescue (proto/rescue.proto).
-#include <fmt/format.h>
-
 #include "pkg/base/status.h"
 #include "pkg/meta/apply_levels.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/meta/operations.h"
-#include "pkg/shard/rescues.h"
+#include "pkg/meta/rescue/rescue_rules.h"
 
 namespace kdb::meta {
 namespace {
@@ -15,20 +13,6 @@ absl::Status CheckRescueLevel(const catalog::Catalog& catalog) {
   return absl::FailedPreconditionError(
       "a rescue needs release 0.7.0 on every meta server: upgrade them, and replace or remove one "
       "that is gone for good (kdbctl member); nothing was changed");
-}
-
-// The caller may be cut off from a group that works.
-absl::Status CheckSilent(const catalog::RescueStep::Abandon& step, const catalog::Catalog& catalog,
-                         const std::vector<rescuepb::HeardGroup>& heard) {
-  for (const catalog::LostGroup& lost : step.groups()) {
-    const auto report = std::ranges::find(heard, lost.gid(), &rescuepb::HeardGroup::gid);
-    if (report == heard.end() || shard::IsAbandoned(catalog, lost.gid())) continue;
-    if (report->age_ms() >= shard::kSilentBeforeAbandonMs) continue;
-    return absl::FailedPreconditionError(
-        fmt::format("group {} has a leader: it reported to meta {} ms ago; nothing was changed",
-                    lost.gid(), report->age_ms()));
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace

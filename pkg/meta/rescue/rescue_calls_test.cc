@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/meta/rescue/rescue_rules.h"
 #include "pkg/meta/test_cluster_test.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::meta {
 namespace {
@@ -28,6 +30,17 @@ TEST(RescueCallsTest, AnAbandonedGroupsReportsAreRefused) {
               HasSubstr("abandoned"));
   step.mutable_finish();
   EXPECT_EQ(meta.StepRescue(step, kPatience)->version(), 0) << "it names no rescue";
+}
+
+TEST(RescueCallsTest, AGroupThatReportsIsNotAbandoned) {
+  catalog::RescueStep::Abandon step;
+  step.add_groups()->set_gid(2);
+  std::vector<rescuepb::HeardGroup> heard(1);
+  heard[0].set_gid(2);
+  heard[0].set_age_ms(shard::kSilentBeforeAbandonMs - 1);
+  EXPECT_THAT(std::string(CheckSilent(step, {}, heard).message()), HasSubstr("has a leader"));
+  heard[0].set_age_ms(shard::kSilentBeforeAbandonMs);
+  EXPECT_EQ(CheckSilent(step, {}, heard), absl::OkStatus());
 }
 
 TEST(RescueCallsTest, ASurveyTellsOlderProxiesFromNewOnes) {

@@ -303,6 +303,18 @@ absl::StatusOr<bool> ApplyRescueStep(const catalog::RescueStep& step, uint64_t i
   return absl::InvalidArgumentError("the step of the rescue has no kind");
 }
 
+absl::Status CheckSilent(const catalog::RescueStep::Abandon& step, const catalog::Catalog& catalog,
+                         const std::vector<rescuepb::HeardGroup>& heard) {
+  for (const catalog::LostGroup& lost : step.groups()) {
+    const auto report = std::ranges::find(heard, lost.gid(), &rescuepb::HeardGroup::gid);
+    if (report == heard.end() || shard::IsAbandoned(catalog, lost.gid())) continue;
+    if (report->age_ms() >= shard::kSilentBeforeAbandonMs) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "group {} has a leader: it reported to meta {} ms ago", lost.gid(), report->age_ms()));
+  }
+  return absl::OkStatus();
+}
+
 void AbandonMarkedGroups(uint64_t index, metalog::State* state) {
   std::vector<uint64_t> marked;
   for (const catalog::Group& group : state->catalog().groups()) {
