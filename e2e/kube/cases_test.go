@@ -53,6 +53,8 @@ var cases = []struct {
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
 	{"backup", backUpAndRestore},               // by the manual
 	{"majority", loseMajorityAndRestore},       // with and without the other group's newer writes
+	{"rescue", rescueFromLostClaims},           // two of three, by the manual
+	{"twonodes", rescueFromLostNodes},          // with meta's majority
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)

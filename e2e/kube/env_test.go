@@ -32,7 +32,7 @@ type env struct {
 	row       *report.Case
 	traffic   *traffic // nil before there is any
 	service   string   // by which clients outside connect; empty: my-proxy
-	doomed    string   // a node by which they must not connect
+	doomed    string   // nodes by which they must not connect, separated by spaces
 }
 
 // makeNamespace is strict: every pod must meet the restricted Pod Security Standard.

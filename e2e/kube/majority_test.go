@@ -49,7 +49,7 @@ helm install copy charts/eraftkdb -f restore.yaml --set restore.allowStale=true`
 func (e *env) loseMajority() {
 	e.kubectl("delete", "pvc", "data-my-shard-2-0", "data-my-shard-2-1", "--wait=false")
 	e.kubectl("delete", "pod", "my-shard-2-0", "my-shard-2-1")
-	took := e.awaitMessage("my", "Stalled", "NoMajority", "data-my-shard-2-0 is empty", "data-my-shard-2-1 is empty", "restore a backup")
+	took := e.awaitMessage("my", "Stalled", "NoMajority", "data-my-shard-2-0 is empty", "data-my-shard-2-1 is empty", "acceptDataLoss")
 	e.bound("two pods deleted, to a message that names their new volumes", took, 2*conditionLimit)
 	// kdbctl must not crash when it exits during gRPC's handshakes with the empty servers.
 	for i := 0; i < 5; i++ {

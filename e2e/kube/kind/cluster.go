@@ -104,8 +104,8 @@ func (c *Cluster) Get(ctx context.Context, into interface{}, args ...string) err
 	}
 }
 
-// NodeAddress is one at which this machine reaches the cluster's NodePorts: that of a worker if there is one, and not that of the
-// node named except.
+// NodeAddress is one at which this machine reaches the cluster's NodePorts: that of a worker if there is one, and not that of a
+// node in except, which has names separated by spaces.
 func (c *Cluster) NodeAddress(ctx context.Context, except string) (string, error) {
 	var nodes Nodes
 	if err := c.Get(ctx, &nodes, "nodes"); err != nil {
@@ -113,7 +113,7 @@ func (c *Cluster) NodeAddress(ctx context.Context, except string) (string, error
 	}
 	others := nodes.Items[:0]
 	for _, node := range nodes.Items {
-		if node.Metadata.Name != except {
+		if !contains(strings.Fields(except), node.Metadata.Name) {
 			others = append(others, node)
 		}
 	}

@@ -1,0 +1,158 @@
+package kube
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"eraftkdb/e2e/chaos/cluster"
+	"eraftkdb/e2e/kube/kind"
+)
+
+const (
+	rescueSection = "On Kubernetes"
+	// How much earlier than the failure the reported time may be.
+	reportedLag = 10 * time.Second
+	rescueLimit = 60 * time.Second
+)
+
+// night follows the manual's page through an outage in which group 2 is lost, and group 1 is not.
+type night struct {
+	*reader
+	kept, lost *ledger
+	failed     time.Time
+}
+
+func (e *env) beginNight(changes ...string) *night {
+	e.Helper()
+	groups := e.groups()
+	n := &night{reader: e.read("rescue.md", append(changes, "--timeout=1h", "--timeout="+recovery.String())...),
+		kept: e.startLedger(groups, 1), lost: e.startLedger(groups, 2)}
+	e.sleep(aftermath)
+	n.failed = time.Now()
+	return n
+}
+
+// obey waits for a reason, reads the condition as the page says, and runs the command in it.
+func (n *night) obey(reason string, parts ...string) {
+	n.e.Helper()
+	n.e.awaitMessage("my", "Ready", reason, parts...)
+	pieces := strings.Split(n.follow(rescueSection, 1), "`")
+	if len(pieces) != 3 {
+		n.e.Fatal("the message does not have one command")
+	}
+	n.run(pieces[1])
+}
+
+func (e *env) timeAt(path string) time.Time {
+	e.Helper()
+	at, err := time.Parse(time.RFC3339Nano, e.awaitField("kdb/my", path))
+	if err != nil {
+		e.Fatal(err)
+	}
+	return at
+}
+
+// rescue applies the patch, kills the operator, and checks the data against the times that were offered and reported.
+func (n *night) rescue(survivor string) {
+	e := n.e
+	e.Helper()
+	e.awaitMessage("my", "Stalled", "NoMajority", "at "+survivor+".", "acceptDataLoss")
+	offered := e.timeAt(".status.outage.groups[0].wholeUntil")
+	claim := e.claim("data-" + survivor)
+	n.kept.awaitWrite()
+	if pod := e.pods("statefulset.kubernetes.io/pod-name=" + survivor); len(pod) != 1 || pod[0].Ready() {
+		e.Errorf("the survivor should have a pod that is not ready: %v", pod)
+	}
+	n.obey("NoMajority", "acceptDataLoss")
+	accepted := time.Now()
+	e.awaitField("kdb/my", ".status.rescue.groups")
+	e.killOperatorPod()
+	n.lost.awaitWrite()
+	e.bound("the patch to a served slot, with a killed operator", time.Since(accepted), rescueLimit)
+	e.awaitField("kdb/my", ".status.rescue.ended")
+	n.follow(rescueSection, 2)
+
+	reported := e.timeAt(".status.rescue.wholeUntil")
+	if reported.Before(offered) || reported.Before(n.failed.Add(-cluster.Scaled(reportedLag))) {
+		e.Errorf("the group failed at %s, the condition offered %s, and the report has %s", n.failed, offered, reported)
+	}
+	n.lost.finish(reported, accepted)
+	n.kept.finish(reported, reported)
+	if e.claim("data-"+survivor) != claim {
+		e.Error("the survivor's claim was not kept")
+	}
+	n.cleanUp(survivor)
+}
+
+func (n *night) cleanUp(survivor string) {
+	e := n.e
+	e.Helper()
+	e.kubectl("wait", "pods", "--selector="+ofMy+",kdb.eraft.io/group=2", "--for=delete", "--timeout="+removal.String())
+	if event := e.kubectl("get", "events", "--field-selector=reason=Rescued", "--output=jsonpath={.items[*].message}"); !strings.Contains(event, "data-"+survivor) {
+		e.Errorf("no Event names the survivor's claim: %q", event)
+	}
+	e.awaitMessage("my", "Ready", "Healthy", "spec.rescue is ignored")
+	n.follow(rescueSection, 3)
+	e.until(recovery, "the operator has finished", func() string { return e.kdb("my").Unfinished() })
+	if groups := e.groups(); len(groups) != 2 || groups[0].GID != 1 || groups[1].GID != 3 || e.claim("data-"+survivor) != "" {
+		e.Errorf("the groups are %v, and the claims %s", groups, e.left("persistentvolumeclaims"))
+	}
+}
+
+// rescueFromLostClaims deletes two of the second group's three claims under load. The cluster has a backup store.
+func rescueFromLostClaims(e *env) {
+	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String())
+	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
+	r.run("helm install my charts/eraftkdb --set shards.count=2,proxy.service.type=NodePort")
+	e.awaitReady("my", recovery)
+	r.follow("Turn backups on", 0)
+	n := e.beginNight()
+	e.kubectl("delete", "pvc", "data-my-shard-2-0", "data-my-shard-2-1", "--wait=false")
+	e.kubectl("delete", "pod", "my-shard-2-0", "my-shard-2-1")
+	e.awaitMessage("my", "Stalled", "NoMajority", "data-my-shard-2-0 is empty", "data-my-shard-2-1 is empty", "backup store may have")
+	n.rescue("my-shard-2-2")
+}
+
+// rescueFromLostNodes stops two of the three workers for good. Meta and group 2 lose their majority, and group 1 loses one member.
+func rescueFromLostNodes(e *env) {
+	e.create(spec{"shards": spec{"count": 2}, "replacementDelay": "30s"})
+	var doomed []string
+	for _, pod := range e.pods(component("meta"))[:2] {
+		doomed = append(doomed, pod.Spec.NodeName)
+	}
+	e.doomed = strings.Join(doomed, " ")
+	defer e.atEnd(append([]string{"docker", "start"}, doomed...),
+		append(append([]string{"kubectl", "wait", "node"}, doomed...), "--for=condition=Ready", "--timeout=3m"),
+		[]string{"kubectl", "patch", "node", doomed[0], doomed[1], "--patch", `{"spec": {"taints": null, "unschedulable": null}}`})
+	e.run(append([]string{"kubectl", "cordon"}, doomed...)...)
+	moved, _ := e.splitByNode(1)
+	e.kubectl("delete", "pvc", "data-"+moved[0].Metadata.Name)
+	e.awaitWhole(allPods + 3)
+	e.run(append([]string{"kubectl", "uncordon"}, doomed...)...)
+	_, first := e.splitByNode(1)
+	_, second := e.splitByNode(2)
+	if len(first) != 2 || len(second) != 1 {
+		e.Fatalf("the last node has the members %v and %v", first, second)
+	}
+
+	n := e.beginNight("NODE1 NODE2", e.doomed)
+	e.run(append([]string{"docker", "kill"}, doomed...)...)
+	n.follow(rescueSection, 0)
+	n.obey("NoMajority", "the meta group has no majority", "group 2", "delete pvc")
+	n.obey("MetaLost", "--lost 2 ")
+	n.rescue(second[0].Metadata.Name)
+}
+
+// splitByNode returns the group's pods on the doomed nodes, and its other pods.
+func (e *env) splitByNode(gid int) (doomed, spared []kind.Pod) {
+	e.Helper()
+	for _, pod := range e.pods(fmt.Sprintf("%s,kdb.eraft.io/group=%d", ofMy, gid)) {
+		if strings.Contains(" "+e.doomed+" ", " "+pod.Spec.NodeName+" ") {
+			doomed = append(doomed, pod)
+		} else {
+			spared = append(spared, pod)
+		}
+	}
+	return doomed, spared
+}
