@@ -20,6 +20,13 @@ process_test(scaling scaling_test)  # the kill must come before the move ends
 process_test(loans loans_test PARALLEL 25)
 process_test(loan_limits loan_limits_test)
 process_test(recover recover_test PARALLEL 45)
+process_test(rescue rescue_test PARALLEL 40)
+process_test(rescue_store rescue_store_test PARALLEL 40)
+process_test(rescue_refusals rescue_refusals_test PARALLEL 15)
+process_test(rescue_meta rescue_meta_test PARALLEL 50)
+process_test(rescue_loans rescue_loans_test PARALLEL 30)
+process_test(rescue_moves rescue_moves_test)  # the kill must come before the move ends
+process_test(rescue_resume rescue_resume_test)  # the kill must come before the rescue ends
 process_test(budget budget_test)
 process_test(crowd crowd_test)
 process_test(crowd_groups crowd_test --groups 3)

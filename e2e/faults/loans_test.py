@@ -22,6 +22,8 @@ SCRIPT = "redis.call('decr', KEYS[1]) redis.call('incr', ARGV[1]) return redis.c
 class Worker:
     """Each transfer also appends its name to the worker's journal. Half of them are scripts that declare only one key."""
 
+    REFUSALS = (b"-TIMEOUT",)  # errors of a command that was not executed
+
     def __init__(self, port, journal, seed):
         self.port, self.journal, self.random = port, journal, random.Random(seed)
         self.done, self.in_doubt = [], set()
@@ -48,13 +50,13 @@ class Worker:
             self.done.append(name)
         elif reply.startswith(b"-UNKNOWN"):
             return
-        elif not reply.startswith(b"-TIMEOUT"):
+        elif not reply.startswith(self.REFUSALS):
             raise Failure(f"a transfer got {reply!r}")
         self.in_doubt.remove(name)
 
     def audit(self, client):
         reply = client.pipeline([("MULTI",), ("MGET", *ACCOUNTS), ("EXEC",)])[-1]
-        if not (isinstance(reply, ErrorReply) and reply.startswith((b"-TIMEOUT", b"-UNKNOWN"))):
+        if not (isinstance(reply, ErrorReply) and reply.startswith((*self.REFUSALS, b"-UNKNOWN"))):
             expect(f"the sum of {reply}", isinstance(reply, list) and sum(int(balance or 0) for balance in reply[0]) == 0, True)
 
 

@@ -2,15 +2,13 @@
 new group, its own death and a store that is gone.
 """
 
-import datetime
 import pathlib
 import re
 import shlex
-import time
 
 from e2e.harness import run
-from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
-from e2e.harness.cluster import Failure, free_ports, http, metric, wait_for
+from e2e.harness.backups import Archive, EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
+from e2e.harness.cluster import wait_for
 from e2e.harness.secure_cluster import SecureCluster
 from e2e.harness.two_groups import CheckingClient, expect
 
@@ -23,32 +21,6 @@ def manual(verb, **replacements):
     words = shlex.split(re.search(rf"^(?:\$ )?kdb-backup ({verb}\b.*)$", text, re.MULTILINE)[1], comments=True)
     values = {f"--{name}": iter(value) if isinstance(value, list) else iter([value]) for name, value in replacements.items()}
     return [next(values[before]) if before in values else word for before, word in zip([None, *words], words)]
-
-
-class Archive:
-    def __init__(self, tool):
-        self.tool, self.address, self.process = tool, f"127.0.0.1:{free_ports()}", None
-
-    def __enter__(self):
-        self.process = self.tool.start(*manual("archive"), "--interval", "1s", "--http", self.address)
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-        self.process.stdout.close()
-
-    def metric(self, name):
-        if self.process.poll() is not None:
-            raise Failure(f"the archive ended: {self.process.stdout.read()}")
-        return metric(self.address, f"kdb_backup_{name}") if http(self.address, "/livez")[0] == 200 else 0
-
-    def catch_up(self):
-        """Returns a time at which all that was written so far can be restored."""
-        now = time.time() + 0.1
-        wait_for("a later window", lambda: self.metric("window_end_timestamp_seconds") > now, 60, step=0.1)
-        end = self.metric("window_end_timestamp_seconds")
-        return datetime.datetime.fromtimestamp(round(end, 3), datetime.timezone.utc).isoformat()
 
 
 def write(client, name):
@@ -74,7 +46,7 @@ def archive(test):
         for verb in ("create", "list", "verify"):
             tool.run(*manual(verb))
 
-        with Archive(tool) as first:
+        with Archive(tool, manual("archive")) as first:
             write(client, "early")
             early, early_keys = first.catch_up(), keys_of(client)
             cluster.wait_restarted(cluster.kill([cluster.leader(2)["name"]]))
@@ -82,7 +54,7 @@ def archive(test):
             cluster.ctl_until_done("shard", "move", "3", "400-600", timeout=60)
             first.catch_up()
         write(client, "unarchived")
-        with Archive(tool) as second:
+        with Archive(tool, manual("archive")) as second:
             second.catch_up()
             errors = second.metric("archive_errors_total")
             link_store(tool, "/dev/null")

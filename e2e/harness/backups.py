@@ -1,9 +1,11 @@
 """What the tests of backups share: kdb-backup, empty servers to restore into, and a way to compare all keys."""
 
+import datetime
 import hashlib
 import os
 import pathlib
 import subprocess
+import time
 from typing import Any, Iterable, Optional
 
 from e2e.harness import Test, instrumented
@@ -46,6 +48,33 @@ class Tool:
         """Returns the files below that folder of all clusters, oldest name first."""
         found = [pathlib.Path(parent, name) for top in self.store.glob(f"*/{folder}") for parent, _, names in os.walk(top) for name in names]
         return sorted(path for path in found if not path.name.startswith("."))
+
+
+class Archive:
+    """Runs from entry to exit, and uploads every second."""
+
+    def __init__(self, tool: Tool, args: Iterable[str] = ("archive",)) -> None:
+        self.tool, self.args, self.address = tool, args, f"127.0.0.1:{free_ports()}"
+
+    def __enter__(self) -> "Archive":
+        self.process = self.tool.start(*self.args, "--interval", "1s", "--http", self.address)
+        return self
+
+    def __exit__(self, *_: Any) -> None:
+        self.process.kill()
+        self.process.communicate()
+
+    def metric(self, name: str) -> float:
+        if self.process.poll() is not None:
+            raise Failure(f"the archive ended: {self.process.communicate()[0]}")
+        return float(metric(self.address, f"kdb_backup_{name}")) if http(self.address, "/livez")[0] == 200 else 0
+
+    def catch_up(self) -> str:
+        """Returns a time at which all that was written so far can be restored."""
+        now = time.time() + 0.1
+        wait_for("a later window", lambda: self.metric("window_end_timestamp_seconds") > now, 60, step=0.1)
+        end = self.metric("window_end_timestamp_seconds")
+        return datetime.datetime.fromtimestamp(round(end, 3), datetime.timezone.utc).isoformat()
 
 
 class EmptyServers:

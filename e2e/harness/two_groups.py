@@ -20,7 +20,7 @@ def expect(what, found, wanted):
 
 def slot_of(key):
     """For a key of database 0 without a hash tag."""
-    return binascii.crc_hqx(key.encode(), 0) % 16384 >> 4
+    return binascii.crc_hqx(key.encode() if isinstance(key, str) else key, 0) % 16384 >> 4
 
 
 class CheckingClient(Client):
