@@ -51,7 +51,7 @@ tests:
           - exp_labels: {severity: critical, namespace: a, app_kubernetes_io_instance: my, app_kubernetes_io_component: shard, kdb_eraft_io_group: "1"}
             exp_annotations:
               summary: "my: the group shard 1 has no leader. Start the members that are down; `kdbctl status` names them."
-              description: A majority of members must be up.
+              description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/rescue.md.
               runbook_url: docs/alerts.md#kdbgroupwithoutleader
 
   - name: a group and the operator vanish together
@@ -509,6 +509,29 @@ tests:
               summary: The group that stuck leads has lent slots to a command across groups, and cannot get them back.
               description: Commands on these slots time out. Check that the other groups have leaders.
               runbook_url: docs/alerts.md#kdbloanstuck
+
+  - name: holds on expiry
+    interval: 1m
+    input_series:
+      - {series: 'kdb_expiry_hold_end_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="forgotten", pod="a"}', values: 3600x70}
+      - {series: 'kdb_apply_owned_slots{namespace="shop", app_kubernetes_io_instance="forgotten", pod="a"}', values: 512x70}
+      - {series: 'kdb_expiry_hold_end_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="released", pod="a"}', values: 3600x20 0x50}
+      - {series: 'kdb_apply_owned_slots{namespace="shop", app_kubernetes_io_instance="released", pod="a"}', values: 512x70}
+      - {series: 'kdb_expiry_hold_end_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="extended", pod="a"}', values: 3600x20 9000x50}
+      - {series: 'kdb_apply_owned_slots{namespace="shop", app_kubernetes_io_instance="extended", pod="a"}', values: 512x70}
+      - {series: 'kdb_expiry_hold_end_timestamp_seconds{namespace="shop", app_kubernetes_io_instance="no-slots", pod="a"}', values: 3600x70}
+      - {series: 'kdb_apply_owned_slots{namespace="shop", app_kubernetes_io_instance="no-slots", pod="a"}', values: 0x70}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: KdbExpiryHoldEnds}
+      - eval_time: 35m
+        alertname: KdbExpiryHoldEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: shop, app_kubernetes_io_instance: forgotten}
+            exp_annotations:
+              summary: "forgotten: the hold on expiry ends within 30 minutes. Extend it, or release it."
+              description: If an import is still running, keys that its source has renewed will be lost.
+              runbook_url: docs/alerts.md#kdbexpiryholdends
+      - {eval_time: 62m, alertname: KdbExpiryHoldEnds}
 
   - name: certificates
     interval: 1m

@@ -148,7 +148,7 @@ groups:
           summary: >-
             {{ $labels.app_kubernetes_io_instance }}: the group {{ $labels.app_kubernetes_io_component }}
             {{ $labels.kdb_eraft_io_group }} has no leader. Start the members that are down; `kdbctl status` names them.
-          description: A majority of members must be up.
+          description: A majority of members must be up. If most volumes of a shard group are gone for good, follow docs/rescue.md.
           runbook_url: docs/alerts.md#kdbgroupwithoutleader
 
       - alert: KdbNoProxy
@@ -386,6 +386,19 @@ groups:
             The group that {{ $labels.pod }} leads has lent slots to a command across groups, and cannot get them back.
           description: Commands on these slots time out. Check that the other groups have leaders.
           runbook_url: docs/alerts.md#kdbloanstuck
+
+      # A group without slots gets no CONFIG SET, so its hold is never released.
+      - alert: KdbExpiryHoldEnds
+        expr: |
+          min by (namespace, app_kubernetes_io_instance) (
+            kdb_expiry_hold_end_timestamp_seconds > time() and kdb_apply_owned_slots > 0
+          ) - time() < 1800
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.app_kubernetes_io_instance }}: the hold on expiry ends within 30 minutes. Extend it, or release it."
+          description: If an import is still running, keys that its source has renewed will be lost.
+          runbook_url: docs/alerts.md#kdbexpiryholdends
 
       - alert: KdbCommandsFail
         expr: |
