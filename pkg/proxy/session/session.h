@@ -123,7 +123,8 @@ class Session {
   void AwaitUsers(const redis::Command& command, ArgSpan args);
   bool UsersMayCome() const;
   // Checks a command, and logs a denial.
-  acl::Denial Authorize(const redis::Command& command, ArgSpan args, std::string_view context);
+  acl::Denial Authorize(const redis::Command& command, ArgSpan args, uint8_t database,
+                        std::string_view context);
   void LogDenial(DenialLog::Event event);
   // These two return the error of a command that a restricted user may not run, or nothing.
   std::string Refusal(const redis::Command& command, ArgSpan args);
