@@ -47,6 +47,17 @@ inline constexpr std::string_view kTroubledBank =
 inline constexpr std::string_view kBankBackups =
     "backups=1 bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
     "quiet=0 proxies=2 think=20ms log-hold=1073741824 time=6s calls=500 faults=transfer";
+inline constexpr std::string_view kCalmRescue = "rescue=1 lost-groups=1 backups=0 faults=transfer";
+inline constexpr std::string_view kRescueAtHandOver =
+    "rescue=1 lost-groups=1 backups=0 faults=transfer servers=3 moves=1 move-gap=200ms "
+    "loss=handed-over";
+// On a slow network, a commit index or a return is often under way when the group is lost.
+inline constexpr std::string_view kRescueWithTail =
+    "rescue=1 lost-groups=1 backups=0 faults=transfer servers=3 moves=0 shards=2 spare-servers=0 "
+    "own-settings=0 apply-delay=200us delay=5ms think=10ms loss=any-time";
+inline constexpr std::string_view kRescueOfLender =
+    "rescue=1 lost-groups=1 backups=0 faults=transfer servers=3 moves=0 shards=2 spare-servers=0 "
+    "own-settings=0 apply-delay=200us delay=5ms think=10ms loss=lent";
 inline constexpr std::string_view kBrokenBank =
     "accounts with the sum|of its . entries|not in its history|not strictly serializable|a shelf";
 
@@ -244,6 +255,31 @@ inline constexpr Mutant kMutants[] = {
      Finder::kServerTest, 1, "SettlerTest.AHomeForgetsOnlyWhenEveryLenderHasAnswered"},
     {"last_slot_leaves_decisions", "a home retires with a decision, so its lenders abort the run",
      Finder::kServerTest, 1, "LentMoveTest.AHomeKeepsItsLastSlotUntilItsDecisionsAreDelivered"},
+
+    // The hold on expiry.
+    {"hold_renewal_restarts", "an extension of the hold lets the keys expire that it has kept",
+     Finder::kKvTest, 1, "HoldTest.AnExtensionKeepsTheStart"},
+    {"hold_stays_at_source", "a new group lets the held keys of its first slots expire",
+     Finder::kKvTest, 1, "HoldMoveTest.ANewGroupTakesTheHoldWithItsSlots"},
+    {"hold_is_not_lent", "a home deletes a key that its lender holds", Finder::kKvTest, 1,
+     "HoldRoundTest.BorrowedKeysAreHeld"},
+
+    // Rescues.
+    {"tail_ignored", "a rescue loses the entries that the survivor has not applied",
+     Finder::kCluster, 100, "lacks writes from the copy's log|had all committed entries",
+     kRescueWithTail},
+    {"copy_beats_live_owner", "a rescue fills a slot that a live group has received",
+     Finder::kCluster, 50, "has two owners", kRescueAtHandOver},
+    {"plan_before_drop", "an old leader completes its move after the rescue has planned the slots",
+     Finder::kCluster, 80, "has two owners", kRescueAtHandOver},
+    {"fill_before_settle", "a rescued lender lacks its half of a committed transaction",
+     Finder::kCluster, 80, "half of transaction", kRescueOfLender},
+    {"rescue_keeps_rev", "a rescued key gets a version that WATCH saw in the lost entries",
+     Finder::kCluster, 40, "WATCH version", kCalmRescue},
+    {"not_fenced", "a member of an abandoned group still votes and acknowledges", Finder::kCluster,
+     10, "takes part in its group", kCalmRescue},
+    {"purge_during_rescue", "a source deletes the last records of a slot that went to a lost group",
+     Finder::kServerTest, 1, "RescuedMoveTest.NothingIsPurgedDuringARescueEvenWithAShortDisk"},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,
