@@ -54,6 +54,7 @@ struct BackupFlags {
   bool dry_run = false;
 
   std::vector<std::string> lost;
+  std::string moved_members;
   bool accept_data_loss = false;
   bool accept_empty = false;
   bool choose_again = false;

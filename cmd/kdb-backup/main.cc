@@ -277,6 +277,8 @@ class Verbs {
                     "A new group and its empty servers, such as 5=a:8088,b:8088,c:8088; once for "
                     "all lost groups, or once for each")
         ->allow_extra_args(false);
+    rescue.add_option("--from", flags_.moved_members,
+                      "host:port of survivors that run at a new address, comma-separated");
     rescue.add_flag("--accept-data-loss", flags_.accept_data_loss,
                     "Carry the plan out. Without it, the plan is only printed");
     rescue.add_flag("--empty", flags_.accept_empty, "Let slots that no copy has become empty");

@@ -28,6 +28,9 @@ absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
       return absl::InvalidArgumentError("name the lost groups by their ids, such as 2 or 1,2");
     }
   }
+  if (!flags.moved_members.empty()) {
+    KDB_ASSIGN_OR_RETURN(options.moved_members, ParseServers("--from", flags.moved_members));
+  }
   std::set<std::string> all;
   for (const std::string& group : flags.groups) {
     const size_t equals = group.find('=');

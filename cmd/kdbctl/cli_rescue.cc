@@ -26,6 +26,7 @@ constexpr char kRescueHelp[] = R"(Arguments:
   --scratch DIR               Directory with room for the lost groups' data
   --accept-data-loss          Carry out the plan, and abandon the groups for good
   --empty                     Let slots of which there is no copy become empty
+  --from HOST:PORT,...        Survivors that run at a new address
   --choose-again              Give up the copy that an earlier run chose, if it is gone
 
 Without --accept-data-loss it prints the plan, and changes nothing. To resume a rescue, repeat the

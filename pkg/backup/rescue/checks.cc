@@ -33,6 +33,7 @@ class RescueCheck {
     for (const catalog::LostGroup& lost : now().rescue().groups()) all_lost.push_back(lost.gid());
     KDB_RETURN_IF_ERROR(survey_.ReadStore(now(), all_lost));
     KDB_RETURN_IF_ERROR(CheckReleases());
+    KDB_RETURN_IF_ERROR(CheckMovedMembers(all_lost));
     after_ = now();
     for (const uint64_t gid : std::set(options_.lost.begin(), options_.lost.end())) Abandon(gid);
     for (catalog::LostGroup& lost : *plan().mutable_groups()) KDB_RETURN_IF_ERROR(FindCopy(lost));
@@ -98,6 +99,43 @@ class RescueCheck {
     return survey_.Inspect(addresses).status();
   }
 
+  // A typing error must not make the rescue pass over the best copy.
+  absl::Status CheckMovedMembers(const std::vector<uint64_t>& lost) {
+    KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Inspect(options_.moved_members));
+    for (const std::string& address : options_.moved_members) {
+      const auto answer = std::ranges::find(answers, address, &rescue::Answer::address);
+      if (answer == answers.end()) {
+        return absl::UnavailableError(fmt::format("--from: {} does not answer", address));
+      }
+      if (answer->state.cluster_id() != now().cluster_id() ||
+          std::ranges::count(lost, answer->state.gid()) == 0) {
+        return absl::FailedPreconditionError(
+            fmt::format("--from: {} is not a member of a lost group", address));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status WarnOfUnusedMembers(uint64_t gid) {
+    KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Members(now(), gid));
+    std::vector<uint64_t> missing;
+    for (const catalog::Member& member : GroupOf(now(), gid)->members()) {
+      missing.push_back(member.id());
+    }
+    for (const rescue::Answer& answer : answers) {
+      std::erase(missing, answer.state.member_id());
+      if (!answer.state.quarantined()) continue;
+      parts_.replay.logger->warn("member {} of group {} at {} is damaged, so its copy is not used",
+                                 answer.state.member_id(), gid, answer.address);
+    }
+    if (missing.empty()) return absl::OkStatus();
+    parts_.replay.logger->warn(
+        "group {} lacks members {}. If one of their directories runs at another address, name it "
+        "with --from",
+        gid, fmt::join(missing, ","));
+    return absl::OkStatus();
+  }
+
   // Does to `after_` what meta will do to the catalog.
   void Abandon(uint64_t gid) {
     if (shard::IsAbandoned(after_, gid)) return;
@@ -152,6 +190,7 @@ class RescueCheck {
 
   absl::Status FindCopy(catalog::LostGroup& lost) {
     KDB_ASSIGN_OR_RETURN(const auto survivors, AwaitSilence(lost));
+    KDB_RETURN_IF_ERROR(WarnOfUnusedMembers(lost.gid()));
     const catalog::Copy best = rescue::BestCopy(survivors, survey_.StoredCopy(lost.gid()));
     if (ReplacesChoice(plan(), lost, best, options_)) {
       *lost.mutable_copy() = best;
@@ -355,10 +394,11 @@ absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
   }
   if (slots.empty() || options.accept_empty) return absl::OkStatus();
   std::ranges::sort(slots);
-  return absl::FailedPreconditionError(fmt::format(
-      "no copy has slots {}: start a member that has them, or give a --store that does. --empty "
-      "gives up their keys",
-      shard::FormatSlots(slots)));
+  return absl::FailedPreconditionError(
+      fmt::format("no copy has slots {}: start an undamaged member that has them, or give a "
+                  "--store that does. --empty "
+                  "gives up their keys",
+                  shard::FormatSlots(slots)));
 }
 
 }  // namespace kdb::backup

@@ -170,7 +170,7 @@ class Rescuer {
 
   const RescueParts& parts_;
   RescueOptions options_;
-  RescueSurvey survey_{parts_};
+  RescueSurvey survey_{parts_, options_.moved_members};
   Sources sources_{parts_, survey_};
   OpenLoans loans_{parts_, sources_};
   Clock::Duration follow_patience_ = kFirstFollowPatience;
@@ -179,7 +179,7 @@ class Rescuer {
 }  // namespace
 
 absl::StatusOr<catalog::Rescue> PlanRescue(const RescueParts& parts, const RescueOptions& options) {
-  RescueSurvey survey(parts);
+  RescueSurvey survey(parts, options.moved_members);
   KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts, options, survey));
   return std::move(checked.plan);
 }

@@ -23,6 +23,8 @@ struct RescueOptions {
   std::map<uint64_t, std::vector<std::string>> targets = {};
   bool accept_empty = false;  // slots that nobody has become empty
   bool choose_again = false;  // gives up a chosen copy that is no longer there
+  // Servers that run on a lost member's directory, at an address that the catalog does not have.
+  std::vector<std::string> moved_members = {};
 };
 
 // All outlive the call. Each copy gets a folder below `replay.dir`.

@@ -160,6 +160,37 @@ TEST_F(RescueTest, NewServersMayTakeTheLostOnesAddresses) {
               HasSubstr("the lost groups are abandoned"));
 }
 
+TEST_F(RescueTest, ACopyThatHoldsExpiryGetsAWarning) {
+  wire::CommandArgs hold{"kdb.sethold", "for", "1000"};
+  RoundsTest::SendLoanOp(2, hold);
+  Lose(2);
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_THAT(log_.str(), HasSubstr("group 3 will hold expiry"));
+}
+
+TEST_F(RescueTest, ASurvivorAtANewAddressCountsOnceItIsNamed) {
+  const Records before = cluster_.Served();
+  Lose(2, /*all=*/true);
+  RescueOptions options = two_to_three_;
+  EXPECT_THAT(RefusalOf(options), HasSubstr("no copy has slots"));
+  EXPECT_THAT(log_.str(), HasSubstr("group 2 lacks members 1,2,3"));
+  options.moved_members = {"1.1"};
+  EXPECT_THAT(RefusalOf(options), HasSubstr("1.1 is not a member of a lost group"));
+  options.moved_members = {"2.2-moved"};
+  EXPECT_EQ(Rescue(options).value().groups(0).copy().member().address(), "2.2-moved");
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, AQuarantinedSurvivorIsNamedAndNotUsed) {
+  Lose(2);
+  edit_ = [](const std::string& address, rescuepb::ServerState& state) {
+    state.set_quarantined(address == "2.2");
+    return absl::OkStatus();
+  };
+  EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots"));
+  EXPECT_THAT(log_.str(), HasSubstr("member 3 of group 2 at 2.2 is damaged"));
+}
+
 TEST_F(RescueTest, SlotsThatNobodyHasNeedConsent) {
   Lose(2, /*all=*/true);
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots 512-1023"));

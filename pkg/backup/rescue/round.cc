@@ -13,6 +13,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
+#include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/rescue/report.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/storage/system_record.h"
@@ -239,6 +240,13 @@ absl::Status RescueRound::Prepare(const backuppb::Mark& live, catalog::RescuedSl
   KDB_ASSIGN_OR_RETURN(const storage::SystemRecord system,
                        storage::ReadSystemRecord(state->group->engine()));
   highest_rev_ = std::max(highest_rev_, system.rev);
+  KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(state->group->engine()));
+  if (hold.Holds(parts_.rescue.clock.WallMillis())) {
+    logger()->warn(
+        "group {} will hold expiry until {}, as the copy does. If the import is over, send CONFIG "
+        "SET expiry-hold 0",
+        part.to(), rescue::FormatTime(hold.end_ms));
+  }
   return absl::OkStatus();
 }
 

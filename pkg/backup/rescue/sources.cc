@@ -48,13 +48,15 @@ absl::StatusOr<Sources::State*> Sources::MemberCopyOf(const catalog::Catalog& ca
                                                       const catalog::LostGroup& lost) {
   const catalog::Member& member = lost.copy().member();
   auto fetch = [&](const ReplayOptions& options) -> FetchedState {
-    KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Inspect({member.address()}));
-    if (answers.empty() || answers[0].state.uuid() != member.uuid() ||
-        answers[0].state.quarantined()) {
-      return ChosenCopyIsGone(lost, "start that server");
-    }
+    KDB_ASSIGN_OR_RETURN(const auto members, survey_.Members(catalog, lost.gid()));
+    KDB_ASSIGN_OR_RETURN(auto answers, survey_.Inspect({member.address()}));
+    answers.insert(answers.end(), members.begin(), members.end());
+    const auto found = std::ranges::find_if(answers, [&](const rescue::Answer& answer) {
+      return answer.state.uuid() == member.uuid() && !answer.state.quarantined();
+    });
+    if (found == answers.end()) return ChosenCopyIsGone(lost, "start that server");
     const MemberCopy copy{
-        .gid = lost.gid(), .address = member.address(), .last_index = lost.copy().index()};
+        .gid = lost.gid(), .address = found->address, .last_index = lost.copy().index()};
     FetchedState state = FetchMemberCopy(parts_.servers, catalog, copy, options);
     if (!absl::IsDataLoss(state.status())) return state;
     return absl::DataLossError(

@@ -151,8 +151,8 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Inspect(
 absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog::Catalog& catalog,
                                                                   uint64_t gid) {
   std::vector<rescue::Answer> members;
-  std::set<std::string> asked;
-  std::vector<std::string> next;
+  std::set<std::string> asked(moved_members_.begin(), moved_members_.end());
+  std::vector<std::string> next(asked.begin(), asked.end());
   auto learn = [&](const auto& listed) {
     for (const catalog::Member& member : listed) {
       if (asked.insert(member.address()).second) next.push_back(member.address());

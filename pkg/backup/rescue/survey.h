@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/backup/rescue/rescue.h"
@@ -23,8 +24,10 @@ const catalog::Rescue* ReportOf(const catalog::Catalog& catalog, uint64_t gid);
 class RescueSurvey {
  public:
   // `parts` outlives it.
-  explicit RescueSurvey(const RescueParts& parts)
-      : parts_(parts), marker_(parts.servers, parts.clock) {}
+  RescueSurvey(const RescueParts& parts, std::vector<std::string> moved_members)
+      : parts_(parts),
+        moved_members_(std::move(moved_members)),
+        marker_(parts.servers, parts.clock) {}
 
   // Reads the store's newest moment, if there is a store. `lost` are groups whose times matter.
   absl::Status ReadStore(const catalog::Catalog& catalog, std::span<const uint64_t> lost);
@@ -62,6 +65,7 @@ class RescueSurvey {
   int64_t StoredTimeOf(const backuppb::GroupMark& mark) const;
 
   const RescueParts& parts_;
+  const std::vector<std::string> moved_members_;
   Marker marker_;
   std::optional<Point> point_;
   std::map<uint64_t, int64_t> right_from_ms_;  // of each group's exec::LogCalendar
