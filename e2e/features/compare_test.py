@@ -38,10 +38,10 @@ PLANTED = [
     ("list-order", "RPUSH K a b", "LMOVE K K LEFT RIGHT", "value: the element at 0 differs"),
     ("long-list", f"RPUSH K {MANY}", "LSET K -1 x", "value: the element at 1999 differs"),
     ("list-length", "RPUSH K a", "RPUSH K a", "value: length: 1 on the source, 2 on the target"),
-    ("member", "SADD K 1 2", "SREM K 2", 'value: only the source has the member "2"'),
-    ("large-set", f"SADD K {MANY}", "SADD K x", 'value: only the target has the member "x"'),
-    ("score", "ZADD K 0.1 m", "ZADD K 0.10000000000000002 m", 'value: the score of the member "m" differs'),
-    ("large-zset", f"ZADD K {MANY}", "ZINCRBY K 1 1999", 'value: the score of the member "1999" differs'),
+    ("member", "SADD K 1 2", "SREM K 2", 'value: only the source has a member'),
+    ("large-set", f"SADD K {MANY}", "SADD K x", 'value: only the target has a member'),
+    ("score", "ZADD K 0.1 m", "ZADD K 0.10000000000000002 m", 'value: the score of a member differs'),
+    ("large-zset", f"ZADD K {MANY}", "ZINCRBY K 1 1999", 'value: the score of a member differs'),
     ("field", "HSET K f v", "HSET K g v", 'value: only the target has the field "g"'),
     ("field-value", f"HSET K {MANY}", "HSET K 1998 x", 'value: the value of the field "1998" differs'),
     ("expiry", f"SET K v PXAT {FAR_MS}", f"PEXPIREAT K {FAR_MS + 2001}", f"expiry: expiry: {FAR_MS} on the source, {FAR_MS + 2001} on"),
@@ -163,7 +163,7 @@ class Scenes:
         with self.source(redis_8()) as (redis, theirs):
             self.on_both(theirs, [("SET", f"k{n}", n) for n in range(3)])
             self.ours.run("SET", "held", 1, "EX", 100)
-            self.compare(redis.port, 0, "note: 1 keys more are on the target", flags=("--sample", 1, "--tolerance", 200))
+            self.compare(redis.port, 3, "unchecked: database 0: the target has 1 more keys", flags=("--sample", 1, "--tolerance", 200))
             self.ours.run("PERSIST", "held")
             self.compare(redis.port, 1, "count: database 0: keys: 3 on the source, 4 on the target", flags=("--sample", 1))
 

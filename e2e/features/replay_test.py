@@ -123,7 +123,7 @@ def replay_under_the_hold(test, cluster, capture, ours, owner):
     cluster.ctl_until_done("shard", "move", str(owner), MOVED_SLOTS)
     apply(ours, third)
     # The source's deletions of expired data have not arrived yet.
-    capture.compare(test, cluster, 0, "no differences", "keys are on one side only, and due", "have fields on one side only")
+    capture.compare(test, cluster, 0, "no differences", "are on the target only, and due", "have fields on the target only")
     apply(ours, capture.read())
     ours.check("CONFIG SET expiry-hold 0", OK)
     test.say(f"{capture.name}:\n{capture.compare(test, cluster, 0, 'no differences')}")

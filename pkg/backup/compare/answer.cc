@@ -69,7 +69,7 @@ absl::Status AnswerReader::ReadItem(Answer& answer, size_t depth) {
   KDB_RETURN_IF_ERROR(ReadWithoutItems(answer));
   if (answer.type != Answer::Type::kArray) return absl::OkStatus();
   if (depth == kMaxAnswerDepth) return NotResp();
-  answer.shortened = depth >= left_.depth;
+  answer.shortened = depth >= left_.depth || answer.number > left_.items;
   uint64_t checksum = 0;
   for (int64_t i = 0; i < answer.number; ++i) {
     Answer item;

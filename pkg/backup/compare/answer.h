@@ -16,6 +16,7 @@ struct Keep {
   size_t string_bytes = 8 << 10;
   size_t total_bytes = SIZE_MAX;  // of all whole strings together
   size_t depth = 8;               // an array inside this many arrays is shortened
+  int64_t items = INT64_MAX;      // so is an array with more items
 };
 
 // A reply in RESP2. The accessors return a null for a part that is not there.

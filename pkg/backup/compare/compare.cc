@@ -75,9 +75,9 @@ class Comparison {
       Report(fmt::format("{}, databases from {} on", name, server.counts().size()),
              {Kind::kUnchecked, "SELECT was refused: " + server.select_refusal()});
     }
-    if (server.id().empty()) {
+    if (!server.is_identified()) {
       summary_.warnings.push_back(
-          name + " does not tell its run_id in INFO; make sure that the sides are two servers");
+          name + " does not identify itself in INFO; make sure that the sides are two servers");
     }
   }
 
@@ -185,8 +185,11 @@ class Comparison {
     // Keys go on expiring on the source when its writers have stopped, and the target learns later.
     KDB_ASSIGN_OR_RETURN(const bool same_without_expiry, HaveAsManyKeysWithoutExpiry());
     if (same_without_expiry && of_target.number > of_sources) {
-      summary_.notes[notes::kMoreExpiring] += of_target.number - of_sources;
-      return Findings();
+      return Findings{{"",
+                       {Kind::kUnchecked,
+                        fmt::format("the target has {} more keys with an expiry, which may hide "
+                                    "lost ones; compare without --sample",
+                                    of_target.number - of_sources)}}};
     }
     const Answer sum{.type = of_target.type, .number = of_sources, .text = {}, .items = {}};
     return Findings{{"", Unequal(Kind::kCount, "keys", sum, of_target)}};

@@ -51,7 +51,7 @@ struct Summary {
   uint64_t undecided() const;
 };
 
-// Differences are no errors. An error names the server, and the command that it refused.
+// A difference is not an error. An error names the server, and the command that it refused.
 absl::StatusOr<Summary> Compare(const Options& options, const Clock& clock);
 
 }  // namespace kdb::backup::compare

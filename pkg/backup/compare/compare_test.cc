@@ -82,13 +82,15 @@ TEST_F(CompareRun, ASampleAlsoComparesTheCounts) {
   EXPECT_EQ(Run(), Lines{"database 0: keys: 4 on the source, 3 on the target"});
 }
 
-TEST_F(CompareRun, ASampleAllowsMoreKeysWithAnExpiryOnlyOnTheTarget) {
+TEST_F(CompareRun, ASampleIsUndecidedIfTheTargetHasMoreKeysWithAnExpiry) {
   options_.sample = 1;
   PutBoth("a", {});
   to_["z"].expiry = 999'000;
   source_.scripted["INFO keyspace"] = RespText("db0:keys=1,expires=0,avg_ttl=0\r\n");
   target_.scripted["INFO keyspace"] = RespText("db0:keys=2,expires=1,avg_ttl=0\r\n");
-  ExpectEqualWith(notes::kMoreExpiring);
+  EXPECT_EQ(Run(), Lines{"database 0: the target has 1 more keys with an expiry, which may hide "
+                         "lost ones; compare without --sample"});
+  EXPECT_EQ(summary_.undecided(), 1u);
   std::swap(from_, to_);
   std::swap(source_.scripted, target_.scripted);
   EXPECT_EQ(Run(), Lines{"database 0: keys: 2 on the source, 1 on the target"});
@@ -145,8 +147,11 @@ TEST_F(CompareRun, RefusesTheSameServerUnderTwoNames) {
   target_.id = source_.id;
   EXPECT_EQ(Run(), Lines{"the source a:1 and the target b:1 are the same server"});
   source_.id = "proxy 1\r\neraftkdb_version:1";
+  target_.id = source_.id;
+  EXPECT_EQ(Run(), Lines{"the source a:1 and the target b:1 are the same server"});
   target_.id = "proxy 2\r\neraftkdb_version:1";
   EXPECT_EQ(Run(), Lines{});
+  EXPECT_THAT(summary_.warnings, ::testing::Contains(::testing::HasSubstr("two servers")).Times(2));
   source_.scripted["INFO meta"] = target_.scripted["INFO meta"] = RespText("cluster_id:7\r\n");
   EXPECT_EQ(Run(), Lines{"the source a:1 and the target b:1 are the same server"});
 }

@@ -8,7 +8,7 @@
 
 namespace kdb::backup::compare {
 
-// The last two kinds are no differences, but leave open whether the sides are equal.
+// The last two kinds do not count as differences, but leave open whether the sides are equal.
 enum class Kind : uint8_t {
   kMissing,  // only the source has the key
   kExtra,    // only the target has it
@@ -26,7 +26,8 @@ inline bool IsDifference(Kind kind) { return kind < Kind::kChanging; }
 
 struct Finding {
   Kind kind = Kind::kValue;
-  std::string detail = {};  // it has no values of keys, because output ends up in logs
+  // It may name fields, groups and consumers. It has no values or members, because it gets logged.
+  std::string detail = {};
   // A checksum of the data that differs. It tells whether a key has changed between two looks.
   uint64_t state = 0;
 };
@@ -36,10 +37,9 @@ using Verdict = std::optional<Finding>;
 
 // Harmless ways in which the sides differ, each with what the user reads after a number of keys.
 namespace notes {
-inline constexpr std::string_view kDueKey = "are on one side only, and due to expire";
-inline constexpr std::string_view kMoreExpiring =
-    "more are on the target; they have an expiry, and the source may have just deleted them";
-inline constexpr std::string_view kDueField = "have fields on one side only that are due to expire";
+inline constexpr std::string_view kDueKey = "are on the target only, and due to expire";
+inline constexpr std::string_view kDueField =
+    "have fields on the target only that are due to expire";
 inline constexpr std::string_view kLongField =
     "have field names over 8 KiB, whose expiry was not compared";
 inline constexpr std::string_view kUnusedConsumer =

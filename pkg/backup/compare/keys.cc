@@ -35,11 +35,11 @@ absl::StatusOr<std::vector<KeyHead>> HeadsOf(Server& server, const std::vector<s
 }
 
 absl::StatusOr<Verdict> JudgeLoneKey(ValuePair& pair, const KeyHead& head, Kind kind) {
-  if (pair.sides().IsDue(head.expiry)) {
+  if (kind == Kind::kExtra && pair.sides().IsDue(head.expiry)) {
     pair.Note(notes::kDueKey);
     return Verdict();
   }
-  if (head.type == "hash") {  // it is due if all of its fields are
+  if (head.type == "hash") {  // all of its fields may be due or gone
     KDB_ASSIGN_OR_RETURN(const Verdict fields, pair.Compare(head.type));
     if (!fields) return Verdict();
   }

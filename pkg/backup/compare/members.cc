@@ -105,29 +105,31 @@ class MemberScan {
 
   Verdict Judge(const Member& member, int64_t expiry, const Answer& found, int64_t other_expiry) {
     const Sides& sides = pair_.sides();
-    const auto subject = [&] { return (is_hash_ ? "field " : "member ") + QuoteKey(member.name); };
+    // The members of a set are its values, so they are not printed.
+    const auto subject = [&] {
+      return is_hash_ ? "the field " + QuoteKey(member.name) : std::string("a member");
+    };
     const auto state = [&] {
       return std::hash<std::string_view>()(member.name) + member.value->Checksum() * 31 +
              found.Checksum();
     };
     if (is_set_ ? found.number == 0 : found.is_null()) {
       if (expiry == kAbsent) return std::nullopt;  // it has gone since the scan
-      if (!sides.IsDue(expiry)) {
-        return Finding{Kind::kValue,
-                       fmt::format("only the {} has the {}", scanned_.side(), subject()), state()};
+      if (&scanned_ == &sides.source || !sides.IsDue(expiry)) {
+        return Finding{Kind::kValue, fmt::format("only the {} has {}", scanned_.side(), subject()),
+                       state()};
       }
       pair_.Note(notes::kDueField);
       return std::nullopt;
     }
     if (PlainValue(*member.value) != PlainValue(found)) {
-      return Finding{
-          Kind::kValue,
-          fmt::format("the {} of the {} differs", is_hash_ ? "value" : "score", subject()),
-          state()};
+      return Finding{Kind::kValue,
+                     fmt::format("the {} of {} differs", is_hash_ ? "value" : "score", subject()),
+                     state()};
     }
     if (sides.SameExpiry(expiry, other_expiry)) return std::nullopt;
     if (&scanned_ == &sides.target) std::swap(expiry, other_expiry);
-    return ExpiryFinding("expiry of the " + subject(), expiry, other_expiry);
+    return ExpiryFinding("expiry of " + subject(), expiry, other_expiry);
   }
 
   ValuePair& pair_;

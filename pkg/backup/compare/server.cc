@@ -138,11 +138,12 @@ absl::Status Server::Probe() {
 absl::Status Server::Identify() {
   KDB_ASSIGN_OR_RETURN(const Answer info, CallOrError({"INFO", "server"}, kInfoSection));
   id_ = InfoField(info, "run_id");
+  is_identified_ = !id_.empty();
   if (InfoField(info, "eraftkdb_version").empty()) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const Answer meta, CallOrError({"INFO", "meta"}, kInfoSection));
-  if (std::string cluster = InfoField(meta, "cluster_id"); !cluster.empty()) {
-    id_ = std::move(cluster);
-  }
+  std::string cluster = InfoField(meta, "cluster_id");
+  is_identified_ = !cluster.empty();
+  if (is_identified_) id_ = std::move(cluster);
   return absl::OkStatus();
 }
 

@@ -43,8 +43,10 @@ class Server {
 
   const std::string& address() const { return address_; }
   const std::string& side() const { return access_.side; }
-  // Equal for all addresses of the same data. It is empty if the server refuses INFO.
+  // Servers with the same id have the same data. It is empty if the server refuses INFO.
   const std::string& id() const { return id_; }
+  // Whether all addresses of the same data have this id.
+  bool is_identified() const { return is_identified_; }
   // The number of keys in each database, when the server was opened.
   const std::vector<uint64_t>& counts() const { return counts_; }
   // The error that kept the other databases from being read, or nothing.
@@ -105,6 +107,7 @@ class Server {
   size_t database_ = 0;
 
   std::string id_;
+  bool is_identified_ = false;
   std::vector<uint64_t> counts_;
   std::string select_refusal_;
   bool has_expiry_time_ = false;

@@ -14,7 +14,8 @@ namespace {
 using Answers = ValuePair::Answers;
 
 constexpr Keep kChecksumsOfEntries{.depth = 2};
-constexpr Keep kNamesOfGroups{.string_bytes = 1 << 20, .total_bytes = 16 << 20};
+// XINFO GROUPS has no pages.
+constexpr Keep kNamesOfGroups{.string_bytes = 1 << 20, .total_bytes = 16 << 20, .items = 5000};
 constexpr std::string_view kHighestStreamId = "18446744073709551615-18446744073709551615";
 
 // Walks through entries or pending entries, which both begin with their id.
@@ -126,6 +127,10 @@ class StreamPair {
 
   absl::StatusOr<Verdict> CompareGroups() {
     KDB_ASSIGN_OR_RETURN(Answers groups, pair_.Ask({"XINFO", "GROUPS", key_}, kNamesOfGroups));
+    if (groups.source.shortened || groups.target.shortened) {
+      return Finding{Kind::kUnchecked,
+                     fmt::format("it has more than {} groups", kNamesOfGroups.items)};
+    }
     const auto name_of = [](const Answer& group) -> const std::string& {
       return group.Field("name").text;
     };

@@ -18,7 +18,8 @@ struct Sides {
   int64_t tolerance_ms;
 
   bool SameExpiry(int64_t a, int64_t b) const;
-  // Data that is due may be gone on one side, while the other holds expiry or has a slower clock.
+  // The target may keep data that is due, because it holds expiry or has a slower clock. This never
+  // excuses data that only the source has: while the source shows it, a client can renew it.
   bool IsDue(int64_t expiry) const;
 };
 

@@ -25,7 +25,7 @@ TEST_F(CompareValues, FindsTheLastByteOfAStringOfAnySize) {
   }
 }
 
-TEST_F(CompareValues, AnEmptyStringIsNoMissingKey) {
+TEST_F(CompareValues, AnEmptyStringIsNotAMissingKey) {
   from_["k"] = {};
   ExpectFinding(Kind::kMissing, "only the source has this string");
 }
@@ -66,13 +66,13 @@ TEST_F(CompareValues, AsksForLessWhenAReplyIsTooLarge) {
 TEST_F(CompareValues, FindsAMemberOfEitherSide) {
   for (const std::string type : {"set", "zset", "hash"}) {
     for (const int count : {3, 700}) {
-      const std::string noun = type == "hash" ? "field" : "member";
+      const std::string noun = type == "hash" ? "the field \"z\"" : "a member";
       PutBoth("k", NumberedMembers(type, count));
       EXPECT_EQ(Run(), Lines{});
       to_["k"].members["z"] = "1";
-      ExpectFinding(Kind::kValue, "only the target has the " + noun + " \"z\"");
+      ExpectFinding(Kind::kValue, "only the target has " + noun);
       std::swap(from_["k"], to_["k"]);
-      ExpectFinding(Kind::kValue, "only the source has the " + noun + " \"z\"");
+      ExpectFinding(Kind::kValue, "only the source has " + noun);
     }
   }
 }
@@ -83,7 +83,7 @@ TEST_F(CompareValues, ComparesScoresAsNumbersAndFieldsAsBytes) {
   to_["k"] = {.type = "zset", .members = {{"a", "0.1"}, {"b", "0"}, {"c", "inf"}}};
   EXPECT_EQ(Run(), Lines{});
   to_["k"].members["a"] = "0.10000000000000002";
-  ExpectFinding(Kind::kValue, "the score of the member \"a\" differs");
+  ExpectFinding(Kind::kValue, "the score of a member differs");
   to_["k"].members["a"] = "0.1";
   from_["k"].type = to_["k"].type = "hash";
   ExpectFinding(Kind::kValue, "the value of the field \"a\" differs");
@@ -145,6 +145,28 @@ TEST_F(CompareValues, LetsTheTargetHoldFieldsThatAreDue) {
   ExpectFinding(Kind::kExtra, "only the target has this hash");
   from_["k"] = {.type = "hash", .members = {{"live", "v"}}};
   ExpectEqualWith(notes::kDueField);
+}
+
+TEST_F(CompareValues, FindsALostKeyOrFieldThatIsAboutToExpire) {
+  for (const int64_t tolerance_ms : {2000, 60'000}) {
+    options_.tolerance_ms = tolerance_ms;
+    to_.clear();
+    from_["k"] = {.expiry = 1'000'001};
+    ExpectFinding(Kind::kMissing, "only the source has this string");
+    from_["k"] = {.type = "hash", .members = {{"f", "v"}}, .field_expiry = {{"f", 1'000'001}}};
+    ExpectFinding(Kind::kMissing, "only the source has this hash");
+    to_["k"] = {.type = "hash", .members = {{"live", "v"}}};
+    from_["k"].members["live"] = "v";
+    ExpectFinding(Kind::kValue, "only the source has the field \"f\"");
+  }
+}
+
+TEST_F(CompareValues, DropsALostKeyOnlyIfTheSourceExpiresIt) {
+  from_["k"].expiry = 1'001'000;
+  during_pause_ = [&] { from_["k"].expiry += pauses_.back(); };
+  ExpectFinding(Kind::kMissing, "only the source has this string");
+  during_pause_ = [&] { from_.clear(); };
+  EXPECT_EQ(Run(), Lines{});
 }
 
 TEST_F(CompareValues, NamesTypesThatDifferOrBelongToModules) {
@@ -226,6 +248,13 @@ TEST_F(CompareStream, LetsPassWhatReplicationLeavesOut) {
   EXPECT_EQ(
       summary_.notes,
       (NoteCounts{{notes::kDeliveries, 1}, {notes::kEntriesRead, 1}, {notes::kUnusedConsumer, 1}}));
+}
+
+TEST_F(CompareStream, LeavesTooManyGroupsUnchecked) {
+  const std::string many = RespArray(Lines(5001, RespArray({RespText("name"), RespText("g")})));
+  ExpectWith("XINFO GROUPS", many, Kind::kUnchecked, "it has more than 5000 groups");
+  source_.scripted["XINFO GROUPS"] = many;
+  ExpectFinding(Kind::kUnchecked, "it has more than 5000 groups");
 }
 
 TEST_F(CompareStream, GoesOnWhenAGroupVanishes) {
