@@ -255,7 +255,8 @@ void Set(LocalCall& call) {
   }
   for (const Change& change : changes) {
     if (change.parameter->name == kExpiryHold) {
-      return SetHold(call.Shards(), redis::ParseInteger(change.value).value(), call.Later());
+      return SetHold(call.Shards(), redis::ParseInteger(change.value).value(),
+                     call.proxy.clock.WallMillis(), call.Later());
     }
     if (change.parameter->name != kEvents) continue;
     return call.TellShards(redis::kKdbSetEvents, {redis::kKdbSetEvents.name, change.value},

@@ -15,6 +15,18 @@ namespace {
 
 using HoldReplies = const std::vector<std::string>&;
 
+// A client has this long to repeat a command that began a hold in only some groups.
+constexpr int64_t kMaxHoldRetryMs = 60'000;
+constexpr char kHoldGapReply[] =
+    "-ERR the hold had a gap in some shard group, so keys may have expired; release it with CONFIG "
+    "SET expiry-hold 0, and start the import again\r\n";
+
+// A later start deletes the held keys that are due by then.
+bool LosesHeldKeys(const HoldSummary& before, int64_t start_ms) {
+  return before.first_start_ms != 0 &&
+         start_ms - before.first_start_ms > (before.uneven ? kMaxHoldRetryMs : 0);
+}
+
 // Errors other than UNKNOWN promise that nothing was executed.
 std::string HoldFailure(const absl::Status& error, bool changed_before) {
   const std::string text(error.message());
@@ -42,6 +54,9 @@ absl::StatusOr<HoldSummary> HoldsOfAllGroups(HoldReplies replies) {
     const int64_t start_ms = reply->elements[0].integer;
     summary.uneven |= left_ms && start_ms != summary.start_ms;
     summary.start_ms = std::max(summary.start_ms, start_ms);
+    if (start_ms != 0 && (summary.first_start_ms == 0 || start_ms < summary.first_start_ms)) {
+      summary.first_start_ms = start_ms;
+    }
     left_ms = std::min(left_ms.value_or(INT64_MAX), reply->elements[1].integer);
   }
   summary.seconds = (left_ms.value_or(0) + 999) / 1000;
@@ -61,11 +76,14 @@ void AlignHolds(const LocalCall::ShardsRunner& shards, int64_t start_ms, LocalCa
          });
 }
 
-void ChangeHolds(const LocalCall::ShardsRunner& shards, int64_t seconds, LocalCall::Done done) {
+// A hold may have ended since `before` was read, so this looks for a gap again.
+void ChangeHolds(const LocalCall::ShardsRunner& shards, int64_t seconds, const HoldSummary& before,
+                 LocalCall::Done done) {
   shards(redis::kKdbSetHold, {redis::kKdbSetHold.name, "for", std::to_string(seconds)},
-         [shards, done = std::move(done)](HoldReplies replies) mutable {
+         [shards, before, done = std::move(done)](HoldReplies replies) mutable {
            const absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
            if (!holds.ok()) return done(HoldFailure(holds.status(), /*changed_before=*/false));
+           if (LosesHeldKeys(before, holds->start_ms)) return done(kHoldGapReply);
            if (!holds->uneven) return done("+OK\r\n");
            AlignHolds(shards, holds->start_ms, std::move(done));
          });
@@ -79,13 +97,16 @@ absl::StatusOr<HoldSummary> SummarizeHolds(const std::vector<std::string>& repli
 }
 
 // The first question keeps a hold from beginning while some group is down or being upgraded.
-void SetHold(const LocalCall::ShardsRunner& shards, int64_t seconds, LocalCall::Done done) {
-  if (seconds == 0) return ChangeHolds(shards, 0, std::move(done));
+void SetHold(const LocalCall::ShardsRunner& shards, int64_t seconds, int64_t now_ms,
+             LocalCall::Done done) {
+  if (seconds == 0) return ChangeHolds(shards, 0, {}, std::move(done));
   shards(redis::kKdbHold, {redis::kKdbHold.name},
-         [shards, seconds, done = std::move(done)](HoldReplies replies) mutable {
+         [shards, seconds, now_ms, done = std::move(done)](HoldReplies replies) mutable {
            const absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
            if (!holds.ok()) return done(HoldFailure(holds.status(), /*changed_before=*/false));
-           ChangeHolds(shards, seconds, std::move(done));
+           const int64_t start_ms = holds->seconds == 0 ? now_ms : holds->start_ms;
+           if (LosesHeldKeys(*holds, start_ms)) return done(kHoldGapReply);
+           ChangeHolds(shards, seconds, *holds, std::move(done));
          });
 }
 

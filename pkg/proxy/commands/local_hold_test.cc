@@ -52,6 +52,33 @@ TEST_F(LocalHoldTest, APartlyFailedChangeSaysSo) {
   }
 }
 
+TEST_F(LocalHoldTest, APromptRetryCompletesAHold) {
+  clock_.wall_ms = 60'007;
+  const std::string late = Held(60'007, 9000);
+  step_replies_ = {{Held(7, 1), none_}, {Held(7, 9000), late}, {late, late}};
+  EXPECT_EQ(Set("9"), "+OK\r\n");
+  // Starts that are close are aligned at any time.
+  clock_.wall_ms = 3'600'000;
+  const std::vector<std::string> close = {Held(7, 9000), Held(5, 9000)};
+  step_replies_ = {close, close, {Held(7, 9000), Held(7, 9000)}};
+  EXPECT_EQ(Set("9"), "+OK\r\n");
+}
+
+TEST_F(LocalHoldTest, AHoldWithAGapIsNotRenewed) {
+  const auto refused = ::testing::StartsWith("-ERR the hold had a gap");
+  clock_.wall_ms = 60'008;
+  const std::string early = Held(7, 9000), late = Held(60'008, 9000);
+  step_replies_ = {{early, none_}, {none_, early}, {late, early}};
+  for (int i = 0; i < 3; ++i) EXPECT_THAT(Set("9"), refused);
+  EXPECT_EQ(Told(), "kdb.hold kdb.hold kdb.hold");
+  // The hold ends between the two steps, in one group or in both.
+  for (const std::string& other : {early, Held(9, 9000)}) {
+    step_replies_ = {{Held(7, 1), Held(7, 1)}, {Held(9, 9000), other}};
+    EXPECT_THAT(Set("9"), refused);
+    EXPECT_EQ(Told(), "kdb.hold kdb.sethold for 9");
+  }
+}
+
 TEST_F(LocalHoldTest, BadValuesReachNoGroup) {
   for (const char* value : {"-1", "604801", "99999999999999999999", "1.5", "1h", ""}) {
     EXPECT_THAT(Set(value), ::testing::StartsWith("-ERR CONFIG SET failed")) << value;

@@ -106,7 +106,8 @@ class HoldRun {
                                           routing::RepliesDone replies) {
             router.SubmitToAll(command, args, resp::Version::kResp2, &order, std::move(replies));
           };
-          proxy::SetHold(shards, seconds, std::move(done));
+          // The wall time only matters after a fault of a minute, and these are shorter.
+          proxy::SetHold(shards, seconds, /*now_ms=*/0, std::move(done));
         });
     if (reply != "+OK\r\n") world_.Problem(fmt::format("a hold of {} s got {}", seconds, reply));
   }
