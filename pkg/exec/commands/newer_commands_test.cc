@@ -119,8 +119,16 @@ TEST_F(NewerCommandsTest, TrimmingPaysForPendingEntriesAlone) {
   FillStream(30'000, /*read=*/3);
   shard_("XGROUP SETID s g $");
   shard_.set_max_work(50'000);
-  Play({"XTRIM s MAXLEN ~ 0 ACKED => 10000", "XTRIM s MAXLEN 10000 ACKED => 10000",
+  Play({"XTRIM s MAXLEN ~ 0 ACKED => 9997", "XTRIM s MAXLEN 10000 ACKED => 10003",
         "XTRIM s MAXLEN 0 DELREF => 10000", "XPENDING s g => 0 nil nil nil"});
+}
+
+TEST_F(NewerCommandsTest, AnApproximateTrimStopsInALargeBacklog) {
+  FillStream(12'000, /*read=*/12'000);
+  Play({"XACK s g 9999 10000 10003 11000 => 4", "XTRIM s ACKED MAXLEN ~ 10 LIMIT 1 => 1",
+        "XTRIM s ACKED MINID ~ 12000 => 1", "XADD s ACKED MAXLEN ~ 10 12001 f v => 12001-0",
+        "XLEN s => 11999", "XTRIM s ACKED MAXLEN ~ 10 LIMIT 10001 => 1",
+        "XTRIM s ACKED MAXLEN ~ 10 LIMIT 0 => 1"});
 }
 
 TEST_F(NewerCommandsTest, ACommandOverALimitWritesNothing) {

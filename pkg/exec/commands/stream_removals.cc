@@ -217,7 +217,11 @@ uint64_t TrimEntries(Call& call, Stream& stream, const redis::StreamTrim& trim,
   if (count == 0) return 0;
   // With MAXLEN, newer entries go in place of those that a group needs.
   if (refs == StreamRefs::kAcked) {
-    return TrimAcked(call.keys.work(), stream, trim.min_id ? surplus : all, count);
+    Ranks visited = trim.min_id ? surplus : all;
+    // Pending entries cost work too. A small LIMIT does not keep the trim from getting past them.
+    if (trim.approximate && limit != 0)
+      visited = FirstOf(visited, std::max(limit, kDefaultTrimLimit));
+    return TrimAcked(call.keys.work(), stream, visited, count);
   }
   if (refs == StreamRefs::kKeep) {
     stream.Erase(FirstOf(all, count));
