@@ -5,7 +5,7 @@
 namespace kdb::redis {
 namespace {
 
-// Returns false if the next argument is no option of trimming.
+// Returns false if the next argument is not a trimming option.
 absl::StatusOr<bool> TakeTrimOption(Arguments& args, uint32_t level, StreamTrim& trim) {
   if (args.done()) return false;
   if (level >= kHoldLevel && !trim.refs) {

@@ -60,8 +60,8 @@ absl::Status HSetEx(Call& call) {
   return call.ReplyInteger(1);
 }
 
-// Replies with each field's value, and then lets `change` have the field. That returns whether it
-// has changed anything; if so, the hash is saved with `event`.
+// Replies with each field's value, and calls `change` for each field that exists. If any call
+// returns true, this saves the hash with `event`.
 absl::Status GetAndChange(Call& call, Hash& hash, redis::ArgSpan fields, std::string_view event,
                           absl::FunctionRef<bool(std::string_view field, uint64_t rank)> change) {
   bool changed = false;
