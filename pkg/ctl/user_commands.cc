@@ -37,7 +37,7 @@ absl::StatusOr<std::string> ReadUsersFile(const std::string& path) {
   std::istream& in = path == "-" ? std::cin : file;
   std::string content(kMaxFileBytes, '\0');
   in.read(content.data(), kMaxFileBytes);
-  if (in.good()) return absl::InvalidArgumentError("the file has 8 MiB or more: it is no ACL file");
+  if (in.good()) return absl::InvalidArgumentError("an ACL file must be under 8 MiB");
   if (!in.eof() || in.bad()) {
     return absl::ErrnoToStatus(errno, fmt::format("cannot read {}", Printable(path)));
   }
@@ -91,8 +91,10 @@ absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::strin
   for (const auto& [name, user] : users) {
     std::vector<std::string> notes = acl::Differences(user);
     const bool is_default = name == acl::kDefaultUser;
-    if (is_default && user.enabled() && user.nopass() && user.unrestricted()) {
-      notes = {"left as it is, because the file gives it all rights without a password"};
+    if (is_default && user.enabled() && user.nopass()) {
+      notes = {
+          "left as it is, because the file lets it in without a password. To allow that, run: "
+          "kdbctl user set default 'reset on nopass RULES'"};
     } else {
       import.changes.push_back(rpc::Replacement(now, name, user.Text()));
       if (is_default) notes.emplace_back("the proxies' password-file no longer counts");

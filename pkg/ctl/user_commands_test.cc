@@ -47,9 +47,13 @@ TEST(UserCommandsTest, AnImportReplacesUsersAndReportsIdleRules) {
 }
 
 TEST(UserCommandsTest, AnImportDoesNotOpenTheClusterToEveryone) {
-  const UsersImport import = PlanImport({}, "user default on nopass ~* &* +@all").value();
-  EXPECT_TRUE(import.changes.empty());
-  EXPECT_THAT(import.notes, ::testing::ElementsAre(::testing::HasSubstr("left as it is")));
+  for (const std::string rights : {"~* &* +@all", "~* &* +@all -flushall", "(~* +@all)", "+ping"}) {
+    const UsersImport import = PlanImport({}, "user default on nopass " + rights).value();
+    EXPECT_TRUE(import.changes.empty()) << rights;
+    EXPECT_THAT(import.notes, ::testing::ElementsAre(
+                                  ::testing::ContainsRegex("left as it is.*user set default")));
+  }
+  EXPECT_EQ(PlanImport({}, "user default off nopass ~* +@all").value().changes.size(), 1u);
   EXPECT_FALSE(PlanImport({}, "# nothing\n").ok());
 }
 
