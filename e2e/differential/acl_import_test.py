@@ -38,7 +38,7 @@ CALLS = ["set 1 v GET", "set app:1 v GET", "set 1 v IFEQ a", "set 1 v IFNE a", "
 
 
 def rows_of(client):
-    """Returns the arity and the flags of each command that is no container."""
+    """Returns the arity and the flags of each command that is not a container."""
     rows = [row for top in client.run("COMMAND") for row in top[9] or [top]]
     return {row[0].decode().lower(): (abs(int(row[1][1:])), row[2]) for row in rows}
 
@@ -61,6 +61,8 @@ def is_known_difference(product, user, call, allowed_here):
         return user in (("without-blocking", "order") if product == "redis 7.0" else ("only-blocking",))
     if call[0] == "pfmerge" and len(call) == 2:  # only Redis 8 checks the key of a merge without sources
         return product != "redis 8"
+    if call[0] == "cluster" and call[1] in ("getkeysinslot", "countkeysinslot"):  # here they always read database 0
+        return product == "valkey 9" and user in ("tenant", "mixed")
     # Valkey lets readers change expiry times with HGETEX, and checks only the target's database of COPY and MOVE.
     return product == "valkey 9" and (call[0] == "hgetex" or (user in VALKEY_USERS and call[0] in ("copy", "move")))
 

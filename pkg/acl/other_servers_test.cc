@@ -34,6 +34,17 @@ TEST(OtherServersTest, DatabaseRulesCoverEveryDatabaseThatACommandUses) {
   }
 }
 
+TEST(OtherServersTest, DatabaseRulesCoverCommandsThatShowKeysWithoutNamingThem) {
+  for (const char* line : {"cluster getkeysinslot 1 10", "cluster countkeysinslot 1"}) {
+    EXPECT_EQ(ReasonIn(0, "~* +@all db=1", line), Denial::kDatabase) << line;
+    EXPECT_EQ(ReasonIn(1, "~* +@all db=1", line), Denial::kDatabase) << line;
+    EXPECT_EQ(ReasonIn(0, "~* +@all db=0", line), Denial::kNone) << line;
+  }
+  EXPECT_EQ(ReasonIn(0, "~* +@all db=0", "client tracking on BCAST"), Denial::kDatabase);
+  EXPECT_EQ(ReasonIn(0, "~* +@all db=0", "client tracking on"), Denial::kNone);
+  EXPECT_EQ(ReasonIn(0, "~* +@all", "client tracking on bcast"), Denial::kNone);
+}
+
 TEST(OtherServersTest, EachSelectorHasItsOwnDatabases) {
   constexpr std::string_view kRules = "~* +@all db=1 (~* +get db=2) (~* +set resetdbs)";
   EXPECT_EQ(ReasonIn(2, kRules, "get k"), Denial::kNone);
