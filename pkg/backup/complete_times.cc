@@ -98,8 +98,8 @@ absl::StatusOr<std::optional<int64_t>> CompleteTimes::CompleteUntil(const Window
 absl::StatusOr<bool> CompleteTimes::HasObjects(const Found& found, int64_t base_by_ms) {
   const int64_t users_ms = found.mark.users_ms();
   bool has_base = false;
-  for (auto backup = inventory_.backups.rbegin(); backup != inventory_.backups.rend(); ++backup) {
-    const backuppb::Mark& base = backup->mark;
+  for (size_t i = inventory_.backups.size(); i-- > 0;) {
+    const backuppb::Mark& base = inventory_.backups[i].mark;
     if (base.time_ms() < found.span.chain_ms) break;
     if (base.time_ms() > base_by_ms) continue;
     const Found raised{WithStaleGroupsOf(base, found.mark), found.span};
@@ -128,13 +128,14 @@ absl::StatusOr<bool> CompleteTimes::HasLog(const backuppb::Mark& base, const Fou
 
 CompleteTimes::MaybeFound CompleteTimes::LastMark(const Window& within, bool with_stale) {
   std::optional<Found> last;
-  for (auto span = inventory_.marks.rbegin(); span != inventory_.marks.rend(); ++span) {
-    if (!CountsForWindows(*span, with_stale) || span->first_ms > within.to_ms) continue;
-    if (span->last_ms < (last ? last->mark.time_ms() + 1 : within.from_ms)) continue;
-    KDB_RETURN_IF_ERROR(Load(*span));
+  for (size_t i = inventory_.marks.size(); i-- > 0;) {
+    const MarkSpan& span = inventory_.marks[i];
+    if (!CountsForWindows(span, with_stale) || span.first_ms > within.to_ms) continue;
+    if (span.last_ms < (last ? last->mark.time_ms() + 1 : within.from_ms)) continue;
+    KDB_RETURN_IF_ERROR(Load(span));
     for (const backuppb::Mark& mark : loaded_.marks()) {
       const int64_t after_ms = last ? last->mark.time_ms() : within.from_ms - 1;
-      if (after_ms < mark.time_ms() && mark.time_ms() <= within.to_ms) last = Found{mark, *span};
+      if (after_ms < mark.time_ms() && mark.time_ms() <= within.to_ms) last = Found{mark, span};
     }
   }
   return last;

@@ -249,10 +249,11 @@ class Comparison {
     KDB_RETURN_IF_ERROR(Scan(target_, [&](Names keys) -> absl::Status {
       KDB_ASSIGN_OR_RETURN(keys, WithoutKeysOfSources(std::move(keys)));
       for (const Source* source : readable_) {
-        const auto own = std::ranges::partition(
-            keys, [&](const std::string& key) { return !source->MayHave(key); });
-        Names own_keys(std::make_move_iterator(own.begin()), std::make_move_iterator(own.end()));
-        keys.erase(own.begin(), own.end());
+        const auto own = std::partition(keys.begin(), keys.end(), [&](const std::string& key) {
+          return !source->MayHave(key);
+        });
+        Names own_keys(std::make_move_iterator(own), std::make_move_iterator(keys.end()));
+        keys.erase(own, keys.end());
         KDB_RETURN_IF_ERROR(Suspect(*source, std::move(own_keys)));
       }
       for (const std::string& key : keys) {

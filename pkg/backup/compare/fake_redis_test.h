@@ -85,9 +85,9 @@ class FakeRedis {
   std::string Run(const Args& args, size_t& database) {
     before(args);
     const std::string& line = lines.emplace_back(fmt::format("{}", fmt::join(args, " ")));
-    for (auto reply = scripted.rbegin(); reply != scripted.rend(); ++reply) {
-      if (line.starts_with(reply->first)) return reply->second;
-    }
+    const auto reply = std::find_if(scripted.rbegin(), scripted.rend(),
+                                    [&](const auto& each) { return line.starts_with(each.first); });
+    if (reply != scripted.rend()) return reply->second;
     const std::string& name = args[0];
     Database& keys = databases[database];
     if (name == "SELECT") {

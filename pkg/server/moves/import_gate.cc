@@ -28,6 +28,11 @@ bool ComesFromLiveGroup(const catalog::Catalog& catalog, uint64_t index, shard::
   });
 }
 
+bool AllComeFromLiveGroups(const catalog::Catalog& catalog, const wire::Import& begin) {
+  return std::ranges::all_of(
+      begin.slots, [&](shard::Slot slot) { return ComesFromLiveGroup(catalog, begin.move, slot); });
+}
+
 // The op keeps its place in the session. Every release refuses a put of an attempt that never
 // began.
 std::string StaleInPlaceOf(const wire::Import& begin) {
@@ -69,8 +74,7 @@ bool ImportGate::IsLate(const wire::Import& begin) const {
   if (begin.move == kMoveOfRestore || begin.move > catalog.version()) return false;
   const catalog::Rescue& rescue = catalog.rescue();
   if (begin.move == rescue.move() || begin.move == rescue.abandoned_at()) return false;
-  return !std::ranges::all_of(
-      begin.slots, [&](shard::Slot slot) { return ComesFromLiveGroup(catalog, begin.move, slot); });
+  return !AllComeFromLiveGroups(catalog, begin);
 }
 
 }  // namespace kdb::server

@@ -133,7 +133,7 @@ absl::Status ToolCluster::Join(uint64_t gid, const std::vector<std::string>& add
 template <typename Serve>
 ToolCluster::Pending<rescuepb::ServerState> ToolCluster::AskServer(const std::string& address,
                                                                    Serve serve) {
-  const Pending<rescuepb::ServerState> call;
+  Pending<rescuepb::ServerState> call;
   if (killed_) return call;
   CallServer<absl::StatusOr<rescuepb::ServerState>>(
       world_, kRescuer, address, std::move(serve),
