@@ -24,8 +24,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kRescueLookEvery{5};
 constexpr std::chrono::milliseconds kRescuePollEvery{100};
-// Meta may first remember a dead proxy for 30 s, and a run of the tool may use up its patience.
-constexpr std::chrono::seconds kRescueEndLimit{150};
+// A run of the tool whose target is lost tries for about three minutes, before the next can start.
+constexpr std::chrono::seconds kRescueEndLimit{400};
 constexpr std::chrono::seconds kRescueStepLimit{60};
 // A step that a killed run has sent is applied by then, or never.
 constexpr std::chrono::seconds kLateStepLimit{3};
