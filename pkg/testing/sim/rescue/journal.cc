@@ -35,12 +35,13 @@ size_t Journal::Add(Deed deed) {
 std::string Journal::EntryOf(size_t number) { return fmt::format("<{}>", number); }
 
 std::vector<std::string> Journal::Judge(const Aftermath& after) const {
-  std::vector<std::vector<size_t>> kept(after.values.size());
+  std::vector<std::vector<Kept>> kept(after.values.size());
   for (size_t number = 0; number < deeds_.size(); ++number) {
     const Deed& deed = deeds_[number];
     if (!deed.writes || deed.outcome != Outcome::kDone) continue;
     for (const size_t key : deed.keys) {
-      if (HasEntry(after.values[key], EntryOf(number))) kept[key].push_back(number);
+      const size_t at = after.values[key].find(EntryOf(number));
+      if (at != std::string::npos) kept[key].push_back({number, at});
     }
   }
   std::vector<std::string> violations;
@@ -79,17 +80,20 @@ std::string Journal::JudgeWrite(size_t number, const Aftermath& after) const {
 }
 
 std::string Journal::JudgeRead(size_t number, const Aftermath& after,
-                               const std::vector<std::vector<size_t>>& kept) const {
+                               const std::vector<std::vector<Kept>>& kept) const {
   const Deed& read = deeds_[number];
   for (size_t i = 0; i < read.values.size(); ++i) {
     const size_t key = read.keys[i];
     const char* why = WhyItMustLast(read, after);
-    if (why != nullptr && !after.values[key].starts_with(read.values[i])) {
+    const bool lasted = after.values[key].starts_with(read.values[i]);
+    if (why != nullptr && !lasted) {
       return fmt::format("what read {} saw of key {} is lost, although {}", number, key, why);
     }
     if (IsUnheard(read, after)) continue;
-    for (const size_t write : kept[key]) {
-      if (deeds_[write].ended >= read.began || HasEntry(read.values[i], EntryOf(write))) continue;
+    for (const auto& [write, at] : kept[key]) {
+      if (deeds_[write].ended >= read.began) continue;
+      // A search for each write would take minutes in a long run.
+      if (lasted ? at < read.values[i].size() : HasEntry(read.values[i], EntryOf(write))) continue;
       return fmt::format("read {} of key {} lacks the earlier write {}", number, key,
                          EntryOf(write));
     }

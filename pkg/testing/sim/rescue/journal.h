@@ -60,11 +60,16 @@ class Journal {
   size_t CountLost(const std::vector<std::string>& values) const;
 
  private:
+  struct Kept {
+    size_t write = 0;
+    size_t at = 0;  // where its entry is in the last value
+  };
+
   // These return a violation, or nothing.
   std::string JudgeWrite(size_t number, const Aftermath& after) const;
   // `kept` lists, for each key, the acknowledged writes that it has at the end.
   std::string JudgeRead(size_t number, const Aftermath& after,
-                        const std::vector<std::vector<size_t>>& kept) const;
+                        const std::vector<std::vector<Kept>>& kept) const;
 
   std::vector<Deed> deeds_;
 };
