@@ -191,6 +191,16 @@ TEST_F(RescueTest, AQuarantinedSurvivorIsNamedAndNotUsed) {
   EXPECT_THAT(log_.str(), HasSubstr("member 3 of group 2 at 2.2 is damaged"));
 }
 
+TEST_F(RescueTest, ASecondRescueLiftsAboveTheFirstWithoutACopy) {
+  cluster_.AddGroup();
+  Lose(2);
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  Lose(3, /*all=*/true);
+  ASSERT_TRUE(Rescue({.lost = {3}, .targets = {{4, {}}}, .accept_empty = true}).ok());
+  EXPECT_GT(cluster_.group(4).state->stats().rev,
+            cluster_.group(3).state->stats().rev + (uint64_t{1} << 39));
+}
+
 TEST_F(RescueTest, SlotsThatNobodyHasNeedConsent) {
   Lose(2, /*all=*/true);
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots 512-1023"));

@@ -23,6 +23,8 @@ namespace {
 
 // No group reaches this many writes in its lost entries, so no version that WATCH saw repeats.
 constexpr uint64_t kRevLift = uint64_t{1} << 40;
+// A lost group may have been lifted by an earlier rescue, which an old copy of it does not show.
+constexpr uint64_t kRevPerAbandonedGroup = uint64_t{1} << 48;
 // Meta forgets a silent proxy after 30 s. A proxy that reports takes a new catalog within seconds.
 constexpr std::chrono::seconds kProxyPatience{60};
 constexpr std::chrono::milliseconds kProxyPause{200};
@@ -270,7 +272,8 @@ absl::Status RescueRound::Fill(const backuppb::Mark& live,
                                const std::vector<catalog::RescuedSlots>& parts) {
   FillPlan plan;
   plan.move = move_;
-  plan.least_rev = KDB_MUTANT(rescue_keeps_rev) ? 0 : highest_rev_ + kRevLift;
+  const uint64_t floor = kRevPerAbandonedGroup * static_cast<uint64_t>(catalog_.abandoned_size());
+  plan.least_rev = KDB_MUTANT(rescue_keeps_rev) ? 0 : std::max(highest_rev_, floor) + kRevLift;
   plan.on_owned = [this](uint64_t gid, std::span<const shard::Slot> slots) -> absl::Status {
     KDB_RETURN_IF_ERROR(RecordOwned(gid, move_, std::vector<uint32_t>(slots.begin(), slots.end())));
     if (catalog_.rescue().move() == move_) return absl::OkStatus();
