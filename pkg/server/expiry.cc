@@ -39,12 +39,19 @@ void Expiry::Stop() {
   next_step_.Close();
 }
 
+uint64_t Expiry::BaseKeys() const {
+  const kv::ShardStats stats = parts_.state.stats();
+  const int64_t ended_ms =
+      std::max(stats.hold.end_ms, stats.hold.changed_ms);  // lapsed or released
+  return ExpiryPace::BaseKeys(ended_ms, stats.log_time_ms);
+}
+
 void Expiry::ExpireKeys() {
   if (expiring_.load()) return;
   pace_.NoteNoneDue(parts_.state.stats().expiries_set);
   if (!parts_.leads() || !parts_.state.MayHaveExpired(parts_.proposer.NowMs())) return;
   expiring_.store(true);
-  LogRound(0, ExpiryPace::kBaseKeys);
+  LogRound(0, BaseKeys());
 }
 
 // Rounds follow one another until all is gone that was due. The last step of each tells.
@@ -113,8 +120,9 @@ raftnode::ProposeDone Expiry::AfterRound(uint64_t keys) {
     if (!result.ok() || result->empty()) return expiring_.store(false);
     const shard::Slot next = kv::DecodeExpireKeys(result->view()).value_or(kv::ExpireKeys()).from;
     next_step_.PostAfter(
-        ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began),
-        [this, next] { LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set)); });
+        ExpiryPace::RestAfter(keys, parts_.clock.Monotonic() - began, BaseKeys()), [this, next] {
+          LogRound(next, pace_.StartRound(parts_.state.stats().expiries_set, BaseKeys()));
+        });
   };
 }
 

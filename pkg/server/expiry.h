@@ -61,6 +61,7 @@ class Expiry {
   };
 
   void ExpireKeys();
+  uint64_t BaseKeys() const;
   // Logs steps that delete up to `keys` keys, from slot `from` on.
   void LogRound(shard::Slot from, uint64_t keys);
   // The same below kDigestLevel, in an open session: each step follows an empty batch.

@@ -24,5 +24,14 @@ TEST(ExpiryPaceTest, KeysThatExpireTogetherLeaveClientsThreeQuartersOfTheTime) {
   EXPECT_EQ(ExpiryPace::RestAfter(24 * keys, round), round / 8);
 }
 
+TEST(ExpiryPaceTest, RoundsAreShortForAWhileAfterAHold) {
+  EXPECT_EQ(ExpiryPace::BaseKeys(0, 5000), ExpiryPace::kBaseKeys);
+  EXPECT_EQ(ExpiryPace::BaseKeys(9000, 8999), ExpiryPace::kBaseKeys);
+  EXPECT_EQ(ExpiryPace::BaseKeys(9000, 9000), ExpiryPace::kBaseKeysAfterHold);
+  EXPECT_EQ(ExpiryPace::BaseKeys(9000, 9000 + ExpiryPace::kAfterHoldMs), ExpiryPace::kBaseKeys);
+  ExpiryPace pace;
+  EXPECT_EQ(pace.StartRound(100, ExpiryPace::kBaseKeysAfterHold), 116);
+}
+
 }  // namespace
 }  // namespace kdb::server
