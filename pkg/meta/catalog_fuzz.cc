@@ -17,6 +17,7 @@
 #include "pkg/meta/catalog_state.h"
 #include "pkg/meta/moves/move_plans.h"
 #include "pkg/meta/slot_owners.h"
+#include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
 #include "pkg/testing/engine/memory_engine.h"
 
@@ -56,7 +57,9 @@ void CheckMoves(const metalog::State& state) {
   std::set<uint32_t> moving;
   for (const catalog::Move& move : catalog.moves()) {
     KDB_CHECK(!move.slots().empty() && move.from() != move.to());
-    KDB_CHECK(CheckJoined(catalog, move.to()).ok());
+    const bool lost = shard::IsAbandoned(catalog, move.to());
+    KDB_CHECK(lost ? move.cancelled() && catalog.has_rescue()
+                   : CheckJoined(catalog, move.to()).ok());
     KDB_CHECK(move.cancelled() || CheckNotLeaving(*FindGroup(state, move.to())).ok());
     for (uint32_t slot : move.slots()) {
       KDB_CHECK(owners[slot].gid == move.from() && owners[slot].epoch < move.index());
@@ -65,7 +68,9 @@ void CheckMoves(const metalog::State& state) {
   }
   KDB_CHECK(!catalog.plan_due() || !catalog.wanted().empty());
   for (uint64_t gid : catalog.wanted()) {
-    KDB_CHECK(FindGroup(state, gid)->state() == catalog::Group::JOINED);
+    const catalog::Group::State listed = FindGroup(state, gid)->state();
+    KDB_CHECK(listed == catalog::Group::JOINED ||
+              (listed == catalog::Group::ABANDONED && !catalog.plan_due()));
   }
   for (uint64_t gid : catalog.retired()) KDB_CHECK(FindGroup(state, gid) == nullptr);
   if (LevelOf(catalog) >= kMovesLevel) return;

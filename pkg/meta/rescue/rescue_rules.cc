@@ -213,7 +213,10 @@ absl::StatusOr<bool> ApplyRescuePlan(const RescueStep::Plan& step, uint64_t inde
 }
 
 // Slots that are no longer disputed are ignored, so a late step is harmless.
-absl::StatusOr<bool> ApplyRescueOwned(const RescueStep::Owned& step, catalog::Catalog* catalog) {
+absl::StatusOr<bool> ApplyRescueOwned(const RescueStep::Owned& step, uint64_t index,
+                                      catalog::Catalog* catalog) {
+  // No later move could take a slot of such an epoch.
+  if (step.epoch() >= index) return absl::InvalidArgumentError("no move has had this epoch yet");
   KDB_RETURN_IF_ERROR(CheckSlots(step.slots()));
   KDB_RETURN_IF_ERROR(CheckJoined(*catalog, step.gid()));
   SlotBits owned = BitsOf(step.slots()) & shard::DisputedSlots(*catalog);
@@ -291,7 +294,7 @@ absl::StatusOr<bool> ApplyRescueStep(const catalog::RescueStep& step, uint64_t i
     case RescueStep::kPlan:
       return ApplyRescuePlan(step.plan(), index, catalog);
     case RescueStep::kOwned:
-      return ApplyRescueOwned(step.owned(), catalog);
+      return ApplyRescueOwned(step.owned(), index, catalog);
     case RescueStep::kSettled:
       return ApplySettled(step.settled(), catalog->mutable_rescue());
     case RescueStep::kFinish:

@@ -112,6 +112,7 @@ TEST_F(RescueRulesTest, MovesOfTheLostGroupAreCancelledAndGiveUpTheirSlots) {
   const uint64_t move = index_;
   AbandonTwo();
   for (const catalog::Move& each : catalog().moves()) EXPECT_TRUE(each.cancelled());
+  EXPECT_THAT(Step("owned { gid: 1 epoch: 9999 slots: 4 }"), HasSubstr("no move has had"));
   EXPECT_EQ(Step(fmt::format("owned {{ gid: 1 epoch: {} slots: [2, 4] }}", move)), "");
   EXPECT_EQ(OwnersOf(catalog())[4].gid, 1);
   EXPECT_EQ(OwnersOf(catalog())[2].epoch, kFirstEpoch);
