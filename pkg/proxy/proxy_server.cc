@@ -27,7 +27,7 @@ std::string NewRunId(Random& random) {
   return id.substr(0, 40);
 }
 
-// Empty if the system does not tell.
+// Returns an empty string if the system has no host name.
 std::string HostName() {
   asio::error_code error;
   return asio::ip::host_name(error);

@@ -149,6 +149,7 @@ class RescueFixture : public RoundsTest, public RescueCluster {
     state.set_running(true);
     state.set_last_term(group.log.back().term());
     state.set_last_index(group.log.size());
+    state.set_applied_index(group.state->applied_index());
     state.set_whole_until_ms(group.state->stats().log_time_ms);
     state.set_bytes(1000);
     state.set_architecture(Architecture());

@@ -116,7 +116,7 @@ class Rescuer {
                        status);
   }
 
-  // Waits until the rescue has ended, or the other run has stalled. Returns the catalog of then.
+  // Waits until the rescue has ended, or the other run has stalled. Returns the latest catalog.
   absl::StatusOr<catalog::Catalog> Follow(catalog::Catalog catalog) {
     parts_.replay.logger->info("another run of this rescue is at work: following it");
     Clock::Duration since = parts_.clock.Monotonic();

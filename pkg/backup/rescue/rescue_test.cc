@@ -107,9 +107,22 @@ TEST_F(RescueTest, TheTimeIsWallTimeWhileLogTimeIsAhead) {
   cluster_.Log(2, kv::EntryKind::kStampedBatch, kv::EncodeBatchStamp(stamp));
   cluster_.group(2).cut = End(2) - 2;
   const int64_t lost_ms = Now();
+  for (int i = 0; i < 300; ++i) {  // entries that the survivor has not applied
+    raftpb::Entry& entry = cluster_.group(2).log.emplace_back();
+    entry.set_index(End(2));
+    entry.set_term(cluster_.group(2).term);
+  }
   Lose(2);
-  EXPECT_NEAR(static_cast<double>(lost_ms - rescue::WholeUntil(Rescue(2).value())),
+  EXPECT_NEAR(static_cast<double>(lost_ms - rescue::WholeUntil(PlanRescue(Parts(), {{2}}).value())),
               rescue::kClockMarginMs, 5);
+}
+
+TEST_F(RescueTest, TheTimeIsUnknownIfTheSurvivorDoesNotSendItsCalendar) {
+  Lose(2);
+  cluster_.before = [](std::string_view method) {
+    return method == "ReadLog" ? absl::UnavailableError("restarting") : absl::OkStatus();
+  };
+  EXPECT_EQ(PlanRescue(Parts(), {{2}})->groups(0).copy().time_ms(), 0);
 }
 
 TEST_F(RescueTest, ABetterCopyCountsUntilSlotsArePlanned) {

@@ -85,7 +85,7 @@ void RescueSurvey::LearnCalendar(uint64_t gid, const Entries& entries) {
 // The member sends only what it has applied, and may have cut its log close to the end.
 absl::Status RescueSurvey::ReadCalendar(const std::string& cluster_id,
                                         const rescue::Answer& member) {
-  const uint64_t last = member.state.last_index();
+  const uint64_t last = member.state.applied_index();
   auto call = CallTo<backuppb::ReadLogRequest>(member.address, cluster_id, member.state.gid());
   call.request.set_last(last);
   for (uint64_t count = std::min(kCalendarEntries, last); count > 0; count /= 2) {
@@ -93,8 +93,7 @@ absl::Status RescueSurvey::ReadCalendar(const std::string& cluster_id,
     const absl::StatusOr<backuppb::ReadLogReply> reply = parts_.servers.ReadLog(call);
     if (absl::IsOutOfRange(reply.status())) continue;
     if (reply.ok()) LearnCalendar(member.state.gid(), reply->entries());
-    // A member that restarts for its fence is asked again before its copy is chosen.
-    return IsFinal(reply.status()) ? reply.status() : absl::OkStatus();
+    return reply.status();
   }
   return absl::OkStatus();
 }
@@ -164,7 +163,10 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
     for (rescue::Answer& answer : answers) {
       if (answer.state.cluster_id() != catalog.cluster_id() || answer.state.gid() != gid) continue;
       learn(answer.state.members());
-      KDB_RETURN_IF_ERROR(ReadCalendar(catalog.cluster_id(), answer));
+      const absl::Status read = ReadCalendar(catalog.cluster_id(), answer);
+      if (IsFinal(read)) return read;
+      // Without the calendar, the member's log time may be far ahead of the clocks.
+      if (!read.ok()) answer.state.set_whole_until_ms(0);
       members.push_back(std::move(answer));
     }
   }

@@ -43,6 +43,7 @@ absl::Status DescribeReplica(KvReplica& replica, rescuepb::ServerState& state) {
   const raftnode::LogEnd end = replica.node().End();
   state.set_last_term(end.term);
   state.set_last_index(end.index);
+  state.set_applied_index(replica.state().applied_index());
   state.set_bytes(replica.state().engine().ApproximateBytes());
   state.set_apply_level(replica.ShardStats().apply_level);
   const raftnode::Membership membership = replica.group().membership();
