@@ -150,6 +150,8 @@ class Recipe:
         print("# The writers stop.")
         writing.stop()
         stopped = time.monotonic()
+        for n in range(SESSIONS):  # nobody renews them from here on
+            writers.run("PEXPIRE", f"session:{n}", 600_000)
         self.await_markers()
         expect("the end of the switch", self.shell(self.switch).stdout.splitlines()[-1], "OK")
         for task in following:

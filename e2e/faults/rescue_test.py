@@ -13,7 +13,7 @@ from e2e.harness.rescues import ACCEPT, LOAD_S, await_fenced, await_no_leader, c
 from e2e.harness.two_groups import OK, expect
 
 HEALTHY, EXPOSED = 3, (100, 600, 1023)  # slots
-BRIEF, WATCHED = key_in_slot(700, "brief"), key_in_slot(701, "watched")
+BRIEF, WATCHED, LASTING = key_in_slot(700, "brief"), key_in_slot(701, "watched"), key_in_slot(702, "brief")
 
 
 def without_ledgers(keys):
@@ -26,7 +26,8 @@ def two_of_three(test, cluster, gid):
         with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
             began = time.time()
             ledger.await_writes(LOAD_S)
-            run_all(client, [("SET", WATCHED, "old"), ("SET", BRIEF, "v", "PX", 1000)])
+            run_all(client, [("SET", WATCHED, "old"), ("SET", BRIEF, "v", "PX", 1000), ("SET", LASTING, "v", "EX", 3600)])
+            expiry = client.run("PEXPIRETIME", LASTING)
             watcher.run("WATCH", WATCHED)
             *lost, survivor = cluster.leader_first(gid)
             wipe(lost)
@@ -47,6 +48,7 @@ def two_of_three(test, cluster, gid):
             expect(f"the slots and the copy in {text}", "64-1023" in text and survivor.address in text, True)
         expect(f"the time in {printed}", report["whole_until"] in printed, True)
         expect("a key that expired meanwhile", client.run("GET", BRIEF), None)
+        expect("the expiry time of a key that lives on", client.run("PEXPIRETIME", LASTING), expiry)
         client.run("SET", WATCHED, "new")
         expect("a transaction after a change", watcher.pipeline([("MULTI",), ("SET", WATCHED, "wrong"), ("EXEC",)])[-1], None)
         expect("the next one", watcher.pipeline([("WATCH", WATCHED), ("MULTI",), ("SET", WATCHED, "right"), ("EXEC",)])[-1], [OK])

@@ -243,7 +243,8 @@ bool RescueRun::UseAllKeys() {
   if (!Await(idle, kRescueStepLimit, "calls without an answer")) return false;
   const std::vector<Deed>& deeds = scrolls_.journal.deeds();
   const Duration end = world_.loop.Now() + kRescueStepLimit;
-  for (size_t i = 0; i < scribes_.size() && world_.loop.Now() < end;) {
+  size_t i = 0;
+  while (i < scribes_.size() && world_.loop.Now() < end) {
     // A write of unknown outcome has happened by its deadline, or never will.
     world_.loop.RunFor(i == 0 ? world_.scenario.router.deadline : kRescuePollEvery);
     const size_t first = deeds.size();
@@ -259,8 +260,8 @@ bool RescueRun::UseAllKeys() {
     }
     i += static_cast<size_t>(world_.scenario.clients_per_proxy);
   }
-  if (values_.empty()) world_.Problem("a key is not served after the rescue");
-  return !values_.empty();
+  if (i < scribes_.size()) world_.Problem("a key is not served after the rescue");
+  return i >= scribes_.size();
 }
 
 bool RescueRun::IsSettled() const {
