@@ -126,7 +126,8 @@ absl::Status Execute(const redis::Command& command, std::span<const std::string_
   Executor run = FindExecutor(command.name);
   if (run == nullptr) return ReplyError(call, "ERR this command does not run on a shard");
   // Who mixes these up sent a write as a read; nothing was executed.
-  if (redis::Writes(command) && env.writer == nullptr) {
+  const bool tried = env.try_steps && command.is(redis::kEvaluates);
+  if (redis::Writes(command) && env.writer == nullptr && !tried) {
     return ReplyError(call, "ERR a write command was sent as a read");
   }
   absl::Status status = Run(run, call);

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -74,6 +75,9 @@ struct Usage {
   size_t bytes_before_op = 0;  // BatchBytes when the op began
   uint64_t random_draws = 0;
   int64_t work = 0;  // steps that the last command spent on collections (work.h)
+  // The scripts and libraries whose preparation the batch has paid (scripting/prepared_scripts.h).
+  std::vector<std::string> prepared = {};
+  size_t prepared_bytes = 0;
 };
 
 // Set while a group runs ops on slots that other groups have lent (pkg/kv/loans). Then all slots
@@ -136,6 +140,9 @@ struct Environment {
   bool has_script_texts = false;
   // A script pays for what its commands read, and so they read all that they ever did.
   bool metered = false;
+  // Set while a script that may write is tried as a read: the steps that it may take. It ends with
+  // `undo` as soon as it needs more, or anything that only the log can do.
+  std::optional<int64_t> try_steps = {};
   // A background step runs. No limit interrupts it; it stops between items.
   bool background = false;
   // Others wait for this read: what takes long is OUT_OF_RANGE.

@@ -252,7 +252,9 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
     Fail(op.resp_version, std::string(resolved.message()));
     return nullptr;
   }
-  if (!RunsOnShards(*command) || (redis::Writes(*command) && env_.writer == nullptr)) {
+  const bool may_write =
+      env_.writer != nullptr || (op.kind == wire::OpKind::kSingle && redis::RunsScript(*command));
+  if (!RunsOnShards(*command) || (redis::Writes(*command) && !may_write)) {
     Fail(op.resp_version, fmt::format("ERR '{}' cannot run here", command->name));
     return nullptr;
   }
@@ -274,10 +276,34 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
 }
 
 absl::Status OpRunner::RunSingle(const wire::Op& op, size_t room) {
-  const wire::CommandArgs& args = op.commands.front();
   env_.database = op.database(0);
-  const redis::Command* command = Admit(op, args);
+  const redis::Command* command = Admit(op, op.commands.front());
   if (command == nullptr) return absl::OkStatus();
+  const bool tried = env_.writer == nullptr && redis::RunsScript(*command);
+  return tried ? TryScript(op, command, room) : RunAdmitted(op, command, room);
+}
+
+// A try is short, because other reads wait behind it. It does not pay for the bytes that it reads,
+// but with so few steps it stays far below the log's limit.
+absl::Status OpRunner::TryScript(const wire::Op& op, const redis::Command* command, size_t room) {
+  if (try_level_.has_value()) {
+    const int64_t steps = std::min(kStepsOfShortRead, env_.scripts->max_steps());
+    const uint32_t level = std::exchange(env_.level, *try_level_);
+    env_.try_steps = steps;
+    const absl::Status ran = RunAdmitted(op, command, room);
+    env_.try_steps.reset();
+    env_.level = level;
+    KDB_RETURN_IF_ERROR(ran);
+    const bool met_limit = env_.undo || env_.reply_too_large || env_.usage.steps >= steps;
+    if (!met_limit && result_.code == wire::ResultCode::kReply) return absl::OkStatus();
+  }
+  result_.code = wire::ResultCode::kByIndex;
+  reply_.clear();
+  return absl::OkStatus();
+}
+
+absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* command, size_t room) {
+  const wire::CommandArgs& args = op.commands.front();
   resp::ReplyWriter reply(static_cast<resp::Version>(op.resp_version), reply_);
   if (IsImport(*command)) {
     return Importer(env_, *scope_.slots, *scope_.log_time_ms).Run(*command, args[1], reply);

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,6 +58,8 @@ class OpRunner {
   void Defer(wire::BatchReplyBuilder& results);
   // The batch's proxy knows `needs`, and wants to hear which slot is lent.
   void AllowBorrowing() { may_borrow_ = true; }
+  // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
+  void AllowTries(uint32_t level) { try_level_ = level; }
 
  private:
   // Into result_ and reply_.
@@ -87,6 +90,10 @@ class OpRunner {
   // The command, if it may run; else nullptr, and the result says why.
   const redis::Command* Admit(const wire::Op& op, const wire::CommandArgs& args);
   absl::Status RunSingle(const wire::Op& op, size_t room);
+  // Runs a script that may write outside the log. The result is by_index unless it is what the log
+  // would answer.
+  absl::Status TryScript(const wire::Op& op, const redis::Command* command, size_t room);
+  absl::Status RunAdmitted(const wire::Op& op, const redis::Command* command, size_t room);
   // Executes the next step of a command that may take several.
   absl::Status ExecuteStep(const wire::Op& op, const redis::Command& command, size_t reply_limit,
                            resp::ReplyWriter& reply);
@@ -124,6 +131,7 @@ class OpRunner {
   ResultCounts& counts_;
   const WriteScope scope_;
   bool may_borrow_ = false;
+  std::optional<uint32_t> try_level_;
   bool holds_batch_ = false;  // no later op of the batch resumes
   bool rides_ = false;        // the command that runs is a read in the log
   exec::SlotSet claimed_;

@@ -100,6 +100,7 @@ absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
   }
   MutexLock lock(mu_);
   view.rev = stats_.rev;
+  view.level = stats_.apply_level;
   return view;
 }
 
@@ -152,6 +153,7 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
   ResultCounts counts = {};
   OpRunner runner(*view.ownership, env, counts);
   if (batch->header.may_borrow) runner.AllowBorrowing();
+  if (view.level >= kPriceLevel && !options.no_room) runner.AllowTries(view.level);
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
   KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(group_.gid, *batch, rules_.batch_budget_steps,

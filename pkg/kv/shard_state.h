@@ -64,6 +64,7 @@ enum class ExpiredKeys : uint8_t {
 struct ReadOptions {
   ExpiredKeys expired = ExpiredKeys::kHide;
   bool memory_only = false;  // for a caller who cannot wait for a disk
+  bool no_room = false;      // the log refuses what may grow, so scripts are not tried outside it
   exec::LogCalendar calendar = {};
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};  // as in exec::Environment
   size_t room = SIZE_MAX;                                            // for the reply, in bytes
@@ -165,6 +166,7 @@ class ShardState final : public raftnode::StateMachine {
     int64_t committed_log_time_ms = 0;
     exec::SlotSet lent;
     uint64_t rev = 0;
+    uint32_t level = 0;
     exec::ExpiryHold hold;
   };
 

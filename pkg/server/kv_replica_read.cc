@@ -158,6 +158,7 @@ KvReplica::Executed KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys e
       state_->Read(read.batch, read.id, [this] { return proposer_.NowMs(); },
                    {.expired = expired,
                     .memory_only = read.kind == ReadKind::kQuick,
+                    .no_room = no_room_.load(std::memory_order_relaxed),
                     .calendar = proposer_.Calendar().value_or(exec::LogCalendar()),
                     .subscribers = absl::FunctionRef<std::string()>(subscribers),
                     .room = readers_.room(read.kind)});

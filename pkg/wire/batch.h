@@ -110,6 +110,7 @@ enum class ResultCode : uint8_t {
   kFrozen = 3,    // the slot is being handed over, or is lent: park, then resume
   kLate = 4,      // after not_after: not executed, and never will be
   // A read that was not done: too large to be logged, or its read batch is full. Read again.
+  // A script that was tried as a read goes through the log.
   kByIndex = 5,
   kFailed = 6,  // not executed; reply: a RESP error (the disk is full, the op is malformed)
   // Not executed in this entry. All later ops of the session get kFrozen until they resume.

@@ -23,7 +23,8 @@ inline constexpr uint64_t kMaxLoadedBytes = 64 << 20;
 // Of 40 hexadecimal digits in any case; empty: they are not.
 std::string ParseDigest(std::string_view hex);
 
-// Digests are the 20 bytes themselves. Errors are the engine's, or DATA_LOSS.
+// Digests are the 20 bytes themselves. Errors are the engine's, or DATA_LOSS. For a script that is
+// tried as a read, Use and AddEvaluated set Environment::undo where they would write.
 class ScriptStore {
  public:
   explicit ScriptStore(Environment& env) : env_(env) {}

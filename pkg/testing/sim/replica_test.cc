@@ -89,6 +89,16 @@ TEST_F(ReplicaTest, AnExpiredKeyDoesNotHoldUpReadsOfAFullDisk) {
   EXPECT_EQ(Read({"GET", "k"}), std::pair(BatchCode::kExecuted, std::string("$-1\r\n")));
 }
 
+TEST_F(ReplicaTest, AFullDiskEndsTheTriesOfScripts) {
+  const wire::CommandArgs eval = {"EVAL", "return 1", "0"};
+  world_.loop.RunFor(seconds(2));
+  ASSERT_EQ(Write(eval).second, ":1\r\n");
+  EXPECT_EQ(Read(eval).second, ":1\r\n");
+  server().machine().disk.SetCapacity(1 << 20);
+  world_.loop.RunFor(seconds(6));
+  EXPECT_EQ(Read(eval), std::pair(BatchCode::kExecuted, std::string()));
+}
+
 TEST_F(ReplicaTest, KeysThatExpireTogetherGoTogether) {
   constexpr int kKeys = 5000;
   const int64_t due_ms = server().machine().clock.WallMillis() + 60'000;
