@@ -20,5 +20,7 @@ process_test(s3 s3_test CLIENTS)
 process_test(export export_test PARALLEL 10)
 process_test(expiry_hold expiry_hold_test PARALLEL 20)
 process_test(functions functions_test PARALLEL 5)
+process_test(script_cost script_cost_test PARALLEL 20)
+process_test(quiet_scripts quiet_scripts_test PARALLEL 5)
 process_test(users users_test PARALLEL 10)
 process_test(standalone standalone_test)  # it chooses its own ports, so other tests cannot reserve theirs beside it

@@ -90,6 +90,11 @@ OpState Lane::NextState(const ShardOp& op, uint64_t forming) const {
   return reads == 0 || read_batch == forming ? OpState::kReading : OpState::kTurn;
 }
 
+bool Lane::ReadsAtOnce(uint64_t forming) const {
+  if (logged > 0 && !KDB_MUTANT(try_overtakes_write)) return false;
+  return waiting.empty() && (reads == 0 || read_batch == forming);
+}
+
 void Lane::Enter(ShardOp& op, OpState state, uint64_t forming) {
   op.state = state;
   if (state == OpState::kReading) {
@@ -121,6 +126,15 @@ bool Lane::IsOvertaken(const ShardOp& op) const {
   const ShardOp* older = &waiting.front();
   for (; older != nullptr && older->number < op.number; older = older->next.get()) {
     if (!older->slots.empty() && older->slots.front() == op.slots.front()) return true;
+  }
+  return false;
+}
+
+bool Lane::FollowsFailedTry(const ShardOp& op) const {
+  if (waiting.empty() || KDB_MUTANT(read_overtakes_failed_try)) return false;
+  const ShardOp* older = &waiting.front();
+  for (; older != nullptr && older->number < op.number; older = older->next.get()) {
+    if (older->tried_as != 0) return true;
   }
   return false;
 }

@@ -3,6 +3,8 @@
 //   scripts that only read, wait.
 // - A write waits for its earlier reads that run outside the log, and for those of its slots that
 //   ride the log. A script may write any key, so it waits for all of them.
+// - A script is tried as a read only if a read could go at once, outside the log. If it then needs
+//   the log, the later reads of its batch are done again after it.
 // - A step of a write of many keys waits for all that is in the log.
 // - All ops wait for one that takes steps or has met a copy. Each try would log them again.
 // - Reads outside the log overlap only within one read batch, which the shard answers from one
@@ -37,11 +39,15 @@ struct Lane {
   bool idle() const { return logged == 0 && reads == 0 && waiting.empty(); }
   // The state that `op` may go to now. `forming` is the read batch that would take it.
   OpState NextState(const ShardOp& op, uint64_t forming) const;
+  // Whether a new read would go outside the log at once, in that batch.
+  bool ReadsAtOnce(uint64_t forming) const;
   void Enter(ShardOp& op, OpState state, uint64_t forming);
   // `op`, which entered, leaves the group or waits again.
   void Leave(const ShardOp& op);
   // An older read of the slot of `op`, a riding read, came back and will see a later moment.
   bool IsOvertaken(const ShardOp& op) const;
+  // An older script was tried together with `op`, and now waits for the log.
+  bool FollowsFailedTry(const ShardOp& op) const;
 
   void PushWaiting(OpPtr op);
   OpPtr PopWaiting();

@@ -60,6 +60,7 @@ class GroupSession final : private ShardLinkHandler {
   // Forms no more batches until all are answered, then calls OnReadyToResume.
   void HoldForResume();
   bool has_leader() const { return leader_.confirmed(); }
+  uint32_t apply_level() const { return apply_level_; }
   GroupView View() const {
     return {has_leader(), level_known_, apply_level_, log_time_.At(clock_.Monotonic())};
   }
@@ -74,6 +75,7 @@ class GroupSession final : private ShardLinkHandler {
   void Abandon();
   // It is retired and has no op any more.
   bool ended() const { return retired_ && idle(); }
+  bool has_writes_in_flight() const { return !window_.empty(); }
 
  private:
   enum Direction { kReads, kWrites };

@@ -116,7 +116,9 @@ void Router::Dispatch(OpPtr op) {
   Lane& lane = op->client->FindOrAdd(op->gid);
   op->client->NoteSent(*op, lane);
   const uint64_t forming = group.session->forming_read_batch(*op);
-  const OpState state = lane.NextState(*op, forming);
+  const bool tries =
+      redis::RunsScript(*op->command) && lane.ReadsAtOnce(forming) && BeginTry(*op, *group.session);
+  const OpState state = tries ? OpState::kReading : lane.NextState(*op, forming);
   if (state == OpState::kTurn) return lane.PushWaiting(std::move(op));
   lane.Enter(*op, state, forming);
   group.session->Enqueue(std::move(op));
@@ -160,6 +162,8 @@ void Router::Flush() {
   flush_posted_ = false;
   for (const auto& [client, gid] : std::exchange(taken_back_, {})) Pump(client.get(), gid);
   if (unpark_wanted_) Unpark();
+  writing_groups_ = static_cast<size_t>(std::ranges::count_if(
+      groups_, [](const auto& group) { return group.second.session->has_writes_in_flight(); }));
   for (auto& [gid, group] : groups_) group.session->Flush();
   if (!taken_back_.empty()) return;  // lanes may still have ops for a group that has left
   std::erase_if(groups_, [](const auto& group) { return group.second.session->ended(); });
@@ -170,6 +174,7 @@ void Router::Flush() {
 void Router::OnResult(OpPtr op, const wire::Result& result) {
   answered_ = true;
   if (op->probe) return OnProbed(std::move(op), result);
+  if (op->tries()) return OnTried(std::move(op), result);
   const bool failed = result.code == wire::ResultCode::kFailed;
   switch (result.code) {
     case wire::ResultCode::kPublished:
@@ -183,6 +188,10 @@ void Router::OnResult(OpPtr op, const wire::Result& result) {
       // An older read of the client was refused, and will see a later moment than this one saw.
       if (op->state == OpState::kReading && routes_.BehindParked(*op)) {
         return TakeBack(std::move(op));
+      }
+      if (op->state == OpState::kReading && op->client != nullptr &&
+          op->client->Find(op->gid)->FollowsFailedTry(*op)) {
+        return ReadAgain(std::move(op));
       }
       return OnReply(std::move(op), result);
     case wire::ResultCode::kLate: {
@@ -257,7 +266,7 @@ void Router::Drop(OpPtr op) {
 }
 
 // A read that was not done (too large for the log, or there was no room in its batch) goes outside
-// the log, before the client's later ops.
+// the log, before the client's later ops. A script that was tried goes into the log instead.
 void Router::ReadAgain(OpPtr op) {
   const uint64_t gid = op->gid;
   if (op->client == nullptr) return GroupOf(gid).session->Enqueue(std::move(op));

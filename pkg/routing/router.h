@@ -40,6 +40,7 @@
 #include "pkg/routing/shard_link.h"
 #include "pkg/routing/slot_routes.h"
 #include "pkg/routing/split_call.h"
+#include "pkg/routing/tries/script_tries.h"
 #include "pkg/shard/slot_table.h"
 
 namespace kdb::routing {
@@ -54,6 +55,7 @@ struct RouterOptions {
   size_t max_merged_bytes = SIZE_MAX;   // of a reply that several groups give
   ScriptTexts* script_texts = nullptr;  // of the process; outlives the router. Null: none are kept
   ReplyRoom* reply_room = nullptr;      // the same. Null: replies take any memory
+  TryPauses try_pauses = {};
 };
 
 // The settings of a client's connection that its commands depend on.
@@ -200,6 +202,9 @@ class Router final {
   // Forgets the op's script if this error says that it does not compile.
   void NoteScriptError(const ShardOp& op, std::string_view error);
   void PlanScripts(ShardOp& op);
+  // Whether a script that could go into the log now is tried as a read first. Sets `tried_as`.
+  bool BeginTry(ShardOp& op, const GroupSession& session);
+  void OnTried(OpPtr op, const wire::Result& result);
 
   // --- Routing.
   // To its group, or to where it waits for one.
@@ -335,6 +340,7 @@ class Router final {
   SlotRoutes routes_;
   std::vector<int> positions_;  // scratch
   CrossSlotTally cross_slots_;
+  ScriptTries tries_{options_.try_pauses};
   bool unpark_wanted_ = false;
   bool unparking_ = false;  // new ops may not go before those that Unpark has yet to look at
   // Whose op was taken back, and from which group: other ops may wait for it there.
@@ -351,6 +357,7 @@ class Router final {
   bool backlogged_ = false;
   bool answered_ = false;  // see TakeAnswered
   bool flush_posted_ = false;
+  size_t writing_groups_ = 0;  // had writes in flight when the last Flush began
   bool deadline_armed_ = false;
   bool refused_armed_ = false;
 

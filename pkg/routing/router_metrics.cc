@@ -18,6 +18,9 @@ constexpr char kRefusedHelp[] =
 constexpr char kCrossSlot[] = "kdb_proxy_cross_slot_commands_total";
 constexpr char kCrossSlotHelp[] =
     "Commands with keys in several slots: atomic ones may need rounds, split ones are cut";
+constexpr char kTries[] = "kdb_proxy_script_tries_total";
+constexpr char kTriesHelp[] =
+    "Scripts that were tried as reads: answered without the log, or sent through it after all";
 
 }  // namespace
 
@@ -45,6 +48,8 @@ RouterMetrics::RouterMetrics(obs::Registry& registry)
       refused(registry.AddCounter(kRefused, kRefusedHelp, {{"reason", "refused"}})),
       cross_slot_atomic(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "atomic"}})),
       cross_slot_split(registry.AddCounter(kCrossSlot, kCrossSlotHelp, {{"kind", "split"}})),
+      tries_answered(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "answered"}})),
+      tries_logged(registry.AddCounter(kTries, kTriesHelp, {{"outcome", "logged"}})),
       queued_ops(registry.AddGauge("kdb_proxy_queued_ops", "Ops that wait for an answer")),
       queued_bytes(registry.AddGauge("kdb_proxy_queued_bytes",
                                      "Memory used by ops that wait for an answer")),

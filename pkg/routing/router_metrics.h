@@ -24,6 +24,8 @@ struct RouterMetrics {
   obs::Counter& refused;
   obs::Counter& cross_slot_atomic;
   obs::Counter& cross_slot_split;
+  obs::Counter& tries_answered;
+  obs::Counter& tries_logged;
   obs::Gauge& queued_ops;
   obs::Gauge& queued_bytes;
   obs::Gauge& parked_ops;

@@ -1,4 +1,6 @@
-// Remembers the texts of scripts, and turns EVALSHA into EVAL for a group that lacks one.
+// Remembers the texts of scripts, and turns EVALSHA into EVAL for a group that lacks one. Tries
+// scripts as reads.
+#include <functional>
 #include <utility>
 
 #include "pkg/redis/parse.h"
@@ -35,6 +37,15 @@ void ReplaceDigest(const std::string& text, const redis::Command*& command, Owne
   args = std::move(with_text);
 }
 
+// Whether the client's next op is a write, which could have shared a log entry with the script.
+// Another call of the script does not count: such calls are tried together once it has credit.
+bool HoldsUpWrite(const ShardOp& tried, const Lane& lane) {
+  if (lane.waiting.empty()) return false;
+  const ShardOp& next = lane.waiting.front();
+  if (next.answered || !next.writes()) return false;
+  return next.command != tried.command || next.args[1] != tried.args[1];
+}
+
 }  // namespace
 
 void Router::NoteScripts(ShardOp& op) {
@@ -63,6 +74,32 @@ void Router::PlanScripts(ShardOp& op) {
   const ScriptPlan plan = cross_group_->PlanScript(op);
   op.guards = plan == ScriptPlan::kGuarded;
   op.strays = plan == ScriptPlan::kBorrows;
+}
+
+// An op that a group has seen may have left a claim or a blocked slot there, which only the log
+// ends.
+bool Router::BeginTry(ShardOp& op, const GroupSession& session) {
+  const bool is_new = op.tried_as == 0 && op.sent == Clock::Duration::zero();
+  if (!is_new || session.apply_level() < kPriceLevel) return false;
+  const uint64_t script = std::hash<std::string_view>()(op.args[1]) | 1;
+  if (!tries_.Admit(script)) return false;
+  op.tried_as = script;
+  return true;
+}
+
+// The log deals with everything but a reply, also with slots that are refused.
+void Router::OnTried(OpPtr op, const wire::Result& result) {
+  if (op->answered) return Drop(std::move(op));
+  const Lane& lane = *op->client->Find(op->gid);
+  const bool replied = result.code == wire::ResultCode::kReply;
+  const bool counts = replied && !lane.FollowsFailedTry(*op) && !routes_.BehindParked(*op);
+  (counts ? metrics_.tries_answered : metrics_.tries_logged).Increment();
+  if (counts && !HoldsUpWrite(*op, lane)) {
+    tries_.NoteSuccess(op->tried_as);
+  } else {
+    tries_.NoteFailure(op->tried_as);
+  }
+  counts ? OnReply(std::move(op), result) : ReadAgain(std::move(op));
 }
 
 void Router::NoteScriptError(const ShardOp& op, std::string_view error) {

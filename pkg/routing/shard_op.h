@@ -88,7 +88,7 @@ enum class OpState : uint8_t {
   kParked,   // at no group: none takes its slots now (slot_routes.h)
   kTurn,     // at its group, behind earlier commands of its client (client_lanes.h)
   kLogged,   // at its group, on its way through the log: writes, and reads that ride behind them
-  kReading,  // at its group, outside the log
+  kReading,  // at its group, outside the log: reads, and scripts that are tried as reads
 };
 
 struct ShardOp {
@@ -141,6 +141,7 @@ struct ShardOp {
   // In the order submitted. Parts share the command's number, but its steps count up from there.
   uint64_t number = 0;
   uint64_t script_id = 0;  // for CrossGroup
+  uint64_t tried_as = 0;   // its script's id in ScriptTries; 0: it was never tried as a read
   // Slots that later ops of its client may have reached before it strayed. Null: none.
   std::unique_ptr<std::bitset<shard::kSlots>> overtaken;
   size_t accounted = 0;  // cost() when it came
@@ -167,6 +168,7 @@ struct ShardOp {
   std::unique_ptr<ShardOp> next;
 
   bool writes() const { return redis::Writes(*command); }
+  bool tries() const { return state == OpState::kReading && tried_as != 0; }
   bool rides() const { return state == OpState::kLogged && !writes(); }
   // Earlier steps have changed its key, so no error may say that nothing was executed.
   bool partly_executed() const { return !cursor.empty() && command->is(redis::kRemovesInSteps); }
