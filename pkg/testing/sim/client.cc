@@ -19,6 +19,8 @@ constexpr uint64_t kLogs = 3;
 constexpr uint64_t kPairs = 2;
 constexpr uint64_t kExpiring = 8;
 constexpr uint64_t kScripted = 2;
+constexpr char kSeldomWrites[] =
+    "if ARGV[1] then return redis.call('incr', KEYS[1]) end return redis.call('get', KEYS[1])";
 
 std::string Key(char kind, uint64_t i) { return fmt::format("{}{}", kind, i); }
 // An MSET is atomic only within a group, and a move or a third group may separate the two slots.
@@ -87,6 +89,8 @@ void Client::Next() {
       UseKeyspace();
     } else if (!world_.scenario.quiet && random_.OneIn(8)) {
       UseAccount();
+    } else if (!world_.scenario.quiet && random_.OneIn(12)) {
+      UseNumberByScript();
     } else {
       Send(DrawCommand());
     }
@@ -281,6 +285,33 @@ std::vector<std::string> Client::DrawScript() {
           "redis.call('set', KEYS[1], table.concat(redis.call('time'), '.') .. math.random()) "
           "return redis.call('strlen', KEYS[1])",
           "1", Key('s', random_.Uniform(kScripted))};
+}
+
+// The log has each call as the command that its script runs. One task submits them all, so they
+// share a batch.
+void Client::UseNumberByScript() {
+  const std::string key = Key('n', random_.Uniform(kNumbers));
+  const size_t room = static_cast<size_t>(world_.scenario.pipeline) - under_way_;
+  std::vector<std::pair<std::string, bool>> calls;  // the command, and whether the script runs it
+  for (size_t left = 1 + random_.Uniform(std::min<size_t>(room, 3)); left > 0; --left) {
+    calls.emplace_back(!reads_only_ && random_.OneIn(4) ? "incr" : "get", !random_.OneIn(3));
+  }
+  under_way_ += calls.size();
+  proxy_.executor().Post([this, key, calls = std::move(calls), connection = connection_] {
+    if (connection != connection_) return;
+    for (const auto& [name, by_script] : calls) {
+      std::vector<std::string> args{name, key};
+      const size_t number = log_.Begin(name_, args);
+      if (by_script) {
+        log_.NoteScript(number);
+        args = {"eval", kSeldomWrites, "1", key};
+        if (name == "incr") args.emplace_back("writes");
+      }
+      Submit(args, [this, connection, number](const std::string& reply) {
+        OnReply(connection, number, reply, {});
+      });
+    }
+  });
 }
 
 std::string Client::Long(std::string value) const {

@@ -79,6 +79,8 @@ class Client {
   void ScanOn(const std::string& cursor, std::vector<std::string> found, routing::ReplyDone done);
   void LoadScript();
   void CountByScript();
+  // Pipelines a few commands on one number. Some are calls of a script that seldom writes.
+  void UseNumberByScript();
 
   static std::string AccountKey(const Scenario& scenario, uint64_t account, bool first);
   static std::vector<std::string> AccountKeys(const Scenario& scenario);

@@ -88,7 +88,7 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       return;
     }
     // A server's own op-memory may be too small for Lua.
-    if (world_.scenario.own_settings && call.args[0] == "eval" &&
+    if (world_.scenario.own_settings && (call.args[0] == "eval" || call.by_script) &&
         (reply.text.find("(op-memory)") != reply.text.npos ||
          reply.text.find("MiB of memory") != reply.text.npos)) {
       call.outcome = Outcome::kNothing;

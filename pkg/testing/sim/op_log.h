@@ -26,7 +26,8 @@ struct Call {
   int64_t ret = testing::Operation::kOpen;
   Outcome outcome = Outcome::kOpen;
   bool answered = false;
-  bool refused = false;  // kNothing, and rightly so: its script met a key of another group
+  bool refused = false;    // kNothing, and rightly so: its script met a key of another group
+  bool by_script = false;  // a script runs the command
   // kDone: one per key; nullopt: nil.
   std::vector<std::optional<std::string>> results{};
 };
@@ -42,6 +43,7 @@ class OpLog {
 
   // Returns the number to Answer it by.
   size_t Begin(std::string client, std::vector<std::string> args);
+  void NoteScript(size_t number) { calls_[number].by_script = true; }
   // A second answer, one that no client should see, or a -TIMEOUT long before the deadline is a
   // problem of the world.
   Outcome Answer(size_t number, std::string_view reply);

@@ -24,7 +24,9 @@ SimProxy::~SimProxy() { Kill(); }
 void SimProxy::Start() {
   ++life_;
   catalog_version_ = 0;
-  router_ = std::make_unique<routing::Router>(world_.scenario.router, links_, *executor_, clock_,
+  routing::RouterOptions options = world_.scenario.router;
+  options.try_pauses = {.first = 1, .longest = 2};  // a run has few calls of a script
+  router_ = std::make_unique<routing::Router>(options, links_, *executor_, clock_,
                                               Random(world_.loop.random().Next()), metrics_);
   if (world_.scenario.rounds) {
     coordinator_ = std::make_unique<rounds::Coordinator>(

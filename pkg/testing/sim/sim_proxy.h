@@ -34,6 +34,8 @@ class SimProxy final {
   testing::EndpointId endpoint() const { return endpoint_; }
   testing::SimExecutor& executor() { return *executor_; }
   routing::Router& router() { return *router_; }
+  // They count over all lives.
+  routing::RouterMetrics router_metrics() { return routing::RouterMetrics(metrics_); }
   // Only in scenarios with queues.
   ProxyWaiters& blocked() { return *blocked_; }
   // Counts the starts: connections of an earlier life are gone.
