@@ -140,8 +140,8 @@ mutants: build-deps  ## known bugs, one at a time: the simulation must find each
 
 bench: deps build  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(printf '%s\n' npm python3-pip ruby-sidekiq); fi
-	@if [[ "$${DEPS:-}" != skip && ( -z "$(findstring --only,$(BENCH))" || -n "$(findstring collections,$(BENCH))" ) ]]; then \
-	  scripts/conda_tool.sh build/tools/kvrocks kvrocks=2.14.0 || echo "Kvrocks could not be installed" >&2; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
+	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/kvrocks kvrocks=2.14.0 || echo "Kvrocks could not be installed" >&2; fi
 	@python3 -B -m e2e.bench.bench --build build/release --dir build/bench $(BENCH)
 
 faults: deps build  ## the full fault run on real processes (ROUNDS=100)

@@ -18,7 +18,7 @@ target_include_directories(grpc_put_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(grpc_put_bench PRIVATE kdb_etcd_proto kdb_kv_proto CLI11::CLI11 nlohmann_json::nlohmann_json
                       fmt::fmt Threads::Threads)
 
-add_executable(resp_group_bench resp_group_bench.cc)
+add_executable(resp_group_bench resp_group_bench.cc resp_request.cc)
 target_include_directories(resp_group_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_group_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
                       Threads::Threads)
@@ -30,4 +30,6 @@ target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI
 
 python_test(e2e.bench bench_test)
 python_test(e2e.bench_collections collection_test)
-set_tests_properties(e2e.bench e2e.bench_collections PROPERTIES LABELS unit TIMEOUT 60)
+python_test(e2e.bench_parts parts_test)
+python_test(e2e.bench_page page_test)
+set_tests_properties(e2e.bench e2e.bench_collections e2e.bench_parts e2e.bench_page PROPERTIES LABELS unit TIMEOUT 60)

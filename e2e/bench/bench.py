@@ -1,36 +1,46 @@
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
+The parts speed, growth and footprint take about 20 minutes. The others run only with --only, and take over an hour in all.
+The summary is saved after each point or part.
+
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
 """
 
 import argparse
 import contextlib
+import dataclasses
 import datetime
 import json
 import os
 import pathlib
 import platform
+import re
 import shutil
 import signal
 import socket
 import subprocess
 import sys
+import time
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
 from e2e import harness
-from e2e.bench import collection_report, collection_speed, crossing, crossing_report, disk, footprint, huge, move, report, scale, snapshot, speed
+from e2e.bench import (collection_report, collection_speed, crossing, crossing_report, disk, footprint, growth, growth_report, huge, move,
+                       points, report, scale, snapshot, speed)
 from e2e.bench.clients import NotMeasured
 from e2e.bench.systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
+from e2e.harness.cluster import Failure, free_ports
+from e2e.harness.redis_server import redis_7_0, redis_7_4
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-VALID_SECONDS, VALID_ROUNDS = 10, 3
-QUICK_SECONDS, QUICK_KEYS = 2, 100_000
+VALID_SECONDS, VALID_ROUNDS = 2, 3
+QUICK_SECONDS, QUICK_KEYS = 1, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 # Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
-PORTS = 70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1)
+PORTS = max(70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1), 2 * growth.PORTS_PER_BUILD)
 REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100
-PARTS = ("speed", "footprint", "snapshot", "scale", "move", "crossing", "collections", "huge")
+USUAL_PARTS = ("speed", "growth", "footprint")
+PARTS = (*USUAL_PARTS, "snapshot", "scale", "move", "crossing", "collections", "huge")
 
 
 def say(line):
@@ -46,30 +56,49 @@ def _at_least(least):
     return integer
 
 
-def _options():
+def _parts(text):
+    chosen = PARTS if text == "all" else tuple(text.split(","))
+    if unknown := set(chosen) - set(PARTS):
+        raise argparse.ArgumentTypeError(f"no such part: {', '.join(sorted(unknown))}")
+    return chosen
+
+
+def _pattern(text):
+    try:
+        return re.compile(text).pattern
+    except re.error as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
+def parse_options(argv=None):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release", help="CMake's build directory")
     parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "build/bench", help="data, logs and the summary")
-    parser.add_argument("--port", type=int, default=23300, help=f"first of {PORTS} ports")
-    parser.add_argument("--only", choices=PARTS, help="one part instead of all")
-    parser.add_argument("--points", default="",
-                        help="only points whose title contains this; those of the move part are under_load, scale_out and groups; "
+    parser.add_argument("--port", type=int, help=f"first of {PORTS} ports; without it, free ones are chosen")
+    parser.add_argument("--only", type=_parts, metavar="PARTS", help=f"all, or some of {','.join(PARTS)}")
+    parser.add_argument("--points", type=_pattern, default="",
+                        help="only points whose title matches this regular expression; "
+                             "with --only, those of the move part are under_load, scale_out and groups; "
                              f"those of the crossing part are {', '.join(crossing.STEPS)}; "
                              f"those of the collections part are {', '.join(collection_speed.STEPS)}")
-    parser.add_argument("--quick", action="store_true", help="2-second points, once, for development: no valid figures")
+    parser.add_argument("--aims", action="store_true", help="only SET, GET and the points of speed and growth that have an aim, beside Redis alone")
+    parser.add_argument("--quick", action="store_true", help="short points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
                         help="an older build's directory: its binaries run beside this one's, and this one must not be slower")
     parser.add_argument("--check", action="store_true", help="a missed must is an error")
-    sizes = parser.add_argument_group("the parts crossing, collections and huge")
-    sizes.add_argument("--kvrocks", type=pathlib.Path, default=ROOT / "build/tools/kvrocks/bin/kvrocks",
-                       help="the Kvrocks server; if it is not there, its columns stay empty")
-    sizes.add_argument("--elements", type=_at_least(10_000),
-                       help=f"in a large collection ({collection_speed.ELEMENTS:,}); huge has {huge.FACTOR} times as many")
-    sizes.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
-    sizes.add_argument("--seconds", type=_at_least(1),
-                       help=f"for each point of crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
-    sizes.add_argument("--rounds", type=_at_least(1), help=f"of their throughput points ({VALID_ROUNDS})")
-    return parser.parse_args()
+    parser.add_argument("--redis", type=pathlib.Path, help="the Redis server; without it, Redis 7.4 in build/tools")
+    parser.add_argument("--kvrocks", type=pathlib.Path, default=ROOT / "build/tools/kvrocks/bin/kvrocks",
+                        help="the Kvrocks server; if it is not there, its columns stay empty")
+    parser.add_argument("--elements", type=_at_least(10_000),
+                        help=f"in a large collection ({collection_speed.ELEMENTS:,}); growth and huge also use {huge.FACTOR} times as many")
+    parser.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
+    parser.add_argument("--seconds", type=_at_least(1), help=f"for each point of speed and growth ({VALID_SECONDS}), "
+                                                             f"crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
+    parser.add_argument("--rounds", type=_at_least(1), help=f"of each point ({VALID_ROUNDS})")
+    options = parser.parse_args(argv)
+    options.only = options.only or (("speed", "growth") if options.points or options.aims else USUAL_PARTS)
+    options.has_kvrocks = options.kvrocks.exists() and not options.aims
+    return options
 
 
 def _sizes(options):
@@ -95,28 +124,28 @@ def _about(options, file_system):
         "date": datetime.datetime.now().astimezone().isoformat(timespec="seconds"),
         "commit": _first_line(["git", "describe", "--always", "--dirty"]),
         "cpu": _cpu(), "cores": len(os.sched_getaffinity(0)), "kernel": platform.release(), "file_system": file_system,
-        "redis": " ".join(_first_line(["redis-server", "--version"]).split()[:3]),
+        "redis": " ".join(_first_line([options.redis, "--version"]).split()[:3]),
         "etcd": _first_line(["etcd", "--version"]),
-        "kvrocks": _first_line([options.kvrocks, "--version"]) if options.kvrocks.exists() else None,
+        "kvrocks": _first_line([options.kvrocks, "--version"]) if options.has_kvrocks else None,
         "baseline": options.baseline and _first_line(["git", "-C", str(options.baseline), "describe", "--always"]),
-        "quick": options.quick,
-        "rounds": 1 if options.quick else VALID_ROUNDS, "seconds": QUICK_SECONDS if options.quick else VALID_SECONDS,
+        "quick": options.quick, "all_points": not (options.points or options.aims),
+        "rounds": options.rounds or (1 if options.quick else VALID_ROUNDS),
+        "seconds": options.seconds or (QUICK_SECONDS if options.quick else VALID_SECONDS),
     }
 
 
 def _require(options):
     """Everything that would make a run fail later."""
-    for program in ("redis-server", "redis-benchmark", "redis-cli", "etcd"):
+    for program in ("redis-benchmark", "redis-cli", "etcd"):
         if not shutil.which(program):
             raise NotMeasured(f"{program} is not installed: run `make deps`")
     binaries = [build / "bin" / name for build in (options.build, options.baseline) if build
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
-    if options.only not in ("move", "crossing", "collections", "huge"):
-        binaries.append(options.build / "e2e/bench/grpc_put_bench")
-    if options.only in (None, "move"):
-        binaries.append(options.build / "e2e/bench/resp_move_bench")
-    if options.only in (None, "crossing"):
-        binaries += [options.build / "e2e/bench/resp_group_bench", options.build / "bin/kdb-backup"]
+    needs = {"speed": ("e2e/bench/grpc_put_bench", "e2e/bench/resp_group_bench"), "growth": ("e2e/bench/resp_group_bench", "bin/kdb-sim"),
+             "move": ("e2e/bench/resp_move_bench",), "crossing": ("e2e/bench/resp_group_bench", "bin/kdb-backup")}
+    binaries += [options.build / path for part in options.only for path in needs.get(part, ())]
+    if options.baseline and "growth" in options.only:
+        binaries.append(options.baseline / "bin/kdb-sim")
     for binary in binaries:
         if not binary.exists():
             raise NotMeasured(f"{binary} is not there: run `make build`")
@@ -129,73 +158,91 @@ def _require(options):
                 raise NotMeasured(f"port {port} is in use: stop what listens there or choose --port") from error
 
 
+def _queue_test(options):
+    (work := options.dir / "queues").mkdir(exist_ok=True)
+    return harness.Test(argparse.Namespace(build=options.build, seed=0), work)
+
+
+def chosen_families(options, test):
+    """The families of the speed part, with the points and peers that the options ask for."""
+    def wanted(family, point):
+        has_aim = "redis" in family.peers and (point.title in report.RATIOS or isinstance(point, points.RespPoint))
+        return re.search(options.points, point.title) and (has_aim or not options.aims)
+
+    for family in points.families(options.build / "e2e/bench", test):
+        if chosen := [point for point in family.points if wanted(family, point)]:
+            yield dataclasses.replace(family, points=chosen, peers=tuple(p for p in family.peers if p != "kvrocks" or options.has_kvrocks))
+
+
+def _peer(options, name):
+    if name == "etcd":
+        return Etcd(options.dir / name, options.port + ETCD_OFFSET, options.build / "e2e/bench/grpc_put_bench")
+    if name == "kvrocks":
+        return Kvrocks(options.dir / name, options.port + KVROCKS_OFFSET, options.kvrocks)
+    return Redis(options.dir / name, options.port + REDIS_OFFSET, options.redis)
+
+
 def _speed(options, about):
-    grpc_binary = options.build / "e2e/bench/grpc_put_bench"
-    chosen = [point for point in speed.points(grpc_binary) if options.points in point.title]
-    systems = [Redis(options.dir / "redis", options.port + REDIS_OFFSET),
-               Etcd(options.dir / "etcd", options.port + ETCD_OFFSET, grpc_binary),
-               Kdb(options.dir / "kdb", options.port, options.build)]
-    needed = {name for point in chosen for name in point.systems}
-    if options.baseline:
-        systems.append(Kdb(options.dir / "baseline", options.port + BASELINE_OFFSET, options.baseline, speed.BASELINE))
-        needed.add(speed.BASELINE)
-    with contextlib.ExitStack() as stack:
-        running = {}
-        for system in systems:
-            if system.name in needed:
-                stack.callback(system.stop)
-                system.start()
-                system.preload()
-                running[system.name] = system
-                say(f"{system.name} runs and holds the keys")
-        return speed.measure(running, chosen, about["rounds"], about["seconds"], options.dir, say)
+    for family in chosen_families(options, _queue_test(options)):
+        systems = [*(_peer(options, name) for name in family.peers),
+                   Kdb(options.dir / "kdb", options.port, options.build, kv_flags=family.kv_flags)]
+        if options.baseline:
+            systems.append(Kdb(options.dir / "baseline", options.port + BASELINE_OFFSET, options.baseline, speed.BASELINE))
+        with contextlib.closing(speed.measure(family, systems, about["rounds"], about["seconds"], say)) as results:
+            for title, runs, failures in results:
+                yield {title: runs}, failures
+
+
+def _growth(options, about):
+    builds = {"kdb": options.build} | ({speed.BASELINE: options.baseline} if options.baseline else {})
+    bench = growth.Bench(builds, options.dir / "growth", options.port, options.build / "e2e/bench/resp_group_bench",
+                         fields=_sizes(options).elements, catalog_groups=growth.QUICK_CATALOG_GROUPS if options.quick else growth.CATALOG_GROUPS,
+                         seconds=about["seconds"], rounds=about["rounds"], say=say)
+    for step, title in bench.titles().items():
+        if re.search(options.points, title):
+            say(title)
+            yield _attempt(title, lambda: {step: {"title": title, "systems": getattr(bench, step)()}})
+
+
+def _attempt(what, measure):
+    """Returns figures and failures."""
+    try:
+        return measure(), []
+    except (NotMeasured, OSError) as error:
+        say(f"not measured: {what}: {error}")
+        return {}, [f"{what}: {error}"]
 
 
 def _footprint(options, about):
     keys = QUICK_KEYS if options.quick else footprint.KEYS
-    return footprint.measure(Kdb(options.dir / "kdb-footprint", options.port, options.build), about["rounds"], keys, say)
+    yield footprint.measure(Kdb(options.dir / "kdb-footprint", options.port, options.build), about["rounds"], keys, say)
 
 
-def _snapshot(options):
+def _snapshot(options, _):
     mebibytes = QUICK_SNAPSHOT_MIB if options.quick else SNAPSHOT_MIB
     cluster = Kdb(options.dir / "kdb-snapshot", options.port, options.build)
-    try:
-        return snapshot.measure(cluster, mebibytes, say), []
-    except (NotMeasured, OSError) as error:
-        say(f"not measured: snapshot: {error}")
-        return {}, [f"snapshot: {error}"]
+    yield _attempt("snapshot", lambda: snapshot.measure(cluster, mebibytes, say))
 
 
 def _scale(options, about):
     small = Kdb(options.dir / "kdb-small", options.port + BASELINE_OFFSET, options.build)
     large = Kdb(options.dir / "kdb-large", options.port, options.build)
-    try:
-        return scale.measure(small, large, QUICK_KEYS if options.quick else scale.KEYS, about["rounds"], say), []
-    except (NotMeasured, OSError) as error:
-        say(f"not measured: scale: {error}")
-        return {}, [f"scale: {error}"]
+    yield _attempt("scale", lambda: scale.measure(small, large, QUICK_KEYS if options.quick else scale.KEYS, about["rounds"], say))
 
 
-def _move(options):
+def _move(options, _):
     def cluster_of(groups):
         return Kdb(options.dir / "kdb-move", options.port, options.build, groups=groups)
 
     sizes = move.QUICK if options.quick else move.FULL
     binary = options.build / "e2e/bench/resp_move_bench"
-    redis = RedisCluster(options.dir / "redis-cluster", options.port + BASELINE_OFFSET)
+    redis = RedisCluster(options.dir / "redis-cluster", options.port + BASELINE_OFFSET, options.redis)
     steps = {"under_load": lambda: move.under_load(cluster_of(2), binary, sizes, say),
              "scale_out": lambda: move.scale_out(cluster_of(2), redis, binary, sizes, say),
              "groups": lambda: move.group_costs(cluster_of, sizes, say)}
-    figures, failures = {}, []
     for name, step in steps.items():
-        if options.points not in name:
-            continue
-        try:
-            figures[name] = step()
-        except (NotMeasured, OSError) as error:
-            failures.append(f"move, {name}: {error}")
-            say(f"not measured: {failures[-1]}")
-    return figures, failures
+        if re.search(options.points, name):
+            yield _attempt(f"move, {name}", lambda: {name: step()})
 
 
 def _crossing(options, about):
@@ -203,83 +250,91 @@ def _crossing(options, about):
         return Kdb(options.dir / f"kdb-crossing-{place}", options.port + place * BASELINE_OFFSET, options.baseline if older else options.build,
                    groups=groups, proxies=proxies)
 
-    (work := options.dir / "queues").mkdir(exist_ok=True)
     bench = crossing.Bench(cluster_of, options.build / "e2e/bench/resp_group_bench",
-                           seconds=options.seconds or (1 if options.quick else crossing.SECONDS), rounds=options.rounds or about["rounds"],
-                           has_baseline=bool(options.baseline), test=harness.Test(argparse.Namespace(build=options.build, seed=0), work), say=say)
-    return bench.measure(options.points)
+                           seconds=options.seconds or (1 if options.quick else crossing.SECONDS), rounds=about["rounds"],
+                           has_baseline=bool(options.baseline), test=_queue_test(options), say=say)
+    yield bench.measure(options.points)
 
 
-def _collections(options):
-    systems = [Kdb(options.dir / "kdb-collections", options.port, options.build), Redis(options.dir / "redis", options.port + REDIS_OFFSET)]
-    if options.kvrocks.exists():
-        systems.append(Kvrocks(options.dir / "kvrocks", options.port + KVROCKS_OFFSET, options.kvrocks))
-    else:
-        say(f"{options.kvrocks} is not there: collections are measured without Kvrocks")
-    return collection_speed.measure(systems, _sizes(options), options.points, say)
+def _collections(options, _):
+    peers = ("redis", "kvrocks") if options.has_kvrocks else ("redis",)
+    systems = [Kdb(options.dir / "kdb-collections", options.port, options.build), *(_peer(options, name) for name in peers)]
+    yield collection_speed.measure(systems, _sizes(options), options.points, say)
 
 
-def _huge(options):
+def _huge(options, _):
     cluster = PatientKdb(options.dir / "kdb-huge", options.port, options.build)
-    try:
-        return huge.measure(cluster, _sizes(options).elements * huge.FACTOR, say), []
-    except (NotMeasured, OSError) as error:
-        say(f"not measured: huge: {error}")
-        return {}, [f"huge: {error}"]
+    yield _attempt("huge", lambda: huge.measure(cluster, _sizes(options).elements * huge.FACTOR, say))
 
 
-def _write(options, summary, rows):
-    text = report.markdown(summary, rows)
-    (options.dir / "summary.json").write_text(json.dumps(summary, indent=2) + "\n")
-    (options.dir / "summary.md").write_text(text)
+# Each part yields figures and failures, as often as it has some.
+_MEASURE = {"speed": _speed, "growth": _growth, "footprint": _footprint, "snapshot": _snapshot, "scale": _scale, "move": _move,
+            "crossing": _crossing, "collections": _collections, "huge": _huge}
+
+
+def _save(directory, summary, begun):
+    """Judges the figures of the parts that have `begun`, and writes the summary. Returns its Markdown."""
+    single = {}
+    for part, module in (("footprint", footprint), ("snapshot", snapshot), ("scale", scale), ("move", move)):
+        if part in begun:
+            single |= module.summary(summary[part])
+    further = (growth_report.targets(summary["growth"]) + crossing_report.targets(summary["crossing"])
+               + collection_report.targets(summary["collections"]) + collection_report.huge_targets(summary["huge"]))
+    rows = report.compare(summary["speed"])
+    summary["verdicts"] = report.verdicts(rows, single, further)
+    _replace(directory / "summary.json", json.dumps(summary, indent=2) + "\n")
+    _replace(directory / "summary.md", text := report.markdown(summary, rows))
+    return text
+
+
+def _replace(path, text):
+    """An interruption leaves the old file or the new one."""
+    (new := path.with_name(f"{path.name}.new")).write_text(text)
+    new.replace(path)
+
+
+def measure_parts(options, about, parts):
+    """Returns the summary. `parts`: name -> function, as in _MEASURE."""
+    summary = {"about": about, **{part: {} for part in PARTS}, "crossing": [], "not_measured": [], "finished": []}
+    begun, began, text = [], time.monotonic(), None
+    for part in options.only:
+        begun.append(part)
+        with contextlib.closing(parts[part](options, about)) as results:
+            for figures, failures in results:
+                summary[part] = summary[part] | figures if isinstance(figures, dict) else figures
+                summary["not_measured"] += failures
+                about["minutes"] = round((time.monotonic() - began) / 60, 1)
+                text = _save(options.dir, summary, begun)
+                say(f"saved after {about['minutes']} minutes")
+        summary["finished"].append(part)
+        text = text and _save(options.dir, summary, begun)
+    if text is None:
+        raise NotMeasured(f"no point of {' and '.join(options.only)} matches {options.points!r}: --only chooses other parts")
     print(text)
+    return summary
+
+
+def _usual_redis():
+    try:
+        return redis_7_4()
+    except harness.Skip:
+        say("Redis 7.4 needs micromamba: Debian's Redis runs instead")
+        return redis_7_0()
 
 
 def _run(options):
     options.dir = options.dir.resolve()
     options.dir.mkdir(parents=True, exist_ok=True)
-    about = _about(options, disk.require_real(options.dir))
+    options.redis = options.redis or _usual_redis()
+    options.port = options.port or free_ports(PORTS)
     _require(options)
-    runs, figures, transfer, scaled, moved, single, failures = {}, {}, {}, {}, {}, {}, []
-    if options.only in (None, "footprint"):
-        figures, failed = _footprint(options, about)
-        single |= footprint.summary(figures)
-        failures += failed
-    if options.only in (None, "snapshot"):
-        transfer, failed = _snapshot(options)
-        single |= snapshot.summary(transfer)
-        failures += failed
-    if options.only in (None, "scale"):
-        scaled, failed = _scale(options, about)
-        single |= scale.summary(scaled)
-        failures += failed
-    if options.only in (None, "move"):
-        moved, failed = _move(options)
-        single |= move.summary(moved)
-        failures += failed
-    crossed, collections, huge_keys = [], {}, {}
-    if options.only in (None, "crossing"):
-        crossed, failed = _crossing(options, about)
-        failures += failed
-    if options.only in (None, "collections"):
-        collections, failed = _collections(options)
-        failures += failed
-    if options.only in (None, "huge"):
-        huge_keys, failed = _huge(options)
-        failures += failed
-    if options.only in (None, "speed"):
-        runs, failed = _speed(options, about)
-        failures += failed
-    rows = report.compare(runs)
-    further = crossing_report.targets(crossed) + collection_report.targets(collections) + collection_report.huge_targets(huge_keys)
-    judged = report.verdicts(rows, single, further)
-    _write(options, {"about": about, "speed": runs, "footprint": figures, "snapshot": transfer, "scale": scaled,
-                     "move": moved, "crossing": crossed, "collections": collections, "huge": huge_keys, "verdicts": judged,
-                     "not_measured": failures}, rows)
-    missed = [v["figure"] for v in judged if v["met_must"] is False]
+    if not options.has_kvrocks:
+        say("Kvrocks is left out")
+    summary = measure_parts(options, _about(options, disk.require_real(options.dir)), _MEASURE)
+    missed = [v["figure"] for v in summary["verdicts"] if v["met_must"] is False]
     if missed:
         say(f"musts missed: {'; '.join(missed)}")
-    if failures:
+    if summary["not_measured"]:
         return 1
     return 2 if options.check and missed else 0
 
@@ -287,8 +342,8 @@ def _run(options):
 def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # through the finally blocks, which end all processes
     try:
-        return _run(_options())
-    except (NotMeasured, disk.NotARealDisk, OSError) as error:
+        return _run(parse_options())
+    except (NotMeasured, Failure, disk.NotARealDisk, OSError) as error:
         say(f"bench: {error}")
         return 1
     except KeyboardInterrupt:

@@ -87,10 +87,8 @@ class ReportTest(unittest.TestCase):
                           ("GET c=3, ops/s over the older build", None, None)])
 
     def test_the_older_build_runs_first_in_every_second_round(self):
-        point = speed.RespPoint("set", 1)
-        self.assertEqual([speed.in_turn(point, {"redis", "kdb", "baseline"}, n) for n in (1, 2)],
+        self.assertEqual([speed.in_turn(("redis", "kdb", "baseline"), n) for n in (1, 2)],
                          [["redis", "kdb", "baseline"], ["baseline", "kdb", "redis"]])
-        self.assertEqual(speed.in_turn(point, {"redis", "kdb"}, 1), ["redis", "kdb"])
 
     def test_markdown(self):
         runs = {"SET c=50": {"redis": [run(1000)], "kdb": [run(500)], "baseline": [run(512)]}}

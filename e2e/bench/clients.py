@@ -3,6 +3,7 @@
 import csv
 import io
 import json
+import random
 import subprocess
 
 from e2e.harness.redis_client import Client, ErrorReply, command
@@ -29,6 +30,9 @@ class RespConnection(Client):
         self.send(b"".join(command("SET", key, value) for key, value in pairs))
         for _ in pairs:
             self.reply()
+
+    def transaction(self, commands):
+        return self.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
 
 def load_keys(port, count, chunk=500):
@@ -83,11 +87,14 @@ class RedisBenchmark:
             requests = min(requests * 4, int(result["ops_per_s"] * 1.2) + 1000)
 
 
-def group_run(binary, port, commands, counted, connections, seconds, rate=0):
-    """Clients that send `commands` at once, which stand for `counted` operations. See resp_group_bench --help."""
-    done = _run([str(binary), "--port", str(port), "--connections", str(connections), "--keys", str(KEYS),
-                 "--duration-ms", str(int(seconds * 1000)), "--counted", str(counted), "--rate", str(rate), *commands])
-    return json.loads(done.stdout)
+def group_run(binary, port, commands, counted, connections, seconds, rate=0, *, warm_up_s=0.5, keys=KEYS, limit=0, refuse_empty=False):
+    """Clients that send `commands` at once, which stand for `counted` operations. See resp_group_bench --help.
+
+    Each run has its own seed. With the same one, it would write what the last run has written already."""
+    options = {"port": port, "connections": connections, "keys": keys, "duration-ms": int(seconds * 1000), "counted": counted, "rate": rate,
+               "warmup-ms": int(warm_up_s * 1000), "limit": limit, "seed": random.getrandbits(32)}
+    flags = [f"--{name}={value}" for name, value in options.items()] + ["--refuse-empty"] * refuse_empty
+    return json.loads(_run([str(binary), *flags, *commands]).stdout)
 
 
 def grpc_run(binary, target, api, operation, connections, seconds):

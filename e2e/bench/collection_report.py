@@ -1,8 +1,8 @@
-"""Tables and targets of the parts `collections` and `huge`. docs/performance.md has their main columns."""
+"""Tables and targets of the parts `collections` and `huge`."""
 
 from e2e.bench.huge import POD_MIB
 from e2e.bench.scale import totals
-from e2e.bench.tables import Target, number, table
+from e2e.bench.tables import Target, number, table, times
 
 # Kind of point -> pipeline -> ERaftKDB's ops/s over those of Redis.
 THROUGHPUT = {"small": {1: 0.5, 16: 0.4}, "scattered": {1: 0.35, 16: 0.15}, "read": {1: 0.55, 16: 0.35}}
@@ -21,10 +21,6 @@ def _rate(runs, name):
 
 def _over(runs, other):
     return _rate(runs, "kdb") / _rate(runs, other) if other in runs else None
-
-
-def _times(ratio):
-    return "-" if ratio is None else f"{ratio:.2f}x" if ratio < 10 else f"{ratio:,.0f}x"
 
 
 def _cpu_us(cost):
@@ -82,8 +78,8 @@ def huge_targets(figures):
 
 
 def _throughput_table(rows):
-    body = [[_point(row), *(number(_rate(row["runs"], name)) for name in _NAMES), _times(_over(row["runs"], "redis")),
-             _times(THROUGHPUT[row["kind"]][row["pipeline"]]), _times(_over(row["runs"], "kvrocks")),
+    body = [[_point(row), *(number(_rate(row["runs"], name)) for name in _NAMES), times(_over(row["runs"], "redis")),
+             times(THROUGHPUT[row["kind"]][row["pipeline"]]), times(_over(row["runs"], "kvrocks")),
              number(totals(row["runs"]["kdb"])["cpu_us"])] for row in rows]
     return table(["point, c=50", "ERaftKDB ops/s", "Redis", "Kvrocks", "over Redis", "expected", "over Kvrocks", "CPU µs/op"], body)
 
@@ -102,7 +98,7 @@ def lines(figures):
         text += _throughput_table(figures["throughput"])
     if "ranks" in figures:
         text += table([f"among {count // 10:,}, c=50", "ERaftKDB ops/s", "Redis", "Kvrocks", "over Kvrocks"],
-                      [[title, *(number(_rate(runs, name)) for name in _NAMES), _times(_over(runs, "kvrocks"))]
+                      [[title, *(number(_rate(runs, name)) for name in _NAMES), times(_over(runs, "kvrocks"))]
                        for title, runs in figures["ranks"].items()])
     if "deletes" in figures:
         text += table([f"{count:,} elements", "ERaftKDB ms", "Redis", "Kvrocks", *_CLEANUP_HEADER],
@@ -110,12 +106,12 @@ def lines(figures):
                        for title, by_system in figures["deletes"].items()])
     if "wakes" in figures:
         text += table(["BLPOP", "push to waiter, p50 ms", "lone SET, p50 ms", "ratio"],
-                      [[_NAMES[name], number(wake["wake_ms"]), number(wake["set_ms"]), _times(wake["wake_ms"] / wake["set_ms"])]
+                      [[_NAMES[name], number(wake["wake_ms"]), number(wake["set_ms"]), times(wake["wake_ms"] / wake["set_ms"])]
                        for name, wake in figures["wakes"].items()])
     if "queues" in figures:
         text += table(["queue", "system", "first ops/s", "pops between", "ops/s after", "ratio", "CPU µs/op, first", "after"],
                       [[title, _NAMES[name], number(queue["young"]["ops_per_s"]), f"{queue['pops']:,}", number(queue["old"]["ops_per_s"]),
-                        _times(_aged(queue)), number(_cpu_us(queue["young"])), number(_cpu_us(queue["old"]))]
+                        times(_aged(queue)), number(_cpu_us(queue["young"])), number(_cpu_us(queue["old"]))]
                        for title, by_system in figures["queues"].items() for name, queue in by_system.items()])
     return text
 
@@ -135,7 +131,7 @@ def huge_lines(figures):
     count, small, large = figures["elements"], figures["small"], figures["large"]
     text = ["## Huge keys", "", *_disk_table(figures), f"The hash takes {figures['hash_bytes'] / count:.0f} bytes per field on disk.", ""]
     text += table(["c=50 -P 16", f"CPU µs/op among {figures['first']['ops']:,}", f"among {count:,}", "ratio"],
-                  [[title, number(_cpu_us(small[title])), number(_cpu_us(large[title])), _times(_growth(small[title], large[title]))]
+                  [[title, number(_cpu_us(small[title])), number(_cpu_us(large[title])), times(_growth(small[title], large[title]))]
                    for title in small])
     text += table(["default pod", "reply", "after s", "CPU s", "new keys", "longest SET ms", "kv MiB", "proxy MiB"],
                   [[title, f"`{run['reply']}`", number(run["seconds"]), number(run["cpu_s"]), str(run["new_keys"]),

@@ -2,12 +2,12 @@
 
 import contextlib
 import dataclasses
+import re
 import statistics
 import time
 
 from e2e.bench import cleanup, closed_loop, elements
 from e2e.bench.clients import NotMeasured, RespConnection, command
-from e2e.bench.scale import settle
 from e2e.bench.systems import wait_for
 
 ELEMENTS = 1_000_000
@@ -69,14 +69,14 @@ def _fill(systems, count, **keys):
     for system in systems.values():
         for verb, key in keys.items():
             elements.fill(system.port, verb, key, range(count), _PER_COMMAND)
-        settle(system)
+        system.settle()
 
 
 def _run(system, load, connections, pipeline, seconds, ops=float("inf"), writes=False):
     before = system.cpu_s()
     run = closed_loop.run(system.port, load, connections, pipeline, seconds, ops)
     if writes:
-        settle(system)
+        system.settle()
     return {**run, "cpu_s": round(system.cpu_s() - before, 3)}
 
 
@@ -125,7 +125,7 @@ def _deletes(systems, sizes, _say):
             for title, words in commands.items():
                 figures[title][name] = (cleanup.delete(system, *words) if name == "kdb"
                                         else {"command_ms": cleanup.timed_ms(connection, *words)})
-                settle(system)
+                system.settle()
     return figures
 
 
@@ -166,7 +166,7 @@ def _aged(system, push, pop, pops, seconds):
         for first in range(later, later + pops, _WAITING):
             elements.fill(system.port, push, key, range(first, first + _WAITING), _WAITING)
             connection.run(pop, key, _WAITING)
-    settle(system)
+    system.settle()
     return {"pops": pops, "young": young, "old": rate(2 * later)}
 
 
@@ -179,7 +179,7 @@ def _aged_stream(system, entries, seconds):
         with RespConnection(system.port) as connection:
             for _ in range(count // per_script):
                 connection.run("EVAL", script, 1, key)
-        settle(system)
+        system.settle()
         return _run(system, elements.trimmed_stream(key, _WAITING), _QUEUE_CONNECTIONS, max(PIPELINES), seconds, writes=True)
 
     return {"pops": entries, "young": rate_after(_WAITING), "old": rate_after(entries)}
@@ -196,14 +196,14 @@ STEPS = {"wakes": _wakes, "ranks": _ranks, "throughput": _throughput, "deletes":
 
 
 def measure(systems, sizes, only, say):
-    """Figures and failures of the steps whose name contains `only`. The systems are not running yet, and are stopped at the end."""
+    """Figures and failures of the steps whose name matches `only`. The systems are not running yet, and are stopped at the end."""
     figures, failures = {"sizes": dataclasses.asdict(sizes)}, []
     with contextlib.ExitStack() as stack:
         for system in systems:
             stack.callback(system.stop)
             system.start()
         for name, step in STEPS.items():
-            if only not in name:
+            if not re.search(only, name):
                 continue
             began = time.monotonic()
             try:

@@ -7,6 +7,7 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import itertools
+import re
 
 from e2e.bench import queue_speed
 from e2e.bench.clients import VALUE_BYTES, NotMeasured, group_run
@@ -54,10 +55,10 @@ class Bench:
     say: object
 
     def measure(self, chosen):
-        """Returns the rows of the steps whose name contains `chosen`, and what could not be measured."""
+        """Returns the rows of the steps whose name matches `chosen`, and what could not be measured."""
         rows, failures = [], []
         for name in STEPS:
-            if chosen not in name:
+            if not re.search(chosen, name):
                 continue
             try:
                 for row in getattr(self, name)():

@@ -3,7 +3,7 @@
 import itertools
 import random
 
-from e2e.bench.clients import RespConnection, command
+from e2e.bench.clients import NotMeasured, RespConnection, command
 from e2e.bench.closed_loop import Load
 
 RANGE = 100
@@ -41,9 +41,13 @@ def fill(port, verb, key, numbers, per_command):
 
 
 def _scan(connection, key, cursor, count):
-    """The next cursor, and the numbers of the members."""
-    cursor, members = connection.run("SSCAN", key, cursor, "COUNT", count)
-    return cursor, [int(member[1:]) for member in members]
+    """The next cursor, and the numbers of the members. They have one length, so they are read at once."""
+    connection.send(command("SSCAN", key, cursor, "COUNT", count))
+    if (first := connection.reader.readline()) != b"*2\r\n":
+        raise NotMeasured(f"SSCAN returned {first!r}")
+    cursor = connection.reply()
+    members = connection.reader.read(int(connection.reader.readline()[1:]) * len(_ELEMENT["SADD"][1](0)))
+    return cursor, list(map(int, members.replace(b"$13\r\nm", b"").split()))
 
 
 def fill_hash_from_sets(port, key, sets, per_scan):
@@ -59,6 +63,14 @@ def fill_hash_from_sets(port, key, sets, per_scan):
             if numbers := [number for _, found in scans.values() for number in found]:
                 connection.send(adding("HSET", key, numbers))
                 connection.reply()
+
+
+def read_hash(port, key):
+    """Makes the server read every page, and so fills its caches."""
+    with RespConnection(port) as connection:
+        cursor = None
+        while cursor != b"0":
+            cursor, _ = connection.run("HSCAN", key, cursor or 0, "MATCH", "none", "COUNT", 10_000)
 
 
 def _below(count):

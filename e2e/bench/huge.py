@@ -7,7 +7,6 @@ import time
 
 from e2e.bench import cleanup, closed_loop, elements
 from e2e.bench.clients import Client, ErrorReply, NotMeasured, RespConnection, command
-from e2e.bench.scale import settle
 from e2e.bench.systems import PatientKdb
 from e2e.harness import procfs
 
@@ -40,7 +39,7 @@ def _cost(cluster, work):
     """The kv server's bytes and CPU for `work`, with the compactions that follow. `work` returns its number of operations."""
     before = _spent(cluster)
     ops = work()
-    settle(cluster)
+    cluster.settle()
     return {"ops": ops, **procfs.difference(before, _spent(cluster))}
 
 
@@ -62,10 +61,7 @@ def _loaded(cluster, load, ops):
 
 def _warm(cluster, count):
     """Reads every page of the hash and the list."""
-    with RespConnection(cluster.port) as connection:
-        cursor = None
-        while cursor != b"0":
-            cursor, _ = connection.run("HSCAN", "{h}hash", cursor or 0, "MATCH", "none", "COUNT", _PER_COMMAND)
+    elements.read_hash(cluster.port, "{h}hash")
     _loaded(cluster, elements.lindex("{l}list", count, _LIST_STEP), count // _LIST_STEP)
 
 
@@ -99,10 +95,10 @@ def _most_of_the_hash(cluster, count):
     share = count // len(_SETS)
     for n, key in enumerate(_SETS):
         elements.fill(cluster.port, "SADD", key, range(n * share, (n + 1) * share), share)
-    settle(cluster)
+    cluster.settle()
     sets_bytes = _table_bytes(cluster)
     elements.fill_hash_from_sets(cluster.port, "{h}hash", _SETS[:-len(_SETS) // FACTOR], _PER_SCAN)
-    settle(cluster)
+    cluster.settle()
     return sets_bytes
 
 
@@ -151,7 +147,7 @@ def _too_large(cluster, words):
 def _in_a_pod(cluster, count, say):
     cluster.stop()
     cluster.start(fresh=False, env={"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"})
-    settle(cluster)
+    cluster.settle()
     single = _single_fields(cluster, count // _ELEMENTS_PER_OP)  # also fills the caches
     figures = {"single_in_pod": single, "too_large": {}, "deletes": {}}
     say(f"one new field per command, in a pod: {single}")
@@ -161,7 +157,7 @@ def _in_a_pod(cluster, count, say):
         say(f"{title}: {figures['too_large'][title]}")
     for title, words in {"LTRIM to 100 elements": ("LTRIM", "{l}list", count // 2, count // 2 + 99),
                          "DEL of the hash": ("DEL", "{h}hash")}.items():
-        settle(cluster)
+        cluster.settle()
         figures["deletes"][title] = cleanup.delete(cluster, *words)
         say(f"{title}: {figures['deletes'][title]}")
     return figures

@@ -109,7 +109,7 @@ def under_load(cluster, binary, sizes, say):
 
 def _scale_out(system, binary, keys, say):
     _load(system.port, keys, LARGE_VALUE_BYTES)
-    scale.settle(system)
+    system.settle()
     writers = Writers(binary, system.port, keys, _WATCHERS, rate=_WATCHERS_RATE, value_bytes=LARGE_VALUE_BYTES)
     run = writers.during(lambda: system.rebalance(_SCALE_OUT_TIMEOUT_S))
     _require_keys(system, keys)

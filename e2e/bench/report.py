@@ -2,8 +2,8 @@
 
 import statistics
 
-from e2e.bench import collection_report, crossing_report, move, scale
-from e2e.bench.tables import Target, number, table
+from e2e.bench import collection_report, crossing_report, growth_report, move, points, scale
+from e2e.bench.tables import Target, number, table, times
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
 RATIOS = {
@@ -12,10 +12,23 @@ RATIOS = {
     "SET c=50 -P 16": Target(0.45, 0.7),
     "GET c=50 -P 16": Target(0.5, 0.7),
     "KV API put c=50": Target(3, 6),
+    points.LEASES: Target(None, 0.4),
+    "HSET c=50": Target(None, 0.65),
+    "LPUSH c=50": Target(None, 0.65),
+    "XADD c=50": Target(None, 0.65),
+    "ZADD c=50": Target(None, 0.55),
+    "HSET c=50 -P 16": Target(None, 0.5),
+    "LPUSH c=50 -P 16": Target(None, 0.4),
+    "ZADD c=50 -P 16": Target(None, 0.3),
+    points.IDLE_SCRIPT: Target(None, 0.5),
+    points.JOB_SCRIPT: Target(None, 0.6),
+    "BullMQ": Target(None, 0.65),
+    "Sidekiq": Target(None, 0.85),
 }
 P50_RATIOS = {"SET c=1": Target(2.3, 1.8, most=True)}
 # ERaftKDB's ops/s over those of an older build, at every point. What is missing to 1 is for noise.
 BASELINE = Target(0.9, 0.95)
+KVROCKS = Target(None, 1)  # ERaftKDB's ops/s over those of Kvrocks, at every point
 # names of footprint.summary, snapshot.summary, scale.summary and move.summary -> (words, unit, bounds)
 SINGLE = {
     "kv_rss_mib": ("RSS of the largest kv after 1,000,000 keys of 64 bytes", "MiB", Target(512, most=True)),
@@ -50,7 +63,7 @@ def median_run(runs):
 
 
 def _ratio(mine, other, key):
-    return mine[key] / other[key] if mine and other else None
+    return mine[key] / other[key] if mine and other and key in mine else None
 
 
 def baseline_ratio(by_system):
@@ -64,13 +77,13 @@ def compare(speed):
     """A row per point: the median runs, the ratio and what it is held against."""
     rows = []
     for title, by_system in speed.items():
-        other = next(name for name in by_system if name not in ("kdb", "baseline"))
+        other = "etcd" if "etcd" in by_system else "redis"
         theirs, ours = median_run(by_system[other]), median_run(by_system["kdb"])
         p50 = title in P50_RATIOS
         target = P50_RATIOS.get(title) or RATIOS.get(title)
         rows.append({"point": title, "other": other, "theirs": theirs, "ours": ours,
                      "ratio": _ratio(ours, theirs, "ops_per_s"), "p50_ratio": _ratio(ours, theirs, "p50_ms"),
-                     "judged_by": "p50" if p50 else "ops/s", "target": target,
+                     "judged_by": "p50" if p50 else "ops/s", "target": target, "kvrocks": median_run(by_system.get("kvrocks")),
                      "baseline": median_run(by_system.get("baseline")), "baseline_ratio": baseline_ratio(by_system)})
     return rows
 
@@ -82,6 +95,8 @@ def verdicts(rows, single, further=()):
               for row in rows if row["target"]]
     judged += [(f"{row['point']}, ops/s over the older build", "x", row["baseline_ratio"], BASELINE)
                for row in rows if row["baseline"]]
+    judged += [(f"{row['point']}, ops/s over kvrocks", "x", _ratio(row["ours"], row["kvrocks"], "ops_per_s"), KVROCKS)
+               for row in rows if row["kvrocks"]]
     judged += [(words, unit, single.get(name), target) for name, (words, unit, target) in SINGLE.items() if name in single]
     judged += further
     return [{"figure": words, "unit": unit, "value": value, "must": target.must, "aim": target.aim,
@@ -93,22 +108,39 @@ def _word(met):
     return {True: "pass", False: "FAIL", None: "-"}[met]
 
 
-def _speed_table(rows):
-    def cells(run):
-        return [number(run["ops_per_s"]), f"{run['p50_ms']:.2f} / {run['p99_ms']:.2f}"] if run else ["-", "-"]
+def latencies(run):
+    """A job queue has none."""
+    return f"{run['p50_ms']:.2f} / {run['p99_ms']:.2f}" if run and "p50_ms" in run else "-"
 
+
+def rate(run):
+    return number(run and run["ops_per_s"])
+
+
+def _bound(row, bound, unit=""):
+    """The cell of the row's must or aim."""
+    if bound is None:
+        return "-"
+    target, value = row["target"], row["p50_ratio"] if row["judged_by"] == "p50" else row["ratio"]
+    return f"{'<=' if target.most else '>='} {bound}x{unit}: {_word(target.met(value, bound))}"
+
+
+def _speed_table(rows):
     body = []
     for row in rows:
-        target = row["target"]
-        value = row["p50_ratio"] if row["judged_by"] == "p50" else row["ratio"]
-        sign = "" if not target else "<= " if target.most else ">= "
-        must = f"{sign}{target.must}x {row['judged_by']}: {_word(target.met(value, target.must))}" if target else "-"
-        aim = f"{sign}{target.aim}x: {_word(target.met(value, target.aim))}" if target and target.aim else "-"
-        ratio = f"{row['ratio']:.2f}x" if row["ratio"] else "-"
-        p50 = f"{row['p50_ratio']:.2f}x" if row["p50_ratio"] else "-"
-        body.append([row["point"], row["other"], *cells(row["theirs"]), *cells(row["ours"]), ratio, p50, must, aim])
+        target = row["target"] or Target(None)
+        body.append([row["point"], row["other"], rate(row["theirs"]), latencies(row["theirs"]), rate(row["ours"]), latencies(row["ours"]),
+                     times(row["ratio"]), times(row["p50_ratio"]), _bound(row, target.must, f" {row['judged_by']}"), _bound(row, target.aim),
+                     rate(row["kvrocks"]), times(_ratio(row["ours"], row["kvrocks"], "ops_per_s"))])
     return table(["point", "against", "its ops/s", "its p50 / p99 ms", "ERaftKDB ops/s", "p50 / p99 ms", "ops/s ratio",
-                  "p50 ratio", "must", "aim"], body)
+                  "p50 ratio", "must", "aim", "Kvrocks ops/s", "over Kvrocks"], body)
+
+
+def _before_and_after(rows, growth):
+    """Both builds over the same Redis or etcd, and their growth."""
+    body = [[row["point"], times(_ratio(row["baseline"], row["theirs"], "ops_per_s")), times(row["ratio"]),
+             _bound(row, row["target"].aim) if row["target"] and row["judged_by"] != "p50" else "-"] for row in rows]
+    return table(["point", "the older build", "this build", "aim"], body + growth_report.before_and_after(growth))
 
 
 def _baseline_table(rows):
@@ -142,7 +174,7 @@ def _replica_us(costs, ops):
 def _cost_table(rows):
     body = []
     for row in rows:
-        for name, run in ((row["other"], row["theirs"]), ("kdb", row["ours"])):
+        for name, run in ((row["other"], row["theirs"]), ("kdb", row["ours"]), ("baseline", row["baseline"])):
             if not run:
                 continue
             costs, ops = run["processes"], run["all_ops"]
@@ -153,7 +185,7 @@ def _cost_table(rows):
                 _joined(costs, _entries_per_sync),
                 _joined(costs, lambda c, n=ops: f"{n / c['fdatasyncs']:.1f}" if c.get("fdatasyncs", 0) > 9 else None),
                 f"{cpu:.1f} = " + _joined(costs, lambda c: f"{c['cpu_s']:.1f}"),
-                f"{cpu / ops * 1e6:.0f}", _replica_us(costs, ops),
+                number(cpu / ops * 1e6), _replica_us(costs, ops),
                 f"{sum(c['context_switches'] for c in costs.values()) / ops:.2f}",
                 f"{run['disk']['p50_ms']:.2f} / {run['disk']['p99_ms']:.2f}"])
     return table(["point", "system", "ops", "fdatasyncs", "entries per fdatasync", "ops per fdatasync", "CPU s",
@@ -209,9 +241,9 @@ def _span(values):
 def markdown(summary, rows):
     """The whole report."""
     about, verdict_rows = summary["about"], summary["verdicts"]
-    lines = ["# ERaftKDB beside Redis and etcd", ""]
+    lines = ["# ERaftKDB beside Redis, Kvrocks and etcd", ""]
     if about["quick"]:
-        lines += ["**--quick: 2-second points, one round, few keys. For development; not valid figures.**", ""]
+        lines += ["**--quick: short points, one round, few keys. For development; not valid figures.**", ""]
     runs = [run for by_system in summary["speed"].values() for runs in by_system.values() for run in runs]
     lines += [
         f"{about['date']}, commit {about['commit']}, {about['cpu']}, {about['cores']} cores, Linux {about['kernel']}, "
@@ -219,16 +251,21 @@ def markdown(summary, rows):
         f"{about['redis']}, appendfsync always. {about['etcd']}, 3 members, puts to the leader. ERaftKDB: 3 kv, 3 meta, "
         "1 proxy (kdbctl demo), default durability.",
         *([f"{about['kvrocks']}, every write synced."] if about.get("kvrocks") else []),
-        f"{about['rounds']} rounds in turn, {about['seconds']} s and more a point; each row shows the run with the median "
-        "ops/s. redis-benchmark -r 100000 -d 64, or the compiled gRPC client; 100,000 keys there beforehand.",
+        f"{about['rounds']} rounds in turn, about {about['seconds']} s a point; each row shows the run with the median "
+        "ops/s. docs/performance.md describes the points.",
         f"fdatasync of 500 B on the disk, median (lowest - highest) over all runs: p50 "
         f"{_span([run['disk']['p50_ms'] for run in runs])} ms, p99 {_span([run['disk']['p99_ms'] for run in runs])} ms.",
-        f"Load average of the machine before a run: {_span([run['load_before'] for run in runs])}.", "",
-        "## Speed", ""]
-    lines += _speed_table(rows)
-    if about["baseline"]:
-        lines += [f"## Beside an older build, {about['baseline']}", ""] + _baseline_table(rows)
-    lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows, {words for words, _, _ in SINGLE.values()})
+        f"Load average of the machine before a run: {_span([run['load_before'] for run in runs])}.", ""]
+    growth = summary.get("growth", {})
+    if rows:
+        lines += ["## Speed", ""] + _speed_table(rows)
+    if growth:
+        lines += growth_report.lines(growth)
+    if about["baseline"] and (rows or growth):
+        lines += [f"## Beside an older build, {about['baseline']}", ""] + _before_and_after(rows, growth) + _baseline_table(rows)
+    single = {words for words, _, _ in SINGLE.values()}
+    if any(verdict["figure"] in single for verdict in verdict_rows):
+        lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows, single)
     if summary["snapshot"]:
         replaced = summary["snapshot"]
         lines += [f"The new replica voted after {replaced['seconds']} s, with {replaced['mb']:,} MB fetched under load.", ""]

@@ -13,12 +13,11 @@
 #include <chrono>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <random>
 #include <string>
 #include <vector>
 
+#include "e2e/bench/resp_request.h"
 #include "pkg/resp/reply_reader.h"
-#include "pkg/shard/slot.h"
 
 namespace kdb::bench {
 namespace {
@@ -26,35 +25,32 @@ namespace {
 using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
-// A word that stands for a random key in the slots from `begin` to before `end`.
-struct Placeholder {
-  std::string_view word;
-  shard::Slot begin;
-  shard::Slot end;
-};
-
-constexpr std::array<Placeholder, 3> kPlaceholders = {
-    {{"@key", 0, shard::kSlots},
-     {"@low", 0, shard::kSlots / 2},
-     {"@high", shard::kSlots / 2, shard::kSlots}}};
-
 struct Options {
   std::vector<uint16_t> ports;
   int connections = 50;
   int keys = 100'000;
   int duration_ms = 10'000;
   int warmup_ms = 500;
-  int rate = 0;                       // groups per second of all connections; 0: no limit
-  int counted = 1;                    // operations that a group stands for
-  std::vector<std::string> commands;  // inline, each with at most one placeholder
+  int rate = 0;        // groups per second of all connections; 0: no limit
+  int counted = 1;     // operations that a group stands for
+  uint64_t limit = 0;  // groups of all connections; 0: no limit
+  uint64_t seed = 1;
+  bool refuse_empty = false;
+  std::vector<std::string> commands;
 };
 
 struct Results {
   Clock::time_point begin, end;
+  Clock::time_point last_reply;
   std::vector<uint32_t> latencies_us;  // of the groups that count
-  uint64_t groups = 0;                 // all
+  uint64_t groups = 0;                 // all that were started
   std::string error;
 };
+
+// Kvrocks answers an empty XREADGROUP with the stream's name and an empty array.
+bool FoundNothing(std::string_view reply) {
+  return reply == "$-1\r\n" || reply == "*-1\r\n" || reply == ":0\r\n" || reply.ends_with("*0\r\n");
+}
 
 Clock::duration TimeFor(int groups, int rate) {
   return rate == 0 ? Clock::duration::zero() : Clock::duration(std::chrono::seconds(groups)) / rate;
@@ -62,8 +58,9 @@ Clock::duration TimeFor(int groups, int rate) {
 
 class Connection {
  public:
-  Connection(asio::io_context& io, const Options& options, Results& results, size_t number)
-      : options_(options), results_(results), random_(number + 1), socket_(io), timer_(io) {
+  Connection(asio::io_context& io, const Options& options, RequestMaker& requests, Results& results,
+             size_t number)
+      : options_(options), requests_(requests), results_(results), socket_(io), timer_(io) {
     socket_.connect(
         {asio::ip::address_v4::loopback(), options.ports[number % options.ports.size()]});
     socket_.set_option(tcp::no_delay(true));
@@ -79,6 +76,8 @@ class Connection {
  private:
   void Next() {
     if (!results_.error.empty() || Clock::now() >= results_.end) return;
+    if (options_.limit != 0 && results_.groups == options_.limit) return;
+    ++results_.groups;
     if (options_.rate == 0) return Send();
     timer_.expires_at(due_);
     due_ += TimeFor(options_.connections, options_.rate);
@@ -89,30 +88,11 @@ class Connection {
   }
 
   void Send() {
-    request_.clear();
-    for (const std::string& command : options_.commands) AppendCommand(command);
+    const std::string& request = requests_.Next();
     missing_ = options_.commands.size();
     sent_ = Clock::now();
-    asio::write(socket_, asio::buffer(request_));
+    asio::write(socket_, asio::buffer(request));
     Read();
-  }
-
-  void AppendCommand(std::string command) {
-    for (const Placeholder& placeholder : kPlaceholders) {
-      const size_t at = command.find(placeholder.word);
-      if (at != command.npos) command.replace(at, placeholder.word.size(), DrawKey(placeholder));
-    }
-    request_ += command;
-    request_ += "\r\n";
-  }
-
-  // Takes the next key that fits. It may lie beyond `keys`, so the search always ends.
-  std::string DrawKey(const Placeholder& placeholder) {
-    for (uint64_t number = random_() % static_cast<uint64_t>(options_.keys);; ++number) {
-      std::string key = fmt::format("key:{:012}", number);
-      const shard::Slot slot = shard::SlotOf(key);
-      if (slot >= placeholder.begin && slot < placeholder.end) return key;
-    }
   }
 
   void Read() {
@@ -130,13 +110,16 @@ class Connection {
       const size_t length = resp::ReplyLength(rest).value_or(0);
       if (length == 0) break;
       if (rest.front() == '-') return Fail(std::string(rest.substr(0, length)));
+      if (options_.refuse_empty && FoundNothing(rest.substr(0, length))) {
+        return Fail("a command found nothing");
+      }
       used += length;
       --missing_;
     }
     input_.erase(0, used);
     if (missing_ > 0) return Read();
     const Clock::time_point now = Clock::now();
-    ++results_.groups;
+    results_.last_reply = now;
     if (now >= results_.begin && now < results_.end) {
       const auto latency = std::chrono::duration_cast<std::chrono::microseconds>(now - sent_);
       results_.latencies_us.push_back(static_cast<uint32_t>(latency.count()));
@@ -147,13 +130,12 @@ class Connection {
   void Fail(std::string why) { results_.error = std::move(why); }
 
   const Options& options_;
+  RequestMaker& requests_;
   Results& results_;
-  std::mt19937_64 random_;
   tcp::socket socket_;
   asio::steady_timer timer_;
   Clock::time_point due_;
   std::array<char, 16 << 10> space_{};
-  std::string request_;
   std::string input_;
   size_t missing_ = 0;  // replies
   Clock::time_point sent_;
@@ -165,7 +147,9 @@ nlohmann::json Summary(const Options& options, Results& results) {
   auto percentile_ms = [&](double p) {
     return latencies[static_cast<size_t>(p * static_cast<double>(latencies.size() - 1))] / 1000.0;
   };
-  const double seconds = options.duration_ms / 1000.0;
+  const double seconds =
+      std::chrono::duration<double>(std::min(results.last_reply, results.end) - results.begin)
+          .count();
   const auto counted = static_cast<uint64_t>(options.counted);
   return {{"connections", options.connections},
           {"seconds", seconds},
@@ -180,11 +164,12 @@ nlohmann::json Summary(const Options& options, Results& results) {
 
 int Run(const Options& options) {
   asio::io_context io;
+  RequestMaker requests(options.commands, static_cast<uint64_t>(options.keys), options.seed);
   Results results;
   std::vector<std::unique_ptr<Connection>> connections;
   for (int i = 0; i < options.connections; ++i) {
     connections.push_back(
-        std::make_unique<Connection>(io, options, results, static_cast<size_t>(i)));
+        std::make_unique<Connection>(io, options, requests, results, static_cast<size_t>(i)));
   }
   results.begin = Clock::now() + std::chrono::milliseconds(options.warmup_ms);
   results.end = results.begin + std::chrono::milliseconds(options.duration_ms);
@@ -221,9 +206,13 @@ int main(int argc, char** argv) {
       ->check(CLI::PositiveNumber);
   app.add_option("--counted", options.counted, "Operations that a group stands for")
       ->check(CLI::PositiveNumber);
-  app.add_option(
-         "commands", options.commands,
-         "A group. @key becomes a random key, @low one in slots 0-511, @high one in the others")
+  app.add_option("--warmup-ms", options.warmup_ms, "Time before groups count")
+      ->check(CLI::NonNegativeNumber);
+  app.add_option("--limit", options.limit, "Ends after this many groups, if that is sooner");
+  app.add_option("--seed", options.seed, "For the random placeholders");
+  app.add_flag("--refuse-empty", options.refuse_empty, "Null, an empty array and 0 are errors");
+  app.add_option("commands", options.commands,
+                 fmt::format("A group. {}", kdb::bench::kPlaceholderHelp))
       ->required();
   CLI11_PARSE(app, argc, argv);
   return kdb::bench::Run(options);

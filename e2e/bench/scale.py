@@ -7,7 +7,6 @@ import time
 
 from e2e.bench import footprint
 from e2e.bench.clients import NotMeasured, RedisBenchmark, load_keys
-from e2e.bench.systems import wait_for
 from e2e.harness import procfs
 
 KEYS = 10_000_000
@@ -23,24 +22,12 @@ POINTS = {
 _CONNECTIONS = 50
 _WARM_UP = 4.0  # as the requests above: GETs that are not measured, and fill the caches
 _BEFORE_KILL = 0.5  # SETs that a restart applies again
-_IDLE_CORES = 0.15
-_SETTLE_TIMEOUT_S = 300
-
-
-def settle(cluster):
-    """Waits for flushes and compactions: they count for the run that caused them, and do not slow the next."""
-    def idle():
-        before = cluster.cpu_s()
-        time.sleep(0.5)
-        return cluster.cpu_s() - before < 0.5 * _IDLE_CORES
-
-    wait_for("the servers are idle", idle, _SETTLE_TIMEOUT_S)
 
 
 def _run(cluster, keys, test, pipeline, requests):
     before = cluster.cpu_s()
     run = RedisBenchmark(test, _CONNECTIONS, pipeline, keys).run(cluster.port, int(requests))
-    settle(cluster)
+    cluster.settle()
     return {**run, "cpu_s": round(cluster.cpu_s() - before, 3)}
 
 
@@ -95,7 +82,7 @@ def measure(small, large, keys, rounds, say):
             began = time.monotonic()
             load_keys(cluster.port, count, chunk=5000)
             say(f"{count:,} keys loaded in {time.monotonic() - began:.0f} s")
-            settle(cluster)
+            cluster.settle()
         return _measure(clusters, rounds, say)
 
 

@@ -9,14 +9,17 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
-from e2e.bench.clients import KEYS, NotMeasured, RespConnection, grpc_load, load_keys
+from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RespConnection, grpc_load, load_keys
 from e2e.harness import cluster, procfs
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, http
 from e2e.harness.redis_server import DURABLE, RedisServer
 
 _START_TIMEOUT_S = 60
 _STOP_TIMEOUT_S = 30
+_SETTLE_TIMEOUT_S = 300
+_IDLE_CORES = 0.15
 
 
 @contextlib.contextmanager
@@ -107,6 +110,15 @@ class System:
         """The CPU time that all servers have used."""
         return sum(procfs.sample(pid)["cpu_s"] for pid in self.pids().values())
 
+    def settle(self, quiet_s=0.5):
+        """Waits until the servers are idle for `quiet_s`, so that their flushes and compactions do not slow the next run."""
+        def idle():
+            before = self.cpu_s()
+            time.sleep(quiet_s)
+            return self.cpu_s() - before < quiet_s * _IDLE_CORES
+
+        wait_for("the servers are idle", idle, _SETTLE_TIMEOUT_S)
+
     def sample(self):
         """Everything that is counted, by process; `difference` of two gives what a run cost."""
         pids = self.pids()
@@ -118,7 +130,7 @@ class System:
         raise NotImplementedError
 
     def difference(self, before, after, reply_writes):
-        """What a run cost, by process. `reply_writes`: how many writes to clients answered it."""
+        """What a run cost, by process. `reply_writes`: how many writes to clients answered it, or None."""
         del reply_writes  # for Redis
         costs = {}
         for name, counts in after.items():
@@ -130,17 +142,24 @@ class System:
 
 
 class Redis(System):
-    """Debian's redis-server, durable in its strictest setting."""
+    """A Redis server, durable in its strictest setting."""
 
     name = "redis"
 
-    def __init__(self, directory, port):
+    def __init__(self, directory, port, binary):
         super().__init__(directory)
         self.port = port
+        self._binary = binary
 
     def start(self):
         self._fresh_directory()
-        self._start_redis("redis", "redis-server", DURABLE, self.port)
+        self._start_redis("redis", self._binary, DURABLE, self.port)
+
+    def settle(self, quiet_s=0.5):
+        """Redis does no work in the background, except in the child process that rewrites its file."""
+        with RespConnection(self.port) as connection:
+            wait_for("Redis has rewritten its file", lambda: b"aof_rewrite_in_progress:0" in connection.run("INFO", "persistence"),
+                     _SETTLE_TIMEOUT_S)
 
     def preload(self):
         load_keys(self.port, KEYS)
@@ -157,22 +176,36 @@ class Redis(System):
         """Redis exports no count of syncs, but under appendfsync always it writes the AOF once before each, so the write
         calls that are not replies are the syncs (checked with strace: equal without pipelines, near with them)."""
         costs = super().difference(before, after, reply_writes)
-        costs["redis"]["fdatasyncs"] = max(0, costs["redis"]["write_calls"] - reply_writes)
+        if reply_writes:
+            costs["redis"]["fdatasyncs"] = max(0, costs["redis"]["write_calls"] - reply_writes)
         return costs
 
 
-class Kvrocks(Redis):
+class Kvrocks(System):
     """Kvrocks with default settings, except that it syncs every write, as the others do."""
 
     name = "kvrocks"
 
     def __init__(self, directory, port, binary):
-        super().__init__(directory, port)
+        super().__init__(directory)
+        self.port = port
         self._binary = binary
 
     def start(self):
         self._fresh_directory()
         self._start_redis("kvrocks", self._binary, {"log-dir": "stdout", "rocksdb.write_options.sync": "yes"}, self.port)
+
+    def preload(self, chunk=1000):
+        """Uses MSET, because Kvrocks syncs each SET of a pipeline."""
+        with RespConnection(self.port) as connection:
+            for first in range(0, KEYS, chunk):
+                connection.run("MSET", *(word for n in range(first, first + chunk) for word in (b"key:%012d" % n, b"x" * VALUE_BYTES)))
+
+    def errors(self):
+        return 0  # it has no such counter, and the clients fail on the first error
+
+    def counters(self):
+        return {}
 
 
 class RedisCluster(System):
@@ -180,15 +213,16 @@ class RedisCluster(System):
 
     name = "redis"
 
-    def __init__(self, directory, port):
+    def __init__(self, directory, port, binary):
         super().__init__(directory)
         self.port = port
+        self._binary = binary
         self._ports = (port, port + 1)
 
     def start(self):
         self._fresh_directory()
         for port in self._ports:
-            self._start_redis(f"redis-{port}", "redis-server", DURABLE | {"cluster-enabled": "yes", "cluster-port": port + 2}, port)
+            self._start_redis(f"redis-{port}", self._binary, DURABLE | {"cluster-enabled": "yes", "cluster-port": port + 2}, port)
         with RespConnection(self.port) as connection:
             connection.run("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
             connection.run("CLUSTER", "MEET", "127.0.0.1", self._ports[1], self._ports[1] + 2)
@@ -267,12 +301,13 @@ class Etcd(System):
 class Kdb(System):
     """`kdbctl demo`: 3 meta, 3 kv in each group, 1 proxy, default settings. The first group begins with all slots."""
 
-    def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3, proxies=1):
+    def __init__(self, directory, port, build, name="kdb", groups=1, replicas=3, proxies=1, kv_flags=()):
         super().__init__(directory)
         self.name = name
         self.port = port
         self.healthy_ms = None
-        self._cluster = Cluster(build, self.directory / "cluster", proxies=proxies, groups=groups, port=port, own_session=True)
+        self._cluster = Cluster(build, self.directory / "cluster", proxies=proxies, kv_flags=kv_flags, groups=groups, port=port,
+                                own_session=True)
         if replicas != 3:  # an older build may lack the option
             self._cluster.demo_flags = ["--replicas", str(replicas)]
 
@@ -332,6 +367,9 @@ class Kdb(System):
 
     def costs_per_op(self, before, ops):
         return {name: (value - before[name]) / ops for name, value in self.costs().items()}
+
+    def lease_reads(self):
+        return sum(metrics(process["admin"]).get("kdb_raft_lease_reads_total", 0) for process in self._cluster.processes("kv"))
 
     def members(self):
         """Of the one shard group."""

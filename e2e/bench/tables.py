@@ -23,6 +23,10 @@ def number(value):
     return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
 
 
+def times(ratio):
+    return "-" if ratio is None else f"{ratio:.2f}x" if ratio < 10 else f"{ratio:,.0f}x"
+
+
 def table(header, rows):
     lines = ["| " + " | ".join(header) + " |", "|" + " --- |" * len(header)]
     return lines + ["| " + " | ".join(row) + " |" for row in rows] + [""]

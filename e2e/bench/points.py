@@ -1,0 +1,226 @@
+"""The points of the speed part: which load each one puts on a system.
+
+A point's `runs(system, seconds, meter)` prepares the system, and then yields one run for each round. It passes the timed part of a
+run to `meter`, which counts what the servers spent on it.
+"""
+
+import dataclasses
+import hashlib
+import pathlib
+
+from e2e.bench import elements, queue_speed
+from e2e.bench.clients import KEYS, VALUE_BYTES, NotMeasured, RedisBenchmark, RespConnection, group_run, grpc_run
+from e2e.clients import queues
+
+CONNECTIONS = 50
+PIPELINES = (1, 16)
+LEASES = "GET c=1 with leases"
+IDLE_SCRIPT = "EVAL that writes nothing c=50"
+JOB_SCRIPT = "EVALSHA of a job's life c=50"
+_WARM_UP_S = 0.2
+_TRIAL_S = 0.3
+_PER_FILL = 1000
+_KEY = "collection"
+
+# Deletes a key if it has this value, as the release of a lock does.
+_RELEASE = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
+# Adds a job, takes it and finishes it. The last 1,000 finished jobs stay listed.
+_JOB = """
+local counter, job, waiting, active, done = unpack(KEYS)
+local id = redis.call('INCR', counter)
+redis.call('HSET', job, 'data', ARGV[1], 'state', 'waiting')
+redis.call('LPUSH', waiting, id)
+local taken = redis.call('RPOPLPUSH', waiting, active)
+redis.call('HSET', job, 'state', 'active')
+local data = redis.call('HGET', job, 'data')
+redis.call('LREM', active, -1, taken)
+redis.call('ZADD', done, id, taken)
+redis.call('ZREM', done, id - 1000)
+redis.call('DEL', job)
+return data
+"""
+
+
+def title(verb, connections=CONNECTIONS, pipeline=1):
+    return f"{verb} c={connections}{f' -P {pipeline}' if pipeline > 1 else ''}"
+
+
+@dataclasses.dataclass(frozen=True)
+class RespPoint:
+    """redis-benchmark. It takes a number of requests, so each run asks for as many as the last one's rate allows."""
+
+    title: str
+    test: str
+    connections: int
+    pipeline: int = 1
+
+    def runs(self, system, seconds, meter):
+        benchmark = RedisBenchmark(self.test, self.connections, self.pipeline)
+        rate = benchmark.calibrate(system.port, _TRIAL_S) / _TRIAL_S
+        while True:
+            run = meter(lambda: benchmark.run(system.port, int(rate * seconds)), self.pipeline)
+            rate = run["ops_per_s"]
+            yield run
+
+
+class LeasePoint(RespPoint):
+    """Fails if this build answered most reads without its lease. An older build and the peers have none."""
+
+    def runs(self, system, seconds, meter):
+        counted = 0
+        for run in super().runs(system, seconds, meter):
+            if system.name == "kdb":
+                before, counted = counted, system.lease_reads()
+                if counted - before < run["ops"] / 2:
+                    raise NotMeasured(f"only {counted - before:.0f} of {run['ops']} reads used the lease")
+            yield run
+
+
+@dataclasses.dataclass(frozen=True)
+class GrpcPoint:
+    """The compiled gRPC client against etcd and the KV API."""
+
+    title: str
+    binary: pathlib.Path
+    operation: str
+    connections: int
+
+    def runs(self, system, seconds, meter):
+        api = "etcd" if system.name == "etcd" else "kdb"
+        while True:
+            yield meter(lambda: grpc_run(self.binary, system.target(), api, self.operation, self.connections, seconds))
+
+
+@dataclasses.dataclass(frozen=True)
+class GroupPoint:
+    """Clients that send `commands` at once, which stand for `counted` operations. `prepare(port)` precedes each run."""
+
+    title: str
+    binary: pathlib.Path
+    commands: tuple
+    counted: int = 1
+    prepare: object = None
+
+    def runs(self, system, seconds, meter):
+        while True:
+            if self.prepare:
+                self.prepare(system.port)
+            yield meter(lambda: group_run(self.binary, system.port, self.commands, self.counted, CONNECTIONS, seconds, warm_up_s=_WARM_UP_S),
+                        self.counted)
+
+
+@dataclasses.dataclass(frozen=True)
+class PopPoint:
+    """A command that uses up an element. `fill(port)` provides KEYS of them, and the run ends early if all are taken."""
+
+    title: str
+    binary: pathlib.Path
+    command: str
+    pipeline: int
+    fill: object
+
+    def runs(self, system, seconds, meter):
+        while True:
+            self.fill(system.port)
+            yield meter(lambda: group_run(self.binary, system.port, (self.command,) * self.pipeline, self.pipeline, CONNECTIONS, seconds,
+                                          warm_up_s=0, limit=KEYS // self.pipeline, refuse_empty=True), self.pipeline)
+
+
+@dataclasses.dataclass(frozen=True)
+class QueuePoint:
+    """A job queue's own producer and worker. `test` is a harness.Test, for their packages and logs."""
+
+    title: str
+    test: object
+
+    def runs(self, system, seconds, meter):
+        with queue_speed.running(self.test, system, queues.ALL[self.title]) as feeder:
+            feeder.run(seconds / 2)  # the programs get faster at first
+            while True:
+                yield meter(lambda: feeder.run(seconds))
+
+
+def _clear(port):
+    with RespConnection(port) as connection:
+        connection.run("DEL", _KEY)
+
+
+def _filled_by(verb):
+    def fill(port):
+        _clear(port)
+        elements.fill(port, verb, _KEY, range(KEYS), 10 * _PER_FILL)
+
+    return fill
+
+
+def _unread_entries(port):
+    """The entries have the ids 1-0, 2-0 and so on. Transactions save Kvrocks a sync for each one."""
+    _clear(port)
+    with RespConnection(port) as connection:
+        connection.run("XGROUP", "CREATE", _KEY, "group", 0, "MKSTREAM")
+        for first in range(1, KEYS + 1, _PER_FILL):
+            connection.transaction([("XADD", _KEY, f"{n}-0", "field", f"{n:016}") for n in range(first, first + _PER_FILL)])
+
+
+def _pending_entries(port):
+    _unread_entries(port)
+    script = f"return #redis.call('XREADGROUP', 'GROUP', 'group', 'worker', 'COUNT', {_PER_FILL}, 'STREAMS', KEYS[1], '>')"
+    with RespConnection(port) as connection:
+        for _ in range(0, KEYS, _PER_FILL):
+            connection.run("EVAL", script, 1, _KEY)  # spares this slow client the replies
+
+
+def _load_job_script(port):
+    with RespConnection(port) as connection:
+        connection.run("SCRIPT", "LOAD", _JOB)
+
+
+def _strings(binary):
+    sets = (f"SET @key {'x' * VALUE_BYTES}",) * 10
+    plain = [RespPoint(title(test.upper(), connections, pipeline), test, connections, pipeline)
+             for connections, pipeline in ((1, 1), (CONNECTIONS, 1), (CONNECTIONS, 16)) for test in ("set", "get")]
+    return [*plain, GroupPoint(title("10 SETs"), binary, sets, 10), GroupPoint(title("MULTI of 10 SETs"), binary, ("MULTI", *sets, "EXEC"), 10)]
+
+
+def _collections(binary):
+    """@key serves as a value of 16 bytes that changes, so that no write is in vain."""
+    writes = ((f"HSET {_KEY} @member @key", _filled_by("HSET")), (f"LPUSH {_KEY} @key", _clear),
+              (f"XADD {_KEY} * field @key", _clear), (f"ZADD {_KEY} @number @member", _filled_by("ZADD")))
+    pops = ((f"LPOP {_KEY}", _filled_by("RPUSH")), (f"ZPOPMIN {_KEY}", _filled_by("ZADD")),
+            (f"XREADGROUP GROUP group worker COUNT 1 STREAMS {_KEY} >", _unread_entries), (f"XACK {_KEY} group @next-0", _pending_entries))
+    found = []
+    for pipeline in PIPELINES:
+        found += [GroupPoint(title(command.split()[0], pipeline=pipeline), binary, (command,) * pipeline, pipeline, prepare)
+                  for command, prepare in writes]
+        found += [PopPoint(title(command.split()[0], pipeline=pipeline), binary, command, pipeline, fill) for command, fill in pops]
+    return found
+
+
+def _scripts(binary):
+    job = f"EVALSHA {hashlib.sha1(_JOB.encode()).hexdigest()} 5 {{q}}id {{q}}job:@next {{q}}waiting {{q}}active {{q}}done @key"
+    return [GroupPoint(IDLE_SCRIPT, binary, (f'EVAL "{_RELEASE}" 1 @key other',)),
+            GroupPoint(JOB_SCRIPT, binary, (job,), prepare=_load_job_script)]
+
+
+@dataclasses.dataclass(frozen=True)
+class Family:
+    """Points that share their servers. Each family gets new ones, so that it does not pay for an earlier family's data."""
+
+    points: list
+    peers: tuple = ("kvrocks", "redis")
+    has_keys: bool = True  # the 100,000 strings are loaded first
+    kv_flags: tuple = ()  # an older build does not get them
+
+
+def families(clients, test):
+    """`clients` is the directory of the compiled clients."""
+    resp, grpc = clients / "resp_group_bench", clients / "grpc_put_bench"
+    kv_api = [GrpcPoint(title(f"KV API {operation}", connections), grpc, operation, connections)
+              for operation, connections in (("put", 1), ("put", CONNECTIONS), ("get", CONNECTIONS))]
+    return [Family(_strings(resp)),
+            Family([LeasePoint(LEASES, "get", 1)], kv_flags=("--lease-reads=true",)),
+            Family(_collections(resp), has_keys=False),
+            Family(_scripts(resp)),
+            Family([QueuePoint("BullMQ", test)], peers=("redis",), has_keys=False),  # it refuses the version that Kvrocks reports
+            Family([QueuePoint("Sidekiq", test)], has_keys=False),
+            Family(kv_api, peers=("etcd",))]
