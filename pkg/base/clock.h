@@ -20,6 +20,8 @@ class Clock {
   // Since an arbitrary start; never goes back. Not comparable between processes.
   virtual Duration Monotonic() const = 0;
   SteadyTime Now() const { return SteadyTime(Monotonic()); }
+  // Like Monotonic, but it also counts the time that the machine was suspended. Leases need that.
+  virtual Duration SinceBoot() const { return Monotonic(); }
   // Milliseconds since the Unix epoch; may jump either way.
   virtual int64_t WallMillis() const = 0;
   // What the calling thread has computed for, since an arbitrary start.
@@ -38,9 +40,13 @@ class SystemClock final : public Clock {
                std::chrono::system_clock::now().time_since_epoch())
         .count();
   }
-  Duration ThreadCpu() const override {
+  Duration SinceBoot() const override { return Read(CLOCK_BOOTTIME); }
+  Duration ThreadCpu() const override { return Read(CLOCK_THREAD_CPUTIME_ID); }
+
+ private:
+  static Duration Read(clockid_t clock) {
     timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    ::clock_gettime(clock, &time);
     return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
   }
 };

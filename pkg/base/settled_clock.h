@@ -25,6 +25,7 @@ class SettledClock final : public Clock {
       : clock_(clock), offset_ms_(clock.WallMillis() - Millis(clock.Monotonic())) {}
 
   Duration Monotonic() const override { return clock_.Monotonic(); }
+  Duration SinceBoot() const override { return clock_.SinceBoot(); }
   int64_t WallMillis() const override;
   Duration ThreadCpu() const override { return clock_.ThreadCpu(); }
 

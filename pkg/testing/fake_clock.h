@@ -16,6 +16,7 @@ class FakeClock final : public Clock {
       : loop_(loop), true_start_ms_(wall_ms), wall_ms_(wall_ms) {}
 
   Duration Monotonic() const override { return elapsed_ + Scale(loop_.Now() - since_); }
+  Duration SinceBoot() const override { return Monotonic() + suspended_; }
   int64_t WallMillis() const override {
     return wall_ms_ + glitch_ms_ +
            std::chrono::duration_cast<std::chrono::milliseconds>(Monotonic()).count();
@@ -26,6 +27,13 @@ class FakeClock final : public Clock {
     elapsed_ = Monotonic();
     since_ = loop_.Now();
     rate_ = 1 + ppm / 1e6;
+  }
+  // The machine was suspended for the last `span`: Monotonic did not count it, but SinceBoot did.
+  // Nobody may have read the clock meanwhile.
+  void WasSuspended(Duration span) {
+    elapsed_ -= span;
+    suspended_ += span;
+    wall_ms_ += std::chrono::duration_cast<std::chrono::milliseconds>(span).count();
   }
   void JumpWall(int64_t ms) {
     wall_ms_ += ms;
@@ -56,6 +64,7 @@ class FakeClock final : public Clock {
   int64_t most_ahead_ms_ = 0;
   Duration elapsed_{0};
   Duration since_{0};
+  Duration suspended_{0};
   double rate_ = 1;
 };
 
