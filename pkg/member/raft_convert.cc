@@ -20,6 +20,8 @@ void ToProto(const raft::Message& m, raftpb::Message* out) {
   out->set_hint_index(m.hint_index);
   out->set_hint_term(m.hint_term);
   out->set_context(m.context);
+  out->set_lease_stamp(m.lease_stamp);
+  out->set_lease_promise(m.lease_promise);
   out->set_wall_ms(m.wall_ms);
   out->set_disk_full(m.disk_full);
   out->set_hash_index(m.state_hash.index);
@@ -62,6 +64,8 @@ absl::StatusOr<raft::Message> FromProto(raftpb::Message* in) {
                   .hint_index = in->hint_index(),
                   .hint_term = in->hint_term(),
                   .context = in->context(),
+                  .lease_stamp = in->lease_stamp(),
+                  .lease_promise = in->lease_promise(),
                   .wall_ms = in->wall_ms(),
                   .disk_full = in->disk_full(),
                   .state_hash = {.index = in->hash_index(), .digest = in->hash_digest()},

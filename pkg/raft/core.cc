@@ -18,6 +18,7 @@ Core::Core(const Config& config, const Initial& initial, LogView& log, Random ra
       random_(random),
       term_(initial.hard_state.term),
       vote_(initial.hard_state.vote),
+      promises_(initial.promised_until),
       log_(log, initial.applied, initial.hard_state.commit, config_),
       tracker_(config_, initial.conf),
       taken_(initial.hard_state) {
@@ -43,7 +44,7 @@ void Core::Tick() {
 }
 
 void Core::TickFollower() {
-  if (++elapsed_ < timeout_) return;
+  if (++elapsed_ < timeout_ || PromiseForbidsCampaign()) return;
   // Whoever led is gone, also for those who do not campaign.
   leader_ = kNoNode;
   ResetElectionTimer();
@@ -111,12 +112,13 @@ bool Core::AdmitTerm(const Message& m) {
     AnswerStale(m);
     return false;
   }
+  const bool vote_request = m.type == MessageType::kVote || m.type == MessageType::kPreVote;
+  if (vote_request && PromiseForbidsVote(m)) return false;
   if (m.term == term_) return true;
   if (m.term - term_ > kMostTermsMissed) return false;
-  bool vote_request = m.type == MessageType::kVote || m.type == MessageType::kPreVote;
   // A server that hears of a leader ignores candidates, else a removed or partitioned server
   // disrupts (4.2.3).
-  if (vote_request && !m.force && InLease()) return false;
+  if (vote_request && !m.force && HearsLeader()) return false;
   // Pre-votes speak of a term that nobody is in yet (9.6).
   if (m.type == MessageType::kPreVote) return true;
   if (m.type == MessageType::kPreVoteReply && !m.reject) return true;

@@ -1,9 +1,10 @@
 // The protocol itself behind Raft (raft.h has the contract of each public method): roles, terms and
 // what each message does. State with rules of its own lives in the collaborators below; each topic
 // has its file: core.cc (terms, roles, ticks), election.cc, leader.cc, transfer.cc, follower.cc,
-// reads.cc, membership.cc, ready.cc.
+// reads.cc, lease.cc, membership.cc, ready.cc.
 #pragma once
 
+#include "pkg/raft/lease.h"
 #include "pkg/raft/log.h"
 #include "pkg/raft/outbox.h"
 #include "pkg/raft/raft.h"
@@ -18,6 +19,7 @@ class Core {
 
   // core.cc
   void Tick();
+  void SetTime(Micros now) { time_ = now; }
   void Step(Message m);
   RaftStatus Status() const;
   NodeId leader() const { return leader_; }
@@ -70,10 +72,11 @@ class Core {
   // election.cc
   bool CanCampaign() const;
   bool ShallNotLead() const;
-  bool InLease() const;
+  bool HearsLeader() const;
   void StartPreVote();
-  void StartElection(bool force);
-  void RequestVotes(MessageType type, Term term, bool force);
+  // `transfer`: the kTransferTo that forces the election, or null.
+  void StartElection(const Message* transfer);
+  void RequestVotes(MessageType type, Term term, const Message* transfer);
   void CountSelfVote();
   void Decide();
   void HandleVoteRequest(const Message& m);
@@ -126,6 +129,15 @@ class Core {
   void ConfirmReads();
   void FailReads();
 
+  // lease.cc
+  void AskForPromise(Message& heartbeat) const;
+  void MakePromise(const Message& heartbeat, Message& reply);
+  void CountPromise(const Message& reply, Progress& from) const;
+  void GiveUpLease();
+  bool PromiseForbidsVote(const Message& request) const;
+  bool PromiseForbidsCampaign() const;
+  bool MayReadByLease() const;
+
   // membership.cc
   void Reconfigure(ConfState conf);
   bool ConfIsKnown() const;
@@ -159,6 +171,9 @@ class Core {
   int passed_over_ = 0;        // timeouts without a leader that one who shall not lead let pass
   uint64_t hand_over_at_ = 0;  // not before
 
+  Micros time_ = 0;  // as of the last SetTime
+  Promises promises_;
+
   RaftLog log_;
   Tracker tracker_;
   Outbox outbox_;
@@ -177,6 +192,7 @@ class Core {
   bool settled_ = false;       // it has led for an election timeout
   NodeId transferee_ = kNoNode;
   int transfer_elapsed_ = 0;
+  Micros lease_given_up_ = 0;  // promises with stamps up to this one do not count
 
   // Of the next Ready.
   uint64_t seq_ = 0;       // of the last one taken

@@ -21,8 +21,8 @@ bool Core::CanCampaign() const {
 // While another can. A member that is being removed is one of the others for a moment only.
 bool Core::ShallNotLead() const { return cordoned_ || !StaysVoter(tracker_.conf(), config_.id); }
 
-// CheckQuorum bounds a leader's own lease.
-bool Core::InLease() const {
+// For a leader, CheckQuorum ends this.
+bool Core::HearsLeader() const {
   return role_ == Role::kLeader || (leader_ != kNoNode && elapsed_ < config_.election_ticks);
 }
 
@@ -43,31 +43,32 @@ void Core::SetDiskFull(bool full) {
 
 // Neither term nor vote change: a node that cannot win disturbs nobody.
 void Core::StartPreVote() {
-  if (!CanCampaign()) return;
-  if (KDB_MUTANT(no_pre_vote)) return StartElection(false);
+  if (!CanCampaign() || PromiseForbidsCampaign()) return;
+  if (KDB_MUTANT(no_pre_vote)) return StartElection(nullptr);
   BecomeFollower(term_, kNoNode);
   role_ = Role::kPreCandidate;
   tracker_.RecordVote(config_.id, true);
-  RequestVotes(MessageType::kPreVote, term_ + 1, false);
+  RequestVotes(MessageType::kPreVote, term_ + 1, nullptr);
   Decide();
 }
 
 // The node's own vote counts once it is durable: CountSelfVote.
-void Core::StartElection(bool force) {
+void Core::StartElection(const Message* transfer) {
   BecomeFollower(term_ + 1, kNoNode);
   role_ = Role::kCandidate;
   vote_ = config_.id;
-  RequestVotes(MessageType::kVote, term_, force);
+  RequestVotes(MessageType::kVote, term_, transfer);
 }
 
-void Core::RequestVotes(MessageType type, Term term, bool force) {
+void Core::RequestVotes(MessageType type, Term term, const Message* transfer) {
   for (NodeId id : Members(tracker_.conf())) {
     if (id == config_.id || !IsVoter(tracker_.conf(), id)) continue;
     Message m = To(id, type);
     m.term = term;
     m.index = log_.last();
     m.log_term = log_.last_term();
-    m.force = force;
+    m.force = transfer != nullptr;
+    if (m.force) m.lease_stamp = transfer->lease_stamp;
     outbox_.Send(std::move(m));
   }
 }
@@ -84,7 +85,7 @@ void Core::Decide() {
     case VoteResult::kLost:
       return BecomeFollower(term_, kNoNode);
     case VoteResult::kWon:
-      return role_ == Role::kPreCandidate ? StartElection(false) : BecomeLeader();
+      return role_ == Role::kPreCandidate ? StartElection(nullptr) : BecomeLeader();
   }
 }
 
@@ -126,7 +127,8 @@ void Core::HandleVoteReply(const Message& m) {
 // for nothing.
 void Core::HandleTransferTo(const Message& m) {
   if (leader_ != kNoNode && leader_ != m.from) return;
-  if (CanCampaign()) StartElection(true);
+  if (promises_.BindInTransfer(time_, m.term, m.lease_stamp)) return;
+  if (CanCampaign()) StartElection(&m);
 }
 
 }  // namespace kdb::raft

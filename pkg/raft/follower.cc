@@ -73,7 +73,8 @@ void Core::HandleHeartbeat(const Message& m) {
   reply.context = m.context;
   reply.hint_index = m.hint_index;
   reply.index = log_.last();
-  reply.reject = !CanCampaign();
+  reply.reject = !CanCampaign() || promises_.MayBeUnknown(time_);
+  MakePromise(m, reply);
   outbox_.Send(std::move(reply));
 }
 

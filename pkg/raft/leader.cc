@@ -149,6 +149,7 @@ void Core::SendHeartbeat(const Progress& to) {
   m.reject = log_.applied() < term_start_;
   m.context = reads_.round();
   m.conf_known = ConfIsKnown();
+  AskForPromise(m);
   outbox_.Send(std::move(m));
 }
 
@@ -172,6 +173,7 @@ void Core::HandleHeartbeatReply(const Message& m, Progress& from) {
   if (m.index < m.hint_index) from.Suspect(m.index);
   from.unfit = m.reject;
   from.HeartbeatAcked(m.context);
+  CountPromise(m, from);
   ConfirmReads();
   MaybeFinishTransfer(from);
 }

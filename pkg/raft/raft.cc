@@ -26,6 +26,8 @@ void Raft::Tick() {
   Verify();
 }
 
+void Raft::SetTime(Micros now) { core_->SetTime(now); }
+
 void Raft::Step(Message m) {
   core_->Step(std::move(m));
   Verify();

@@ -63,6 +63,9 @@ struct Config {
   size_t max_uncommitted_bytes = 64 << 20;  // of proposals; beyond, Propose is RESOURCE_EXHAUSTED
   Index max_transfer_lag = 1024;            // entries that a transfer's target may lack
   size_t max_applying_bytes = 64 << 20;     // handed out as committed and not yet Applied
+  // Leases (lease.h): how long this node withholds its vote after a heartbeat, in microseconds.
+  // 0: it makes no promises, and as leader it asks for none.
+  uint32_t lease_promise = 0;
 };
 
 // Election timeouts without a leader that a cordoned node leaves to the others: time for them to
@@ -77,11 +80,13 @@ struct Initial {
   HardState hard_state;
   ConfState conf;  // as of `applied`
   Index applied = 0;
+  Micros promised_until = 0;  // a promise from before the start may last until then
 };
 
 struct ReadState {
-  uint64_t context = 0;  // as given to ReadIndex
-  Index index = 0;       // the read is linearizable once this is applied
+  uint64_t context = 0;   // as given to ReadIndex
+  Index index = 0;        // the read is linearizable once this is applied
+  bool by_lease = false;  // no follower was asked
 };
 
 struct Ready {
@@ -155,6 +160,9 @@ class Raft {
   ~Raft();
 
   void Tick();
+  // Only leases use the time; it never goes back. Before Step and ReadIndex, give a time that was
+  // read after the message or the read arrived. Elsewhere an old time is safe.
+  void SetTime(Micros now);
   // Any message from a peer, in any order, any number of times. Messages from unknown senders are
   // tolerated.
   void Step(Message m);
@@ -177,19 +185,19 @@ class Raft {
   ConfState ApplyConfChange(const ConfChange& change);
 
   // Starts a linearizable read (6.4): a ReadState or a failed_reads with this context follows.
-  // Contexts increase. FAILED_PRECONDITION: not leader.
+  // Under a lease it is in the next Ready. Contexts increase. FAILED_PRECONDITION: not leader.
   absl::Status ReadIndex(uint64_t context, Asked asked = Asked::kAll);
   // Those who were not asked are, too: the answer to a read takes long.
   void AskAll();
 
   // Hands leadership to `target` (3.10). FAILED_PRECONDITION with the reason: not leader, on its
   // way to another, or the target could not take over at once: not a voter, not heard of, lagging,
-  // cordoned, or lost data. UNAVAILABLE: it could not for a moment, with a change of members to
-  // apply or on a disk that stalls. It is given up after an election timeout; Status().transferee
-  // tells.
+  // cordoned, or lost data. UNAVAILABLE: it could not for a moment, right after its start, with a
+  // change of members to apply or on a disk that stalls. It is given up after an election timeout;
+  // Status().transferee tells.
   absl::Status TransferLeader(NodeId target);
-  // Campaigns at once, with PreVote. No-op for leaders, and for learners that nobody asked
-  // for a vote.
+  // Campaigns at once, with PreVote. No-op for leaders, during a promise, and for learners that
+  // nobody asked for a vote.
   void Campaign();
   // A driver whose disk stalls: a leader steps down; no campaign while `stalled` (design 3).
   void SetStalled(bool stalled);

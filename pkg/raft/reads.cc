@@ -15,6 +15,10 @@ constexpr uint64_t kOverdueTimeouts = 2;  // election timeouts; far more than a 
 
 absl::Status Core::ReadIndex(uint64_t context, Asked asked) {
   if (role_ != Role::kLeader) return absl::FailedPreconditionError("not the leader");
+  if (MayReadByLease()) {
+    read_states_.push_back({.context = context, .index = log_.commit(), .by_lease = true});
+    return absl::OkStatus();
+  }
   reads_.Add(context);
   asked_ = asked;
   return absl::OkStatus();

@@ -20,7 +20,9 @@ void SimNode::Start(uint64_t seed) {
   log_ = durable_log_;
   writes_.clear();
   unapplied_.clear();
-  raft_ = std::make_unique<Raft>(config_, Initial{durable_, conf_, applied_}, log_, Random(seed));
+  const Initial initial{durable_, conf_, applied_, time_ + config_.lease_promise};
+  raft_ = std::make_unique<Raft>(config_, initial, log_, Random(seed));
+  raft_->SetTime(time_);
   invariants_.emplace(config_);
   Observe();
 }

@@ -25,6 +25,9 @@ class SimNode {
   MemoryLog& log() { return log_; }
   NodeId id() const { return config_.id; }
 
+  // The machine's clock, which a crash does not reset.
+  void SetTime(Micros now) { raft_->SetTime(time_ = now); }
+
   // Takes a Ready as a driver does: its entries are in the log and on their way to the disk, its
   // committed entries applied.
   Ready Take();
@@ -70,6 +73,7 @@ class SimNode {
   std::vector<std::pair<Index, ConfState>> unapplied_;  // as of each
   Index applied_;  // with conf_: the state machine, durable at once
   ConfState conf_;
+  Micros time_ = 0;
   std::unique_ptr<Raft> raft_;
   std::optional<NodeInvariants> invariants_;  // since the last start
 };

@@ -56,6 +56,16 @@ uint64_t Tracker::ConfirmedRound(NodeId self) const {
   });
 }
 
+// A member that lost data may have lost the note of its promises, too.
+Micros Tracker::PromisedUntil(NodeId self) const {
+  const auto until = [this, self](NodeId id) -> Micros {
+    if (id == self) return std::numeric_limits<Micros>::max();
+    return Find(id)->suspect() ? 0 : Find(id)->promised_until;
+  };
+  if (KDB_MUTANT(learner_gives_lease)) return MajorityValue(Members(conf_), until);
+  return QuorumValue(conf_, until);
+}
+
 std::vector<NodeId> Tracker::FirstQuorum(NodeId self, std::vector<NodeId> voters) const {
   for (auto end = voters.begin(); end != voters.end();) {
     ++end;

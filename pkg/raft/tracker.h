@@ -32,6 +32,8 @@ class Tracker {
   // confirming all.
   Index CommittedIndex() const;
   uint64_t ConfirmedRound(NodeId self) const;
+  // The time until which a quorum, with `self`, has promised not to vote.
+  Micros PromisedUntil(NodeId self) const;
   // Some that confirmed `round`, a quorum together with `self` and no more; empty: they are too
   // few.
   std::vector<NodeId> QuorumWith(NodeId self, uint64_t round) const;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "pkg/raft/conf_change.h"
@@ -12,7 +13,8 @@ namespace {
 
 // Mostly over in a moment, so callers may try again by themselves.
 constexpr std::string_view kUnfit =
-    "node {} has a disk that stalls, or a change of members to apply first: try again later";
+    "node {} has just started, has a disk that stalls, or has a change of members to apply first: "
+    "try again later";
 
 }  // namespace
 
@@ -62,6 +64,7 @@ absl::Status Core::TransferLeader(NodeId target) {
 void Core::BeginTransfer(const Progress& to) {
   transferee_ = to.id();
   transfer_elapsed_ = 0;
+  GiveUpLease();
   SendToAll();
   MaybeFinishTransfer(to);
 }
@@ -97,7 +100,9 @@ void Core::MaybeHandOver() {
 
 void Core::MaybeFinishTransfer(const Progress& from) {
   if (from.id() != transferee_ || from.match() != log_.last()) return;
-  outbox_.Send(To(transferee_, MessageType::kTransferTo));
+  Message m = To(transferee_, MessageType::kTransferTo);
+  if (config_.lease_promise != 0) m.lease_stamp = lease_given_up_;
+  outbox_.Send(std::move(m));
 }
 
 void Core::TickTransfer() {

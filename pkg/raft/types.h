@@ -13,7 +13,8 @@ namespace kdb::raft {
 
 using NodeId = uint64_t;  // never 0, never reused in a group
 using Term = uint64_t;
-using Index = uint64_t;  // the first entry of a log has index 1
+using Index = uint64_t;   // the first entry of a log has index 1
+using Micros = uint64_t;  // a span, or a time on one member's own clock
 
 inline constexpr NodeId kNoNode = 0;
 
@@ -130,6 +131,10 @@ struct Message {
   Index hint_index = 0;
   Term hint_term = 0;
   uint64_t context = 0;
+  // A time on the leader's clock. kHeartbeat: it asks for a promise (lease.h), and the reply echoes
+  // it. kTransferTo and the forced kVote: the leader has given up all promises until then.
+  Micros lease_stamp = 0;
+  uint32_t lease_promise = 0;  // kHeartbeatReply: the sender gives no vote for so many microseconds
   // disk_full: the sender has no room for more data; any message says so. The others are of answers
   // (IsAnswer), filled in by the driver: its wall clock and the newest hash of its state.
   int64_t wall_ms = 0;
