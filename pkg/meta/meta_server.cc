@@ -49,7 +49,7 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
       meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
-                     options.proxy_admin}) {}
+                     env.metrics, options.proxy_admin}) {}
 
 absl::Status MetaServer::Open() {
   KDB_RETURN_IF_ERROR(ServeProbes());

@@ -217,7 +217,7 @@ grpc::ServerUnaryReactor* MetaService::Query(grpc::CallbackServerContext* contex
 
 grpc::ServerWriteReactor<metapb::WatchReply>* MetaService::Watch(
     grpc::CallbackServerContext*, const metapb::WatchRequest* request) {
-  return WatchStream::Start(parts_.hub, request->version());
+  return WatchStream::Start(parts_.hub, feed_, *request);
 }
 
 absl::Status MetaService::FillQuery(const metapb::QueryRequest& request, SteadyTime deadline,

@@ -5,6 +5,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include "absl/functional/any_invocable.h"
+#include "pkg/meta/catalog_feed.h"
 #include "pkg/meta/catalog_log.h"
 #include "pkg/meta/founding.h"
 #include "pkg/meta/operations.h"
@@ -27,9 +28,10 @@ class MetaService final : public metapb::Meta::CallbackService {
     StateHub& hub;
     WorkerPool& long_calls;
     WorkerPool& short_calls;
+    obs::Registry& metrics;
     bool proxy_admin = true;
   };
-  explicit MetaService(const Parts& parts) : parts_(parts) {}
+  explicit MetaService(const Parts& parts) : parts_(parts), feed_(parts.metrics) {}
 
   grpc::ServerUnaryReactor* Bootstrap(grpc::CallbackServerContext* context,
                                       const metapb::BootstrapRequest* request,
@@ -101,6 +103,7 @@ class MetaService final : public metapb::Meta::CallbackService {
                          metapb::QueryReply* reply);
 
   const Parts parts_;
+  CatalogFeed feed_;
 };
 
 }  // namespace kdb::meta

@@ -8,8 +8,9 @@
 
 namespace kdb::meta {
 
-grpc::ServerWriteReactor<metapb::WatchReply>* WatchStream::Start(StateHub& hub, uint64_t version) {
-  std::shared_ptr<WatchStream> stream(new WatchStream(hub, version));
+grpc::ServerWriteReactor<metapb::WatchReply>* WatchStream::Start(
+    StateHub& hub, CatalogFeed& feed, const metapb::WatchRequest& request) {
+  std::shared_ptr<WatchStream> stream(new WatchStream(hub, feed, request));
   stream->self_ = stream;
   hub.Subscribe(stream);
   stream->OnChange();  // without a state the hub says nothing
@@ -22,7 +23,7 @@ absl::Status WatchStream::EndLocked(const StatePtr& latest) const {
   KDB_RETURN_IF_ERROR(hub_.stopped());
   if (latest == nullptr) return absl::UnavailableError("this meta server is not bootstrapped");
   KDB_RETURN_IF_ERROR(CheckHasCatalog(*latest));
-  return latest->catalog().version() > sent_ ? absl::OkStatus() : hub_.behind();
+  return latest->catalog().version() > watcher_.version() ? absl::OkStatus() : hub_.behind();
 }
 
 WatchStream::Step WatchStream::NextLocked() {
@@ -33,16 +34,15 @@ WatchStream::Step WatchStream::NextLocked() {
     end_ = rpc::ToGrpc(end);
     return Step::kFinish;
   }
-  if (latest->catalog().version() <= sent_) return Step::kWait;
-  *reply_.mutable_catalog() = latest->catalog();
-  sent_ = latest->catalog().version();
+  if (latest->catalog().version() <= watcher_.version()) return Step::kWait;
+  reply_ = feed_.Next(latest->catalog(), watcher_);
   writing_ = true;
   return Step::kWrite;
 }
 
 // gRPC may call back from within StartWrite and Finish: neither is called under the mutex.
 void WatchStream::Do(Step step) {
-  if (step == Step::kWrite) StartWrite(&reply_);
+  if (step == Step::kWrite) StartWrite(reply_.get());
   if (step == Step::kFinish) Finish(end_);
 }
 
@@ -60,6 +60,7 @@ void WatchStream::OnWriteDone(bool ok) {
   {
     MutexLock lock(mu_);
     writing_ = false;
+    reply_ = nullptr;
     cancelled_ = cancelled_ || !ok;
     step = NextLocked();
   }

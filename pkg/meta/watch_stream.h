@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "pkg/base/mutex.h"
+#include "pkg/meta/catalog_feed.h"
 #include "pkg/meta/state_hub.h"
 #include "proto/meta.grpc.pb.h"
 
@@ -16,8 +17,9 @@ namespace kdb::meta {
 class WatchStream final : public grpc::ServerWriteReactor<metapb::WatchReply>,
                           public StateHub::Subscriber {
  public:
-  // `version`: the newest that the caller has. `hub` outlives the call.
-  static grpc::ServerWriteReactor<metapb::WatchReply>* Start(StateHub& hub, uint64_t version);
+  // `hub` and `feed` outlive the call.
+  static grpc::ServerWriteReactor<metapb::WatchReply>* Start(StateHub& hub, CatalogFeed& feed,
+                                                             const metapb::WatchRequest& request);
 
   void OnChange() override;
   void OnWriteDone(bool ok) override;
@@ -25,7 +27,8 @@ class WatchStream final : public grpc::ServerWriteReactor<metapb::WatchReply>,
   void OnDone() override;
 
  private:
-  WatchStream(StateHub& hub, uint64_t version) : hub_(hub), sent_(version) {}
+  WatchStream(StateHub& hub, CatalogFeed& feed, const metapb::WatchRequest& request)
+      : hub_(hub), feed_(feed), watcher_(request) {}
   enum class Step { kWait, kWrite, kFinish };
   // Why the watch ends now; OK: it goes on.
   absl::Status EndLocked(const StatePtr& latest) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -34,13 +37,14 @@ class WatchStream final : public grpc::ServerWriteReactor<metapb::WatchReply>,
   void Do(Step step);
 
   StateHub& hub_;
+  CatalogFeed& feed_;
   // Shared with the hub's calls; given up in OnDone.
   std::shared_ptr<WatchStream> self_;
-  metapb::WatchReply reply_;  // of the write that is under way
+  CatalogFeed::Reply reply_;  // of the write that is under way
   grpc::Status end_;          // set before kFinish
 
   Mutex mu_;
-  uint64_t sent_ ABSL_GUARDED_BY(mu_);
+  metapb::WatchRequest watcher_ ABSL_GUARDED_BY(mu_);  // what it has once all writes have arrived
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
   bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
   bool finished_ ABSL_GUARDED_BY(mu_) = false;

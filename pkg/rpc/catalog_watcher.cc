@@ -81,13 +81,14 @@ bool CatalogWatcher::Watch(const std::string& address) {
   auto stub = metapb::Meta::NewStub(NewChannel(address, "watch", options_.tls));
   // Without a version, so that the server sends its catalog at once: another cluster's may be at
   // the address by now, with a lower version, and would say nothing for good.
-  auto stream = stub->Watch(&context, {});
+  auto stream = stub->Watch(&context, unpacker_.Request());
   metapb::WatchReply reply;
   const uint64_t had = version_;
   bool answered = false, ours = false;
   while (stream->Read(&reply)) {
+    if (answered && !ours) continue;  // it was on its way when the stream was cancelled
     answered = true;
-    ours = Take(reply.catalog(), address);
+    ours = TakeReply(std::exchange(reply, {}), address);
     if (!ours) context.TryCancel();
   }
   const absl::Status status = FromServer(address, stream->Finish());
@@ -135,6 +136,15 @@ void CatalogWatcher::Warn() {
   std::string text;
   for (const auto& [_, trouble] : troubles_) text += (text.empty() ? "" : "; ") + trouble;
   warnings_.Warn("cannot get the newest catalog: " + text, now);
+}
+
+bool CatalogWatcher::TakeReply(metapb::WatchReply reply, const std::string& from) {
+  const absl::StatusOr<catalog::Catalog> catalog = unpacker_.Unpack(std::move(reply));
+  if (catalog.ok()) return Take(*catalog, from);
+  warnings_.Warn(fmt::format("cannot read the catalog from {}: {}; asking for all of it again",
+                             from, std::string(catalog.status().message())),
+                 Clock::now());
+  return false;
 }
 
 bool CatalogWatcher::Take(const catalog::Catalog& catalog, const std::string& from) {

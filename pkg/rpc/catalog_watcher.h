@@ -17,6 +17,7 @@
 #include "pkg/base/random.h"
 #include "pkg/obs/limited_log.h"
 #include "pkg/obs/log.h"
+#include "pkg/rpc/packed_catalog.h"
 #include "pkg/tls/policy.h"
 #include "proto/catalog.pb.h"
 #include "proto/meta.grpc.pb.h"
@@ -51,12 +52,14 @@ class CatalogWatcher {
   using Clock = std::chrono::steady_clock;
 
   void Run();
-  // Watches one server until its stream ends, or turns out to be another cluster's. True when it
-  // was of use: it gave a newer catalog, or was left for the sake of Refresh.
+  // Watches one server until its stream ends, is damaged, or turns out to be another cluster's.
+  // True when it gave a newer catalog, or was left because of Refresh.
   bool Watch(const std::string& address);
   void AskKvServers();
   // Says why there is no catalog, once that has lasted.
   void Warn();
+  // False when the reply is damaged, or from another cluster.
+  bool TakeReply(metapb::WatchReply reply, const std::string& from);
   // False when it is none of this cluster.
   bool Take(const catalog::Catalog& catalog, const std::string& from);
   // False when stopping.
@@ -73,6 +76,7 @@ class CatalogWatcher {
   std::vector<std::string> meta_servers_;  // the seeds, then those that the catalog names
   std::string cluster_id_;
   uint64_t version_ = 0;
+  CatalogUnpacker unpacker_;
   Clock::time_point heard_ = Clock::now();       // of meta
   std::map<std::string, std::string> troubles_;  // since then, the last one of each server
 

@@ -104,6 +104,64 @@ TEST(CatalogWatcherTest, AsksForTheFirstCatalogAgainSoon) {
   EXPECT_EQ(given.get_future().wait_for(kWatchPatience), std::future_status::ready);
 }
 
+// Sends version 1 and a damaged difference to version 2. The next stream gets version 3.
+class DamagingMeta final : public metapb::Meta::Service {
+ public:
+  grpc::Status Watch(grpc::ServerContext*, const metapb::WatchRequest* request,
+                     grpc::ServerWriter<metapb::WatchReply>* writer) override {
+    const int watch = watches_++;
+    if (watch == 0) {
+      writer->Write(PackCatalog(Version(1), {}));
+      metapb::WatchReply damaged = PackCatalog(Version(2), Version(1));
+      damaged.mutable_packed()->set_checksum(1);
+      writer->Write(damaged);
+      writer->Write(PackCatalog(Version(3), Version(2)));
+      second_watch_.wait();  // only the watcher can end this stream
+    } else if (watch == 1) {
+      second_watch_.count_down();
+      EXPECT_TRUE(request->packed());
+      EXPECT_EQ(request->base(), 0u);
+      writer->Write(PackCatalog(Version(3), {}));
+    }
+    return grpc::Status::OK;
+  }
+
+ private:
+  static SerializedCatalog Version(uint64_t version) {
+    catalog::Catalog catalog;
+    catalog.set_version(version);
+    return SerializedCatalog::Of(catalog);
+  }
+
+  std::atomic<int> watches_ = 0;
+  std::latch second_watch_{1};
+};
+
+TEST(CatalogWatcherTest, AsksForTheWholeCatalogAfterADamagedDifference) {
+  DamagingMeta meta;
+  grpc::ServerBuilder builder;
+  builder.RegisterService(&meta);
+  int port = 0;
+  const std::unique_ptr<grpc::Server> server = *StartServer(builder, "127.0.0.1:0", &port);
+  CatalogWatcherOptions options;
+  options.meta_seeds = {net::OnLoopback(port)};
+  options.warn_after = std::chrono::hours(1);
+  std::ostringstream log;
+  std::vector<uint64_t> versions;
+  std::promise<void> recovered;
+  {
+    auto take = [&](const catalog::Catalog& catalog) {
+      versions.push_back(catalog.version());
+      if (catalog.version() == 3) recovered.set_value();
+    };
+    CatalogWatcher watcher(options, take, obs::StreamLogger(log), Random(1));
+    EXPECT_EQ(recovered.get_future().wait_for(kWatchPatience), std::future_status::ready);
+  }
+  EXPECT_EQ(versions, (std::vector<uint64_t>{1, 3}));
+  EXPECT_EQ(log.str(), "warning: cannot read the catalog from " + options.meta_seeds[0] +
+                           ": its checksum is wrong; asking for all of it again\n");
+}
+
 // A kv server that has a catalog.
 class FakeKv final : public shardpb::Admin::Service {
  public:
