@@ -3,7 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include <regex>
+
 #include "pkg/testing/sim/traffic.h"
+#include "pkg/testing/sim/world.h"
 
 namespace kdb::sim {
 namespace {
@@ -94,6 +97,15 @@ TEST(SimulationDeterminismTest, SameTraceWithRounds) {
   EXPECT_EQ(report.trace_hash, TraceOf(scenario));
 }
 
+TEST(SimulationDeterminismTest, SameTraceWithLeases) {
+  const Scenario scenario = *Scenario::FromSeed(1).With(
+      "leases=1 upgrades=0 faults=clock,freeze,partition,transfer,kill time=3s calls=500");
+  const Report report = sim::Run(scenario, false);
+  EXPECT_EQ(report.problems, std::vector<std::string>());
+  EXPECT_GT(report.lease_reads, 0u);
+  EXPECT_EQ(report.trace_hash, TraceOf(scenario));
+}
+
 TEST(SimulatedBackupTest, RestoresTheMiddleOfACopy) {
   const Scenario scenario = *Scenario::FromSeed(3).With(
       "backups=1 copies=1 moves=0 flushes=0 shards=2 empty-shards=0 queues=0 drawn=0 lulls=0 "
@@ -109,6 +121,26 @@ TEST(TrafficTest, AnIdleGroupReportsOnceASecond) {
   ASSERT_TRUE(table.ok()) << table.status();
   EXPECT_NE(table->find("| idle (10.0 s) | reports from groups | 4 |"), std::string::npos)
       << *table;
+}
+
+// The last two columns of a row of the rebalance.
+Volume RebalanceRow(const std::string& table, const std::string& kind) {
+  const std::regex row(R"(rebalance [^|]*\| )" + kind + R"( \| \d+ \| \d+ \| (\d+) \| (\d+) \|)");
+  std::smatch found;
+  if (!std::regex_search(table, found, row)) return {};
+  return {.messages = std::stoull(found[1]), .bytes = std::stoull(found[2])};
+}
+
+TEST(TrafficTest, ARebalanceSendsOnlyDifferencesOfTheCatalog) {
+  const absl::StatusOr<std::string> table = MeasureTraffic(16);
+  ASSERT_TRUE(table.ok()) << table.status();
+  SCOPED_TRACE(*table);
+  const Volume versions = RebalanceRow(*table, "new versions of the catalog");
+  const Volume sent = RebalanceRow(*table, "catalogs sent to kv servers");
+  EXPECT_GE(versions.messages, 8u);
+  EXPECT_GE(sent.messages, versions.messages * 16 * 3);
+  EXPECT_GT(versions.bytes, versions.messages * 3000);
+  EXPECT_LT(sent.bytes, sent.messages * 250);
 }
 
 TEST(SimulationDeterminismTest, OtherSeedOtherTrace) {

@@ -4,7 +4,11 @@
 
 #include <numeric>
 #include <utility>
+#include <vector>
 
+#include "pkg/base/check.h"
+#include "pkg/meta/catalog_feed.h"
+#include "pkg/rpc/packed_catalog.h"
 #include "pkg/testing/sim/cluster.h"
 #include "pkg/testing/sim/scaler.h"
 
@@ -29,12 +33,53 @@ Scenario TrafficScenario(int groups) {
   return scenario;
 }
 
+// Sends every version of the catalog to every kv server with meta's own code, and counts the
+// replies. This is the worst case: a slow watcher skips versions, as the simulated ones do.
+class WatchMeter {
+ public:
+  WatchMeter(const World& world, size_t watchers) : world_(world) {
+    streams_.assign(watchers, unpacker_.Request());
+    Send(world.catalog);
+  }
+
+  // The replies for the versions that are new since the last call.
+  Volume CatchUp() {
+    sent_ = {};
+    const auto& history = world_.catalog_history();
+    for (auto it = history.upper_bound(streams_[0].version()); it != history.end(); ++it) {
+      catalog::Catalog catalog;
+      KDB_CHECK(catalog.ParseFromString(it->second));
+      Send(catalog);
+    }
+    return sent_;
+  }
+
+ private:
+  void Send(const catalog::Catalog& catalog) {
+    meta::CatalogFeed::Reply reply;
+    for (metapb::WatchRequest& stream : streams_) {
+      reply = feed_.Next(catalog, stream);
+      sent_.Add(reply->ByteSizeLong());
+    }
+    const absl::StatusOr<catalog::Catalog> got = unpacker_.Unpack(*reply);
+    KDB_CHECK(got.ok() && got->SerializeAsString() == catalog.SerializeAsString(),
+              "a watcher did not get version {} of the catalog", catalog.version());
+  }
+
+  const World& world_;
+  obs::Registry metrics_;
+  meta::CatalogFeed feed_{metrics_};
+  std::vector<metapb::WatchRequest> streams_;
+  rpc::CatalogUnpacker unpacker_;  // of the last stream
+  Volume sent_;
+};
+
 // Counts from one row of the table to the next.
 class TrafficMeter {
  public:
-  TrafficMeter(World& world, Cluster& cluster) : world_(world) {
+  TrafficMeter(World& world, Cluster& cluster)
+      : world_(world), watches_(world, cluster.servers().size() - cluster.meta().servers().size()) {
     const size_t metas = cluster.meta().servers().size();
-    watchers_ = cluster.servers().size() - metas;
     world.on_sent = [this, metas](testing::EndpointId from, const raft::Message& message) {
       if (from > metas) return;
       size_t bytes = 0;
@@ -53,12 +98,10 @@ class TrafficMeter {
                          static_cast<double>(volume.bytes) / seconds, volume.messages,
                          volume.bytes);
     };
-    const Volume& versions = world_.catalogs;
     std::string rows = row("reports from groups", world_.reports) +
                        row("meta's Raft (bytes of entries)", raft_) +
-                       row("new versions of the catalog", versions) +
-                       row("if each goes to each kv server",
-                           {versions.messages * watchers_, versions.bytes * watchers_});
+                       row("new versions of the catalog", world_.catalogs) +
+                       row("catalogs sent to kv servers", watches_.CatchUp());
     Reset();
     return rows;
   }
@@ -70,7 +113,7 @@ class TrafficMeter {
   }
 
   World& world_;
-  size_t watchers_ = 0;
+  WatchMeter watches_;
   Volume raft_;
   testing::SimLoop::Duration since_{0};
 };

@@ -47,6 +47,8 @@ struct World {
   GroupWatch& Watch(uint64_t gid) { return watches_[gid]; }
   // A version names one catalog, whoever has it.
   void SeenCatalog(const catalog::Catalog& seen);
+  // All that were seen, serialized, by version.
+  const std::map<uint64_t, std::string>& catalog_history() const { return catalogs_; }
   bool IsRetired(uint64_t gid) const;
 
   const Scenario scenario;
