@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "pkg/base/status.h"
+#include "pkg/datadir/marker.h"
 
 namespace kdb::datadir {
 namespace {
@@ -11,12 +11,8 @@ std::string FenceIn(const std::string& dir) { return dir + "/abandoned"; }
 
 }  // namespace
 
-// The file is empty, so a full disk still has room for it.
 absl::Status Abandon(FileSystem& fs, const std::string& dir) {
-  KDB_ASSIGN_OR_RETURN(const auto file, fs.Open(FenceIn(dir), OpenMode::kCreateOrTruncate));
-  KDB_RETURN_IF_ERROR(file->Sync());
-  KDB_RETURN_IF_ERROR(file->Close());
-  return fs.SyncDir(dir);
+  return WriteMarker(fs, dir, FenceIn(dir));
 }
 
 absl::StatusOr<bool> IsAbandoned(FileSystem& fs, const std::string& dir) {

@@ -22,6 +22,9 @@ NodeMetrics::NodeMetrics(obs::Registry& r)
                        "Time of one ReadIndex round, which confirms leadership for reads")),
       reads_per_round(
           r.AddSizes("kdb_raft_reads_per_round", "Reads served by one ReadIndex round")),
+      lease_reads(
+          r.AddCounter("kdb_raft_lease_reads_total",
+                       "Batches of reads served under the leader's lease, without a round")),
       refused_proposals(r.AddCounter("kdb_raft_refused_proposals_total",
                                      "Proposals refused before they reached the log")),
       aborted_proposals(r.AddCounter("kdb_raft_aborted_proposals_total",

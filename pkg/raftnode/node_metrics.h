@@ -19,6 +19,7 @@ struct NodeMetrics {
   obs::Histogram& proposal_seconds;
   obs::Histogram& read_index_seconds;
   obs::Histogram& reads_per_round;
+  obs::Counter& lease_reads;
   obs::Counter& refused_proposals;
   obs::Counter& aborted_proposals;
   obs::Counter& received_dropped;

@@ -5,7 +5,9 @@
 
 #include "pkg/base/status.h"
 #include "pkg/datadir/identity.h"
+#include "pkg/datadir/promises.h"
 #include "pkg/raftnode/driver.h"
+#include "pkg/raftnode/lease_time.h"
 #include "pkg/raftnode/start_check.h"
 
 namespace kdb::raftnode {
@@ -32,6 +34,15 @@ absl::StatusOr<std::unique_ptr<wal::Wal>> OpenLog(const Options& options, FileSy
   KDB_ASSIGN_OR_RETURN(auto log, wal::Wal::Open(fs, paths.log(), wal, recovered));
   if (!wal.must_exist) KDB_RETURN_IF_ERROR(datadir::NoteLogCreated(fs, paths.dir));
   return log;
+}
+
+// The time at which all promises of earlier runs are over, even if leases are off now. The note is
+// written at each start, because a killed process may have left it unsynced.
+absl::StatusOr<raft::Micros> RecallPromises(const Options& options, FileSystem& fs,
+                                            const Clock& clock) {
+  KDB_ASSIGN_OR_RETURN(const bool promised, datadir::MayHavePromised(fs, options.paths.dir));
+  if (options.lease_reads) KDB_RETURN_IF_ERROR(datadir::NotePromises(fs, options.paths.dir));
+  return promised ? LeaseTime(clock) + static_cast<raft::Micros>(kLongestPromise.count()) : 0;
 }
 
 // Whether the state machine could flush all that a start applies.
@@ -146,6 +157,7 @@ absl::StatusOr<std::unique_ptr<RaftNode>> RaftNode::Start(
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<wal::Wal> log, OpenLog(options, fs, &recovered));
   KDB_ASSIGN_OR_RETURN(StartPoint start,
                        CheckStart(*log, recovered, machine.applied(), birth, options.paths.log()));
+  KDB_ASSIGN_OR_RETURN(start.initial.promised_until, RecallPromises(options, fs, clock));
   // A rescue needs a checkpoint, which flushes first and must have an entry. The rescue takes the
   // rest from the log.
   if (options.fenced && !HasRoomToFlush(options, fs)) {

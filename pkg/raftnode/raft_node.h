@@ -51,6 +51,9 @@ struct Options {
   std::chrono::seconds flush_interval{120};
   std::chrono::milliseconds fsync_stall{1000};  // a sync that takes longer gives up leadership
   DiskLimits disk;                              // of the disk that the log is on
+  // A leader answers reads without a round while a majority has promised not to vote. This relies
+  // on the rates of the members' clocks (raft/lease.h).
+  bool lease_reads = false;
   // The node applies what it knew to be committed, and its log can be read. It never votes,
   // campaigns, acknowledges or cuts its log.
   bool fenced = false;
@@ -159,8 +162,8 @@ class RaftNode {
   // Logged by the leader of `term`, or not at all (FAILED_PRECONDITION): for what only that leader
   // may say.
   virtual void ProposeInTerm(raft::Term term, Payload data, ProposeDone done) = 0;
-  // A linearizable read point (thesis 6.4). Concurrent calls share one round. FAILED_PRECONDITION:
-  // not leader.
+  // A linearizable read point (thesis 6.4). Concurrent calls share one round; a lease needs none.
+  // FAILED_PRECONDITION: not leader.
   virtual void Read(ReadDone done) = 0;
   // OK, and an empty result: it is committed and the Observer was told; the state machine may not
   // have come to it. FAILED_PRECONDITION: not as ConfProposal says, or as raft::Raft says.

@@ -3,6 +3,8 @@
 #include <iterator>
 #include <utility>
 
+#include "pkg/raftnode/lease_time.h"
+
 namespace kdb::raftnode {
 
 void FailReads(std::vector<PendingRead> reads, const absl::Status& status) {
@@ -17,6 +19,8 @@ void ReadQueue::StartRound(raft::Raft& raft) {
   if (under_way_ || waiting_.empty()) return;
   const Clock::Duration now = clock_.Monotonic();
   const auto asked = now - round_ended_ < kSoon ? raft::Asked::kQuorum : raft::Asked::kAll;
+  // After the reads arrived: the process may have stood still since the last input.
+  raft.SetTime(LeaseTime(clock_));
   if (absl::Status s = raft.ReadIndex(context_ + 1, asked); !s.ok()) {
     FailReads(std::exchange(waiting_, {}), s);
     return;
@@ -25,7 +29,6 @@ void ReadQueue::StartRound(raft::Raft& raft) {
   under_way_ = true;
   round_began_ = now;
   in_round_ = std::exchange(waiting_, {});
-  metrics_.reads_per_round.Observe(static_cast<double>(in_round_.size()));
 }
 
 void ReadQueue::HurryLate(raft::Raft& raft) {
@@ -35,8 +38,14 @@ void ReadQueue::HurryLate(raft::Raft& raft) {
 std::optional<ReadBatch> ReadQueue::Finish(const raft::ReadState& state) {
   if (!under_way_ || state.context != context_) return std::nullopt;
   under_way_ = false;
-  round_ended_ = clock_.Monotonic();
-  metrics_.read_index_seconds.Observe(Seconds(round_ended_ - round_began_));
+  const auto reads = static_cast<double>(in_round_.size());
+  if (state.by_lease) {
+    metrics_.lease_reads.Increment(reads);
+  } else {
+    round_ended_ = clock_.Monotonic();
+    metrics_.read_index_seconds.Observe(Seconds(round_ended_ - round_began_));
+    metrics_.reads_per_round.Observe(reads);
+  }
   return ReadBatch{state.index, std::exchange(in_round_, {})};
 }
 

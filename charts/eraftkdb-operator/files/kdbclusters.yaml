@@ -364,12 +364,12 @@ spec:
                       x-kubernetes-validations:
                         - rule: >-
                             self.all(name, name in ['block-cache', 'disk-full', 'disk-warn', 'flush-log', 'fsync-stall',
-                            'hash-check', 'hash-check-rate', 'key-cache', 'log-cache', 'log-format', 'log-hold', 'log-keep',
-                            'log-level', 'max-connections', 'max-in-flight', 'memtable', 'op-memory', 'preface-timeout',
+                            'hash-check', 'hash-check-rate', 'key-cache', 'lease-reads', 'log-cache', 'log-format', 'log-hold',
+                            'log-keep', 'log-level', 'max-connections', 'max-in-flight', 'memtable', 'op-memory', 'preface-timeout',
                             'reader-threads', 'record-cache', 'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
                           message: >-
                             only these settings of kdb-kv can be set: block-cache, disk-full, disk-warn, flush-log, fsync-stall,
-                            hash-check, hash-check-rate, key-cache, log-cache, log-format, log-hold, log-keep,
+                            hash-check, hash-check-rate, key-cache, lease-reads, log-cache, log-format, log-hold, log-keep,
                             log-level, max-connections, max-in-flight, memtable, op-memory, preface-timeout, reader-threads,
                             record-cache, segment-size, snapshot-rate, tick, value-cache
                     meta:
