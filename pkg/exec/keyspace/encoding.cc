@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
 
@@ -19,6 +21,10 @@ constexpr Type kNewestType = Type::kStream;
 
 // A key's third byte has the database above the kind.
 constexpr int kKindBits = 4;
+
+char KindByte(Partition partition, RecordKind kind) {
+  return static_cast<char>(partition.database << kKindBits | static_cast<uint8_t>(kind));
+}
 
 void AppendFieldTimes(const FieldTimes& fields, std::string& out) {
   AppendVarint(out, fields.count * 2 + (fields.all ? 1 : 0));
@@ -126,7 +132,7 @@ void SlotPrefix(uint32_t slot, std::string* out) {
 
 void RecordPrefix(Partition partition, RecordKind kind, std::string* out) {
   SlotPrefix(partition.slot, out);
-  out->push_back(static_cast<char>(partition.database << kKindBits | static_cast<uint8_t>(kind)));
+  out->push_back(KindByte(partition, kind));
 }
 
 void RecordEnd(Partition partition, RecordKind kind, std::string* out) {
@@ -152,9 +158,12 @@ std::vector<std::pair<std::string, std::string>> RangesOf(RecordKind kind) {
 }
 
 void PageKey(Partition partition, uint64_t generation, uint64_t number, std::string* out) {
-  RecordPrefix(partition, RecordKind::kPage, out);
-  AppendBig(*out, generation);
-  AppendBig(*out, number);
+  std::array<char, kKeyPrefixBytes + 2 * sizeof(uint64_t)> key{};
+  StoreLittle(key.data(), SwapBytes<uint16_t>(partition.slot));
+  key[kKeyPrefixBytes - 1] = KindByte(partition, RecordKind::kPage);
+  StoreLittle(&key[kKeyPrefixBytes], SwapBytes(generation));
+  StoreLittle(&key[kKeyPrefixBytes + sizeof(generation)], SwapBytes(number));
+  out->assign(key.data(), key.size());
 }
 
 void GarbageKey(Partition partition, uint64_t number, std::string* out) {

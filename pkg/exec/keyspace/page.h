@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "pkg/exec/keyspace/encoding.h"
@@ -21,89 +22,109 @@ struct PageEntry {
   uint64_t count = 1;  // of the leaf entries below it
 };
 
+inline size_t VarintBytes(uint64_t v) { return static_cast<size_t>(std::bit_width(v | 1) + 6) / 7; }
+// A field is a key or a value, with its length.
+inline size_t FieldBytes(std::string_view field) {
+  return VarintBytes(field.size()) + field.size();
+}
+
 // A page is its height in one byte, and then its entries. Leaves have height 0.
 inline size_t EntryBytes(uint8_t height, const PageEntry& entry) {
-  auto varint = [](uint64_t v) { return static_cast<size_t>(std::bit_width(v | 1) + 6) / 7; };
-  const size_t key = varint(entry.key.size()) + entry.key.size();
-  if (height > 0) return key + varint(entry.child) + varint(entry.count);
-  return key + varint(entry.value.size()) + entry.value.size();
+  if (height == 0) return FieldBytes(entry.key) + FieldBytes(entry.value);
+  return FieldBytes(entry.key) + VarintBytes(entry.child) + VarintBytes(entry.count);
 }
 
-// Writes the EntryBytes of an entry at `out`, and returns their end.
-inline char* WriteEntry(uint8_t height, const PageEntry& entry, char* out) {
-  auto varint = [&out](uint64_t v) {
-    for (; v >= 0x80; v >>= 7) *out++ = static_cast<char>(v | 0x80);
-    *out++ = static_cast<char>(v);
-  };
-  auto bytes = [&](std::string_view text) {
-    varint(text.size());
-    out = std::copy(text.begin(), text.end(), out);
-  };
-  bytes(entry.key);
-  if (height == 0) {
-    bytes(entry.value);
-  } else {
-    varint(entry.child);
-    varint(entry.count);
-  }
+// These write at `out`, and return the end of what they wrote.
+inline char* WriteVarint(uint64_t v, char* out) {
+  for (; v >= 0x80; v >>= 7) *out++ = static_cast<char>(v | 0x80);
+  *out++ = static_cast<char>(v);
   return out;
 }
+inline char* WriteField(std::string_view field, char* out) {
+  return std::copy(field.begin(), field.end(), WriteVarint(field.size(), out));
+}
+inline char* WriteEntry(uint8_t height, const PageEntry& entry, char* out) {
+  out = WriteField(entry.key, out);
+  if (height == 0) return WriteField(entry.value, out);
+  return WriteVarint(entry.count, WriteVarint(entry.child, out));
+}
 
-// Entries point into the page. Unlike ByteReader it is inline: a command decodes hundreds of
-// entries.
-class PageReader {
+// Reads the numbers and fields of entries. After damage it is at the end, and ok() is false. Unlike
+// ByteReader it is inline: every command passes over hundreds of entries.
+class FieldCursor {
  public:
-  explicit PageReader(std::string_view page)
-      : ok_(!page.empty()),
-        height_(ok_ ? static_cast<uint8_t>(page[0]) : 0),
-        rest_(page.substr(ok_ ? 1 : 0)) {}
+  FieldCursor(std::string_view page, size_t offset)
+      : at_(page.data() + offset), end_(page.data() + page.size()) {}
 
-  uint8_t height() const { return height_; }
-  // False once the page has turned out to be damaged.
+  const char* at() const { return at_; }
+  bool done() const { return at_ == end_; }
   bool ok() const { return ok_; }
 
-  // False at the end, and at damage.
-  bool Next(PageEntry* entry) {
-    if (rest_.empty() || !ok_) return false;
-    entry->key = Bytes();
-    if (height_ == 0) {
-      entry->value = Bytes();
-    } else {
-      entry->child = Varint();
-      entry->count = Varint();
-    }
-    return ok_;
-  }
-
- private:
   uint64_t Varint() {
-    if (!rest_.empty() && static_cast<uint8_t>(rest_[0]) < 0x80) [[likely]] {
-      const auto value = static_cast<uint8_t>(rest_[0]);
-      rest_.remove_prefix(1);
-      return value;
+    if (end_ - at_ >= 2) [[likely]] {
+      const uint64_t low = static_cast<uint8_t>(at_[0]), high = static_cast<uint8_t>(at_[1]);
+      if (low < 0x80) return Take(1, low);
+      if (high < 0x80) return Take(2, (low & 0x7f) | high << 7);
     }
     uint64_t value = 0;
-    for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-      const auto byte = static_cast<uint8_t>(rest_[0]);
-      rest_.remove_prefix(1);
+    for (int shift = 0; shift < 64 && at_ != end_; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*at_++);
       value |= uint64_t{byte & 0x7fu} << shift;
       if (byte < 0x80) return value;
     }
-    ok_ = false;
+    Fail();
     return 0;
   }
 
   std::string_view Bytes() {
     const uint64_t size = Varint();
-    ok_ = ok_ && size <= rest_.size();
-    const std::string_view bytes(rest_.data(), ok_ ? size : 0);
-    rest_.remove_prefix(bytes.size());
-    return bytes;
+    if (size > static_cast<uint64_t>(end_ - at_)) [[unlikely]] {
+      Fail();
+      return {};
+    }
+    return {std::exchange(at_, at_ + size), size};
   }
 
-  bool ok_;
-  uint8_t height_;
-  std::string_view rest_;
+ private:
+  uint64_t Take(size_t bytes, uint64_t value) {
+    at_ += bytes;
+    return value;
+  }
+  void Fail() {
+    at_ = end_;
+    ok_ = false;
+  }
+
+  const char* at_;
+  const char* end_;
+  bool ok_ = true;
+};
+
+// Reads a page's entries in order. They point into the page.
+class PageReader {
+ public:
+  explicit PageReader(std::string_view page) : page_(page), in_(page, page.empty() ? 0 : 1) {}
+
+  uint8_t height() const { return page_.empty() ? 0 : static_cast<uint8_t>(page_[0]); }
+  // False once the page has turned out to be damaged.
+  bool ok() const { return !page_.empty() && in_.ok(); }
+
+  // False at the end, and at damage.
+  bool Next(PageEntry* entry) {
+    if (in_.done()) return false;
+    entry->key = in_.Bytes();
+    if (height() == 0) {
+      entry->value = in_.Bytes();
+    } else {
+      entry->child = in_.Varint();
+      entry->count = in_.Varint();
+    }
+    return in_.ok();
+  }
+
+ private:
+  std::string_view page_;
+  FieldCursor in_;
 };
 
 // The payload of a collection's head.

@@ -22,44 +22,33 @@ void Tree::Open(Partition partition, std::string_view payload) {
   if (payload.empty()) return;
   if (!DecodeRoot(payload, &meta_)) Work::Fail(BadPage(partition_, 0, 0));
   last_stored_page_ = meta_.last_page;
-  Decode(meta_.page, root_);
-  for (const Item& item : root_.items) size_ += item.count;
+  Load(std::string(meta_.page), root_);
 }
 
-void Tree::Decode(std::string_view page, Node& node) {
-  PageReader reader(page);
-  node.height = reader.height();
-  node.bytes = page.size();
-  // The first entry's size tells how many there may be.
-  if (PageEntry first; PageReader(page).Next(&first)) {
-    node.items.reserve(std::min<size_t>(page.size() / EntryBytes(node.height, first), 512) + 2);
-  }
-  while (reader.Next(&node.items.emplace_back())) {
-  }
-  node.items.pop_back();
-  if (!reader.ok() || node.items.empty()) {
+void Tree::Load(std::string page, Node& node) {
+  if (!node.page.Load(std::move(page))) {
     Work::Fail(BadPage(partition_, meta_.generation, node.number));
   }
-  node.cached = page.size() + node.items.size() * kBytesPerLoadedEntry;
+  node.cached = node.page.bytes().size() + node.page.entries() * kBytesPerLoadedEntry;
   cached_ += node.cached;
   work_.Cache(node.cached);
 }
 
 Tree::Node& Tree::Child(Node& parent, size_t index) {
-  Item& item = parent.items[index];
-  if (item.node != nullptr) return *item.node;
-  item.node = std::make_unique<Node>(Node{.number = item.child});
-  Node& node = *item.node;
-  node.page = std::make_unique<std::string>();
-  const Subtree subtree{static_cast<uint8_t>(parent.height - 1), item.child};
+  if (Node* loaded = parent.FindChild(index)) return *loaded;
+  const PageEntry entry = parent.page.At(index);
+  const Subtree subtree{static_cast<uint8_t>(parent.page.height() - 1), entry.child};
+  std::string page;
   const absl::Status read =
-      ReadPage(work_.env().reader, partition_, meta_.generation, subtree, node.page.get());
+      ReadPage(work_.env().reader, partition_, meta_.generation, subtree, &page);
   if (!read.ok()) Work::Fail(read);
-  work_.SpendOnPage(node.page->size());
-  Decode(*node.page, node);
-  uint64_t count = 0;
-  for (const Item& below : node.items) count += below.count;
-  if (count != item.count) Work::Fail(BadPage(partition_, meta_.generation, node.number));
+  work_.SpendOnPage(page.size());
+  Node& node = parent.KeepChild(index, std::make_unique<Node>());
+  node.number = entry.child;
+  Load(std::move(page), node);
+  if (node.page.count() != entry.count) {
+    Work::Fail(BadPage(partition_, meta_.generation, node.number));
+  }
   return node;
 }
 
@@ -69,63 +58,70 @@ void Tree::Uncache(Node& node) {
 }
 
 void Tree::Unload(Node& node) {
-  if (node.height == 0) return;
-  for (Item& item : node.items) {
-    if (item.node == nullptr) continue;
-    Unload(*item.node);
-    if (item.node->pinned) continue;
-    Uncache(*item.node);
-    item.node = nullptr;
+  for (const Node::Child& child : node.children) {
+    Unload(*child.node);
+    if (!child.node->pinned) Uncache(*child.node);
   }
+  std::erase_if(node.children, [](const Node::Child& child) { return !child.node->pinned; });
 }
 
 void Tree::BeginSeek() {
   work_.Spend(kStepsPerSearch);
-  path_.clear();
-  leaf_rank_ = 0;
   const bool crowded = cached_ > kMostCachedByTree || work_.cached() > kMostCachedByCommand;
-  if (crowded && cached_ > root_.cached) Unload(root_);
+  if (!crowded || cached_ <= root_.cached) return;
+  path_.clear();
+  Unload(root_);
 }
 
 void Tree::SeekRank(uint64_t rank) {
   BeginSeek();
+  path_.clear();
+  leaf_rank_ = 0;
   Node* node = &root_;
-  while (node->height > 0) {
-    size_t index = 0;
-    for (; index + 1 < node->items.size() && rank >= leaf_rank_ + node->items[index].count;
-         ++index) {
-      leaf_rank_ += node->items[index].count;
-    }
+  while (node->page.height() > 0) {
+    const auto [index, before] = node->page.FindRank(rank - leaf_rank_);
+    leaf_rank_ += before;
     path_.push_back({node, index});
     node = &Child(*node, index);
   }
   path_.push_back({node, rank - leaf_rank_});
 }
 
+// A key before a leaf's first entry or after its last one may belong to a neighbour.
+bool Tree::IsAt(std::string_view key) const {
+  if (path_.empty()) return false;
+  const auto [leaf, index] = path_.back();
+  if (index >= leaf->page.entries()) return false;
+  const int order = key.compare(leaf->page.KeyAt(index));
+  return order == 0 || (order < 0 && index > 0 && leaf->page.KeyAt(index - 1) < key);
+}
+
 // An inner page's first separator is empty, so every key has a child.
 void Tree::SeekKey(std::string_view key) {
   BeginSeek();
+  if (IsAt(key)) return;
+  path_.clear();
+  leaf_rank_ = 0;
   Node* node = &root_;
-  while (node->height > 0) {
-    const auto after = std::ranges::upper_bound(node->items, key, {}, &Item::key);
-    const auto index = static_cast<size_t>(std::max<ptrdiff_t>(after - node->items.begin(), 1) - 1);
-    for (size_t i = 0; i < index; ++i) leaf_rank_ += node->items[i].count;
+  while (node->page.height() > 0) {
+    const size_t index = std::max<size_t>(node->page.UpperBound(key), 1) - 1;
+    leaf_rank_ += node->page.CountBefore(index);
     path_.push_back({node, index});
     node = &Child(*node, index);
   }
-  const auto at = std::ranges::lower_bound(node->items, key, {}, &Item::key);
-  path_.push_back({node, static_cast<size_t>(at - node->items.begin())});
+  path_.push_back({node, node->page.LowerBound(key)});
 }
 
-const PageEntry& Tree::At(uint64_t rank) {
-  KDB_CHECK(rank < size_, "rank {} of {} elements", rank, size_);
+PageEntry Tree::At(uint64_t rank) {
+  KDB_CHECK(rank < size(), "rank {} of {} elements", rank, size());
   work_.Spend(kStepsPerElement);
-  if (path_.empty() || rank < leaf_rank_ || rank - leaf_rank_ >= path_.back().node->items.size()) {
+  if (path_.empty() || rank < leaf_rank_ ||
+      rank - leaf_rank_ >= path_.back().node->page.entries()) {
     SeekRank(rank);
   }
   Step& leaf = path_.back();
   leaf.index = rank - leaf_rank_;
-  return leaf.node->items[leaf.index];
+  return leaf.node->page.At(leaf.index);
 }
 
 uint64_t Tree::LowerBound(std::string_view key) {
@@ -136,7 +132,7 @@ uint64_t Tree::LowerBound(std::string_view key) {
 std::optional<uint64_t> Tree::Find(std::string_view key) {
   const uint64_t rank = LowerBound(key);
   const auto [leaf, index] = path_.back();
-  if (index < leaf->items.size() && leaf->items[index].key == key) return rank;
+  if (index < leaf->page.entries() && leaf->page.KeyAt(index) == key) return rank;
   return std::nullopt;
 }
 

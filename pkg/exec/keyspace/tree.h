@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <memory_resource>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +13,7 @@
 #include "absl/status/status.h"
 #include "pkg/exec/keyspace/garbage.h"
 #include "pkg/exec/keyspace/page.h"
+#include "pkg/exec/keyspace/tree_node.h"
 #include "pkg/exec/work.h"
 
 namespace kdb::exec {
@@ -38,11 +38,11 @@ class Tree {
   // From now on, a change throws an Interruption with the cause kCopy.
   void Freeze() { frozen_ = true; }
 
-  uint64_t size() const { return size_; }
+  uint64_t size() const { return root_.page.count(); }
   uint64_t generation() const { return meta_.generation; }
   bool changed() const { return root_.pinned; }
   // The element is valid until the next call. Neighbouring ranks cost O(1).
-  const PageEntry& At(uint64_t rank);
+  PageEntry At(uint64_t rank);
   // Counts the elements with a smaller key.
   uint64_t LowerBound(std::string_view key);
   std::optional<uint64_t> Find(std::string_view key);
@@ -62,20 +62,7 @@ class Tree {
   absl::Status Save(std::string* payload);
 
  private:
-  struct Node;
-  struct Item : PageEntry {
-    std::unique_ptr<Node> node = nullptr;  // the child, if it is loaded
-  };
-  struct Node {
-    uint64_t number = 0;  // 0: the root
-    uint8_t height = 0;
-    bool pinned = false;  // it has changed, or a page below it has
-    bool dirty = false;
-    size_t bytes = 1;   // encoded; exact for leaves, and for others after Measure
-    size_t cached = 0;  // its share of cached_
-    std::unique_ptr<std::string> page = nullptr;  // its items point into this, until it is pinned
-    std::vector<Item> items = {};
-  };
+  using Node = TreeNode;
   struct Step {
     Node* node;
     size_t index;
@@ -83,51 +70,48 @@ class Tree {
   // Where an element is inserted. Pages at the ends of a tree that grows there are left full.
   enum class Edge : uint8_t { kNone, kFront, kBack };
 
-  void Decode(std::string_view page, Node& node);
+  void Load(std::string page, Node& node);
   Node& Child(Node& parent, size_t index);
   // Both set path_. `rank` may be size().
   void SeekRank(uint64_t rank);
   void SeekKey(std::string_view key);
+  // Charges a search, and frees pages if too many are in memory. That clears path_.
   void BeginSeek();
+  // Whether path_ already ends where SeekKey would.
+  bool IsAt(std::string_view key) const;
   // Frees the pages below `node` that are not pinned.
   void Unload(Node& node);
   void Uncache(Node& node);
 
-  std::string_view Own(std::string_view bytes);
+  void HoldCopy(size_t bytes);
   void Pin(Node& node);
   void MarkDirty(Node& node);
-  Item NewChild(uint8_t height, std::vector<Item> items);
-  void InsertAtPath(PageEntry entry);
+  // Gives the node a page number, and charges for it.
+  std::unique_ptr<Node> NewChild(Node node);
+  void InsertAtPath(const PageEntry& entry);
   // Gives `entry` a new leaf beside the one at the end of path_.
   void AddLeaf(const PageEntry& entry, Edge edge);
-  static uint64_t Measure(Node& node);
-  bool Overflows(Node& node) const;
+  bool Overflows(const Node& node) const;
   void SplitPath(Edge edge);
   void SplitChild(Node& parent, size_t index, Edge edge);
-  static size_t SplitPoint(const Node& node, Edge edge);
+  static size_t SplitPoint(const IndexedPage& page, Edge edge);
   void EraseIn(Node& node, uint64_t first, uint64_t last);
-  void Drop(Item& item, uint8_t height);
+  void Drop(Node& parent, size_t index);
   void DropPage(uint64_t number);
   void LowerRoot();
-  static void Encode(const Node& node, std::string& page);
-  void WritePages(const Node& node, std::string& key, std::string& page);
+  void WritePages(const Node& node, std::string& key);
 
   Work& work_;
   Partition partition_{0};
   TreeRoot meta_;
   uint64_t last_stored_page_ = 0;  // higher numbers are not in the engine yet
   Node root_;
-  uint64_t size_ = 0;
   bool frozen_ = false;
   size_t cached_ = 0;  // the memory of nodes that are not pinned
 
   // From the root to the last element that was used; empty after a change.
   absl::InlinedVector<Step, 8> path_;
   uint64_t leaf_rank_ = 0;  // of the first element in that leaf
-
-  // Items of pinned nodes point into these, because they move between nodes.
-  std::pmr::monotonic_buffer_resource arena_;
-  std::vector<std::unique_ptr<std::string>> pinned_pages_;
 
   std::vector<uint64_t> dropped_pages_;
   std::vector<Subtree> dropped_subtrees_;

@@ -1,9 +1,8 @@
 // Inserts and erases the elements of a Tree, splits its pages, and writes them.
 #include <algorithm>
-#include <cstring>
-#include <iterator>
 #include <utility>
 
+#include "absl/container/fixed_array.h"
 #include "pkg/base/mutant.h"
 #include "pkg/exec/keyspace/tree.h"
 
@@ -11,132 +10,122 @@ namespace kdb::exec {
 namespace {
 
 // The shortest prefix of `right` that is above `left`. Lists have neither.
-std::string_view Separator(std::string_view left, std::string_view right) {
+std::string Separator(std::string_view left, std::string_view right) {
   const auto common = static_cast<size_t>(std::ranges::mismatch(left, right).in2 - right.begin());
-  return right.substr(0, common + 1);
+  return std::string(right.substr(0, common + 1));
 }
+
+// Copies the argument of a change. It may point into a page that the change edits or frees.
+class ArgumentCopy {
+ public:
+  explicit ArgumentCopy(std::string_view bytes) : bytes_(bytes.begin(), bytes.end()) {}
+  std::string_view view() const { return {bytes_.data(), bytes_.size()}; }
+
+ private:
+  const absl::FixedArray<char, 128> bytes_;
+};
 
 // Inner pages keep two entries, so that long separators cannot make the tree tall.
 size_t FewestEntries(uint8_t height) { return height == 0 ? 1 : 2; }
 
 }  // namespace
 
-std::string_view Tree::Own(std::string_view bytes) {
-  if (bytes.empty()) return {};
-  work_.Hold(bytes.size());
-  void* copy = arena_.allocate(bytes.size(), 1);
-  std::memcpy(copy, bytes.data(), bytes.size());
-  return {static_cast<const char*>(copy), bytes.size()};
+void Tree::HoldCopy(size_t bytes) {
+  if (bytes > 0) work_.Hold(bytes);
 }
 
 void Tree::Pin(Node& node) {
   if (frozen_) throw Interruption{Interruption::Cause::kCopy};
   if (std::exchange(node.pinned, true)) return;
   Uncache(node);
-  if (node.page != nullptr) pinned_pages_.push_back(std::move(node.page));
-  work_.Hold(node.bytes + node.items.size() * kBytesPerChangedEntry +
+  work_.Hold(node.page.bytes().size() + node.page.entries() * kBytesPerChangedEntry +
              storage::Overlay::kRecordBytes);
 }
 
 void Tree::MarkDirty(Node& node) {
   Pin(node);
-  if (!std::exchange(node.dirty, true)) work_.SpendOnPage(node.bytes);
+  if (!std::exchange(node.dirty, true)) work_.SpendOnPage(node.page.bytes().size());
 }
 
-Tree::Item Tree::NewChild(uint8_t height, std::vector<Item> items) {
-  auto node = std::make_unique<Node>(Node{.number = ++meta_.last_page,
-                                          .height = height,
-                                          .pinned = true,
-                                          .dirty = true,
-                                          .items = std::move(items)});
-  const uint64_t count = Measure(*node);
+std::unique_ptr<Tree::Node> Tree::NewChild(Node node) {
+  node.number = ++meta_.last_page;
+  node.pinned = node.dirty = true;
   work_.Hold(storage::Overlay::kRecordBytes);
-  work_.SpendOnPage(node->bytes);
-  return {{.child = meta_.last_page, .count = count}, std::move(node)};
+  work_.SpendOnPage(node.page.bytes().size());
+  return std::make_unique<Node>(std::move(node));
 }
 
-// The arguments are copied first: they may point into a page that the search lets go.
 void Tree::Insert(std::string_view key, std::string_view value) {
-  const PageEntry entry{Own(key), Own(value)};
-  SeekKey(entry.key);
-  InsertAtPath(entry);
+  HoldCopy(key.size() + value.size());
+  const ArgumentCopy own_key(key), own_value(value);
+  SeekKey(own_key.view());
+  InsertAtPath({own_key.view(), own_value.view()});
 }
 
 void Tree::InsertAt(uint64_t rank, std::string_view value) {
-  const PageEntry entry{{}, Own(value)};
+  HoldCopy(value.size());
+  const ArgumentCopy own_value(value);
   SeekRank(rank);
-  InsertAtPath(entry);
+  InsertAtPath({{}, own_value.view()});
 }
 
-void Tree::InsertAtPath(PageEntry entry) {
+void Tree::InsertAtPath(const PageEntry& entry) {
   work_.Hold(kBytesPerChangedEntry);
   const auto [leaf, index] = path_.back();
   const uint64_t rank = leaf_rank_ + index;
-  const Edge edge = rank == size_ ? Edge::kBack : rank == 0 ? Edge::kFront : Edge::kNone;
-  ++size_;
+  const Edge edge = rank == size() ? Edge::kBack : rank == 0 ? Edge::kFront : Edge::kNone;
   for (size_t level = 0; level + 1 < path_.size(); ++level) {
-    MarkDirty(*path_[level].node);
-    ++path_[level].node->items[path_[level].index].count;
+    const auto [node, child] = path_[level];
+    MarkDirty(*node);
+    node->page.SetCount(child, node->page.CountAt(child) + 1);
   }
-  const size_t bytes = leaf->bytes + EntryBytes(0, entry);
+  const size_t bytes = leaf->page.bytes().size() + EntryBytes(0, entry);
   if (edge != Edge::kNone && leaf != &root_ && bytes > work_.env().limits.page_bytes) {
     AddLeaf(entry, edge);
   } else {
     MarkDirty(*leaf);
-    leaf->items.insert(leaf->items.begin() + static_cast<ptrdiff_t>(index), {entry});
-    leaf->bytes = bytes;
+    leaf->page.Insert(index, entry);
   }
   SplitPath(edge);
 }
 
 // The full leaf stays as it is. So a queue of large elements writes each of them once.
 void Tree::AddLeaf(const PageEntry& entry, Edge edge) {
-  const Node& full = *path_.back().node;
+  const IndexedPage& full = path_.back().node->page;
   path_.pop_back();
-  std::vector<Item>& siblings = path_.back().node->items;
-  --siblings[path_.back().index].count;
-  std::vector<Item> items;
-  items.push_back({entry});
-  Item added = NewChild(0, std::move(items));
+  const auto [parent, index] = path_.back();
+  parent->page.SetCount(index, full.count());
+  Node leaf;
+  leaf.page.Insert(0, entry);
+  std::unique_ptr<Node> added = NewChild(std::move(leaf));
   if (edge == Edge::kBack) {
-    added.key = Separator(full.items.back().key, entry.key);
-    siblings.push_back(std::move(added));
+    const std::string separator = Separator(full.KeyAt(full.entries() - 1), entry.key);
+    parent->InsertChild(index + 1, separator, std::move(added));
   } else {
-    siblings.front().key = Own(Separator(entry.key, full.items.front().key));
-    siblings.insert(siblings.begin(), std::move(added));
+    const std::string separator = Separator(entry.key, full.KeyAt(0));
+    HoldCopy(separator.size());
+    parent->page.SetKey(0, separator);
+    parent->InsertChild(0, {}, std::move(added));
   }
 }
 
 void Tree::Replace(uint64_t rank, std::string_view value) {
-  value = Own(value);
+  HoldCopy(value.size());
+  const ArgumentCopy own_value(value);
   At(rank);
   for (const Step& step : path_) Pin(*step.node);
   const auto [leaf, index] = path_.back();
   MarkDirty(*leaf);
-  Item& item = leaf->items[index];
-  leaf->bytes -= EntryBytes(0, item);
-  item.value = value;
-  leaf->bytes += EntryBytes(0, item);
+  leaf->page.SetValue(index, own_value.view());
   SplitPath(Edge::kNone);
 }
 
-// Sets the node's bytes, and returns the number of elements below it.
-uint64_t Tree::Measure(Node& node) {
-  uint64_t count = 0;
-  node.bytes = 1;
-  for (const Item& item : node.items) {
-    node.bytes += EntryBytes(node.height, item);
-    count += item.count;
-  }
-  return count;
-}
-
 // The head holds no large element, so a root that is a leaf overflows with a single one.
-bool Tree::Overflows(Node& node) const {
-  if (node.height > 0) Measure(node);
-  const bool divisible = node.items.size() >= 2 * FewestEntries(node.height);
-  return node.bytes > work_.env().limits.page_bytes &&
-         (divisible || (&node == &root_ && node.height == 0));
+bool Tree::Overflows(const Node& node) const {
+  const IndexedPage& page = node.page;
+  const bool divisible = page.entries() >= 2 * FewestEntries(page.height());
+  return page.bytes().size() > work_.env().limits.page_bytes &&
+         (divisible || (&node == &root_ && page.height() == 0));
 }
 
 // Splits pages from the end of the path upwards, for as long as they overflow.
@@ -147,35 +136,36 @@ void Tree::SplitPath(Edge edge) {
     SplitChild(*parent, index, edge);
   }
   while (path_.size() == 1 && Overflows(root_)) {
-    Item only = NewChild(root_.height++, std::exchange(root_.items, {}));
-    root_.items.push_back(std::move(only));
+    IndexedPage above(static_cast<uint8_t>(root_.page.height() + 1));
+    Node only{.page = std::exchange(root_.page, std::move(above)),
+              .children = std::exchange(root_.children, {})};
+    root_.InsertChild(0, {}, NewChild(std::move(only)));
     SplitChild(root_, 0, edge);
   }
   path_.clear();
 }
 
-size_t Tree::SplitPoint(const Node& node, Edge edge) {
-  const size_t entries = node.items.size(), fewest = FewestEntries(node.height);
+size_t Tree::SplitPoint(const IndexedPage& page, Edge edge) {
+  const size_t entries = page.entries(), fewest = FewestEntries(page.height());
+  const size_t half = page.bytes().size() / 2;
   size_t at = edge == Edge::kBack ? entries : 0;
-  for (size_t bytes = 0; edge == Edge::kNone && at < entries && bytes < node.bytes / 2; ++at) {
-    bytes += EntryBytes(node.height, node.items[at]);
+  for (size_t bytes = 0; edge == Edge::kNone && at < entries && bytes < half; ++at) {
+    bytes += page.BytesAt(at);
   }
   return std::clamp(at, fewest, entries - fewest);
 }
 
 // Both halves are split again if they overflow: a large entry ends up in a leaf of its own.
 void Tree::SplitChild(Node& parent, size_t index, Edge edge) {
-  Node& left = *parent.items[index].node;
+  Node& left = *parent.FindChild(index);
   if (!Overflows(left)) return;
-  const auto cut = left.items.begin() + static_cast<ptrdiff_t>(SplitPoint(left, edge));
-  const std::string_view separator =
-      left.height == 0 ? Separator((cut - 1)->key, cut->key) : std::exchange(cut->key, {});
-  Item right = NewChild(left.height,
-                        {std::make_move_iterator(cut), std::make_move_iterator(left.items.end())});
-  right.key = separator;
-  left.items.erase(cut, left.items.end());
-  parent.items[index].count = Measure(left);
-  parent.items.insert(parent.items.begin() + static_cast<ptrdiff_t>(index + 1), std::move(right));
+  const size_t cut = SplitPoint(left.page, edge);
+  const bool is_leaf = left.page.height() == 0;
+  const std::string separator = is_leaf ? Separator(left.page.KeyAt(cut - 1), left.page.KeyAt(cut))
+                                        : std::string(left.page.KeyAt(cut));
+  if (!is_leaf) left.page.SetKey(cut, {});
+  parent.InsertChild(index + 1, separator, NewChild(left.Split(cut)));
+  parent.page.SetCount(index, left.page.count());
   SplitChild(parent, index + 1, Edge::kNone);
   SplitChild(parent, index, Edge::kNone);
 }
@@ -185,47 +175,43 @@ void Tree::Erase(uint64_t first, uint64_t last) {
   work_.Spend(kStepsPerSearch);
   path_.clear();
   EraseIn(root_, first, last);
-  size_ -= last - first;
   LowerRoot();
 }
 
 // `first` and `last` count from the node's first element. Pages never merge.
 void Tree::EraseIn(Node& node, uint64_t first, uint64_t last) {
   MarkDirty(node);
-  std::vector<Item>& items = node.items;
-  if (node.height == 0) {
-    for (uint64_t i = first; i < last; ++i) node.bytes -= EntryBytes(0, items[i]);
-    items.erase(items.begin() + static_cast<ptrdiff_t>(first),
-                items.begin() + static_cast<ptrdiff_t>(last));
-    return;
-  }
-  uint64_t begin = 0;
-  bool emptied = false;
-  for (size_t i = 0; i < items.size() && begin < last; ++i) {
-    const uint64_t count = items[i].count;
+  IndexedPage& page = node.page;
+  if (page.height() == 0) return page.Erase(first, last);
+  auto [index, begin] = page.FindRank(first);
+  size_t dropped = 0, after_dropped = 0;  // only the children at both ends can be left
+  for (; begin < last; ++index) {
+    const uint64_t count = page.CountAt(index);
     const uint64_t from = std::max(first, begin), to = std::min(last, begin + count);
-    if (from < to && to - from == count) {
-      Drop(items[i], node.height - 1);
-      items[i].count = 0;
-      emptied = true;
-    } else if (from < to) {
-      EraseIn(Child(node, i), from - begin, to - begin);
-      items[i].count -= to - from;
+    if (to - from == count) {
+      Drop(node, index);
+      ++dropped;
+      after_dropped = index + 1;
+    } else {
+      EraseIn(Child(node, index), from - begin, to - begin);
+      page.SetCount(index, count - (to - from));
     }
     begin += count;
   }
-  if (emptied) std::erase_if(items, [](const Item& item) { return item.count == 0; });
-  if (!items.empty()) items.front().key = {};
+  if (dropped == 0) return;
+  node.Erase(after_dropped - dropped, after_dropped);
+  if (page.entries() > 0) page.SetKey(0, {});
 }
 
 // A loaded page may differ from its record, so it is taken apart here.
-void Tree::Drop(Item& item, uint8_t height) {
-  if (item.node == nullptr) return dropped_subtrees_.push_back({height, item.child, item.count});
-  if (height > 0) {
-    for (Item& below : item.node->items) Drop(below, height - 1);
-  }
-  Uncache(*item.node);
-  DropPage(item.child);
+void Tree::Drop(Node& parent, size_t index) {
+  const PageEntry entry = parent.page.At(index);
+  const auto height = static_cast<uint8_t>(parent.page.height() - 1);
+  Node* const node = parent.FindChild(index);
+  if (node == nullptr) return dropped_subtrees_.push_back({height, entry.child, entry.count});
+  for (size_t i = 0; height > 0 && i < node->page.entries(); ++i) Drop(*node, i);
+  Uncache(*node);
+  DropPage(entry.child);
 }
 
 void Tree::DropPage(uint64_t number) {
@@ -235,60 +221,43 @@ void Tree::DropPage(uint64_t number) {
 }
 
 void Tree::LowerRoot() {
-  while (root_.height > 0 && root_.items.size() == 1) {
+  while (root_.page.height() > 0 && root_.page.entries() == 1) {
     Node& only = Child(root_, 0);
-    if (only.height == 0 && only.bytes > work_.env().limits.page_bytes) return;
+    const bool too_large = only.page.bytes().size() > work_.env().limits.page_bytes;
+    if (only.page.height() == 0 && too_large) return;
     Pin(only);
     DropPage(only.number);
-    root_.height = only.height;
-    root_.bytes = only.bytes;
-    root_.items = std::exchange(only.items, {});  // this frees `only`
+    root_.page = std::move(only.page);
+    root_.children = std::exchange(only.children, {});  // this frees `only`
   }
-  if (!root_.items.empty()) return;
-  root_.height = 0;
-  root_.bytes = 1;
-}
-
-void Tree::Encode(const Node& node, std::string& page) {
-  constexpr size_t kMostBytesOfNumbers = 30;
-  size_t most = 1 + node.items.size() * kMostBytesOfNumbers;
-  for (const Item& item : node.items) most += item.key.size() + item.value.size();
-  const size_t begin = page.size();
-  page.resize(begin + most);
-  char* out = page.data() + begin;
-  *out++ = static_cast<char>(node.height);
-  for (const Item& item : node.items) out = WriteEntry(node.height, item, out);
-  page.resize(static_cast<size_t>(out - page.data()));
+  if (root_.page.entries() == 0) root_.page = IndexedPage();
 }
 
 // New pages are inserted: one that is deleted again soon never reaches RocksDB.
-void Tree::WritePages(const Node& node, std::string& key, std::string& page) {
-  if (node.height == 0) return;
+void Tree::WritePages(const Node& node, std::string& key) {
   storage::Overlay& writer = *work_.env().writer;
-  for (const Item& item : node.items) {
-    if (item.node == nullptr || !item.node->pinned) continue;
-    WritePages(*item.node, key, page);
-    if (!item.node->dirty) continue;
-    page.clear();
-    Encode(*item.node, page);
-    PageKey(partition_, meta_.generation, item.child, &key);
-    item.child > last_stored_page_ ? writer.Insert(key, page) : writer.Put(key, page);
+  for (const auto& [index, child] : node.children) {
+    if (!child->pinned) continue;
+    WritePages(*child, key);
+    if (!child->dirty) continue;
+    PageKey(partition_, meta_.generation, child->number, &key);
+    const std::string_view page = child->page.bytes();
+    child->number > last_stored_page_ ? writer.Insert(key, page) : writer.Put(key, page);
   }
 }
 
 absl::Status Tree::Save(std::string* payload) {
   Environment& env = work_.env();
-  if (meta_.generation == 0 && root_.height > 0) meta_.generation = ++*env.rev;
+  if (meta_.generation == 0 && root_.page.height() > 0) meta_.generation = ++*env.rev;
   std::string key;
-  WritePages(root_, key, *payload);
+  WritePages(root_, key);
   for (const uint64_t number : dropped_pages_) {
     PageKey(partition_, meta_.generation, number, &key);
     env.writer->Delete(key);
   }
   payload->clear();
-  meta_.page = {};
+  meta_.page = root_.page.bytes();
   AppendRoot(meta_, *payload);
-  Encode(root_, *payload);
   return Discard(env, partition_, {meta_.generation, std::move(dropped_subtrees_)});
 }
 

@@ -157,6 +157,16 @@ TEST_F(TreeTest, AgreesWithAModel) {
   }
 }
 
+TEST_F(TreeTest, AChangeMayTakeItsArgumentFromTheTree) {
+  Change([](Tree& tree) {
+    tree.Insert("b", "first");
+    tree.Insert("c", "a");
+    tree.Insert(tree.At(1).value, tree.At(0).value);
+    tree.Replace(0, tree.At(2).key);
+  });
+  ExpectElements({{"a", "c"}, {"b", "first"}, {"c", "a"}});
+}
+
 TEST_F(TreeTest, ASmallTreeIsOnlyItsRoot) {
   Fill(5);
   EXPECT_EQ(Audit(), 0u);

@@ -22,7 +22,7 @@ uint64_t Stream::NextNumber() {
 Ranks Stream::Groups() { return WithPrefix(Prefix(Section::kGroups)); }
 
 Stream::Group Stream::GroupAt(uint64_t rank) {
-  const PageEntry& record = tree_.At(rank);
+  const PageEntry record = tree_.At(rank);
   ByteReader in(record.value);
   return {std::string(record.key.substr(1)),
           {in.Varint(), in.Varint()},
@@ -96,7 +96,7 @@ Ranks Stream::Consumers(const Group& group) {
 }
 
 Stream::Consumer Stream::ConsumerAt(uint64_t rank) {
-  const PageEntry& record = tree_.At(rank);
+  const PageEntry record = tree_.At(rank);
   ByteReader key(record.key.substr(1));
   key.Varint();
   ByteReader in(record.value);
