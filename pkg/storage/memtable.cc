@@ -4,6 +4,7 @@
 #include <cstring>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 #include "pkg/storage/key_hash.h"
 
@@ -14,6 +15,19 @@ namespace {
 constexpr size_t kRecordOverhead = 48;
 constexpr size_t kPutAtOnce = 1024;  // of records into the order
 constexpr size_t kFetchAtOnce = 32;  // of records, which lie all over the table's memory
+
+// The memory of values of these sizes is used again. Most are pages of collections, which every
+// command rewrites. Shorter values would not pay for the look at the change that they replace.
+constexpr size_t kShortestReused = 128;
+constexpr size_t kLongestReused = 2 << 10;
+constexpr size_t kSizeClassBytes = 32;
+
+bool IsReused(size_t value_size) {
+  return value_size >= kShortestReused && value_size <= kLongestReused;
+}
+constexpr size_t SizeClassOf(size_t value_size) {
+  return (value_size + kSizeClassBytes - 1) / kSizeClassBytes;
+}
 
 uint64_t BigEndianAt(std::string_view bytes, size_t at) {
   char part[sizeof(uint64_t)] = {};
@@ -31,11 +45,29 @@ Memtable::Ordered<Key>::Ordered(Key of)
 
 Memtable::HashedKey::HashedKey(std::string_view of) : key(of), hash(KeyHash()(of)) {}
 
-// `header` bytes, and behind them those of `bytes`.
-char* Memtable::Allocate(size_t header, std::string_view bytes) {
-  char* memory = static_cast<char*>(memory_.allocate(header + bytes.size()));
-  if (!bytes.empty()) std::memcpy(memory + header, bytes.data(), bytes.size());
-  return memory;
+void* Memtable::AllocateChange(size_t value_size, size_t* bytes) {
+  if (IsReused(value_size)) {
+    const size_t size_class = SizeClassOf(value_size);
+    if (const Change* change = free_.empty() ? nullptr : free_[size_class]) {
+      free_[size_class] = change->older;
+      return const_cast<Change*>(change);
+    }
+    value_size = size_class * kSizeClassBytes;
+  }
+  *bytes += sizeof(Change) + value_size;
+  return memory_.allocate(sizeof(Change) + value_size);
+}
+
+// Later readers stop at the change that replaced such a value, and never follow its `older`.
+void Memtable::ReuseReplaced() {
+  if (replaced_.empty() || pins_.load(std::memory_order_acquire) != 0) return;
+  free_.resize(SizeClassOf(kLongestReused) + 1);
+  for (const Change* change : replaced_) {
+    const_cast<Change*>(change)->older =
+        std::exchange(free_[SizeClassOf(change->value.size())], change);
+  }
+  bytes_.fetch_sub(replaced_.size() * sizeof(void*), std::memory_order_relaxed);
+  replaced_.clear();
 }
 
 void Memtable::Put(uint64_t moment, const HashedKey& key, std::string_view value, bool is_new) {
@@ -54,22 +86,29 @@ void Memtable::Add(uint64_t moment, const HashedKey& hashed, std::string_view va
   Record* record = records_.Find(key, hashed.hash);
   const Change* older =
       record == nullptr ? nullptr : record->newest.load(std::memory_order_relaxed);
-  char* memory = Allocate(sizeof(Change), value);
+  size_t bytes = 0;
+  char* memory = static_cast<char*>(AllocateChange(value.size(), &bytes));
+  std::ranges::copy(value, memory + sizeof(Change));
   const auto* change =
       new (memory) Change{older, moment, {memory + sizeof(Change), value.size()}, deleted};
-  size_t bytes = sizeof(Change) + value.size();
   if (record != nullptr) {
     record->newest.store(change, std::memory_order_release);
+    if (IsReused(value.size()) && IsReused(older->value.size())) {
+      replaced_.push_back(older);
+      bytes += sizeof(void*);
+    }
   } else {
-    record = new (Allocate(sizeof(Record), key))
-        Record{change, static_cast<uint32_t>(key.size()), is_new};
+    memory = static_cast<char*>(memory_.allocate(sizeof(Record) + key.size()));
+    std::ranges::copy(key, memory + sizeof(Record));
+    record = new (memory) Record{change, static_cast<uint32_t>(key.size()), is_new};
     const size_t index_bytes = records_.bytes();
     records_.Add(record, hashed.hash);
     bytes += sizeof(Record) + key.size() + kRecordOverhead + records_.bytes() - index_bytes;
     MutexLock lock(mu_);
     unordered_.emplace_back(record);
   }
-  bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  // Only this thread writes it. A fetch_add would wait until the value has reached the cache.
+  bytes_.store(this->bytes() + bytes, std::memory_order_relaxed);
 }
 
 const Memtable::Change* Memtable::AsOf(const Record& record, uint64_t moment) {
@@ -240,6 +279,7 @@ class Memtable::RecordIterator final : public ChangeIterator {
   }
 
   const Memtable& table_;
+  const Pin pin_{table_};
   const uint64_t moment_;
   const std::string lower_;
   const std::string upper_;

@@ -23,8 +23,8 @@
 
 namespace kdb::storage {
 
-// Thread-safe; one thread adds. Nothing is taken out: what a reader has found stays valid as long
-// as the table.
+// Thread-safe; one thread adds. No key is taken out, but the memory of replaced values is used
+// again. So a reader holds a Pin for as long as it uses its moment, or a change that it has found.
 class Memtable {
  public:
   // A key and its hash, for look-ups in more than one table.
@@ -41,12 +41,29 @@ class Memtable {
     bool deleted;
   };
 
+  // The table outlives it.
+  class Pin {
+   public:
+    explicit Pin(const Memtable& table) : pins_(table.pins_) {
+      pins_.fetch_add(1, std::memory_order_relaxed);
+    }
+    Pin(const Pin& other) : pins_(other.pins_) { pins_.fetch_add(1, std::memory_order_relaxed); }
+    Pin& operator=(const Pin&) = delete;
+    ~Pin() { pins_.fetch_sub(1, std::memory_order_release); }
+
+   private:
+    std::atomic<size_t>& pins_;
+  };
+
   // `expected`: about so many keys will come.
   explicit Memtable(size_t expected = 0) : records_(expected), bytes_(records_.bytes()) {}
 
   // Moments never go down. `is_new`: no engine below holds the key.
   void Put(uint64_t moment, const HashedKey& key, std::string_view value, bool is_new);
   void Delete(uint64_t moment, const HashedKey& key);
+  // If there is no Pin, later changes may overwrite the values that were replaced so far. The
+  // caller ensures that every reader of an earlier moment than the last has made its Pin by now.
+  void ReuseReplaced();
 
   // The last change up to `moment`; nullptr: there was none.
   const Change* Find(const HashedKey& key, uint64_t moment) const;
@@ -56,7 +73,7 @@ class Memtable {
   // The same of the first thing that Put or Delete reads.
   void PrefetchIndex(const HashedKey& key) const { records_.Prefetch(key.hash); }
   // Skips changes that `deleted`, if not null, has deleted since. It and the table must outlive the
-  // iterator.
+  // iterator, which has a Pin of its own.
   std::unique_ptr<ChangeIterator> NewIterator(uint64_t moment, std::string_view lower,
                                               std::string_view upper,
                                               const DeletedRanges* deleted) const;
@@ -104,7 +121,8 @@ class Memtable {
            bool is_new);
   // All records that there are. Who adds does not wait for it.
   void PutInOrder() const;
-  char* Allocate(size_t header, std::string_view bytes);
+  // Returns memory for a change with a value of this size, and adds new memory to `*bytes`.
+  void* AllocateChange(size_t value_size, size_t* bytes);
   static void PrefetchNewest(const Record& record);
   static const Change* AsOf(const Record& record, uint64_t moment);
 
@@ -116,6 +134,9 @@ class Memtable {
 
   // Of records, changes and their bytes: given back as a whole. Used by who adds.
   std::pmr::monotonic_buffer_resource memory_{64 << 10, HugePages()};
+  std::deque<const Change*> replaced_;  // only pinned readers may still need them
+  std::vector<const Change*> free_;     // a list for each size class, linked by `older`
+  mutable std::atomic<size_t> pins_ = 0;
   KeyIndex<Record> records_;
   std::atomic<size_t> bytes_ = 0;
 };

@@ -175,6 +175,7 @@ class Moment final : public Reader {
   }
 
   const std::shared_ptr<const View> view_;
+  const Memtable::Pin pin_{*view_->younger.table};  // the older table no longer changes
   const uint64_t number_;
   const bool memory_only_;
   EngineCaches& caches_;
@@ -273,6 +274,7 @@ class BufferedEngine final : public Engine {
     MutexLock lock(mu_);
     return view_;
   }
+  // The moment makes its pin under the lock, so Append sees it after the next Publish.
   Moment Now(bool memory_only = false) const {
     MutexLock lock(mu_);
     return {view_, moment_, memory_only, caches_};
@@ -307,6 +309,7 @@ class BufferedEngine final : public Engine {
       next->younger.ranges = ranges;
       view = std::move(next);
     }
+    view->younger.table->ReuseReplaced();
     const uint64_t moment = AddTo(*view->younger.table, ranges.get(), LastMoment() + 1, changes);
     Publish(view, moment);
     return view;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,56 @@ TEST_F(WriteBufferTest, AKeyThatIsOverwrittenIsWrittenOnce) {
   ASSERT_TRUE(engine_->Flush().ok());
   EXPECT_EQ(below_->changes, 1u);
   EXPECT_EQ(Contents(*memory_), (Model{{"counter", "999"}}));
+}
+
+// Like a page, it has another size after each change.
+std::string PageNumber(int n) { return std::string(500 + n % 200, static_cast<char>(n)); }
+
+TEST_F(WriteBufferTest, APageThatIsOverwrittenDoesNotFillItsGeneration) {
+  Open(100'000);
+  for (int i = 0; i < 5000; ++i) {
+    ASSERT_TRUE(Put("page", PageNumber(i)).ok());
+    ASSERT_EQ(Read(*engine_, "page"), PageNumber(i));
+    executor_.Run();
+  }
+  EXPECT_EQ(below_->writes, 0u);
+}
+
+TEST_F(WriteBufferTest, ReadersKeepAPageThatIsOverwritten) {
+  Open(1 << 20);
+  auto overwrite = [this] {
+    for (int i = 1; i < 100; ++i) ASSERT_TRUE(Put("page", PageNumber(i)).ok());
+  };
+  ASSERT_TRUE(Put("page", PageNumber(0)).ok());
+  std::unique_ptr<Snapshot> snapshot = engine_->NewSnapshot();
+  overwrite();
+  EXPECT_EQ(Read(*snapshot, "page"), PageNumber(0));
+  snapshot.reset();
+
+  ASSERT_TRUE(Put("page", PageNumber(0)).ok());
+  const std::unique_ptr<Iterator> it = engine_->NewIterator("", "");
+  it->SeekToFirst();
+  overwrite();
+  EXPECT_EQ(it->value(), PageNumber(0));
+}
+
+TEST_F(WriteBufferTest, AReaderBesideTheWriterSeesWholePagesOfOneBatch) {
+  Open(1 << 30);
+  auto write = [this](int n) {
+    auto batch = engine_->NewBatch();
+    for (const char* key : {"a", "b"}) batch->Put(key, std::string(500, static_cast<char>(n)));
+    ASSERT_TRUE(engine_->Write(*batch).ok());
+  };
+  write(0);
+  std::jthread reader([this](const std::stop_token& stop) {
+    do {
+      const std::unique_ptr<Snapshot> snapshot = engine_->NewSnapshot();
+      const std::string a = Read(*snapshot, "a");
+      ASSERT_EQ(a, std::string(500, a[0]));
+      ASSERT_EQ(Read(*snapshot, "b"), a);
+    } while (!stop.stop_requested());
+  });
+  for (int n = 1; n < 20'000; ++n) write(n);
 }
 
 TEST_F(WriteBufferTest, AKeyThatCameAndWentIsNotWritten) {
