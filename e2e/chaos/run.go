@@ -130,7 +130,7 @@ func (r *run) prepare() error {
 		}
 	}
 	r.skips(network)
-	release := cluster.Release{Binaries: r.binaries}
+	release := cluster.Release{Binaries: r.binaries, Leases: r.seed%2 != 0}
 	if r.old != "" {
 		release = cluster.Release{Binaries: r.old, OpMemory: nemesis.MixedOpMemory}
 	}

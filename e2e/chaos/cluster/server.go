@@ -93,6 +93,9 @@ func (s *Server) Start() error {
 	argv := append([]string{filepath.Join(s.release.Binaries, "kdb-"+string(s.Kind))}, s.flags...)
 	if s.Kind == KV {
 		settings := drawSettings(s.random, s.release.OpMemory)
+		if s.release.Leases {
+			settings = append(settings, "--lease-reads=true")
+		}
 		if _, err := fmt.Fprintln(log, "kdb-chaos starts", argv[0], "with", strings.Join(settings, " ")); err != nil {
 			return err
 		}

@@ -46,6 +46,7 @@ func drawSettings(random *rand.Rand, opMemory string) []string {
 type Release struct {
 	Binaries string // directory of the servers' programs
 	OpMemory string // of every kdb-kv; empty: each start draws its own
+	Leases   bool   // every kdb-kv has lease-reads
 }
 
 var levelRange = regexp.MustCompile(`out of range: 0 to (\d+)`)
