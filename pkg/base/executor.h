@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 
@@ -20,6 +21,11 @@ class Executor {
   virtual void Post(Task task) = 0;
   // Runs `task` once, `delay` from now or later.
   virtual void PostAfter(std::chrono::nanoseconds delay, Task task) = 0;
+  // The same, but `task` may also run sooner, after other tasks. That saves a wake-up for a timer
+  // that would only find that it has to wait again.
+  virtual void PostWithin(std::chrono::nanoseconds delay, Task task) {
+    PostAfter(delay, std::move(task));
+  }
   // Tasks waiting to run, delayed ones excepted: owners bound their mailboxes by it.
   virtual size_t Backlog() const = 0;
 };

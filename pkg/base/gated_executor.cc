@@ -19,4 +19,8 @@ void GatedExecutor::PostAfter(std::chrono::nanoseconds delay, Task task) {
   executor_.PostAfter(delay, Guard(gate_, std::move(task)));
 }
 
+void GatedExecutor::PostWithin(std::chrono::nanoseconds delay, Task task) {
+  executor_.PostWithin(delay, Guard(gate_, std::move(task)));
+}
+
 }  // namespace kdb

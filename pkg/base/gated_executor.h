@@ -23,6 +23,7 @@ class GatedExecutor {
 
   void Post(Task task);
   void PostAfter(std::chrono::nanoseconds delay, Task task);
+  void PostWithin(std::chrono::nanoseconds delay, Task task);
 
   // Waits for the task that is running; no other starts. Deadlocks when called from one of its own
   // tasks.

@@ -42,14 +42,11 @@ class ThreadExecutor final : public Executor {
   }
 
   void PostAfter(std::chrono::nanoseconds delay, Task task) override {
-    auto when = std::chrono::steady_clock::now() + delay;
-    bool was_idle;
-    {
-      MutexLock lock(mu_);
-      timers_.emplace(when, std::move(task));
-      was_idle = std::exchange(idle_, false);
-    }
-    if (was_idle) wake_.NotifyOne();
+    AddTimer(delay, {std::move(task), /*may_be_early=*/false});
+  }
+
+  void PostWithin(std::chrono::nanoseconds delay, Task task) override {
+    AddTimer(delay, {std::move(task), /*may_be_early=*/true});
   }
 
   size_t Backlog() const override {
@@ -59,6 +56,22 @@ class ThreadExecutor final : public Executor {
 
  private:
   using TimePoint = std::chrono::steady_clock::time_point;
+  struct Timer {
+    Task task;
+    bool may_be_early = false;
+  };
+
+  void AddTimer(std::chrono::nanoseconds delay, Timer timer) {
+    const TimePoint when = std::chrono::steady_clock::now() + delay;
+    {
+      MutexLock lock(mu_);
+      early_timers_ += timer.may_be_early ? 1 : 0;
+      const auto added = timers_.emplace(when, std::move(timer));
+      // A thread that sleeps until an earlier timer finds this one then.
+      if (added != timers_.begin() || !std::exchange(idle_, false)) return;
+    }
+    wake_.NotifyOne();
+  }
 
   void Run() {
     std::deque<Task> batch;
@@ -96,17 +109,25 @@ class ThreadExecutor final : public Executor {
   void MoveDueTimersLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (timers_.empty()) return;
     TimePoint now = std::chrono::steady_clock::now();
-    while (!timers_.empty() && timers_.begin()->first <= now) {
-      ready_.push_back(std::move(timers_.begin()->second));
+    for (auto it = timers_.begin(); it != timers_.end();) {
+      const bool due = it->first <= now;
+      if (!due && (ready_.empty() || early_timers_ == 0)) return;
+      if (!due && !it->second.may_be_early) {
+        ++it;
+        continue;
+      }
+      early_timers_ -= it->second.may_be_early ? 1 : 0;
+      ready_.push_back(std::move(it->second.task));
       backlog_.fetch_add(1, std::memory_order_relaxed);
-      timers_.erase(timers_.begin());
+      it = timers_.erase(it);
     }
   }
 
   Mutex mu_;
   CondVar wake_;
   std::deque<Task> ready_ ABSL_GUARDED_BY(mu_);
-  std::multimap<TimePoint, Task> timers_ ABSL_GUARDED_BY(mu_);
+  std::multimap<TimePoint, Timer> timers_ ABSL_GUARDED_BY(mu_);
+  size_t early_timers_ ABSL_GUARDED_BY(mu_) = 0;  // those that may be early
   bool idle_ ABSL_GUARDED_BY(mu_) = false;
 
   std::atomic<bool> stopping_ = false;
