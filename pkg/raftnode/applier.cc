@@ -30,8 +30,10 @@ void Applier::Submit(std::vector<CommittedEntry> entries, std::vector<Waiter> wa
   size_t bytes = 0;
   for (const CommittedEntry& e : entries) bytes += raft::EntryBytes(e.entry);
   const bool quick = !waiters.empty() && AreQuick(entries, bytes);
+  const Clock::Duration now = clock_.Monotonic();
   {
     MutexLock lock(mu_);
+    in_stream_ = now - std::exchange(submitted_at_, now) < kStreamGap;
     bool alone = queue_.empty() && reads_.empty() && !scheduled_;
     queued_bytes_ += bytes;
     std::move(entries.begin(), entries.end(), std::back_inserter(queue_));
@@ -111,7 +113,7 @@ void Applier::ScheduleLocked() {
 
 void Applier::ScheduleLaterLocked() {
   if (scheduled_ || std::exchange(scheduled_later_, true)) return;
-  role_.PostAfter(kLater, [this] {
+  role_.PostAfter(in_stream_ ? kLaterInStream : kLater, [this] {
     MutexLock lock(mu_);
     scheduled_later_ = false;
     commit_wanted_ = queued_bytes_ > 0;

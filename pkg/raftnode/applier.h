@@ -33,6 +33,10 @@ class Applier {
   // follower, and making visible what was executed. Commit is kept short, for entries wait behind
   // it.
   static constexpr std::chrono::milliseconds kLater{10};
+  // The wait is longer while entries come less than kStreamGap apart. Each run costs two wake-ups
+  // and a write to the engine, however few entries it has.
+  static constexpr std::chrono::milliseconds kLaterInStream{40};
+  static constexpr std::chrono::milliseconds kStreamGap{20};
   static constexpr size_t kEnoughToExecute = 256 << 10;  // bytes
   static constexpr size_t kEnoughToCommit = 16 << 10;
   // So many entries after a read, too, Commit follows at once: the next read shall not wait for it.
@@ -106,6 +110,8 @@ class Applier {
   size_t queued_bytes_ ABSL_GUARDED_BY(mu_) = 0;
   bool scheduled_ ABSL_GUARDED_BY(mu_) = false;
   bool scheduled_later_ ABSL_GUARDED_BY(mu_) = false;
+  Clock::Duration submitted_at_ ABSL_GUARDED_BY(mu_){-kStreamGap};
+  bool in_stream_ ABSL_GUARDED_BY(mu_) = false;
   bool commit_wanted_ ABSL_GUARDED_BY(mu_) = false;
   int writes_since_read_ ABSL_GUARDED_BY(mu_) = kReadsLinger;
 

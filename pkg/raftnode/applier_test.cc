@@ -337,6 +337,20 @@ TEST_F(StagingApplierTest, MuchIsMadeVisibleAtOnce) {
   EXPECT_EQ(applier_.applied(), 2);
 }
 
+TEST_F(StagingApplierTest, EntriesInAStreamAreMadeVisibleLessOften) {
+  Submit(1, 1);
+  EXPECT_EQ(executor_.next_timer(), Applier::kLater);
+  ASSERT_TRUE(executor_.FireTimer());
+  clock_.now += Applier::kLater;
+  Submit(2, 2);
+  EXPECT_EQ(executor_.next_timer(), Applier::kLaterInStream);
+  ASSERT_TRUE(executor_.FireTimer());
+  EXPECT_EQ(machine_.visible, 2);
+  clock_.now += Applier::kStreamGap;
+  Submit(3, 3);
+  EXPECT_EQ(executor_.next_timer(), Applier::kLater);
+}
+
 TEST_F(StagingApplierTest, AReadSeesWhatWasExecutedBefore) {
   Submit(1, 1);
   Read(1);
