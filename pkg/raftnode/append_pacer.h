@@ -3,45 +3,53 @@
 #pragma once
 
 #include <chrono>
-#include <utility>
+#include <deque>
 
 #include "pkg/base/clock.h"
 #include "pkg/raft/raft.h"
 
 namespace kdb::raftnode {
 
+// All intervals grow with the usual time of a commit. On a busy machine every commit would
+// otherwise count as late, and all followers would sync every entry.
+//
 // Bookkeeping only. Not thread-safe.
 class AppendPacer {
  public:
-  // New entries go to all followers this often. The first to acknowledge them get the next ones.
+  // New entries go to all followers this often, and after a pause this long. The first to
+  // acknowledge them get the next ones.
   static constexpr std::chrono::milliseconds kAllEvery{10};
-  // A follower that stops answering delays a commit by at most twice this.
-  static constexpr std::chrono::milliseconds kCheckEvery{2};
+  // A follower that stops answering delays a commit by this, or by three usual commits.
+  static constexpr std::chrono::milliseconds kLate{4};
+  // A slower commit counts as this long, which bounds the intervals.
+  static constexpr std::chrono::milliseconds kSlowestCommit{10};
 
   // The followers to ask for entries that are proposed now.
-  raft::Asked Ask(Clock::Duration now) {
-    deferring_ = now < next_to_all_;
-    if (deferring_) return raft::Asked::kQuorum;
-    next_to_all_ = now + kAllEvery;
-    return raft::Asked::kAll;
+  raft::Asked Ask(Clock::Duration now);
+  void Proposed(Clock::Duration now, raft::Index last);
+  // Whether Committed has anything to note. It saves the caller a look at the clock.
+  bool IsNewCommit(raft::Index commit) const {
+    return !open_.empty() && open_.front().last <= commit;
   }
-  void Proposed(raft::Index last) { proposed_ = last; }
+  void Committed(Clock::Duration now, raft::Index commit);
 
-  // While this is true, Check is due every kCheckEvery.
+  // While this is true, Check is due after UntilCheck. Later proposals never need an earlier one.
   bool deferring() const { return deferring_; }
+  Clock::Duration UntilCheck(Clock::Duration now) const;
   // True: the caller sends what was deferred, because a commit is late or no more entries come.
-  bool Check(Clock::Duration now, raft::Index commit) {
-    const bool late = commit < std::exchange(checked_, proposed_);
-    if (late) next_to_all_ = now;
-    if (!late && now < next_to_all_ + kCheckEvery) return false;
-    return std::exchange(deferring_, false);
-  }
+  bool Check(Clock::Duration now);
 
  private:
+  struct Run {
+    raft::Index last = 0;
+    Clock::Duration at{0};
+  };
+
   Clock::Duration next_to_all_{0};
   bool deferring_ = false;
-  raft::Index proposed_ = 0;
-  raft::Index checked_ = 0;  // proposed_ at the last Check
+  Clock::Duration proposed_at_{0};
+  std::deque<Run> open_;  // not committed, oldest first; Admission bounds them
+  Clock::Duration usual_commit_{0};
 };
 
 }  // namespace kdb::raftnode

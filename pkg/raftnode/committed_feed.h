@@ -37,6 +37,7 @@ class CommittedFeed {
   void Add(std::vector<raft::Entry> committed);
   // Tells the observer once a majority knows of the newest change.
   void CheckMembershipKnown();
+  raft::Index last_added() const { return handed_; }
   // As of the last entry added.
   const Membership& membership() const { return *membership_; }
 

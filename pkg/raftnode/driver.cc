@@ -9,6 +9,7 @@
 #include "pkg/base/check.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
+#include "pkg/raftnode/lease_time.h"
 
 namespace kdb::raftnode {
 namespace {
@@ -18,6 +19,7 @@ raft::Config CoreConfig(const Options& options, raft::NodeId id) {
   config.id = id;
   config.max_applying_bytes = kMaxApplyQueueBytes;
   config.election_ticks = options.election_ticks;
+  config.lease_promise = LeasePromise(options);
   return config;
 }
 
@@ -260,6 +262,7 @@ void Driver::Refuse(Inbox inbox, const absl::Status& why) {
 
 void Driver::Step(std::vector<raft::Message> messages) {
   if (!TakesPart()) return;
+  if (!messages.empty()) raft_.SetTime(LeaseTime(clock_));
   bool disk_full = troubles_.contains(Trouble::kLogDiskFull);
   for (raft::Message& m : messages) {
     if (m.wall_ms != 0) observer_.OnPeerClock(m.from, m.wall_ms);
@@ -271,6 +274,8 @@ void Driver::Step(std::vector<raft::Message> messages) {
       metrics_.received_dropped.Increment();
       continue;
     }
+    if (m.type == raft::MessageType::kAppendReply && !m.reject)
+      acknowledged_ = std::max(acknowledged_, m.index);
     raft_.Step(std::move(m));
   }
 }
@@ -297,6 +302,7 @@ void Driver::ProcessReady() {
     if (ready.snapshot) NeedSnapshot(ready.snapshot->index);
     reads_.StartRound(raft_);
   }
+  if (WaitsForOwnLog()) writer_.Await();
   feed_.CheckMembershipKnown();
   WatchReads();
   WatchDeferred();
@@ -326,10 +332,15 @@ bool Driver::Persist(raft::Ready& ready) {
   return writer_.Submit({.seq = ready.seq,
                          .hard_state = ready.hard_state,
                          .must_sync = ready.must_sync,
-                         // It counts for a commit, or as a candidate's vote for itself.
-                         .awaited = raft_.role() != raft::Role::kFollower,
                          .entries = std::move(ready.entries),
                          .messages = std::move(ready.messages_after_persist)});
+}
+
+// A candidate's own vote counts once it is durable. A leader with other voters cannot commit before
+// one of them answers, and that answer wakes this role anyway.
+bool Driver::WaitsForOwnLog() const {
+  if (raft_.role() != raft::Role::kLeader) return raft_.role() != raft::Role::kFollower;
+  return acknowledged_ > feed_.last_added() || feed_.membership().conf.voters.size() < 2;
 }
 
 void Driver::NoteLeadership() {
@@ -375,6 +386,7 @@ void Driver::Tick() {
   NotePersisted();
   NoteApplied();
   if (TakesPart()) {
+    raft_.SetTime(LeaseTime(clock_));
     raft_.Tick();
     Found();
   }

@@ -95,6 +95,7 @@ class Driver final : private RoleEvents {
   void ProcessReady();
   // True: there was nothing to wait for.
   bool Persist(raft::Ready& ready);
+  bool WaitsForOwnLog() const;
   void WatchReads();
   void NeedSnapshot(raft::Index index);
   void NoteLeadership();
@@ -137,6 +138,7 @@ class Driver final : private RoleEvents {
   Proposals proposals_;
   AppendPacer pacer_;
   bool watching_deferred_ = false;
+  raft::Index acknowledged_ = 0;  // the highest index that any follower has acknowledged
   ReadQueue reads_;
   bool watching_reads_ = false;
   TransferTracker transfers_;

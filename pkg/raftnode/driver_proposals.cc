@@ -1,6 +1,7 @@
 // The way of proposals into the log, or back to who made them.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/cord.h"
@@ -11,6 +12,8 @@ namespace {
 
 // The payload that tells a full disk from other reasons to refuse.
 constexpr char kDiskFullPayload[] = "kdb-disk-full";
+// The shortest timer. One that fires a little early by this clock must not cause a busy loop.
+constexpr Clock::Duration kShortestWatch = std::chrono::microseconds(100);
 
 absl::Status DiskFull(const std::string& why) {
   absl::Status status = absl::ResourceExhaustedError(fmt::format("disk full: {}", why));
@@ -84,12 +87,15 @@ void Driver::ProposeRun(std::vector<Proposal> run) {
   std::vector<Payload> data;
   data.reserve(run.size());
   for (const Proposal& p : run) data.push_back(p.data);
-  absl::StatusOr<raft::Index> first =
-      raft_.Propose(std::move(data), pacer_.Ask(clock_.Monotonic()));
+  const Clock::Duration now = clock_.Monotonic();
+  const raft::Asked asked = pacer_.Ask(now);
+  // The pacer has stopped watching what was deferred, even if the core refuses these entries.
+  if (asked == raft::Asked::kAll) raft_.SendToAll();
+  absl::StatusOr<raft::Index> first = raft_.Propose(std::move(data), asked);
   if (first.ok()) {
     raft::Index index = *first;
     for (Proposal& p : run) proposals_.Add(index++, raft_.term(), std::move(p));
-    pacer_.Proposed(index - 1);
+    pacer_.Proposed(now, index - 1);
     return;
   }
   // Part of it may fit.
@@ -107,11 +113,14 @@ void Driver::ProposeRun(std::vector<Proposal> run) {
 
 // One timer for many entries.
 void Driver::WatchDeferred() {
+  if (pacer_.IsNewCommit(raft_.commit())) pacer_.Committed(clock_.Monotonic(), raft_.commit());
   if (!pacer_.deferring() || std::exchange(watching_deferred_, true)) return;
-  raft_role_.PostAfter(AppendPacer::kCheckEvery, [this] {
+  const Clock::Duration delay = std::max(pacer_.UntilCheck(clock_.Monotonic()), kShortestWatch);
+  raft_role_.PostAfter(delay, [this] {
     watching_deferred_ = false;
     if (failed_) return;
-    if (pacer_.Check(clock_.Monotonic(), raft_.commit())) raft_.SendToAll();
+    NotePersisted();
+    if (pacer_.Check(clock_.Monotonic())) raft_.SendToAll();
     ProcessReady();
   });
 }

@@ -30,7 +30,6 @@ void MergeMessage(raft::Message message, std::vector<raft::Message>* into) {
 void Merge(WriteRequest request, WriteRequest* into) {
   into->seq = request.seq;
   into->must_sync |= request.must_sync;
-  into->awaited |= request.awaited;
   if (request.hard_state) into->hard_state = request.hard_state;
   for (raft::Message& m : request.messages) MergeMessage(std::move(m), &into->messages);
   if (request.entries.empty()) return;
@@ -71,6 +70,12 @@ bool LogWriter::Submit(WriteRequest request) {
   // Without the lock, which it takes first.
   if (!scheduled) role_.Post([this] { Run(); });
   return false;
+}
+
+void LogWriter::Await() {
+  if (submitted_seq_ == persisted_seq_) return;
+  awaited_ = true;
+  if (durable_seq_ > persisted_seq_ && awaited_.exchange(false)) events_.OnPersisted();
 }
 
 void LogWriter::Persisted(uint64_t seq) {
@@ -138,7 +143,7 @@ void LogWriter::DoWork() {
     if (!status.ok()) return Fail(status, "writing the log");
     sender_.Send(std::move(work_.messages));
     durable_seq_ = work_.seq;
-    if (work_.awaited) events_.OnPersisted();
+    if (awaited_.exchange(false)) events_.OnPersisted();
   }
   if (std::exchange(full_, false)) {
     events_.OnTrouble(Trouble::kLogDiskFull, "");
@@ -202,7 +207,7 @@ void LogWriter::Fail(const absl::Status& status, std::string_view what) {
 
 void LogWriter::ArmMark(std::chrono::nanoseconds delay) {
   if (std::exchange(mark_armed_, true)) return;
-  role_.PostAfter(delay, [this] { MarkIfIdle(); });
+  role_.PostWithin(delay, [this] { MarkIfIdle(); });
 }
 
 void LogWriter::MarkIfIdle() {

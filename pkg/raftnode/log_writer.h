@@ -25,7 +25,6 @@ struct WriteRequest {
   uint64_t seq = 0;  // from 1 on
   std::optional<raft::HardState> hard_state;
   bool must_sync = false;
-  bool awaited = false;  // the raft role wants to hear at once that it is durable
   std::vector<raft::Entry> entries;
   std::vector<raft::Message> messages;  // to be sent when all of it is durable
 };
@@ -42,10 +41,12 @@ class LogWriter {
   LogWriter(wal::Wal& log, GatedExecutor& role, PeerSender& sender, RoleEvents& events,
             const Clock& clock, const NodeMetrics& metrics);
 
-  // Makes the request durable, then sends its messages, then counts it in durable_seq(); if it is
-  // awaited, OnPersisted follows. True: nothing had to be waited for, it is all done, and neither
-  // follows.
+  // Makes the request durable, then sends its messages, then counts it in durable_seq(). True:
+  // nothing had to be waited for, it is all done, and durable_seq() does not count it.
   bool Submit(WriteRequest request);
+  // Asks for one OnPersisted when durable_seq() is beyond the last Persisted, which may be at once.
+  // Does nothing if no request is under way.
+  void Await();
   // All requests up to it are durable. Thread-safe.
   uint64_t durable_seq() const { return durable_seq_; }
   // To be called when durable_seq() has grown.
@@ -93,7 +94,9 @@ class LogWriter {
   size_t waiting_bytes_ = 0;  // submitted by then
   raft::Window submitted_;    // by sequence number
 
+  // Each role sets one of these and then reads the other, so at least one role sees both.
   std::atomic<uint64_t> durable_seq_{0};
+  std::atomic<bool> awaited_ = false;
 
   Mutex mu_;
   WriteRequest next_ ABSL_GUARDED_BY(mu_);  // all that waits for its turn; seq 0: nothing does

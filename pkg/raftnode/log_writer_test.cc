@@ -96,10 +96,24 @@ TEST_F(LogWriterTest, OnlyWhoWaitsForAWriteIsWokenUp) {
   writer_.Submit(Write(1, 1, 1));
   Persist();
   EXPECT_EQ(events_.persisted, 0);
-  WriteRequest awaited = Write(2, 2, 1);
-  awaited.awaited = true;
-  writer_.Submit(std::move(awaited));
+  writer_.Submit(Write(2, 2, 1));
+  writer_.Await();
   writer_.Submit(Write(3, 3, 1));
+  EXPECT_EQ(events_.persisted, 0);
+  Persist();
+  EXPECT_EQ(events_.persisted, 1);
+  writer_.Await();  // nothing is under way
+  writer_.Submit(Write(4, 4, 1));
+  Persist();
+  EXPECT_EQ(events_.persisted, 1);
+}
+
+TEST_F(LogWriterTest, AWriteThatEndsBeforeItIsAwaitedIsReportedOnce) {
+  writer_.Submit(Write(1, 1, 1));
+  executor_.RunReady();
+  writer_.Await();
+  EXPECT_EQ(events_.persisted, 1);
+  writer_.Submit(Write(2, 2, 1));
   Persist();
   EXPECT_EQ(events_.persisted, 1);
 }

@@ -51,7 +51,7 @@ TEST_F(RaftNodePacing, AllHaveTheLastEntrySoonAfterIt) {
   for (int count = 1; count < 20; ++count) {
     Write(count);
     const double entries = leader_->Sum("kdb_raft_entries_per_fsync");
-    cluster_.loop.RunFor(Pacer::kAllEvery + 3 * Pacer::kCheckEvery);
+    cluster_.loop.RunFor(Pacer::kAllEvery + Pacer::kLate * 3 / 2);
     for (const RaftMember* follower : followers_) {
       ASSERT_EQ(follower->Sum("kdb_raft_entries_per_fsync"), entries) << count;
     }
@@ -64,8 +64,28 @@ TEST_F(RaftNodePacing, AFollowerThatStopsDelaysWritesByMilliseconds) {
     RaftMember& follower = *followers_[round % 2];
     Write(30 + round);
     follower.Freeze();
-    EXPECT_LT(Write(30), 2 * usual + 2 * Pacer::kCheckEvery) << round;
+    EXPECT_LT(Write(30), 2 * usual + Pacer::kLate) << round;
     follower.Thaw();
+  }
+}
+
+TEST_F(RaftNodePacing, FollowersOfASlowGroupTogetherSyncLittleMoreThanOne) {
+  for (raft::NodeId id : {1, 2, 3}) {
+    cluster_.member(id).log_executor->SetLatency(std::chrono::milliseconds(4),
+                                                 std::chrono::milliseconds(7));
+  }
+  Write(50);
+  const double before = FollowerSyncs();
+  Write(300);
+  EXPECT_LT(FollowerSyncs() - before, 420);
+}
+
+// Its log does not wake the leader before a follower has answered, but must do so afterwards.
+TEST_F(RaftNodePacing, ALeaderWithTheSlowestLogDoesNotWaitForATick) {
+  leader_->log_executor->SetLatency(std::chrono::milliseconds(5), std::chrono::milliseconds(5));
+  for (int i = 0; i < 20; ++i) {
+    cluster_.loop.RunFor(std::chrono::milliseconds(107));
+    EXPECT_LT(Write(1), std::chrono::milliseconds(7)) << i;
   }
 }
 

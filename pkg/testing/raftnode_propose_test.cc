@@ -104,18 +104,24 @@ TEST(RaftNodePropose, WhatIsNewIsLoggedBeforeWhatIsCommittedIsApplied) {
   EXPECT_EQ(log_tasks.front(), 1u);
 }
 
-TEST(RaftNodePropose, ADurableWriteWakesUpTheLeaderAndNoFollower) {
+TEST(RaftNodePropose, ADurableWriteWakesUpOnlyALeaderThatAFollowerHasAnswered) {
+  using std::chrono::milliseconds;
   RaftCluster cluster(5, 3);
   cluster.StartAll();
   RaftMember& leader = cluster.AwaitLeader();
-  for (raft::NodeId id : {1, 2, 3}) {
+  for (int round = 0; round < 6; ++round) {
+    const bool leader_is_last = round < 3;
+    for (raft::NodeId id : {1, 2, 3}) {
+      const milliseconds sync((id == leader.id()) == leader_is_last ? 5 : 1);
+      cluster.member(id).log_executor->SetLatency(sync, sync);
+    }
     cluster.loop.RunFor(seconds(1));
-    RaftMember& member = cluster.member(id);
+    RaftMember& member = cluster.member(1 + round % 3);
     const double syncs = member.Count("kdb_raft_fsync_seconds");
     leader.node().Propose(Payload("x"), [](const absl::StatusOr<Payload>&) {});
     auto synced = [&] { return member.Count("kdb_raft_fsync_seconds") > syncs; };
     ASSERT_TRUE(cluster.loop.RunUntil(synced, seconds(5)));
-    EXPECT_EQ(member.raft_executor->Backlog(), member.leads() ? 1u : 0u);
+    EXPECT_EQ(member.raft_executor->Backlog(), member.leads() && leader_is_last ? 1u : 0u) << round;
   }
 }
 
