@@ -9,6 +9,8 @@ namespace kdb::process {
 namespace {
 
 constexpr std::chrono::milliseconds kLookAtMemoryEvery{100};
+// Without a limit, only the gauge needs the figure.
+constexpr std::chrono::milliseconds kLookWithoutLimitEvery{1000};
 
 }  // namespace
 
@@ -16,7 +18,8 @@ MemoryWatch::MemoryWatch(const Memory& memory, obs::Registry& metrics)
     : memory_(memory),
       resident_(metrics.AddGauge("kdb_memory_resident_bytes",
                                  "Anonymous resident memory, which the kernel cannot reclaim")),
-      look_(*thread_, kLookAtMemoryEvery, [this] { Look(); }) {
+      look_(*thread_, memory.limited ? kLookAtMemoryEvery : kLookWithoutLimitEvery,
+            [this] { Look(); }) {
   metrics
       .AddGauge("kdb_memory_limit_bytes",
                 "Memory limit of the control group; the machine's memory if there is none")

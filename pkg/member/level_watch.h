@@ -20,7 +20,7 @@ namespace kdb::member {
 // Thread-safe.
 class LevelWatch {
  public:
-  static constexpr std::chrono::milliseconds kLookEvery{50};
+  static constexpr std::chrono::milliseconds kLookEvery{100};
   // A new leader knows within it whether a raise is near, or will not know it soon.
   static constexpr std::chrono::milliseconds kPatience{900};
 
