@@ -43,6 +43,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   server::KvReplicaOptions options = own_.replica;
   options.raft = raft;
   options.raft.log_cache_bytes = own_.replica.raft.log_cache_bytes;
+  options.raft.lease_reads =
+      own_.replica.raft.lease_reads && services_.apply_level == kv::kApplyLevel;
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;

@@ -134,6 +134,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   DrawCopies(random, s);
   s.rounds = true;
   s.bank = random.OneIn(2) && s.shards > 1 && !s.quiet && !s.flushes;
+  s.leases = random.OneIn(3) && seed > 1500;  // the mutants depend on the runs of the first seeds
   return s;
 }
 

@@ -136,6 +136,8 @@ struct Scenario {
 
   bool copies = false;  // more clients copy and rename a sorted set in steps (copies/copies.h)
 
+  bool leases = false;  // kv servers run with lease-reads, unless own settings or a release say no
+
   bool rounds = false;  // proxies run commands across groups; else they refuse them, as 0.5 did
   bool bank = false;    // more clients send such commands (loans/bank.h)
   // FLUSHALL is atomic only in each group, so it would break the bank's invariants.

@@ -77,6 +77,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
   visit("rounds", s.rounds);
   visit("bank", s.bank);
+  visit("leases", s.leases);
   visit("rescue", s.rescue);
   visit("lost-groups", s.lost_groups);
   visit("loss", s.loss);

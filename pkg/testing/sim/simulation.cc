@@ -10,6 +10,7 @@
 #include "pkg/hashcheck/state_hasher.h"
 #include "pkg/meta/catalog_rules.h"
 #include "pkg/pubsub/limits.h"
+#include "pkg/raftnode/node_metrics.h"
 #include "pkg/testing/sim/backups.h"
 #include "pkg/testing/sim/checks.h"
 #include "pkg/testing/sim/client.h"
@@ -463,6 +464,10 @@ Report Simulation::MakeReport() const {
   report.changes = world_.changes;
   report.transfers = world_.transfers;
   report.snapshots = world_.snapshots;
+  for (SimServer* server : cluster_.servers()) {
+    const raftnode::NodeMetrics metrics(server->machine().metrics);
+    report.lease_reads += static_cast<uint64_t>(metrics.lease_reads.Value());
+  }
   report.moved_slots = moved_in_faults_;
   report.elements = world_.elements.deliveries();
   report.put_backs = world_.put_backs;
@@ -475,6 +480,11 @@ Report Simulation::MakeReport() const {
   report.bank_transfers = bank_.transfers();
   report.decisions = world_.slots.decisions();
   report.holds = world_.slots.holds();
+  for (const auto& proxy : cluster_.proxies()) {
+    const routing::RouterMetrics metrics = proxy->router_metrics();
+    report.tries_answered += static_cast<uint64_t>(metrics.tries_answered.Value());
+    report.tries_logged += static_cast<uint64_t>(metrics.tries_logged.Value());
+  }
   report.cancels = scaler_.cancels();
   report.retired = static_cast<uint64_t>(world_.catalog.retired_size());
   report.rows = table_clients_.succeeded();

@@ -24,6 +24,7 @@ struct Report {
   uint64_t changes = 0;            // carried out, and the next two: as World has them
   uint64_t transfers = 0;
   uint64_t snapshots = 0;
+  uint64_t lease_reads = 0;
   uint64_t moved_slots = 0;  // before all was healed
   uint64_t cancels = 0;      // of moves
   uint64_t retired = 0;      // groups
@@ -38,6 +39,8 @@ struct Report {
   uint64_t bank_transfers = 0;
   uint64_t decisions = 0;  // these two as SlotWatch has them
   uint64_t holds = 0;
+  uint64_t tries_answered = 0;                // scripts that needed no log
+  uint64_t tries_logged = 0;                  // scripts that were tried as reads in vain
   std::map<std::string, uint64_t> rescues{};  // how often each case of a rescue came about
   double simulated_seconds = 0;
   std::set<std::string> rows{};  // of the command table, that have succeeded

@@ -32,6 +32,7 @@ OwnSettings OwnSettings::Draw(const Scenario& scenario, Random& random) {
   }
   // Backups need the default rules, so only op-memory can make a copy take steps.
   if (scenario.copies && scenario.backups) local.op_memory = LeastOpMemory(scenario);
+  own.replica.raft.lease_reads = scenario.leases;
   if (!scenario.own_settings) return own;
   local.max_dirty_bytes = AnySize(random, {local.max_dirty_bytes, 16 << 20});
   own.replica.raft.log_cache_bytes = AnySize(random, {1 << 12, 32 << 20});
@@ -42,6 +43,7 @@ OwnSettings OwnSettings::Draw(const Scenario& scenario, Random& random) {
   own.key_cache_bytes = AnySize(random, {0, 32 << 10, 32 << 10, 256 << 10});
   own.value_cache_bytes = AnySize(random, {0, 16 << 10, 16 << 10, 256 << 10});
   if (random.OneIn(3)) own.apply_delay = std::chrono::milliseconds(random.Uniform(20));
+  if (scenario.leases && random.OneIn(5)) own.replica.raft.lease_reads = false;
   return own;
 }
 

@@ -4,6 +4,7 @@
 // The table says how many seeds that took. To see the last of N, by a program of the same build:
 //   KDB_MUTANT=name kdb-sim replay N-1 [its settings]
 //   KDB_MUTANT=name KDB_SEED=N raft_test --gtest_filter='SimulationTest.*'  (Finder::kCore)
+//   KDB_MUTANT=name KDB_SEED=N raft_test --gtest_filter='LeaseSim*'         (Finder::kLease)
 //   KDB_MUTANT=name KDB_SEED=N determinism_test                             (Finder::kLog)
 #include <fmt/format.h>
 
@@ -26,6 +27,7 @@ namespace {
 // Without a mutant nothing may fail: else the seeds below would prove nothing.
 constexpr Mutant kControls[] = {{"", "", Finder::kCluster, 100, ""},
                                 {"", "", Finder::kCore, 200, ""},
+                                {"", "", Finder::kLease, 100, ""},
                                 {"", "", Finder::kLog, 2, ""}};
 
 struct Flags {
@@ -58,6 +60,9 @@ Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
         fmt::format("exec '{}' '--gtest_filter={}'", program, mutant.found_by);
     return RunProgram(command.c_str(), scenario.seed);
   }
+  if (finder == Finder::kLease) {
+    return RunProgram("exec '" KDB_RAFT_TEST "' '--gtest_filter=LeaseSim*'", scenario.seed);
+  }
   return RunProgram(finder == Finder::kCore
                         ? "exec '" KDB_RAFT_TEST "' '--gtest_filter=SimulationTest.*'"
                         : "exec '" KDB_DETERMINISM_TEST "' '--gtest_filter=*ReplicasAgree'",
@@ -67,6 +72,7 @@ Report RunFinder(const Mutant& mutant, const Scenario& scenario) {
 std::string_view NameOf(Finder finder) {
   if (finder == Finder::kCluster) return "cluster";
   if (finder == Finder::kKvTest || finder == Finder::kServerTest) return "a unit test";
+  if (finder == Finder::kLease) return "pkg/raft with clocks";
   return finder == Finder::kCore ? "pkg/raft" : "one log";
 }
 

@@ -8,6 +8,7 @@ namespace kdb::sim {
 enum class Finder {
   kCluster,  // pkg/testing/sim
   kCore,     // of pkg/raft alone, which does in a second what a cluster meets in a day
+  kLease,    // pkg/raft with clocks: lease_simulation_test.cc
   kLog,      // pkg/testing/determinism
   // One unit test, which `found_by` names: for a rule that a cluster rarely needs, or only for
   // speed.
@@ -95,6 +96,26 @@ inline constexpr Mutant kMutants[] = {
      "a read keeps what it saw while its read point was being confirmed", Finder::kCluster, 100,
      "not linearizable"},
 
+    // Leases.
+    {"lease_without_margin", "a leader with a slow clock reads after its followers' promises ended",
+     Finder::kLease, 100, "stale read"},
+    {"lease_counts_from_answer", "an answer that was long under way gives a whole lease",
+     Finder::kLease, 100, "stale read"},
+    {"lease_before_own_commit", "a new leader reads by lease before it knows what is committed",
+     Finder::kLease, 100, "stale read"},
+    {"learner_gives_lease", "the promise of a learner counts towards the majority", Finder::kLease,
+     100, "stale read"},
+    {"promise_allows_vote", "a follower votes during its promise", Finder::kLease, 100,
+     "stale read"},
+    {"promise_allows_campaign", "a follower votes for itself during its promise", Finder::kLease,
+     100, "stale read"},
+    {"restart_forgets_promise", "a follower votes right after a restart", Finder::kLease, 100,
+     "stale read"},
+    {"transfer_keeps_lease", "a leader reads by promises that its transfer has ended",
+     Finder::kLease, 100, "stale read"},
+    {"any_transfer_ends_promise", "a transfer that was given up breaks the next lease",
+     Finder::kLease, 100, "stale read"},
+
     // Members.
     {"learner_counts", "what a learner has counts towards the majority", Finder::kCore, 2000,
      "leader completeness"},
@@ -171,6 +192,10 @@ inline constexpr Mutant kMutants[] = {
     {"new_leader_forgets_watches",
      "a new leader does not know what clients watched before, and executes their transactions",
      Finder::kCluster, 1000, "whose sum is not 0"},
+    {"try_overtakes_write", "a script is tried as a read before its client's earlier write is done",
+     Finder::kCluster, 100, "not linearizable", "upgrades=0 quiet=0 pipeline=8"},
+    {"read_overtakes_failed_try", "a read misses what its client's earlier script then writes",
+     Finder::kCluster, 100, "not linearizable", "upgrades=0 quiet=0 pipeline=8"},
     {"script_reads_machine_clock", "a script's time is that of the machine that executes it",
      Finder::kCluster, 100, "another state than others"},
 

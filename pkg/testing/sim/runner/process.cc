@@ -39,6 +39,7 @@ std::string ToJson(const Report& report) {
                       {"changes", report.changes},
                       {"transfers", report.transfers},
                       {"snapshots", report.snapshots},
+                      {"lease_reads", report.lease_reads},
                       {"moved_slots", report.moved_slots},
                       {"cancels", report.cancels},
                       {"retired", report.retired},
@@ -53,6 +54,8 @@ std::string ToJson(const Report& report) {
                       {"bank_transfers", report.bank_transfers},
                       {"decisions", report.decisions},
                       {"holds", report.holds},
+                      {"tries_answered", report.tries_answered},
+                      {"tries_logged", report.tries_logged},
                       {"rescues", report.rescues},
                       {"simulated_seconds", report.simulated_seconds},
                       {"rows", report.rows}};
@@ -73,6 +76,7 @@ Report FromJson(const std::string& text) {
           .changes = json["changes"],
           .transfers = json["transfers"],
           .snapshots = json["snapshots"],
+          .lease_reads = json["lease_reads"],
           .moved_slots = json["moved_slots"],
           .cancels = json["cancels"],
           .retired = json["retired"],
@@ -87,6 +91,8 @@ Report FromJson(const std::string& text) {
           .bank_transfers = json["bank_transfers"],
           .decisions = json["decisions"],
           .holds = json["holds"],
+          .tries_answered = json["tries_answered"],
+          .tries_logged = json["tries_logged"],
           .rescues = json["rescues"].get<std::map<std::string, uint64_t>>(),
           .simulated_seconds = json["simulated_seconds"],
           .rows = json["rows"].get<std::set<std::string>>()};

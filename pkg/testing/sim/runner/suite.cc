@@ -45,6 +45,7 @@ class Suite {
   // Why the runs prove little although none failed; empty: they do not.
   std::string Weakness() const;
   std::string CarriedOut() const;
+  std::string Tries() const;
   // The commands that should have succeeded in some run, and have not.
   std::vector<std::string_view> MissingRows() const;
   std::optional<Scenario> Next();
@@ -68,6 +69,7 @@ class Suite {
   uint64_t changes_ = 0;  // from here on as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
+  uint64_t lease_reads_ = 0;
   uint64_t moved_slots_ = 0;
   uint64_t cancels_ = 0;
   uint64_t retired_ = 0;
@@ -82,6 +84,8 @@ class Suite {
   uint64_t bank_transfers_ = 0;
   uint64_t decisions_ = 0;
   uint64_t holds_ = 0;
+  uint64_t tries_answered_ = 0;
+  uint64_t tries_logged_ = 0;
   double simulated_seconds_ = 0;
   std::set<std::string> rows_;
   uint64_t newer_runs_ = 0;
@@ -119,6 +123,10 @@ std::string Suite::Weakness() const {
         std::min({moved_slots_, cancels_, retired_, steps_, held_, decisions_, holds_}) == 0))) {
     return fmt::format("nothing of some kind was carried out: {}", CarriedOut());
   }
+  if (options_.all_kinds && ended_ >= kRunsWithMoves &&
+      std::min(tries_answered_, tries_logged_) == 0) {
+    return fmt::format("scripts did not take every way: {}", Tries());
+  }
   std::vector<std::string_view> missing = MissingRows();
   std::erase_if(missing, [this](std::string_view name) {
     const bool newer = redis::FindByFullName(name)->level >= kHoldLevel;
@@ -137,6 +145,11 @@ std::vector<std::string_view> Suite::MissingRows() const {
     missing.push_back(row->name);
   }
   return missing;
+}
+
+std::string Suite::Tries() const {
+  return fmt::format("{} needed no log, {} went through it after a try", tries_answered_,
+                     tries_logged_);
 }
 
 std::string Suite::CarriedOut() const {
@@ -165,6 +178,7 @@ void Suite::Count(uint64_t number, Result result) {
   changes_ += report.changes;
   transfers_ += report.transfers;
   snapshots_ += report.snapshots;
+  lease_reads_ += report.lease_reads;
   moved_slots_ += report.moved_slots;
   cancels_ += report.cancels;
   retired_ += report.retired;
@@ -179,6 +193,8 @@ void Suite::Count(uint64_t number, Result result) {
   bank_transfers_ += report.bank_transfers;
   decisions_ += report.decisions;
   holds_ += report.holds;
+  tries_answered_ += report.tries_answered;
+  tries_logged_ += report.tries_logged;
   simulated_seconds_ += report.simulated_seconds;
   newer_runs_ += result.scenario.newer ? 1 : 0;
   rows_.insert(report.rows.begin(), report.rows.end());
@@ -208,6 +224,8 @@ void Suite::PrintSummary() const {
   fmt::print("commands: {} kinds succeeded, {} never did\n", rows_.size(), MissingRows().size());
   fmt::print("queues: {} elements popped, {} put back\n", elements_, put_backs_);
   fmt::print("copies: {} reads found the whole set\n", whole_sets_);
+  fmt::print("scripts: {}\n", Tries());
+  fmt::print("leases: {} batches of reads\n", lease_reads_);
   fmt::print("bank: {} transfers\n", bank_transfers_);
   fmt::print("restored: {} backups, {} times from the archive; {} with an open copy\n",
              restored_backups_, restored_times_, restored_copies_);
