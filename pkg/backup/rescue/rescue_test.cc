@@ -123,6 +123,9 @@ TEST_F(RescueTest, TheTimeIsUnknownIfTheSurvivorDoesNotSendItsCalendar) {
     return method == "ReadLog" ? absl::UnavailableError("restarting") : absl::OkStatus();
   };
   EXPECT_EQ(PlanRescue(Parts(), {{2}})->groups(0).copy().time_ms(), 0);
+  Revive();
+  cluster_.group(2).cut = End(2);  // as after a snapshot
+  EXPECT_EQ(PlanRescue(Parts(), {{2}})->groups(0).copy().time_ms(), 0);
 }
 
 TEST_F(RescueTest, ABetterCopyCountsUntilSlotsArePlanned) {

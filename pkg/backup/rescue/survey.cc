@@ -95,7 +95,7 @@ absl::Status RescueSurvey::ReadCalendar(const std::string& cluster_id,
     if (reply.ok()) LearnCalendar(member.state.gid(), reply->entries());
     return reply.status();
   }
-  return absl::OkStatus();
+  return absl::UnavailableError("its log has no entry that it has applied");
 }
 
 int64_t RescueSurvey::WallTimeOf(uint64_t gid, int64_t log_time_ms) const {
