@@ -13,6 +13,7 @@ from e2e.harness.redis_client import ErrorReply
 from e2e.harness.two_groups import slot_of
 
 PAUSE_S = 0.01  # between two writes of a client
+REPLY_DELAY_S = 1.5  # a client may read a reply this long after its group was lost
 NOT_EXECUTED = (b"-TIMEOUT", b"-CLUSTERDOWN")
 
 
@@ -23,16 +24,17 @@ def key_in_slot(slot: int, name: str) -> str:
 class Writer:
     def __init__(self, key: str) -> None:
         self.key = key
-        self.acknowledged: list[tuple[int, float]] = []  # the number, and the time of its reply
+        self.acknowledged: list[tuple[int, float, float]] = []  # the number, and the times of its request and reply
         self.in_doubt: set[int] = set()
         self.errors: set[bytes] = set()
 
     def work(self, cluster: Deployment, stop: threading.Event) -> None:
         with cluster.client() as client:
             for number in itertools.count():
+                sent = time.time()
                 reply = client.run("RPUSH", self.key, number)
                 if not isinstance(reply, ErrorReply):
-                    self.acknowledged.append((number, time.time()))
+                    self.acknowledged.append((number, sent, time.time()))
                 elif reply.startswith(b"-UNKNOWN"):
                     self.in_doubt.add(number)
                 elif not reply.startswith(NOT_EXECUTED):
@@ -43,14 +45,14 @@ class Writer:
                     return
 
     def check(self, stored: list[int], start: float, end: float) -> int:
-        """Only writes that were acknowledged between these times may be missing. Returns how many are."""
+        """Only writes that were sent before `end` and acknowledged after `start` may be missing. Returns how many are."""
         if stored != sorted(set(stored)):
             raise Failure(f"{self.key} has a number twice, or out of order")
-        if strange := set(stored) - self.in_doubt - {number for number, _ in self.acknowledged}:
+        if strange := set(stored) - self.in_doubt - {number for number, _, _ in self.acknowledged}:
             raise Failure(f"{self.key} has writes that were refused: {sorted(strange)}")
         there = set(stored)
-        missing = [(number, at) for number, at in self.acknowledged if number not in there]
-        if wrong := [(number, at) for number, at in missing if not start <= at <= end]:
+        missing = [write for write in self.acknowledged if write[0] not in there]
+        if wrong := [(number, at) for number, sent, at in missing if sent > end or not start <= at <= end + REPLY_DELAY_S]:
             raise Failure(f"{self.key} lacks {len(wrong)} writes, such as {wrong[0]}; only those from {start} to {end} may be lost")
         return len(missing)
 

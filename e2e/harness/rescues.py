@@ -16,8 +16,6 @@ from e2e.harness.two_groups import expect
 ACCEPT = "--accept-data-loss"
 # The report's time is a second early, so the load must run longer than that before a loss.
 LOAD_S = 1.5
-# A writer notes the time when it reads a reply, which can be after the servers were killed.
-REPLY_DELAY_S = 1.5
 
 
 def seconds_of(text: str | None) -> float:
@@ -100,7 +98,7 @@ def check_writes(ledger: Ledger, report: dict[str, Any], abandoned: float) -> in
     parts = [part for part in report["parts"] if part["source"] != "KEPT"]
     times = {slot: seconds_of(part["whole_until"]) for part in parts for slot in slots_in(part["slots"])}
     expect("the report's time is the earliest", all(seconds_of(report["whole_until"]) <= at for at in times.values()), True)
-    lost = ledger.check(times, abandoned + REPLY_DELAY_S)
+    lost = ledger.check(times, abandoned)
     ledger.cluster.test.add(acknowledged=sum(len(writer.acknowledged) for writer in ledger.writers.values()), lost=lost)
     return lost
 
