@@ -6,7 +6,7 @@ namespace kdb::process {
 
 KvSizes KvSizesFor(const Memory& memory) {
   // The largest command needs this much beside the caches while it runs, if RocksDB is still
-  // flushing the one before it.
+  // flushing the one before it. This includes 16 MiB of prepared scripts.
   constexpr uint64_t kReserve = 320 << 20;
   Memory caches = memory;
   if (memory.limited) caches.bytes -= std::min(kReserve, memory.bytes / 8 * 5);

@@ -11,7 +11,8 @@ from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientPr
 from e2e.harness.redis_client import Client, ErrorReply, command
 
 LARGEST = 16 * MIB
-ENDLESS = ("EVAL", "while true do end", 0)
+# The sine of 0 takes less time than it pays for. Ten empty loops would outlast the proxy's deadline.
+ENDLESS = ("EVAL", "while true do math.sin(0) for _ = 1, 80 do end end", 0)
 
 
 def transaction(commands):

@@ -30,5 +30,7 @@ inline constexpr uint32_t kStepLevel = 9;
 inline constexpr uint32_t kLoanLevel = 10;
 // The hold on expiry, and the commands that Redis 8 and Valkey 9 have added.
 inline constexpr uint32_t kHoldLevel = 11;
+// A script's steps follow its cost in CPU, and a function does not pay for its library.
+inline constexpr uint32_t kPriceLevel = 12;
 
 }  // namespace kdb

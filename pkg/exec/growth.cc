@@ -25,8 +25,9 @@ bool FunctionMayGrow(std::string_view name, const storage::Reader& state, uint32
   const absl::StatusOr<std::optional<StoredFunction>> found = FindFunction(state, name);
   if (!found.ok()) return true;
   const std::optional<StoredFunction>& function = *found;
-  return function && (function->flags & script::kNoWritesFlag) == 0 &&
-         ScriptMayGrow(function->code, level);
+  if (!function || (function->flags & script::kNoWritesFlag) != 0) return false;
+  const absl::StatusOr<std::string> code = ReadLibraryCode(state, *function);
+  return !code.ok() || ScriptMayGrow(*code, level);
 }
 
 }  // namespace

@@ -17,7 +17,6 @@ namespace {
 
 // What is staged is in memory twice when it is written. Beyond this Commit comes first.
 constexpr size_t kMaxStagedBytes = 4 << 20;
-constexpr int64_t kStepsOfMuchMemory = 500'000;  // 32 MB copied, or 8 MB read
 
 }  // namespace
 
@@ -169,8 +168,6 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
       {rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_});
   KDB_ASSIGN_OR_RETURN(Payload result, executor.Execute(decoded ? &*decoded : nullptr));
   staged_steps_ += executor.steps();
-  // A script's memory, or what was rolled back, is free now. The write needs room of its own.
-  if (executor.steps() >= kStepsOfMuchMemory) ReturnFreePages();
   // Checks and verdicts have a result only if they are malformed.
   if (decoded && decoded->ok() && result.empty()) TellListeners(**decoded);
   return result;

@@ -9,6 +9,7 @@
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
+#include "pkg/base/free_memory.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
@@ -29,6 +30,8 @@ constexpr std::string_view kReplyTooLarge =
     "at once\r\n";
 constexpr std::string_view kWritesTooMuch =
     "-ERR not executed: the commands before it write too much together; send fewer at once\r\n";
+
+constexpr int64_t kStepsOfMuchMemory = 500'000;  // in one op: 32 MB copied, or 8 MB read
 
 // Earlier releases cannot decode such a batch.
 bool NeedsBudgets(const wire::Batch& batch) {
@@ -189,6 +192,7 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
   if (batch.header.may_borrow) runner.AllowBorrowing();
   const size_t limit = parts_.rules.max_batch_reply_bytes;
   bool began = false;  // the first op that could be deferred always runs
+  int64_t most_steps = 0;
   if (!meter_) parts_.carried.meter.emplace(parts_.overlay);
   LookAhead look_ahead(parts_.overlay, batch.ops);
   for (size_t i = 0; i < batch.ops.size(); ++i) {
@@ -211,7 +215,11 @@ absl::Status EntryExecutor::RunOps(const wire::Batch& batch, exec::Environment& 
       steps_ += env.usage.steps;
       began |= op.may_defer;
     }
+    most_steps = std::max(most_steps, env.usage.steps);
   }
+  // A script's memory, or what was rolled back, is free now. The write needs room of its own. Many
+  // small ops use the same memory in turn, and would only have to fault it in again.
+  if (most_steps >= kStepsOfMuchMemory) ReturnFreePages();
   return absl::OkStatus();
 }
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "pkg/exec/executor.h"
-#include "pkg/script/interpreter.h"
+#include "pkg/script/prices/limits.h"
 
 namespace kdb::kv {
 

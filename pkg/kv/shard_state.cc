@@ -95,6 +95,7 @@ absl::Status ShardState::Load() {
     KDB_RETURN_IF_ERROR(state->LookForExpiries(engine_, slot));
   }
   state_ = std::move(state);
+  scripts_.ForgetLibraries();
   membership_ = std::move(membership);
   carried_.meter.emplace(overlay_);
   PublishSlots({std::make_shared<Ownership>(state_->slots.ownership()),

@@ -43,7 +43,7 @@ String* TextArgument(Vm& vm, int n) {
   const Value value = vm.Argument(n);
   if (value.is_string()) return value.string;
   if (!value.is_number()) WrongType(vm, n, "string");
-  return vm.heap().Intern(FormatNumber(value.number));
+  return vm.heap().Intern(vm.Print(value));
 }
 
 std::string_view TextArgument(Vm& vm, int n, std::string_view otherwise) {

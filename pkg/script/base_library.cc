@@ -57,6 +57,7 @@ int SetMetatable(Vm& vm) {
   MetatableOf(vm, table, &is_protected);
   if (is_protected) vm.Throw("cannot change a protected metatable");
   if (table->readonly) vm.ThrowPlain("Attempt to modify a readonly table");
+  vm.heap().Change(table);
   table->metatable = metatable.is_nil() ? nullptr : metatable.table;
   return vm.Return(table);
 }
@@ -156,7 +157,7 @@ int Select(Vm& vm) {
   if (from < 0) from += count;
   CheckArgument(vm, from >= 1, 1, "index out of range");
   const int selected = static_cast<int>(count - std::min<int64_t>(from, count));
-  vm.meter().Spend(static_cast<uint64_t>(selected) / 4);
+  vm.meter().Pay(Cost::kSelection, static_cast<uint64_t>(selected));
   return selected;
 }
 
@@ -168,7 +169,7 @@ int ToNumber(Vm& vm) {
   }
   const String* text = TextArgument(vm, 1);
   CheckArgument(vm, base >= 2 && base <= 36, 2, "base out of range");
-  vm.meter().Spend(text->size / 8);
+  vm.meter().Pay(Cost::kNumeralInBase, text->size);
   // strtoul takes the prefix "0b" from glibc 2.38 on.
   if (base == 2 && std::strpbrk(text->data(), "bB") != nullptr) return vm.Return(Value());
   char* end = nullptr;
@@ -182,7 +183,7 @@ int ToString(Vm& vm) {
   const Value value = AnyArgument(vm, 1);
   const Value handler = vm.Metamethod(value, vm.shared().to_string);
   if (!handler.is_nil()) return vm.Return(vm.Call(handler, value, Value()));
-  return value.is_string() ? vm.Return(value) : vm.Return(Vm::ToText(value));
+  return value.is_string() ? vm.Return(value) : vm.Return(vm.Print(value));
 }
 
 int TypeOf(Vm& vm) { return vm.Return(TypeName(AnyArgument(vm, 1).type)); }
@@ -200,7 +201,7 @@ int Unpack(Vm& vm) {
   for (uint64_t i = 0; i < count; ++i) {
     vm.Push(table->Get(vm.heap(), from + static_cast<int64_t>(i)));
   }
-  vm.meter().Spend(count);
+  vm.meter().Pay(Cost::kUnpacking, count);
   return static_cast<int>(count);
 }
 
@@ -209,12 +210,17 @@ int Load(Vm& vm, std::string_view source, std::string_view name) {
     vm.Push(Value());
     return 1 + vm.Return("chunk is too long");
   }
-  vm.meter().Spend(CompileSteps(source.size()));
+  vm.meter().Pay(Cost::kCompiling, source.size());
+  vm.meter().Pay(Cost::kScanning, name.size());
+  constexpr size_t kBytesOfProgram = 512;  // also of an empty one
   auto program = Compile(source, name);
   if (!program.ok()) {
+    // The error may have left 200 levels of the parser, each begun by one byte.
+    vm.meter().Pay(Cost::kUnwinding, 4 + std::min<size_t>(source.size(), 200));
     vm.Push(Value());
     return 1 + vm.Return(std::string(program.status().message()));
   }
+  if (vm.apply_level >= kPriceLevel) vm.heap().Reserve(kBytesOfProgram + name.size());
   vm.Push(Value::Function(vm.Load(**program)));
   vm.Keep(*std::move(program));
   return 1;
@@ -246,6 +252,7 @@ bool ReadPiece(Vm& vm) {
 int LoadPieces(Vm& vm) {
   FunctionArgument(vm, 1);
   const std::string name(TextArgument(vm, 2, "=(load)"));
+  vm.meter().Pay(Cost::kScanning, name.size());
   std::string source;
   while (source.size() <= kMaxSourceBytes) {
     if (!ReadPiece(vm)) {
@@ -256,7 +263,7 @@ int LoadPieces(Vm& vm) {
     const Value piece = vm.Top();
     vm.Pop(1);
     if (piece.is_nil() || (piece.is_string() && piece.string->size == 0)) break;
-    piece.is_string() ? source += piece.string->view() : source += Vm::ToText(piece);
+    source += vm.Print(piece);
   }
   return Load(vm, source, name);
 }

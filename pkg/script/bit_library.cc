@@ -67,6 +67,7 @@ int RotateRight(Vm& vm) {
 int ToHex(Vm& vm) {
   const uint32_t bits = Bits(vm, 1);
   const int64_t wanted = vm.argument_count() < 2 ? 8 : static_cast<int32_t>(Bits(vm, 2));
+  vm.meter().Pay(Cost::kPrintf);
   const std::string all = wanted < 0 ? fmt::format("{:08X}", bits) : fmt::format("{:08x}", bits);
   const auto size = static_cast<size_t>(std::min<int64_t>(std::abs(wanted), 8));
   return vm.Return(std::string_view(all).substr(all.size() - size));

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/interpreter.h"
 
 namespace kdb::script {
@@ -28,11 +29,12 @@ struct Evaluation {
   int64_t steps = 0;
 };
 
-inline Evaluation Evaluate(std::string_view expressions, uint32_t apply_level = UINT32_MAX) {
+inline Evaluation Evaluate(std::string_view expressions, uint32_t apply_level = UINT32_MAX,
+                           int64_t steps = 1'000'000) {
   const auto program =
       Compile("return table.concat({" + std::string(expressions) + "}, '|')", "@u");
   if (!program.ok()) return {.result = program.status().ToString()};
-  Interpreter interpreter(Limits{.steps = 1'000'000});
+  Interpreter interpreter(Limits{.steps = steps});
   AbsentHost host;
   std::string reply;
   resp::ReplyWriter writer(resp::Version::kResp2, reply);
@@ -55,11 +57,13 @@ struct Case {
   int64_t steps;
 };
 
-inline void ExpectCases(std::initializer_list<Case> cases, uint32_t apply_level = UINT32_MAX) {
+// The steps are those of `apply_level`. The newest level must have the same results.
+inline void ExpectCases(std::initializer_list<Case> cases, uint32_t apply_level = kPriceLevel - 1) {
   for (const Case& expected : cases) {
     const Evaluation actual = Evaluate(expected.expressions, apply_level);
     EXPECT_EQ(actual.result, expected.result) << expected.expressions;
     EXPECT_EQ(actual.steps, expected.steps) << expected.expressions;
+    EXPECT_EQ(Evaluate(expected.expressions).result, expected.result) << expected.expressions;
   }
 }
 

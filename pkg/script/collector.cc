@@ -9,7 +9,9 @@ void Vm::CollectGarbage() {
   Mark(globals_);
   Mark(main_);
   Mark(thread_);
+  heap_.ForEachChanged([this](Object* object) { MarkParts(object); });
   for (const Code* code : codes_) {
+    meter().Pay(Cost::kMarking, code->prototype->constants.size());
     for (size_t i = 0; i < code->prototype->constants.size(); ++i) Mark(code->constants[i]);
   }
   while (!marked_.empty()) {
@@ -23,6 +25,7 @@ void Vm::CollectGarbage() {
 void Vm::Mark(Object* object) {
   if (object == nullptr || object->marked) return;
   object->marked = true;
+  heap_.Touch(object->id);
   if (object->kind != Kind::kString) marked_.push_back(object);
 }
 
@@ -32,6 +35,7 @@ void Vm::MarkParts(Object* object) {
       return;
     case Kind::kTable: {
       const Table& table = *static_cast<Table*>(object);
+      meter().Pay(Cost::kMarking, table.array_size + 3 * uint64_t{table.node_count});
       Mark(table.metatable);
       for (uint32_t i = 0; i < table.array_size; ++i) Mark(table.array[i]);
       // A key that has lost its value stays: next() may be at it.
@@ -44,6 +48,7 @@ void Vm::MarkParts(Object* object) {
     case Kind::kClosure: {
       auto& closure = *static_cast<Closure*>(object);
       const size_t upvalues = closure.code->prototype->upvalues.size();
+      meter().Pay(Cost::kMarking, upvalues);
       for (size_t i = 0; i < upvalues; ++i) Mark(closure.upvalues()[i]);
       return;
     }
@@ -63,6 +68,7 @@ void Vm::MarkParts(Object* object) {
 
 // What lies above the stack's use may point to what is freed now, and come into use again.
 void Vm::MarkThread(Thread& thread) {
+  meter().Pay(Cost::kMarking, uint64_t{thread.stack_size} + thread.frame_count);
   Mark(thread.resumer);
   for (Upvalue* open = thread.open; open != nullptr; open = open->next_open) Mark(open);
   uint32_t end = thread.top;

@@ -37,6 +37,7 @@ std::string_view StateName(const Thread& thread) {
 bool Resume(Vm& vm, Thread* thread, int arguments, int* results) {
   const std::string_view state = StateName(*thread);
   if (state == "suspended") return vm.Resume(thread, arguments, results);
+  vm.meter().Pay(Cost::kPrintf);
   *results = vm.Return(fmt::format("cannot resume {} coroutine", state));
   return false;
 }

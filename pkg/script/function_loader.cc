@@ -12,8 +12,6 @@
 namespace kdb::script {
 namespace {
 
-constexpr uint64_t kStepsOfRegistration = 50;
-
 [[noreturn]] void RefuseRegistration(Vm& vm, std::string_view why) {
   throw ScriptError{ErrorTable(vm, fmt::format("ERR {}", why))};
 }
@@ -22,7 +20,7 @@ constexpr uint64_t kStepsOfRegistration = 50;
 std::string RegisteredText(Vm& vm, const Value& value, std::string_view error) {
   if (!value.is_string() && !value.is_number()) RefuseRegistration(vm, error);
   std::string text = Vm::ToText(value);
-  vm.meter().Spend(1 + text.size());
+  vm.meter().Pay(Cost::kRegisteredText, text.size());
   return text;
 }
 
@@ -100,7 +98,7 @@ int RegisterFunction(Vm& vm) {
   if (registered == nullptr) {
     RefuseRegistration(vm, "redis.register_function can only be called on FUNCTION LOAD command");
   }
-  vm.meter().Spend(kStepsOfRegistration);
+  vm.meter().Pay(Cost::kRegistration);
   FunctionInfo function;
   const Value callback = vm.argument_count() == 1 ? ReadNamedRegistration(vm, &function)
                                                   : ReadPlainRegistration(vm, &function);

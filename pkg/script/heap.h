@@ -18,9 +18,11 @@ namespace kdb::script {
 class Heap {
  public:
   // `shared` outlives it and changes no more: its texts are not made again. May be null.
-  Heap(Meter& meter, const Heap* shared, size_t limit);
+  Heap(Meter& meter, const Heap* shared, size_t limit, size_t chunk_bytes = 32 << 10);
   // Replaces `shared`. The heap must be empty.
   void SetShared(const Heap* shared) { shared_ = shared; }
+  // The same, but the memory and the numbers of objects also go on from those of `prepared`.
+  void StartFrom(const Heap& prepared);
   ~Heap();
   Heap(const Heap&) = delete;
   Heap& operator=(const Heap&) = delete;
@@ -59,17 +61,42 @@ class Heap {
   }
 
   // Memory for what is not in the heap, until Reset.
-  void Reserve(size_t bytes) { Account(bytes); }
+  void Reserve(size_t bytes) {
+    Account(bytes);
+    reserved_ += bytes;
+  }
   // Ends the script if that much more would be too much.
   void CheckRoom(size_t bytes) {
     Account(bytes);
     used_ -= bytes;
   }
 
+  // Charges for an access that the processor's caches may miss. It is free in a small heap, and
+  // if the same part of the same object was used a moment ago.
+  void Touch(uint32_t id, uint32_t part = 0) {
+    if (distance_ != 0) [[unlikely]]
+      TouchFar(uint64_t{id} << 32 | part);
+  }
+
+  // Lets this run change a kept table, upvalue or native function. Reset takes the changes back.
+  void Change(Object* object) {
+    if (object->kept) [[unlikely]]
+      Save(object);
+  }
+  // The collector must look into these: they may hold objects of this heap.
+  template <typename F>
+  void ForEachChanged(F visit) const {
+    for (const Saved& saved : saved_) visit(saved.object);
+  }
+
   bool collection_due() const { return used_ > collect_above_; }
   // Frees what is not marked, and unmarks the rest.
   void Sweep();
   size_t used() const { return used_; }
+  // The memory that it has taken from the system, with its free blocks.
+  size_t footprint() const;
+  // Counts the free blocks as used, beyond those that ordinary garbage leaves.
+  void ReserveFreeBlocks();
 
   // Frees everything. A small heap keeps its blocks, so that the next script begins at once.
   void Reset();
@@ -81,18 +108,25 @@ class Heap {
   struct FreeBlock {
     FreeBlock* next;
   };
+  struct Saved {
+    Object* object;
+    size_t size;
+    char bytes[sizeof(Native)];  // the largest kind that can change
+  };
   static constexpr size_t kUnit = 16;
   static constexpr size_t kMaxSmall = 1024;
-  static constexpr size_t kChunkBytes = 32 << 10;
 
   void Account(size_t bytes);
   void* AllocateLarge(size_t bytes);
-  void ReleaseLarge(void* block);
+  void ReleaseLarge(void* block, size_t bytes);
+  void UpdateDistance();
+  void TouchFar(uint64_t place);
+  void Save(Object* object);
   void* Carve(size_t bytes);
   void Register(Object* object, Kind kind, size_t extra, size_t size);
   // Adds to *hops the strings that it passed.
   String* Find(std::string_view text, uint64_t hash, uint64_t* hops) const;
-  String* FindAnywhere(std::string_view text, uint64_t hash) const;
+  String* FindAnywhere(std::string_view text, uint64_t hash);
   void Link(String* text, uint64_t hash);
   uint32_t HashLong(String* text);
   void GrowBuckets();
@@ -104,7 +138,9 @@ class Heap {
   Meter& meter_;
   const Heap* shared_;
   const size_t limit_;
+  const size_t chunk_bytes_;
   size_t used_ = 0;
+  size_t reserved_ = 0;  // the part of used_ that is not in the heap
   size_t collect_above_ = 0;
   uint32_t next_id_ = 0;
 
@@ -113,6 +149,11 @@ class Heap {
   size_t chunk_used_ = 0;  // bytes of it
   FreeBlock* free_[kMaxSmall / kUnit + 1] = {};
   Large* large_ = nullptr;
+  size_t large_bytes_ = 0;
+
+  uint32_t distance_ = 0;          // the price of Touch, in ticks
+  std::vector<uint64_t> touched_;  // recent places, by their hash
+  std::vector<Saved> saved_;
 
   Object* objects_ = nullptr;     // but strings
   std::vector<String*> buckets_;  // a power of two

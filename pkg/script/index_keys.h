@@ -14,11 +14,11 @@ struct IndexKeys {
   double largest = 0;
 };
 
-// Returns nothing if any key is not a whole number from 1 on. Each key that it sees costs a step.
+// Returns nothing if any key is not a whole number from 1 on. It charges for each key.
 inline std::optional<IndexKeys> CountIndexKeys(Heap& heap, const Table& table) {
   IndexKeys keys;
   for (Value key, value; table.Next(heap, &key, &value) && !key.is_nil();) {
-    heap.meter().Spend(1);
+    heap.meter().Pay(Cost::kElements, 1);
     if (!key.is_number() || key.number < 1 || std::floor(key.number) != key.number) {
       return std::nullopt;
     }

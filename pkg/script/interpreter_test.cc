@@ -5,6 +5,8 @@
 
 #include <map>
 
+#include "pkg/base/apply_levels.h"
+
 namespace kdb::script {
 namespace {
 
@@ -52,12 +54,14 @@ class InterpreterTest : public testing::Test {
                                                  .keys = {},
                                                  .arguments = {},
                                                  .random_seed = 1,
-                                                 .max_reply_bytes = max_reply},
+                                                 .max_reply_bytes = max_reply,
+                                                 .apply_level = level_},
                                                 host_, writer);
     return status.ok() ? reply : status.ToString();
   }
 
   FakeHost host_;
+  uint32_t level_ = UINT32_MAX;
   Interpreter interpreter_{Limits{.steps = 20'000'000, .memory_bytes = 32 << 20}};
 };
 
@@ -94,7 +98,7 @@ TEST_F(InterpreterTest, NothingEscapesTheLimits) {
       "local t = {} for i = 1, 1e9 do t[i .. ''] = i end",
       "return ('a'):rep(30):match(('a?'):rep(30) .. ('a'):rep(30))",
       "return ('a'):rep(100000):match('.-.-.-.-b')",
-      "return ('a'):rep(5000):find('(a*)*(a*)*(a*)*b')",
+      "return ('a'):rep(50000):find('(a*)*(a*)*(a*)*b')",
       "return ('x'):rep(1000000):gsub('', ('y'):rep(100))",
       "while true do ('x'):rep(1000000):find(('x'):rep(500000) .. 'y', 1, true) end",
       "local t = {} for i = 1, 100000 do t[i] = i end while true do table.insert(t, 1, 0) end",
@@ -200,6 +204,7 @@ TEST_F(InterpreterTest, RunsDoNotSeeEachOther) {
 // Where a script ends at a limit is part of the replicated state machine: if these change, scripts
 // near a limit end differently on members of different releases. Then a new apply level is due.
 TEST_F(InterpreterTest, StepsAndMemoryAreThoseOfTheApplyLevel) {
+  level_ = kPriceLevel - 1;  // prices/prices_test.cc has the later ones
   const struct {
     const char* script;
     int64_t steps;

@@ -96,23 +96,30 @@ class Encoder {
       if (settings_.encode_invalid_numbers == 2) return out_.Append("null");
       if (std::isnan(number)) return out_.Append("nan");
     }
+    const bool all_digits = settings_.encode_number_precision == 14;
+    all_digits ? vm_.SpendOnPrinting(number) : vm_.meter().Pay(Cost::kPrintingFraction);
     out_.Append(FormatNumber(number, settings_.encode_number_precision));
   }
 
   void Escaped(char c) {
     constexpr std::string_view kShort = "\b\t\n\f\r\"\\/";
     constexpr std::string_view kLetters = "btnfr\"\\/";
+    vm_.meter().Pay(Cost::kEscape);
     if (const size_t at = kShort.find(c); at != kShort.npos) {
       const char text[] = {'\\', kLetters[at]};
       return out_.Append(std::string_view(text, 2));
     }
-    out_.Append(fmt::format("\\u{:04x}", static_cast<unsigned char>(c)));
+    constexpr std::string_view kHex = "0123456789abcdef";
+    const auto byte = static_cast<unsigned char>(c);
+    const char text[] = {'\\', 'u', '0', '0', kHex[byte >> 4], kHex[byte & 15]};
+    out_.Append(std::string_view(text, sizeof(text)));
   }
 
   void Text(std::string_view text) {
     const auto special = [](char c) {
       return static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\' || c == '/' || c == 127;
     };
+    vm_.meter().Pay(Cost::kScanning, text.size());
     out_.Append('"');
     while (!text.empty()) {
       const auto plain =

@@ -21,8 +21,8 @@ void IntegerSetting(Vm& vm, const Value& value, int* setting, int least, int mos
   if (!value.is_nil()) {
     double number = 0;
     if (!vm.ToNumber(value, &number)) WrongType(vm, 1, "number");
-    CheckArgument(vm, number >= least && number <= most, 1,
-                  fmt::format("expected integer between {} and {}", least, most));
+    const bool fits = number >= least && number <= most;
+    if (!fits) BadArgument(vm, 1, fmt::format("expected integer between {} and {}", least, most));
     *setting = static_cast<int>(number);
   }
   vm.Push(static_cast<double>(*setting));

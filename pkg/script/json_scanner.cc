@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <optional>
 
+#include "pkg/script/number.h"
+
 namespace kdb::script {
 namespace {
 
@@ -78,7 +80,7 @@ bool JsonScanner::Skip(std::string_view prefix) {
 }
 
 JsonScanner::Kind JsonScanner::Next() {
-  meter_.Spend(1);
+  meter_.Pay(Cost::kToken);
   const auto is_space = [](char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; };
   rest_ = {std::find_if_not(rest_.begin(), rest_.end(), is_space), rest_.end()};
   offset_ = whole_.size() - rest_.size();
@@ -110,6 +112,8 @@ JsonScanner::Kind JsonScanner::ScanNumber() {
   char* end = nullptr;
   scalar_ = std::strtod(rest_.begin(), &end);
   if (end == rest_.begin()) return Error("invalid number");
+  meter_.Pay(Cost::kJsonNumber, static_cast<uint64_t>(end - rest_.begin()));
+  if (!IsShortInteger(scalar_.number)) meter_.Pay(Cost::kParsingFraction);
   rest_ = {end, rest_.end()};
   return Kind::kNumber;
 }
@@ -127,6 +131,7 @@ JsonScanner::Kind JsonScanner::ScanString() {
     rest_ = {stop, rest_.end()};
     if (AtEnd()) return Error("unexpected end of string");
     if (Skip("\"")) break;
+    meter_.Pay(Cost::kEscape);
     if (rest_.starts_with("\\u")) {
       const std::optional<uint32_t> code = TakeCodePoint(rest_);
       if (!code.has_value()) return Error("invalid unicode escape code");
@@ -138,7 +143,7 @@ JsonScanner::Kind JsonScanner::ScanString() {
       rest_.remove_prefix(2);
     }
   }
-  meter_.Spend(text_.size() / 4);
+  meter_.Pay(Cost::kJsonString, text_.size());
   return Kind::kString;
 }
 

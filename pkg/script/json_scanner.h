@@ -11,7 +11,7 @@
 
 namespace kdb::script {
 
-// A token costs one step, and a string one more for every 4 bytes.
+// It charges for each token.
 class JsonScanner {
  public:
   enum class Kind : uint8_t {

@@ -8,11 +8,9 @@
 namespace kdb::script {
 namespace {
 
-constexpr uint64_t kSeriesSteps = 200;
-
-template <MathFunctions::Unary MathFunctions::*function>
+template <MathFunctions::Unary MathFunctions::*function, Cost cost = Cost::kSeries>
 int Series(Vm& vm) {
-  vm.meter().Spend(kSeriesSteps);
+  vm.meter().Pay(cost);
   return vm.Return((MathOf(vm.apply_level).*function)(NumberArgument(vm, 1)));
 }
 
@@ -30,17 +28,21 @@ int Degrees(Vm& vm) { return vm.Return(NumberArgument(vm, 1) / (M_PI / 180)); }
 int Radians(Vm& vm) { return vm.Return(NumberArgument(vm, 1) * (M_PI / 180)); }
 
 int Atan2(Vm& vm) {
-  vm.meter().Spend(kSeriesSteps);
+  vm.meter().Pay(Cost::kSeries);
   return ReturnOfTwo(vm, MathOf(vm.apply_level).atan2);
 }
 
 int Power(Vm& vm) {
-  vm.meter().Spend(2 * kSeriesSteps);
+  vm.meter().Pay(Cost::kPower);
   return ReturnOfTwo(vm, MathOf(vm.apply_level).power);
 }
 
 int Modulo(Vm& vm) {
-  return ReturnOfTwo(vm, [](double x, double y) { return std::fmod(x, y); });
+  const double y = NumberArgument(vm, 2);  // as in ReturnOfTwo
+  const double x = NumberArgument(vm, 1);
+  vm.meter().Pay(Cost::kRemainder,
+                 static_cast<uint64_t>(std::max(ExponentOf(x) - ExponentOf(y), 0)));
+  return vm.Return(std::fmod(x, y));
 }
 
 int Fraction(Vm& vm) {
@@ -108,7 +110,7 @@ constexpr LibraryFunction kMathFunctions[] = {
     {"atan", Series<&MathFunctions::atan>},
     {"atan2", Atan2},
     {"ceil", Ceil},
-    {"cos", Series<&MathFunctions::cos>},
+    {"cos", Series<&MathFunctions::cos, Cost::kTrigonometry>},
     {"cosh", Series<&MathFunctions::cosh>},
     {"deg", Degrees},
     {"exp", Series<&MathFunctions::exp>},
@@ -126,10 +128,10 @@ constexpr LibraryFunction kMathFunctions[] = {
     {"rad", Radians},
     {"random", RandomNumber},
     {"randomseed", SeedRandom},
-    {"sin", Series<&MathFunctions::sin>},
+    {"sin", Series<&MathFunctions::sin, Cost::kTrigonometry>},
     {"sinh", Series<&MathFunctions::sinh>},
     {"sqrt", Sqrt},
-    {"tan", Series<&MathFunctions::tan>},
+    {"tan", Series<&MathFunctions::tan, Cost::kTrigonometry>},
     {"tanh", Series<&MathFunctions::tanh>},
 };
 

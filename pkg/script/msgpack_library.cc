@@ -1,6 +1,7 @@
 // cmsgpack: MessagePack.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <climits>
 #include <cmath>
 #include <cstring>
@@ -125,7 +126,7 @@ class Packer {
     Value key, value;
     size_t size = 0;
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) ++size;
-    vm_.meter().Spend(size);
+    vm_.meter().Pay(Cost::kElements, size);
     Header(size, 0x80, 0xDE);
     key = Value();
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) {
@@ -145,7 +146,10 @@ class Unpacker {
   size_t left() const { return data_.size(); }
 
   Value Unpack(int depth) {
-    vm_.meter().Spend(1);
+    vm_.meter().Pay(Cost::kToken);
+    // An error would have to leave all these levels.
+    if (depth > deepest_) vm_.meter().Pay(Cost::kUnwinding, 1);
+    deepest_ = std::max(deepest_, depth);
     if (depth > kMaxUnpackedDepth) vm_.Throw("stack overflow (in function mp_decode_to_lua_type)");
     const int tag = static_cast<uint8_t>(Take(1)[0]);
     if (tag < 0x80) return static_cast<double>(tag);
@@ -246,6 +250,7 @@ class Unpacker {
 
   Vm& vm_;
   std::string_view data_;
+  int deepest_ = kMaxPackedDepth;
 };
 
 int MsgpackPack(Vm& vm) {

@@ -7,6 +7,8 @@ namespace kdb::script {
 
 // Values that a native function pushes without asking for room.
 inline constexpr uint32_t kSpare = 24;
+// Raising an error costs as much as leaving this many native functions.
+inline constexpr uint32_t kFramesOfThrow = 2;
 
 // A native function waits for Lua while this lives.
 class Vm::NativeCall {

@@ -1,6 +1,7 @@
 // Numbers as text, and the arithmetic of Lua's operators. The same on every machine.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,6 +19,17 @@ bool ParseNumber(const char* text, double* number);
 std::string FormatNumber(double number, int digits = 14);
 // Appends the same.
 void AppendNumber(double number, int digits, std::string* out);
+
+// Such a number is quick to print and to parse.
+inline bool IsShortInteger(double number) {
+  return number > -1e14 && number < 1e14 &&
+         static_cast<double>(static_cast<int64_t>(number)) == number;
+}
+
+// The binary exponent, from -1023 to 1024.
+inline int ExponentOf(double number) {
+  return static_cast<int>(std::bit_cast<uint64_t>(number) >> 52 & 0x7FF) - 1023;
+}
 
 // kAdd to kPower.
 double Arithmetic(Op op, double a, double b, const MathFunctions& math = exact::kMath);

@@ -21,17 +21,19 @@ const PatternItem& Matcher::ItemAt(const char* text) {
   if (cached_texts_[slot] != text) {
     cached_texts_[slot] = text;
     ParsePatternItem(text, cached_items_[slot]);
+    const char* const next = cached_items_[slot].next;  // null if it is malformed
+    meter_.Pay(Cost::kPatternItem, next == nullptr ? 0 : static_cast<uint64_t>(next - text));
   }
   return cached_items_[slot];
 }
 
 bool Matcher::InSet(const PatternItem& item, char c) const {
-  if (item.set_steps > 0) meter_.Spend(item.set_steps);
+  if (item.set_steps > 0) meter_.Pay(Cost::kPatternSet, item.set_steps);
   return item.bytes.Has(c);
 }
 
 bool Matcher::Accepts(const PatternItem& item, size_t at) const {
-  meter_.Spend(1);
+  meter_.Pay(Cost::kPatternStep);
   return at < subject_.size() && InSet(item, subject_[at]);
 }
 
@@ -127,7 +129,7 @@ bool Matcher::TakeCopy(State& state, int capture) const {
   const std::string_view wanted = subject_.substr(span.begin, span.end - span.begin);
   const std::string_view rest = subject_.substr(state.at);
   if (span.is_position || rest.size() < wanted.size()) return false;
-  meter_.SpendBytes(wanted.size());
+  meter_.Pay(Cost::kComparing, wanted.size());
   state.at += wanted.size();
   return rest.starts_with(wanted);
 }
@@ -140,7 +142,7 @@ bool Matcher::TakeBalanced(State& state, const PatternItem& item) const {
     // A closer wins if both are the same character.
     surplus = rest[taken] == item.closer ? surplus - 1 : surplus + (rest[taken] == item.opener);
   }
-  meter_.Spend((surplus == 0 ? taken - 1 : taken) / 2);
+  meter_.Pay(Cost::kBalancing, surplus == 0 ? taken - 1 : taken);
   state.at += taken;
   return surplus == 0;
 }
@@ -164,7 +166,7 @@ void Matcher::CloseCapture(State& state) {
 [[gnu::flatten]] bool Matcher::MatchAt(size_t from) {
   State state{.item = pattern_, .at = from};
   while (*state.item != '\0') {
-    meter_.Spend(1);
+    meter_.Pay(Cost::kPatternStep);
     if (!Advance(state, ItemAt(state.item)) && !Backtrack(state)) return false;
   }
   choices_.clear();

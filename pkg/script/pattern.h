@@ -1,12 +1,5 @@
 // Matches a pattern against a subject. A pattern can ask for exponentially many attempts, so each
-// one costs steps. The costs belong to the apply level:
-//
-//   reaching an item                     1
-//   testing a byte, or the subject's end 1
-//   looking a byte up in a [set]         1 more for every 4 characters of the set
-//   %b                                   1 for every 2 bytes that it passes
-//   %1                                   1 for every 64 bytes that it compares
-//   the pattern's text                   32 for every 64 bytes, from apply level 4 on
+// one costs steps: reaching an item, and testing a byte or the subject's end.
 #pragma once
 
 #include <cstddef>

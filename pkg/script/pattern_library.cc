@@ -20,12 +20,17 @@ size_t Start(Vm& vm, size_t size) {
 }
 
 int FindPlain(Vm& vm, std::string_view source, std::string_view wanted, size_t from) {
-  vm.meter().Spend((source.size() - from) / 8);
+  vm.meter().Pay(Cost::kWholeSubject, source.size() - from);
   // Takes time in proportion to the sizes, whatever they hold.
   const void* found =
       memmem(source.data() + from, source.size() - from, wanted.data(), wanted.size());
+  const size_t at = found == nullptr
+                        ? source.size()
+                        : static_cast<size_t>(static_cast<const char*>(found) - source.data());
+  // At worst, glibc compares a text of up to 256 bytes at each position.
+  const size_t weight = 1 + std::min<size_t>(wanted.size(), 256) / 32;
+  vm.meter().Pay(Cost::kSearching, (at - from) * weight);
   if (found == nullptr) return vm.Return(Value());
-  const ptrdiff_t at = static_cast<const char*>(found) - source.data();
   vm.Push(static_cast<double>(at + 1));
   vm.Push(static_cast<double>(at) + static_cast<double>(wanted.size()));
   return 2;
@@ -85,6 +90,7 @@ int Find(Vm& vm) {
 int Match(Vm& vm) { return FirstMatch(vm, Query(vm), PushMatch); }
 
 int NextMatch(Vm& vm) {
+  vm.heap().Change(vm.RunningNative());
   auto& [subject, pattern, from] = vm.RunningNative()->state;
   Matcher matcher(vm, subject.string->view(), pattern.string->view());
   if (!matcher.Search(static_cast<size_t>(from.number))) return 0;
@@ -103,7 +109,7 @@ int GlobalMatch(Vm& vm) {
   return vm.Return(Value::Function(function));
 }
 
-void AppendTemplate(const Matcher& match, std::string_view text, TextBuffer& out) {
+void AppendTemplate(Vm& vm, const Matcher& match, std::string_view text, TextBuffer& out) {
   while (!text.empty()) {
     const size_t percent = std::min(text.find('%'), text.size());
     if (percent > 0) out.Append(text.substr(0, percent));
@@ -113,7 +119,7 @@ void AppendTemplate(const Matcher& match, std::string_view text, TextBuffer& out
     if (c == '0') {
       out.Append(match.matched());
     } else if (c >= '1' && c <= '9') {
-      out.Append(Vm::ToText(match.Capture(c - '1')));
+      out.Append(vm.Print(match.Capture(c - '1')));
     } else {
       out.Append(c);
     }
@@ -122,7 +128,7 @@ void AppendTemplate(const Matcher& match, std::string_view text, TextBuffer& out
 }
 
 void AppendReplaced(Vm& vm, const Matcher& match, const Value& by, TextBuffer& out) {
-  if (by.is_string()) return AppendTemplate(match, by.string->view(), out);
+  if (by.is_string()) return AppendTemplate(vm, match, by.string->view(), out);
   Value value;
   if (by.is_table()) {
     value = vm.Index(by, match.Capture(0));
@@ -137,7 +143,7 @@ void AppendReplaced(Vm& vm, const Matcher& match, const Value& by, TextBuffer& o
   } else if (value.is_string()) {
     out.Append(value.string->view());
   } else if (value.is_number()) {
-    out.Append(Vm::ToText(value));
+    out.Append(vm.Print(value));
   } else {
     vm.Throw(fmt::format("invalid replacement value (a {})", TypeName(value.type)));
   }

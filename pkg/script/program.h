@@ -108,8 +108,6 @@ struct Program {
   Prototype main;
 };
 
-// Steps that compiling costs a script, whether or not it was compiled before.
-inline uint64_t CompileSteps(size_t source_bytes) { return 8 * uint64_t{source_bytes}; }
 // Memory that a program may take.
 inline size_t ProgramBytes(size_t source_bytes) { return 32 * source_bytes; }
 

@@ -3,8 +3,8 @@
 
 #include <cmath>
 #include <string>
-#include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "pkg/base/sha1.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
@@ -15,7 +15,10 @@
 namespace kdb::script {
 namespace {
 
-constexpr uint64_t kStepsOfCall = 300;  // of any command
+// Most commands need no allocation for these.
+using NumberTexts = absl::InlinedVector<std::string, 8>;
+using CommandWords = absl::InlinedVector<std::string_view, 16>;
+constexpr size_t kKeptReplyBytes = 64 << 10;
 
 // As a command's error, so that the script's own error can show it.
 [[noreturn]] void Fail(Vm& vm, std::string_view message) {
@@ -25,14 +28,14 @@ constexpr uint64_t kStepsOfCall = 300;  // of any command
 // Redis drops the sign of -0 here.
 std::string NumberAsArgument(const Vm& vm, double number) {
   constexpr int kExactDigits = 17;
+  vm.SpendOnPrinting(number);
   const DoubleFormat format = vm.session->format_double;
   if (format == nullptr || std::isnan(number)) return FormatNumber(number, kExactDigits);
   return format(number == 0 ? 0.0 : number);
 }
 
 // The arguments of the running function as a command; why they are none, otherwise.
-std::string_view ReadCommand(Vm& vm, std::vector<std::string>* numbers,
-                             std::vector<std::string_view>* command) {
+std::string_view ReadCommand(Vm& vm, NumberTexts* numbers, CommandWords* command) {
   const int count = vm.argument_count();
   if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
   numbers->reserve(static_cast<size_t>(count));
@@ -50,19 +53,22 @@ std::string_view ReadCommand(Vm& vm, std::vector<std::string>* numbers,
 }
 
 Value ExecuteCommand(Vm& vm) {
-  std::vector<std::string> numbers;
-  std::vector<std::string_view> command;
-  vm.meter().Spend(kStepsOfCall);
+  NumberTexts numbers;
+  CommandWords command;
+  vm.meter().Pay(Cost::kCommand, static_cast<uint64_t>(vm.argument_count()));
   if (const std::string_view error = ReadCommand(vm, &numbers, &command); !error.empty()) {
     return ErrorTable(vm, error);
   }
-  std::string reply;
   Session& session = *vm.session;
+  std::string& reply = session.reply;
+  reply.clear();
   const absl::Status status = session.host.Call(command, session.version, vm.meter(), &reply);
   if (!status.ok()) throw HostFailed{status};
   vm.meter().Spend(0);  // the host may have used up what there was
   vm.heap().CheckRoom(reply.size());
-  return ReadReplyValue(vm, reply);
+  const Value value = ReadReplyValue(vm, reply);
+  if (reply.capacity() > kKeptReplyBytes) std::string().swap(reply);
+  return value;
 }
 
 bool IsError(Vm& vm, const Value& reply) {
@@ -87,6 +93,7 @@ std::string WithCode(std::string_view text) {
 bool HasOneText(Vm& vm) { return vm.argument_count() == 1 && vm.Argument(1).is_string(); }
 
 int ErrorReply(Vm& vm) {
+  vm.meter().Pay(Cost::kScanning, HasOneText(vm) ? vm.Argument(1).string->size : 0);
   return vm.Return(HasOneText(vm) ? ErrorTable(vm, WithCode(vm.Argument(1).string->view()))
                                   : ErrorTable(vm, "ERR wrong number or type of arguments"));
 }
@@ -100,7 +107,7 @@ int Digest(Vm& vm) {
   if (vm.argument_count() != 1) Fail(vm, "wrong number of arguments");
   const Value value = vm.Argument(1);
   const std::string text = value.is_string() || value.is_number() ? Vm::ToText(value) : "";
-  vm.meter().Spend(100 + text.size());
+  vm.meter().Pay(Cost::kSha1, text.size());
   return vm.Return(Sha1Hex(text));
 }
 
@@ -117,7 +124,7 @@ int Log(Vm& vm) {
   for (int i = 2; i <= count; ++i) {
     const Value value = vm.Argument(i);
     if (i > 2) text.Append(' ');
-    if (value.is_string() || value.is_number()) text.Append(Vm::ToText(value));
+    if (value.is_string() || value.is_number()) text.Append(vm.Print(value));
   }
   vm.session->host.Log(static_cast<int>(level), text.view());
   return 0;
@@ -133,14 +140,15 @@ int SetReplyVersion(Vm& vm) {
 }
 
 int CheckPermission(Vm& vm) {
-  std::vector<std::string> numbers;
-  std::vector<std::string_view> command;
+  NumberTexts numbers;
+  CommandWords command;
   if (vm.argument_count() == 0) {
     Fail(vm, "Please specify at least one argument for this redis.acl_check_cmd() call");
   }
   if (!ReadCommand(vm, &numbers, &command).empty()) {
     Fail(vm, "redis.acl_check_cmd() command arguments must be strings or integers");
   }
+  vm.meter().Pay(Cost::kCommandError);  // the host may build one to find the command
   if (!vm.session->host.Knows(command)) {
     Fail(vm, "Invalid command passed to redis.acl_check_cmd()");
   }

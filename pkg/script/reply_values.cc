@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <string>
@@ -63,10 +64,12 @@ Value FromVerbatim(Vm& vm, std::string_view text) {
 }
 
 Value FromReply(Vm& vm, const Reply& reply) {
+  vm.meter().Pay(Cost::kReadingReply);
   switch (reply.type) {
     case Reply::Type::kSimple:
       return StatusTable(vm, vm.heap().Intern(reply.text));
     case Reply::Type::kError:
+      vm.meter().Pay(Cost::kCommandError);
       return ErrorTable(vm, reply.text);
     case Reply::Type::kInteger:
       return static_cast<double>(reply.integer);
@@ -82,6 +85,7 @@ Value FromReply(Vm& vm, const Reply& reply) {
     case Reply::Type::kSet:
       return FromSet(vm, reply);
     case Reply::Type::kDouble:
+      vm.meter().Pay(Cost::kParsingFraction);
       return Single(vm, vm.shared().double_number,
                     std::strtod(std::string(reply.text).c_str(), nullptr));
     case Reply::Type::kBoolean:
@@ -92,6 +96,20 @@ Value FromReply(Vm& vm, const Reply& reply) {
       return FromVerbatim(vm, reply.text);
   }
   return {};
+}
+
+// Most replies are an integer or a string, and need no general reader.
+bool ReadUsualReply(std::string_view encoded, Reply* reply) {
+  const bool is_bulk = encoded.starts_with('$');
+  if (!is_bulk && !encoded.starts_with(':')) return false;
+  const auto [end, error] = std::from_chars(encoded.begin() + 1, encoded.end(), reply->integer);
+  const std::string_view rest(end, encoded.end());
+  if (error != std::errc() || !rest.starts_with("\r\n")) return false;
+  reply->type = is_bulk ? Reply::Type::kBulk : Reply::Type::kInteger;
+  if (!is_bulk) return true;
+  if (reply->integer < 0 || std::ssize(rest) - 4 != reply->integer) return false;
+  reply->text = rest.substr(2, rest.size() - 4);
+  return true;
 }
 
 std::string OnOneLine(std::string_view text) {
@@ -107,7 +125,7 @@ class Writer {
       : vm_(vm), limit_(limit), begin_(reply.size()), reply_(reply) {}
 
   void Write(const Value& value, int depth) {
-    vm_.meter().Spend(1);
+    vm_.meter().Pay(Cost::kWritingReply);
     switch (value.type) {
       case Type::kString:
         Fit(value.string->size);
@@ -177,6 +195,7 @@ class Writer {
   }
 
   void Double(double number) {
+    vm_.meter().Pay(Cost::kPrintingFraction);
     const DoubleFormat format = vm_.session->format_double;
     if (format == nullptr || std::isnan(number)) return reply_.Double(number);
     const std::string text = format(number);
@@ -187,7 +206,7 @@ class Writer {
     Value key, value;
     size_t count = 0;
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) ++count;
-    vm_.meter().Spend(count);
+    vm_.meter().Pay(Cost::kElements, count);
     with_values ? reply_.Map(count) : reply_.Set(count);
     key = Value();
     while (table.Next(vm_.heap(), &key, &value) && !key.is_nil()) {
@@ -200,7 +219,7 @@ class Writer {
   void Array(const Table& table, int depth) {
     int64_t size = 0;
     while (!table.Get(vm_.heap(), size + 1).is_nil()) ++size;
-    vm_.meter().Spend(static_cast<uint64_t>(size));
+    vm_.meter().Pay(Cost::kElements, static_cast<uint64_t>(size));
     reply_.Array(static_cast<size_t>(size));
     for (int64_t i = 1; i <= size; ++i) Write(table.Get(vm_.heap(), i), depth);
   }
@@ -220,6 +239,7 @@ Table* ErrorTable(Vm& vm, std::string_view text) {
 Table* StatusTable(Vm& vm, const Value& text) { return Single(vm, vm.shared().ok, text); }
 
 Value ReadReplyValue(Vm& vm, std::string_view encoded) {
+  if (Reply scalar; ReadUsualReply(encoded, &scalar)) return FromReply(vm, scalar);
   const std::optional<Reply> reply = resp::ReadReply(encoded);
   if (!reply.has_value()) throw HostFailed{absl::InternalError("a command's reply is malformed")};
   return FromReply(vm, *reply);

@@ -42,6 +42,7 @@ class Session {
   resp::Version version = resp::Version::kResp2;  // of the replies that the script sees
   DoubleFormat format_double = nullptr;           // see Invocation
   JsonSettings json;
+  std::string reply;                                // a buffer for the replies of commands
   std::vector<FunctionInfo>* registered = nullptr;  // set while the top level of a library runs
 };
 

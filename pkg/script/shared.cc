@@ -49,7 +49,7 @@ int UnknownGlobal(Vm& vm) {
   vm.Throw("Script attempted to access nonexistent global variable '" + name + "'");
 }
 
-// Counts steps, because processor time differs between replicas. A second has about this many.
+// Counts steps, because processor time differs between replicas. This many count as a second.
 int OsClock(Vm& vm) {
   constexpr double kStepsPerSecond = 100'000'000;
   return vm.Return(static_cast<double>(vm.meter().used()) / kStepsPerSecond);

@@ -59,15 +59,16 @@ void AppendQuoted(std::string_view text, TextBuffer& out) {
 }
 
 template <typename T>
-void AppendPrinted(const std::string& format, T value, TextBuffer& out) {
+void AppendPrinted(Vm& vm, const std::string& format, T value, TextBuffer& out) {
   char text[kMaxItem];
-  std::snprintf(text, sizeof(text), format.c_str(), value);
+  const int size = std::snprintf(text, sizeof(text), format.c_str(), value);
+  vm.meter().Pay(Cost::kPrintf, static_cast<uint64_t>(std::max(size, 0)));
   out.Append(std::string_view(text));  // a NUL that %c printed ends it, as in Lua
 }
 
-void AppendText(const std::string& format, const String& text, TextBuffer& out) {
+void AppendText(Vm& vm, const std::string& format, const String& text, TextBuffer& out) {
   if (format.find('.') == format.npos && text.size >= kLongText) return out.Append(text.view());
-  AppendPrinted(format + 's', text.data(), out);
+  AppendPrinted(vm, format + 's', text.data(), out);
 }
 
 unsigned long ToUnsigned(double number) {
@@ -79,27 +80,30 @@ void AppendItem(Vm& vm, int n, char letter, const std::string& format, TextBuffe
   CheckArgument(vm, n <= vm.argument_count(), n, "no value");
   switch (letter) {
     case 'c':
-      return AppendPrinted(format + 'c', static_cast<int>(IntegerArgument(vm, n)), out);
+      return AppendPrinted(vm, format + 'c', static_cast<int>(IntegerArgument(vm, n)), out);
     case 'd':
     case 'i':
-      return AppendPrinted(format + "ld", static_cast<long>(IntegerArgument(vm, n)), out);
+      return AppendPrinted(vm, format + "ld", static_cast<long>(IntegerArgument(vm, n)), out);
     case 'o':
     case 'u':
     case 'x':
     case 'X':
-      return AppendPrinted(format + 'l' + letter, ToUnsigned(NumberArgument(vm, n)), out);
+      return AppendPrinted(vm, format + 'l' + letter, ToUnsigned(NumberArgument(vm, n)), out);
     case 'e':
     case 'E':
     case 'f':
     case 'g':
     case 'G': {
       const double number = NumberArgument(vm, n);
-      return AppendPrinted(format + letter, std::isnan(number) ? -std::abs(number) : number, out);
+      const int exponent = number == 0 ? 0 : ExponentOf(number);
+      vm.meter().Pay(Cost::kPrintfFraction, static_cast<uint64_t>(std::abs(exponent)));
+      return AppendPrinted(vm, format + letter, std::isnan(number) ? -std::abs(number) : number,
+                           out);
     }
     case 'q':
       return AppendQuoted(TextArgument(vm, n)->view(), out);
     case 's':
-      return AppendText(format, *TextArgument(vm, n), out);
+      return AppendText(vm, format, *TextArgument(vm, n), out);
     default:
       vm.Throw(fmt::format("invalid option '%{}' to 'format'", letter));
   }

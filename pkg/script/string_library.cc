@@ -20,6 +20,7 @@ int64_t Position(int64_t position, size_t size) {
 template <typename F>
 int Transformed(Vm& vm, F fill) {
   const String* text = TextArgument(vm, 1);
+  vm.meter().Pay(Cost::kScanning, text->size);
   String* draft = vm.heap().Draft(text->size);
   fill(text->view(), draft->data());
   return vm.Return(vm.heap().InternDraft(draft));
@@ -36,7 +37,7 @@ int Byte(Vm& vm) {
   for (int64_t i = from; i <= to; ++i) {
     vm.Push(static_cast<double>(static_cast<uint8_t>(text[static_cast<size_t>(i - 1)])));
   }
-  vm.meter().Spend(static_cast<uint64_t>(to - from));
+  vm.meter().Pay(Cost::kUnpacking, static_cast<uint64_t>(to - from));
   return static_cast<int>(to - from + 1);
 }
 
@@ -87,7 +88,7 @@ int Repeat(Vm& vm) {
   for (char* at = draft->data(); at < draft->data() + draft->size; at += text->size) {
     std::copy_n(text->data(), text->size, at);
   }
-  vm.meter().Spend(count / 4);
+  vm.meter().Pay(Cost::kRepeating, count);
   return vm.Return(vm.heap().InternDraft(draft));
 }
 

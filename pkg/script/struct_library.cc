@@ -87,6 +87,7 @@ void ForEachField(Vm& vm, std::string_view format, F visit) {
   size_t max_alignment = 1;
   bool big_endian = false;
   while (!format.empty() && format.front() != '\0') {
+    vm.meter().Pay(Cost::kStructField);
     const char letter = format.front();
     format.remove_prefix(1);
     const Option* known = std::find_if(std::begin(kOptions), std::end(kOptions),

@@ -11,6 +11,8 @@ namespace {
 constexpr int kMaxArrayBits = 26;
 constexpr uint32_t kMaxArraySize = uint32_t{1} << kMaxArrayBits;
 const Value kNil{};
+constexpr uint64_t kUsualHops = 2;         // the price of a look-up covers these
+constexpr uint32_t kElementsPerPart = 64;  // for Heap::Touch
 
 // How many integer keys lie in (2^(i-1), 2^i], for each i.
 using KeyCensus = uint32_t[kMaxArrayBits + 1];
@@ -74,23 +76,32 @@ uint32_t Table::MainPosition(Heap& heap, const Value& key) const {
 const Value* Table::FindNode(Heap& heap, const Value& key) const {
   if (node_count == 0) return nullptr;
   uint64_t hops = 0;
-  for (const Node* node = nodes + MainPosition(heap, key);; node += node->next, ++hops) {
-    if (RawEqual(node->key, key)) return &node->value;
+  const uint32_t position = MainPosition(heap, key);
+  heap.Touch(id, position);
+  for (const Node* node = nodes + position;; node += node->next, ++hops) {
+    if (RawEqual(node->key, key)) {
+      if (hops > kUsualHops) heap.meter().Pay(Cost::kHopsToHit, hops);
+      return &node->value;
+    }
     if (node->next == 0) break;
   }
-  heap.meter().Spend(hops / 4);
+  heap.meter().Pay(Cost::kHopsToMiss, hops);
   return nullptr;
 }
 
 const Value& Table::Get(Heap& heap, const String* key) const {
   if (node_count == 0) return kNil;
   uint64_t hops = 0;
-  for (const Node* node = nodes + (heap.HashOf(key) & (node_count - 1));;
-       node += node->next, ++hops) {
-    if (node->key.string == key && node->key.is_string()) return node->value;
+  const uint32_t position = heap.HashOf(key) & (node_count - 1);
+  heap.Touch(id, position);
+  for (const Node* node = nodes + position;; node += node->next, ++hops) {
+    if (node->key.string == key && node->key.is_string()) {
+      if (hops > kUsualHops) heap.meter().Pay(Cost::kHopsToHit, hops);
+      return node->value;
+    }
     if (node->next == 0) break;
   }
-  heap.meter().Spend(hops / 4);
+  heap.meter().Pay(Cost::kHopsToMiss, hops);
   return kNil;
 }
 
@@ -103,14 +114,21 @@ const Value& Table::Get(Heap& heap, int64_t key) const {
 const Value& Table::Get(Heap& heap, const Value& key) const {
   if (key.is_string()) return Get(heap, key.string);
   const uint32_t index = ArrayIndex(key);
-  if (index != 0 && index <= array_size) return array[index - 1];
+  if (index != 0 && index <= array_size) {
+    heap.Touch(id, index / kElementsPerPart);
+    return array[index - 1];
+  }
   const Value* found = key.is_nil() ? nullptr : FindNode(heap, key);
   return found == nullptr ? kNil : *found;
 }
 
 Value* Table::Slot(Heap& heap, const Value& key) {
+  heap.Change(this);
   const uint32_t index = ArrayIndex(key);
-  if (index != 0 && index <= array_size) return &array[index - 1];
+  if (index != 0 && index <= array_size) {
+    heap.Touch(id, index / kElementsPerPart);
+    return &array[index - 1];
+  }
   const Value* found = FindNode(heap, key);
   return found != nullptr ? const_cast<Value*>(found) : Insert(heap, key);
 }
@@ -138,7 +156,9 @@ Value* Table::Insert(Heap& heap, const Value& key) {
       main->next = static_cast<int32_t>(spare - main);
       main = spare;
     } else {
-      while (other + other->next != main) other += other->next;
+      uint64_t hops = 0;
+      for (; other + other->next != main; ++hops) other += other->next;
+      heap.meter().Pay(Cost::kHopsToHit, hops);
       other->next = static_cast<int32_t>(spare - other);
       *spare = *main;
       if (main->next != 0) spare->next = static_cast<int32_t>(main + main->next - spare);
@@ -151,7 +171,7 @@ Value* Table::Insert(Heap& heap, const Value& key) {
 }
 
 void Table::Rehash(Heap& heap, const Value& extra) {
-  heap.meter().Spend((uint64_t{array_size} + node_count) / 2);
+  heap.meter().Pay(Cost::kRehash, uint64_t{array_size} + node_count);
   KeyCensus census = {};
   uint32_t integers = 0, keys = 1;
   auto count = [&](const Value& key) {
@@ -222,6 +242,7 @@ uint64_t Table::Length(Heap& heap) const {
       if (absent > kMaxArraySize) return present;
     }
   }
+  heap.meter().Pay(Cost::kProbes, std::bit_width(absent) + std::bit_width(present));
   while (absent - present > 1) {
     const uint64_t middle = (present + absent) / 2;
     (Get(heap, static_cast<int64_t>(middle)).is_nil() ? absent : present) = middle;
@@ -248,8 +269,19 @@ bool Table::Next(Heap& heap, Value* key, Value* value) const {
     *value = there;
     break;
   }
-  heap.meter().Spend((at - begin) / 4);
+  heap.meter().Pay(Cost::kNextKey, at - begin);
   return true;
+}
+
+void Table::CopyParts(Heap& heap) {
+  if (array_size > 0) {
+    const Value* const old = std::exchange(array, heap.AllocateArray<Value>(array_size));
+    std::copy_n(old, array_size, array);
+  }
+  if (node_count > 0) {
+    const Node* const old = std::exchange(nodes, heap.AllocateArray<Node>(node_count));
+    std::copy_n(old, node_count, nodes);
+  }
 }
 
 void Table::ReleaseParts(Heap& heap) {

@@ -43,6 +43,8 @@ struct Table : Object {
 
   void Resize(Heap& heap, size_t array_size, size_t node_count);
   void ReleaseParts(Heap& heap);
+  // Replaces the array and the nodes by copies in `heap`. It does not release the old ones.
+  void CopyParts(Heap& heap);
 
  private:
   uint32_t MainPosition(Heap& heap, const Value& key) const;

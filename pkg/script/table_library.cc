@@ -15,12 +15,12 @@ int64_t LengthOf(Vm& vm, const Table& table) {
 }
 
 Value At(Vm& vm, const Table& table, int64_t i) {
-  vm.meter().Spend(1);
+  vm.meter().Pay(Cost::kElements, 1);
   return table.Get(vm.heap(), i);
 }
 
 void Store(Vm& vm, Table* table, int64_t i, const Value& value) {
-  vm.meter().Spend(1);
+  vm.meter().Pay(Cost::kElements, 1);
   vm.RawSet(table, static_cast<double>(i), value);
 }
 
@@ -36,7 +36,7 @@ int Concat(Vm& vm) {
       vm.Throw(fmt::format("invalid value ({}) at index {} in table for 'concat'",
                            TypeName(value.type), i));
     }
-    value.is_string() ? out.Append(value.string->view()) : out.Append(Vm::ToText(value));
+    value.is_string() ? out.Append(value.string->view()) : out.Append(vm.Print(value));
     if (i == to) break;
     out.Append(separator);
   }
@@ -108,7 +108,7 @@ int LargestKey(Vm& vm) {
   double largest = 0;
   Value key, value;
   while (table->Next(vm.heap(), &key, &value) && !key.is_nil()) {
-    vm.meter().Spend(1);
+    vm.meter().Pay(Cost::kElements, 1);
     if (key.is_number()) largest = std::max(largest, key.number);
   }
   return vm.Return(largest);

@@ -3,7 +3,7 @@
 namespace kdb::script {
 
 bool TableSorter::Less(const Value& a, const Value& b) {
-  vm_.meter().Spend(4);
+  vm_.meter().Pay(Cost::kSortComparison);
   return less_.is_nil() ? vm_.Less(a, b) : vm_.Call(less_, a, b).truthy();
 }
 

@@ -13,7 +13,7 @@ class TextBuffer {
   explicit TextBuffer(Heap& heap) : heap_(heap) {}
 
   void Append(std::string_view piece) {
-    heap_.meter().Spend(1 + piece.size() / 64);
+    heap_.meter().Pay(Cost::kAppending, piece.size());
     heap_.CheckRoom(text_.size() + piece.size());
     text_.append(piece);
   }

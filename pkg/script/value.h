@@ -37,6 +37,7 @@ struct Object {
   Kind kind;
   bool marked;  // the collector keeps it; always set for what all scripts share
   bool hashed;  // a string's: `id` is known (Heap::HashOf)
+  bool kept;    // it outlasts the run: call Heap::Change before changing it
 };
 
 // Every text exists once in a heap, so equal strings are the same object.

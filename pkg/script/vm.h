@@ -14,6 +14,7 @@
 
 #include "pkg/base/apply_levels.h"
 #include "pkg/script/heap.h"
+#include "pkg/script/number.h"
 #include "pkg/script/program.h"
 #include "pkg/script/shared.h"
 #include "pkg/script/table.h"
@@ -44,7 +45,11 @@ class Vm {
   uint32_t apply_level = UINT32_MAX;
   // Charges for reading a pattern, a format or JSON text, which may be long and yield nothing.
   void SpendOnText(std::string_view text) {
-    if (apply_level >= kBudgetLevel) meter().Spend(text.size() / 64 * 32);  // short ones are free
+    if (apply_level >= kBudgetLevel) meter().Pay(Cost::kLongText, text.size());
+  }
+  // Charges for turning a number into text.
+  void SpendOnPrinting(double number) const {
+    meter().Pay(IsShortInteger(number) ? Cost::kPrintingInteger : Cost::kPrintingFraction);
   }
   // Of the functions that belong to the run, such as redis.call.
   class Session* session = nullptr;
@@ -88,6 +93,8 @@ class Vm {
   void RawSet(Table* table, const Value& key, const Value& value);
   // As tostring, without metamethods.
   static std::string ToText(const Value& value);
+  // The same, and charges for it.
+  std::string Print(const Value& value) const;
   // Texts count when they look like numbers.
   bool ToNumber(const Value& value, double* number) const;
 
@@ -116,6 +123,8 @@ class Vm {
   int Yield();
 
   Closure* Load(const Program& program);
+  // Makes the code of all functions in the loaded programs now, so that no call has to.
+  void LoadInnerFunctions();
   void CollectGarbage();
 
  private:
@@ -128,6 +137,13 @@ class Vm {
   void CheckGarbage() {
     if (heap_.collection_due()) CollectGarbage();
   }
+
+  // The price of an instruction covers a few values.
+  void SpendOnValues(uint32_t count) const {
+    if (count > 4) meter().Pay(Cost::kValues, count);
+  }
+  // The native functions that an error leaves on its way down to `frames`.
+  uint32_t NativeFramesAbove(uint32_t frames) const;
 
   // --- vm_call.cc. A call's function is at `at`, its arguments behind it up to the top.
   Begun Begin(uint32_t at, int wanted, uint32_t tail_calls = 0);

@@ -13,8 +13,10 @@ constexpr uint32_t kMaxFrames = 20'000;
 }  // namespace
 
 Vm::Vm(Heap& heap, const Shared& shared) : heap_(heap), shared_(shared) {
-  globals_ = NewTable(heap, 0, shared.globals->node_count);
-  std::copy_n(shared.globals->nodes, globals_->node_count, globals_->nodes);
+  globals_ = NewTable(heap);
+  globals_->nodes = shared.globals->nodes;
+  globals_->node_count = shared.globals->node_count;
+  globals_->CopyParts(heap);
   globals_->free = shared.globals->free;
   main_ = NewThread(Value());
   main_->state = Thread::State::kRunning;
@@ -100,8 +102,7 @@ void Vm::MakeCallable(uint32_t at) {
 }
 
 Vm::Begun Vm::BeginNative(Native* native, uint32_t at, int wanted) {
-  constexpr uint64_t kSteps = 4;
-  meter().Spend(kSteps);
+  meter().Pay(Cost::kNativeCall, thread_->top - at - 1);
   PushFrame() = {.function = native,
                  .next = nullptr,
                  .function_at = at,
@@ -126,6 +127,8 @@ Vm::Begun Vm::BeginNative(Native* native, uint32_t at, int wanted) {
 
 void Vm::BeginClosure(Closure* closure, uint32_t at, int wanted, uint32_t tail_calls) {
   const Prototype& prototype = *closure->code->prototype;
+  heap_.Touch(closure->id);
+  SpendOnValues(prototype.parameters);
   EnsureStack(*thread_, size_t{prototype.registers} + prototype.parameters + kSpare);
   uint32_t base = at + 1;
   if (prototype.varargs) {
@@ -161,6 +164,7 @@ void Vm::MoveVarargs(const Prototype& prototype, uint32_t at, uint32_t* base) {
 
 Table* Vm::ArgTable(uint32_t first, uint32_t count) {
   Table* table = NewTable(heap_, count, 1);
+  SpendOnValues(2 * count);
   for (uint32_t i = 0; i < count; ++i) {
     table->Set(heap_, static_cast<double>(i + 1), thread_->stack[first + i]);
   }
@@ -172,6 +176,7 @@ void Vm::Finish(uint32_t at, uint32_t first, uint32_t count, int wanted) {
   Value* const stack = thread_->stack;
   const uint32_t kept = wanted == kAllResults ? count : static_cast<uint32_t>(wanted);
   const uint32_t moved = std::min(kept, count);
+  SpendOnValues(kept);
   std::copy(stack + first, stack + first + moved, stack + at);
   std::fill(stack + at + moved, stack + at + kept, Value());
   thread_->top = at + kept;
@@ -179,6 +184,7 @@ void Vm::Finish(uint32_t at, uint32_t first, uint32_t count, int wanted) {
 
 void Vm::CallAt(uint32_t at, int wanted) {
   const NativeCall call(*this);
+  meter().Pay(Cost::kNestedCall);
   if (Begin(at, wanted) != Begun::kLua) return;
   frame().from_native = true;
   Execute();
@@ -198,6 +204,12 @@ Value Vm::Call(Value function, Value a, Value b) {
   return result;
 }
 
+uint32_t Vm::NativeFramesAbove(uint32_t frames) const {
+  return static_cast<uint32_t>(std::count_if(thread_->frames + frames,
+                                             thread_->frames + thread_->frame_count,
+                                             [](const Frame& left) { return left.from_native; }));
+}
+
 void Vm::Unwind(uint32_t frames, uint32_t top) {
   CloseUpvalues(thread_->stack + top);
   thread_->frame_count = frames;
@@ -205,7 +217,6 @@ void Vm::Unwind(uint32_t frames, uint32_t top) {
 }
 
 bool Vm::ProtectedCall(int arguments, int results, const Value& handler) {
-  constexpr uint64_t kStepsOfError = 500;
   const uint32_t at = thread_->top - static_cast<uint32_t>(arguments) - 1;
   const uint32_t frames = thread_->frame_count;
   Value value;
@@ -215,14 +226,16 @@ bool Vm::ProtectedCall(int arguments, int results, const Value& handler) {
   } catch (const ScriptError& error) {
     value = error.value;
   }
-  meter().Spend(kStepsOfError);
+  meter().Pay(Cost::kCatch, NativeFramesAbove(frames));
   if (!handler.is_nil()) {
+    const uint32_t failed_frames = thread_->frame_count;
     try {
       Push(handler);
       Push(value);
       Call(1, 1);
       value = Top();
     } catch (const ScriptError&) {
+      meter().Pay(Cost::kUnwinding, kFramesOfThrow + NativeFramesAbove(failed_frames));
       value = heap_.Intern("error in error handling");
     }
   }
@@ -233,7 +246,9 @@ bool Vm::ProtectedCall(int arguments, int results, const Value& handler) {
 
 Upvalue* Vm::FindUpvalue(Value* location) {
   Upvalue** link = &thread_->open;
-  while (*link != nullptr && (*link)->location > location) link = &(*link)->next_open;
+  uint32_t passed = 0;
+  for (; *link != nullptr && (*link)->location > location; ++passed) link = &(*link)->next_open;
+  SpendOnValues(passed);
   if (*link != nullptr && (*link)->location == location) return *link;
   Upvalue* made = heap_.Create<Upvalue>(Kind::kUpvalue);
   made->location = location;
@@ -255,6 +270,7 @@ Closure* Vm::NewClosure(Code* code, Closure* around, const Value* base) {
   const std::vector<UpvalueSource>& sources = code->prototype->upvalues;
   auto* closure = heap_.Create<Closure>(Kind::kClosure, sources.size() * sizeof(Upvalue*));
   closure->code = code;
+  SpendOnValues(static_cast<uint32_t>(sources.size()));
   for (size_t i = 0; i < sources.size(); ++i) {
     closure->upvalues()[i] = sources[i].in_stack
                                  ? FindUpvalue(const_cast<Value*>(base) + sources[i].index)
@@ -288,6 +304,16 @@ Code* Vm::NewCode(const Prototype& prototype) {
 Closure* Vm::Load(const Program& program) {
   heap_.Reserve(ProgramBytes(program.source.size()));
   return NewClosure(NewCode(program.main), nullptr, nullptr);
+}
+
+void Vm::LoadInnerFunctions() {
+  // NOLINTNEXTLINE(modernize-loop-convert): NewCode adds to codes_
+  for (size_t i = 0; i < codes_.size(); ++i) {
+    const Code& code = *codes_[i];
+    for (size_t n = 0; n < code.prototype->functions.size(); ++n) {
+      if (code.functions[n] == nullptr) code.functions[n] = NewCode(*code.prototype->functions[n]);
+    }
+  }
 }
 
 }  // namespace kdb::script

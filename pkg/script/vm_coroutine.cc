@@ -29,6 +29,8 @@ bool Vm::Continue(Thread& thread, int arguments) {
 
 bool Vm::Resume(Thread* thread, int arguments, int* results) {
   const NativeCall call(*this);
+  meter().Pay(Cost::kNestedCall);
+  heap_.Touch(thread->id);
   EnsureStack(*thread, static_cast<size_t>(arguments) + kSpare);
   std::copy_n(&Top(arguments - 1), arguments, thread->stack + thread->top);
   thread->top += static_cast<uint32_t>(arguments);
@@ -44,6 +46,7 @@ bool Vm::Resume(Thread* thread, int arguments, int* results) {
   } catch (const ScriptError& thrown) {
     failed = true;
     error = thrown.value;
+    meter().Pay(Cost::kUnwinding, kFramesOfThrow + NativeFramesAbove(0));
     Unwind(0, 0);
   }
   thread_ = resumer;

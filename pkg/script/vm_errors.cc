@@ -61,6 +61,7 @@ std::string Vm::Where(int level) const {
     const Frame& passed = thread_->frames[at];
     if (IsLua(passed)) level -= static_cast<int>(passed.tail_calls);
   }
+  SpendOnValues(thread_->frame_count - static_cast<uint32_t>(at + 1));
   if (level != 0 || at < 0 || !IsLua(thread_->frames[at])) return {};
   const Frame& found = thread_->frames[at];
   return fmt::format("{}:{}: ", PrototypeOf(found).program->chunk, LineOf(found));
@@ -75,6 +76,7 @@ Vm::Origin Vm::ErrorOrigin() const {
 }
 
 void Vm::Throw(std::string_view message, int level) {
+  meter().Pay(Cost::kScanning, message.size());
   ThrowPlain(fmt::format("{}{}", Where(level), message));
 }
 

@@ -45,7 +45,7 @@ bool Vm::Execute() {
   while (true) {
     const Instruction i = *next++;
     frame->next = next;
-    meter.Spend(1);
+    meter.Pay(i.op);
     switch (i.op) {
       case Op::kMove:
         base[i.a] = base[i.b];
@@ -54,12 +54,14 @@ bool Vm::Execute() {
         base[i.a] = constants[i.c];
         break;
       case Op::kLoadNil:
+        SpendOnValues(i.b + 1U - i.a);
         for (int r = i.a; r <= i.b; ++r) base[r] = Value();
         break;
       case Op::kGetUpvalue:
         base[i.a] = *closure->upvalues()[i.b]->location;
         break;
       case Op::kSetUpvalue:
+        heap_.Change(closure->upvalues()[i.b]);
         *closure->upvalues()[i.b]->location = base[i.a];
         break;
       case Op::kGetGlobal: {
@@ -137,6 +139,12 @@ bool Vm::Execute() {
         }
         break;
       case Op::kDivide:
+        if (!both_numbers(i)) {
+          arithmetic(i);
+        } else {
+          base[i.a] = operand(i.b).number / operand(i.c).number;
+        }
+        break;
       case Op::kModulo:
       case Op::kPower:
         arithmetic(i);
@@ -271,6 +279,7 @@ bool Vm::Execute() {
         const uint32_t first = frame->function_at + 1 + named;
         const uint32_t count = frame->base > first ? frame->base - first : 0;
         const uint32_t wanted = i.b == kOpen ? count : i.b;
+        SpendOnValues(wanted);
         EnsureStack(thread, wanted);
         reload();
         for (uint32_t n = 0; n < wanted; ++n) {
@@ -288,6 +297,7 @@ void Vm::ReplaceFrame(uint32_t at) {
   const Frame replaced = frame();
   if (thread_->open != nullptr) CloseUpvalues(thread_->stack + replaced.base);
   const uint32_t count = thread_->top - at;
+  SpendOnValues(count);
   std::copy_n(thread_->stack + at, count, thread_->stack + replaced.function_at);
   thread_->top = replaced.function_at + count;
   --thread_->frame_count;

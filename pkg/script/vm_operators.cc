@@ -34,6 +34,7 @@ Value Vm::Index(Value object, Value key, int operand) {
       ThrowType(object, "index", operand);
     }
     if (handler.is_function()) return Call(handler, object, key);
+    meter().Pay(Cost::kMetatableHop);
     object = handler;
     operand = kNoOperand;
   }
@@ -56,6 +57,7 @@ void Vm::SetIndex(Value object, Value key, Value value, int operand) {
       for (const Value& pushed : {handler, object, key, value}) Push(pushed);
       return Call(3, 0);
     }
+    meter().Pay(Cost::kMetatableHop);
     object = handler;
     operand = kNoOperand;
   }
@@ -76,17 +78,18 @@ bool Vm::ToNumber(const Value& value, double* number) const {
     return true;
   }
   if (!value.is_string()) return false;
-  meter().Spend(4 + value.string->size / 8);
-  return ParseNumber(value.string->data(), number);
+  meter().Pay(Cost::kNumeral, value.string->size);
+  if (!ParseNumber(value.string->data(), number)) return false;
+  if (!IsShortInteger(*number)) meter().Pay(Cost::kParsingFraction);
+  return true;
 }
 
 Value Vm::ArithmeticOf(Op op, Value a, Value b, int operand_a, int operand_b) {
-  constexpr uint64_t kPowerSteps = 400;
   double x = 0, y = 0;
   const bool a_is_number = ToNumber(a, &x);
   if (a_is_number && ToNumber(b, &y)) {
     if (op == Op::kNegate) return -x;
-    if (op == Op::kPower) meter().Spend(kPowerSteps);
+    if (op == Op::kPower) meter().Pay(Cost::kPower);
     return Arithmetic(op, x, y, MathOf(apply_level));
   }
   String* event = op == Op::kNegate
@@ -131,9 +134,10 @@ uint32_t Vm::JoinTexts(uint32_t first, uint32_t last) {
   size_t size = 0;
   for (; begin > first && IsText(stack[begin - 1]); --begin) {
     Value& value = stack[begin - 1];
-    if (value.is_number()) value = heap_.Intern(FormatNumber(value.number));
+    if (value.is_number()) value = heap_.Intern(Print(value));
     size += value.string->size;
   }
+  meter().Pay(Cost::kJoining, last + 1 - begin);
   String* draft = heap_.Draft(size);
   char* at = draft->data();
   for (uint32_t i = begin; i <= last; ++i) {
@@ -161,7 +165,7 @@ bool Vm::Equal(Value a, Value b) {
 bool Vm::Less(Value a, Value b) {
   if (a.type == b.type && a.is_number()) return a.number < b.number;
   if (a.type == b.type && a.is_string()) {
-    meter().SpendBytes(std::min(a.string->size, b.string->size));
+    meter().Pay(Cost::kComparing, std::min(a.string->size, b.string->size));
     return a.string->view() < b.string->view();
   }
   bool less = false;
@@ -193,7 +197,19 @@ void Vm::PrepareFor(Value* loop) {
 
 void Vm::SetList(Table* table, uint32_t first, uint32_t count, uint32_t stored) {
   if (stored + count > table->array_size) table->Resize(heap_, stored + count, table->node_count);
+  SpendOnValues(count);
   for (uint32_t i = 0; i < count; ++i) table->array[stored + i] = thread_->stack[first + i];
+}
+
+std::string Vm::Print(const Value& value) const {
+  if (value.is_number()) {
+    SpendOnPrinting(value.number);
+  } else if (value.is_string()) {
+    meter().Pay(Cost::kScanning, value.string->size);
+  } else if (value.has_object()) {
+    meter().Pay(Cost::kPrintf);
+  }
+  return ToText(value);
 }
 
 std::string Vm::ToText(const Value& value) {

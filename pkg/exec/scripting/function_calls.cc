@@ -1,8 +1,10 @@
 // FCALL and FCALL_RO, the subcommands of FUNCTION that only read, and the copying of libraries.
 #include <fmt/format.h>
 
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/exec/scripting/function_store.h"
@@ -16,6 +18,14 @@ namespace {
 
 constexpr std::string_view kEngineName = "LUA";
 
+absl::StatusOr<std::shared_ptr<const script::Program>> CompileLibraryOf(
+    Environment& env, const StoredFunction& function) {
+  KDB_ASSIGN_OR_RETURN(const std::string code, ReadLibraryCode(env.reader, function));
+  KDB_ASSIGN_OR_RETURN(ScriptRunner::Script library,
+                       env.scripts->CompileLibrary(function.digest, code));
+  return std::move(library.program);
+}
+
 absl::Status Fcall(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   KDB_ASSIGN_OR_RETURN(const std::optional<StoredFunction> function,
@@ -23,10 +33,20 @@ absl::Status Fcall(Call& call) {
   if (!function) return ClientError("ERR Function not found");
   if (!redis::ParseInteger(call.args[2])) return ClientError("ERR Bad number of keys provided");
   KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
-  KDB_ASSIGN_OR_RETURN(ScriptRunner::Script script,
-                       call.env.scripts->CompileLibrary(function->digest, function->code));
-  script.read_only = (function->flags & script::kNoWritesFlag) != 0;
-  return RunScript(call, script, function->name, key_count);
+  ScriptRunner::Script script{.program = nullptr,
+                              .read_only = (function->flags & script::kNoWritesFlag) != 0,
+                              .has_shebang = true};
+  std::unique_ptr<PreparedScript> library;
+  if (call.env.level >= kPriceLevel) {
+    KDB_ASSIGN_OR_RETURN(const std::string stamp, ReadLibraryStamp(call.env.reader));
+    library = TakePrepared(call.env, stamp + function->digest, /*is_library=*/true);
+    script.program = library->program;
+  }
+  if (script.program == nullptr) {
+    KDB_ASSIGN_OR_RETURN(script.program, CompileLibraryOf(call.env, *function));
+    if (library != nullptr) library->program = script.program;
+  }
+  return RunScript(call, script, function->name, key_count, std::move(library));
 }
 
 void DescribeFunction(const script::FunctionInfo& function, resp::ReplyWriter& reply) {

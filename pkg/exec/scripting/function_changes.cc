@@ -13,6 +13,7 @@
 #include "pkg/exec/scripting/script_host.h"
 #include "pkg/redis/function_payload.h"
 #include "pkg/resp/inline_args.h"
+#include "pkg/script/interpreter.h"
 
 namespace kdb::exec {
 namespace {

@@ -10,6 +10,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/scripting/script_runner.h"
 #include "pkg/redis/ascii.h"
 #include "pkg/redis/parse.h"
 
@@ -58,6 +59,9 @@ absl::Status InstallLibraries(Environment& env, const LibrarySet& set, std::stri
   }
   env.writer->Put(LibrarySetKey(), bytes);
   env.writer->Put(FunctionKey(FunctionRecord::kStamp), StampOfLibrarySet(bytes));
+  if (env.scripts != nullptr) env.scripts->ForgetLibraries();
+  env.usage.prepared.clear();
+  env.usage.prepared_bytes = 0;
   return absl::OkStatus();
 }
 
@@ -81,11 +85,16 @@ absl::StatusOr<std::optional<StoredFunction>> FindFunction(const storage::Reader
   if (!in.ok() || format != kFunctionRecordFormat) {
     return BadRecord("function record", bytes, kFunctionRecordFormat);
   }
-  KDB_ASSIGN_OR_RETURN(
-      const bool has_code,
-      state.Get(FunctionKey(FunctionRecord::kCode, function.digest), &function.code));
-  if (!has_code) return DamageError("the library of a function is missing");
   return std::optional(std::move(function));
+}
+
+absl::StatusOr<std::string> ReadLibraryCode(const storage::Reader& state,
+                                            const StoredFunction& function) {
+  std::string code;
+  KDB_ASSIGN_OR_RETURN(const bool found,
+                       state.Get(FunctionKey(FunctionRecord::kCode, function.digest), &code));
+  if (!found) return DamageError("the library of a function is missing");
+  return code;
 }
 
 absl::StatusOr<LibrarySet> ReadLibraries(Environment& env) {

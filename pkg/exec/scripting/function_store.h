@@ -19,15 +19,16 @@ std::string LibrarySetKey();
 struct StoredFunction {
   std::string name;  // as it was registered
   uint8_t flags = 0;
-  std::string digest;  // of `code`
-  std::string code;    // of its library
+  std::string digest;  // of its library's code
 };
 
 // All errors below are the engine's, or DATA_LOSS, unless a comment names another.
 
-// Ignores the case of `name`. It reads one library only.
+// Ignores the case of `name`.
 absl::StatusOr<std::optional<StoredFunction>> FindFunction(const storage::Reader& state,
                                                            std::string_view name);
+absl::StatusOr<std::string> ReadLibraryCode(const storage::Reader& state,
+                                            const StoredFunction& function);
 // Charges the op a step for each byte, because it checks the digest.
 absl::StatusOr<LibrarySet> ReadLibraries(Environment& env);
 // Empty if the group has never had a library.

@@ -15,6 +15,7 @@
 #include "pkg/exec/scripting/script_store.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/scores.h"
+#include "pkg/script/interpreter.h"
 
 namespace kdb::exec {
 namespace {
@@ -31,6 +32,22 @@ std::string DigestOf(std::string_view text) {
   return {digest.begin(), digest.end()};
 }
 
+// A try may depend on the cache: if it lacks the steps, the script runs in the log.
+bool NeedNotPay(const Environment& env, const PreparedScript& script) {
+  return HasPaidFor(env.usage, script) || (env.try_steps && script.prepared != nullptr);
+}
+
+// A run that lacked the steps to pay must not count as paid, even if this replica had the script
+// prepared. A cold replica has not prepared it.
+void KeepPrepared(Environment& env, const script::Invocation& invocation,
+                  std::unique_ptr<PreparedScript> script) {
+  const bool has_paid =
+      !invocation.preparation_is_paid && script->prepared != nullptr &&
+      invocation.steps_used + script->prepared->steps() <= env.scripts->max_steps();
+  if (has_paid) NotePaid(*script, env.usage);
+  env.scripts->prepared().Keep(std::move(script));
+}
+
 }  // namespace
 
 absl::StatusOr<size_t> ScriptKeyCount(std::span<const std::string_view> args) {
@@ -44,11 +61,16 @@ absl::StatusOr<size_t> ScriptKeyCount(std::span<const std::string_view> args) {
   return static_cast<size_t>(*count);
 }
 
+std::unique_ptr<PreparedScript> TakePrepared(Environment& env, std::string name, bool is_library) {
+  return env.scripts->prepared().Take({std::move(name), is_library, env.level, env.max_op_bytes});
+}
+
 absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std::string& name,
-                       size_t key_count) {
+                       size_t key_count, std::unique_ptr<PreparedScript> prepared) {
   Environment& env = call.env;
   const bool read_only = !redis::Writes(call.command);
   if (HasBudgets(env) && read_only && script.has_shebang && !script.read_only) {
+    if (prepared != nullptr) env.scripts->prepared().Keep(std::move(prepared));
     return ReplyError(call, "ERR Can not execute a script with write flag using *_ro command.");
   }
   // The limit holds for the script's reply, and for those of its commands.
@@ -64,21 +86,41 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
       .max_reply_bytes = max_reply_bytes,
       .apply_level = env.level,
       .steps_used = env.usage.steps,
+      .max_steps = env.try_steps.value_or(INT64_MAX),
       .function = call.command.is(redis::kCallsFunction) ? name : std::string_view(),
-      .format_double = env.level >= kStepLevel ? redis::FormatScore : nullptr};
+      .format_double = env.level >= kStepLevel ? redis::FormatScore : nullptr,
+      .prepared = prepared == nullptr ? nullptr : &prepared->prepared,
+      .preparation_is_paid = prepared != nullptr && NeedNotPay(env, *prepared)};
   ScriptHost host(env, script.read_only || read_only);
   const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
   const uint8_t database = env.database;  // SELECT lasts until the script ends
+  const uint64_t draws = env.usage.random_draws;
   KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
+  if (prepared != nullptr) KeepPrepared(env, invocation, std::move(prepared));
   env.database = database;
   env.limits.max_reply_bytes = outer_limit;
   if (HasBudgets(env)) env.usage.steps = interpreter->steps();
-  env.undo = interpreter->stopped();
+  // A script that writes by chance would have to draw that twice: in its try, and in the log.
+  const bool drew = interpreter->used_random() || env.usage.random_draws != draws;
+  env.undo = interpreter->stopped() || (env.try_steps && drew);
   host.Finish(call.reply_begin, call.reply);
   return absl::OkStatus();
 }
 
 namespace {
+
+absl::Status RunEvaluated(Call& call, const ScriptRunner::Script& script, const std::string& hex,
+                          size_t key_count) {
+  Environment& env = call.env;
+  if (env.level < kPriceLevel) return RunScript(call, script, hex, key_count, nullptr);
+  std::unique_ptr<PreparedScript> prepared = TakePrepared(env, hex, /*is_library=*/false);
+  if (prepared->program != script.program) {  // two texts may have the same SHA-1
+    prepared->prepared = nullptr;
+    prepared->program = script.program;
+  }
+  Spend(env, std::ssize(script.program->source) / kBytesReadPerStep);
+  return RunScript(call, script, hex, key_count, std::move(prepared));
+}
 
 absl::Status Eval(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
@@ -87,10 +129,11 @@ absl::Status Eval(Call& call) {
   const std::string digest = DigestOf(text), hex = ToHex(digest);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        call.env.scripts->Compile(hex, text, call.env.level));
-  if (call.env.writer != nullptr) {
+  if (call.env.writer != nullptr || call.env.try_steps) {
     KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
+    if (call.env.try_steps && call.env.undo) return call.ReplyNull();
   }
-  return RunScript(call, script, hex, key_count);
+  return RunEvaluated(call, script, hex, key_count);
 }
 
 absl::Status EvalSha(Call& call) {
@@ -101,13 +144,14 @@ absl::Status EvalSha(Call& call) {
   std::string text;
   KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
   if (!found) {
-    call.env.undo = call.env.defers = call.env.has_script_texts;
+    call.env.undo = call.env.defers = call.env.has_script_texts || call.env.try_steps;
     return ReplyError(call, kNoScript);
   }
+  if (call.env.try_steps && call.env.undo) return call.ReplyNull();
   const std::string hex = ToHex(digest);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        call.env.scripts->Compile(hex, text, call.env.level));
-  return RunScript(call, script, hex, key_count);
+  return RunEvaluated(call, script, hex, key_count);
 }
 
 absl::Status ScriptLoad(Call& call) {

@@ -38,7 +38,12 @@ bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
 }
 
-// A command hashes, copies or checks its arguments. The price of a call covers the first KiB.
+// Only log time is sure never to run backwards. PUBLISH counts as a write.
+bool NeedsLog(const redis::Command& command) {
+  return redis::Writes(command) || command.name == "time";
+}
+
+// Below kPriceLevel. The price of a call covers the first KiB.
 uint64_t StepsOfArguments(std::span<const std::string_view> args) {
   constexpr size_t kFreeBytes = 1 << 10;
   constexpr size_t kArgumentBytesPerStep = 4;
@@ -106,6 +111,7 @@ bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& 
 
 ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
                                      std::span<const std::string_view> args) {
+  positions_.clear();
   const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
   const bool unnamed =
       whole.any() && env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
@@ -168,7 +174,7 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args, scrip
   if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
   if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
-  const Reach reach = Locate(row, args);
+  const Reach reach = env_.try_steps && NeedsLog(row) ? Reach::kNextEntry : Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
   if (env_.level >= kMoveLevel && stopped_by_ == Reach::kHere) {
     stopped_by_ = reach;
@@ -196,6 +202,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
     return absl::OkStatus();
   }
   if (env_.used_keys != nullptr) env_.used_keys->Note(*command, args);
+  if (env_.level >= kPriceLevel) prices_.Begin(*command, args, positions_, env_.database);
   return ExecuteInLogTime(*command, args, meter, writer);
 }
 
@@ -209,11 +216,32 @@ absl::Status ScriptHost::ExecuteInLogTime(const redis::Command& command,
   return Execute(changed ? *redis::FindCommand(converted[0]) : command, converted, meter, reply);
 }
 
+CommandCounts ScriptHost::Counts() const {
+  if (env_.writer == nullptr) return {};
+  const storage::Overlay::Meter& counted = env_.writer->meter();
+  return {.bytes_read = counted.bytes_read(),
+          .new_record_bytes = counted.memory() - counted.value_bytes(),
+          .new_value_bytes = counted.value_bytes()};
+}
+
+// Outside the log nothing counts the reads, so all keys are taken as found.
+uint64_t ScriptHost::StepsSince(const CommandCounts& before) const {
+  const CommandCounts now = Counts();
+  const uint64_t read = now.bytes_read - before.bytes_read;
+  if (env_.level < kPriceLevel) return read / kBytesReadPerStep;
+  auto growth = [](uint64_t from, uint64_t to) { return std::max(from, to) - from; };
+  return prices_.StepsOfRest(
+      {.bytes_read = read,
+       .new_record_bytes = growth(before.new_record_bytes, now.new_record_bytes),
+       .new_value_bytes = growth(before.new_value_bytes, now.new_value_bytes),
+       .found_something = read > 0 || env_.writer == nullptr});
+}
+
 absl::Status ScriptHost::Execute(const redis::Command& command,
                                  std::span<const std::string_view> args, script::Meter& meter,
                                  resp::ReplyWriter& reply) {
   const auto outer = env_.is_late;
-  const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
+  const CommandCounts before = Counts();
   bool nobody_waits = outer && (*outer)();
   auto stop = [&] {
     nobody_waits = nobody_waits || (outer && (*outer)());
@@ -223,9 +251,10 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   absl::Status status;
   env_.metered = true;
   env_.met_elsewhere = false;
-  const int64_t outer_work = std::exchange(env_.max_work, env_.scripts->max_steps() - meter.used());
+  const int64_t max_steps = env_.try_steps.value_or(env_.scripts->max_steps());
+  const int64_t outer_work = std::exchange(env_.max_work, max_steps - meter.used());
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
-  env_.max_work = outer_work;
+  const bool out_of_steps = env_.usage.work > std::exchange(env_.max_work, outer_work);
   env_.metered = false;
   if (env_.met_copy || env_.met_lent ||
       (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere))) {
@@ -235,7 +264,8 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     meter.Exhaust(kNotHere);
   }
   // Out of steps, the meter stops the script with its own error.
-  if (meter.TrySpend(static_cast<uint64_t>(std::exchange(env_.usage.work, 0))) && env_.undo) {
+  const auto work = static_cast<uint64_t>(std::exchange(env_.usage.work, 0));
+  if (meter.TrySpend(out_of_steps ? work : prices_.StepsOfWork(work)) && env_.undo) {
     const std::string error =
         fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
                     command.name, env_.max_op_bytes >> 20);
@@ -246,8 +276,8 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   if (outer) env_.is_late.emplace(*outer);
   env_.gave_up = nobody_waits;
   if (nobody_waits) meter.Exhaust("ERR the command took too long");
+  meter.TrySpend(StepsSince(before));
   if (env_.writer != nullptr) {
-    meter.TrySpend((env_.writer->meter().bytes_read() - read_before) / kBytesReadPerStep);
     if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
       meter.Exhaust(WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
                                "split its work over several calls"));
@@ -263,7 +293,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     }
   }
   SpendWork(command, args, meter);
-  if (env_.level >= kStepLevel) meter.TrySpend(StepsOfArguments(args));
+  if (env_.level >= kStepLevel && env_.level < kPriceLevel) meter.TrySpend(StepsOfArguments(args));
   return status;
 }
 

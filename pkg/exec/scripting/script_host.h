@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "pkg/acl/user.h"
 #include "pkg/exec/executor.h"
+#include "pkg/exec/scripting/command_prices.h"
 #include "pkg/script/session.h"
 
 namespace kdb::exec {
@@ -32,7 +33,8 @@ class ScriptHost final : public script::Host {
 
  private:
   // Where the things are that a command needs. kSpread: it looks at all keys, and other groups have
-  // some. kNextEntry: it needs the subscribers. kCopied: it writes a key that is being copied.
+  // some. kNextEntry: it needs the subscribers, or the log. kCopied: it writes a key that is being
+  // copied.
   enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry, kCopied };
 
   // The error of a command that a script may not call; empty: it may.
@@ -50,6 +52,9 @@ class ScriptHost final : public script::Host {
                                 resp::ReplyWriter& reply);
   absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
                        script::Meter& meter, resp::ReplyWriter& reply);
+  // The totals of the batch so far.
+  CommandCounts Counts() const;
+  uint64_t StepsSince(const CommandCounts& before) const;
 
   Environment& env_;
   const bool read_only_;
@@ -57,7 +62,8 @@ class ScriptHost final : public script::Host {
   std::string_view user_name_;
   std::optional<acl::User> user_;  // unset: it has all rights
   std::string denial_;
-  std::vector<int> positions_;
+  std::vector<int> positions_;  // of the keys of the newest command
+  CommandPrices prices_;
   Reach stopped_by_ = Reach::kHere;
   std::string_view stopped_at_;  // the command's name
   bool undeclared_ = false;      // it used a slot that its op does not name

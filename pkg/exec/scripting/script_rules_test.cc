@@ -57,6 +57,7 @@ TEST_F(ScriptRulesTest, SelectAndInfoWorkInScripts) {
 }
 
 TEST_F(ScriptRulesTest, ReadingALongTextCostsStepsEvenIfItYieldsNothing) {
+  shard_.set_level(kPriceLevel - 1);  // pkg/script/prices/prices_test.cc has the later prices
   for (const char* call : {"('a'):find(text, 1, true)", "(''):match('a' .. text)",
                            "struct.size(text)", "cjson.decode('1' .. text)"}) {
     const std::string script = fmt::format("local text = (' '):rep(2^20) for i = 1, 400 do {} end",
@@ -69,7 +70,7 @@ TEST_F(ScriptRulesTest, TheClockOfOsCountsSteps) {
   const std::string timed =
       "local t = os.clock() for i = 1, 1e5 do end return (os.clock() - t) * 1e8";
   const std::string steps = Script(timed);
-  EXPECT_THAT(steps, ::testing::MatchesRegex(":1000..\r\n"));
+  EXPECT_THAT(steps, ::testing::MatchesRegex(":250..\r\n"));
   shard_.set_now_ms(shard_.now_ms() + 1000);
   shard_.RestartScripts();
   EXPECT_EQ(Script(timed), steps);

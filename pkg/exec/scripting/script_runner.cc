@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "pkg/base/apply_levels.h"
+#include "pkg/exec/scripting/prepared_scripts.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/words.h"
+#include "pkg/script/interpreter.h"
 
 namespace kdb::exec {
 namespace {
@@ -95,8 +97,11 @@ absl::StatusOr<ScriptRunner::Script> CompileLibraryText(std::string_view code) {
 
 }  // namespace
 
-ScriptRunner::ScriptRunner(const script::Limits& limits) : limits_(limits) {}
+ScriptRunner::ScriptRunner(const script::Limits& limits)
+    : limits_(limits), prepared_(std::make_unique<PreparedScripts>()) {}
 ScriptRunner::~ScriptRunner() = default;
+
+void ScriptRunner::ForgetLibraries() { prepared_->ForgetLibraries(); }
 
 absl::StatusOr<ScriptRunner::Script> ScriptRunner::Compile(const std::string& digest,
                                                            std::string_view text, uint32_t level) {

@@ -13,10 +13,16 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "pkg/base/mutex.h"
-#include "pkg/script/interpreter.h"
+#include "pkg/script/prices/limits.h"
 #include "pkg/script/program.h"
 
+namespace kdb::script {
+class Interpreter;
+}  // namespace kdb::script
+
 namespace kdb::exec {
+
+class PreparedScripts;  // prepared_scripts.h
 
 // Thread-safe: apply and readers use the same. It keeps nothing that a result depends on.
 class ScriptRunner {
@@ -36,6 +42,9 @@ class ScriptRunner {
   absl::StatusOr<Script> CompileLibrary(const std::string& digest, std::string_view code);
 
   int64_t max_steps() const { return limits_.steps; }
+  PreparedScripts& prepared() { return *prepared_; }
+  // Call it when the stored libraries change, or the whole state is replaced.
+  void ForgetLibraries();
 
   // The log time at which a script last called PUBSUB. The leader logs the subscribers for a while
   // after that.
@@ -76,6 +85,7 @@ class ScriptRunner {
                                      absl::FunctionRef<absl::StatusOr<Script>()> compile);
 
   const script::Limits limits_;
+  const std::unique_ptr<PreparedScripts> prepared_;
   std::atomic<uint64_t> undeclared_ = 0;
   std::atomic<uint64_t> whole_database_ = 0;
   std::atomic<int64_t> subscribers_asked_ms_ = 0;

@@ -40,13 +40,13 @@ absl::Status EndTry(Environment& env) {
 
 std::string ParseDigest(std::string_view hex) {
   if (hex.size() != kHexDigits) return {};
-  std::string digest;
+  std::string digest(kHexDigits / 2, '\0');
   for (size_t i = 0; i < hex.size(); ++i) {
     const char c = redis::ToLower(hex[i]);
-    const size_t digit = std::string_view("0123456789abcdef").find(c);
-    if (digit == std::string_view::npos) return {};
-    if (i % 2 == 0) digest += '\0';
-    digest.back() = static_cast<char>(static_cast<uint8_t>(digest.back()) * 16 + digit);
+    const bool is_letter = c >= 'a' && c <= 'f';
+    if (!is_letter && (c < '0' || c > '9')) return {};
+    const int digit = is_letter ? c - 'a' + 10 : c - '0';
+    digest[i / 2] = static_cast<char>(static_cast<uint8_t>(digest[i / 2]) * 16 + digit);
   }
   return digest;
 }

@@ -38,11 +38,14 @@ class HoldRoundTest : public LoanTest {
   std::optional<LoanGroup> runner_;
 };
 
-TEST_F(HoldRoundTest, Levels10And11ShareRounds) {
-  for (const auto& [lender, home] : {std::pair(kLoanLevel, kHoldLevel), {kHoldLevel, kLoanLevel}}) {
-    Start(lender, home);
-    EXPECT_EQ(InRound("RENAME {h}due {a}new"), "+OK\r\n");
-    EXPECT_EQ(lender_->Read("PTTL {a}new"), ":10\r\n");
+TEST_F(HoldRoundTest, Levels10To12ShareRounds) {
+  for (const uint32_t lender : {kLoanLevel, kHoldLevel, kPriceLevel}) {
+    for (const uint32_t home : {kLoanLevel, kHoldLevel, kPriceLevel}) {
+      Start(lender, home);
+      EXPECT_EQ(InRound("RENAME {h}due {a}new"), "+OK\r\n") << lender << " to " << home;
+      EXPECT_EQ(InRound("EVAL return(redis.call('pttl',KEYS[2])) 2 {h}k {a}new"), ":10\r\n");
+      EXPECT_EQ(lender_->Read("PTTL {a}new"), ":10\r\n");
+    }
   }
 }
 
@@ -59,22 +62,28 @@ TEST_F(HoldRoundTest, TheHomesLevelDecidesWhichCommandsExist) {
 }
 
 TEST_F(HoldRoundTest, BorrowedKeysAreHeld) {
-  Start(kHoldLevel, kHoldLevel);
-  for (LoanGroup* group : {&*lender_, &*runner_}) group->Run("kdb.sethold for 60");
-  Pass(100);
-  EXPECT_EQ(InRound("RENAME {a}due {h}new"), "+OK\r\n");
-  EXPECT_EQ(InRound(TransactionOp({"EXISTS {h}due {h}new", "SET {a}past v PXAT 1"})),
-            "*2\r\n:2\r\n+OK\r\n");
-  lender_->Expire();
-  EXPECT_EQ(lender_->Run("PERSIST {a}past"), ":1\r\n");
+  for (const uint32_t lender : {kHoldLevel, kPriceLevel}) {
+    for (const uint32_t home : {kHoldLevel, kPriceLevel}) {
+      Start(lender, home);
+      for (LoanGroup* group : {&*lender_, &*runner_}) group->Run("kdb.sethold for 60");
+      Pass(100);
+      EXPECT_EQ(InRound("RENAME {a}due {h}new"), "+OK\r\n");
+      EXPECT_EQ(InRound(TransactionOp({"EXISTS {h}due {h}new", "SET {a}past v PXAT 1"})),
+                "*2\r\n:2\r\n+OK\r\n");
+      lender_->Expire();
+      EXPECT_EQ(lender_->Run("PERSIST {a}past"), ":1\r\n");
+    }
+  }
 }
 
 TEST_F(HoldRoundTest, AHomeOfLevel10RefusesALenderThatHolds) {
-  Start(kHoldLevel, kLoanLevel);
-  lender_->Run("kdb.sethold for 60");
-  Pass(100);
-  EXPECT_EQ(InRound("COPY {a}due {h}new"), kRefused);
-  EXPECT_EQ(lender_->Read("EXISTS {a}due"), ":1\r\n");
+  for (const uint32_t lender : {kHoldLevel, kPriceLevel}) {
+    Start(lender, kLoanLevel);
+    lender_->Run("kdb.sethold for 60");
+    Pass(100);
+    EXPECT_EQ(InRound("COPY {a}due {h}new"), kRefused);
+    EXPECT_EQ(lender_->Read("EXISTS {a}due"), ":1\r\n");
+  }
 }
 
 TEST_F(HoldRoundTest, WhileOnlyOneGroupHoldsNoRunDecidesOnAKeyThatIsDue) {

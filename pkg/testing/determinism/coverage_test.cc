@@ -63,6 +63,7 @@ constexpr char kScriptKeys[] = "a report of the keys of a script";
 constexpr char kMeetsLoan[] = "an op that meets a lent slot";
 constexpr char kReturnsChanges[] = "a return with changes";
 constexpr char kHeldKey[] = "a key that is due and outlives an expiry step";
+constexpr char kLibraryState[] = "a function that changes the state of its library";
 
 // The first number in the cursor of a copy.
 uint64_t GenerationOf(std::string_view cursor) { return ByteReader(cursor).Varint(); }
@@ -90,7 +91,7 @@ Coverage::Coverage()
                                            kWatchHolds,     kWatchFails, kCopyEnds,
                                            kCopyRestarts,   kCopyLapses, kCopyMoves,
                                            kRemovalEnds,    kScriptKeys, kMeetsLoan,
-                                           kReturnsChanges, kHeldKey} {
+                                           kReturnsChanges, kHeldKey,    kLibraryState} {
   std::erase_if(rows_, [](const redis::Command* row) { return testing::AlwaysFails(*row); });
   for (const std::string_view error : kLimitErrors) others_.emplace(error);
   for (const wire::ResultCode code : kResults) others_.insert(NameOf(code));
@@ -166,6 +167,8 @@ void Coverage::NoteLapsedCopy() { others_.erase(kCopyLapses); }
 void Coverage::NoteMovedCopy() { others_.erase(kCopyMoves); }
 
 void Coverage::NoteHeldKey() { others_.erase(kHeldKey); }
+
+void Coverage::NoteLibraryState() { others_.erase(kLibraryState); }
 
 void Coverage::NoteUnfinishedStep(const kv::ExpireKeys& step, bool garbage) {
   if (garbage) return static_cast<void>(others_.erase(kStepGarbage));

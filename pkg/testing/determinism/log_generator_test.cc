@@ -72,6 +72,7 @@ void LogGenerator::AddSomething() {
   if (draw < 54 && level() >= kStepLevel) return AddLargeKeyCase();
   if (draw < 66 && level() >= kLoanLevel) return AddRound();
   if (draw < 70 && level() >= kHoldLevel) return AddHold();
+  if (draw < 74 && level() >= kPriceLevel) return AddLibraryCase();
   AddClientBatch();
 }
 

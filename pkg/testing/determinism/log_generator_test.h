@@ -74,6 +74,11 @@ class LogGenerator {
   uint8_t DrawDatabase();
   size_t DrawOpMemory();
 
+  // --- Libraries, in log_libraries_test.cc.
+  void AddLibraryCase();
+  wire::Op LoadLibrary();
+  void CallLibrary();
+
   // --- Moves, in log_moves_test.cc. A slot leaves the group, and then comes back.
   void AddMove();
   uint64_t Step(kv::MoveStep::Kind kind, shard::Slot slot, uint64_t attempt = 0);

@@ -82,11 +82,17 @@ TEST(SuiteTest, EveryCommandMustSucceedInSomeRun) {
                 .steps = 1,
                 .held = 1,
                 .decisions = 1,
-                .holds = 1};
+                .holds = 1,
+                .tries_answered = 1,
+                .tries_logged = 1};
   for (const redis::Command* row : testing::ShardRows()) report.rows.emplace(row->name);
   EXPECT_TRUE(Passes(report, {.seeds = 300, .all_kinds = true}));
-  report.rows.erase("xgroup|create");
   std::string text;
+  report.tries_logged = 0;
+  EXPECT_FALSE(Passes(report, {.seeds = 300, .all_kinds = true}, &text));
+  EXPECT_THAT(text, HasSubstr("scripts did not take every way: 300 needed no log, 0 went"));
+  report.tries_logged = 1;
+  report.rows.erase("xgroup|create");
   EXPECT_FALSE(Passes(report, {.seeds = 300, .all_kinds = true}, &text));
   EXPECT_THAT(text, HasSubstr("these commands never succeeded: xgroup|create\""));
 }

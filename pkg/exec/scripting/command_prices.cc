@@ -1,0 +1,57 @@
+// e2e/bench/script_prices.py measures these prices. A step stands for about 20 ns.
+#include "pkg/exec/scripting/command_prices.h"
+
+#include <utility>
+
+#include "pkg/base/crc32c.h"
+#include "pkg/exec/budget.h"
+
+namespace kdb::exec {
+namespace {
+
+constexpr uint64_t kStepsOfKnownKey = 15;
+constexpr uint64_t kStepsOfMissingKey = 100;  // the engine's filters answer
+constexpr uint64_t kStepsOfStoredKey = 600;
+constexpr uint64_t kStepsOfKeyToChange = 350;  // its new records pay the rest
+constexpr uint64_t kKeyBytesPerStep = 4;       // keys are hashed several times
+constexpr uint64_t kOtherBytesPerStep = 16;
+constexpr uint64_t kRecordBytesPer16Steps = 24;
+constexpr uint64_t kValueBytesPerStep = 8;
+constexpr uint64_t kDiscountOfKnownPages = 8;
+
+}  // namespace
+
+void CommandPrices::Begin(const redis::Command& command, std::span<const std::string_view> args,
+                          std::span<const int> keys, uint8_t database) {
+  size_t bytes = 0, key_bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size();
+  new_keys_ = 0;
+  for (const int at : keys) {
+    const std::string_view key = args[static_cast<size_t>(at)];
+    const uint32_t checksum = ExtendCrc32c(database + 1U, key);
+    if (std::exchange(recent_[checksum % recent_.size()], checksum) != checksum) ++new_keys_;
+    key_bytes += key.size();
+  }
+  argument_steps_ = bytes / kOtherBytesPerStep + key_bytes / kKeyBytesPerStep +
+                    (keys.size() - new_keys_) * kStepsOfKnownKey;
+  // Lists and streams change at their ends, so the last command on the key had the same pages.
+  constexpr uint32_t kQueues = redis::acl::kList | redis::acl::kStream;
+  uses_known_pages_ = new_keys_ == 0 && (command.categories & kQueues) != 0 &&
+                      redis::Writes(command) && !command.is(redis::kDerivesKeys);
+}
+
+uint64_t CommandPrices::StepsOfWork(uint64_t work) const {
+  return uses_known_pages_ ? work / kDiscountOfKnownPages : work;
+}
+
+uint64_t CommandPrices::StepsOfRest(const CommandCounts& counts) const {
+  const uint64_t of_found_key =
+      counts.new_record_bytes > 0 ? kStepsOfKeyToChange : kStepsOfStoredKey;
+  return argument_steps_ +
+         new_keys_ * (counts.found_something ? of_found_key : kStepsOfMissingKey) +
+         counts.bytes_read / kBytesReadPerStep +
+         counts.new_record_bytes * 16 / kRecordBytesPer16Steps +
+         counts.new_value_bytes / kValueBytesPerStep;
+}
+
+}  // namespace kdb::exec

@@ -1,0 +1,41 @@
+// The steps that a script pays for a command, from kPriceLevel on. pkg/script adds the price of
+// the call and of reading the reply.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "pkg/redis/command.h"
+
+namespace kdb::exec {
+
+// Counts of one command. They are the same on every replica.
+struct CommandCounts {
+  uint64_t bytes_read = 0;
+  uint64_t new_record_bytes = 0;  // keys and bookkeeping of the records that it is first to change
+  uint64_t new_value_bytes = 0;
+  bool found_something = false;
+};
+
+// For one script. A key that the script has just used is cheap, because the engine has it at hand.
+// That is a model: the prices never ask a real cache.
+class CommandPrices {
+ public:
+  // Call it before each command. `keys` are positions in `args`.
+  void Begin(const redis::Command& command, std::span<const std::string_view> args,
+             std::span<const int> keys, uint8_t database);
+  // `work`: what the command has counted itself (work.h).
+  uint64_t StepsOfWork(uint64_t work) const;
+  uint64_t StepsOfRest(const CommandCounts& counts) const;
+
+ private:
+  std::array<uint32_t, 64> recent_ = {};  // checksums of keys
+  uint64_t argument_steps_ = 0;
+  uint64_t new_keys_ = 0;
+  bool uses_known_pages_ = false;
+};
+
+}  // namespace kdb::exec
