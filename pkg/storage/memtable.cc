@@ -88,7 +88,7 @@ void Memtable::Add(uint64_t moment, const HashedKey& hashed, std::string_view va
       record == nullptr ? nullptr : record->newest.load(std::memory_order_relaxed);
   size_t bytes = 0;
   char* memory = static_cast<char*>(AllocateChange(value.size(), &bytes));
-  std::ranges::copy(value, memory + sizeof(Change));
+  value.copy(memory + sizeof(Change), value.size());
   const auto* change =
       new (memory) Change{older, moment, {memory + sizeof(Change), value.size()}, deleted};
   if (record != nullptr) {
@@ -99,7 +99,7 @@ void Memtable::Add(uint64_t moment, const HashedKey& hashed, std::string_view va
     }
   } else {
     memory = static_cast<char*>(memory_.allocate(sizeof(Record) + key.size()));
-    std::ranges::copy(key, memory + sizeof(Record));
+    key.copy(memory + sizeof(Record), key.size());
     record = new (memory) Record{change, static_cast<uint32_t>(key.size()), is_new};
     const size_t index_bytes = records_.bytes();
     records_.Add(record, hashed.hash);

@@ -70,7 +70,7 @@ bool RecordRing::Put(std::string_view key, uint32_t hash, std::string_view value
   if (const std::optional<size_t> slot = SlotOf(key, hash)) {
     const std::string_view old = RecordAt(slots_[*slot].offset).value;
     if (old.size() == value.size()) {
-      std::ranges::copy(value, ring_.get() + (old.data() - ring_.get()));
+      value.copy(ring_.get() + (old.data() - ring_.get()), value.size());
       return true;
     }
     FreeSlot(*slot);
@@ -85,7 +85,9 @@ bool RecordRing::Put(std::string_view key, uint32_t hash, std::string_view value
                              static_cast<uint16_t>(value.size())};
   char* out = ring_.get() + next_;
   std::memcpy(out, &sizes, sizeof(sizes));
-  std::ranges::copy(value, std::ranges::copy(key, out + sizeof(sizes)).out);
+  // Not std::ranges::copy: GCC 12 makes that a loop over single bytes.
+  key.copy(out + sizeof(sizes), key.size());
+  value.copy(out + sizeof(sizes) + key.size(), value.size());
   if (keys_ == MostKeys(slots_.size())) GrowIndex();
   AddSlot({hash, static_cast<uint32_t>(next_)});
   ++keys_;

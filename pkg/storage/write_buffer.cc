@@ -25,7 +25,7 @@ constexpr int kShares = 3;  // of the memory: two generations and a batch
 constexpr size_t kMaxQuickValue = 32 << 10;
 // This many deleted ranges end a generation: every batch that deletes one copies them all.
 constexpr size_t kMostRanges = 1024;
-constexpr size_t kKeptBatchBytes = 1 << 20;
+constexpr size_t kKeptBatchBytes = 4 << 20;  // the pages of a thousand ZADDs
 // One large write can take a generation this far beyond its size. It is then written at once, and
 // not kept once it is written.
 constexpr size_t kOversizeBytes = 4 << 20;

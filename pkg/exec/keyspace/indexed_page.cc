@@ -47,6 +47,7 @@ bool IndexedPage::IndexLeaf() {
 }
 
 bool IndexedPage::IndexInner() {
+  uint64_t count = 0;
   const char* const page = bytes_.data();
   FieldCursor in(bytes_, 1);
   while (!in.done()) {
@@ -58,11 +59,12 @@ bool IndexedPage::IndexInner() {
       in.Bytes();
       in.Varint();
       counts[n] = in.Varint();
-      count_ += counts[n];
+      count += counts[n];
     }
     AppendItems(offsets_, offsets, n);
     AppendItems(counts_, counts, n);
   }
+  count_ = count;
   return in.ok();
 }
 
