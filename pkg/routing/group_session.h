@@ -75,7 +75,6 @@ class GroupSession final : private ShardLinkHandler {
   void Abandon();
   // It is retired and has no op any more.
   bool ended() const { return retired_ && idle(); }
-  bool has_writes_in_flight() const { return !window_.empty(); }
 
  private:
   enum Direction { kReads, kWrites };

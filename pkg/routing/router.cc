@@ -162,8 +162,6 @@ void Router::Flush() {
   flush_posted_ = false;
   for (const auto& [client, gid] : std::exchange(taken_back_, {})) Pump(client.get(), gid);
   if (unpark_wanted_) Unpark();
-  writing_groups_ = static_cast<size_t>(std::ranges::count_if(
-      groups_, [](const auto& group) { return group.second.session->has_writes_in_flight(); }));
   for (auto& [gid, group] : groups_) group.session->Flush();
   if (!taken_back_.empty()) return;  // lanes may still have ops for a group that has left
   std::erase_if(groups_, [](const auto& group) { return group.second.session->ended(); });

@@ -357,7 +357,6 @@ class Router final {
   bool backlogged_ = false;
   bool answered_ = false;  // see TakeAnswered
   bool flush_posted_ = false;
-  size_t writing_groups_ = 0;  // had writes in flight when the last Flush began
   bool deadline_armed_ = false;
   bool refused_armed_ = false;
 
