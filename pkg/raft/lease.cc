@@ -28,7 +28,7 @@ bool Promises::BindInTransfer(Micros now, Term term, Micros stamp) const {
   return MayBeUnknown(now) || (now < until_ && newest_ > std::pair(term, stamp));
 }
 
-// A transfer needs the votes of those who would promise.
+// Promises would block the votes that a transfer needs.
 void Core::AskForPromise(Message& heartbeat) const {
   if (config_.lease_promise != 0 && transferee_ == kNoNode) heartbeat.lease_stamp = time_;
 }
@@ -46,8 +46,8 @@ void Core::CountPromise(const Message& reply, Progress& from) const {
   from.promised_until = std::max(from.promised_until, since + LessMargin(reply.lease_promise));
 }
 
-// For good, even if the transfer fails: its messages can arrive at any later time. Newer promises
-// make a new lease, because they hold against those messages.
+// The lease ends even if the transfer fails: its messages can arrive at any later time. Newer
+// promises make a new lease, because they hold against those messages.
 void Core::GiveUpLease() {
   lease_given_up_ = time_;
   if (KDB_MUTANT(transfer_keeps_lease)) return;

@@ -22,15 +22,15 @@ class Promises {
 
   void Make(const Message& heartbeat, Micros until);
   bool Bind(Micros now) const { return now < until_ || MayBeUnknown(now); }
-  // Whether they forbid a vote even in a transfer. The leader of `term` has given up those that it
-  // asked for until `stamp`, and earlier leaders have none that they can use.
+  // Whether the promises forbid a vote even in a transfer. The leader of `term` has given up those
+  // that it asked for until `stamp`, and earlier leaders have none that they can use.
   bool BindInTransfer(Micros now, Term term, Micros stamp) const;
   bool MayBeUnknown(Micros now) const { return now < unknown_until_; }
 
  private:
   const Micros unknown_until_;
   Micros until_ = 0;
-  std::pair<Term, Micros> newest_ = {};  // the term and the stamp of its heartbeat
+  std::pair<Term, Micros> newest_ = {};  // term and stamp of the last heartbeat that got a promise
 };
 
 }  // namespace kdb::raft

@@ -27,7 +27,8 @@ constexpr Config kConfig{.id = 1,
                          .max_inflight_bytes = 300,
                          .max_uncommitted_bytes = 500,
                          .max_transfer_lag = 5,
-                         .max_applying_bytes = 500};
+                         .max_applying_bytes = 500,
+                         .lease_promise = 4};
 constexpr size_t kMostEntries = 4;  // of a message
 
 // The driver's part, as raft.h says it.
@@ -124,6 +125,7 @@ class Script {
     Raft& raft = member_.raft();
     switch (Byte() % 16) {
       case 0:
+        raft.SetTime(time_ += 2);
         return raft.Tick();
       case 1:
         return member_.Persist();
@@ -182,6 +184,10 @@ class Script {
     m.hint_index = Near(status.last_index);
     m.hint_term = Near(status.term);
     m.context = Near(context_);
+    if ((bits & 0x80) != 0) {
+      m.lease_stamp = Near(time_);
+      m.lease_promise = static_cast<uint32_t>(Near(kConfig.lease_promise));
+    }
     for (size_t n = bits / 4 % (kMostEntries + 1); n > 0; --n) m.entries.push_back(NextEntry(m));
     if (m.type == MessageType::kSnapshot) {
       m.snapshot = {.index = Near(status.last_index), .term = Near(status.term)};
@@ -210,6 +216,7 @@ class Script {
   ByteReader in_;
   Member member_;
   uint64_t context_ = 0;
+  Micros time_ = 0;
 };
 
 }  // namespace

@@ -117,7 +117,10 @@ TEST(NodeLeaseTest, AReadThatWaitedInAStoppedProcessIsNotServed) {
   LeasedGroup group(1);
   group.leader->Freeze();
   group.IsolateLeader();
+  auto served = std::make_shared<bool>(false);
+  group.leader->node().Read([served](const absl::Status& status) { *served = status.ok(); });
   group.ExpectNoOverlap();
+  EXPECT_FALSE(*served);
 }
 
 TEST(NodeLeaseTest, ItRunsOutWhileTheMachineIsSuspended) {

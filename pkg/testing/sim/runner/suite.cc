@@ -27,6 +27,7 @@ constexpr uint64_t kLeastPercentAnswered = 60;
 constexpr uint64_t kManyRuns = 30;
 // Only a quarter of all runs moves slots, and not all of these cancel a move or retire a group.
 constexpr uint64_t kRunsWithMoves = 200;
+constexpr uint64_t kRunsWithLeases = 10;
 // SWAPDB is the rarest command that succeeds, in about one run of 25.
 constexpr uint64_t kRunsWithAllRows = 300;
 constexpr uint64_t kRunsWithNewerRows = 15;  // counts those with Scenario::newer
@@ -69,6 +70,7 @@ class Suite {
   uint64_t changes_ = 0;  // from here on as in Report
   uint64_t transfers_ = 0;
   uint64_t snapshots_ = 0;
+  uint64_t lease_runs_ = 0;
   uint64_t lease_reads_ = 0;
   uint64_t moved_slots_ = 0;
   uint64_t cancels_ = 0;
@@ -127,6 +129,7 @@ std::string Suite::Weakness() const {
       std::min(tries_answered_, tries_logged_) == 0) {
     return fmt::format("scripts did not take every way: {}", Tries());
   }
+  if (lease_runs_ >= kRunsWithLeases && lease_reads_ == 0) return "no read used a lease";
   std::vector<std::string_view> missing = MissingRows();
   std::erase_if(missing, [this](std::string_view name) {
     const bool newer = redis::FindByFullName(name)->level >= kHoldLevel;
@@ -178,6 +181,7 @@ void Suite::Count(uint64_t number, Result result) {
   changes_ += report.changes;
   transfers_ += report.transfers;
   snapshots_ += report.snapshots;
+  lease_runs_ += result.scenario.leases ? 1 : 0;
   lease_reads_ += report.lease_reads;
   moved_slots_ += report.moved_slots;
   cancels_ += report.cancels;
