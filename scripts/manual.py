@@ -14,7 +14,7 @@ import sys
 OPTION = re.compile(r"^ +--([a-z-]+) +(.*)$", re.MULTILINE)
 NOT_SETTINGS = {"help", "version", "config"}
 ROW = re.compile(r"^\| ([^|]+?) \| ([^|]*?) \|", re.MULTILINE)
-NO_DEFAULT = {"none", "(required)"}
+NO_DEFAULT = {"none", "(required)", "false"}  # --help shows no default for a switch that is off
 REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
 # A row begins with its family, or with a function of its file that names the family.
 COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
