@@ -82,6 +82,12 @@ EngineCaches::EngineCaches(const Engine& engine, const BufferOptions& options, G
   KDB_CHECK(most <= KeyCache::kTags, "{} ranges are too many", most);
 }
 
+bool EngineCaches::IsKnownAbsent(std::string_view key) const {
+  if (!keys_.complete() || !RangeOf(ranges_, key)) return false;
+  const KeyCache::Answer known = keys_.Find(key);
+  return known.certain && !known.first_byte;
+}
+
 void EngineCaches::KeyMissed(std::string_view key, std::optional<char> first_byte) {
   key_misses_.fetch_add(1, std::memory_order_relaxed);
   if (!first_byte) return;

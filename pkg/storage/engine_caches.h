@@ -31,6 +31,8 @@ class EngineCaches {
 
   const KeyCache& keys() const { return keys_; }
   const ValueCache& values() const { return values_; }
+  // Whether the key cache is sure that the engine lacks the key.
+  bool IsKnownAbsent(std::string_view key) const;
 
   // The engine had to be asked. Of a key, by who writes, so that nobody changes it meanwhile; of a
   // value, by a reader of that version of the engine.

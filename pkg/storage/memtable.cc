@@ -21,6 +21,16 @@ constexpr size_t kFetchAtOnce = 32;  // of records, which lie all over the table
 constexpr size_t kShortestReused = 128;
 constexpr size_t kLongestReused = 2 << 10;
 constexpr size_t kSizeClassBytes = 32;
+constexpr size_t kFetchedWithChange =
+    320;  // bytes; the processor fetches the rest of a page itself
+
+void PrefetchBytes(const void* begin, size_t bytes) {
+  constexpr size_t kLineBytes = 64;
+  if (begin == nullptr) return;
+  for (size_t at = 0; at < bytes; at += kLineBytes) {
+    __builtin_prefetch(static_cast<const char*>(begin) + at);
+  }
+}
 
 bool IsReused(size_t value_size) {
   return value_size >= kShortestReused && value_size <= kLongestReused;
@@ -50,6 +60,7 @@ void* Memtable::AllocateChange(size_t value_size, size_t* bytes) {
     const size_t size_class = SizeClassOf(value_size);
     if (const Change* change = free_.empty() ? nullptr : free_[size_class]) {
       free_[size_class] = change->older;
+      PrefetchBytes(change->older, value_size);  // the next value of this size goes there
       return const_cast<Change*>(change);
     }
     value_size = size_class * kSizeClassBytes;
@@ -119,7 +130,9 @@ const Memtable::Change* Memtable::AsOf(const Record& record, uint64_t moment) {
 
 const Memtable::Change* Memtable::Find(const HashedKey& key, uint64_t moment) const {
   const Record* record = records_.Find(key.key, key.hash);
-  return record == nullptr ? nullptr : AsOf(*record, moment);
+  if (record == nullptr) return nullptr;
+  PrefetchBytes(record->newest.load(std::memory_order_relaxed), kFetchedWithChange);
+  return AsOf(*record, moment);
 }
 
 // Each step follows a pointer that the one before has fetched.

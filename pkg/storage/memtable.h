@@ -72,6 +72,11 @@ class Memtable {
   void Prefetch(std::vector<HashedKey>* keys) const;
   // The same of the first thing that Put or Delete reads.
   void PrefetchIndex(const HashedKey& key) const { records_.Prefetch(key.hash); }
+  // These fetch the next two things. Each follows a pointer that the one before has fetched.
+  void PrefetchRecord(const HashedKey& key) const { __builtin_prefetch(records_.Guess(key.hash)); }
+  void PrefetchChange(const HashedKey& key) const {
+    if (const Record* record = records_.Guess(key.hash)) PrefetchNewest(*record);
+  }
   // Skips changes that `deleted`, if not null, has deleted since. It and the table must outlive the
   // iterator, which has a Pin of its own.
   std::unique_ptr<ChangeIterator> NewIterator(uint64_t moment, std::string_view lower,

@@ -214,13 +214,14 @@ class Overlay::Impl {
 
   // `in_base`: of a new one.
   Entry& EntryOf(std::string_view key, bool in_base) {
-    if (auto it = by_key_.find(key); it != by_key_.end()) return *it->second;
-    Entry& entry = entries_.emplace_back();
-    entry.key = key;
-    entry.in_base = in_base;
-    entry.saved = savepoints_;
-    by_key_.emplace(entry.key, &entry);
-    return entry;
+    const auto it = by_key_.lazy_emplace(key, [&](const auto& construct) {
+      Entry& entry = entries_.emplace_back();
+      entry.key = key;
+      entry.in_base = in_base;
+      entry.saved = savepoints_;
+      construct(std::string_view(entry.key), &entry);
+    });
+    return *it->second;
   }
   // Before its value changes to one of `bytes`.
   void Count(Entry& entry, size_t bytes) {

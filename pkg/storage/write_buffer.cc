@@ -26,6 +26,7 @@ constexpr size_t kMaxQuickValue = 32 << 10;
 // This many deleted ranges end a generation: every batch that deletes one copies them all.
 constexpr size_t kMostRanges = 1024;
 constexpr size_t kKeptBatchBytes = 4 << 20;  // the pages of a thousand ZADDs
+constexpr ptrdiff_t kKeysAhead = 4;          // a prefetch has this long to arrive
 // One large write can take a generation this far beyond its size. It is then written at once, and
 // not kept once it is written.
 constexpr size_t kOversizeBytes = 4 << 20;
@@ -120,8 +121,12 @@ class Moment final : public Reader {
       : view_(std::move(view)), number_(number), memory_only_(memory_only), caches_(caches) {}
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    return Get(key, value, /*is_newest=*/false);
+  }
+  // The key cache has no versions, so only the newest moment may ask it.
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value, bool is_newest) const {
     const Memtable::Change* change = Find(key);
-    if (change == nullptr) return GetUnchanged(key, value);
+    if (change == nullptr) return GetUnchanged(key, value, is_newest);
     if (change->deleted) return false;
     if (memory_only_ && change->value.size() > kMaxQuickValue) {
       return absl::OutOfRangeError("a long value");
@@ -160,9 +165,11 @@ class Moment final : public Reader {
   const Reader& engine() const { return memory_only_ ? *view_->memory : *view_->engine; }
 
  private:
-  // Of a key that neither generation has: the version that `older` makes has the same.
-  absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value) const {
+  // Neither generation has the key, so writing `older` does not change it.
+  absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value,
+                                    bool is_newest) const {
     if (caches_.values().Get(key, view_->version + (view_->written ? 0 : 1), value)) return true;
+    if (is_newest && caches_.IsKnownAbsent(key)) return false;
     KDB_ASSIGN_OR_RETURN(const bool found, engine().Get(key, value));
     if (found) caches_.ValueMissed(key, *value, view_->version);
     return found;
@@ -197,7 +204,7 @@ class BufferedEngine final : public Engine {
   ~BufferedEngine() override { role_.Close(); }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    return Now().Get(key, value);
+    return Now().Get(key, value, /*is_newest=*/true);
   }
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override {
     const Moment now = Now();
@@ -409,6 +416,8 @@ class BufferedEngine final : public Engine {
         [&](const Batch::Change& change) { table.PrefetchIndex(keys.emplace_back(change.key)); });
     auto key = keys.begin();
     changes.ForEach([&](const Batch::Change& change) {
+      if (keys.end() - key > 2 * kKeysAhead) table.PrefetchRecord(key[2 * kKeysAhead]);
+      if (keys.end() - key > kKeysAhead) table.PrefetchChange(key[kKeysAhead]);
       if (change.kind == Batch::Kind::kDeleteRange) {
         ranges->Add(change.key, change.value, ++moment);
       } else if (change.kind == Batch::Kind::kDelete) {

@@ -291,7 +291,8 @@ TEST_F(FirstByteTest, IsThatOfTheValue) {
       for (int n = 0; n < 10; ++n) {
         const std::string key = RandomKey();
         std::string value;
-        const bool found = engine_->Get(key, &value).value();
+        const bool found = engine_->NewSnapshot()->Get(key, &value).value();
+        ASSERT_EQ(engine_->Get(key, &value).value(), found) << key;
         const auto expected = found ? std::optional(FirstByteOf(value)) : std::nullopt;
         ASSERT_EQ(engine_->FirstByte(key).value(), expected) << key;
       }
@@ -335,6 +336,17 @@ TEST_F(FirstByteTest, NeedsNoEngineOnceItHasReadTheKeys) {
   executor_.Run();
   EXPECT_EQ(engine_->FirstByte("a1").value(), 'x');
   EXPECT_EQ(engine_->FirstByte("a2").value(), std::nullopt);
+}
+
+TEST_F(FirstByteTest, GetNeedsNoEngineForAKeyThatIsKnownAbsent) {
+  engine_ = NewBufferedEngine(std::make_unique<ScannedEngine>(*memory_),
+                              {.bytes = 1 << 20, .key_bytes = 1 << 20, .key_ranges = {{"a", "b"}}},
+                              executor_);
+  executor_.Run();
+  std::string value;
+  EXPECT_FALSE(engine_->Get("a1", &value).value());
+  EXPECT_FALSE(engine_->Get("b1", &value).ok());  // it is outside the ranges
+  EXPECT_FALSE(engine_->NewSnapshot()->Get("a1", &value).ok());
 }
 
 TEST_F(FirstByteTest, KeysAreLearnedInAHurryWhileWritesHaveToAskTheEngine) {
