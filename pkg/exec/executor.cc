@@ -6,11 +6,12 @@
 #include "pkg/exec/call.h"
 #include "pkg/exec/limit_advice.h"
 #include "pkg/exec/outbox.h"
+#include "pkg/storage/key_hash.h"
 
 namespace kdb::exec {
 namespace {
 
-using Executors = absl::flat_hash_map<std::string_view, Executor>;
+using Executors = absl::flat_hash_map<std::string_view, Executor, storage::KeyHash>;
 
 Executors AllExecutors() {
   Executors all;

@@ -59,7 +59,7 @@ class Table {
   // collisions.
   static size_t Bucket(std::string_view name) {
     uint64_t head = 0;
-    if (!name.empty()) std::memcpy(&head, name.data(), std::min(name.size(), sizeof(head)));
+    for (const char c : name.substr(0, sizeof(head))) head = head << 8 | static_cast<uint8_t>(c);
     head = (head | 0x2020202020202020u) + name.size();
     return (head * 0x9e3779b97f4a7c15u) >> (64 - kBucketBits);
   }
