@@ -10,6 +10,7 @@ int Wanted(int32_t results) { return results == kOpen ? kAllResults : results; }
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-function-size): one switch keeps the loop's state in registers
 bool Vm::Execute() {
   Thread& thread = *thread_;
   Meter& meter = heap_.meter();
