@@ -35,7 +35,7 @@ class Applier {
   static constexpr std::chrono::milliseconds kLater{10};
   // The wait is longer while entries come less than kStreamGap apart. Each run costs two wake-ups
   // and a write to the engine, however few entries it has.
-  static constexpr std::chrono::milliseconds kLaterInStream{150};
+  static constexpr std::chrono::milliseconds kLaterInStream{40};
   static constexpr std::chrono::milliseconds kStreamGap{20};
   static constexpr size_t kEnoughToExecute = 256 << 10;  // bytes
   static constexpr size_t kEnoughToCommit = 16 << 10;
