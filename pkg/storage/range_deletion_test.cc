@@ -95,7 +95,7 @@ class RangeDeletionTest : public WriteBufferTest {
   int KeysIn(int slot) {
     int keys = 0;
     for (int n = 0; n < 100; ++n) {
-      const bool found = Read(*engine_, HeadKey(slot, n)) != "(none)";
+      const bool found = Read(*engine_->NewSnapshot(), HeadKey(slot, n)) != "(none)";
       EXPECT_EQ(engine_->FirstByte(HeadKey(slot, n)).value().has_value(), found) << n;
       keys += found;
     }
