@@ -1,6 +1,6 @@
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
-The parts speed, growth and footprint take about 20 minutes. The others run only with --only, and take over an hour in all.
+The parts speed, growth and footprint take under 30 minutes. The others run only with --only, and take over an hour in all.
 The summary is saved after each point or part.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
