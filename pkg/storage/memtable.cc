@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pkg/storage/key_hash.h"
+#include "pkg/storage/prefetch.h"
 
 namespace kdb::storage {
 namespace {
@@ -21,16 +22,8 @@ constexpr size_t kFetchAtOnce = 32;  // of records, which lie all over the table
 constexpr size_t kShortestReused = 128;
 constexpr size_t kLongestReused = 2 << 10;
 constexpr size_t kSizeClassBytes = 32;
-constexpr size_t kFetchedWithChange =
-    320;  // bytes; the processor fetches the rest of a page itself
-
-void PrefetchBytes(const void* begin, size_t bytes) {
-  constexpr size_t kLineBytes = 64;
-  if (begin == nullptr) return;
-  for (size_t at = 0; at < bytes; at += kLineBytes) {
-    __builtin_prefetch(static_cast<const char*>(begin) + at);
-  }
-}
+// Cache lines that a look-up requests at once. The processor fetches the rest of a page itself.
+constexpr size_t kLinesOfChange = 5;
 
 bool IsReused(size_t value_size) {
   return value_size >= kShortestReused && value_size <= kLongestReused;
@@ -60,7 +53,8 @@ void* Memtable::AllocateChange(size_t value_size, size_t* bytes) {
     const size_t size_class = SizeClassOf(value_size);
     if (const Change* change = free_.empty() ? nullptr : free_[size_class]) {
       free_[size_class] = change->older;
-      PrefetchBytes(change->older, value_size);  // the next value of this size goes there
+      // The next value of this size goes there.
+      PrefetchLines<Change>({&change->older, 1}, value_size / kCacheLine);
       return const_cast<Change*>(change);
     }
     value_size = size_class * kSizeClassBytes;
@@ -131,7 +125,8 @@ const Memtable::Change* Memtable::AsOf(const Record& record, uint64_t moment) {
 const Memtable::Change* Memtable::Find(const HashedKey& key, uint64_t moment) const {
   const Record* record = records_.Find(key.key, key.hash);
   if (record == nullptr) return nullptr;
-  PrefetchBytes(record->newest.load(std::memory_order_relaxed), kFetchedWithChange);
+  const Change* const newest = record->newest.load(std::memory_order_relaxed);
+  PrefetchLines<Change>({&newest, 1}, kLinesOfChange);
   return AsOf(*record, moment);
 }
 

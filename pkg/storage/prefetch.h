@@ -6,11 +6,12 @@
 
 namespace kdb::storage {
 
+inline constexpr size_t kCacheLine = 64;
+
 // Requests `lines` cache lines at each of `places`, and skips null. Collect the places first:
 // taking a lock between two requests would wait for each.
 template <typename T>
 void PrefetchLines(std::span<const T* const> places, size_t lines) {
-  constexpr size_t kCacheLine = 64;
   for (const T* place : places) {
     for (size_t i = 0; place != nullptr && i < lines; ++i) {
       __builtin_prefetch(reinterpret_cast<const char*>(place) + i * kCacheLine);
