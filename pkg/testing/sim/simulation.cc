@@ -1,3 +1,5 @@
+// The phases of a run, in their order. They stay in one file, because all are short steps of one
+// private class and share its state.
 #include "pkg/testing/sim/simulation.h"
 
 #include <fmt/format.h>
