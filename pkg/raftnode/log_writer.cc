@@ -179,13 +179,15 @@ absl::Status LogWriter::AppendAndSync(const WriteRequest& write) {
   Clock::Duration appended = clock_.Monotonic();
   if (absl::Status s = log_.Sync(); !s.ok())
     return absl::DataLossError(s.ToString());  // whatever it is: never again
+  const auto wait = begin - last_write_ < kMarkAfterInStream ? kMarkAfterInStream : kMarkAfter;
   last_write_ = clock_.Monotonic();
+  mark_due_ = last_write_ + wait;
   marked_ = false;
   metrics_.append_seconds.Observe(Seconds(appended - begin));
   metrics_.fsync_seconds.Observe(Seconds(last_write_ - appended));
   if (!write.entries.empty())
     metrics_.entries_per_fsync.Observe(static_cast<double>(write.entries.size()));
-  ArmMark(kMarkAfter);
+  ArmMark(wait);
   return absl::OkStatus();
 }
 
@@ -213,8 +215,8 @@ void LogWriter::ArmMark(std::chrono::nanoseconds delay) {
 void LogWriter::MarkIfIdle() {
   mark_armed_ = false;
   if (failed_ || marked_) return;
-  Clock::Duration idle = clock_.Monotonic() - last_write_;
-  if (idle < kMarkAfter) return ArmMark(kMarkAfter - idle);
+  const Clock::Duration now = clock_.Monotonic();
+  if (now < mark_due_) return ArmMark(mark_due_ - now);
   absl::Status status = Mark();
   if (IsShortage(status)) return;  // the next write brings another occasion
   if (!status.ok()) Fail(status, "marking the log");

@@ -35,7 +35,11 @@ class LogWriter {
  public:
   static constexpr std::chrono::milliseconds kRetryAfter{100};  // on a full disk
   static constexpr size_t kSlowestDisk = 16 << 20;              // bytes a second; slower is stalled
-  static constexpr std::chrono::milliseconds kMarkAfter{10};    // of idleness: wal::Mark
+  // An idle log gets its mark (wal::Mark) after this time.
+  static constexpr std::chrono::milliseconds kMarkAfter{10};
+  // While writes come closer together than this, the mark waits this long. The next write usually
+  // does its job, and a mark between any two writes would double the syncs.
+  static constexpr std::chrono::milliseconds kMarkAfterInStream{100};
 
   // All outlive the object.
   LogWriter(wal::Wal& log, GatedExecutor& role, PeerSender& sender, RoleEvents& events,
@@ -110,7 +114,8 @@ class LogWriter {
   bool failed_ = false;
   bool mark_armed_ = false;
   bool marked_ = true;  // nothing was written since
-  Clock::Duration last_write_{0};
+  Clock::Duration last_write_{-kMarkAfterInStream};
+  Clock::Duration mark_due_{0};
 };
 
 }  // namespace kdb::raftnode

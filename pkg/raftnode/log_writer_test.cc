@@ -224,18 +224,35 @@ TEST_F(LogWriterTest, VoteIsSyncedWithoutEntries) {
 TEST_F(LogWriterTest, MarksOnlyAfterIdleness) {
   writer_.Submit(Write(1, 1, 1));
   Persist();
-  clock_.now += milliseconds(6);
-  writer_.Submit(Write(2, 2, 1));
-  Persist();
   clock_.now += milliseconds(4);
-  EXPECT_EQ(executor_.timers(), 1);  // one, however many writes
-  executor_.FireTimer();             // idle for 4 ms: too early
-  EXPECT_THAT(log_.calls, SizeIs(4));
+  executor_.FireTimer();  // too early
+  EXPECT_THAT(log_.calls, SizeIs(2));
   clock_.now += milliseconds(6);
   executor_.FireTimer();
-  EXPECT_THAT(log_.calls, SizeIs(5));
-  EXPECT_EQ(log_.calls.back(), "mark");
+  EXPECT_THAT(log_.calls, ElementsAre("append 1@1", "sync", "mark"));
   EXPECT_FALSE(executor_.FireTimer());
+}
+
+TEST_F(LogWriterTest, AStreamOfWritesGetsOneMarkAtItsEnd) {
+  writer_.Submit(Write(1, 1, 1));
+  Persist();
+  for (raft::Index index = 2; index <= 4; ++index) {
+    writer_.Submit(Write(index, index, 1));
+    Persist();
+    clock_.now += LogWriter::kMarkAfterInStream - milliseconds(1);
+    EXPECT_EQ(executor_.timers(), 1);  // one, however many writes
+    executor_.FireTimer();
+  }
+  EXPECT_THAT(log_.calls, SizeIs(8));
+  clock_.now += milliseconds(1);
+  executor_.FireTimer();
+  EXPECT_EQ(log_.calls.back(), "mark");
+
+  writer_.Submit(Write(5, 5, 1));
+  Persist();
+  clock_.now += LogWriter::kMarkAfter;
+  executor_.FireTimer();
+  EXPECT_EQ(log_.calls.back(), "mark") << "a write after a pause is marked soon";
 }
 
 TEST_F(LogWriterTest, WaitingSinceTellsOfAStall) {

@@ -64,8 +64,8 @@ class Wal {
                               const std::optional<raft::HardState>& hard_state) = 0;
   // One fdatasync for everything appended so far.
   virtual absl::Status Sync() = 0;
-  // Appends and syncs a record of the durable offset; called after 10 ms of idleness and at clean
-  // shutdown. No-op when nothing was appended since the last.
+  // Appends and syncs a record of the durable offset; called when the log is idle, and at clean
+  // shutdown. It does nothing if nothing was appended since the last call.
   virtual absl::Status Mark() = 0;
 
   // Entries of [lo, hi), at least one, then at most max_bytes by EntryBytes. OUT_OF_RANGE below the
