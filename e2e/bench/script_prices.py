@@ -8,6 +8,7 @@ The last column compares a step with one of `while true do end`. Above 1, that w
 import argparse
 import pathlib
 import re
+import statistics
 
 from e2e.bench import script_work
 from e2e.harness import Test, run
@@ -37,16 +38,20 @@ class Stopwatch:
         return self._cpu_ns() - before, reply
 
     def rounds(self, setup: str, body: str, least_ns: int) -> tuple[float, float]:
-        """Returns the nanoseconds and the steps of one round. The loop grows until it outweighs its set-up."""
+        """Returns a round's nanoseconds, as a median of three, and its steps.
+
+        The loop grows until it outweighs its set-up, or nears the limit.
+        """
         script = f"{setup} local began = os.clock() for i = 1, ARGV[1] + 0 do {body} end return (os.clock() - began) * {STEPS_PER_CLOCK_SECOND}"
         fixed_ns, count = min(self.time(script, 0)[0] for _ in range(2)), 1
         while True:
             ns, reply = self.time(script, count)
             if not reply.startswith(b":"):
                 raise Failure(f"{count} rounds of {body}: {reply!r}")
-            ns -= fixed_ns
-            if ns > max(least_ns, fixed_ns):
-                return ns / count, int(reply[1:]) / count
+            ns, steps = ns - fixed_ns, int(reply[1:])
+            if ns > max(least_ns, fixed_ns) or steps > STEP_LIMIT / 10:
+                again = [self.time(script, count)[0] - fixed_ns for _ in range(2)]
+                return statistics.median([ns, *again]) / count, steps / count
             count *= 2 if ns > least_ns / 10 else 8
 
 

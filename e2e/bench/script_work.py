@@ -121,8 +121,12 @@ ELEMENTS = 100_000
 FILL = """for i = ARGV[1] + 0, ARGV[2] + 0 do
   redis.call('set', 'string:' .. i, i) redis.call('hset', 'hash', i, i) redis.call('zadd', 'ranks', i, i)
   redis.call('rpush', 'list', ('%036d'):format(i)) redis.call('hset', 'job:' .. i, 'data', ('x'):rep(100))
+  redis.call('sadd', 'members', 'm' .. i) redis.call('xadd', 'events', i .. '-1', 'field', i)
+  redis.call('geoadd', 'places', i % 317 / 100, i % 331 / 100, i)
 end"""
 _ANY = f"(i * 7919) % {ELEMENTS}"
+_GROUP = ("redis.call('xgroup', 'destroy', 'events', 'g') redis.call('xgroup', 'create', 'events', 'g', 0) "
+          "redis.call('xreadgroup', 'group', 'g', 'c', 'count', 20000, 'streams', 'events', '>')")
 
 COMMANDS = {
     "PING": ("", "redis.call('ping')"),
@@ -143,8 +147,30 @@ COMMANDS = {
     "ZRANGE": ("", "redis.call('zrange', 'ranks', 0, 999, 'withscores')"),
     "LRANGE": ("", "redis.call('lrange', 'list', 0, 999)"),
     "LMOVE": ("", "redis.call('lmove', 'list', 'list', 'left', 'right')"),
+    "LPUSH and LPOP of many": (_VALUES, "redis.call('lpush', 'queue', unpack(t)) redis.call('lpop', 'queue', #t)"),
+    "LPUSH and LTRIM": ("", "redis.call('lpush', 'recent', i) redis.call('ltrim', 'recent', 0, 999)"),
+    "LINDEX": ("", f"redis.call('lindex', 'list', {_ANY})"),
+    "LSET": ("", f"redis.call('lset', 'list', {_ANY}, ('%036d'):format({_ANY}))"),
+    "LINSERT": ("", "redis.call('linsert', 'list', 'before', 'none', i)"),
+    "LREM": ("", "redis.call('lrem', 'list', 0, ('x'):rep(36))"),
+    "LPOS": ("", "redis.call('lpos', 'list', 'none')"),
+    "SORT": ("", "redis.call('sort', 'list', 'limit', 0, 1)"),
+    "HRANDFIELD": ("", "redis.call('hrandfield', 'hash', 1000)"),
+    "HEXPIRE": ("", f"redis.call('hexpire', 'hash', 1000 + i, 'fields', 1, {_ANY})"),
+    "SINTERCARD": ("", "redis.call('sintercard', 2, 'members', 'members')"),
+    "ZUNIONSTORE": ("", "redis.call('zunionstore', 'union', 2, 'ranks', 'members')"),
+    "ZRANK": ("", f"redis.call('zrank', 'ranks', {_ANY})"),
+    "GEOSEARCH": ("", "redis.call('geosearch', 'places', 'fromlonlat', 1, 1, 'byradius', 50, 'km', 'count', 1)"),
+    "LCS": ("redis.call('mset', 'a', ('ab'):rep(250), 'b', ('ba'):rep(250))", "redis.call('lcs', 'a', 'b', 'len')"),
+    "COPY": ("", "redis.call('copy', 'members', 'copy', 'replace')"),
+    "DUMP": ("", "redis.call('dump', 'members')"),
+    "XRANGE": ("", f"redis.call('xrange', 'events', {_ANY}, '+', 'count', 10)"),
+    "XCLAIM": (_GROUP, "redis.call('xclaim', 'events', 'g', 'd' .. i % 7, 0, i * 7919 % 20000 .. '-1', 'justid')"),
+    "XAUTOCLAIM": (_GROUP, "redis.call('xautoclaim', 'events', 'g', 'd', 1e9, i * 7919 % 19000)"),
+    "XDEL": ("redis.call('copy', 'events', 'doomed', 'replace')", f"redis.call('xdel', 'doomed', {_ANY} .. '-1')"),
     "XADD": ("", "redis.call('xadd', 'stream', 'maxlen', '~', 1000, '*', 'field', i)"),
     "PFADD": ("", "redis.call('pfadd', 'sketch', i)"),
+    "PFCOUNT": ("", "redis.call('pfcount', 'sketch', 'no sketch')"),
     "PUBLISH": ("", "redis.call('publish', 'channel', i)"),
     "SCAN": ("", "redis.call('scan', 0, 'count', 100)"),
     "KEYS": ("", "redis.call('keys', 'none*x')"),

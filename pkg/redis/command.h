@@ -70,6 +70,8 @@ enum Trait : uint32_t {
   kCopiesInSteps = 1u << 26,   // only the last step changes a key
   kRemovesInSteps = 1u << 27,  // each step changes the key
   kTrimsStream = 1u << 28,     // it is not kQuick with the option DELREF or ACKED
+  // It changes a list or a stream at its ends, so scripts pay less for a key that they just used.
+  kWorksAtEnds = 1u << 29,
 };
 
 // ACL categories, in the order in which Redis lists them.

@@ -1,6 +1,7 @@
 // e2e/bench/script_prices.py measures these prices. A step stands for about 20 ns.
 #include "pkg/exec/scripting/command_prices.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "pkg/base/crc32c.h"
@@ -18,6 +19,7 @@ constexpr uint64_t kOtherBytesPerStep = 16;
 constexpr uint64_t kRecordBytesPer16Steps = 24;
 constexpr uint64_t kValueBytesPerStep = 8;
 constexpr uint64_t kDiscountOfKnownPages = 8;
+constexpr uint64_t kMostWorkOnKnownPages = 8000;  // the paths to both ends of a huge key
 
 }  // namespace
 
@@ -34,14 +36,13 @@ void CommandPrices::Begin(const redis::Command& command, std::span<const std::st
   }
   argument_steps_ = bytes / kOtherBytesPerStep + key_bytes / kKeyBytesPerStep +
                     (keys.size() - new_keys_) * kStepsOfKnownKey;
-  // Lists and streams change at their ends, so the last command on the key had the same pages.
-  constexpr uint32_t kQueues = redis::acl::kList | redis::acl::kStream;
-  uses_known_pages_ = new_keys_ == 0 && (command.categories & kQueues) != 0 &&
-                      redis::Writes(command) && !command.is(redis::kDerivesKeys);
+  // The last command on the key had the same pages. Searches and scans gain nothing from that.
+  uses_known_pages_ = new_keys_ == 0 && command.is(redis::kWorksAtEnds);
 }
 
 uint64_t CommandPrices::StepsOfWork(uint64_t work) const {
-  return uses_known_pages_ ? work / kDiscountOfKnownPages : work;
+  const uint64_t known = uses_known_pages_ ? std::min(work, kMostWorkOnKnownPages) : 0;
+  return known / kDiscountOfKnownPages + (work - known);
 }
 
 uint64_t CommandPrices::StepsOfRest(const CommandCounts& counts) const {

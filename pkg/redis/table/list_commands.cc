@@ -8,7 +8,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("blmove", 6, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Blocks(5)
         .Pops(Pop::kListMove)
         .Doc("6.2.0", "source destination LEFT | RIGHT LEFT | RIGHT timeout",
@@ -17,18 +17,19 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Blocks(1)
         .Pops(Pop::kListMany)
+        .Is(kWorksAtEnds)
         .Doc("7.0.0", "timeout numkeys key [key ...] LEFT | RIGHT [COUNT count]",
              "LMPOP that waits for an element", "O(log N + M) for M elements returned"),
     kLists.Write("blpop", -3, Keys(1, -2, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Blocks(-1)
         .Pops(Pop::kListHead)
         .Doc("2.0.0", "key [key ...] timeout",
              "Takes the first element of the first list that has one, or waits", "O(log N)"),
     kLists.Write("brpop", -3, Keys(1, -2, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Blocks(-1)
         .Pops(Pop::kListTail)
         .Doc("2.0.0", "key [key ...] timeout",
@@ -36,7 +37,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("brpoplpush", 4, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Blocks(3)
         .Pops(Pop::kListMove)
         .Deprecated("6.2.0", "`BLMOVE`")
@@ -58,19 +59,20 @@ constexpr Command kListCommands[] = {
     kLists.Write("lmove", 5, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Doc("6.2.0", "source destination LEFT | RIGHT LEFT | RIGHT",
              "Moves an element from an end of one list to an end of another", "O(log N)"),
     kLists.Write("lmpop", -4, CountedKeys(1, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
         .Pops(Pop::kListMany)
+        .Is(kWorksAtEnds)
         .Doc("7.0.0", "numkeys key [key ...] LEFT | RIGHT [COUNT count]",
              "Takes elements from the first list that has any",
              "O(log N + M) for M elements returned"),
     kLists.Write("lpop", -2, Key(1, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuickWithoutOptions)
+        .Is(kQuickWithoutOptions | kWorksAtEnds)
         .Doc("1.0.0", "key [count]", "Takes elements from the head",
              "O(log N + M) for M elements returned"),
     kLists.Read("lpos", -3, Key(1, kRO | kAccess))
@@ -81,14 +83,14 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kAlwaysChanges)
+        .Is(kQuick | kAlwaysChanges | kWorksAtEnds)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the head",
              "O(M log N) for M arguments"),
     kLists.Write("lpushx", -3, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Doc("2.2.0", "key element [element ...]", "LPUSH if the list exists",
              "O(M log N) for M arguments"),
     kLists.Read("lrange", 4, Key(1, kRO | kAccess))
@@ -106,17 +108,18 @@ constexpr Command kListCommands[] = {
         .Doc("1.0.0", "key index element", "Replaces the element at an index", "O(log N)"),
     kLists.Write("ltrim", 4, Key(1, kRW | kDelete))
         .Level(kCollectionLevel)
+        .Is(kWorksAtEnds)
         .Doc("1.0.0", "key start stop", "Keeps only the elements between two indexes", "O(log N)"),
     kLists.Write("rpop", -2, Key(1, kRW | kAccess | kDelete))
         .Level(kCollectionLevel)
         .Fast()
-        .Is(kQuickWithoutOptions)
+        .Is(kQuickWithoutOptions | kWorksAtEnds)
         .Doc("1.0.0", "key [count]", "Takes elements from the tail",
              "O(log N + M) for M elements returned"),
     kLists.Write("rpoplpush", 3, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Deprecated("6.2.0", "`LMOVE`")
         .Doc("1.2.0", "source destination", "Moves the tail of one list to the head of another",
              "O(log N)"),
@@ -124,14 +127,14 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kAlwaysChanges)
+        .Is(kQuick | kAlwaysChanges | kWorksAtEnds)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the tail",
              "O(M log N) for M arguments"),
     kLists.Write("rpushx", -3, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kWorksAtEnds)
         .Doc("2.2.0", "key element [element ...]", "RPUSH if the list exists",
              "O(M log N) for M arguments"),
 };

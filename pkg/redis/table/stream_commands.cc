@@ -80,7 +80,7 @@ constexpr Command kStreamCommands[] = {
         .NewerForm(kHoldLevel, IsNewerTrim)
         .Fast()
         .Grows()
-        .Is(kQuick | kTrimsStream)
+        .Is(kQuick | kTrimsStream | kWorksAtEnds)
         .Tips(kReplyVaries)
         .KeyNotes("UPDATE instead of INSERT because of the optional trimming feature")
         .Doc("5.0.0",
@@ -175,7 +175,7 @@ constexpr Command kStreamCommands[] = {
     kStreams.Write("xtrim", -4, Key(1, kRW | kDelete))
         .Level(kStreamLevel)
         .NewerForm(kHoldLevel, IsNewerTrim)
-        .Is(kQuick | kTrimsStream)
+        .Is(kQuick | kTrimsStream | kWorksAtEnds)
         .Tips(kReplyVaries)
         .Doc("5.0.0",
              "key MAXLEN | MINID [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]",
