@@ -8,7 +8,6 @@ The last column compares a step with one of `while true do end`. Above 1, that w
 import argparse
 import pathlib
 import re
-import statistics
 
 from e2e.bench import script_work
 from e2e.harness import Test, run
@@ -26,6 +25,7 @@ class Stopwatch:
 
     def __init__(self, client: Client, pid: int) -> None:
         self._client, self._threads = client, pathlib.Path(f"/proc/{pid}/task")
+        self._runs = 0
 
     def _cpu_ns(self) -> int:
         """Leaves out flushes and compactions, which do not hold up the group."""
@@ -37,22 +37,29 @@ class Stopwatch:
         reply = self._client.run("EVAL", script, 0, *arguments)
         return self._cpu_ns() - before, reply
 
-    def rounds(self, setup: str, body: str, least_ns: int) -> tuple[float, float]:
-        """Returns a round's nanoseconds, as a median of three, and its steps.
+    def _loop(self, script: str, count: int) -> tuple[int, int]:
+        self._runs += 1
+        ns, reply = self.time(script, count, self._runs)
+        if not reply.startswith(b":"):
+            raise Failure(f"{count} rounds of {script}: {reply!r}")
+        return ns, int(reply[1:])
 
-        The loop grows until it outweighs its set-up, or nears the limit.
+    def rounds(self, setup: str, body: str, least_ns: int) -> tuple[float, float]:
+        """Returns the nanoseconds and the steps of one round, from the median of three runs.
+
+        The loop grows until it outweighs its set-up, or nears the step limit.
         """
-        script = f"{setup} local began = os.clock() for i = 1, ARGV[1] + 0 do {body} end return (os.clock() - began) * {STEPS_PER_CLOCK_SECOND}"
-        fixed_ns, count = min(self.time(script, 0)[0] for _ in range(2)), 1
+        script = (f"local run = ARGV[2] + 0 {setup} local began = os.clock() for i = 1, ARGV[1] + 0 do {body} end "
+                  f"return (os.clock() - began) * {STEPS_PER_CLOCK_SECOND}")
+        fixed_ns, count = min(self._loop(script, 0)[0] for _ in range(2)), 1
         while True:
-            ns, reply = self.time(script, count)
-            if not reply.startswith(b":"):
-                raise Failure(f"{count} rounds of {body}: {reply!r}")
-            ns, steps = ns - fixed_ns, int(reply[1:])
-            if ns > max(least_ns, fixed_ns) or steps > STEP_LIMIT / 10:
-                again = [self.time(script, count)[0] - fixed_ns for _ in range(2)]
-                return statistics.median([ns, *again]) / count, steps / count
-            count *= 2 if ns > least_ns / 10 else 8
+            ns, steps = self._loop(script, count)
+            if ns - fixed_ns > max(least_ns, fixed_ns) or steps > STEP_LIMIT / 10:
+                break
+            count *= 2 if ns - fixed_ns > least_ns / 10 else 8
+        runs = [(ns, steps), self._loop(script, count), self._loop(script, count)]
+        ns, steps = sorted(runs, key=lambda one: (one[0] - fixed_ns) / one[1])[1]
+        return (ns - fixed_ns) / count, steps / count
 
 
 def script_prices(test: Test) -> None:

@@ -1,4 +1,7 @@
-"""The kinds of work that script_prices.py times. Each is a set-up and the body of a loop over `i`, both in Lua."""
+"""The kinds of work that script_prices.py times. Each is a set-up and the body of a loop over `i`, both in Lua.
+
+`run` is another number in each run, so that a write always changes something.
+"""
 
 _ARRAY = "local t = {} for i = 1, 1000 do t[i] = i end"
 _FIELDS = "local t = {} for i = 1, 1000 do t['k' .. i] = i end"
@@ -142,8 +145,8 @@ COMMANDS = {
     "BITCOUNT": ("", "redis.call('bitcount', 'large')"),
     "SETRANGE": ("", "redis.call('del', 'sparse') redis.call('setrange', 'sparse', 60000, 'x')"),
     "HGET": ("", f"redis.call('hget', 'hash', {_ANY})"),
-    "HSET": ("", f"redis.call('hset', 'hash', {_ANY}, i)"),
-    "ZADD": ("", f"redis.call('zadd', 'ranks', i * 31 % 1e5, {_ANY})"),
+    "HSET": ("", f"redis.call('hset', 'hash', {_ANY}, i + run)"),
+    "ZADD": ("", f"redis.call('zadd', 'ranks', (i * 31 + run * 997) % 1e5, {_ANY})"),
     "ZRANGE": ("", "redis.call('zrange', 'ranks', 0, 999, 'withscores')"),
     "LRANGE": ("", "redis.call('lrange', 'list', 0, 999)"),
     "LMOVE": ("", "redis.call('lmove', 'list', 'list', 'left', 'right')"),
@@ -169,7 +172,7 @@ COMMANDS = {
     "XAUTOCLAIM": (_GROUP, "redis.call('xautoclaim', 'events', 'g', 'd', 1e9, i * 7919 % 19000)"),
     "XDEL": ("redis.call('copy', 'events', 'doomed', 'replace')", f"redis.call('xdel', 'doomed', {_ANY} .. '-1')"),
     "XADD": ("", "redis.call('xadd', 'stream', 'maxlen', '~', 1000, '*', 'field', i)"),
-    "PFADD": ("", "redis.call('pfadd', 'sketch', i)"),
+    "PFADD": ("", "redis.call('pfadd', 'sketch', i .. ':' .. run)"),
     "PFCOUNT": ("", "redis.call('pfcount', 'sketch', 'no sketch')"),
     "PUBLISH": ("", "redis.call('publish', 'channel', i)"),
     "SCAN": ("", "redis.call('scan', 0, 'count', 100)"),

@@ -6,6 +6,7 @@
 
 #include "pkg/base/crc32c.h"
 #include "pkg/exec/budget.h"
+#include "pkg/redis/stream_trim.h"
 
 namespace kdb::exec {
 namespace {
@@ -20,6 +21,14 @@ constexpr uint64_t kRecordBytesPer16Steps = 24;
 constexpr uint64_t kValueBytesPerStep = 8;
 constexpr uint64_t kDiscountOfKnownPages = 8;
 constexpr uint64_t kMostWorkOnKnownPages = 8000;  // the paths to both ends of a huge key
+
+// These options make a trim search the pending entries. A value that looks like one counts, too.
+bool SearchesGroups(const redis::Command& command, std::span<const std::string_view> args) {
+  static constexpr auto kKeep = redis::StreamRefs::kKeep;
+  return command.is(redis::kTrimsStream) && std::ranges::any_of(args, [](std::string_view arg) {
+           return redis::ParseStreamRefs(arg).value_or(kKeep) != kKeep;
+         });
+}
 
 }  // namespace
 
@@ -36,8 +45,9 @@ void CommandPrices::Begin(const redis::Command& command, std::span<const std::st
   }
   argument_steps_ = bytes / kOtherBytesPerStep + key_bytes / kKeyBytesPerStep +
                     (keys.size() - new_keys_) * kStepsOfKnownKey;
-  // The last command on the key had the same pages. Searches and scans gain nothing from that.
-  uses_known_pages_ = new_keys_ == 0 && command.is(redis::kWorksAtEnds);
+  // At the ends of a key, a command meets the pages that the last one used.
+  uses_known_pages_ =
+      new_keys_ == 0 && command.is(redis::kWorksAtEnds) && !SearchesGroups(command, args);
 }
 
 uint64_t CommandPrices::StepsOfWork(uint64_t work) const {

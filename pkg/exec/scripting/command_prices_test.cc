@@ -36,8 +36,9 @@ TEST(CommandPrices, WorkBeyondTheEndsPaysInFull) {
 TEST(CommandPrices, SearchesAndScansPayInFull) {
   CommandPrices prices;
   PriceOfWork(prices, "lpop q");
-  for (const char* line : {"lrem q 0 x", "linsert q before x y", "lset q 5 x", "xack q g 1-0",
-                           "xautoclaim q g c 0 0", "xdel q 1-0", "hset q f v"}) {
+  for (const char* line :
+       {"lrem q 0 x", "linsert q before x y", "lset q 5 x", "xack q g 1-0", "xautoclaim q g c 0 0",
+        "xdel q 1-0", "xtrim q maxlen 0 acked", "hset q f v"}) {
     EXPECT_EQ(PriceOfWork(prices, line), 800) << line;
   }
 }
