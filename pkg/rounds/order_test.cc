@@ -53,6 +53,16 @@ TEST_F(RoundsTest, ATrustedScriptThatWasOvertakenWritesNothing) {
   }
 }
 
+TEST_F(RoundsTest, ANewScriptOvertakesATrustedOneOnKeysThatItDoesNotName) {
+  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i)
+    Call({"EVAL", kReadsArgument, "1", a_, a_});
+  Call({"SET", b_, "before"});
+  routing::ClientOrder client;
+  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
+  Send({"EVAL", "return redis.call('set', ARGV[1], 'after')", "1", KeyAt(2, 1), b_}, client);
+  EXPECT_THAT(Await(seen), ::testing::HasSubstr("non local key"));
+}
+
 TEST_F(RoundsTest, ATrustedScriptMayStrayWhereNoLaterCommandWent) {
   for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
     Call({"EVAL", kReadsArgument, "1", a_, a_});

@@ -171,7 +171,10 @@ void ClientState::EraseIfIdle(uint64_t gid) {
   if (it != lanes.end() - 1) *it = std::move(lanes.back());
   lanes.pop_back();
   if (!lanes.empty()) return;
-  if (!script_parked) sent_slots.reset();
+  if (!script_parked) {
+    sent_slots.reset();
+    last_guards.clear();
+  }
   sent_unnamed = false;
 }
 
@@ -182,6 +185,18 @@ void ClientState::NoteSent(const ShardOp& op, Lane& lane) {
   last_sent = std::max(last_sent, op.number);
   if (!op.guards) return;
   lane.first_guard = lane.guards++ == 0 ? op.number : std::min(lane.first_guard, op.number);
+  for (auto& [gid, number] : last_guards) {
+    if (gid != lane.gid) continue;
+    number = std::max(number, op.number);
+    return;
+  }
+  last_guards.emplace_back(lane.gid, op.number);
+}
+
+bool ClientState::SentGuardAfter(const ShardOp& op) const {
+  return std::ranges::any_of(last_guards, [&op](const auto& guard) {
+    return guard.first != op.gid && guard.second > op.number;
+  });
 }
 
 bool ClientState::MayHaveSent(const ShardOp& op) const {

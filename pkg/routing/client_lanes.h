@@ -16,6 +16,8 @@
 
 #include <bitset>
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "pkg/routing/client_order.h"
 #include "pkg/routing/shard_op.h"
@@ -72,10 +74,14 @@ struct ClientState {
   uint64_t last_turn = 0;  // the last of the router's deferrals in which its op used up an entry
   absl::InlinedVector<Lane, 1> lanes;  // few: groups with commands in flight
   ScriptKeysListener script_keys;      // may be null
+  // The number of the newest guarded op at each group. It is cleared with `sent_slots`.
+  std::vector<std::pair<uint64_t, uint64_t>> last_guards;
 
   Lane* Find(uint64_t gid);
   Lane& FindOrAdd(uint64_t gid);
   void EraseIfIdle(uint64_t gid);
+  // Whether a later guarded op went to another group than `op`. It may have used any key there.
+  bool SentGuardAfter(const ShardOp& op) const;
   // Call it when the op comes to its lane.
   void NoteSent(const ShardOp& op, Lane& lane);
   // Whether an op in a lane may use a slot that `op` may use.

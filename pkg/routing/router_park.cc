@@ -187,6 +187,7 @@ void Router::OnNeeds(OpPtr op) {
   op->strays = true;
   if (op->client != nullptr && !op->guards && op->client->last_sent > op->number) {
     op->overtaken = std::make_unique<std::bitset<shard::kSlots>>(op->client->sent_slots);
+    if (op->client->SentGuardAfter(*op)) op->overtaken->set();
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (routes_[slot].owner.gid == op->gid) op->overtaken->reset(slot);
     }
