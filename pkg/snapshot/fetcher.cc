@@ -166,7 +166,8 @@ void Fetcher::WatchSilence() {
   executor_.PostAfter(left, [this, attempt = attempts_] {
     if (!IsPresent(attempt)) return;
     if (clock_.Monotonic() - heard_ < options_.silence) return WatchSilence();
-    GiveUp(absl::DeadlineExceededError("the sender does not respond"));
+    // The silence was pause enough, and the group may have no majority without this member.
+    GiveUpFor(options_.min_backoff, absl::DeadlineExceededError("the sender does not respond"));
   });
 }
 

@@ -215,6 +215,18 @@ TEST_F(FetcherTest, LeavesALinkThatSaysNothing) {
   EXPECT_EQ(fetched_, 1);
 }
 
+TEST_F(FetcherTest, SilenceAddsNoLongPauseAfterEarlierFailures) {
+  nobody_ = mute_ = true;
+  fetcher_->Want(40);
+  Run();
+  Pass(std::chrono::milliseconds(100));
+  nobody_ = false;
+  Pass(std::chrono::milliseconds(200));
+  Pass(std::chrono::seconds(10));
+  EXPECT_EQ(links_, 0);
+  EXPECT_EQ(executor_.next_timer(), std::chrono::milliseconds(100));
+}
+
 TEST_F(FetcherTest, WhatIsNotWantedAnyMoreIsDropped) {
   answers_ = 3;
   fetcher_->Want(40);
