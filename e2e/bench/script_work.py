@@ -1,6 +1,6 @@
 """The kinds of work that script_prices.py times. Each is a set-up and the body of a loop over `i`, both in Lua.
 
-`run` is another number in each run, so that a write always changes something.
+`run` is another number in each run, for writes that would otherwise change nothing.
 """
 
 _ARRAY = "local t = {} for i = 1, 1000 do t[i] = i end"
@@ -153,7 +153,7 @@ COMMANDS = {
     "LPUSH and LPOP of many": (_VALUES, "redis.call('lpush', 'queue', unpack(t)) redis.call('lpop', 'queue', #t)"),
     "LPUSH and LTRIM": ("", "redis.call('lpush', 'recent', i) redis.call('ltrim', 'recent', 0, 999)"),
     "LINDEX": ("", f"redis.call('lindex', 'list', {_ANY})"),
-    "LSET": ("", f"redis.call('lset', 'list', {_ANY}, ('%036d'):format({_ANY}))"),
+    "LSET": ("", f"redis.call('lset', 'list', {_ANY}, ('%036d'):format(({_ANY} + run) % {ELEMENTS}))"),
     "LINSERT": ("", "redis.call('linsert', 'list', 'before', 'none', i)"),
     "LREM": ("", "redis.call('lrem', 'list', 0, ('x'):rep(36))"),
     "LPOS": ("", "redis.call('lpos', 'list', 'none')"),
