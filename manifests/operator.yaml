@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
 ---
@@ -19,7 +19,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [storage.k8s.io]
@@ -86,7 +86,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -101,7 +101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -117,7 +117,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -137,7 +137,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -152,7 +152,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -171,7 +171,7 @@ metadata:
   labels:
     app.kubernetes.io/name: kdb-operator
     app.kubernetes.io/instance: kdb-operator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
   replicas: 1
@@ -193,7 +193,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "eraftkdb/eraftkdb:0.7.0"
+          image: "eraftkdb/eraftkdb:0.8.0"
           imagePullPolicy: IfNotPresent
           command: [kdb-operator]
           args:

@@ -32,5 +32,9 @@ inline constexpr uint32_t kLoanLevel = 10;
 inline constexpr uint32_t kHoldLevel = 11;
 // A script's steps follow its cost in CPU, and a function does not pay for its library.
 inline constexpr uint32_t kPriceLevel = 12;
+// Scripts pay for refused calls and for ACL patterns, and SCAN's cursors fit a double.
+inline constexpr uint32_t kGuardLevel = 13;
+// Groups whose log times differ can share rounds and move slots.
+inline constexpr uint32_t kClockLevel = 13;
 
 }  // namespace kdb

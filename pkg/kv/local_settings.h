@@ -10,7 +10,7 @@
 namespace kdb::kv {
 
 // The newest apply level that this release knows (design 4).
-inline constexpr uint32_t kApplyLevel = kPriceLevel;
+inline constexpr uint32_t kApplyLevel = kClockLevel;
 
 struct LocalSettings {
   // Memory for one op. Reads use it, and a leader writes it into the entries that it proposes.
