@@ -2,3 +2,4 @@
 process_test(releases releases_test PARALLEL 60)
 process_test(upgrade_move upgrade_move_test PARALLEL 60)
 process_test(kept_backups backup_test PARALLEL 20)
+process_test(kept_clusters cluster_test PARALLEL 20)
