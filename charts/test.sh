@@ -68,6 +68,31 @@ named() {
   fi
 }
 
+# quoted CHART OPTION...: a release and a namespace whose names YAML would read as a boolean and a number stay text.
+quoted() {
+  local rendered
+  rendered=$("$helm" template y "$@" "$kubernetes" --namespace 1234 --api-versions=monitoring.coreos.com/v1/{PodMonitor,PrometheusRule})
+  if grep -E ': (y|1234|5678|true)$' <<<"$rendered" | grep -E '(name|namespace|instance):'; then
+    echo "FAILED  $1, names that are not text"
+    failed=1
+  else
+    echo "ok      $1, names as text"
+  fi
+}
+
+# unset_switches: the chart renders a switch that people set with kubectl only if it is among the values.
+unset_switches() {
+  local plain given
+  plain=$("$helm" template my eraftkdb "$kubernetes")
+  given=$("$helm" template my eraftkdb "$kubernetes" --set paused=false,hibernate=true)
+  if [[ $plain != *paused:* && $plain != *hibernate:* && $given == *"hibernate: true"*"paused: false"* ]]; then
+    echo "ok      eraftkdb, switches that nobody set"
+  else
+    echo "FAILED  eraftkdb, switches that nobody set"
+    failed=1
+  fi
+}
+
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb eraftkdb-operator || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb --values testdata/cluster-all.yaml || failed=1
 "$helm" lint --strict --quiet "$kubernetes" eraftkdb-operator --values testdata/operator-all.yaml || failed=1
@@ -84,4 +109,7 @@ monitored PrometheusRule eraftkdb-operator
 monitored PodMonitor eraftkdb
 certified
 named
+quoted eraftkdb --set certManager.clusterIssuer.name=a
+quoted eraftkdb-operator --set-string 'namespaces={5678}'
+unset_switches
 exit "$failed"

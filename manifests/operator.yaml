@@ -4,10 +4,10 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: kdb-operator
-  namespace: kdb-system
+  namespace: "kdb-system"
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 automountServiceAccountToken: false
@@ -18,7 +18,7 @@ metadata:
   name: kdb-operator
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
@@ -85,7 +85,7 @@ metadata:
   name: kdb-operator-view
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-view: "true"
@@ -100,7 +100,7 @@ metadata:
   name: kdb-operator-edit
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -116,7 +116,7 @@ metadata:
   name: kdb-operator
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
@@ -126,17 +126,17 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: kdb-operator
-    namespace: kdb-system
+    namespace: "kdb-system"
 ---
 # The Lease by which one of several operator pods is elected.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kdb-operator-lease
-  namespace: kdb-system
+  namespace: "kdb-system"
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 rules:
@@ -148,10 +148,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: kdb-operator-lease
-  namespace: kdb-system
+  namespace: "kdb-system"
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 roleRef:
@@ -161,16 +161,16 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: kdb-operator
-    namespace: kdb-system
+    namespace: "kdb-system"
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: kdb-operator
-  namespace: kdb-system
+  namespace: "kdb-system"
   labels:
     app.kubernetes.io/name: kdb-operator
-    app.kubernetes.io/instance: kdb-operator
+    app.kubernetes.io/instance: "kdb-operator"
     app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/part-of: eraftkdb
 spec:
@@ -178,12 +178,12 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: kdb-operator
-      app.kubernetes.io/instance: kdb-operator
+      app.kubernetes.io/instance: "kdb-operator"
   template:
     metadata:
       labels:
         app.kubernetes.io/name: kdb-operator
-        app.kubernetes.io/instance: kdb-operator
+        app.kubernetes.io/instance: "kdb-operator"
     spec:
       serviceAccountName: kdb-operator
       automountServiceAccountToken: true

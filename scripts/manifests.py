@@ -62,8 +62,8 @@ CHART_VALUES: Schema = {
     },
 }
 SAME_IN_JSON_SCHEMA = ("description", "type", "enum", "minimum", "maximum", "maxLength", "maxProperties", "maxItems")
-# Others set this field, too. A value in values.yaml would make Helm undo that, or fail with a conflict.
-SET_BY_OTHERS = "proxy.replicas"
+# Others set these fields, too. A value in values.yaml would make Helm undo that, or fail with a conflict.
+SET_BY_OTHERS = ("proxy.replicas", "hibernate", "paused")
 
 
 def project_version() -> str:
@@ -112,8 +112,10 @@ def wrong_defaults(spec: Schema, values: Any, path: str = "") -> list[str]:
     for name, field in spec["properties"].items():
         where = f"{path}{name}"
         if name not in values:
-            if "default" in field and where != SET_BY_OTHERS:
+            if "default" in field and where not in SET_BY_OTHERS:
                 problems.append(f"{where} is missing")
+        elif where in SET_BY_OTHERS:
+            problems.append(f"{where} must be left out")
         elif "properties" in field and not field.get("x-kubernetes-preserve-unknown-fields"):
             problems += wrong_defaults(field, values[name], where + ".")
         elif "default" in field and field["default"] != values[name]:
@@ -122,12 +124,12 @@ def wrong_defaults(spec: Schema, values: Any, path: str = "") -> list[str]:
 
 
 def operator_manifest(helm: str) -> str:
-    """The operator without the CRD and the dashboards, and without the labels that only Helm needs."""
+    """The operator without the CRD, the dashboards, the labels that only Helm needs, and the empty lines that Helm 4 adds."""
     command = [helm, "template", "kdb-operator", str(OPERATOR_CHART), "--namespace=kdb-system",
                "--set=crd.create=false,dashboards.enabled=false", "--kube-version=1.30.0"]
     text = subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
     lines = [line for line in text.splitlines()
-             if not line.startswith("# Source:") and "managed-by: Helm" not in line and "helm.sh/chart" not in line]
+             if line and not line.startswith("# Source:") and "managed-by: Helm" not in line and "helm.sh/chart" not in line]
     return "# Made from charts/eraftkdb-operator by `make manifests`.\n" + "\n".join(lines) + "\n"
 
 

@@ -167,11 +167,11 @@ rescue: {}
 # How long a node may be away before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m
 
-# true: the cluster has no pods, and keeps its data.
-hibernate: false
+# true: the cluster has no pods, and keeps its data. Leave it out if `kubectl patch` sets it: upgrades then keep that value.
+# hibernate: false
 
-# true: the operator leaves the cluster as it is.
-paused: false
+# true: the operator leaves the cluster as it is. Leave it out if `kubectl patch` sets it.
+# paused: false
 
 # What happens to the data on `helm uninstall`: Retain keeps volumes and password, Delete removes them.
 deletionPolicy: Retain

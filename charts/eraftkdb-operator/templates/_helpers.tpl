@@ -1,6 +1,6 @@
 {{- define "operator.selector" -}}
 app.kubernetes.io/name: kdb-operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "operator.labels" -}}

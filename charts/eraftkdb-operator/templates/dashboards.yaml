@@ -5,7 +5,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "operator.clusterName" $ }}-dashboard-{{ base $path | trimSuffix ".json" }}
-  namespace: {{ $.Values.dashboards.namespace | default $.Release.Namespace }}
+  namespace: {{ $.Values.dashboards.namespace | default $.Release.Namespace | quote }}
   labels:
     {{- include "operator.labels" $ | nindent 4 }}
     {{- with $.Values.dashboards.labels }}

@@ -2,7 +2,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: kdb-operator
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "operator.labels" . | nindent 4 }}
 automountServiceAccountToken: false
 ---
@@ -38,14 +38,14 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: kdb-operator
-    namespace: {{ .Release.Namespace }}
+    namespace: {{ .Release.Namespace | quote }}
 {{- range .Values.namespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kdb-operator
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels: {{- include "operator.labels" $ | nindent 4 }}
 rules:
   {{- include "operator.rules" $ | nindent 2 }}
@@ -54,7 +54,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: kdb-operator
-  namespace: {{ . }}
+  namespace: {{ . | quote }}
   labels: {{- include "operator.labels" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -63,7 +63,7 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: kdb-operator
-    namespace: {{ $.Release.Namespace }}
+    namespace: {{ $.Release.Namespace | quote }}
 {{- end }}
 ---
 # The Lease by which one of several operator pods is elected.
@@ -71,7 +71,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: kdb-operator-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -82,7 +82,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: kdb-operator-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -91,4 +91,4 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: kdb-operator
-    namespace: {{ .Release.Namespace }}
+    namespace: {{ .Release.Namespace | quote }}

@@ -4,7 +4,7 @@
 
 {{- define "cluster.labels" -}}
 app.kubernetes.io/name: eraftkdb
-app.kubernetes.io/instance: {{ include "cluster.name" . }}
+app.kubernetes.io/instance: {{ include "cluster.name" . | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- with omit (.Values.commonLabels | default dict) "helm.sh/chart" }}

@@ -7,7 +7,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}-tls-{{ $role }}
-  namespace: {{ $.Release.Namespace }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels: {{- include "cluster.labels" $ | nindent 4 }}
   {{- with $.Values.commonAnnotations }}
   annotations: {{- toYaml . | nindent 4 }}

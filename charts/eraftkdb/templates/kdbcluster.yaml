@@ -31,8 +31,8 @@
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata:
-  name: {{ include "cluster.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "cluster.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "cluster.labels" . | nindent 4 }}
   {{- with .Values.commonAnnotations }}
   annotations: {{- toYaml . | nindent 4 }}
