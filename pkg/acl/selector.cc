@@ -33,6 +33,16 @@ bool IsPrefixGlob(std::string_view glob) {
   return glob.ends_with('*') && glob.find_first_of("*?[\\") == glob.size() - 1;
 }
 
+// This covers a comparison with the whole pattern, too.
+bool PayForPattern(std::string_view pattern, CheckBudget& budget) {
+  constexpr int64_t kBytesPerComparison = 64;
+  return budget.Spend(1 + std::ssize(pattern) / kBytesPerComparison);
+}
+
+bool MatchesWithin(std::string_view glob, std::string_view name, CheckBudget& budget) {
+  return redis::GlobMatch(glob, name, [&budget](int64_t count) { return budget.Spend(count); });
+}
+
 void AppendWord(std::string& text, std::string_view head, std::string_view rest = {}) {
   if (!text.empty() && !head.empty()) text += ' ';
   text.append(head).append(rest);
@@ -174,21 +184,22 @@ bool Selector::AllowsCommand(const redis::Command& command, Args args) const {
   return all_commands_;
 }
 
-bool Selector::AllowsKey(std::string_view key, uint16_t key_flags) const {
+bool Selector::AllowsKey(std::string_view key, uint16_t key_flags, CheckBudget& budget) const {
   constexpr uint16_t kChanges = redis::kInsert | redis::kUpdate | redis::kDelete;
   const int needed =
       ((key_flags & redis::kAccess) != 0 ? kRead : 0) | ((key_flags & kChanges) != 0 ? kWrite : 0);
   return std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
-    if ((pattern.access & needed) != needed) return false;
     const std::string_view glob = pattern.glob;
+    if (!PayForPattern(glob, budget) || (pattern.access & needed) != needed) return false;
     return pattern.is_prefix ? key.starts_with(glob.substr(0, glob.size() - 1))
-                             : redis::GlobMatch(glob, key);
+                             : MatchesWithin(glob, key, budget);
   });
 }
 
-bool Selector::AllowsChannel(std::string_view name, bool is_pattern) const {
+bool Selector::AllowsChannel(std::string_view name, bool is_pattern, CheckBudget& budget) const {
   return all_channels_ || std::ranges::any_of(channels_, [&](const std::string& glob) {
-           return is_pattern ? glob == name : redis::GlobMatch(glob, name);
+           if (!PayForPattern(glob, budget)) return false;
+           return is_pattern ? glob == name : MatchesWithin(glob, name, budget);
          });
 }
 
@@ -200,10 +211,11 @@ bool Selector::ReadsAllWith(std::string_view prefix) const {
          });
 }
 
-Denial Selector::CheckKeys(const redis::Command& command, Args args) const {
+Denial Selector::CheckKeys(const redis::Command& command, Args args, CheckBudget& budget) const {
   if (all_keys_ || !command.has_keys() || command.keys[0].flags == redis::kNotKey) return {};
   auto allows = [&](size_t key, int at) {
-    return AllowsKey(args[static_cast<size_t>(at)], redis::KeyFlagsOfCall(command, args, key));
+    return AllowsKey(args[static_cast<size_t>(at)], redis::KeyFlagsOfCall(command, args, key),
+                     budget);
   };
   // Most commands have one key, and need no list.
   if (command.first_key == command.last_key && (command.flags & redis::kMovableKeys) == 0) {
@@ -217,24 +229,28 @@ Denial Selector::CheckKeys(const redis::Command& command, Args args) const {
   return {};
 }
 
-Denial Selector::CheckChannels(const redis::Command& command, Args args) const {
+Denial Selector::CheckChannels(const redis::Command& command, Args args,
+                               CheckBudget& budget) const {
   if (all_channels_ || !command.is(redis::kNamesChannels)) return {};
   const size_t end = command.may_write ? 2 : args.size();  // a message follows the channel
   for (size_t at = 1; at < end; ++at) {
-    if (!AllowsChannel(args[at], command.is(redis::kNamesPatterns))) {
+    if (!AllowsChannel(args[at], command.is(redis::kNamesPatterns), budget)) {
       return {Denial::kChannel, static_cast<int>(at)};
     }
   }
   return {};
 }
 
-Denial Selector::Check(const redis::Command& command, Args args, uint8_t database) const {
+Denial Selector::Check(const redis::Command& command, Args args, uint8_t database,
+                       CheckBudget& budget) const {
+  // Each selector may look through all arguments for keys and options.
+  if (!budget.Spend(std::ssize(args))) return {Denial::kCommand};
   if (const std::optional<int> at = databases_.Check(command, args, database)) {
     return {Denial::kDatabase, *at};
   }
   if (!AllowsCommand(command, args)) return {Denial::kCommand};
-  const Denial denial = CheckKeys(command, args);
-  return denial ? denial : CheckChannels(command, args);
+  const Denial denial = CheckKeys(command, args, budget);
+  return denial ? denial : CheckChannels(command, args, budget);
 }
 
 bool Selector::unrestricted() const {

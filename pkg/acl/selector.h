@@ -25,22 +25,42 @@ struct Denial {
 
   Reason reason = kNone;
   int at = 0;  // the position of the key, the channel or the database in the arguments
+  bool over_budget = false;  // the check has ended before it knew the answer
 
   explicit operator bool() const { return reason != kNone; }
   auto operator<=>(const Denial&) const = default;
 };
 
-// A value. It allows nothing at first.
+// Bounds the work of a check. Matching one name can cost its length times that of all patterns.
+class CheckBudget {
+ public:
+  // In comparisons of bytes. This many take a few tenths of a second.
+  static constexpr int64_t kOfOneCommand = 64 << 20;
+
+  explicit CheckBudget(int64_t limit = kOfOneCommand) : limit_(limit) {}
+
+  // False once the limit is passed.
+  bool Spend(int64_t comparisons) { return (used_ += comparisons) <= limit_; }
+  int64_t used() const { return used_; }
+  bool exhausted() const { return used_ > limit_; }
+
+ private:
+  int64_t limit_;
+  int64_t used_ = 0;
+};
+
+// A value. It allows nothing at first. A check that exhausts its budget allows nothing either.
 class Selector {
  public:
   // INVALID_ARGUMENT has Redis's reason, without the rule.
   absl::Status Apply(std::string_view rule, Source source);
 
   // `command` is what redis::Resolve gave for `args`, and `database` is the selected one.
-  Denial Check(const redis::Command& command, Args args, uint8_t database) const;
+  Denial Check(const redis::Command& command, Args args, uint8_t database,
+               CheckBudget& budget) const;
   bool AllowsCommand(const redis::Command& command, Args args) const;
   // As in Redis, a subscription's pattern must equal one of the selector's.
-  bool AllowsChannel(std::string_view name, bool is_pattern) const;
+  bool AllowsChannel(std::string_view name, bool is_pattern, CheckBudget& budget) const;
   // Whether one pattern lets it read all keys that begin with `prefix`.
   bool ReadsAllWith(std::string_view prefix) const;
   bool unrestricted() const;
@@ -80,9 +100,9 @@ class Selector {
   absl::Status AddChannels(std::string_view glob, Source source);
   absl::Status AddCommands(std::string_view rule, Source source);
   static absl::Status Resolve(CommandRule& rule);
-  bool AllowsKey(std::string_view key, uint16_t key_flags) const;
-  Denial CheckKeys(const redis::Command& command, Args args) const;
-  Denial CheckChannels(const redis::Command& command, Args args) const;
+  bool AllowsKey(std::string_view key, uint16_t key_flags, CheckBudget& budget) const;
+  Denial CheckKeys(const redis::Command& command, Args args, CheckBudget& budget) const;
+  Denial CheckChannels(const redis::Command& command, Args args, CheckBudget& budget) const;
 
   bool all_commands_ = false;          // where no rule covers a command
   std::vector<CommandRule> commands_;  // the last one that covers a command decides

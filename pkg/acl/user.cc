@@ -211,10 +211,17 @@ bool User::has_database_rules() const {
 }
 
 Denial User::Check(const redis::Command& command, Args args, uint8_t database) const {
+  CheckBudget budget;
+  return Check(command, args, database, budget);
+}
+
+Denial User::Check(const redis::Command& command, Args args, uint8_t database,
+                   CheckBudget& budget) const {
   Denial greatest;
   for (const Selector& selector : selectors_) {
-    const Denial denial = selector.Check(command, args, database);
-    if (!denial) return denial;
+    Denial denial = selector.Check(command, args, database, budget);
+    denial.over_budget = budget.exhausted();
+    if (!denial || denial.over_budget) return denial;
     greatest = std::max(greatest, denial);
   }
   return greatest;
@@ -222,9 +229,15 @@ Denial User::Check(const redis::Command& command, Args args, uint8_t database) c
 
 std::string_view User::CheckSortPatterns(const redis::Command& command, Args args,
                                          uint8_t database) const {
+  CheckBudget budget;
+  return CheckSortPatterns(command, args, database, budget);
+}
+
+std::string_view User::CheckSortPatterns(const redis::Command& command, Args args, uint8_t database,
+                                         CheckBudget& budget) const {
   if (!command.is(redis::kDerivesKeys)) return {};
   for (const Selector& selector : selectors_) {
-    if (selector.ReadsAllWith("") && !selector.Check(command, args, database)) return {};
+    if (selector.ReadsAllWith("") && !selector.Check(command, args, database, budget)) return {};
   }
   for (redis::Arguments rest(args.subspan(2)); !rest.done(); rest.Next()) {
     if (rest.Option("GET", 1)) {
@@ -240,8 +253,9 @@ std::string_view User::CheckSortPatterns(const redis::Command& command, Args arg
 }
 
 bool User::AllowsChannel(std::string_view name, bool is_pattern) const {
+  CheckBudget budget;
   return std::ranges::any_of(selectors_, [&](const Selector& selector) {
-    return selector.AllowsChannel(name, is_pattern);
+    return selector.AllowsChannel(name, is_pattern, budget);
   });
 }
 
@@ -255,6 +269,12 @@ bool User::MayGetAllWith(std::string_view prefix) const {
 
 std::string DenialText(Denial denial, std::string_view user, const redis::Command& command,
                        Args args, bool verbose) {
+  if (denial.over_budget) {
+    return fmt::format(
+        "Matching the keys and channels of '{}' against the patterns of user {} takes too long; "
+        "send fewer or shorter names, or use patterns of the form prefix*",
+        command.name, user);
+  }
   if (denial.reason == Denial::kCommand) {
     return fmt::format("User {} has no permissions to run the '{}' command", user, command.name);
   }

@@ -52,11 +52,16 @@ class User {
 
   // Whether it is on, and takes the password with this HashPassword.
   bool Accepts(std::string_view hash) const;
-  // `command` is what redis::Resolve gave for `args`, and `database` is the selected one.
+  // `command` is what redis::Resolve gave for `args`, and `database` is the selected one. The forms
+  // without a budget have that of one command.
   Denial Check(const redis::Command& command, Args args, uint8_t database = 0) const;
+  Denial Check(const redis::Command& command, Args args, uint8_t database,
+               CheckBudget& budget) const;
   // SORT's options BY and GET need the right to read all keys. Returns the error, or nothing.
   std::string_view CheckSortPatterns(const redis::Command& command, Args args,
                                      uint8_t database = 0) const;
+  std::string_view CheckSortPatterns(const redis::Command& command, Args args, uint8_t database,
+                                     CheckBudget& budget) const;
   bool AllowsChannel(std::string_view name, bool is_pattern) const;
   // Whether it may GET all keys of database 0 that begin with `prefix`.
   bool MayGetAllWith(std::string_view prefix) const;

@@ -48,6 +48,28 @@ TEST(UserTest, OneSelectorMustAllowAllOfACommand) {
   EXPECT_EQ(Verdict("+mget ~a (+mget ~b)", "mget a b"), "b");
 }
 
+TEST(UserTest, ACheckEndsWithItsBudget) {
+  const User user = User::Parse("+@all ~*:a:* ~*:b:* ~x* &*:a &*x").value();
+  const std::string name(100'000, 'x');
+  for (const std::string_view command : {"set", "publish"}) {
+    const std::string_view args[] = {command, name, "v"};
+    const redis::Command& row = *redis::FindCommand(command);
+    EXPECT_FALSE(user.Check(row, args));
+    CheckBudget budget(10'000);
+    const Denial denial = user.Check(row, args, 0, budget);
+    EXPECT_TRUE(denial && denial.over_budget);
+    EXPECT_LT(budget.used(), 20'000);
+    EXPECT_THAT(DenialText(denial, "app", row, args), HasSubstr("takes too long"));
+  }
+}
+
+TEST(UserTest, ACommandsBudgetBoundsTheWorstPattern) {
+  const User user = User::Parse("+@all ~*" + std::string(30'000, 'x') + "y").value();
+  const std::string name(1 << 20, 'x');
+  const std::string_view args[] = {"get", name};
+  EXPECT_TRUE(user.Check(*redis::FindCommand("get"), args).over_budget);
+}
+
 TEST(UserTest, ASubscriptionsPatternMustBeOneOfTheUsers) {
   EXPECT_EQ(Verdict("+@all &c*", "publish c1 other"), "ok");
   EXPECT_EQ(Verdict("+@all &c*", "psubscribe c* c1*"), "c1*");

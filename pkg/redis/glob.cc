@@ -8,19 +8,32 @@
 namespace kdb::redis {
 namespace {
 
+constexpr int64_t kComparisonsPerReport = 4096;
+
+bool SpendFreely(int64_t /*comparisons*/) { return true; }
+
 class Matcher {
  public:
-  Matcher(std::string_view pattern, bool ignore_case)
-      : pattern_(pattern), ignore_case_(ignore_case) {}
+  Matcher(std::string_view pattern, bool ignore_case, absl::FunctionRef<bool(int64_t)> spend)
+      : pattern_(pattern), ignore_case_(ignore_case), spend_(spend) {}
+
+  bool Matches(std::string_view text) {
+    const bool matches = Search(text);
+    return Report() && matches;
+  }
+
+ private:
+  bool Report() { return spend_(std::exchange(comparisons_, 0)); }
 
   // Every token but a star takes exactly one byte. So when the tokens behind a star do not match,
   // only the last star needs to try a longer stretch: an earlier one could not do better.
-  bool Matches(std::string_view text) {
+  bool Search(std::string_view text) {
     if (text.empty()) return pattern_.empty() || pattern_ == "*";
     size_t at = 0;
     size_t star_text = text.npos;  // where the text behind the last star begins
     size_t star_pattern = 0;
     while (at < text.size()) {
+      if (++comparisons_ >= kComparisonsPerReport && !Report()) return false;
       if (Star()) {
         SkipStars();
         if (pattern_at_ == pattern_.size()) return true;
@@ -38,10 +51,9 @@ class Matcher {
     return pattern_at_ == pattern_.size();
   }
 
- private:
   bool Star() const { return pattern_at_ < pattern_.size() && pattern_[pattern_at_] == '*'; }
   void SkipStars() {
-    while (Star()) ++pattern_at_;
+    for (; Star(); ++pattern_at_) ++comparisons_;
   }
 
   bool Equal(char a, char b) const { return ignore_case_ ? ToLower(a) == ToLower(b) : a == b; }
@@ -70,6 +82,7 @@ class Matcher {
     if (negated) ++pattern_at_;
     bool match = false;
     while (pattern_at_ < pattern_.size() && pattern_[pattern_at_] != ']') {
+      ++comparisons_;
       const std::string_view rest = pattern_.substr(pattern_at_);
       if (rest[0] == '\\' && rest.size() >= 2) {
         match |= rest[1] == c;
@@ -101,17 +114,24 @@ class Matcher {
 
   const std::string_view pattern_;
   const bool ignore_case_;
+  const absl::FunctionRef<bool(int64_t)> spend_;
   size_t pattern_at_ = 0;
+  int64_t comparisons_ = 0;  // since the last report
 };
 
 }  // namespace
 
 bool GlobMatch(std::string_view pattern, std::string_view text) {
-  return Matcher(pattern, false).Matches(text);
+  return GlobMatch(pattern, text, SpendFreely);
+}
+
+bool GlobMatch(std::string_view pattern, std::string_view text,
+               absl::FunctionRef<bool(int64_t comparisons)> spend) {
+  return Matcher(pattern, false, spend).Matches(text);
 }
 
 bool GlobMatchIgnoreCase(std::string_view pattern, std::string_view text) {
-  return Matcher(pattern, true).Matches(text);
+  return Matcher(pattern, true, SpendFreely).Matches(text);
 }
 
 std::string GlobPrefix(std::string_view pattern, bool* exact) {

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "pkg/base/random.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/commands/priced_glob.h"
 
 namespace kdb::exec {
 namespace {
@@ -89,10 +90,11 @@ absl::Status ReplyScan(Call& call, Dictionary& members, uint64_t cursor, ScanVal
   std::vector<uint64_t> ranks;
   const uint64_t next = VisitPage(members, cursor, request.count, [&](uint64_t rank) {
     const std::string_view member = members.MemberAt(rank);
-    // Matching compares each byte of the member with each of the pattern at worst.
-    call.keys.work().Spend(kStepsPerKeyMatched +
-                           static_cast<int64_t>(member.size() * request.match.size() / 16));
-    if (request.match == "*" || redis::GlobMatch(request.match, member)) ranks.push_back(rank);
+    // Earlier levels pay for the worst case, in which each byte meets each byte of the pattern.
+    const size_t worst = call.env.level < kGuardLevel ? member.size() * request.match.size() : 0;
+    Work& work = call.keys.work();
+    work.Spend(kStepsPerKeyMatched + static_cast<int64_t>(worst / 16));
+    if (request.match == "*" || PricedGlobMatch(work, request.match, member)) ranks.push_back(rank);
   });
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(next));

@@ -4,6 +4,7 @@
 #include "pkg/base/random.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
+#include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/watch.h"
 #include "pkg/exec/outbox.h"
@@ -130,7 +131,7 @@ absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_v
       call.env.gave_up = true;
       return false;
     }
-    if (!redis::GlobMatch(call.args[1], key)) continue;
+    if (!PricedGlobMatch(call.keys.work(), call.args[1], key)) continue;
     KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(it.value()));
     if (!live) continue;
     if (!ReplyFits(call, key.size())) return false;

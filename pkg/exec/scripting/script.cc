@@ -22,6 +22,7 @@ namespace {
 
 constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
 constexpr size_t kSha1Digits = 40;
+constexpr int64_t kParsedRuleBytesPerStep = 2;  // each run parses the rules of its user
 
 std::string ToHex(std::string_view digest) {
   return absl::BytesToHexString({digest.data(), digest.size()});
@@ -76,6 +77,7 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
   // The limit holds for the script's reply, and for those of its commands.
   const size_t max_reply_bytes = std::min(env.limits.max_reply_bytes, env.max_op_bytes);
   const size_t outer_limit = std::exchange(env.limits.max_reply_bytes, max_reply_bytes);
+  if (env.level >= kGuardLevel) Spend(env, std::ssize(env.user) / kParsedRuleBytesPerStep);
   const std::span<const std::string_view> operands = call.args.subspan(3);
   const script::Invocation invocation{
       .program = *script.program,
@@ -95,11 +97,17 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
   const ScriptRunner::Lease interpreter(*env.scripts, env.max_op_bytes);
   const uint8_t database = env.database;  // SELECT lasts until the script ends
   const uint64_t draws = env.usage.random_draws;
-  KDB_RETURN_IF_ERROR(interpreter->Run(invocation, host, call.reply));
+  const absl::Status ran = interpreter->Run(invocation, host, call.reply);
+  // A run that ends early is repeated, and the repeat gets the steps that are really left.
+  if (env.level >= kGuardLevel) {
+    env.usage.steps = host.steps_at_stop().value_or(interpreter->steps());
+  } else if (HasBudgets(env) && ran.ok()) {
+    env.usage.steps = interpreter->steps();
+  }
+  KDB_RETURN_IF_ERROR(ran);
   if (prepared != nullptr) KeepPrepared(env, invocation, std::move(prepared));
   env.database = database;
   env.limits.max_reply_bytes = outer_limit;
-  if (HasBudgets(env)) env.usage.steps = interpreter->steps();
   // A script that writes by chance would have to draw that twice: in its try, and in the log.
   const bool drew = interpreter->used_random() || env.usage.random_draws != draws;
   env.undo = interpreter->stopped() || (env.try_steps && drew);

@@ -6,6 +6,7 @@
 
 #include "pkg/exec/absolute_times.h"
 #include "pkg/exec/budget.h"
+#include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/limit_advice.h"
@@ -33,6 +34,7 @@ constexpr uint64_t kStepsOfKeys = 64 * kStepsPerKeyMatched;  // KEYS asks every 
 constexpr uint64_t kStepsOfVisit = 100;                      // of one key, by SCAN
 constexpr uint64_t kStepsOfWalk = 20'000;                    // of a command that looks at all slots
 constexpr uint64_t kRuleBytesPerStep = 32;
+constexpr uint64_t kRefusedBytesPerStep = 16;
 
 bool RunsInProxies(const redis::Command& command) {
   return command.route == redis::Route::kProxy || command.route == redis::Route::kCatalog;
@@ -50,6 +52,13 @@ uint64_t StepsOfArguments(std::span<const std::string_view> args) {
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size();
   return (std::max(bytes, kFreeBytes) - kFreeBytes) / kArgumentBytesPerStep;
+}
+
+// Returns the worst case of PUBSUB CHANNELS with a pattern, which nothing interrupts.
+uint64_t StepsOfChannelPattern(const Environment& env, const redis::Command& command,
+                               std::span<const std::string_view> args) {
+  if (env.level < kGuardLevel || !command.name.ends_with("channels") || args.size() != 3) return 0;
+  return (*env.subscribers)().size() * args[2].size() / kComparisonsPerStep;
 }
 
 // What a command costs beyond its replies and values.
@@ -80,13 +89,44 @@ ScriptHost::ScriptHost(Environment& env, bool read_only)
   if (env.level < kHoldLevel && user_->has_database_rules()) user_ = acl::User();
 }
 
+int64_t ScriptHost::StepsLeft(const script::Meter& meter) const {
+  return env_.try_steps.value_or(env_.scripts->max_steps()) - meter.used();
+}
+
+void ScriptHost::Stop(script::Meter& meter, std::string_view error) {
+  if (!steps_at_stop_) steps_at_stop_ = meter.used();
+  meter.Exhaust(error);
+}
+
+// A check that exhausts this also exhausts the meter, so the script never sees its denial.
+acl::CheckBudget ScriptHost::BudgetOfCheck(const script::Meter& meter) const {
+  if (env_.level < kGuardLevel) return acl::CheckBudget(INT64_MAX);
+  return acl::CheckBudget((StepsLeft(meter) + 1) * kComparisonsPerStep);
+}
+
+void ScriptHost::PayFor(const acl::CheckBudget& budget, script::Meter& meter) const {
+  if (env_.level < kGuardLevel) return;
+  meter.TrySpend(static_cast<uint64_t>(budget.used() / kComparisonsPerStep));
+}
+
+void ScriptHost::PayForArguments(std::span<const std::string_view> args,
+                                 script::Meter& meter) const {
+  if (env_.level < kGuardLevel) return;
+  size_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size();
+  meter.TrySpend(bytes / kRefusedBytesPerStep);
+}
+
 acl::Denial ScriptHost::CheckUser(const redis::Command& command,
                                   std::span<const std::string_view> args, script::Meter& meter) {
   // Each argument may be a key that is matched against all patterns.
   if (!meter.TrySpend(args.size() * env_.user.size() / kRuleBytesPerStep)) {
     return {acl::Denial::kCommand};
   }
-  return user_->Check(command, args, env_.database);
+  acl::CheckBudget budget = BudgetOfCheck(meter);
+  const acl::Denial denial = user_->Check(command, args, env_.database, budget);
+  PayFor(budget, meter);
+  return denial;
 }
 
 std::string_view ScriptHost::JudgeUser(const redis::Command& command,
@@ -94,7 +134,12 @@ std::string_view ScriptHost::JudgeUser(const redis::Command& command,
                                        script::Meter& meter) {
   if (!user_.has_value()) return {};
   const acl::Denial denial = CheckUser(command, args, meter);
-  if (!denial) return user_->CheckSortPatterns(command, args, env_.database);
+  if (!denial) {
+    acl::CheckBudget budget = BudgetOfCheck(meter);
+    const std::string_view error = user_->CheckSortPatterns(command, args, env_.database, budget);
+    PayFor(budget, meter);
+    return error;
+  }
   denial_ = std::string(acl::kScriptDenial) + acl::DenialText(denial, user_name_, command, args);
   return denial_;
 }
@@ -102,8 +147,10 @@ std::string_view ScriptHost::JudgeUser(const redis::Command& command,
 // Keys cannot be found in a wrong number of arguments, so only the command counts then.
 bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& meter) {
   if (!user_.has_value()) return true;
+  PayForArguments(args, meter);
   const redis::Command* command = nullptr;
   if (ResolveOnShard(args, &command, env_.level).ok()) return !CheckUser(*command, args, meter);
+  if (env_.level >= kGuardLevel) meter.TrySpend(env_.user.size() / kRuleBytesPerStep);
   return command != nullptr && std::ranges::any_of(user_->selectors(), [&](const auto& selector) {
            return selector.AllowsCommand(*command, args);
          });
@@ -194,10 +241,14 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   const redis::Command* command = nullptr;
   if (const std::string_view error = Judge(args, meter, &command); !error.empty()) {
     writer.Error(error);
-    if (stopped_by_ != Reach::kHere) meter.Exhaust(kNotHere);  // pcall must not catch it
+    PayForArguments(args, meter);
+    if (stopped_by_ != Reach::kHere) Stop(meter, kNotHere);
     return absl::OkStatus();
   }
   if (RunsInProxies(*command)) {
+    PayForArguments(args, meter);
+    const uint64_t in_advance = StepsOfChannelPattern(env_, *command, args);
+    if (in_advance > 0 && !meter.TrySpend(in_advance)) return absl::OkStatus();
     meter.TrySpend(AnswerProxyCommand(env_, *command, args, writer));
     return absl::OkStatus();
   }
@@ -251,8 +302,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   absl::Status status;
   env_.metered = true;
   env_.met_elsewhere = false;
-  const int64_t max_steps = env_.try_steps.value_or(env_.scripts->max_steps());
-  const int64_t outer_work = std::exchange(env_.max_work, max_steps - meter.used());
+  const int64_t outer_work = std::exchange(env_.max_work, StepsLeft(meter));
   if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
   const bool out_of_steps = env_.usage.work > std::exchange(env_.max_work, outer_work);
   env_.metered = false;
@@ -261,7 +311,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
     if (env_.met_copy) stopped_by_ = Reach::kCopied;
     env_.undo = false;  // Finish sets it
-    meter.Exhaust(kNotHere);
+    Stop(meter, kNotHere);
   }
   // Out of steps, the meter stops the script with its own error.
   const auto work = static_cast<uint64_t>(std::exchange(env_.usage.work, 0));
@@ -269,18 +319,17 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     const std::string error =
         fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
                     command.name, env_.max_op_bytes >> 20);
-    meter.Exhaust(
-        WithAdvice(env_, error, LimitAdvice(env_, command, Interruption::Cause::kMemory)));
+    Stop(meter, WithAdvice(env_, error, LimitAdvice(env_, command, Interruption::Cause::kMemory)));
   }
   env_.is_late.reset();
   if (outer) env_.is_late.emplace(*outer);
   env_.gave_up = nobody_waits;
-  if (nobody_waits) meter.Exhaust("ERR the command took too long");
+  if (nobody_waits) Stop(meter, "ERR the command took too long");
   meter.TrySpend(StepsSince(before));
   if (env_.writer != nullptr) {
     if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
-      meter.Exhaust(WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
-                               "split its work over several calls"));
+      Stop(meter, WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
+                             "split its work over several calls"));
     }
     if (OpBytes(env_) > env_.max_op_bytes) {
       const std::string error = fmt::format(
@@ -289,7 +338,7 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
       const std::string advice = redis::RunsInSteps(command)
                                      ? LimitAdvice(env_, command, Interruption::Cause::kMemory)
                                      : "split its work over several calls, or raise op-memory";
-      meter.Exhaust(WithAdvice(env_, error, advice));
+      Stop(meter, WithAdvice(env_, error, advice));
     }
   }
   SpendWork(command, args, meter);

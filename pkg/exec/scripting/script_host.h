@@ -30,6 +30,8 @@ class ScriptHost final : public script::Host {
   // Call it when the script has ended. If it needed something that is not here, this replaces
   // its reply, which starts at `reply_begin`, and asks the caller to take its changes back.
   void Finish(size_t reply_begin, resp::ReplyWriter& reply);
+  // If the host has stopped the script: the steps until then. The meter says that all are used.
+  std::optional<int64_t> steps_at_stop() const { return steps_at_stop_; }
 
  private:
   // Where the things are that a command needs. kSpread: it looks at all keys, and other groups have
@@ -45,6 +47,14 @@ class ScriptHost final : public script::Host {
                              script::Meter& meter);
   acl::Denial CheckUser(const redis::Command& command, std::span<const std::string_view> args,
                         script::Meter& meter);
+  // Returns as much as the script can pay. PayFor charges what a check has used of it.
+  acl::CheckBudget BudgetOfCheck(const script::Meter& meter) const;
+  void PayFor(const acl::CheckBudget& budget, script::Meter& meter) const;
+  // For a call that CommandPrices does not see.
+  void PayForArguments(std::span<const std::string_view> args, script::Meter& meter) const;
+  int64_t StepsLeft(const script::Meter& meter) const;
+  // Ends the script at its next step. pcall cannot catch that.
+  void Stop(script::Meter& meter, std::string_view error);
   Reach Locate(const redis::Command& command, std::span<const std::string_view> args);
   // Executes it with its absolute expiry time, if it has one, in log time.
   absl::Status ExecuteInLogTime(const redis::Command& command,
@@ -67,6 +77,7 @@ class ScriptHost final : public script::Host {
   Reach stopped_by_ = Reach::kHere;
   std::string_view stopped_at_;  // the command's name
   bool undeclared_ = false;      // it used a slot that its op does not name
+  std::optional<int64_t> steps_at_stop_;
 };
 
 }  // namespace kdb::exec
