@@ -76,6 +76,17 @@ bool IsRefusal(wire::ResultCode code) {
 
 }  // namespace
 
+// A reply is in memory fewer times than an op's writes. So the 48 MiB of the default pod allow the
+// full 128 MiB. The largest element always fits.
+exec::Limits OpRunner::LimitsOf(const exec::Environment& env) {
+  constexpr size_t kLeastReplyBytes = 17 << 20;
+  exec::Limits limits = env.limits;
+  if (env.level < kGuardLevel) return limits;
+  const size_t affordable = std::min(env.max_op_bytes, limits.max_reply_bytes) / 3 * 8;
+  limits.max_reply_bytes = std::min(limits.max_reply_bytes, std::max(affordable, kLeastReplyBytes));
+  return limits;
+}
+
 absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results) {
   result_ = {};
   reply_.clear();

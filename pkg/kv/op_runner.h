@@ -45,7 +45,7 @@ class OpRunner {
   // All outlive the runner; `counts` is added to. `scope`: of a batch that writes.
   OpRunner(const Ownership& ownership, exec::Environment& env, ResultCounts& counts,
            const WriteScope& scope = {})
-      : ownership_(ownership), env_(env), limits_(env.limits), counts_(counts), scope_(scope) {
+      : ownership_(ownership), env_(env), limits_(LimitsOf(env)), counts_(counts), scope_(scope) {
     env_.frozen = ownership.frozen;
     env_.declared = &claimed_;
   }
@@ -62,6 +62,8 @@ class OpRunner {
   void AllowTries(uint32_t level) { try_level_ = level; }
 
  private:
+  // From kGuardLevel on, the limit of replies follows the memory of an op.
+  static exec::Limits LimitsOf(const exec::Environment& env);
   // Into result_ and reply_.
   absl::Status Judge(const wire::Op& op, size_t room);
   // False when a slot is not served, for this session, or is not a slot: the result says so.
