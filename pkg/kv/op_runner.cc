@@ -87,10 +87,12 @@ exec::Limits OpRunner::LimitsOf(const exec::Environment& env) {
   return limits;
 }
 
-absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results) {
+absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results,
+                           int64_t used_steps) {
   result_ = {};
   reply_.clear();
   exec::BeginOp(env_);
+  env_.usage.steps = used_steps;
   env_.met_lent.reset();
   env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;

@@ -52,8 +52,9 @@ class OpRunner {
 
   // Appends exactly one result. What only reads is answered with an error when its reply would take
   // more than `room` bytes and one value. A non-OK status is the engine's, and nothing may be kept
-  // then.
-  absl::Status Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results);
+  // then. The op begins with `used_steps` of its limit gone.
+  absl::Status Run(const wire::Op& op, size_t room, wire::BatchReplyBuilder& results,
+                   int64_t used_steps = 0);
   // Appends the result of an op that is left for a later entry, together with all after it.
   void Defer(wire::BatchReplyBuilder& results);
   // The batch's proxy knows `needs`, and wants to hear which slot is lent.

@@ -25,14 +25,14 @@ inline constexpr auto kHop = std::chrono::milliseconds(1);
 // A group of one member, which executes what it gets at once.
 class TestGroup {
  public:
-  TestGroup(uint64_t gid, const Clock& clock) : clock_(clock) {
+  TestGroup(uint64_t gid, const Clock& clock, const kv::Rules& rules) : clock_(clock) {
     catalog::BirthCertificate birth;
     birth.set_cluster_id("test");
     birth.set_gid(gid);
     birth.add_hash_seed(1);
     birth.add_hash_seed(2);
     birth.add_members()->set_id(1);
-    state_ = kv::ShardState::Open({}, birth, *engine_, metrics_).value();
+    state_ = kv::ShardState::Open({.rules = rules}, birth, *engine_, metrics_).value();
   }
 
   std::string Apply(kv::EntryKind kind, std::string_view body) {
@@ -129,9 +129,9 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
     Coordinator coordinator;
   };
 
-  explicit RoundsTest(uint32_t level_of_group_1 = kLoanLevel) {
+  explicit RoundsTest(uint32_t level_of_group_1 = kLoanLevel, const kv::Rules& rules = {}) {
     for (uint64_t gid = 1; gid <= 3; ++gid) {
-      TestGroup& group = groups_.try_emplace(gid, gid, clock_).first->second;
+      TestGroup& group = groups_.try_emplace(gid, gid, clock_, rules).first->second;
       group.Apply(kv::EntryKind::kRaiseLevel,
                   kv::EncodeRaiseLevel(gid == 1 ? level_of_group_1 : kLoanLevel));
       kv::OwnSlots own{.slots = {}, .epoch = 1, .assignment = 1};

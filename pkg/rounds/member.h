@@ -33,6 +33,7 @@ struct Member {
   std::vector<OwnedWant> missed;  // by its runs; the next round asks for them at once
   bool strays = false;            // it uses slots that it does not name
   uint32_t runs = 0;              // in which it has missed something
+  int64_t steps = 0;              // of those runs together
   uint32_t restarts = 0;          // of rounds that could not get a slot that it had missed
   size_t max_company = SIZE_MAX;  // the most ops that its next round may have
   Clock::Duration patience = std::chrono::seconds(1);  // of its next round

@@ -105,7 +105,7 @@ class Round : public std::enable_shared_from_this<Round> {
   // --- Running and returning, in round_commit.cc.
   void SendRun();
   void OnRun(const absl::StatusOr<wire::RunAnswer>& answer);
-  void OnNeeds(const std::vector<wire::Miss>& misses);
+  void OnNeeds(const wire::RunAnswer& answer);
   // False: this round cannot get the slot.
   bool Learn(Member& member, const wire::Want& want);
   void OnCommitted(const wire::RunAnswer& answer);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/rounds/round.h"
 #include "pkg/rounds/round_errors.h"
@@ -15,6 +16,22 @@ constexpr auto kReturnAgainAfter = std::chrono::milliseconds(20);
 constexpr auto kPauseAfterFrozen = std::chrono::milliseconds(10);
 // With all slots, an op's time stands still. Keys that it makes from the time then stay the same.
 constexpr uint32_t kRunsBeforeAllSlots = Round::kMaxRuns - 10;
+// An op that takes more than this is not repeated for the misses of others.
+constexpr int64_t kMostStepsInCompany = 1'000'000;
+
+// Only an op that has missed pays for the run. False: the op needs a round of its own.
+bool Charge(Member& member, int64_t steps, bool has_missed) {
+  if (has_missed) member.steps = steps;
+  if (steps - member.steps <= kMostStepsInCompany) return true;
+  member.max_company = 1;
+  return false;
+}
+
+// Returns the error of an op that has missed and may not run again, or nothing.
+std::string_view LimitReached(const Member& member) {
+  if (member.steps == wire::kOutOfSteps) return kTooManyStepsReply;
+  return member.runs >= Round::kMaxRuns ? kTooManyRunsReply : std::string_view();
+}
 
 void AddAllSlots(Member& member, routing::Router& router) {
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
@@ -57,6 +74,9 @@ void Round::SendRun() {
       .patience_ms = std::chrono::duration_cast<std::chrono::milliseconds>(patience_).count(),
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
+  if (view.level >= kGuardLevel) {
+    for (const Member& member : members_) run.steps.push_back(member.steps);
+  }
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (home_slots_[slot]) run.slots.push_back(slot);
     if (IsBarred(*members_.front().op, slot)) run.barred.push_back(slot);
@@ -75,11 +95,11 @@ void Round::OnRun(const absl::StatusOr<wire::RunAnswer>& answer) {
   phase_ = Phase::kGathering;
   for (const Member& member : members_) member.op->in_doubt = false;
   if (!answer.ok()) return OnError(answer.status());
-  if (answer->code == wire::LoanCode::kNeeds) return OnNeeds(answer->misses);
+  if (answer->code == wire::LoanCode::kNeeds) return OnNeeds(*answer);
   OnRefused(answer->code, answer->moved, answer->busy);
 }
 
-void Round::OnNeeds(const std::vector<wire::Miss>& misses) {
+void Round::OnNeeds(const wire::RunAnswer& answer) {
   parts_.metrics.misses.Increment();
   parts_.stuck.Remove(home_slots_);
   missed_ = true;
@@ -88,20 +108,24 @@ void Round::OnNeeds(const std::vector<wire::Miss>& misses) {
   std::vector<bool> has_missed(sent.size());
   std::vector<Member*> failed;
   bool extends = true;
-  for (const auto& [place, want] : misses) {
+  for (const auto& [place, want] : answer.misses) {
     if (place >= sent.size() || want.slot >= shard::kSlots) return FailOrHalve(kDamagedReply);
-    Member& member = *sent[place];
-    if (!has_missed[place] && ++member.runs >= kMaxRuns) failed.push_back(&member);
     has_missed[place] = true;
-    extends &= Learn(member, want);
+    extends &= Learn(*sent[place], want);
   }
   for (size_t place = 0; place < sent.size(); ++place) {
     Member& member = *sent[place];
-    if (!has_missed[place] || !member.strays || member.runs != kRunsBeforeAllSlots) continue;
+    if (place < answer.steps.size()) {
+      extends &= Charge(member, answer.steps[place], has_missed[place]);
+    }
+    if (!has_missed[place]) continue;
+    ++member.runs;
+    if (!LimitReached(member).empty()) failed.push_back(&member);
+    if (!member.strays || member.runs != kRunsBeforeAllSlots) continue;
     AddAllSlots(member, parts_.router);
     extends = false;
   }
-  for (const Member* member : failed) Fail(*member, kTooManyRunsReply);
+  for (const Member* member : failed) Fail(*member, LimitReached(*member));
   if (!extends || !failed.empty()) return Restart();
   Gather();
 }
@@ -126,6 +150,16 @@ void Round::OnCommitted(const wire::RunAnswer& answer) {
   absl::StatusOr<wire::BatchReply> reply = wire::DecodeBatchReply(results_);
   if (!reply.ok() || reply->results.size() != members_.size()) return GiveUp();
   executed_ = std::move(reply->results);
+  // The op's own error would not say that earlier runs have used some of its steps.
+  size_t place = 0;
+  for (const Member& member : members_) {
+    wire::Result& result = executed_[place];
+    const bool stopped = place < answer.steps.size() && answer.steps[place] == wire::kOutOfSteps;
+    if (stopped && member.steps > 0 && result.reply.starts_with('-')) {
+      result.reply = kTooManyStepsReply;
+    }
+    ++place;
+  }
   phase_ = Phase::kReturning;
   parcels_.clear();
   parts_.stuck.Remove(home_slots_);

@@ -14,6 +14,10 @@ inline constexpr std::string_view kTooLargeReply =
 inline constexpr std::string_view kTooManyRunsReply =
     "-ERR nothing was executed: the command still named new keys of other shard groups after 100 "
     "tries; declare them as keys, or give them the same {hash tag}\r\n";
+inline constexpr std::string_view kTooManyStepsReply =
+    "-ERR nothing was executed: the command ran again for keys of other shard groups, and its "
+    "runs need more than the 200 million steps of one script or transaction; declare its keys, "
+    "give them the same {hash tag}, or split its work over several calls\r\n";
 inline constexpr std::string_view kSkewReply =
     "-ERR nothing was executed: the clocks of two shard groups are more than a second apart; "
     "synchronize the clocks of all kv servers\r\n";

@@ -34,9 +34,11 @@ void Fields(auto& io, Is<LoanOp> auto& m) {
 void Fields(auto& io, Is<LoanAnswer> auto& m) { io(m.code, m.moved, m.served, m.body, m.busy); }
 void Fields(auto& io, Is<Run> auto& m) {
   io(m.id, m.claimant, m.patience_ms, m.no_room, m.slots, m.parcels, m.barred);
+  io.Trailing(m.steps);
 }
 void Fields(auto& io, Is<RunAnswer> auto& m) {
   io(m.code, m.moved, m.misses, m.results, m.outcomes, m.busy);
+  io.Trailing(m.steps);
 }
 
 template <typename T>
@@ -58,6 +60,10 @@ class FieldWriter {
  public:
   explicit FieldWriter(std::string& out) : out_(out) {}
   void operator()(const auto&... fields) { (Write(fields), ...); }
+  // Leaves an empty list out, so that earlier releases can read the message.
+  void Trailing(const auto& items) {
+    if (!items.empty()) Write(items);
+  }
 
  private:
   template <typename T>
@@ -85,6 +91,11 @@ class FieldReader {
  public:
   explicit FieldReader(std::string_view bytes) : in_(bytes) {}
   void operator()(auto&... fields) { (Read(fields), ...); }
+  void Trailing(auto& items) {
+    if (in_.rest().empty()) return;
+    Read(items);
+    fits_ &= !items.empty();
+  }
   bool done() const { return fits_ && in_.done(); }
 
  private:

@@ -133,6 +133,9 @@ struct Run {
   std::vector<uint16_t> slots = {};  // the home's
   std::vector<std::string_view> parcels = {};
   std::vector<uint16_t> barred = {};  // the ops find these slots lent
+  // For each op, the steps of its earlier runs, which count towards its limit. It needs
+  // kGuardLevel. Empty: each op has all of its steps.
+  std::vector<int64_t> steps = {};
 };
 
 struct Miss {
@@ -145,6 +148,9 @@ struct LenderOutcome {
   std::string_view outcome = {};
 };
 
+// In RunAnswer::steps: the op has passed its limit, and nothing of it is kept.
+inline constexpr int64_t kOutOfSteps = INT64_MAX;
+
 struct RunAnswer {
   LoanCode code = LoanCode::kDone;
   std::vector<MovedSlot> moved = {};
@@ -152,6 +158,7 @@ struct RunAnswer {
   std::string_view results = {};             // kDone: a BatchReply with one result for each op
   std::vector<LenderOutcome> outcomes = {};  // kDone: one for each lender
   std::vector<uint16_t> busy = {};           // as in LoanAnswer
+  std::vector<int64_t> steps = {};           // kDone, kNeeds: Run::steps plus those of this run
 };
 
 // For the six messages above: Parcel, Outcome, LoanOp, LoanAnswer, Run and RunAnswer. The bytes

@@ -77,6 +77,14 @@ TEST(LoanMessageTest, RunsAndTheirAnswersKeepTheirBytes) {
               "\x01\x05\x01\x09\x02\x08\x01\x04\x40\x01\x01\x01k\x01r\x01\x02\x01o\x01\x07");
 }
 
+TEST(LoanMessageTest, StepsFollowTheOtherFields) {
+  const std::string run = EncodeLoanMessage(wire::Run{.steps = {0, 300}});
+  EXPECT_EQ(run, EncodeLoanMessage(wire::Run{}) + std::string("\x02\0\xac\x02", 4));
+  EXPECT_EQ(DecodeLoanMessage<wire::Run>(run)->steps, (std::vector<int64_t>{0, 300}));
+  const std::string answer = EncodeLoanMessage(RunAnswer{.steps = {kOutOfSteps}});
+  EXPECT_EQ(DecodeLoanMessage<RunAnswer>(answer)->steps, std::vector<int64_t>{kOutOfSteps});
+}
+
 TEST(LoanMessageTest, ParcelsAndOutcomesKeepTheirBytesAndHaveAChecksum) {
   const Parcel parcel{kAttempt, 2, 10, 11, 12, true, {{9, 3, 2, 1}}, "r"};
   ExpectBytes(parcel, WithAttempt("\x01", "\x02\x0a\x0b\x0c\x01\x01\x09\x03\x02\x01\x01r"), 4);

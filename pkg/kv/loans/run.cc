@@ -12,6 +12,7 @@
 #include "pkg/base/status.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/outbox.h"
+#include "pkg/exec/scripting/script_runner.h"
 #include "pkg/kv/growth.h"
 #include "pkg/kv/loans/borrowed_reader.h"
 #include "pkg/kv/loans/lender.h"
@@ -114,6 +115,7 @@ class RunExecutor {
   // under way, or after it has failed.
   std::vector<exec::ExpiryHold> expiry_holds_{entry_.hold};
   bool hid_held_key_ = false;
+  std::vector<int64_t> steps_ = run_.steps;  // for the answer
 
   std::map<shard::Slot, Borrowed> borrowed_;
   exec::SlotSet full_;                        // slots of lenders without room
@@ -272,8 +274,13 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     env.hold = SharedHoldAt(env.now_ms);
     newest_hidden_ms = INT64_MIN;
     borrowing.random_seed = Random(run_.id.low + i).Next();
-    const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results);
-    entry_.usage.steps += env.usage.steps;
+    const int64_t max_steps = parts_.scripts.max_steps();
+    const int64_t used = steps_.empty() ? 0 : std::min(steps_[i], max_steps);
+    const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results, used);
+    entry_.usage.steps += env.usage.steps - used;
+    // A transaction's last command may pass the limit and still commit.
+    const bool stopped = env.usage.steps > max_steps && (env.undo || reader_.missed());
+    if (!steps_.empty()) steps_[i] = stopped ? wire::kOutOfSteps : env.usage.steps;
     hid_held_key_ |= HidesHeldKey(newest_hidden_ms, env.now_ms);
     KDB_RETURN_IF_ERROR(status);
   }
@@ -308,7 +315,7 @@ std::string RunExecutor::Hold(const exec::SlotSet& named) {
   if (KDB_MUTANT(home_not_held)) slots.reset();
   ledger.Lend(run_.id, slots, now_ms, parts_.overlay);
   return wire::EncodeLoanMessage(
-      wire::RunAnswer{.code = LoanCode::kNeeds, .misses = reader_.TakeMisses()});
+      wire::RunAnswer{.code = LoanCode::kNeeds, .misses = reader_.TakeMisses(), .steps = steps_});
 }
 
 LoanCode RunExecutor::SortChanges() {
@@ -361,7 +368,7 @@ std::string RunExecutor::Commit(std::string_view results) {
   state_.system.rev = rev_;
   state_.system.log_time_ms = now_ms_;
   entry_.usage.published_bytes += published_bytes_;
-  wire::RunAnswer answer{.results = results};
+  wire::RunAnswer answer{.results = results, .steps = steps_};
   for (const auto& [lender, outcome] : outcomes_) answer.outcomes.push_back({lender, outcome});
   state_.ledger.EndLoan(run_.id, parts_.overlay);
   if (!answer.outcomes.empty()) {
@@ -379,6 +386,10 @@ absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::s
   auto ops = wire::DecodeBatch(batch);
   const std::optional<exec::SlotSet> named = header.ok() ? ToSlotSet(header->slots) : std::nullopt;
   if (!named || !ToSlotSet(header->barred) || !ops.ok() || header->id.home != parts.group.gid) {
+    return RunAnswerOf(LoanCode::kMalformed);
+  }
+  if (!header->steps.empty() &&
+      (entry.level < kGuardLevel || header->steps.size() != ops->ops.size())) {
     return RunAnswerOf(LoanCode::kMalformed);
   }
   size_t bytes = batch.size();
