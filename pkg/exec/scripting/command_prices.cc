@@ -32,6 +32,14 @@ bool SearchesGroups(const redis::Command& command, std::span<const std::string_v
 
 }  // namespace
 
+// A full page then costs about as much as a stored key. `work` bounds the price of huge elements.
+uint64_t StepsOfListPages(const redis::Command& command, uint64_t bytes_read, uint64_t work) {
+  constexpr uint64_t kBytesOfHead = 1 << 10;
+  constexpr uint64_t kPageBytesPerStep = 2;
+  if ((command.categories & redis::acl::kList) == 0 || command.is(redis::kWorksAtEnds)) return 0;
+  return std::min((std::max(bytes_read, kBytesOfHead) - kBytesOfHead) / kPageBytesPerStep, work);
+}
+
 void CommandPrices::Begin(const redis::Command& command, std::span<const std::string_view> args,
                           std::span<const int> keys, uint8_t database) {
   size_t bytes = 0, key_bytes = 0;

@@ -20,6 +20,10 @@ struct CommandCounts {
   bool found_something = false;
 };
 
+// From kGuardLevel on, this comes on top for a command that reads inside a large list. A list's
+// pages take little work, so fetching them from the engine is most of its time.
+uint64_t StepsOfListPages(const redis::Command& command, uint64_t bytes_read, uint64_t work);
+
 // For one script. A key that the script has just used is cheap, because the engine has it at hand.
 // That is a model: the prices never ask a real cache.
 class CommandPrices {

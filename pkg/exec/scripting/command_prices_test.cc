@@ -33,6 +33,17 @@ TEST(CommandPrices, WorkBeyondTheEndsPaysInFull) {
   EXPECT_EQ(prices.StepsOfWork(50'000), 1000 + 42'000);
 }
 
+TEST(CommandPrices, PagesInsideAListCostExtra) {
+  for (const char* name : {"lset", "linsert", "lrem", "lindex", "lpos"}) {
+    const redis::Command& command = *redis::FindCommand(name);
+    EXPECT_EQ(StepsOfListPages(command, /*bytes_read=*/900, /*work=*/500), 0) << name;
+    EXPECT_EQ(StepsOfListPages(command, 3 << 10, 2000), 1024) << name;
+    EXPECT_EQ(StepsOfListPages(command, 1 << 20, 70'000), 70'000) << name;
+  }
+  EXPECT_EQ(StepsOfListPages(*redis::FindCommand("rpush"), 3 << 10, 2000), 0);
+  EXPECT_EQ(StepsOfListPages(*redis::FindCommand("hget"), 3 << 10, 2000), 0);
+}
+
 TEST(CommandPrices, SearchesAndScansPayInFull) {
   CommandPrices prices;
   PriceOfWork(prices, "lpop q");

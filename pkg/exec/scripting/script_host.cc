@@ -326,6 +326,9 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
   env_.gave_up = nobody_waits;
   if (nobody_waits) Stop(meter, "ERR the command took too long");
   meter.TrySpend(StepsSince(before));
+  if (env_.level >= kGuardLevel) {
+    meter.TrySpend(StepsOfListPages(command, Counts().bytes_read - before.bytes_read, work));
+  }
   if (env_.writer != nullptr) {
     if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
       Stop(meter, WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
