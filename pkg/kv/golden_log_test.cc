@@ -103,8 +103,10 @@ std::string ResultText(std::string_view result) {
 std::string LoanText(const wire::Op& op, std::string_view reply) {
   if (wire::IsLoanOp(op, wire::kRunCommand)) {
     const auto run = wire::DecodeLoanMessage<wire::RunAnswer>(reply).value();
-    return fmt::format("run: code {}, {} misses\n{}", static_cast<int>(run.code), run.misses.size(),
-                       ResultText(run.results));
+    std::string steps;
+    for (const int64_t used : run.steps) steps += fmt::format(", {} steps", used);
+    return fmt::format("run: code {}, {} misses{}\n{}", static_cast<int>(run.code),
+                       run.misses.size(), steps, ResultText(run.results));
   }
   const auto kind = wire::DecodeLoanMessage<wire::LoanOp>(op.commands[0][1]).value().kind;
   const auto answer = wire::DecodeLoanMessage<wire::LoanAnswer>(reply).value();
@@ -167,6 +169,7 @@ class LogPlayer {
     });
     round_->run.claimant = {id.low, id.deadline_ms};
     round_->run.no_room = line.Has("full");
+    if (line.Has("steps")) round_->run.steps.assign(ops.size(), line.Number("steps", int64_t{0}));
   }
 
   std::string LoanReply(const wire::Op& op) {

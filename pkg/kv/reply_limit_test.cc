@@ -37,6 +37,25 @@ TEST_F(ReplyLimitTest, OneCommandInTheLogAndBesideIt) {
   EXPECT_EQ(Codes(), std::vector{ResultCode::kReply});
 }
 
+class SmallMemoryTest : public ReplicaTest {
+ protected:
+  SmallMemoryTest() : ReplicaTest({.local = {.op_memory = 3 << 20}}) {
+    log_.OwnAll();
+    log_.RaiseLevel();
+    session_ = OpenSession();
+    Run("SADD s " + std::string(1 << 20, 'v'));
+  }
+};
+
+TEST_F(SmallMemoryTest, TheLimitOfAReadFollowsTheMembersMemory) {
+  EXPECT_EQ(Read("SRANDMEMBER s -16").substr(0, 5), "*16\r\n");
+  EXPECT_THAT(Read("SRANDMEMBER s -18").substr(0, 100), HasSubstr("the limit is 17 MiB"));
+}
+
+TEST_F(SmallMemoryTest, AnEntrysResultDoesNot) {
+  EXPECT_EQ(Run("SRANDMEMBER s -18").substr(0, 5), "*18\r\n");
+}
+
 TEST_F(ReplyLimitTest, ReadsThatRideTheLogGoByIndex) {
   wire::Op op = CommandOp("MGET k k k k k");
   op.bounded_reply = true;
