@@ -26,9 +26,9 @@ absl::Status CheckNotQuarantined(FileSystem& fs, const std::string& dir) {
   if (!quarantined) return absl::OkStatus();
   absl::StatusOr<std::string> why = ReadSealed(fs, PathIn(dir), kMarkVersion);
   return absl::DataLossError(
-      fmt::format("directory {} is in quarantine: {}. This replica does not vote or serve, because "
-                  "its data cannot be trusted. If the rest of the group has a majority, {}. Keep "
-                  "this directory until the group is healthy",
+      fmt::format("directory {} is in quarantine: {}. This replica does not serve, because its "
+                  "data cannot be trusted. If the group has a leader, {}. Keep this server running "
+                  "until the group is healthy: it may still be needed to vote, or for a rescue",
                   dir, why.ok() ? *why : "the reason cannot be read", kReplaceMember));
 }
 

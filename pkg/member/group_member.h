@@ -67,6 +67,7 @@ class GroupMember final {
   MemberKeeper& keeper() { return *keeper_; }
   const catalog::BirthCertificate& birth() const { return birth_; }
   raft::NodeId id() const { return self_.id; }
+  const storage::Engine& engine() const { return *engine_; }
   uint64_t EngineBytes() const { return engine_->ApproximateBytes(); }
 
  private:

@@ -56,8 +56,9 @@ void FillTrouble(Replica& replica, shardpb::StatusReply* reply) {
 void FillAbandoned(const datadir::DataDirectory& directory, shardpb::StatusReply* reply) {
   const bool damaged = !directory.Quarantined().ok();
   reply->set_role("abandoned");
-  reply->set_trouble(datadir::AbandonedAdvice(directory.path()) +
-                     (damaged ? ". Its data is damaged, so the rescue does not use it" : ""));
+  reply->set_trouble(
+      datadir::AbandonedAdvice(directory.path()) +
+      (damaged ? ". Its data is damaged, so the rescue takes only what is whole" : ""));
   reply->set_trouble_code(damaged ? shardpb::StatusReply::QUARANTINED
                                   : shardpb::StatusReply::NOT_READY);
 }

@@ -1,5 +1,6 @@
 // The member that a server runs on its data directory: started at its birth, started anew to
-// install a snapshot or to be fenced, stopped for good by damage.
+// install a snapshot or to be fenced, stopped for good by damage. If only its tables are damaged,
+// a log voter (log_voter.h) takes its place.
 #pragma once
 
 #include <atomic>
@@ -21,6 +22,7 @@
 #include "pkg/obs/log.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/shard/group_name.h"
+#include "pkg/storage/table_damage.h"
 
 namespace kdb::member {
 
@@ -40,6 +42,10 @@ class MemberHost {
     std::function<void(const absl::Status&)> end;
     // No member runs any more, and why. May be empty.
     std::function<void(const absl::Status&)> quarantined = nullptr;
+    // These three are KeepVote, StartLogVoter and DropVote. They log their errors.
+    std::function<void(Member&)> keep_vote = [](Member&) {};
+    std::function<std::unique_ptr<Member>()> start_voter = [] { return std::unique_ptr<Member>(); };
+    std::function<void(const absl::Status& why)> drop_vote = [](const absl::Status&) {};
   };
   explicit MemberHost(Parts parts) : parts_(std::move(parts)) {}
   // Waits for what is under way: a quarantine that is being entered counts at the next start.
@@ -56,6 +62,10 @@ class MemberHost {
     });
     if (directory().Quarantined().ok()) return started;
     TellQuarantine();
+    Run([this] {
+      StartVoter();
+      return absl::OkStatus();
+    }).IgnoreError();
     return absl::OkStatus();
   }
   // Accepts a certificate durably, with the errors of datadir::AcceptBirth, and starts the member.
@@ -94,13 +104,14 @@ class MemberHost {
   // what is under way: the server stays. Anything else ends the process. From any thread.
   void Fail(const absl::Status& why) {
     if (!IsDamage(why)) return parts_.end(why);
-    strand_->Post([this, why] {
-      const absl::Status entered = directory().EnterQuarantine(why);
-      if (directory().Quarantined().ok()) return parts_.end(entered);
-      TellQuarantine();
-      if (!closed_) Take().reset();
-    });
+    strand_->Post([this, why] { Quarantine(why); });
   }
+  // The log voter must not go on, now or after a restart. From any thread.
+  void FailVoter(const absl::Status& why) {
+    strand_->Post([this, why] { EndVote(why); });
+  }
+  // Whether the directory is in quarantine, and the files of its state no longer change.
+  bool HasClosedState() const { return !directory().Quarantined().ok() && !quarantining_; }
 
   // nullptr: none runs. It is not stopped before the pointer is gone: calls are short.
   std::shared_ptr<Member> Use() const { return in_use_.Use(); }
@@ -111,6 +122,7 @@ class MemberHost {
   std::unique_ptr<Member> Close() {
     Run([this] {
       closed_ = true;
+      voter_.reset();
       return absl::OkStatus();
     }).IgnoreError();
     return Take();
@@ -140,6 +152,8 @@ class MemberHost {
   }
   // The member stops first, so it acknowledges nothing once the fence is on the disk.
   absl::Status FenceOnce() {
+    may_vote_ = false;
+    voter_.reset();
     if (directory().abandoned()) return absl::OkStatus();
     const bool ran = member_ != nullptr;
     Take().reset();
@@ -151,6 +165,27 @@ class MemberHost {
       Fail(started);
     }
     return fenced;
+  }
+  void Quarantine(const absl::Status& why) {
+    quarantining_ = true;
+    const absl::Status entered = directory().EnterQuarantine(why);
+    if (directory().Quarantined().ok()) return parts_.end(entered);
+    TellQuarantine();
+    if (!storage::IsTableDamage(why)) EndVote(why);
+    if (closed_) return;
+    if (const std::unique_ptr<Member> member = Take(); member != nullptr && may_vote_) {
+      parts_.keep_vote(*member);
+    }
+    quarantining_ = false;
+    StartVoter();
+  }
+  void StartVoter() {
+    if (may_vote_ && voter_ == nullptr && !directory().abandoned()) voter_ = parts_.start_voter();
+  }
+  void EndVote(const absl::Status& why) {
+    may_vote_ = false;
+    parts_.drop_vote(why);
+    voter_.reset();
   }
   // Damage that the start meets puts the directory in quarantine.
   absl::Status StartOnce() {
@@ -189,6 +224,9 @@ class MemberHost {
   Revocable<Member> in_use_;
   std::atomic<bool> runs_ = false;  // or is being started
   bool closed_ = false;             // the strand's
+  std::atomic<bool> quarantining_ = false;
+  std::unique_ptr<Member> voter_;  // the strand's; only while `member_` is null
+  bool may_vote_ = true;           // the strand's
   // One birth, start or stop at a time, without a mutex held during I/O. Last: its tasks use all of
   // the above.
   std::unique_ptr<Executor> strand_ = NewThreadExecutor("member");

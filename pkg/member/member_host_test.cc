@@ -43,7 +43,14 @@ class MemberHostTest : public ::testing::Test {
         .logger = obs::NullLogger(),
         .start = [this](const datadir::Identity& self) { return Start(self); },
         .started = [this] { EXPECT_NE(host_->Use(), nullptr); },
-        .end = [this](const absl::Status& why) { end_ = why; }});
+        .end = [this](const absl::Status& why) { end_ = why; },
+        .keep_vote = [this](FakeMember&) { has_vote_ = true; },
+        .start_voter =
+            [this] {
+              EXPECT_EQ(running_, 0);
+              return has_vote_ ? std::make_unique<FakeMember>(voting_, stopping_) : nullptr;
+            },
+        .drop_vote = [this](const absl::Status&) { has_vote_ = false; }});
   }
   absl::StatusOr<std::unique_ptr<FakeMember>> Start(const datadir::Identity& identity) {
     EXPECT_TRUE(identity.birth.has_value());
@@ -76,6 +83,8 @@ class MemberHostTest : public ::testing::Test {
   std::function<void()> starting_, stopping_;
   std::atomic<int> starts_ = 0;
   std::atomic<int> running_ = 0;
+  std::atomic<int> voting_ = 0;
+  bool has_vote_ = false;  // as on the disk
   absl::Status end_;
   std::unique_ptr<obs::Registry> metrics_;
   std::unique_ptr<datadir::DataDirectory> directory_;
@@ -174,7 +183,47 @@ TEST_F(MemberHostTest, DamageStopsTheMemberForEver) {
   EXPECT_EQ(starts_, 1);
 }
 
-TEST_F(MemberHostTest, SoDoesDamageThatAStartMeets) {
+TEST_F(MemberHostTest, DamagedTablesLeaveALogVoterUntilTheFence) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  EXPECT_FALSE(host_->HasClosedState());
+  host_->Fail(WithContext("reading", storage::TableDamageError("a bad block")));
+  host_->Fail(storage::TableDamageError("another one"));
+  Settle();
+  EXPECT_EQ(host_->Use(), nullptr);
+  EXPECT_TRUE(host_->HasClosedState());
+  EXPECT_EQ(voting_, 1);
+  Open();
+  EXPECT_EQ(voting_, 0);
+  Settle();
+  EXPECT_EQ(voting_, 1);
+  ASSERT_TRUE(Fence().ok());
+  EXPECT_EQ(voting_, 0);
+  Open();
+  Settle();
+  EXPECT_EQ(voting_, 0);
+}
+
+TEST_F(MemberHostTest, OtherDamageBeforeOrAfterEndsTheVote) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  host_->Fail(storage::TableDamageError("a bad block"));
+  host_->Fail(DamageError("a bad record in the log"));
+  host_->Fail(storage::TableDamageError("another block"));
+  Settle();
+  EXPECT_EQ(voting_, 0);
+  EXPECT_FALSE(has_vote_);
+}
+
+TEST_F(MemberHostTest, ALogVoterThatFailsNeverVotesAgainAndTheServerStays) {
+  ASSERT_TRUE(host_->AcceptBirth(Certificate()).ok());
+  host_->Fail(storage::TableDamageError("a bad block"));
+  host_->FailVoter(absl::DataLossError("EIO"));
+  Settle();
+  EXPECT_EQ(voting_, 0);
+  EXPECT_FALSE(has_vote_);
+  EXPECT_TRUE(end_.ok()) << end_;
+}
+
+TEST_F(MemberHostTest, DamageThatAStartMeetsStopsTheMemberForEver) {
   answer_ = DamageError("a bad record");
   EXPECT_THAT(host_->AcceptBirth(Certificate()).ToString(), HasSubstr("quarantine: a bad record"));
   EXPECT_TRUE(end_.ok()) << end_;

@@ -4,6 +4,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
+#include "pkg/member/log_voter.h"
 #include "pkg/obs/stop_log.h"
 
 namespace kdb::member {
@@ -13,6 +14,7 @@ MemberServer::MemberServer(const ServerOptions& options, const Environment& env,
     : options_(options),
       env_(env),
       directory_(std::move(directory)),
+      open_no_engine_(OpenNoEngine),
       raft_(directory_->identity().uuid, env.logger),
       host_({.directory = *directory_,
              .metrics = env.metrics,
@@ -20,7 +22,10 @@ MemberServer::MemberServer(const ServerOptions& options, const Environment& env,
              .start = [this](const datadir::Identity& self) { return StartMember(self); },
              .started = [this] { OnMemberStarted(); },
              .end = env.on_fatal,
-             .quarantined = [this](const absl::Status& why) { OnQuarantined(why); }}) {}
+             .quarantined = [this](const absl::Status& why) { OnQuarantined(why); },
+             .keep_vote = [this](GroupMember& member) { KeepVoteOf(member); },
+             .start_voter = [this] { return StartVoter(); },
+             .drop_vote = [this](const absl::Status& why) { EndVote(why); }}) {}
 
 absl::Status MemberServer::ServeProbes() {
   KDB_ASSIGN_OR_RETURN(admin_http_,
@@ -51,24 +56,61 @@ absl::Status MemberServer::StartIfBorn() {
   return host_.StartIfBorn();
 }
 
+Services MemberServer::NewServices(const storage::EngineFactory& open_engine) {
+  return {.fs = env_.fs,
+          .clock = env_.clock,
+          .metrics = env_.metrics,
+          .logger = env_.logger,
+          .open_engine = open_engine,
+          .raft = raft_,
+          .snapshots = snapshots_,
+          .newcomers = newcomers_,
+          .loop = loop_,
+          .on_fatal = [this](const absl::Status& why) { host_.Fail(why); },
+          .restart = [this] { host_.Restart(); }};
+}
+
 absl::StatusOr<std::unique_ptr<GroupMember>> MemberServer::StartMember(
     const datadir::Identity& identity) {
-  const Services services{.fs = env_.fs,
-                          .clock = env_.clock,
-                          .metrics = env_.metrics,
-                          .logger = env_.logger,
-                          .open_engine = open_engine_,
-                          .raft = raft_,
-                          .snapshots = snapshots_,
-                          .newcomers = newcomers_,
-                          .loop = loop_,
-                          .on_fatal = [this](const absl::Status& why) { host_.Fail(why); },
-                          .restart = [this] { host_.Restart(); },
-                          .stopping = [this] { OnMemberStopping(); }};
+  Services services = NewServices(open_engine_);
+  services.stopping = [this] { OnMemberStopping(); };
   return GroupMember::Start(options_.member, identity, services,
                             [&](const raftnode::Options& raft, const ReplicaEnvironment& env) {
                               return StartReplica(identity, raft, env);
                             });
+}
+
+// The flush leaves a rescue less of the log to replay on damaged tables.
+void MemberServer::KeepVoteOf(GroupMember& member) {
+  member.PrepareStop();
+  const absl::Status kept = KeepVote(env_.fs, directory_->path(), member.engine());
+  if (!kept.ok()) env_.logger->warn("the member cannot go on voting: {}", kept.ToString());
+}
+
+std::unique_ptr<GroupMember> MemberServer::StartVoter() {
+  Services services = NewServices(open_no_engine_);
+  services.on_fatal = [this](const absl::Status& why) { host_.FailVoter(why); };
+  auto voter = StartLogVoter(options_.member, directory_->identity(), services);
+  if (!voter.ok()) {
+    env_.logger->warn("the member cannot go on voting: {}", voter.status().ToString());
+    return nullptr;
+  }
+  if (*voter != nullptr) {
+    env_.logger->warn("the member's log is whole, so it goes on voting until it is replaced");
+  }
+  return *std::move(voter);
+}
+
+void MemberServer::EndVote(const absl::Status& why) {
+  const absl::StatusOr<bool> dropped = DropVote(env_.fs, directory_->path());
+  if (!dropped.ok()) {
+    env_.logger->error(
+        "the member must not vote, but that could not be recorded ({}): do not start "
+        "a server on this directory",
+        dropped.status().ToString());
+  } else if (*dropped) {
+    env_.logger->warn("the member no longer votes: {}", std::string(why.message()));
+  }
 }
 
 void MemberServer::Stop() {

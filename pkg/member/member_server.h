@@ -81,6 +81,10 @@ class MemberServer {
 
  private:
   absl::StatusOr<std::unique_ptr<GroupMember>> StartMember(const datadir::Identity& identity);
+  Services NewServices(const storage::EngineFactory& open_engine);
+  void KeepVoteOf(GroupMember& member);
+  std::unique_ptr<GroupMember> StartVoter();
+  void EndVote(const absl::Status& why);
 
   const ServerOptions options_;
   const Environment& env_;
@@ -88,6 +92,7 @@ class MemberServer {
   const storage::EngineFactory open_engine_ = [this](const std::string& d) {
     return OpenEngine(d);
   };
+  const storage::EngineFactory open_no_engine_;
 
   net::Loop loop_{"raft", options_.listen.tls};
   RaftService raft_;

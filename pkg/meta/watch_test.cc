@@ -138,7 +138,8 @@ TEST(WatchTest, QuarantineEndsWatchesAndQueriesWithItsReason) {
   // Not DATA_LOSS: clients are to ask another server.
   const absl::Status ended = watch.Finish();
   EXPECT_TRUE(absl::IsUnavailable(ended)) << ended;
-  EXPECT_THAT(std::string(ended.message()), HasSubstr(": a bad block. This replica does not vote"));
+  EXPECT_THAT(std::string(ended.message()),
+              HasSubstr(": a bad block. This replica does not serve"));
   grpc::ClientContext query;
   metapb::QueryReply catalog;
   EXPECT_EQ(rpc::FromGrpc(watch.stub().Query(&query, {}, &catalog)), ended);

@@ -9,9 +9,9 @@
 #include <iterator>
 #include <utility>
 
-#include "pkg/base/damage.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
+#include "pkg/storage/table_damage.h"
 
 namespace kdb::rocks {
 namespace {
@@ -54,7 +54,7 @@ absl::Status FromNoSpace(const std::string& message) {
 }
 
 absl::Status FromCorruption(const std::string& message) {
-  if (!IsOfUnknownFormat(message)) return DamageError(message);
+  if (!IsOfUnknownFormat(message)) return storage::TableDamageError(message);
   return absl::UnimplementedError(fmt::format(
       "{}: a file was written by a newer release (run that one) or is damaged", message));
 }
