@@ -6,6 +6,7 @@
 
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/encoding.h"
+#include "pkg/storage/table_damage.h"
 
 namespace kdb::kv {
 namespace {
@@ -28,6 +29,18 @@ absl::Status CheckGroup(const GroupRecord& group, const storage::SystemRecord& s
     return absl::DataLossError(fmt::format(
         "the state belongs to group {} of cluster '{}', not to group {} of cluster '{}'", there.gid,
         there.cluster_id, group.gid, group.cluster_id));
+  }
+  return absl::OkStatus();
+}
+
+// A damaged block in one slot must not keep the others from loading. Its bounds then say that work
+// may be due, so the next expiry step reads the block again, and reports the damage.
+absl::Status LoadExpiryBounds(const storage::Reader& engine, shard::Slot slot, GroupState& state) {
+  absl::Status looked = state.LookForExpiries(engine, slot);
+  if (!storage::IsTableDamage(looked)) return looked;
+  for (const exec::Partition partition : exec::PartitionsOf(slot)) {
+    state.expiries.LowerFields(partition, 0);
+    state.expiries.SetGarbage(partition, true);
   }
   return absl::OkStatus();
 }
@@ -92,7 +105,7 @@ absl::Status ShardState::Load() {
   KDB_RETURN_IF_ERROR(engine_.Get(exec::EventsKey(), &events).status());
   outbox_.SetEvents(redis::ParseEventClasses(events).value_or(0));
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    KDB_RETURN_IF_ERROR(state->LookForExpiries(engine_, slot));
+    KDB_RETURN_IF_ERROR(LoadExpiryBounds(engine_, slot, *state));
   }
   state_ = std::move(state);
   scripts_.ForgetLibraries();

@@ -26,6 +26,9 @@ class RangeDeletes final : public rocksdb::EventListener {
   void BeginWrite() { written_ = UINT64_MAX; }
   void EndWrite(const rocksdb::DB& db) { written_ = db.GetLatestSequenceNumber(); }
 
+  // From now on MayExist is true.
+  void AssumeSome() { Note("unknown", true); }
+
   // Looks into the tables that are there.
   rocksdb::Status Load(rocksdb::DB& db) {
     rocksdb::TablePropertiesCollection tables;

@@ -14,9 +14,11 @@
 
 #include "pkg/base/damage.h"
 #include "pkg/env/errno_status.h"
+#include "pkg/rocks/damaged_engine.h"
 #include "pkg/rocks/env_adapter.h"
 #include "pkg/rocks/rocks_engine.h"
 #include "pkg/rocks/rocks_options.h"
+#include "pkg/storage/table_damage.h"
 #include "pkg/testing/disk/memory_file_system.h"
 
 namespace kdb::rocks {
@@ -260,6 +262,29 @@ TEST_F(RocksDamageTest, MetByACompactionEndsTheWrites) {
     if (status.ok()) status = engine->Flush();
   }
   EXPECT_TRUE(IsDamage(status)) << status;
+}
+
+TEST_F(RocksDamageTest, ADamagedEngineFailsOnlyTheReadsThatNeedTheTable) {
+  const std::string table = FirstTable();
+  const uint64_t size = *fs_.disk().FileSize(table);
+  // The first is in a block of records, and the second in the footer.
+  for (const uint64_t offset : {uint64_t{100}, size - 1}) {
+    ASSERT_TRUE((*fs_.disk().Open(table, OpenMode::kReadWrite))->WriteAt(offset, "?").ok());
+    const auto engine = OpenDamagedEngine(fs_, kDir, {}).value();
+    std::string value;
+    EXPECT_TRUE(storage::IsTableDamage(engine->Get("key00", &value).status()));
+    EXPECT_TRUE(engine->Get("key01", &value).value());
+    const auto scan = engine->NewIterator("key", "kez");
+    scan->SeekToFirst();
+    EXPECT_FALSE(scan->Valid() || scan->status().ok());
+    // So many tables would start a compaction, which would meet the damage.
+    for (int i = 0; i < 30; ++i) {
+      const auto batch = engine->NewBatch();
+      batch->Put("key02", "new");
+      batch->DeleteRange("a", "b");
+      ASSERT_TRUE(engine->Write(*batch).ok() && engine->Flush().ok());
+    }
+  }
 }
 
 }  // namespace

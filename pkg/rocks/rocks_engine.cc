@@ -26,6 +26,7 @@
 #include "pkg/rocks/range_deletes.h"
 #include "pkg/rocks/reclaim.h"
 #include "pkg/rocks/rocks_options.h"
+#include "pkg/storage/failed_iterator.h"
 
 namespace kdb::rocks {
 namespace {
@@ -295,7 +296,7 @@ class RocksEngine final : public storage::Engine {
     rocksdb::Status status = rocksdb::DB::Open(options, dir_, &db);
     db_.reset(db);
     if (status.ok()) flusher_.emplace(*db, flushes_, /*patient=*/patience_ != nullptr);
-    if (status.ok()) status = range_deletes_->Load(*db_);
+    if (status.ok()) status = LoadRangeDeletes();
     if (status.ok()) level0_.emplace(*db, usual_files, [this] { return IsShortOfRoom(fs_, dir_); });
     if (status.ok()) metrics_->Refresh(*db);
     return FromRocks(status);
@@ -308,6 +309,10 @@ class RocksEngine final : public storage::Engine {
                                                  std::string_view upper) const override {
     rocksdb::ReadOptions options;
     options.ignore_range_deletions = !range_deletes_->MayExist();
+    if (is_damaged() && !options.ignore_range_deletions) {
+      absl::Status read = ReadThrough(lower, upper);
+      if (!read.ok()) return std::make_unique<storage::FailedIterator>(std::move(read));
+    }
     auto iterator = std::make_unique<RocksIterator>(*db_, options, lower, upper);
     if (!options.ignore_range_deletions || !range_deletes_->MayExist()) return iterator;
     // One was written meanwhile.
@@ -396,6 +401,24 @@ class RocksEngine final : public storage::Engine {
   }
 
  private:
+  bool is_damaged() const { return !options_.paranoid_checks; }  // see OpenDamagedEngine
+
+  // The table that has some may be one that cannot be read.
+  rocksdb::Status LoadRangeDeletes() {
+    rocksdb::Status loaded = range_deletes_->Load(*db_);
+    if (loaded.ok() || !is_damaged()) return loaded;
+    range_deletes_->AssumeSome();
+    return rocksdb::Status::OK();
+  }
+  // Only an iterator that ignores range deletions is sure to report an error (range_deletes.h).
+  absl::Status ReadThrough(std::string_view lower, std::string_view upper) const {
+    rocksdb::ReadOptions options;
+    options.ignore_range_deletions = true;
+    RocksIterator it(*db_, options, lower, upper);
+    for (it.SeekToFirst(); it.Valid();) it.Next();
+    return it.status();
+  }
+
   uint64_t Property(const std::string& name) const {
     uint64_t value = 0;
     db_->GetIntProperty(name, &value);

@@ -1,0 +1,18 @@
+// Opens a database whose tables may be damaged, to take out what is whole.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "pkg/rocks/rocks_engine.h"
+
+namespace kdb::rocks {
+
+// As OpenRocksEngine, but a table that is damaged or missing fails only the reads that need it.
+// Nothing is compacted, so writes go on, too. Its own iterators never pass over damage, though
+// those of a snapshot may. It changes the files, so give it a copy.
+absl::StatusOr<std::unique_ptr<storage::Engine>> OpenDamagedEngine(FileSystem& fs,
+                                                                   const std::string& dir,
+                                                                   const Options& options);
+
+}  // namespace kdb::rocks
