@@ -278,7 +278,8 @@ class Verbs {
                     "all lost groups, or once for each")
         ->allow_extra_args(false);
     rescue.add_option("--from", flags_.moved_members,
-                      "host:port of survivors that run at a new address, comma-separated");
+                      "host:port of survivors that run at a new address, or data directories of "
+                      "stopped members, comma-separated");
     rescue.add_flag("--accept-data-loss", flags_.accept_data_loss,
                     "Carry the plan out. Without it, the plan is only printed");
     rescue.add_flag("--empty", flags_.accept_empty, "Let slots that no copy has become empty");

@@ -3,9 +3,11 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/scratch.h"
@@ -19,6 +21,25 @@
 namespace kdb {
 namespace {
 
+// A directory gets its absolute path, by which the report names it.
+absl::Status ParseFrom(const std::string& list, backup::RescueOptions& options) {
+  for (const std::string& item : config::SplitList(list)) {
+    std::error_code error;
+    if (std::filesystem::is_directory(item, error)) {
+      options.directories.push_back(std::filesystem::canonical(item, error));
+    } else if (item.find('/') == std::string::npos) {
+      KDB_RETURN_IF_ERROR(ParseServers("--from", item).status());
+      options.moved_members.push_back(item);
+      continue;
+    } else if (!error) {
+      error = std::make_error_code(std::errc::not_a_directory);
+    }
+    if (error)
+      return absl::InvalidArgumentError(fmt::format("--from: {}: {}", item, error.message()));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
   backup::RescueOptions options{
       .lost = {}, .accept_empty = flags.accept_empty, .choose_again = flags.choose_again};
@@ -28,9 +49,7 @@ absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
       return absl::InvalidArgumentError("name the lost groups by their ids, such as 2 or 1,2");
     }
   }
-  if (!flags.moved_members.empty()) {
-    KDB_ASSIGN_OR_RETURN(options.moved_members, ParseServers("--from", flags.moved_members));
-  }
+  KDB_RETURN_IF_ERROR(ParseFrom(flags.moved_members, options));
   std::set<std::string> all;
   for (const std::string& group : flags.groups) {
     const size_t equals = group.find('=');
@@ -65,7 +84,33 @@ absl::StatusOr<std::unique_ptr<backup::Repository>> OpenOwnStore(Invocation& run
   return std::make_unique<backup::Repository>(*store, cluster_id);
 }
 
-absl::Status PrintRescueAsJson(const catalog::Rescue& rescue) {
+// Keys are escaped as in C, because JSON cannot hold all bytes.
+void AddFindings(const rescue::Findings& findings, nlohmann::json& json) {
+  json["damaged"] = json["stand_ins"] = json["half_transactions"] = nlohmann::json::array();
+  for (const auto& [member, damage] : findings.damaged) {
+    json["damaged"].push_back({{"member", member},
+                               {"unusable", damage.unusable},
+                               {"slots", damage.slots},
+                               {"cut_short", damage.cut_short},
+                               {"lacks", damage.lacks}});
+  }
+  for (const auto& [member, slots] : findings.stand_ins) {
+    json["stand_ins"].push_back({{"member", member}, {"slots", slots}});
+  }
+  for (const rescue::HalfTransaction& half : findings.half_transactions) {
+    nlohmann::json keys = nlohmann::json::array();
+    for (const rescue::Key& key : half.keys) {
+      keys.push_back({{"database", key.database}, {"name", absl::CHexEscape(key.name)}});
+    }
+    json["half_transactions"].push_back({{"done_in", half.done_in},
+                                         {"missing_in", half.missing_in},
+                                         {"keys", keys},
+                                         {"all_keys", half.all_keys}});
+  }
+  json["more_half_transactions"] = findings.more_half_transactions;
+}
+
+absl::Status PrintRescueAsJson(const catalog::Rescue& rescue, const rescue::Findings& findings) {
   std::string text;
   google::protobuf::util::JsonPrintOptions style;
   style.preserve_proto_field_names = true;
@@ -77,21 +122,23 @@ absl::Status PrintRescueAsJson(const catalog::Rescue& rescue) {
   if (!json.is_object()) return absl::InternalError("cannot write the report as JSON");
   json["done"] = rescue.ended_ms() != 0;
   json["whole_until_ms"] = rescue::WholeUntil(rescue);
-  Print(stdout, "{}\n", json.dump(2));
+  AddFindings(findings, json);
+  Print(stdout, "{}\n", json.dump(2, ' ', false, nlohmann::json::error_handler_t::replace));
   return absl::OkStatus();
 }
 
-void PrintRescue(const catalog::Rescue& rescue, bool has_store) {
+void PrintRescue(const catalog::Rescue& rescue, const rescue::Findings& findings, bool has_store) {
+  const std::string text = rescue::FormatRescue(rescue) + rescue::FormatFindings(findings);
   if (rescue.ended_ms() != 0) {
     return Print(stdout, "The rescue ended at {}.\n{}", rescue::FormatTime(rescue.ended_ms()),
-                 rescue::FormatRescue(rescue));
+                 text);
   }
   Print(stdout, "{}\n{}",
         rescue.index() == 0
             ? "The plan:"
             : fmt::format("This rescue has begun; {} planned slots are left. The plan:",
                           rescue.left_size()),
-        rescue::FormatRescue(rescue));
+        text);
   if (!has_store) Print(stdout, "A backup store may have a newer copy: --store considers it.\n");
   const bool needs_target = std::ranges::count(rescue.groups(), 0, &catalog::LostGroup::to) > 0;
   Print(stdout,
@@ -119,14 +166,21 @@ absl::Status RescueVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto repository, OpenOwnStore(run, cluster_id));
   KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
   backup::RpcRescueCluster cluster(meta, cluster_id, tls);
-  const backup::RescueParts parts{**servers, cluster, repository.get(), run.clock(),
-                                  scratch->options()};
-  KDB_ASSIGN_OR_RETURN(const catalog::Rescue rescue, flags.accept_data_loss
-                                                         ? backup::RunRescue(parts, options)
-                                                         : backup::PlanRescue(parts, options));
-  run.Note("time", rescue::FormatTime(rescue::WholeUntil(rescue)));
-  if (flags.json) return PrintRescueAsJson(rescue);
-  PrintRescue(rescue, repository != nullptr);
+  rescue::Findings findings;
+  auto open_damaged = [&scratch](const std::string& dir) { return scratch->OpenDamaged(dir); };
+  const backup::RescueParts parts{**servers,          cluster,      repository.get(), run.clock(),
+                                  scratch->options(), open_damaged, &findings};
+  const absl::StatusOr<catalog::Rescue> rescue = flags.accept_data_loss
+                                                     ? backup::RunRescue(parts, options)
+                                                     : backup::PlanRescue(parts, options);
+  if (!rescue.ok()) {
+    // The next run may no longer find them.
+    if (!findings.half_transactions.empty()) Print(stderr, "{}", rescue::FormatFindings(findings));
+    return rescue.status();
+  }
+  run.Note("time", rescue::FormatTime(rescue::WholeUntil(*rescue)));
+  if (flags.json) return PrintRescueAsJson(*rescue, findings);
+  PrintRescue(*rescue, findings, repository != nullptr);
   return absl::OkStatus();
 }
 

@@ -11,13 +11,14 @@
 
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
-#include "pkg/rocks/rocks_engine.h"
+#include "pkg/rocks/damaged_engine.h"
 #include "pkg/storage/write_buffer.h"
 
 namespace kdb {
 namespace {
 
 constexpr std::string_view kPrefix = "kdb-backup-scratch-";
+constexpr rocks::Options kScratchEngine{.block_cache_bytes = 32 << 20, .memtable_bytes = 16 << 20};
 
 }  // namespace
 
@@ -69,11 +70,13 @@ absl::Status Scratch::RemoveLeftovers(const std::string& parent) {
 }
 
 absl::StatusOr<std::unique_ptr<storage::Engine>> Scratch::OpenEngine(const std::string& dir) {
-  KDB_ASSIGN_OR_RETURN(auto engine,
-                       rocks::OpenRocksEngine(
-                           *fs_, dir, {.block_cache_bytes = 32 << 20, .memtable_bytes = 16 << 20}));
+  KDB_ASSIGN_OR_RETURN(auto engine, rocks::OpenRocksEngine(*fs_, dir, kScratchEngine));
   return storage::NewBufferedEngine(std::move(engine), {.bytes = 48 << 20, .seed = SystemSeed()},
                                     *writer_);
+}
+
+absl::StatusOr<std::unique_ptr<storage::Engine>> Scratch::OpenDamaged(const std::string& dir) {
+  return rocks::OpenDamagedEngine(*fs_, dir, kScratchEngine);
 }
 
 }  // namespace kdb

@@ -19,6 +19,8 @@ class Scratch {
   ~Scratch();
 
   const backup::ReplayOptions& options() const { return options_; }
+  // Opens a state whose tables may be damaged.
+  absl::StatusOr<std::unique_ptr<storage::Engine>> OpenDamaged(const std::string& dir);
 
  private:
   Scratch() = default;

@@ -26,11 +26,13 @@ constexpr char kRescueHelp[] = R"(Arguments:
   --scratch DIR               Directory with room for the lost groups' data
   --accept-data-loss          Carry out the plan, and abandon the groups for good
   --empty                     Let slots of which there is no copy become empty
-  --from HOST:PORT,...        Survivors that run at a new address
+  --from HOST:PORT,DIR,...    Survivors that run at a new address, and data directories of stopped
+                              members, which are only read
   --choose-again              Give up the copy that an earlier run chose, if it is gone
 
-Without --accept-data-loss it prints the plan, and changes nothing. To resume a rescue, repeat the
-command. It has no timeout. It runs kdb-backup, whose "rescue --help" also lists the options for S3.
+Without --accept-data-loss it checks the copies, prints the plan, and changes nothing. To resume a
+rescue, repeat the command. It has no timeout. It runs kdb-backup, whose "rescue --help" also lists
+the options for S3.
 
 Example:
   kdbctl rescue 2 --to 5=10.0.0.7:8088,10.0.0.8:8088,10.0.0.9:8088 --accept-data-loss)";

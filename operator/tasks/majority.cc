@@ -125,6 +125,8 @@ uint64_t NoteBestCopy(const Scope& scope, uint64_t gid, LostGroup* lost) {
   std::vector<rescue::Answer> answers;
   for (size_t i = 0; i < addresses.size(); ++i) {
     if (replies[i].ok()) {
+      // Only the rescue reads its files, and learns what they have.
+      if (replies[i]->quarantined()) lost->copy = "perhaps the damaged one at " + addresses[i];
       answers.push_back({addresses[i], *std::move(replies[i])});
     } else if (scope.At(addresses[i])->status->cluster_id() == scope.cluster_id) {
       lost->copy = "perhaps the one at " + addresses[i];

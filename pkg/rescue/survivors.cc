@@ -27,7 +27,7 @@ std::vector<Answer> SurvivorsOf(const std::string& cluster_id, uint64_t gid,
   std::set<std::string> seen;  // a server may answer at two addresses
   for (const Answer& answer : answers) {
     const rescuepb::ServerState& state = answer.state;
-    if (state.cluster_id() != cluster_id || state.gid() != gid || state.quarantined()) continue;
+    if (state.cluster_id() != cluster_id || state.gid() != gid || answer.has_only_files()) continue;
     if (seen.insert(state.uuid()).second) survivors.push_back(answer);
   }
   return survivors;

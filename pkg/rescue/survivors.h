@@ -24,9 +24,13 @@ inline int64_t SafeTime(int64_t log_time_ms) {
 struct Answer {
   std::string address;
   rescuepb::ServerState state;
+  bool stopped = false;  // no server runs, and `address` is its directory on this machine
+
+  // No member runs there, so only its files tell what it has.
+  bool has_only_files() const { return stopped || state.quarantined(); }
 };
 
-// Keeps the members of this group whose directories are not quarantined.
+// Keeps the members of this group that run, or are starting.
 std::vector<Answer> SurvivorsOf(const std::string& cluster_id, uint64_t gid,
                                 std::span<const Answer> answers);
 

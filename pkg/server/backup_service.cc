@@ -6,6 +6,7 @@
 #include "pkg/server/backup_source.h"
 #include "pkg/server/kv_replica.h"
 #include "pkg/server/unary_answer.h"
+#include "pkg/snapshot/directory_files.h"
 
 namespace kdb::server {
 
@@ -24,6 +25,37 @@ BackupService::Reactor* BackupService::WithMember(Context* context, const backup
     answer(absl::UnavailableError(addressed.message()));
   }
   return reactor;
+}
+
+template <typename Reply, typename Read>
+BackupService::Reactor* BackupService::WithDirectory(Context* context,
+                                                     const backuppb::Addressee& to, Reply* reply,
+                                                     Read read) {
+  UnaryAnswer<Reply> answer(context, reply);
+  Reactor* reactor = answer.reactor();
+  const datadir::Identity identity = directory_.identity();
+  if (host_.HasClosedState() && identity.birth.has_value() &&
+      identity.birth->cluster_id() == to.cluster_id() && identity.birth->gid() == to.gid()) {
+    file_reads_->Post([answer = std::move(answer), read]() mutable { answer(read()); });
+  } else {
+    answer(absl::UnavailableError("no member of that group is in quarantine on this server"));
+  }
+  return reactor;
+}
+
+absl::StatusOr<backuppb::OpenCheckpointReply> BackupService::ListFiles() {
+  KDB_ASSIGN_OR_RETURN(listing_, snapshot::ListDirectory(fs_, directory_.path()));
+  backuppb::OpenCheckpointReply reply;
+  *reply.mutable_manifest() = listing_;
+  return reply;
+}
+
+absl::StatusOr<backuppb::ReadCheckpointReply> BackupService::ReadFile(
+    const raftpb::SnapshotPart& part) const {
+  backuppb::ReadCheckpointReply reply;
+  KDB_ASSIGN_OR_RETURN(*reply.mutable_content(),
+                       snapshot::ReadListed(fs_, directory_.path(), listing_, part));
+  return reply;
 }
 
 BackupService::Reactor* BackupService::Mark(Context* context, const backuppb::MarkRequest* request,
@@ -63,6 +95,9 @@ BackupService::Reactor* BackupService::ReadLog(Context* context,
 BackupService::Reactor* BackupService::OpenCheckpoint(
     Context* context, const backuppb::OpenCheckpointRequest* request,
     backuppb::OpenCheckpointReply* reply) {
+  if (request->directory()) {
+    return WithDirectory(context, request->to(), reply, [this] { return ListFiles(); });
+  }
   return WithMember(context, request->to(), reply, [&](member::GroupMember&, auto answer) {
     raftpb::SnapshotRequest question;
     question.mutable_open()->set_min_index(request->min_index());
@@ -80,7 +115,8 @@ absl::StatusOr<backuppb::OpenCheckpointReply> BackupService::Describe(
   backuppb::OpenCheckpointReply reply;
   *reply.mutable_manifest() = opened->manifest();
   if (checksums_ == nullptr) return reply;
-  KDB_ASSIGN_OR_RETURN(const auto checksums, checksums_(copies_ + "/" + opened->manifest().id()));
+  const std::string copies = datadir::Paths{directory_.path()}.copies();
+  KDB_ASSIGN_OR_RETURN(const auto checksums, checksums_(copies + "/" + opened->manifest().id()));
   for (const auto& [name, crc] : checksums) (*reply.mutable_checksums())[name] = crc;
   return reply;
 }
@@ -88,6 +124,10 @@ absl::StatusOr<backuppb::OpenCheckpointReply> BackupService::Describe(
 BackupService::Reactor* BackupService::ReadCheckpoint(
     Context* context, const backuppb::ReadCheckpointRequest* request,
     backuppb::ReadCheckpointReply* reply) {
+  if (host_.HasClosedState()) {
+    return WithDirectory(context, request->to(), reply,
+                         [this, part = request->part()] { return ReadFile(part); });
+  }
   return WithMember(context, request->to(), reply, [&](member::GroupMember&, auto answer) {
     raftpb::SnapshotRequest question;
     *question.mutable_part() = request->part();

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "pkg/base/executor.h"
 #include "pkg/member/group_member.h"
 #include "pkg/member/member_host.h"
 #include "pkg/member/snapshot_service.h"
@@ -21,12 +22,13 @@ using FileChecksums =
 // Thread-safe. Calls complete in callbacks.
 class BackupService final : public backuppb::Source::CallbackService {
  public:
-  // The references outlive the service. `copies` is the directory of the member's checkpoints.
+  // The references outlive the service.
   BackupService(member::MemberHost<member::GroupMember>& host, member::SnapshotService& snapshots,
-                std::string copies, FileChecksums checksums)
+                FileSystem& fs, const datadir::DataDirectory& directory, FileChecksums checksums)
       : host_(host),
         snapshots_(snapshots),
-        copies_(std::move(copies)),
+        fs_(fs),
+        directory_(directory),
         checksums_(std::move(checksums)) {}
 
   using Reactor = grpc::ServerUnaryReactor;
@@ -48,13 +50,21 @@ class BackupService final : public backuppb::Source::CallbackService {
   // Runs `serve(member, answer)` if the addressed member runs here.
   template <typename Reply, typename Serve>
   Reactor* WithMember(Context* context, const backuppb::Addressee& to, Reply* reply, Serve serve);
+  // Answers with `read()` if the addressed member is in quarantine here.
+  template <typename Reply, typename Read>
+  Reactor* WithDirectory(Context* context, const backuppb::Addressee& to, Reply* reply, Read read);
+  absl::StatusOr<backuppb::OpenCheckpointReply> ListFiles();
+  absl::StatusOr<backuppb::ReadCheckpointReply> ReadFile(const raftpb::SnapshotPart& part) const;
   absl::StatusOr<backuppb::OpenCheckpointReply> Describe(
       const absl::StatusOr<raftpb::SnapshotReply>& opened) const;
 
   member::MemberHost<member::GroupMember>& host_;
   member::SnapshotService& snapshots_;
-  const std::string copies_;
+  FileSystem& fs_;
+  const datadir::DataDirectory& directory_;
   const FileChecksums checksums_;
+  raftpb::SnapshotManifest listing_;  // the newest; used by tasks of `file_reads_`
+  const std::unique_ptr<Executor> file_reads_ = NewThreadExecutor("rescue-files");
 };
 
 }  // namespace kdb::server

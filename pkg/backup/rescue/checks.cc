@@ -23,8 +23,8 @@ std::string RescueStateOf(const catalog::Catalog& catalog) {
 class RescueCheck {
  public:
   RescueCheck(const RescueParts& parts, const RescueOptions& options, RescueSurvey& survey,
-              const rescuepb::SurveyReply& meta)
-      : parts_(parts), options_(options), survey_(survey), meta_(meta) {}
+              Sources& sources, const rescuepb::SurveyReply& meta)
+      : parts_(parts), options_(options), survey_(survey), sources_(sources), meta_(meta) {}
 
   absl::StatusOr<CheckedRescue> Run() {
     KDB_ASSIGN_OR_RETURN(const catalog::Rescue* report, CheckIds());
@@ -42,8 +42,12 @@ class RescueCheck {
     for (const auto& [gid, servers] : options_.targets) {
       KDB_RETURN_IF_ERROR(CheckTarget(gid, servers, live));
     }
+    KDB_RETURN_IF_ERROR(CheckTargetRoom());
     KDB_RETURN_IF_ERROR(CheckScratch());
-    PredictParts(live);
+    // This comes last, because it takes as long as the copies are large.
+    for (catalog::LostGroup& lost : *plan().mutable_groups()) KDB_RETURN_IF_ERROR(CheckCopy(lost));
+    KDB_RETURN_IF_ERROR(CheckTargetRoom());
+    KDB_RETURN_IF_ERROR(PredictParts(live));
     return CheckedRescue{now(), plan()};
   }
 
@@ -51,6 +55,7 @@ class RescueCheck {
   // A leader that has just lost its majority steps down, and meta's last report of it grows old.
   static constexpr int kSilenceTries = 12;
   static constexpr std::chrono::milliseconds kSilencePause{500};
+  static constexpr int kReadTries = 3;
 
   const catalog::Catalog& now() const { return meta_.catalog(); }
   catalog::Rescue& plan() { return *after_.mutable_rescue(); }
@@ -101,8 +106,12 @@ class RescueCheck {
 
   // A typing error must not make the rescue pass over the best copy.
   absl::Status CheckMovedMembers(const std::vector<uint64_t>& lost) {
-    KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Inspect(options_.moved_members));
-    for (const std::string& address : options_.moved_members) {
+    KDB_ASSIGN_OR_RETURN(auto answers, survey_.Inspect(options_.moved_members));
+    KDB_ASSIGN_OR_RETURN(const auto stopped, survey_.Stopped());
+    answers.insert(answers.end(), stopped.begin(), stopped.end());
+    std::vector<std::string> named = options_.moved_members;
+    named.insert(named.end(), options_.directories.begin(), options_.directories.end());
+    for (const std::string& address : named) {
       const auto answer = std::ranges::find(answers, address, &rescue::Answer::address);
       if (answer == answers.end()) {
         return absl::UnavailableError(fmt::format("--from: {} does not answer", address));
@@ -116,22 +125,17 @@ class RescueCheck {
     return absl::OkStatus();
   }
 
-  absl::Status WarnOfUnusedMembers(uint64_t gid) {
+  absl::Status WarnOfMissingMembers(uint64_t gid) {
     KDB_ASSIGN_OR_RETURN(const auto answers, survey_.Members(now(), gid));
     std::vector<uint64_t> missing;
     for (const catalog::Member& member : GroupOf(now(), gid)->members()) {
       missing.push_back(member.id());
     }
-    for (const rescue::Answer& answer : answers) {
-      std::erase(missing, answer.state.member_id());
-      if (!answer.state.quarantined()) continue;
-      parts_.replay.logger->warn("member {} of group {} at {} is damaged, so its copy is not used",
-                                 answer.state.member_id(), gid, answer.address);
-    }
+    for (const rescue::Answer& answer : answers) std::erase(missing, answer.state.member_id());
     if (missing.empty()) return absl::OkStatus();
     parts_.replay.logger->warn(
-        "group {} lacks members {}. If one of their directories runs at another address, name it "
-        "with --from",
+        "group {} lacks members {}. If one of their directories runs at another address, or is on "
+        "this machine, name it with --from",
         gid, fmt::join(missing, ","));
     return absl::OkStatus();
   }
@@ -190,7 +194,8 @@ class RescueCheck {
 
   absl::Status FindCopy(catalog::LostGroup& lost) {
     KDB_ASSIGN_OR_RETURN(const auto survivors, AwaitSilence(lost));
-    KDB_RETURN_IF_ERROR(WarnOfUnusedMembers(lost.gid()));
+    survivors_[lost.gid()] = survivors.size();
+    KDB_RETURN_IF_ERROR(WarnOfMissingMembers(lost.gid()));
     const catalog::Copy best = rescue::BestCopy(survivors, survey_.StoredCopy(lost.gid()));
     if (ReplacesChoice(plan(), lost, best, options_)) {
       *lost.mutable_copy() = best;
@@ -206,6 +211,34 @@ class RescueCheck {
       if (survivor.state.uuid() == lost.copy().member().uuid()) return CheckSurvivor(survivor);
     }
     return absl::OkStatus();
+  }
+
+  // FindCopy went by what the members said. This reads the copy, and chooses by what is there.
+  absl::Status CheckCopy(catalog::LostGroup& lost) {
+    catalog::LostGroup recorded;
+    if (const auto* known = shard::FindLost(now().rescue(), lost.gid())) recorded = *known;
+    if (!MayChoose(plan(), recorded, options_)) return absl::OkStatus();
+    KDB_ASSIGN_OR_RETURN(const catalog::Copy best, ReadBestCopy(lost.gid()));
+    *lost.mutable_copy() =
+        ReplacesChoice(plan(), recorded, best, options_) ? best : recorded.copy();
+    return absl::OkStatus();
+  }
+
+  // The reading may make a member find its damage. Its server then gives the directory instead.
+  absl::StatusOr<catalog::Copy> ReadBestCopy(uint64_t gid) {
+    KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> members, survey_.Members(now(), gid));
+    for (int tries = 1;; ++tries) {
+      const size_t answered = members.size();
+      if (answered < survivors_[gid]) {
+        return absl::UnavailableError(fmt::format("a member of group {} no longer answers", gid));
+      }
+      absl::StatusOr<catalog::Copy> best = sources_.CheckBest(now(), gid, members);
+      if (!absl::IsUnavailable(best.status()) || tries == kReadTries) return best;
+      KDB_RETURN_IF_ERROR(parts_.servers.Pause(kSilencePause));
+      KDB_RETURN_IF_ERROR(AwaitStart(gid).status());
+      KDB_ASSIGN_OR_RETURN(members, survey_.Members(now(), gid));
+      if (members.size() < answered) return best;
+    }
   }
 
   absl::Status CheckSurvivor(const rescue::Answer& survivor) const {
@@ -306,14 +339,22 @@ class RescueCheck {
           "survivor's directory, and start another server beside it",
           answer.address, state.gid(), state.cluster_id()));
     }
-    uint64_t bytes = 0;
-    for (const catalog::LostGroup& lost : plan().groups()) {
-      if (lost.to() == gid) bytes += lost.copy().bytes();
+    target_servers_.emplace_back(gid, answer);
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckTargetRoom() {
+    for (const auto& [gid, server] : target_servers_) {
+      uint64_t bytes = 0;
+      for (const catalog::LostGroup& lost : plan().groups()) {
+        if (lost.to() == gid) bytes += lost.copy().bytes();
+      }
+      if (bytes < server.state.room_bytes()) continue;
+      return absl::ResourceExhaustedError(
+          fmt::format("{} has room for {} MiB below disk-warn, and the slots need {} MiB",
+                      server.address, server.state.room_bytes() >> 20, (bytes >> 20) + 1));
     }
-    if (bytes < state.room_bytes()) return absl::OkStatus();
-    return absl::ResourceExhaustedError(
-        fmt::format("{} has room for {} MiB below disk-warn, and the slots need {} MiB",
-                    answer.address, state.room_bytes() >> 20, (bytes >> 20) + 1));
+    return absl::OkStatus();
   }
 
   absl::Status CheckScratch() {
@@ -323,18 +364,19 @@ class RescueCheck {
     return CheckScratchRoom(bytes, parts_.replay);
   }
 
-  void PredictParts(const backuppb::Mark& live) {
+  absl::Status PredictParts(const backuppb::Mark& live) {
     std::vector<Candidate> candidates;
+    survey_.AddCandidates(live, candidates);
     for (const catalog::LostGroup& lost : plan().groups()) {
       if (lost.copy().kind() == catalog::Copy::NONE) continue;
       const GroupPoint* stored =
           lost.copy().kind() == catalog::Copy::STORE ? survey_.Stored(lost.gid()) : nullptr;
-      candidates.push_back(
-          {catalog::RescuedSlots::COPY, lost.gid(), lost.copy().time_ms(),
-           stored != nullptr ? ClaimsOf(stored->mark) : ClaimsByCatalog(after_, lost.gid())});
+      SlotClaims claims =
+          stored != nullptr ? ClaimsOf(stored->mark) : ClaimsByCatalog(after_, lost.gid());
+      KDB_RETURN_IF_ERROR(sources_.AddCopy(after_, lost, std::move(claims), candidates));
     }
-    survey_.AddCandidates(live, candidates);
     Supply supply = ChooseSuppliers(after_, candidates);
+    sources_.NoteStandIns(supply);
     for (const catalog::RescueStep::Owned& owned : supply.kept) {
       catalog::RescuedSlots& part = supply.parts.emplace_back();
       part.set_source(catalog::RescuedSlots::KEPT);
@@ -353,23 +395,28 @@ class RescueCheck {
                   slots.end());
       if (!slots.empty()) *plan().add_parts() = std::move(part);
     }
+    return absl::OkStatus();
   }
 
   const RescueParts& parts_;
   const RescueOptions& options_;
   RescueSurvey& survey_;
+  Sources& sources_;
   const rescuepb::SurveyReply& meta_;
-  catalog::Catalog after_;  // as it will be once the groups are abandoned
+  catalog::Catalog after_;                // as it will be once the groups are abandoned
+  std::map<uint64_t, size_t> survivors_;  // how many have answered in each group
+  std::vector<std::pair<uint64_t, rescue::Answer>> target_servers_;  // with their groups
 };
 
 }  // namespace
 
 absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const RescueOptions& options,
-                                          RescueSurvey& survey) {
+                                          RescueSurvey& survey, Sources& sources) {
   constexpr int kCheckTries = 5;
   KDB_ASSIGN_OR_RETURN(rescuepb::SurveyReply meta, parts.cluster.Survey());
   for (int tries = 1;; ++tries) {
-    absl::StatusOr<CheckedRescue> checked = RescueCheck(parts, options, survey, meta).Run();
+    absl::StatusOr<CheckedRescue> checked =
+        RescueCheck(parts, options, survey, sources, meta).Run();
     if (checked.ok() || IsFinal(checked.status()) || tries == kCheckTries) return checked;
     // The refusal may rest on what another run has done meanwhile.
     const std::string before = RescueStateOf(meta.catalog());
@@ -378,11 +425,15 @@ absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const Rescue
   }
 }
 
+bool MayChoose(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
+               const RescueOptions& options) {
+  return options.choose_again || rescue.move() == 0 || lost.copy().kind() == catalog::Copy::NONE;
+}
+
 bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
                     const catalog::Copy& best, const RescueOptions& options) {
   if (!lost.has_copy() || options.choose_again) return true;
-  const bool unused = rescue.move() == 0 || lost.copy().kind() == catalog::Copy::NONE;
-  return unused && IsNewer(best, lost.copy());
+  return MayChoose(rescue, lost, options) && IsNewer(best, lost.copy());
 }
 
 absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
@@ -395,9 +446,8 @@ absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
   if (slots.empty() || options.accept_empty) return absl::OkStatus();
   std::ranges::sort(slots);
   return absl::FailedPreconditionError(
-      fmt::format("no copy has slots {}: start an undamaged member that has them, or give a "
-                  "--store that does. --empty "
-                  "gives up their keys",
+      fmt::format("no copy has slots {}: start a member that has them, name its directory with "
+                  "--from, or give a --store that has them. --empty gives up their keys",
                   shard::FormatSlots(slots)));
 }
 

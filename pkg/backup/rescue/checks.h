@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "pkg/backup/rescue/rescue.h"
-#include "pkg/backup/rescue/survey.h"
+#include "pkg/backup/rescue/sources.h"
 
 namespace kdb::backup {
 
@@ -14,16 +14,20 @@ struct CheckedRescue {
   bool ended = false;
 };
 
-// Afterwards `survey` knows the store. Errors are those of PlanRescue.
+// Afterwards `survey` knows the store, and `sources` has read the copies. Errors are those of
+// PlanRescue.
 absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const RescueOptions& options,
-                                          RescueSurvey& survey);
+                                          RescueSurvey& survey, Sources& sources);
 
 // FAILED_PRECONDITION: the parts have slots that nobody has, and the options do not accept that.
 absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
                              const RescueOptions& options);
 
-// Whether `best` shall replace the group's recorded copy. Once slots are planned, the choice stays,
-// so that they all come from one moment.
+// Whether any copy could replace the group's recorded one. Once slots are planned, the choice
+// stays, so that they all come from one moment.
+bool MayChoose(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
+               const RescueOptions& options);
+// Whether `best` shall replace it.
 bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& lost,
                     const catalog::Copy& best, const RescueOptions& options);
 

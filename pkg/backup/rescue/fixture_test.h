@@ -42,7 +42,8 @@ class RescueFixture : public RoundsTest, public RescueCluster {
   }
 
   RescueParts Parts() {
-    return {cluster_, *this, with_store_ ? &repository_ : nullptr, clock_, replay_};
+    return {cluster_,      *this,     with_store_ ? &repository_ : nullptr, clock_, replay_,
+            open_damaged_, &findings_};
   }
   absl::StatusOr<catalog::Rescue> Rescue(const RescueOptions& options) {
     return RunRescue(Parts(), options);
@@ -125,6 +126,8 @@ class RescueFixture : public RoundsTest, public RescueCluster {
   absl::Status Drain() override { return absl::OkStatus(); }
 
   bool with_store_ = false;
+  storage::EngineFactory open_damaged_;
+  rescue::Findings findings_;
   std::set<uint64_t> lost_;
   std::set<std::string> fenced_;
   rescuepb::ProxyState proxy_;

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "pkg/backup/loan_events.h"
+#include "pkg/backup/rescue/whole_slots.h"
 #include "pkg/backup/restore/decisions.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
@@ -51,8 +52,11 @@ absl::Status OpenLoans::SettleCopy(const catalog::Catalog& catalog, uint64_t gid
     }
     // The home may have forgotten a decision whose return is in the lost entries.
     if (!completed) state.undecided_since_ms = std::min(state.undecided_since_ms, loan.since_ms);
+    state.completed[id] = completed;
     Count(completed);
   }
+  // Nobody knows which of its slots were lent.
+  if (std::ranges::count(state.damage.lacks, kLedgerRecords) > 0) state.undecided_since_ms = 0;
   state.settled = true;
   return absl::OkStatus();
 }

@@ -60,7 +60,7 @@ class Rescuer {
   }
 
   absl::StatusOr<CheckedRescue> Check() {
-    KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts_, options_, survey_));
+    KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts_, options_, survey_, sources_));
     if (checked.ended) return checked;
     for (const catalog::LostGroup& lost : checked.plan.groups()) {
       if (lost.to() != 0) continue;
@@ -170,7 +170,7 @@ class Rescuer {
 
   const RescueParts& parts_;
   RescueOptions options_;
-  RescueSurvey survey_{parts_, options_.moved_members};
+  RescueSurvey survey_{parts_, options_};
   Sources sources_{parts_, survey_};
   OpenLoans loans_{parts_, sources_};
   Clock::Duration follow_patience_ = kFirstFollowPatience;
@@ -179,8 +179,9 @@ class Rescuer {
 }  // namespace
 
 absl::StatusOr<catalog::Rescue> PlanRescue(const RescueParts& parts, const RescueOptions& options) {
-  RescueSurvey survey(parts, options.moved_members);
-  KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts, options, survey));
+  RescueSurvey survey(parts, options);
+  Sources sources(parts, survey);
+  KDB_ASSIGN_OR_RETURN(CheckedRescue checked, CheckRescue(parts, options, survey, sources));
   return std::move(checked.plan);
 }
 

@@ -13,6 +13,7 @@
 #include "pkg/backup/restore/replay.h"
 #include "pkg/backup/servers.h"
 #include "pkg/base/clock.h"
+#include "pkg/rescue/findings.h"
 
 namespace kdb::backup {
 
@@ -25,6 +26,8 @@ struct RescueOptions {
   bool choose_again = false;  // gives up a chosen copy that is no longer there
   // Servers that run on a lost member's directory, at an address that the catalog does not have.
   std::vector<std::string> moved_members = {};
+  // Data directories of stopped members, on the file system of the scratch. They are only read.
+  std::vector<std::string> directories = {};
 };
 
 // All outlive the call. Each copy gets a folder below `replay.dir`.
@@ -34,11 +37,14 @@ struct RescueParts {
   Repository* repository;  // null: there is no store
   const Clock& clock;
   const ReplayOptions& replay;
+  storage::EngineFactory open_damaged = nullptr;  // null: `replay.open_engine` opens those, too
+  rescue::Findings* findings = nullptr;           // null: nobody wants them
 };
 
-// Returns what RunRescue would do, and changes nothing. It replays no copy, so slots that were
-// moving may come from another place. If the groups are rescued already, it returns the report.
-// NOT_FOUND, INVALID_ARGUMENT, FAILED_PRECONDITION and RESOURCE_EXHAUSTED name the cause.
+// Returns what RunRescue would do, and changes nothing. It reads each copy, but not the tail of a
+// running member's log, so slots that were moving may come from another place. If the groups are
+// rescued already, it returns the report. NOT_FOUND, INVALID_ARGUMENT, FAILED_PRECONDITION and
+// RESOURCE_EXHAUSTED name the cause.
 absl::StatusOr<catalog::Rescue> PlanRescue(const RescueParts& parts, const RescueOptions& options);
 
 // Returns the report. It first makes the checks of PlanRescue, and changes nothing if they fail.

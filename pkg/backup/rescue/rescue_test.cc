@@ -26,6 +26,13 @@ class RescueTest : public RescueFixture {
       return count-- > 0 ? absl::OkStatus() : absl::CancelledError("killed");
     };
   }
+  void KillOnceTheCopyIsChosen() {
+    cluster_.before = [this](std::string_view) {
+      const auto& groups = cluster_.catalog.rescue().groups();
+      const bool chosen = !groups.empty() && groups[0].has_copy();
+      return chosen ? absl::CancelledError("killed") : absl::OkStatus();
+    };
+  }
   void Revive() { KillAfter(INT_MAX); }
 
   const RescueOptions two_to_three_{{2}, {{3, {}}}};
@@ -136,11 +143,10 @@ TEST_F(RescueTest, ABetterCopyCountsUntilSlotsArePlanned) {
     state.set_last_index(1);
     return absl::OkStatus();
   };
-  cluster_.before = [](std::string_view method) {
-    return method == "OpenCheckpoint" ? absl::CancelledError("killed") : absl::OkStatus();
-  };
+  KillOnceTheCopyIsChosen();
   ASSERT_FALSE(Rescue(2).ok());
   EXPECT_EQ(cluster_.catalog.rescue().groups(0).copy().kind(), catalog::Copy::MEMBER);
+  Revive();
   with_store_ = true;
   EXPECT_EQ(Rescue(2).value().groups(0).copy().kind(), catalog::Copy::STORE);
   EXPECT_TRUE(Live() == before);
@@ -151,7 +157,8 @@ TEST_F(RescueTest, ARunStartsOverIfAnotherReplacesItsCopy) {
   Lose(2);
   bool replaced = false;
   cluster_.before = [&](std::string_view method) {
-    if (method == "OpenCheckpoint" && !std::exchange(replaced, true)) {
+    const bool chosen = method == "Mark" && !fenced_.empty();
+    if (chosen && !std::exchange(replaced, true)) {
       replace_copy_ = [](catalog::Copy& copy) { copy.Clear(); };
     }
     return absl::OkStatus();
@@ -197,14 +204,17 @@ TEST_F(RescueTest, ASurvivorAtANewAddressCountsOnceItIsNamed) {
   EXPECT_TRUE(Live() == before);
 }
 
-TEST_F(RescueTest, AQuarantinedSurvivorIsNamedAndNotUsed) {
+TEST_F(RescueTest, AQuarantinedServerThatGivesNoFilesIsNamedAndNotUsed) {
   Lose(2);
+  cluster_.before = [](std::string_view method) {
+    return method == "OpenCheckpoint" ? absl::UnavailableError("no member runs") : absl::OkStatus();
+  };
   edit_ = [](const std::string& address, rescuepb::ServerState& state) {
     state.set_quarantined(address == "2.2");
     return absl::OkStatus();
   };
   EXPECT_THAT(RefusalOf(two_to_three_), HasSubstr("no copy has slots"));
-  EXPECT_THAT(log_.str(), HasSubstr("member 3 of group 2 at 2.2 is damaged"));
+  EXPECT_THAT(log_.str(), HasSubstr("member 3 of group 2 at 2.2 cannot be read now"));
 }
 
 TEST_F(RescueTest, ASecondRescueLiftsAboveTheFirstWithoutACopy) {
@@ -294,9 +304,7 @@ TEST_F(RescueTest, AResumedRunKeepsItsCopyUnlessItMayChooseAgain) {
   const Records before = cluster_.Served();
   with_store_ = true;
   Lose(2);
-  cluster_.before = [](std::string_view method) {
-    return method == "OpenCheckpoint" ? absl::CancelledError("killed") : absl::OkStatus();
-  };
+  KillOnceTheCopyIsChosen();
   ASSERT_FALSE(Rescue(2).ok());
   Revive();
   Lose(2, /*all=*/true);
@@ -328,6 +336,35 @@ TEST_F(RescueTest, ARunNeverMakesAGroupOwnWhatAnotherHasOnlyBegun) {
   };
   ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
   EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(RescueTest, ARunGivesUpAtOnceWhenItsTargetHasNoLeader) {
+  Lose(2);
+  int unanswered = 0;
+  cluster_.before = [&](std::string_view method) {
+    if (method != "Send" || cluster_.group(3).state->owned().none()) return absl::OkStatus();
+    cluster_.down.insert("3.0");
+    ++unanswered;
+    return absl::UnavailableError("UNKNOWN no answer");
+  };
+  EXPECT_THAT(std::string(Rescue(2).status().message()),
+              HasSubstr("cannot fill group 3: it has no leader"));
+  EXPECT_EQ(unanswered, 1);
+}
+
+TEST_F(RescueTest, AFillOutlastsASlowTargetButNotOneWithoutALeader) {
+  for (const auto& [error, expected] :
+       {std::pair("UNKNOWN", 10), std::pair("TIMEOUT no leader", 2)}) {
+    int tries = 0;
+    cluster_.before = [&tries, text = error](std::string_view) {
+      ++tries;
+      return absl::UnavailableError(text);
+    };
+    FillPlan plan;
+    const std::vector<shard::Slot> slots{1};
+    EXPECT_FALSE(FillFrom(*cluster_.group(1).engine, 1, slots, NoProgress, cluster_, plan).ok());
+    EXPECT_EQ(tries, expected);
+  }
 }
 
 TEST_F(RescueTest, ATargetThatIsLostMidwayJoinsTheRescue) {

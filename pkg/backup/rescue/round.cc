@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/rescue/checks.h"
+#include "pkg/backup/rescue/half_transactions.h"
 #include "pkg/backup/restore/fill.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
@@ -65,7 +66,8 @@ absl::Status RescueRound::Run() {
     KDB_RETURN_IF_ERROR(RecordOwned(kept.gid(), kept.epoch(), slots));
   }
   KDB_RETURN_IF_ERROR(CheckEmptySlots(supply.parts, parts_.options));
-  for (catalog::RescuedSlots& part : supply.parts) KDB_RETURN_IF_ERROR(Prepare(live, part));
+  for (catalog::RescuedSlots& part : supply.parts) KDB_RETURN_IF_ERROR(Prepare(live, supply, part));
+  parts_.sources.NoteStandIns(supply);
   if (!supply.parts.empty()) {
     catalog::RescueStep step;
     step.mutable_plan()->mutable_parts()->Assign(supply.parts.begin(), supply.parts.end());
@@ -73,7 +75,8 @@ absl::Status RescueRound::Run() {
   }
   // An aborted loan cannot be taken back, so this waits until the choice of the copies stands.
   KDB_RETURN_IF_ERROR(SettleLive(live));
-  KDB_RETURN_IF_ERROR(Fill(live, supply.parts));
+  KDB_RETURN_IF_ERROR(NoteHalfTransactions(live, supply));
+  KDB_RETURN_IF_ERROR(Fill(live, supply));
   return Finish();
 }
 
@@ -108,9 +111,11 @@ absl::Status RescueRound::RecordOwned(uint64_t gid, uint64_t epoch,
   return Record(step).status();
 }
 
-// Returns the survivors. Members that do not answer fence themselves when they see a catalog.
+// Returns the members that can no longer change. Members that do not answer fence themselves when
+// they see a catalog.
 absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
   KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> members, parts_.survey.Members(catalog_, gid));
+  std::erase_if(members, [](const rescue::Answer& member) { return member.stopped; });
   Servers::Calls<rescuepb::FenceRequest> calls;
   for (const rescue::Answer& member : members) {
     calls.push_back({member.address, {}});
@@ -119,7 +124,10 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
   }
   auto replies = parts_.rescue.cluster.Fence(calls);
   for (size_t i = 0; i < members.size(); ++i) {
-    if (members[i].state.quarantined()) continue;  // it never runs again anyway
+    // A quarantined member that got the call stops voting, even if its disk cannot record that.
+    const bool arrived =
+        !absl::IsUnavailable(replies[i].status()) && !absl::IsDeadlineExceeded(replies[i].status());
+    if (members[i].state.quarantined() && arrived) continue;
     if (!replies[i].ok()) {
       return WithContext(fmt::format("cannot fence a member of group {}", gid),
                          replies[i].status());
@@ -127,22 +135,28 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
   }
   KDB_ASSIGN_OR_RETURN(members, parts_.survey.Members(catalog_, gid));
   // One that has only just begun to answer may still change its log.
-  std::erase_if(members, [](const rescue::Answer& member) { return !member.state.fenced(); });
-  return rescue::SurvivorsOf(catalog_.cluster_id(), gid, members);
+  std::erase_if(members, [](const rescue::Answer& member) {
+    return !member.state.fenced() && !member.has_only_files();
+  });
+  return members;
 }
 
 absl::Status RescueRound::FenceAndChoose(const catalog::LostGroup& lost) {
-  KDB_ASSIGN_OR_RETURN(const auto survivors, Fence(lost.gid()));
-  catalog::Copy copy = rescue::BestCopy(survivors, parts_.survey.StoredCopy(lost.gid()));
+  KDB_ASSIGN_OR_RETURN(const auto members, Fence(lost.gid()));
+  if (!MayChoose(catalog_.rescue(), lost, parts_.options)) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(catalog::Copy copy, parts_.sources.CheckBest(catalog_, lost.gid(), members));
   const bool replaces = ReplacesChoice(catalog_.rescue(), lost, copy, parts_.options);
   if (const catalog::LostGroup* shown = shard::FindLost(parts_.shown, lost.gid())) {
     const catalog::Copy& promised = shown->copy();
-    if (replaces && IsNewer(promised, copy)) {
+    auto is_promised = [&](const auto& m) { return m.state.uuid() == promised.member().uuid(); };
+    if (!IsNewer(promised, copy)) {
+      // A member that has restarted for the fence may not have applied its log again yet.
+      copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));
+    } else if (replaces && !(std::ranges::any_of(members, is_promised) &&
+                             parts_.sources.HasLostEntries(lost.gid(), promised))) {
       return absl::UnavailableError(fmt::format("the best copy of group {} no longer answers: {}",
                                                 lost.gid(), rescue::Describe(promised)));
     }
-    // A member that has restarted for the fence may not have applied its log again yet.
-    copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));
   }
   if (!replaces) return absl::OkStatus();
   catalog::RescueStep step;
@@ -225,17 +239,17 @@ absl::StatusOr<Supply> RescueRound::FindSuppliers(const backuppb::Mark& live) {
     KDB_ASSIGN_OR_RETURN(const Sources::State* copy, parts_.sources.Copy(catalog_, lost.gid()));
     if (copy == nullptr) continue;
     KDB_ASSIGN_OR_RETURN(SlotClaims claims, ReadClaims(copy->group->engine()));
-    candidates.insert(candidates.begin(), {catalog::RescuedSlots::COPY, lost.gid(),
-                                           lost.copy().time_ms(), std::move(claims)});
+    KDB_RETURN_IF_ERROR(parts_.sources.AddCopy(catalog_, lost, std::move(claims), candidates));
   }
   return ChooseSuppliers(catalog_, candidates);
 }
 
-absl::Status RescueRound::Prepare(const backuppb::Mark& live, catalog::RescuedSlots& part) {
+absl::Status RescueRound::Prepare(const backuppb::Mark& live, const Supply& supply,
+                                  catalog::RescuedSlots& part) {
   if (part.to() == 0 || shard::IsAbandoned(catalog_, part.to())) {
     return absl::FailedPreconditionError("the rescue has no new group yet: name one with --to");
   }
-  KDB_ASSIGN_OR_RETURN(Sources::State * state, parts_.sources.Of(part, catalog_, live));
+  KDB_ASSIGN_OR_RETURN(Sources::State * state, parts_.sources.Of(part, supply, catalog_, live));
   KDB_RETURN_IF_ERROR(parts_.loans.SettleCopy(catalog_, part.from(), *state));
   const int64_t undecided_ms = parts_.survey.WallTimeOf(part.from(), state->undecided_since_ms);
   part.set_time_ms(std::min(part.time_ms(), rescue::SafeTime(undecided_ms)));
@@ -248,6 +262,28 @@ absl::Status RescueRound::Prepare(const backuppb::Mark& live, catalog::RescuedSl
         "group {} will hold expiry until {}, as the copy does. If the import is over, send CONFIG "
         "SET expiry-hold 0",
         part.to(), rescue::FormatTime(hold.end_ms));
+  }
+  return absl::OkStatus();
+}
+
+// This comes before the fill, because the live groups go on cutting their logs.
+absl::Status RescueRound::NoteHalfTransactions(const backuppb::Mark& live, const Supply& supply) {
+  if (parts_.rescue.findings == nullptr || supply.parts.empty()) return absl::OkStatus();
+  SlotOrigins origins;
+  for (const catalog::RescuedSlots& part : supply.parts) {
+    if (!shard::IsAbandoned(catalog_, part.from())) continue;
+    KDB_ASSIGN_OR_RETURN(const Sources::State* state,
+                         parts_.sources.Of(part, supply, catalog_, live));
+    for (const uint32_t slot : part.slots()) origins[slot] = {part.from(), state};
+  }
+  for (const backuppb::GroupMark& group : live.groups()) {
+    const absl::Status searched = FindHalfTransactions(parts_.rescue, catalog_.cluster_id(),
+                                                       parts_.survey.leader(group.gid()), group,
+                                                       origins, *parts_.rescue.findings);
+    if (IsFinal(searched)) return searched;
+    if (searched.ok()) continue;
+    logger()->warn("cannot search the log of group {} for half transactions: {}", group.gid(),
+                   std::string(searched.message()));
   }
   return absl::OkStatus();
 }
@@ -268,8 +304,7 @@ absl::Status RescueRound::AwaitProxies() {
 
 // Each round has a move of its own. `own` names no attempt, so with a shared move one run could
 // make a group own the slots that another run has only begun to send.
-absl::Status RescueRound::Fill(const backuppb::Mark& live,
-                               const std::vector<catalog::RescuedSlots>& parts) {
+absl::Status RescueRound::Fill(const backuppb::Mark& live, const Supply& supply) {
   FillPlan plan;
   plan.move = move_;
   const uint64_t floor = kRevPerAbandonedGroup * static_cast<uint64_t>(catalog_.abandoned_size());
@@ -279,19 +314,35 @@ absl::Status RescueRound::Fill(const backuppb::Mark& live,
     if (catalog_.rescue().move() == move_) return absl::OkStatus();
     return absl::AbortedError("another run has taken over");
   };
-  for (const catalog::RescuedSlots& part : parts) {
-    KDB_ASSIGN_OR_RETURN(const Sources::State* state, parts_.sources.Of(part, catalog_, live));
+  plan.before_retry = [this](uint64_t gid) { return CheckTargetLeads(gid); };
+  for (const catalog::RescuedSlots& part : supply.parts) {
+    KDB_ASSIGN_OR_RETURN(const Sources::State* state,
+                         parts_.sources.Of(part, supply, catalog_, live));
     const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
     for (const shard::Slot slot : slots) plan.owners[slot] = part.to();
     logger()->info("filling slots {} into group {}", shard::FormatSlots(slots), part.to());
     const absl::Status filled =
         FillFrom(state->group->engine(), part.from(), slots, parts_.rescue.replay.progress,
                  parts_.rescue.cluster, plan);
+    if (lost_target_) return filled;
     // The target refuses if another run has begun these slots, and while it raises its level.
     const bool refused = absl::IsFailedPrecondition(filled) || absl::IsUnimplemented(filled);
     if (!filled.ok()) return refused ? absl::UnavailableError(filled.message()) : filled;
   }
   return absl::OkStatus();
+}
+
+// An op has waited for its whole deadline by now, so no election is left to wait for.
+absl::Status RescueRound::CheckTargetLeads(uint64_t gid) {
+  catalog::Catalog target;
+  target.set_cluster_id(catalog_.cluster_id());
+  if (const catalog::Group* group = GroupOf(catalog_, gid)) *target.add_groups() = *group;
+  absl::Status led = parts_.survey.LiveMark(target).status();
+  if (!absl::IsUnavailable(led)) return led;
+  lost_target_ = true;
+  return absl::FailedPreconditionError(
+      "it has no leader. Bring its servers back, or name it among the lost groups and give a new "
+      "--to");
 }
 
 absl::Status RescueRound::Finish() {

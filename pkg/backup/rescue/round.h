@@ -43,10 +43,13 @@ class RescueRound {
                                                        const backuppb::GroupMark& target);
   absl::Status StopImport(uint64_t gid, const std::vector<shard::Slot>& slots);
   absl::StatusOr<Supply> FindSuppliers(const backuppb::Mark& live);
-  absl::Status Prepare(const backuppb::Mark& live, catalog::RescuedSlots& part);
+  absl::Status Prepare(const backuppb::Mark& live, const Supply& supply,
+                       catalog::RescuedSlots& part);
+  absl::Status NoteHalfTransactions(const backuppb::Mark& live, const Supply& supply);
   absl::Status AwaitProxies();
   absl::Status SettleLive(const backuppb::Mark& live);
-  absl::Status Fill(const backuppb::Mark& live, const std::vector<catalog::RescuedSlots>& parts);
+  absl::Status Fill(const backuppb::Mark& live, const Supply& supply);
+  absl::Status CheckTargetLeads(uint64_t gid);
   absl::Status Finish();
 
   const obs::Logger& logger() const { return parts_.rescue.replay.logger; }
@@ -57,6 +60,7 @@ class RescueRound {
   uint64_t move_ = 0;
   uint64_t highest_rev_ = 0;  // of the live groups and the sources
   bool has_chosen_ = false;
+  bool lost_target_ = false;
 };
 
 }  // namespace kdb::backup

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "pkg/backup/marks.h"
-#include "pkg/backup/rescue/member_copy.h"
 #include "pkg/base/status.h"
 #include "pkg/rescue/report.h"
 #include "pkg/shard/rescues.h"
@@ -14,7 +13,10 @@
 namespace kdb::backup {
 namespace {
 
-using FetchedState = absl::StatusOr<std::unique_ptr<ReplayedGroup>>;
+absl::StatusOr<FetchedCopy> AsFetched(absl::StatusOr<std::unique_ptr<ReplayedGroup>> group) {
+  if (!group.ok()) return group.status();
+  return FetchedCopy{.group = *std::move(group)};
+}
 
 absl::Status ChosenCopyIsGone(const catalog::LostGroup& lost, std::string_view remedy) {
   return absl::FailedPreconditionError(
@@ -31,10 +33,18 @@ absl::StatusOr<Sources::State*> Sources::Load(const std::string& name, const std
     if (known->second.group != nullptr && known->second.version == version) return &known->second;
     states_.erase(known);
   }
-  State& state = states_.emplace(name, State{parts_.replay, version}).first->second;
+  State& state = states_.emplace(name, State{{parts_.replay}, {}, version}).first->second;
   state.options.dir += "/" + name;
-  KDB_ASSIGN_OR_RETURN(state.group, fetch(state.options));
-  return &state;
+  auto fill = [&]() -> absl::Status {
+    KDB_ASSIGN_OR_RETURN(static_cast<FetchedCopy&>(state), fetch(state.options));
+    if (state.group == nullptr) return absl::OkStatus();
+    KDB_ASSIGN_OR_RETURN(state.end, storage::ReadSystemRecord(state.group->engine()));
+    return absl::OkStatus();
+  };
+  const absl::Status filled = fill();
+  if (filled.ok()) return &state;
+  states_.erase(name);
+  return filled;
 }
 
 absl::StatusOr<Sources::State*> Sources::Copy(const catalog::Catalog& catalog, uint64_t gid) {
@@ -47,23 +57,31 @@ absl::StatusOr<Sources::State*> Sources::Copy(const catalog::Catalog& catalog, u
 absl::StatusOr<Sources::State*> Sources::MemberCopyOf(const catalog::Catalog& catalog,
                                                       const catalog::LostGroup& lost) {
   const catalog::Member& member = lost.copy().member();
-  auto fetch = [&](const ReplayOptions& options) -> FetchedState {
-    KDB_ASSIGN_OR_RETURN(const auto members, survey_.Members(catalog, lost.gid()));
-    KDB_ASSIGN_OR_RETURN(auto answers, survey_.Inspect({member.address()}));
-    answers.insert(answers.end(), members.begin(), members.end());
-    const auto found = std::ranges::find_if(answers, [&](const rescue::Answer& answer) {
-      return answer.state.uuid() == member.uuid() && !answer.state.quarantined();
-    });
-    if (found == answers.end()) return ChosenCopyIsGone(lost, "start that server");
-    const MemberCopy copy{
-        .gid = lost.gid(), .address = found->address, .last_index = lost.copy().index()};
-    FetchedState state = FetchMemberCopy(parts_.servers, catalog, copy, options);
-    if (!absl::IsDataLoss(state.status())) return state;
-    return absl::DataLossError(
-        fmt::format("{}. To use the next best copy, stop that server and pass --choose-again",
-                    std::string(state.status().message())));
+  const uint64_t index = lost.copy().index();
+  if (const State* known = Known(lost.gid(), lost.copy());
+      known != nullptr && known->group &&
+      (known->end.applied_index == index ||
+       (known->last_index == index && !HasLostEntries(lost.gid(), lost.copy())))) {
+    return &states_.at(NameOf(lost.gid(), member.id()));
+  }
+  KDB_ASSIGN_OR_RETURN(auto answers, survey_.Members(catalog, lost.gid()));
+  auto is_chosen = [&](const rescue::Answer& answer) {
+    return answer.state.uuid() == member.uuid();
   };
-  return Load(fmt::format("copy-{}", lost.gid()), member.uuid(), fetch);
+  // The address of a stopped member is its directory.
+  const bool stopped = member.address().find('/') != std::string::npos;
+  if (!stopped && std::ranges::none_of(answers, is_chosen)) {
+    KDB_ASSIGN_OR_RETURN(answers, survey_.Inspect({member.address()}));
+  }
+  const auto found = std::ranges::find_if(answers, is_chosen);
+  if (found == answers.end()) {
+    return ChosenCopyIsGone(lost, stopped ? "name it with --from" : "start that server");
+  }
+  KDB_ASSIGN_OR_RETURN(State * state, Read(catalog, *found, index));
+  KDB_RETURN_IF_ERROR(state->refusal);
+  const bool is_short = HasLostEntries(lost.gid(), lost.copy()) && state->end.applied_index < index;
+  if (state->group == nullptr || is_short) return ChosenCopyIsGone(lost, "repair its disk");
+  return state;
 }
 
 // The archive may have uploaded more since the choice. All slots must come from one moment.
@@ -83,9 +101,10 @@ absl::StatusOr<Sources::State*> Sources::StoredCopyOf(const catalog::LostGroup& 
 
 absl::StatusOr<Sources::State*> Sources::Stored(const std::string& name, const GroupPoint& group) {
   return Load(name, std::to_string(group.mark.index()),
-              [&](const ReplayOptions& options) -> FetchedState {
+              [&](const ReplayOptions& options) -> absl::StatusOr<FetchedCopy> {
                 KDB_RETURN_IF_ERROR(CheckReplayable(*survey_.point(), options));
-                return ReplayedGroup::Replay(*parts_.repository, *survey_.point(), group, options);
+                return AsFetched(
+                    ReplayedGroup::Replay(*parts_.repository, *survey_.point(), group, options));
               });
 }
 
@@ -98,9 +117,18 @@ absl::StatusOr<Sources::State*> Sources::HandedOver(const catalog::RescuedSlots&
   const MemberCopy copy{
       .gid = mark.gid(), .address = survey_.leader(mark.gid()), .min_index = mark.index()};
   auto fetch = [&](const ReplayOptions& options) {
-    return FetchMemberCopy(parts_.servers, catalog, copy, options);
+    return FetchMemberCopy(parts_, catalog, copy, options);
   };
   KDB_ASSIGN_OR_RETURN(State * state, Load(name, "", fetch));
+  KDB_RETURN_IF_ERROR(state->refusal);
+  auto is_damaged = [&](uint32_t slot) {
+    return std::ranges::binary_search(state->damage.slots, slot);
+  };
+  if (state->group == nullptr || std::ranges::any_of(part.slots(), is_damaged)) {
+    return absl::DataLossError(fmt::format(
+        "{}. Let another member lead it, with kdbctl transfer-leader",
+        rescue::Describe(fmt::format("the leader of group {}", mark.gid()), state->damage)));
+  }
   KDB_ASSIGN_OR_RETURN(const SlotClaims claims, ReadClaims(state->group->engine()));
   state->settled = true;  // a lent slot is never handed over
   auto has = [&](uint32_t slot) { return claims[slot] == wanted[slot]; };
@@ -109,11 +137,14 @@ absl::StatusOr<Sources::State*> Sources::HandedOver(const catalog::RescuedSlots&
   return absl::UnavailableError(fmt::format("the slots of group {} have changed", mark.gid()));
 }
 
-absl::StatusOr<Sources::State*> Sources::Of(const catalog::RescuedSlots& part,
+absl::StatusOr<Sources::State*> Sources::Of(const catalog::RescuedSlots& part, const Supply& supply,
                                             const catalog::Catalog& catalog,
                                             const backuppb::Mark& live) {
   switch (part.source()) {
     case catalog::RescuedSlots::COPY:
+      if (const uint64_t member = supply.StandInFor(part); member != 0) {
+        return &states_.at(NameOf(part.from(), member));
+      }
       return Copy(catalog, part.from());
     case catalog::RescuedSlots::HANDED_OVER:
       return HandedOver(part, catalog, *FindMark(live, part.from()));
@@ -121,7 +152,7 @@ absl::StatusOr<Sources::State*> Sources::Of(const catalog::RescuedSlots& part,
       return Stored(fmt::format("stored-{}", part.from()), *survey_.Stored(part.from()));
     default:
       return Load("empty", "", [](const ReplayOptions& options) {
-        return ReplayedGroup::Open(options, [] { return absl::OkStatus(); });
+        return AsFetched(ReplayedGroup::Open(options, [] { return absl::OkStatus(); }));
       });
   }
 }

@@ -56,14 +56,14 @@ class SupplierChoice {
       if (claim.kind == ClaimKinds::GONE) continue;
       if (best == nullptr || Rank(claim) > Rank(best->claims[slot])) best = &candidate;
     }
-    if (best == nullptr) return parts_[{Rescued::EMPTY, 0, targets_[slot], 0}].push_back(slot);
+    if (best == nullptr) return parts_[{Rescued::EMPTY, 0, targets_[slot], 0, 0}].push_back(slot);
     const SlotClaim& claim = best->claims[slot];
     const bool newest = claim.epoch == newest_epoch;
     // The live source goes on to tell its live target, which has the same records.
     if (IsLive(*best) && newest && !shard::IsAbandoned(catalog_, claim.peer)) return;
     const int64_t time_ms =
         claim.kind == ClaimKinds::HELD ? best->time_ms : (newest ? TimeOfMoved(*best, claim) : 0);
-    parts_[{best->source, best->gid, targets_[slot], time_ms}].push_back(slot);
+    parts_[{best->source, best->gid, targets_[slot], time_ms, best->stand_in}].push_back(slot);
   }
 
   Supply Finish() const {
@@ -81,6 +81,8 @@ class SupplierChoice {
       part.set_to(key.to);
       part.set_time_ms(key.time_ms);
       part.mutable_slots()->Assign(slots.begin(), slots.end());
+      if (key.stand_in == 0) continue;
+      for (const shard::Slot slot : slots) supply.stand_ins[slot] = key.stand_in;
     }
     return supply;
   }
@@ -91,6 +93,7 @@ class SupplierChoice {
     uint64_t from;
     uint64_t to;
     int64_t time_ms;
+    uint64_t stand_in;
 
     friend auto operator<=>(const PartKey&, const PartKey&) = default;
   };
@@ -127,6 +130,11 @@ class SupplierChoice {
 };
 
 }  // namespace
+
+uint64_t Supply::StandInFor(const catalog::RescuedSlots& part) const {
+  const auto found = stand_ins.find(static_cast<shard::Slot>(part.slots(0)));
+  return found == stand_ins.end() ? 0 : found->second;
+}
 
 SlotClaims ClaimsOf(const backuppb::GroupMark& mark) {
   SlotClaims claims(shard::kSlots);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <span>
 #include <vector>
 
@@ -34,11 +35,16 @@ struct Candidate {
   uint64_t gid = 0;
   int64_t time_ms = 0;  // it has every write acknowledged before; unused for a live group
   SlotClaims claims = {};
+  uint64_t stand_in = 0;  // this member has slots that are damaged in the group's chosen copy
 };
 
 struct Supply {
   std::vector<catalog::RescueStep::Owned> kept;  // live groups hold them, and meta does not know
   std::vector<catalog::RescuedSlots> parts;      // to be filled; the empty ones come last
+  std::map<shard::Slot, uint64_t> stand_ins;     // Candidate::stand_in of the slots that have one
+
+  // Returns 0 if the part has none.
+  uint64_t StandInFor(const catalog::RescuedSlots& part) const;
 };
 
 // The highest epoch wins, then a held slot over a moved one, and then the earlier candidate. It

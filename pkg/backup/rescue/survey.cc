@@ -9,6 +9,7 @@
 
 #include "pkg/backup/inventory.h"
 #include "pkg/backup/marks.h"
+#include "pkg/backup/rescue/member_files.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/log_calendar.h"
@@ -147,6 +148,22 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Inspect(
   return answers;
 }
 
+absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Stopped() {
+  if (stopped_) return *stopped_;
+  std::vector<rescue::Answer> answers;
+  for (const std::string& dir : directories_) {
+    absl::StatusOr<rescuepb::ServerState> state = InspectDirectory(parts_.replay.fs, dir);
+    if (!state.ok()) return WithContext("--from", state.status());
+    answers.push_back({dir, *std::move(state), /*stopped=*/true});
+  }
+  return stopped_.emplace(std::move(answers));
+}
+
+bool RescueSurvey::IsNamed(const std::string& address) const {
+  return std::ranges::count(moved_members_, address) + std::ranges::count(directories_, address) >
+         0;
+}
+
 absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog::Catalog& catalog,
                                                                   uint64_t gid) {
   std::vector<rescue::Answer> members;
@@ -172,6 +189,13 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
   }
   for (rescue::Answer& member : members) {
     member.state.set_whole_until_ms(WallTimeOf(gid, member.state.whole_until_ms()));
+  }
+  KDB_ASSIGN_OR_RETURN(const std::vector<rescue::Answer> stopped, Stopped());
+  for (const rescue::Answer& member : stopped) {
+    if (member.state.cluster_id() != catalog.cluster_id() || member.state.gid() != gid) continue;
+    // A directory that was copied from a server that still answers has nothing newer.
+    auto is_same = [&](const auto& other) { return other.state.uuid() == member.state.uuid(); };
+    if (std::ranges::none_of(members, is_same)) members.push_back(member);
   }
   return members;
 }

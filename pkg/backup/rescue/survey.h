@@ -23,10 +23,13 @@ const catalog::Rescue* ReportOf(const catalog::Catalog& catalog, uint64_t gid);
 // Not thread-safe.
 class RescueSurvey {
  public:
+  using Entries = google::protobuf::RepeatedPtrField<raftpb::Entry>;
+
   // `parts` outlives it.
-  RescueSurvey(const RescueParts& parts, std::vector<std::string> moved_members)
+  RescueSurvey(const RescueParts& parts, const RescueOptions& options)
       : parts_(parts),
-        moved_members_(std::move(moved_members)),
+        moved_members_(options.moved_members),
+        directories_(options.directories),
         marker_(parts.servers, parts.clock) {}
 
   // Reads the store's newest moment, if there is a store. `lost` are groups whose times matter.
@@ -40,14 +43,19 @@ class RescueSurvey {
 
   // Leaves out the servers that do not answer. FAILED_PRECONDITION: one runs an older release.
   absl::StatusOr<std::vector<rescue::Answer>> Inspect(const std::vector<std::string>& addresses);
-  // Returns the group's own members that answer, also those that only another member knows of.
-  // Their `whole_until_ms` is wall time.
+  // Describes the directories that the options name.
+  absl::StatusOr<std::vector<rescue::Answer>> Stopped();
+  // Whether the options name this address or directory.
+  bool IsNamed(const std::string& address) const;
+  // Returns the group's own members that answer, also those that only another member knows of, and
+  // its stopped ones. Their `whole_until_ms` is wall time.
   absl::StatusOr<std::vector<rescue::Answer>> Members(const catalog::Catalog& catalog,
                                                       uint64_t gid);
 
   // Log time can stay far ahead of clocks that were set back. The leader then says so in its
   // entries, and this converts by the newest ones that ReadStore and Members have seen.
   int64_t WallTimeOf(uint64_t gid, int64_t log_time_ms) const;
+  void LearnCalendar(uint64_t gid, const Entries& entries);
 
   // Returns a mark of all groups that are not abandoned. UNAVAILABLE: one of them has no leader.
   absl::StatusOr<backuppb::Mark> LiveMark(const catalog::Catalog& catalog);
@@ -58,14 +66,13 @@ class RescueSurvey {
   void AddCandidates(const backuppb::Mark& live, std::vector<Candidate>& candidates) const;
 
  private:
-  using Entries = google::protobuf::RepeatedPtrField<raftpb::Entry>;
-
-  void LearnCalendar(uint64_t gid, const Entries& entries);
   absl::Status ReadCalendar(const std::string& cluster_id, const rescue::Answer& member);
   int64_t StoredTimeOf(const backuppb::GroupMark& mark) const;
 
   const RescueParts& parts_;
   const std::vector<std::string> moved_members_;
+  const std::vector<std::string> directories_;
+  std::optional<std::vector<rescue::Answer>> stopped_;
   Marker marker_;
   std::optional<Point> point_;
   std::map<uint64_t, int64_t> right_from_ms_;  // of each group's exec::LogCalendar

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
@@ -23,6 +24,7 @@ constexpr size_t kPortionSlots = 16;
 constexpr size_t kPutBytes = 512 << 10;
 constexpr int64_t kLeastHoldMs = 3'600'000;
 constexpr int kPortionTries = 10;  // each outlasts an election
+constexpr int kLeaderlessTries = 2;
 
 // Sends the slots of one replayed group.
 class GroupSender {
@@ -51,12 +53,12 @@ class GroupSender {
   using Portion = std::span<const shard::Slot>;
 
   absl::Status SendPortion(uint64_t gid, Portion portion, bool with_shared) {
-    KDB_RETURN_IF_ERROR(Insist([&] { return SendRecords(gid, portion, with_shared); }));
+    KDB_RETURN_IF_ERROR(Insist(gid, [&] { return SendRecords(gid, portion, with_shared); }));
     wire::Import own = NewOp(wire::ImportKind::kOwn, portion);
     own.attempt = 0;
     own.rev = std::max(system_.rev, plan_.least_rev);
     own.log_time_ms = system_.log_time_ms;
-    KDB_RETURN_IF_ERROR(Insist([&] { return target_.Send(gid, own); }));
+    KDB_RETURN_IF_ERROR(Insist(gid, [&] { return target_.Send(gid, own); }));
     for (const shard::Slot slot : portion) {
       plan_.done.set(slot);
       sent_keys_ += slots_.Keys(slot);
@@ -64,12 +66,16 @@ class GroupSender {
     return plan_.on_owned ? plan_.on_owned(gid, portion) : absl::OkStatus();
   }
 
-  absl::Status Insist(absl::FunctionRef<absl::Status()> send) {
-    for (int tries = 1;; ++tries) {
+  absl::Status Insist(uint64_t gid, absl::FunctionRef<absl::Status()> send) {
+    for (int tries = 1, leaderless = 0;; ++tries) {
       const absl::Status sent = send();
       absl::Status status = target_.Drain();
       status.Update(sent);
       if (!absl::IsUnavailable(status) || tries == kPortionTries) return status;
+      if (plan_.before_retry) KDB_RETURN_IF_ERROR(plan_.before_retry(gid));
+      // A slow group gets all tries, but not one that had no leader for two whole deadlines.
+      leaderless = absl::StartsWith(status.message(), "TIMEOUT no leader") ? leaderless + 1 : 0;
+      if (leaderless == kLeaderlessTries) return status;
       ++plan_.attempt;
     }
   }

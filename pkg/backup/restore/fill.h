@@ -30,6 +30,8 @@ struct FillPlan {
   int64_t held_until_ms = 0;  // the fill sets it to the first end of such a hold
   // Runs when a group owns a portion. An error ends the fill. It may be null.
   std::function<absl::Status(uint64_t gid, std::span<const shard::Slot> slots)> on_owned = nullptr;
+  // Runs before ops are sent again to a group that has not answered. The same applies.
+  std::function<absl::Status(uint64_t gid)> before_retry = nullptr;
 };
 
 // Fills the slots that are not done, and adds them to plan.done. Slots that no group ever had stay

@@ -1,0 +1,274 @@
+// A rescue from copies that are damaged or stopped, and what it says about half transactions.
+#include "pkg/backup/rescue/fixture_test.h"
+#include "pkg/datadir/identity.h"
+#include "pkg/kv/system_records.h"
+#include "pkg/rescue/report.h"
+#include "pkg/rescue/survivors.h"
+#include "pkg/storage/failed_iterator.h"
+#include "pkg/storage/table_damage.h"
+#include "pkg/wal/wal.h"
+
+namespace kdb::backup {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// Every read that touches the range `bad` fails.
+class RottenEngine final : public storage::Engine {
+ public:
+  RottenEngine(std::unique_ptr<storage::Engine> engine, kv::KeyRange bad)
+      : engine_(std::move(engine)), bad_(std::move(bad)) {}
+
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    if (key >= bad_.lower && key < bad_.upper) return storage::TableDamageError("a bad block");
+    return engine_->Get(key, value);
+  }
+  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
+                                                 std::string_view upper) const override {
+    if (lower >= bad_.upper || upper <= bad_.lower) return engine_->NewIterator(lower, upper);
+    return std::make_unique<storage::FailedIterator>(storage::TableDamageError("a bad block"));
+  }
+  std::unique_ptr<storage::WriteBatch> NewBatch() override { return engine_->NewBatch(); }
+  absl::Status Write(storage::WriteBatch& batch) override { return engine_->Write(batch); }
+  std::unique_ptr<storage::Snapshot> NewSnapshot() const override { return engine_->NewSnapshot(); }
+  absl::StatusOr<bool> GetPersisted(std::string_view key, std::string* value) const override {
+    return Get(key, value);
+  }
+  absl::Status Flush() override { return engine_->Flush(); }
+  absl::Status Checkpoint(const std::string& dir) override { return engine_->Checkpoint(dir); }
+  absl::StatusOr<std::unique_ptr<storage::Copy>> OpenCopy(const std::string& dir) const override {
+    return engine_->OpenCopy(dir);
+  }
+  uint64_t ApproximateBytes() const override { return engine_->ApproximateBytes(); }
+  uint64_t UnflushedRangeDeletes() const override { return 0; }
+
+ private:
+  const std::unique_ptr<storage::Engine> engine_;
+  const kv::KeyRange bad_;
+};
+
+class DamagedCopyTest : public RescueFixture {
+ protected:
+  // From now on, group 2's checkpoint is its present state with this range damaged, and its log
+  // begins after that state.
+  void Rot(const kv::KeyRange& bad) {
+    Records records;
+    const auto it = cluster_.group(2).engine->NewIterator({}, {});
+    for (it->SeekToFirst(); it->Valid(); it->Next()) records.emplace(it->key(), it->value());
+    cluster_.group(2).cut = End(2) - 1;
+    cluster_.before = [](std::string_view method) {
+      return method == "ReadCheckpoint" ? absl::DataLossError("flip") : absl::OkStatus();
+    };
+    open_damaged_ = [this, records, bad](const std::string& dir) {
+      std::unique_ptr<storage::Engine> engine = storage::NewMemoryEngine();
+      if (scratch_.List(dir)->empty()) return engine;  // a stopped member
+      const auto batch = engine->NewBatch();
+      for (const auto& [key, value] : records) batch->Put(key, value);
+      EXPECT_TRUE(engine->Write(*batch).ok());
+      return std::unique_ptr<storage::Engine>(
+          std::make_unique<RottenEngine>(std::move(engine), bad));
+    };
+  }
+  // Makes the directory of group 2's first member, with the log so far and without a state.
+  void StopFirstMember() {
+    ASSERT_TRUE(CreateDirs(scratch_, "/stopped/log").ok());
+    auto identity = *datadir::LoadIdentity(scratch_, "/stopped", datadir::ServerKind::kKv, random_);
+    catalog::BirthCertificate birth;
+    birth.set_cluster_id(cluster_.catalog.cluster_id());
+    birth.set_gid(2);
+    *birth.mutable_members() = cluster_.catalog.groups(1).members();
+    birth.mutable_members(0)->set_uuid(identity.uuid);
+    ASSERT_EQ(datadir::AcceptBirth(scratch_, "/stopped", birth, &identity), absl::OkStatus());
+    wal::Recovered recovered;
+    const auto log =
+        *wal::Wal::Open(scratch_, "/stopped/log", {.segment_bytes = 64 << 10}, &recovered);
+    for (const raftpb::Entry& logged : cluster_.group(2).log) {
+      const raft::Entry entry{
+          .index = logged.index(), .term = logged.term(), .data = Payload(logged.data())};
+      const raft::HardState hard_state{.term = entry.term, .commit = entry.index};
+      ASSERT_TRUE(log->Append({&entry, 1}, hard_state).ok());
+    }
+  }
+  // Returns a key of group 2 outside `slot_`.
+  std::string OtherKey() const {
+    for (int i = 0; i < 100; ++i) {
+      std::string key = fmt::format("other{}", i);
+      if (shard::SlotOf(key) >= shard::kSlots / 2 && shard::SlotOf(key) != slot_) return key;
+    }
+    return "";
+  }
+  std::string Refused() { return std::string(Rescue(options_).status().message()); }
+
+  const shard::Slot slot_ = shard::SlotOf(home_);
+  RescueOptions options_{{2}, {{3, {}}}};
+};
+
+TEST_F(DamagedCopyTest, ThePlanNamesDamagedSlotsAndOnlyTheyAreLost) {
+  Records whole = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  EXPECT_THAT(rescue::FormatRescue(PlanRescue(Parts(), options_).value()),
+              HasSubstr(fmt::format("slots {}: to group 3, EMPTY", slot_)));
+  EXPECT_THAT(findings_.damaged["member 3 of group 2 at 2.2"].slots, ElementsAre(slot_));
+  EXPECT_THAT(Refused(), HasSubstr(fmt::format("no copy has slots {}:", slot_)));
+  EXPECT_TRUE(cluster_.catalog.abandoned().empty());
+  options_.accept_empty = true;
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  std::erase_if(whole, [&](const auto& r) { return LoadBig<uint16_t>(r.first.data()) == slot_; });
+  EXPECT_TRUE(Live() == whole);
+}
+
+TEST_F(DamagedCopyTest, ALogThatWasNeverCutMakesUpForDamagedTables) {
+  const Records before = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_));
+  cluster_.group(2).cut = 0;
+  Lose(2);
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, TheStoreSuppliesDamagedSlots) {
+  Begin();
+  with_store_ = true;
+  cluster_.Run("SET " + OtherKey() + " newer");
+  const Records before = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  EXPECT_THAT(rescue::FormatRescue(Rescue(options_).value()),
+              HasSubstr(fmt::format("slots {}: to group 3, from group 2 in the backup", slot_)));
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, AStoppedMemberSuppliesDamagedSlotsWithItsOwnTime) {
+  Write(2, "older");
+  const int64_t stopped_ms = Now();
+  StopFirstMember();
+  clock_.Advance(std::chrono::seconds(9));
+  cluster_.Run("SET " + OtherKey() + " newer");
+  const Records before = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  options_.directories = {"/stopped"};
+  const catalog::Rescue report = Rescue(options_).value();
+  EXPECT_EQ(report.groups(0).copy().member().address(), "2.2");
+  EXPECT_EQ(rescue::WholeUntil(report), stopped_ms - rescue::kClockMarginMs);
+  EXPECT_THAT(findings_.stand_ins["member 1 of group 2 at /stopped"], ElementsAre(slot_));
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, TheLogIsAppliedUpToTheFirstEntryThatMeetsTheDamage) {
+  Rot(kv::RecordsOfSlot(slot_));
+  cluster_.Run("SET " + OtherKey() + " applied");
+  const uint64_t applied = End(2);
+  cluster_.Run("APPEND " + home_ + " more");
+  cluster_.Run("SET " + OtherKey() + " later");
+  Lose(2);
+  options_.accept_empty = true;
+  EXPECT_EQ(Rescue(options_).value().groups(0).copy().index(), applied);
+  EXPECT_THAT(log_.str(), HasSubstr("the end of its log cannot be applied"));
+  std::string head;
+  for (const auto& [key, value] : Live()) {
+    if (head.empty() && key.ends_with(OtherKey())) head = value;
+  }
+  EXPECT_THAT(head, ::testing::EndsWith("applied"));
+}
+
+TEST_F(DamagedCopyTest, DamagedSessionsCostNoSlot) {
+  const Records before = cluster_.Served();
+  Rot(kv::SessionKeys());
+  Lose(2);
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, WithoutItsSystemRecordACopyGivesWayToTheNext) {
+  StopFirstMember();
+  const Records before = cluster_.Served();
+  Write(2, "newer");
+  Rot({std::string(storage::SystemRecordKey()), kv::GroupKey()});
+  Lose(2);
+  EXPECT_THAT(Refused(), HasSubstr("no copy has slots 512-1023"));
+  options_.directories = {"/stopped"};
+  EXPECT_EQ(Rescue(options_).value().groups(0).copy().member().address(), "/stopped");
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, ADirectoryMustBeOfALostMemberThatDoesNotRun) {
+  StopFirstMember();
+  Lose(2, /*all=*/true);
+  options_.directories = {"/stopped/log"};
+  EXPECT_THAT(Refused(), HasSubstr("/stopped/log is no data directory"));
+  options_.directories = {"/stopped"};
+  ASSERT_TRUE(WriteFileDurably(scratch_, "/stopped/LOCK", "").ok());
+  const auto lock = scratch_.Lock("/stopped/LOCK").value();
+  EXPECT_THAT(Refused(), HasSubstr("another process uses /stopped"));
+}
+
+TEST_F(DamagedCopyTest, ASurvivorWithAFullDiskIsCheckedAfterTheFence) {
+  const Records before = cluster_.Served();
+  Lose(2);
+  cluster_.before = [this](std::string_view method) {
+    const bool full = method == "OpenCheckpoint" && fenced_.empty();
+    return full ? absl::ResourceExhaustedError("no space") : absl::OkStatus();
+  };
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
+TEST_F(DamagedCopyTest, AWholeCopyIsFetchedOnce) {
+  Lose(2);
+  int checkpoints = 0;
+  cluster_.before = [&](std::string_view method) {
+    checkpoints += method == "OpenCheckpoint" ? 1 : 0;
+    return absl::OkStatus();
+  };
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_EQ(checkpoints, 1);
+}
+
+class HalfTransactionTest : public RescueFixture {
+ protected:
+  // One transaction is whole. The group then loses the next one.
+  void LoseSecondTransaction(uint64_t gid, bool forgotten) {
+    Finish(Commit("SET $ whole"));
+    const uint64_t end = End(gid);
+    const Attempt attempt = Commit();
+    Return(attempt);
+    if (forgotten) Forget(attempt);
+    cluster_.RollBack(gid, end);
+    Lose(gid);
+    ASSERT_EQ(Rescue(gid).status(), absl::OkStatus());
+  }
+  const rescue::HalfTransaction in_home_{2, 1, {{0, lent_}, {0, home_}}};
+};
+
+TEST_F(HalfTransactionTest, ALiveHomeKnowsAllKeys) {
+  LoseSecondTransaction(1, /*forgotten=*/true);
+  EXPECT_THAT(findings_.half_transactions, ElementsAre(in_home_));
+}
+
+TEST_F(HalfTransactionTest, ADecisionThatIsStillKeptCountsToo) {
+  LoseSecondTransaction(1, /*forgotten=*/false);
+  EXPECT_THAT(findings_.half_transactions, ElementsAre(in_home_));
+}
+
+TEST_F(HalfTransactionTest, ALiveLenderKnowsItsOwnKeys) {
+  LoseSecondTransaction(2, /*forgotten=*/true);
+  EXPECT_THAT(findings_.half_transactions,
+              ElementsAre(rescue::HalfTransaction{1, 2, {{0, lent_}}, false}));
+}
+
+TEST_F(HalfTransactionTest, WholeCompletedAndReadingOnesAreNotNamed) {
+  Finish(Commit());
+  Finish(Commit("GET $"));
+  Commit();
+  cluster_.group(2).cut = 3;
+  Lose(1);
+  EXPECT_EQ(Rescue(1).value().completed_loans(), 1);
+  EXPECT_THAT(findings_.half_transactions, ::testing::IsEmpty());
+  EXPECT_THAT(log_.str(), ::testing::Not(HasSubstr("cannot search")));
+}
+
+}  // namespace
+}  // namespace kdb::backup
