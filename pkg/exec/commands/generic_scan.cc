@@ -1,18 +1,19 @@
-// SCAN, over the scan index. The cursor is `slot << 48 | hash48` of the first key not visited yet;
-// 0 starts and ends. It never stands inside equal hashes, so a key that is there throughout is
-// visited whatever else changes.
+// SCAN, over the scan index. The cursor (pkg/redis/scan_cursor.h) names a place at or before the
+// first key not visited yet. It never stands inside equal hashes, so a key that is there throughout
+// is visited whatever else changes.
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "pkg/exec/call.h"
 #include "pkg/redis/parse.h"
+#include "pkg/redis/scan_cursor.h"
 #include "pkg/redis/table/internal_commands.h"
 
 namespace kdb::exec {
 namespace {
 
-constexpr int kHashBits = 48;
+constexpr int kHashBits = redis::kCursorSlotShift;
 // A larger COUNT means this: one call's work is bounded.
 constexpr int64_t kMaxVisits = 10000;
 // A call ends with the key that takes its keys beyond this, as if COUNT had been smaller.
@@ -20,6 +21,14 @@ constexpr size_t kMaxPageBytes = 4 << 20;
 
 // A script cannot go on at another group, so it sees this group's keys as if they were all.
 bool SkipsOtherGroups(const Environment& env) { return env.metered && env.level >= kMoveLevel; }
+
+bool KnowsShortCursors(const Environment& env) { return env.level >= kGuardLevel; }
+
+// Routers find the next group by the long form, so the proxy shortens the cursor of a part of the
+// keys. Scripts and transactions only scan databases that are whole.
+bool GivesShortCursor(const Environment& env) {
+  return KnowsShortCursors(env) && (env.database != 0 || env.owned.all());
+}
 
 class Scanner {
  public:
@@ -30,7 +39,7 @@ class Scanner {
     it_ = call.env.reader.NewIterator({}, end);
   }
 
-  // Visits keys from the cursor on and moves it.
+  // Visits keys from the long cursor on and moves it.
   absl::Status Run(uint64_t* cursor) {
     // A slot beyond the last comes from no earlier call: nothing is left there.
     uint64_t hash = *cursor & kHash48Max;
@@ -54,15 +63,20 @@ class Scanner {
   const std::vector<std::string>& keys() const { return keys_; }
 
  private:
+  // A page ends only between keys whose places differ.
+  uint64_t PlaceOf(uint64_t hash) const {
+    return KnowsShortCursors(call_.env) ? redis::RoundCursorDown(hash) : hash;
+  }
+
   // From *hash on. False when it stopped early, at *hash.
   absl::StatusOr<bool> Visit(Partition partition, uint64_t* hash) {
     std::string record;
     RecordPrefix(partition, RecordKind::kScan, &record);
     const std::string prefix = record;
     ScanKey(partition, *hash, {}, &record);
-    uint64_t last = *hash;
+    uint64_t last = PlaceOf(*hash);
     for (it_->Seek(record); it_->Valid() && it_->key().starts_with(prefix); it_->Next()) {
-      const uint64_t next = HashOfScanKey(it_->key());
+      const uint64_t next = PlaceOf(HashOfScanKey(it_->key()));
       if (visits_left_ <= 0 && next != last) {
         *hash = next;
         return false;
@@ -100,15 +114,18 @@ class Scanner {
 absl::Status Scan(Call& call) {
   KDB_ASSIGN_OR_RETURN(redis::ScanOptions options, redis::ParseScan(call.args));
   const uint8_t database = call.env.database;
-  uint64_t cursor =
-      std::max(options.cursor, uint64_t{shard::SlotOfDatabase(database)} << kHashBits);
+  // A short cursor may come to the owner of slot 0. Its reply then leads to the right group.
+  const bool is_short = KnowsShortCursors(call.env) && redis::IsShortCursor(options.cursor);
+  uint64_t cursor = std::max(is_short ? redis::LongCursor(options.cursor) : options.cursor,
+                             uint64_t{shard::SlotOfDatabase(database)} << kHashBits);
   const uint64_t slot = cursor >> kHashBits;
-  if (database == 0 && slot < shard::kSlots && !call.env.owned[slot] &&
+  if (database == 0 && !is_short && slot < shard::kSlots && !call.env.owned[slot] &&
       !SkipsOtherGroups(call.env)) {
     return ReplyError(call, "TRYAGAIN the slot of this cursor is not served here");
   }
   Scanner scanner(call, options);
   KDB_RETURN_IF_ERROR(scanner.Run(&cursor));
+  if (GivesShortCursor(call.env)) cursor = redis::ShortCursor(cursor);
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(cursor));
   call.reply.Array(scanner.keys().size());

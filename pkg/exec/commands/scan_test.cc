@@ -9,6 +9,7 @@
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/test_shard_test.h"
+#include "pkg/redis/scan_cursor.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/testing/engine/memory_engine.h"
 
@@ -141,6 +142,70 @@ TEST_F(ScanTest, StopsAtTheFirstSlotOfAnotherGroup) {
     cursor = page.cursor;
   } while (cursor != "0");
   EXPECT_EQ(seen, second);
+}
+
+TEST_F(ScanTest, CursorsSurviveDoublesAndLuasFourteenDigits) {
+  const std::string count_keys =
+      "local cursor, keys = 0, 0 repeat local page = redis.call('scan', '' .. cursor) "
+      "cursor, keys = tonumber(page[1]), keys + #page[2] until cursor == 0 return keys";
+  for (const char* database : {"0", "1", "15"}) {
+    shard_.Run({"SELECT", database});
+    Fill(500);
+    EXPECT_EQ(shard_.Run({"EVAL", count_keys, "0"}), ":500\r\n") << database;
+  }
+}
+
+TEST_F(ScanTest, AScanThatChangesBetweenReleasesSkipsNoKey) {
+  for (const char* database : {"0", "15"}) {
+    shard_.Run({"SELECT", database});
+    keys_.clear();
+    Fill(300);
+    for (int i = 0; i < 100; ++i) {  // in slot 0 the two forms overlap
+      shard_.Run({"SET", *keys_.insert("{k596}" + std::to_string(i)), "v"});
+    }
+    ASSERT_EQ(shard::SlotOf("{k596}"), 0);
+    for (const int old_call : {0, 1, 2, 5, 20}) {
+      std::set<std::string> seen;
+      std::string cursor = "0";
+      for (int call = 0; call == 0 || cursor != "0"; ++call) {
+        ASSERT_LT(call, 200);
+        shard_.set_level(call == old_call || call == old_call + 1 ? kPriceLevel : kGuardLevel);
+        const Page page = Scan({cursor});
+        seen.insert(page.keys.begin(), page.keys.end());
+        cursor = page.cursor;
+      }
+      EXPECT_EQ(seen.size(), keys_.size()) << database << ", " << old_call;
+    }
+  }
+}
+
+TEST_F(ScanTest, AShortCursorOfAnotherGroupLeadsThere) {
+  Fill(100);
+  for (shard::Slot slot = 500; slot < shard::kSlots; ++slot) shard_.owned().reset(slot);
+  const uint64_t cursor = uint64_t{700} << 48 | uint64_t{5} << 40;
+  const Page page = Scan({std::to_string(redis::ShortCursor(cursor))});
+  EXPECT_EQ(page.cursor, std::to_string(cursor));
+  EXPECT_TRUE(page.keys.empty());
+}
+
+TEST_F(ScanTest, NeverStopsBetweenHashesThatShareAShortCursor) {
+  const shard::Slot slot = shard::SlotOf("{t}");
+  auto batch = shard_.engine().NewBatch();
+  const std::map<std::string, uint64_t> hashes{
+      {"{t}a", 1 << 24}, {"{t}b", (2 << 24) - 1}, {"{t}c", (2 << 24) + 1}, {"{t}d", (2 << 24) + 2}};
+  for (const auto& [key, hash] : hashes) {
+    std::string record, value;
+    EncodeHead({}, &value);
+    HeadKey(slot, key, &record);
+    batch->Put(record, value);
+    ScanKey(slot, hash, key, &record);
+    batch->Put(record, "");
+    shard_.counts().AddKeys(slot, 1);
+  }
+  ASSERT_TRUE(shard_.engine().Write(*batch).ok());
+  const Page first = Scan({"0", "COUNT", "1"});
+  EXPECT_EQ(first.keys, (std::vector<std::string>{"{t}a", "{t}b"}));
+  EXPECT_EQ(Scan({first.cursor, "COUNT", "1"}).keys, (std::vector<std::string>{"{t}c", "{t}d"}));
 }
 
 TEST_F(ScanTest, NeverStopsInsideEqualHashes) {
