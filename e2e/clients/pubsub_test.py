@@ -94,15 +94,7 @@ def fail_over(test, cluster, ports):
     except redis.ConnectionError:
         pubsub.ping()  # connects again
 
-    def published():
-        try:
-            return publisher.publish("c", "after") == 1
-        except redis.ResponseError as e:
-            if not str(e).startswith(("UNKNOWN", "TIMEOUT")):
-                raise Failure(f"PUBLISH during a fail-over: {e}") from None
-            return False
-
-    wait_for("a message after the fail-over", published, 30)
+    wait_for("a message after the fail-over", lambda: publisher.publish("c", "after") == 1, 30)
     expect("after", wait_for("the message", lambda: message_of(pubsub) == b"after", 20), True)
     test.say(f"messages go on {time.monotonic() - began:.1f} s after the leader was killed")
     pubsub.close()

@@ -184,6 +184,7 @@ void Feed::Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request)
                                .error = "TIMEOUT too many messages of this proxy wait to be "
                                         "published; this one was not. Send it again later"});
   }
+  if (IsSignal(request) && PassOn(/*gid=*/0, ticket, request)) return;
   Place({ticket, gid, std::move(request), clock_.Monotonic() + options_.deadline});
 }
 
@@ -195,6 +196,16 @@ void Feed::SubmitFence(const Ticket& ticket, uint64_t gid) {
   }
   group->second.feed->Submit(ticket, BareFence());
   FlushSoon();
+}
+
+bool Feed::PassOn(uint64_t gid, const Ticket& ticket, const pubsubpb::Request& request) {
+  const auto next = std::find_if(groups_.upper_bound(gid), groups_.end(), [](const auto& entry) {
+    return entry.second.feed->has_leader() && !entry.second.left_at.has_value();
+  });
+  if (next == groups_.end()) return false;
+  next->second.feed->Submit(ticket, request);
+  FlushSoon();
+  return true;
 }
 
 GroupFeed* Feed::AnyGroup() {

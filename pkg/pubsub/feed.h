@@ -50,7 +50,8 @@ class Feed final : private GroupFeed::Owner {
   // kSubscribePatience. An error: they must be taken back.
   void Subscribe(const Ticket& ticket, const Changes& changes);
   // Messages with the same `gid` are published in order: at that group, or always at the same other
-  // one if it leaves or is not known. A query goes to any group, and a BareFence to `gid`.
+  // one if it leaves or is not known. A query or a signal goes to any group that has a leader, and
+  // a BareFence to `gid`.
   void Submit(const Ticket& ticket, uint64_t gid, pubsubpb::Request request);
 
  private:
@@ -78,6 +79,7 @@ class Feed final : private GroupFeed::Owner {
   void OnLeader(GroupFeed& group) override;
   void OnProgress() override { AnswerWaiters(); }
   void OnHappening(Happening happening) override;
+  bool PassOn(uint64_t gid, const Ticket& ticket, const pubsubpb::Request& request) override;
 
   void Join(const catalog::Group& listed, bool serves);
   void DropLeft();

@@ -171,6 +171,17 @@ class FeedTest : public ::testing::Test, private BrokerLinks {
     feed_.Submit({0, 1, number}, gid, std::move(request));
     Run();
   }
+  void Signal(uint64_t number, const std::string& payload) {
+    pubsubpb::Request request;
+    request.mutable_publish()->set_kind(pubsubpb::SIGNAL);
+    request.mutable_publish()->set_payload(payload);
+    feed_.Submit({0, 1, number}, 0, std::move(request));
+    Run();
+  }
+  void Break(uint64_t gid = 1) {
+    To(gid).handler.OnClosed(absl::UnavailableError("reset"));
+    Run();
+  }
   void Query(uint64_t number) {
     pubsubpb::Request request;
     request.mutable_query()->add_names("c");
@@ -280,7 +291,7 @@ TEST_F(FeedTest, LeavesALeaderThatIsSilent) {
 
 TEST_F(FeedTest, PublishesAtMostOnce) {
   Publish(1, "early");
-  To().Lead();
+  To().Lead(1);
   Publish(2, "late");
   Query(3);
   Publish(4, "last");
@@ -290,11 +301,71 @@ TEST_F(FeedTest, PublishesAtMostOnce) {
   EXPECT_THAT(thread_.Take(), ElementsAre("1: 7"));
   To().Redirect("g1m2");
   Run();
-  const std::vector<std::string> lost = thread_.Take();
-  ASSERT_EQ(lost.size(), 2);
-  for (const std::string& outcome : lost) EXPECT_THAT(outcome, HasSubstr(": UNKNOWN "));
-  To().Lead();
-  EXPECT_THAT(To().requests, ElementsAre("query"));
+  EXPECT_THAT(thread_.Take(), IsEmpty()) << "a fail-over is a delay";
+  Publish(5, "next");
+  To().Lead(2);
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre("2: 0", "4: 0"));
+  EXPECT_THAT(To().requests, ElementsAre("query", "next"));
+}
+
+TEST_F(FeedTest, ThePublisherLearnsOfALossThatOtherProxiesCannotSee) {
+  To().Lead(1);
+  Publish(1, "a");
+  Break();
+  To().Lead(1);
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("1: UNKNOWN")));
+  EXPECT_THAT(To().requests, IsEmpty());
+}
+
+TEST_F(FeedTest, AMessageInDoubtStaysSoIfNoLeaderComes) {
+  To().Lead(1);
+  Publish(1, "sent");
+  Break();
+  Publish(2, "not sent");
+  Run(seconds(11));
+  EXPECT_THAT(thread_.Take(), ElementsAre(HasSubstr("1: UNKNOWN"), HasSubstr("2: TIMEOUT")));
+}
+
+TEST_F(FeedTest, SignalsAndQueriesGoAroundAGroupThatIsDown) {
+  SetGroups(2);
+  To(1).Lead(1);
+  To(2).Lead(1);
+  Signal(1, "under way");
+  Query(2);
+  Publish(3, "message");
+  EXPECT_THAT(To(1).requests, ElementsAre("under way", "query", "message"));
+  Break(1);
+  Run(milliseconds(100));
+  Signal(4, "later");
+  EXPECT_THAT(To(2).requests, ElementsAre("under way", "query", "later"));
+  for (int i = 0; i < 3; ++i) To(2).Answer(1);
+  To(1).Lead(2);
+  Run();
+  EXPECT_THAT(thread_.Take(), ElementsAre("1: 1", "2: 1", "4: 1", "3: 0"));
+  EXPECT_THAT(To(1).requests, IsEmpty());
+}
+
+TEST_F(FeedTest, ASignalWaitsForWhicheverGroupGetsALeader) {
+  SetGroups(2);
+  Signal(1, "s");
+  To(2).Lead(1);
+  Run(milliseconds(100));
+  EXPECT_THAT(To(2).requests, ElementsAre("s"));
+}
+
+TEST_F(FeedTest, ASignalThatNobodyTakesTriesEachGroupOnce) {
+  SetGroups(2);
+  for (const uint64_t gid : {1, 2}) To(gid).Lead(1);
+  Signal(1, "s");
+  for (const uint64_t gid : {1, 2}) {
+    EXPECT_THAT(thread_.Take(), IsEmpty());
+    To(gid).Answer(0);
+    Run();
+    EXPECT_THAT(To(gid).requests, ElementsAre("s"));
+  }
+  EXPECT_THAT(thread_.Take(), ElementsAre("1: 0"));
 }
 
 TEST_F(FeedTest, NothingWaitsForEver) {

@@ -10,6 +10,14 @@ namespace {
 // For the first word of a member that is asked whether it leads.
 constexpr std::chrono::milliseconds kProbeTimeout{1000};
 constexpr size_t kItemBytes = 16;
+constexpr char kInDoubt[] =
+    "UNKNOWN the connection to the leader of shard group {} broke; the message may or may not have "
+    "been published";
+
+// Asking or signalling twice does no harm; publishing twice would.
+bool MayRepeat(const pubsubpb::Request& request) {
+  return request.has_query() || IsSignal(request);
+}
 
 }  // namespace
 
@@ -68,18 +76,11 @@ void GroupFeed::DropLink(const pubsubpb::NotLeading& word) {
   frame_.Clear();
   frame_bytes_ = 0;
   std::deque<Pending> sent = std::exchange(sent_, {});
-  // Asking twice does no harm; publishing twice would.
   while (!sent.empty()) {
     Pending& last = sent.back();
-    if (IsBareFence(last.request) && next_term == 0) {
-      End(last, {.ticket = last.ticket});
-    } else if (!last.done && (last.request.has_query() || next_term != 0)) {
-      waiting_.push_front(std::move(last));
-    } else {
-      Fail(last, fmt::format("UNKNOWN the connection to the leader of shard group {} broke; the "
-                             "message may or may not have been published",
-                             gid_));
-    }
+    if (IsBareFence(last.request) && next_term == 0) End(last, {.ticket = last.ticket});
+    last.in_doubt = next_term == 0 && !MayRepeat(last.request);
+    if (!last.done) waiting_.push_front(std::move(last));
     sent.pop_back();
   }
 }
@@ -100,7 +101,14 @@ void GroupFeed::Confirm(uint64_t term) {
     frame_.set_feeds(resume_feeds_);
   }
   std::deque<Pending> waiting = std::exchange(waiting_, {});
+  // A message in doubt counts no receivers after a fail-over: a crash is a gap for all subscribers.
+  // If only this connection broke, other proxies see no gap, so the publisher must be told.
+  const bool failed_over = std::exchange(term_, term) != term || term == 0;
   for (Pending& pending : waiting) {
+    if (pending.in_doubt) {
+      pending.in_doubt = !failed_over;
+      End(pending, {.ticket = pending.ticket});
+    }
     if (!pending.done) Send(std::move(pending));
   }
   SendFrame();
@@ -151,6 +159,10 @@ void GroupFeed::OnEvent(const std::shared_ptr<const pubsubpb::BrokerFrame>& fram
   if (!answers || sent_.empty()) return;  // of a later release
   Pending pending = std::move(sent_.front());
   sent_.pop_front();
+  // The signal's proxy may not have found this leader, but that of another group.
+  const bool unheard = IsSignal(pending.request) && event.receivers() == 0 && !pending.done;
+  if (unheard && parts_.owner.PassOn(gid_, pending.ticket, pending.request))
+    return Release(pending);
   Outcome outcome{.ticket = pending.ticket, .receivers = event.receivers()};
   if (event.has_answer()) outcome.answer = {frame, &event.answer()};
   End(pending, std::move(outcome));
@@ -224,6 +236,7 @@ void GroupFeed::Tick() {
       sent_,
       "UNKNOWN no answer from shard group {} within {:g} s; the message may or may not have been "
       "published");
+  PassOnWaiting();
   if (!takes_fences()) {
     for (Pending& pending : waiting_) {
       if (IsBareFence(pending.request)) End(pending, {.ticket = pending.ticket});
@@ -250,10 +263,25 @@ void GroupFeed::Fail(Pending& pending, std::string error) {
   End(pending, {.ticket = pending.ticket, .error = std::move(error)});
 }
 
-void GroupFeed::End(Pending& pending, Outcome outcome) {
-  if (std::exchange(pending.done, true)) return;
+void GroupFeed::PassOnWaiting() {
+  for (Pending& pending : waiting_) {
+    if (pending.done || !MayRepeat(pending.request) || IsBareFence(pending.request)) continue;
+    if (!parts_.owner.PassOn(/*gid=*/0, pending.ticket, pending.request)) return;
+    Release(pending);
+  }
+}
+
+void GroupFeed::Release(Pending& pending) {
+  pending.done = true;
   bytes_ -= pending.bytes;
   ended_at_ = parts_.clock.Monotonic();
+}
+
+// No error may say that a message in doubt was not published.
+void GroupFeed::End(Pending& pending, Outcome outcome) {
+  if (pending.done) return;
+  Release(pending);
+  if (pending.in_doubt) outcome = {.ticket = pending.ticket, .error = fmt::format(kInDoubt, gid_)};
   parts_.owner.OnHappening(std::move(outcome));
 }
 

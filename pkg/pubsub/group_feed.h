@@ -21,6 +21,11 @@
 
 namespace kdb::pubsub {
 
+// A signal is for a proxy, not a client. It has no order, and may arrive twice.
+inline bool IsSignal(const pubsubpb::Request& request) {
+  return request.has_publish() && request.publish().kind() == pubsubpb::SIGNAL;
+}
+
 // Not thread-safe: used on `executor`.
 class GroupFeed final : private BrokerLinkHandler {
  public:
@@ -33,6 +38,8 @@ class GroupFeed final : private BrokerLinkHandler {
     // What known() and upgrading() say is new.
     virtual void OnProgress() = 0;
     virtual void OnHappening(Happening happening) = 0;
+    // Gives a request to the lowest group above `gid` that has a leader. False: there is none.
+    virtual bool PassOn(uint64_t gid, const Ticket& ticket, const pubsubpb::Request& request) = 0;
   };
   // All outlive it.
   struct Parts {
@@ -95,6 +102,8 @@ class GroupFeed final : private BrokerLinkHandler {
     size_t bytes;
     pubsubpb::Request request;
     bool done = false;  // it has its outcome; its answer is still to come
+    // A message that the last leader may have published. It is never sent again.
+    bool in_doubt = false;
   };
 
   void OnFrame(std::shared_ptr<const pubsubpb::BrokerFrame> frame) override;
@@ -114,6 +123,10 @@ class GroupFeed final : private BrokerLinkHandler {
   void SendFrame();
   void AddBytes(size_t bytes);
   void Expire(std::deque<Pending>& queue, std::string_view error);
+  // Passes on the waiting requests that any group can answer.
+  void PassOnWaiting();
+  // It needs no outcome from this group any more.
+  void Release(Pending& pending);
   void End(Pending& pending, Outcome outcome);
   void Fail(Pending& pending, std::string error);
 
@@ -130,6 +143,7 @@ class GroupFeed final : private BrokerLinkHandler {
   bool had_leader_ = false;
   bool missed_ = false;       // the next leader is found after a gap
   bool told_of_gap_ = false;  // while it looks for that leader
+  uint64_t term_ = 0;         // of the last leader
   uint64_t resume_term_ = 0;  // the last leader has sent all messages before this term
   uint32_t resume_feeds_ = 0;
   bool resuming_ = false;  // interests are being sent, and messages have to wait for all of them
