@@ -84,6 +84,7 @@ size_t SystemBytes() {
   return static_cast<size_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
+// used_memory is the resident size, so no memory counts as fragmented.
 std::string MemorySection(const Facts& facts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
@@ -96,21 +97,26 @@ std::string MemorySection(const Facts& facts) {
       "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\n"
       "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\nmaxmemory:0\r\n"
       "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n"
-      "lazyfreed_objects:0\r\nactive_defrag_running:0\r\nmem_replication_backlog:0\r\nmem_clients_"
-      "slaves:0\r\n",
+      "lazyfreed_objects:0\r\nactive_defrag_running:0\r\nmem_replication_backlog:0\r\n"
+      "mem_clients_slaves:0\r\nmem_fragmentation_ratio:1.00\r\nmem_fragmentation_bytes:0\r\n"
+      "mem_not_counted_for_evict:0\r\n",
       resident, Human(resident), peak, Human(peak), system, Human(system),
       facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count());
 }
 
-// Every acknowledged write is in a synced log, which Redis calls an append-only file. Nothing is
-// loaded, saved or rewritten, and -1 means that it never was.
-std::string PersistenceSection(const Facts&) {
-  return "# Persistence\r\nloading:0\r\nasync_loading:0\r\n"
-         "rdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok\r\nrdb_last_bgsave_time_sec:-1\r\n"
-         "rdb_current_bgsave_time_sec:-1\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
-         "aof_rewrite_scheduled:0\r\naof_last_rewrite_time_sec:-1\r\n"
-         "aof_current_rewrite_time_sec:-1\r\naof_last_bgrewrite_status:ok\r\n"
-         "module_fork_in_progress:0\r\n";
+// Every acknowledged write is in a synced log, which Redis calls an append-only file. So the data
+// is saved as of now. Nothing is loaded, forked or rewritten, and -1 means that it never was.
+std::string PersistenceSection(const Facts& facts) {
+  return fmt::format(
+      "# Persistence\r\nloading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:0\r\n"
+      "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:ok\r\n"
+      "rdb_last_bgsave_time_sec:-1\r\nrdb_current_bgsave_time_sec:-1\r\nrdb_saves:0\r\n"
+      "rdb_last_cow_size:0\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
+      "aof_rewrite_scheduled:0\r\naof_last_rewrite_time_sec:-1\r\n"
+      "aof_current_rewrite_time_sec:-1\r\naof_last_bgrewrite_status:ok\r\naof_rewrites:0\r\n"
+      "aof_last_write_status:ok\r\naof_last_cow_size:0\r\naof_pending_rewrite:0\r\n"
+      "aof_delayed_fsync:0\r\nmodule_fork_in_progress:0\r\nmodule_fork_last_cow_size:0\r\n",
+      facts.proxy.clock.WallMillis() / 1000);
 }
 
 std::string ExpiryAndTrackingFields(const Facts& facts) {
@@ -130,7 +136,7 @@ std::string ExpiryAndTrackingFields(const Facts& facts) {
              tracking.keys.load(), tracking.items.load(), tracking.prefixes.load());
 }
 
-// Nothing is evicted or forked.
+// Nothing is evicted, forked, defragmented or migrated.
 std::string StatsSection(const Facts& facts) {
   const ProxyInfo& info = facts.proxy.info;
   auto kilobytes = [](uint64_t bytes) { return static_cast<double>(bytes) / 1024; };
@@ -141,6 +147,8 @@ std::string StatsSection(const Facts& facts) {
       "rejected_connections:{}\r\nsync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n"
       "evicted_keys:0\r\nkeyspace_hits:{}\r\nkeyspace_misses:{}\r\npubsub_channels:{}\r\n"
       "pubsub_patterns:{}\r\npubsubshard_channels:{}\r\nlatest_fork_usec:0\r\ntotal_forks:0\r\n"
+      "active_defrag_hits:0\r\nactive_defrag_misses:0\r\nactive_defrag_key_hits:0\r\n"
+      "active_defrag_key_misses:0\r\nmigrate_cached_sockets:0\r\nslave_expires_tracked_keys:0\r\n"
       "total_error_replies:{}\r\n{}",
       info.connections_received.load(), info.commands_processed.load(), facts.rate.commands,
       info.input_bytes.load(), info.output_bytes.load(), kilobytes(facts.rate.received),
@@ -152,7 +160,8 @@ std::string StatsSection(const Facts& facts) {
 // Clients see one server that takes writes; its replicas are the groups' own.
 std::string ReplicationSection(const Facts&) {
   return "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n"
-         "master_failover_state:no-failover\r\nrepl_backlog_active:0\r\n";
+         "master_failover_state:no-failover\r\nrepl_backlog_active:0\r\n"
+         "repl_backlog_size:0\r\nrepl_backlog_first_byte_offset:0\r\nrepl_backlog_histlen:0\r\n";
 }
 
 std::string CpuSection(const Facts&) {

@@ -57,13 +57,13 @@ redis_version eraftkdb_version redis_mode os arch_bits multiplexing_api process_
 # Clients
 connected_clients cluster_connections maxclients blocked_clients tracking_clients clients_in_timeout_table total_blocking_keys total_blocking_keys_on_nokey
 # Memory
-used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human total_system_memory total_system_memory_human used_memory_scripts number_of_cached_scripts maxmemory maxmemory_human maxmemory_policy lazyfree_pending_objects lazyfreed_objects active_defrag_running mem_replication_backlog mem_clients_slaves
+used_memory used_memory_human used_memory_rss used_memory_rss_human used_memory_peak used_memory_peak_human total_system_memory total_system_memory_human used_memory_scripts number_of_cached_scripts maxmemory maxmemory_human maxmemory_policy lazyfree_pending_objects lazyfreed_objects active_defrag_running mem_replication_backlog mem_clients_slaves mem_fragmentation_ratio mem_fragmentation_bytes mem_not_counted_for_evict
 # Persistence
-loading async_loading rdb_bgsave_in_progress rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status module_fork_in_progress
+loading async_loading rdb_changes_since_last_save rdb_bgsave_in_progress rdb_last_save_time rdb_last_bgsave_status rdb_last_bgsave_time_sec rdb_current_bgsave_time_sec rdb_saves rdb_last_cow_size aof_enabled aof_rewrite_in_progress aof_rewrite_scheduled aof_last_rewrite_time_sec aof_current_rewrite_time_sec aof_last_bgrewrite_status aof_rewrites aof_last_write_status aof_last_cow_size aof_pending_rewrite aof_delayed_fsync module_fork_in_progress module_fork_last_cow_size
 # Stats
-total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks total_error_replies expired_subkeys expired_keys expiry_hold_seconds expiry_hold_uneven tracking_total_keys tracking_total_items tracking_total_prefixes
+total_connections_received total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes instantaneous_input_kbps instantaneous_output_kbps rejected_connections sync_full sync_partial_ok sync_partial_err evicted_keys keyspace_hits keyspace_misses pubsub_channels pubsub_patterns pubsubshard_channels latest_fork_usec total_forks active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses migrate_cached_sockets slave_expires_tracked_keys total_error_replies expired_subkeys expired_keys expiry_hold_seconds expiry_hold_uneven tracking_total_keys tracking_total_items tracking_total_prefixes
 # Replication
-role connected_slaves master_failover_state repl_backlog_active
+role connected_slaves master_failover_state repl_backlog_active repl_backlog_size repl_backlog_first_byte_offset repl_backlog_histlen
 # CPU
 used_cpu_sys used_cpu_user used_cpu_sys_children used_cpu_user_children
 # Modules
@@ -95,6 +95,12 @@ TEST_F(LocalInfoTest, AGroupOfAnEarlierReleaseHasNoExpiredSubkeys) {
   EXPECT_THAT(Run({"info", "stats"}), HasSubstr("\r\nexpired_subkeys:20\r\n"));
   expired_field_replies_ = {"-TIMEOUT no answer\r\n"};
   EXPECT_THAT(Run({"info", "stats"}), Not(HasSubstr("expired_subkeys")));
+}
+
+TEST_F(LocalInfoTest, TheDataIsSavedAsOfNow) {
+  EXPECT_THAT(
+      Run({"info", "persistence"}),
+      HasSubstr("\r\nrdb_last_save_time:" + std::to_string(clock_.WallMillis() / 1000) + "\r\n"));
 }
 
 TEST_F(LocalInfoTest, TellsOfBlockedAndPausedClients) {
