@@ -27,8 +27,8 @@ class Walker:
             cursor, page = reply.value[0].value, [k.value for k in reply.value[1].value]
             keys += page
             calls += 1
-            if not 0 <= int(cursor) < 1 << 64:
-                raise Failure(f"cursor {cursor} does not fit 64 bits")
+            if not 0 <= int(cursor) < 10 ** 14:
+                raise Failure(f"cursor {cursor} has more than 14 digits")
             if cursor == b"0":
                 return keys, calls
             between()

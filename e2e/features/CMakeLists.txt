@@ -5,6 +5,7 @@ process_test(messages messages_test)  # an unplanned election would end its subs
 process_test(blocking blocking_test --limit-ms 8000)
 process_test(streams streams_test PARALLEL 5)
 process_test(tracking tracking_test PARALLEL 5)
+process_test(applications applications_test PARALLEL 15)
 process_test(databases databases_test PARALLEL 10)
 process_test(cross_group cross_group_test PARALLEL 15)
 process_test(cross_group_signals cross_group_signals_test PARALLEL 5)

@@ -259,6 +259,13 @@ size_t IoThread::VisitClients(uint64_t id, const std::function<bool(Connection&)
   return counted;
 }
 
+// A client empties its cache when its connection ends.
+void IoThread::EndTrackingClients() {
+  for (const auto& [id, connection] : connections_) {
+    if (connection->session().info().tracking.on) connection->End(CloseReason::kMissedMessages);
+  }
+}
+
 bool IoThread::output_over_total() const {
   int64_t total =
       shared_.output_bytes.load(std::memory_order_relaxed) - published_output_ + stats_.output();
@@ -316,6 +323,7 @@ void IoThread::Drain() {
   executor_.Post([this] {
     draining_ = true;
     shard_probe_.Stop();
+    tracking_check_.Stop();
     if (events_keeper_) events_keeper_->Stop();
     if (function_keeper_) function_keeper_->Stop();
     if (waiters_ != nullptr) waiters_->Drain();
@@ -418,6 +426,7 @@ void IoThread::Tick() {
   last_tick_.store(clock().Monotonic(), std::memory_order_relaxed);
   if (router_ != nullptr) {  // else this stops
     shard_probe_.Turn(clock().Monotonic());
+    tracking_check_.Turn(clock().Monotonic());
     shared_.cross_slots.Add(router_->TakeCrossSlots());
     if (events_keeper_) events_keeper_->Turn(clock().Monotonic());
     if (function_keeper_) function_keeper_->Turn(clock().Monotonic());

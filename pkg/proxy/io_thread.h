@@ -29,6 +29,7 @@
 #include "pkg/proxy/function_copies.h"
 #include "pkg/proxy/push/subscriber_index.h"
 #include "pkg/proxy/push/tracker.h"
+#include "pkg/proxy/push/tracking_check.h"
 #include "pkg/proxy/shard_watch.h"
 #include "pkg/proxy/thread_packing.h"
 #include "pkg/routing/frame_shard_link.h"
@@ -134,9 +135,7 @@ class IoThread {
   Tracker& tracker() { return tracker_; }
   Redirects& redirects() { return shared_.redirects; }
   Monitors& monitors() { return monitors_; }
-  // All shard groups are known to be of a release that reports changed keys.
-  bool leaders_can_track() const { return leaders_can_track_; }
-  void NoteLeadersCanTrack() { leaders_can_track_ = true; }
+  TrackingCheck& tracking_check() { return tracking_check_; }
   const Clock& clock() const { return shared_.context.clock; }
   const ConnectionLimits& limits() const { return options_.connection; }
   const ProxyContext& context() const { return shared_.context; }
@@ -171,6 +170,7 @@ class IoThread {
   void Admit(net::Socket socket, uint64_t client_id);
   Connection& Add(net::Socket socket, ClientInfo info);
   void Drop(Connection& connection);
+  void EndTrackingClients();
   void NoteLoad();
   void DrainSilent(std::chrono::milliseconds silence);
   void TurnDirty();
@@ -200,9 +200,9 @@ class IoThread {
   std::unique_ptr<blocking::Waiters> waiters_;
   SubscriberIndex subscribers_;
   Tracker tracker_;
+  TrackingCheck tracking_check_{*router_, [this] { EndTrackingClients(); }};
   Monitors monitors_;
   ClientGate gate_{shared_, [this] { CheckDrained(); }};
-  bool leaders_can_track_ = false;
   PauseScope paused_ = PauseScope::kNothing;  // the widest that a client here waits for
 
   // Shared with the asynchronous operations of each.

@@ -173,6 +173,8 @@ void ClientCache::TrackScriptReads(const redis::ScriptKeys& keys) {
   }
 }
 
+void ClientCache::NoteChanged(uint64_t number) { skipped_.erase(number); }
+
 void ClientCache::OnReply(uint64_t number, std::string_view reply) {
   if (script_reads_.erase(number) > 0) tracker_.EndScript();
   EndSkip(number, reply);

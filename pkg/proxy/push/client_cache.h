@@ -51,6 +51,8 @@ class ClientCache {
   void OnCommand(const redis::Command& command, Args args, uint64_t number, bool queued);
   // Takes a group's report, which comes before the reply of its script or transaction.
   void OnScriptKeys(const redis::ScriptKeys& keys);
+  // The write has changed its key, even if it replies 0. Call it before OnReply.
+  void NoteChanged(uint64_t number);
   void OnReply(uint64_t number, std::string_view reply);
   // The client has been given all replies before `first_pending`. Call it after each reply.
   void OnSent(uint64_t first_pending);

@@ -35,6 +35,7 @@ class ClientCacheTest : public ::testing::Test, private pubsub::Uplink {
       cache_.OnReply(first_, reply);
       cache_.OnSent(++first_);
     }
+    void NoteChanged() { cache_.NoteChanged(first_); }
     // The group reports the keys of a script, which are separated by spaces.
     void Report(std::string_view read, std::string_view written = {}, bool incomplete = false) {
       std::string read_list, written_list;
@@ -310,6 +311,20 @@ TEST_F(ClientCacheTest, NoLoopLosesNoChangeToAWriteThatChangedNothing) {
   client.Finish(":0\r\n");
   Change({"a"});
   EXPECT_EQ(client.Heard(), "[a]");
+}
+
+TEST_F(ClientCacheTest, NoLoopWithholdsANewScoreThoughZaddRepliesZero) {
+  Caching client(tracker_, {.no_loop = true});
+  client.Run("zcard z");
+  client.Start("zadd z 2 m");
+  client.NoteChanged();
+  client.Finish(":0\r\n");
+  Change({"z"});
+  EXPECT_EQ(client.Heard(), "");
+  client.Start("zadd z 2 m");
+  client.Finish(":0\r\n");
+  Change({"z"});
+  EXPECT_EQ(client.Heard(), "[z]") << "that was another client's change";
 }
 
 TEST_F(ClientCacheTest, WithNoLoopALaterChangeFollowsTheReplyOfTheOwnWrite) {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "pkg/proxy/io_thread.h"
+#include "pkg/proxy/push/counted_zadd.h"
+#include "pkg/proxy/scan_call.h"
 #include "pkg/proxy/session/read_form.h"
 #include "pkg/proxy/session/session_call.h"
 #include "pkg/redis/ascii.h"
@@ -246,9 +248,21 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
                                      Complete(number, std::move(reply));
                                    });
   }
-  thread_.router().Submit(command, args, mode(), order_, [this, number](std::string reply) {
-    Complete(number, std::move(reply));
-  });
+  if (info_.tracking.no_loop && HidesNewScores(command, args)) {
+    auto counted = [this, number](std::string reply) {
+      ZaddOutcome outcome = OutcomeOfCountedZadd(std::move(reply));
+      if (outcome.changed && cache_ != nullptr) cache_->NoteChanged(number);
+      Complete(number, std::move(outcome.reply));
+    };
+    return thread_.router().SubmitTransaction(CountedZadd(command, args, info_.database), {},
+                                              mode(), order_, counted);
+  }
+  auto done = [this, number](std::string reply) { Complete(number, std::move(reply)); };
+  if (command.route == redis::Route::kScan) {
+    auto is_newest = [this, number] { return replies_.next() == number + 1; };
+    return SubmitScan(thread_.router(), command, args, mode(), order_, is_newest, done);
+  }
+  thread_.router().Submit(command, args, mode(), order_, done);
 }
 
 void Session::Complete(uint64_t number, std::string reply) {

@@ -6,22 +6,12 @@
 #include "pkg/proxy/io_thread.h"
 #include "pkg/proxy/push/redirects.h"
 #include "pkg/proxy/session/read_form.h"
-#include "pkg/redis/table/expired_keys.h"
 
 namespace kdb::proxy {
 namespace {
 
 constexpr char kTrackingNeedsUpgrade[] =
     "-ERR CLIENT TRACKING is not available until all kv servers run a release that has it\r\n";
-
-// Returns the first error among the replies of the shard groups, or nothing.
-std::string TrackingRefusal(const std::vector<std::string>& replies) {
-  for (const std::string& reply : replies) {
-    if (routing::IsUpgradeReply(reply)) return kTrackingNeedsUpgrade;
-    if (reply.starts_with('-')) return reply;
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -39,17 +29,11 @@ void Session::Track(TrackingOptions options, LocalCall::Done done) {
   held_ = true;  // later reads must wait until the leaders send changes
   tracking_request_ =
       std::make_shared<TrackingRequest>(TrackingRequest{std::move(options), std::move(done)});
-  if (thread_.leaders_can_track()) return CheckRedirect();
-  // A group that answers has apply level 6. No earlier release can lead it, or take its slots.
-  auto checked = [next = NextTrackingStep(&Session::CheckRedirect),
-                  &thread = thread_](const std::vector<std::string>& replies) {
-    std::string error = TrackingRefusal(replies);
-    if (error.empty()) thread.NoteLeadersCanTrack();
-    next(std::move(error));
-  };
-  thread_.router().SubmitToAll(redis::kKdbExpired, {redis::kKdbExpired.name}, resp::Version::kResp2,
-                               /*client=*/nullptr, std::move(checked),
-                               routing::Coverage::kLiveGroups);
+  if (thread_.tracking_check().passed()) return CheckRedirect();
+  thread_.tracking_check().Check(thread_.clock().Monotonic(),
+                                 [next = NextTrackingStep(&Session::CheckRedirect)](bool ok) {
+                                   next(ok ? "" : kTrackingNeedsUpgrade);
+                                 });
 }
 
 std::function<void(std::string)> Session::NextTrackingStep(void (Session::*step)()) {
@@ -78,6 +62,7 @@ void Session::JoinTracker() {
 }
 
 void Session::EnableTracking() {
+  if (!thread_.tracking_check().passed()) return AnswerTracking(kTrackingNeedsUpgrade);
   info_.tracking = std::move(tracking_request_->options);
   cache_->AddPrefixes();
   order_.ReportScriptKeys([this](const redis::ScriptKeys& keys) { cache_->OnScriptKeys(keys); });
