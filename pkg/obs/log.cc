@@ -6,7 +6,11 @@
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
+
+#include "pkg/base/text.h"
 
 namespace kdb::obs {
 namespace {
@@ -30,6 +34,35 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
   }
 };
 
+// The message with its control characters as \xHH. It may quote a user's text, which must neither
+// steer a terminal nor begin a line of its own.
+class TextMessage final : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, const std::tm&,
+              spdlog::memory_buf_t& out) override {
+    const std::string_view text(message.payload.data(), message.payload.size());
+    const bool keeps_utf8 = IsUtf8(text) && !HasC1Control(text);
+    for (const char c : text) {
+      const auto byte = static_cast<uint8_t>(c);
+      if ((byte >= ' ' && byte <= '~') || (byte >= 0x80 && keeps_utf8)) {
+        out.push_back(c);
+      } else {
+        fmt::format_to(std::back_inserter(out), "\\x{:02x}", byte);
+      }
+    }
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override {
+    return std::make_unique<TextMessage>();
+  }
+
+ private:
+  // U+0080 to U+009F.
+  static bool HasC1Control(std::string_view utf8) {
+    auto is_control = [](uint8_t first, uint8_t second) { return first == 0xc2 && second < 0xa0; };
+    return std::ranges::adjacent_find(utf8, is_control) != utf8.end();
+  }
+};
+
 // As it is, within a pattern of spdlog's.
 std::string Literally(std::string_view text) {
   std::string pattern;
@@ -48,7 +81,8 @@ Logger NewLogger(std::string_view process, std::string_view instance, LogFormat 
         R"({{"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l","process":"%n","instance":{},"thread":%t,"message":%*}})",
         Literally(JsonString(instance))));
   } else {
-    formatter->set_pattern(fmt::format("%Y-%m-%dT%H:%M:%S.%eZ %L %n {} %v", Literally(instance)));
+    formatter->add_flag<TextMessage>('*').set_pattern(
+        fmt::format("%Y-%m-%dT%H:%M:%S.%eZ %L %n {} %*", Literally(instance)));
   }
   logger->set_formatter(std::move(formatter));
   logger->flush_on(spdlog::level::info);

@@ -20,6 +20,19 @@ TEST(LogTest, JsonLinesEscapeTheMessage) {
   EXPECT_EQ(json["level"], "info");
 }
 
+TEST(LogTest, TextLinesEscapeControlCharacters) {
+  auto shown = [](std::string_view message) {
+    ::testing::internal::CaptureStderr();
+    NewLogger("p", "|", LogFormat::kText)->info("{}", message);
+    const std::string line = ::testing::internal::GetCapturedStderr();
+    return line.substr(line.find('|') + 2);
+  };
+  EXPECT_EQ(shown("app\x1b[2J\r\nforged\x7f"), "app\\x1b[2J\\x0d\\x0aforged\\x7f\n");
+  EXPECT_EQ(shown("/srv/données \\ 100%"), "/srv/données \\ 100%\n");
+  EXPECT_EQ(shown("\u009b[2J"), "\\xc2\\x9b[2J\n");
+  EXPECT_EQ(shown("\x9b[2J"), "\\x9b[2J\n");
+}
+
 TEST(LogTest, AnInstanceMayHaveAnyName) {
   ::testing::internal::CaptureStderr();
   NewLogger("p", "100%v", LogFormat::kText)->info("text");
