@@ -9,6 +9,7 @@
 #include "pkg/acl/acl_file.h"
 #include "pkg/acl/differences.h"
 #include "pkg/acl/user.h"
+#include "pkg/acl/user_totals.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/kv_commands.h"
@@ -101,6 +102,11 @@ absl::StatusOr<UsersImport> PlanImport(const metapb::UsersReply& now, std::strin
     }
     for (const std::string& note : notes) import.notes.push_back(fmt::format("{}: {}", name, note));
   }
+  size_t bytes = 0;
+  for (const catalog::UserChange& change : import.changes) {
+    bytes += change.name().size() + change.rules().size();
+  }
+  KDB_RETURN_IF_ERROR(acl::CheckUserTotals(import.changes.size(), bytes));
   return import;
 }
 

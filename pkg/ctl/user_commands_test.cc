@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/acl/user.h"
+#include "pkg/acl/user_totals.h"
 
 namespace kdb::ctl {
 namespace {
@@ -55,6 +56,20 @@ TEST(UserCommandsTest, AnImportDoesNotOpenTheClusterToEveryone) {
   }
   EXPECT_EQ(PlanImport({}, "user default off nopass ~* +@all").value().changes.size(), 1u);
   EXPECT_FALSE(PlanImport({}, "# nothing\n").ok());
+}
+
+TEST(UserCommandsTest, ThePlanOfAnImportRefusesWhatNoClusterCanTake) {
+  auto plan = [](size_t users, size_t pattern_bytes) {
+    std::string file = "user default on nopass ~* +@all\n";  // it is left out, so it does not count
+    for (size_t i = 0; i < users; ++i) {
+      file += "user u" + std::to_string(i) + " on ~" + std::string(pattern_bytes, 'k') + "\n";
+    }
+    return PlanImport({}, file).status().ToString();
+  };
+  EXPECT_EQ(plan(acl::kMaxUsers, 1), "OK");
+  EXPECT_THAT(plan(acl::kMaxUsers + 1, 1), ::testing::HasSubstr("not 1001 with"));
+  EXPECT_EQ(plan(31, acl::kMaxUsersBytes / 32), "OK");
+  EXPECT_THAT(plan(32, acl::kMaxUsersBytes / 32), ::testing::HasSubstr("512 KiB of rules"));
 }
 
 TEST(UserCommandsTest, RedefiningDefaultMustSayHowToLogIn) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "pkg/acl/user_totals.h"
 #include "pkg/base/status.h"
 
 namespace kdb::meta {
@@ -52,10 +53,7 @@ absl::Status CheckUserLimits(const UsersByName& users) {
   for (const auto& [name, user] : users) {
     bytes += name.size() + user.rules().size() + user.declared_by().size();
   }
-  if (users.size() <= kMaxUsers && bytes <= kMaxUsersBytes) return absl::OkStatus();
-  return absl::InvalidArgumentError(fmt::format(
-      "a cluster can have {} users with {} KiB of rules, not {} with {} bytes; nothing was changed",
-      kMaxUsers, kMaxUsersBytes >> 10, users.size(), bytes));
+  return acl::CheckUserTotals(users.size(), bytes);
 }
 
 }  // namespace

@@ -2,17 +2,12 @@
 // release, and every replica must get the same result.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 
 #include "absl/status/statusor.h"
 #include "proto/meta_log.pb.h"
 
 namespace kdb::meta {
-
-// Every server gets the whole catalog with each change of it.
-inline constexpr size_t kMaxUsers = 1000;
-inline constexpr size_t kMaxUsersBytes = 512 << 10;  // of all names, rules and declared_by
 
 // Returns whether the catalog has changed. Errors are those of ChangeUsers in proto/meta.proto.
 absl::StatusOr<bool> ApplyChangeUsers(const metalog::ChangeUsers& command, uint64_t index,

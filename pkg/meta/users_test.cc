@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "pkg/acl/user.h"
+#include "pkg/acl/user_totals.h"
 #include "pkg/meta/catalog_text_test.h"
 #include "pkg/meta/test_cluster_test.h"
 #include "pkg/meta/user_rules.h"
@@ -64,10 +65,10 @@ TEST_F(UserRulesTest, OnlyTheOperatorChangesADeclaredUser) {
 }
 
 TEST_F(UserRulesTest, UsersAreBounded) {
-  EXPECT_EQ(Apply({ChangeOf("a", std::string(kMaxUsersBytes, 'x'), 0)}),
+  EXPECT_EQ(Apply({ChangeOf("a", std::string(acl::kMaxUsersBytes, 'x'), 0)}),
             absl::StatusCode::kInvalidArgument);
   rpc::UserChanges all;
-  for (size_t i = 0; i < kMaxUsers; ++i) all.push_back(ChangeOf(std::to_string(i), "on", 0));
+  for (size_t i = 0; i < acl::kMaxUsers; ++i) all.push_back(ChangeOf(std::to_string(i), "on", 0));
   EXPECT_EQ(Apply(all), kOk);
   EXPECT_EQ(Apply({ChangeOf("a", "on", 0)}), absl::StatusCode::kInvalidArgument);
 }
