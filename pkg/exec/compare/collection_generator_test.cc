@@ -24,7 +24,11 @@ std::vector<std::string> CollectionGenerator::Next() {
   if (random_.OneIn(3)) {
     args.erase(at);
   } else if (random_.OneIn(2)) {
-    *at = Pick("bad|0|-1|");
+    std::string spoiled(Pick("bad|0|-1|"));
+    // Redis trims whole nodes, so its reply to "~ 0 LIMIT n" depends on their sizes.
+    const bool trims_by_nodes =
+        at[-1] == "~" && spoiled == "0" && std::find(at, args.end(), "limit") != args.end();
+    if (!trims_by_nodes) *at = std::move(spoiled);
   } else {
     args.push_back(Pick("bad|1|withscores|limit|count|rev"));
   }
