@@ -74,6 +74,7 @@ class RecordingWal final : public wal::Wal {
     return error;
   }
   absl::Status Reset(raft::Index, raft::Term, const raft::HardState&) override { return error; }
+  absl::Status NoteEnd() override { return absl::OkStatus(); }
   absl::Status Prepare() override { return absl::OkStatus(); }
   wal::Stats stats() const override { return {.segments = segments, .live_bytes = segments * 100}; }
 

@@ -80,8 +80,8 @@ class DamageTest : public ::testing::Test {
     log.Close();
     DiskImage& disk = log.fs().disk();
     log.fs().Crash();
-    const std::vector<std::string> names = *disk.List(kDir);
-    for (const std::string& name : names) {
+    // Without the file `end`: these tests are about what the segments say themselves.
+    for (const std::string& name : log.Files()) {
       files_[name] = *ReadFile(disk, fmt::format("{}/{}", kDir, name));
     }
     ASSERT_EQ(files_.size(), 2u) << "two segments; the spare was not synced";

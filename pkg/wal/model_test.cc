@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "pkg/base/status.h"
 #include "pkg/testing/seeds.h"
 #include "pkg/wal/wal_fixture_test.h"
 
@@ -38,6 +39,8 @@ class ModelTest {
 
  private:
   absl::Status Step() {
+    // At any moment: it must never cause a refusal.
+    if (random_.OneIn(3)) KDB_RETURN_IF_ERROR(log_.wal().NoteEnd());
     switch (random_.Uniform(12)) {
       case 0:
         return CutPrefix();

@@ -5,6 +5,7 @@
 
 #include "fmt/format.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/wal/segment_reader.h"
@@ -34,13 +35,84 @@ void Merge(const raft::HardState& found, raft::HardState* hard_state) {
   }
 }
 
+bool AddsMember(std::string_view entry) {
+  raft::ConfChange change;
+  return raft::DecodeConfChange(entry, &change) &&
+         std::ranges::any_of(change.steps, [](const raft::ConfChange::Step& step) {
+           return step.kind == raft::ConfChangeKind::kAddVoter ||
+                  step.kind == raft::ConfChangeKind::kAddLearner;
+         });
+}
+
 class Recovery {
  public:
-  explicit Recovery(const SegmentStore& store) : store_(store) {}
+  Recovery(const SegmentStore& store, const std::optional<DurableEnd>& noted,
+           const Options& options)
+      : store_(store), noted_(noted), options_(options) {}
 
   absl::StatusOr<RecoveredLog> Run() {
-    if (store_.found().empty()) return std::move(log_);
-    KDB_RETURN_IF_ERROR(FollowChain());
+    std::vector<uint64_t> ids = store_.found();
+    KDB_RETURN_IF_ERROR(CheckNewestSegment(&ids));
+    if (!ids.empty()) KDB_RETURN_IF_ERROR(ReplayChain(std::move(ids)));
+    if (noted_ && !log_.accepted_loss.empty()) LeaveLostTerms(noted_->term);
+    return std::move(log_);
+  }
+
+ private:
+  // OK if the caller accepts the loss. Recovery then goes on with what is left.
+  absl::Status LostEnd(const absl::Status& damage) {
+    if (!options_.accept_lost_end) return WithContext(kLostLogEnd, damage);
+    if (log_.accepted_loss.empty()) log_.accepted_loss = std::string(damage.message());
+    return absl::OkStatus();
+  }
+
+  // New entries must not get the index and term of lost ones. A sole member enters one term per
+  // start, and each start notes the term before.
+  void LeaveLostTerms(raft::Term noted) {
+    log_.hard_state.term = std::max(log_.hard_state.term, noted + 1);
+    log_.next.hard_state = log_.hard_state;
+  }
+
+  // No release removes a segment before a later one is durable, so the highest id never falls.
+  // Drops the newest from `ids` if it has no header and that is accepted.
+  absl::Status CheckNewestSegment(std::vector<uint64_t>* ids) {
+    if (noted_ && (ids->empty() || ids->back() < noted_->segment) &&
+        !KDB_MUTANT(lost_segment_unnoticed)) {
+      KDB_RETURN_IF_ERROR(LostEnd(DamageError(
+          fmt::format("{} is missing, although the log was durable there up to entry {}",
+                      store_.PathOf(noted_->segment), noted_->last_index))));
+    }
+    if (ids->empty() && options_.must_exist) {
+      const absl::Status missing = absl::DataLossError(fmt::format(
+          "{}: all its segments are missing, although the log was created before", store_.dir()));
+      return LostEnd(missing);
+    }
+    if (ids->empty()) return absl::OkStatus();
+    const absl::Status loaded = store_.Load(ids->back()).status();
+    if (!IsDamage(loaded)) return loaded;
+    KDB_RETURN_IF_ERROR(LostEnd(loaded));
+    log_.garbage.push_back(ids->back());
+    ids->pop_back();
+    return absl::OkStatus();
+  }
+
+  // The records of the newest segment end at `stop`. If an earlier segment is noted, its successor
+  // vouches for it.
+  absl::Status CheckNotedEnd(const Segment& newest, uint64_t stop) {
+    if (!noted_ || stop >= noted_->offset || KDB_MUTANT(lost_blocks_unnoticed)) {
+      return absl::OkStatus();
+    }
+    const bool same =
+        noted_->segment == newest.header.id && noted_->incarnation == newest.header.incarnation;
+    if (!same && !KDB_MUTANT(noted_end_of_any_segment)) return absl::OkStatus();
+    return LostEnd(Bad(newest, stop,
+                       fmt::format("the log ends with entry {}, although it was durable up to "
+                                   "offset {} and entry {}",
+                                   log_.index.last_index(), noted_->offset, noted_->last_index)));
+  }
+
+  absl::Status ReplayChain(std::vector<uint64_t> ids) {
+    KDB_RETURN_IF_ERROR(FollowChain(std::move(ids)));
     const SegmentHeader& oldest = log_.segments.front()->header;
     log_.index.Reset(oldest.prev_index, oldest.prev_term);
     for (size_t i = 0; i < log_.segments.size(); ++i) {
@@ -52,14 +124,12 @@ class Recovery {
     }
     KDB_RETURN_IF_ERROR(CheckWhole());
     PrepareNext();
-    return std::move(log_);
+    return absl::OkStatus();
   }
 
- private:
   // From the newest segment back to the first that has no predecessor, or whose predecessor was
   // cut.
-  absl::Status FollowChain() {
-    std::vector<uint64_t> ids = store_.found();
+  absl::Status FollowChain(std::vector<uint64_t> ids) {
     uint64_t id = ids.back();
     for (;;) {
       KDB_ASSIGN_OR_RETURN(std::shared_ptr<Segment> segment, store_.Load(id));
@@ -118,16 +188,20 @@ class Recovery {
 
   absl::Status ReplayNewest(const Segment& segment) {
     SegmentReader reader(segment);
-    KDB_RETURN_IF_ERROR(reader.Load(segment.header.file_bytes));
+    if (const absl::Status loaded = reader.Load(segment.header.file_bytes); !loaded.ok()) {
+      KDB_RETURN_IF_ERROR(IsDamage(loaded) ? LostEnd(loaded) : loaded);
+      KDB_RETURN_IF_ERROR(reader.LoadPadded(segment.header.file_bytes));
+    }
     KDB_ASSIGN_OR_RETURN(uint64_t stop, reader.Walk(SinkFor(segment)));
     SegmentReader::Beyond beyond = reader.LookBeyond(stop);
     if (beyond.durable > stop) {
-      return Bad(
-          segment, stop,
-          fmt::format(
-              "bad record, although the record at {} says that everything below {} was durable",
-              beyond.witness, beyond.durable));
+      KDB_RETURN_IF_ERROR(LostEnd(
+          Bad(segment, stop,
+              fmt::format(
+                  "bad record, although the record at {} says that everything below {} was durable",
+                  beyond.witness, beyond.durable))));
     }
+    KDB_RETURN_IF_ERROR(CheckNotedEnd(segment, stop));
     for (const raft::HardState& found : beyond.hard_states) Merge(found, &log_.hard_state);
     log_.dropped_tail_bytes = beyond.end - stop;
     log_.last_end = stop;
@@ -157,7 +231,10 @@ class Recovery {
                    fmt::format("entry {} follows entry {}", header.index, log_.index.last_index()));
       }
       while (!changes_.empty() && changes_.back() >= header.index) changes_.pop_back();
-      if (header.entry_type == raft::EntryType::kConfChange) changes_.push_back(header.index);
+      if (header.entry_type == raft::EntryType::kConfChange) {
+        changes_.push_back(header.index);
+        if (AddsMember(record.body)) log_.last_added_member = header.index;
+      }
     }
     return absl::OkStatus();
   }
@@ -204,6 +281,8 @@ class Recovery {
   }
 
   const SegmentStore& store_;
+  const std::optional<DurableEnd> noted_;
+  const Options& options_;
   RecoveredLog log_;
   std::vector<raft::Index> changes_;  // of members, that nothing superseded
   // Of the segment replayed last:
@@ -213,14 +292,20 @@ class Recovery {
 
 }  // namespace
 
-absl::StatusOr<RecoveredLog> RecoverLog(const SegmentStore& store, bool must_exist) {
-  if (must_exist && store.found().empty()) {
-    return Advised(absl::DataLossError(fmt::format(
-        "{}: all its segments are missing, although the log was created before", store.dir())));
-  }
-  absl::StatusOr<RecoveredLog> log = Recovery(store).Run();
+absl::StatusOr<RecoveredLog> RecoverLog(const SegmentStore& store,
+                                        const std::optional<DurableEnd>& noted,
+                                        const Options& options) {
+  absl::StatusOr<RecoveredLog> log = Recovery(store, noted, options).Run();
   if (!log.ok()) return Advised(log.status());
   return log;
+}
+
+absl::StatusOr<raft::Index> LastAddedMember(FileSystem& fs, const std::string& dir,
+                                            Options options) {
+  options.accept_lost_end = true;
+  KDB_ASSIGN_OR_RETURN(const auto store, SegmentStore::Open(fs, dir, options));
+  KDB_ASSIGN_OR_RETURN(const RecoveredLog log, RecoverLog(*store, std::nullopt, options));
+  return log.last_added_member;
 }
 
 }  // namespace kdb::wal

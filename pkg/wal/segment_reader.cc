@@ -15,10 +15,12 @@ absl::Status SegmentReader::Load(uint64_t end) {
         fmt::format("{}, offset {}: the file was truncated; it had at least {} bytes, all durable",
                     segment_.path, size, end));
   }
-  bytes_.resize(end);
-  KDB_ASSIGN_OR_RETURN(size_t n, segment_.file->ReadAt(0, end, bytes_.data()));
-  bytes_.resize(n);
-  return absl::OkStatus();
+  return LoadPadded(end);
+}
+
+absl::Status SegmentReader::LoadPadded(uint64_t end) {
+  bytes_.assign(end, '\0');
+  return segment_.file->ReadAt(0, end, bytes_.data()).status();
 }
 
 std::optional<FoundRecord> SegmentReader::RecordAt(uint64_t offset) const {

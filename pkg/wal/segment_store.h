@@ -2,6 +2,7 @@
 // hexadecimal.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -38,6 +39,8 @@ class SegmentStore {
 
   // Ids of the segments found by Open, ascending.
   const std::vector<uint64_t>& found() const { return found_; }
+  // New segments get ids above `id`, even if that segment is not there.
+  void SkipIdsThrough(uint64_t id) { next_id_ = std::max(next_id_, id + 1); }
   // Reads the header and checks it against the file's name. DATA_LOSS names the file.
   absl::StatusOr<std::shared_ptr<Segment>> Load(uint64_t id) const;
 

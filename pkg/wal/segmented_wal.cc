@@ -50,23 +50,29 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Open(FileSystem& fs, const std::string
                                                const Options& options, Recovered* recovered) {
   KDB_RETURN_IF_ERROR(CheckOptions(options));
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<SegmentStore> store, SegmentStore::Open(fs, dir, options));
-  KDB_ASSIGN_OR_RETURN(RecoveredLog log, RecoverLog(*store, options.must_exist));
+  EndFile end_file(fs, dir);
+  KDB_ASSIGN_OR_RETURN(const std::optional<DurableEnd> noted, end_file.Read());
+  KDB_ASSIGN_OR_RETURN(RecoveredLog log, RecoverLog(*store, noted, options));
+  // A segment with a higher id than the noted one settles an accepted loss in one step.
+  if (noted) store->SkipIdsThrough(noted->segment);
   const raft::Index base = log.index.base_index();
   *recovered = Recovered{.hard_state = log.hard_state,
                          .first_index = base + 1,
                          .last_index = log.index.last_index(),
                          .compacted_term = *log.index.TermAt(base),
                          .dropped_tail_bytes = log.dropped_tail_bytes,
-                         .parts = PartsOf(log)};
+                         .parts = PartsOf(log),
+                         .accepted_loss = log.accepted_loss};
   const SegmentHeader next = log.next;
   const std::vector<uint64_t> garbage = std::move(log.garbage);
-  auto wal = std::make_unique<SegmentedWal>(std::move(store), std::move(log));
+  auto wal = std::make_unique<SegmentedWal>(std::move(store), std::move(end_file), std::move(log));
   KDB_RETURN_IF_ERROR(wal->Start(next, garbage));
   return wal;
 }
 
-SegmentedWal::SegmentedWal(std::unique_ptr<SegmentStore> store, RecoveredLog recovered)
-    : store_(std::move(store)), hard_state_(recovered.hard_state) {
+SegmentedWal::SegmentedWal(std::unique_ptr<SegmentStore> store, EndFile end_file,
+                           RecoveredLog recovered)
+    : store_(std::move(store)), end_file_(std::move(end_file)), hard_state_(recovered.hard_state) {
   MutexLock lock(mu_);
   index_ = std::move(recovered.index);
   segments_ = std::move(recovered.segments);
@@ -81,6 +87,8 @@ absl::Status SegmentedWal::Start(const SegmentHeader& header,
   }
   KDB_ASSIGN_OR_RETURN(SegmentStore::Blank blank, store_->TakeFirst(/*fill=*/true));
   KDB_RETURN_IF_ERROR(StartSegment(std::move(blank), header));
+  // Before the garbage goes: the new segment is then the only one with its votes.
+  KDB_RETURN_IF_ERROR(NoteEnd());
   for (uint64_t id : garbage) KDB_RETURN_IF_ERROR(store_->Recycle(id));
   // Else every restart would keep a mostly empty segment until the log is cut.
   if (before == nullptr || header.prev_end > before->header.file_bytes / 2) return absl::OkStatus();
@@ -110,6 +118,11 @@ absl::Status SegmentedWal::StartSegment(SegmentStore::Blank blank, const Segment
   end_ = durable_ = marked_ = kFirstRecord;
   MutexLock lock(mu_);
   segments_.push_back(current_);
+  durable_end_ = {.segment = current_->header.id,
+                  .incarnation = current_->header.incarnation,
+                  .offset = durable_,
+                  .last_index = header.prev_index,
+                  .term = header.hard_state.term};
   return absl::OkStatus();
 }
 
@@ -197,8 +210,23 @@ absl::Status SegmentedWal::SyncCurrent() {
 
 absl::Status SegmentedWal::Sync() {
   KDB_RETURN_IF_ERROR(broken_);
-  absl::Status status = SyncCurrent();
-  return status.ok() ? status : Broken(status);
+  if (durable_ == end_) return absl::OkStatus();
+  if (absl::Status status = SyncCurrent(); !status.ok()) return Broken(status);
+  MutexLock lock(mu_);
+  durable_end_.offset = durable_;
+  durable_end_.last_index = index_.last_index();
+  durable_end_.term = hard_state_.term;
+  return absl::OkStatus();
+}
+
+absl::Status SegmentedWal::NoteEnd() {
+  DurableEnd end;
+  {
+    MutexLock lock(mu_);
+    end = durable_end_;
+  }
+  const absl::Status status = end_file_.Write(end);
+  return IsShortage(status) ? absl::OkStatus() : status;
 }
 
 absl::Status SegmentedWal::Mark() {
@@ -210,7 +238,8 @@ absl::Status SegmentedWal::Mark() {
   header.durable = static_cast<uint32_t>(durable_);
   current_->codec.Append(buffer_, end_, header, "");  // SpaceFor left room
   KDB_RETURN_IF_ERROR(WriteBuffer());
-  KDB_RETURN_IF_ERROR(Sync());
+  // The noted end stays before the mark: losing only a mark loses nothing.
+  if (absl::Status status = SyncCurrent(); !status.ok()) return Broken(status);
   marked_ = end_;
   return absl::OkStatus();
 }

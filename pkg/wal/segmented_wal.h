@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "pkg/base/mutex.h"
+#include "pkg/wal/end_file.h"
 #include "pkg/wal/entry_reader.h"
 #include "pkg/wal/log_index.h"
 #include "pkg/wal/recovery.h"
@@ -20,7 +21,7 @@ namespace kdb::wal {
 class SegmentedWal : public Wal {
  public:
   // `recovered` is what RecoverLog found in `store`.
-  SegmentedWal(std::unique_ptr<SegmentStore> store, RecoveredLog recovered);
+  SegmentedWal(std::unique_ptr<SegmentStore> store, EndFile end_file, RecoveredLog recovered);
 
   // Starts the first segment, with `header`, then recycles `garbage`: both as recovery says. Before
   // anything else.
@@ -30,6 +31,7 @@ class SegmentedWal : public Wal {
                       const std::optional<raft::HardState>& hard_state) override;
   absl::Status Sync() override;
   absl::Status Mark() override;
+  absl::Status NoteEnd() override;
   absl::StatusOr<std::vector<raft::Entry>> Read(raft::Index lo, raft::Index hi,
                                                 size_t max_bytes) const override;
   std::optional<raft::Term> TermAt(raft::Index index) const override;
@@ -62,6 +64,7 @@ class SegmentedWal : public Wal {
   std::shared_ptr<Segment> PopCutLocked(raft::Index index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::unique_ptr<SegmentStore> store_;
+  EndFile end_file_;  // used by NoteEnd only
 
   // Used by the writer's thread only.
   std::shared_ptr<Segment> current_;  // shared with readers
@@ -75,6 +78,7 @@ class SegmentedWal : public Wal {
 
   mutable Mutex mu_;
   LogIndex index_ ABSL_GUARDED_BY(mu_);
+  DurableEnd durable_end_ ABSL_GUARDED_BY(mu_);
   std::deque<std::shared_ptr<Segment>> segments_ ABSL_GUARDED_BY(mu_);  // ids ascend; back: current
 };
 

@@ -24,6 +24,9 @@ struct Options {
   int spare_segments = 2;             // recycled files kept for reuse
   uint64_t seed = 0;  // of the incarnations of segments; 0: from the system. For reproducible tests
   bool must_exist = false;  // no segment is DATA_LOSS, not a new log
+  // A log whose newest segment is missing or damaged opens with the records before the loss. The
+  // rest is then gone for good, with any votes in it.
+  bool accept_lost_end = false;
 };
 
 // What Open found.
@@ -40,6 +43,7 @@ struct Recovered {
   raft::Term compacted_term = 0;    // of entry first_index - 1; 0 when that is 0
   uint64_t dropped_tail_bytes = 0;  // behind the end: torn by the crash, but for FORMAT.md's window
   std::vector<Part> parts = {};     // oldest first
+  std::string accepted_loss = {};   // what accept_lost_end let pass; empty: nothing
 };
 
 struct Stats {
@@ -51,7 +55,7 @@ class Wal {
  public:
   // Opens or creates the log in directory `dir` (which exists). DATA_LOSS when the log is damaged
   // below what it says was durable, or is not there and must be: the message names file and
-  // offset. Always starts a new segment.
+  // offset, and has kLostLogEnd if accept_lost_end would help. Always starts a new segment.
   static absl::StatusOr<std::unique_ptr<Wal>> Open(FileSystem& fs, const std::string& dir,
                                                    const Options& options, Recovered* recovered);
   virtual ~Wal() = default;
@@ -67,6 +71,10 @@ class Wal {
   // Appends and syncs a record of the durable offset; called when the log is idle, and at clean
   // shutdown. It does nothing if nothing was appended since the last call.
   virtual absl::Status Mark() = 0;
+  // Notes in a file of its own how far the log is durable, so that Open notices a lost end. Costs
+  // one sync if the log has grown, and does not block the writer. One thread at a time. A shortage
+  // is no error: the next call tries again.
+  virtual absl::Status NoteEnd() = 0;
 
   // Entries of [lo, hi), at least one, then at most max_bytes by EntryBytes. OUT_OF_RANGE below the
   // first index or beyond the last; DATA_LOSS when a checksum does not match.

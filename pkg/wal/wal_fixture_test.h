@@ -83,7 +83,12 @@ class TestLog {
     EXPECT_TRUE(entries.ok()) << entries.status();
     return entries.ok() ? *entries : std::vector<raft::Entry>();
   }
-  std::vector<std::string> Files() { return *fs_.List(kDir); }
+  // Segments and spares.
+  std::vector<std::string> Files() {
+    std::vector<std::string> names = *fs_.List(kDir);
+    std::erase(names, "end");
+    return names;
+  }
 
   Wal& wal() {
     KDB_CHECK(wal_ != nullptr, "not open");
