@@ -61,6 +61,7 @@ void Core::TickLeader() {
     }
     settled_ = true;
     RepeatSnapshots();
+    for (Progress& p : tracker_.members()) p.EndPeriod(log_.last());
   }
   MarkOverdue();
   TickTransfer();

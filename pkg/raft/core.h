@@ -27,6 +27,7 @@ class Core {
   Term term() const { return term_; }
   Index commit() const { return log_.commit(); }
   Index lost() const { return lost_; }
+  Index contradicted() const { return contradicted_; }
   Index conf_known() const { return ConfIsKnown() ? log_.commit() : conf_known_; }
 
   // election.cc
@@ -114,6 +115,9 @@ class Core {
 
   // follower.cc
   bool FollowSender(const Message& m);
+  bool Contradicts(Index index, Term term) const;
+  // The first index of the append that Contradicts; 0: none.
+  Index FirstContradiction(const Message& append) const;
   void HandleAppend(Message m);
   void HandleHeartbeat(const Message& m);
   void HandleSnapshot(const Message& m);
@@ -162,6 +166,7 @@ class Core {
   bool disk_full_ = false;
   bool promoted_ = false;  // a learner by its own log, and a voter by that of a candidate
   Index lost_ = 0;
+  Index contradicted_ = 0;
   Index conf_known_ = 0;  // by what a leader said
 
   // In ticks. elapsed_: since the last word of a leader, or a leader's since its last CheckQuorum.

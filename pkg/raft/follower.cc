@@ -29,10 +29,33 @@ bool Core::FollowSender(const Message& m) {
   return true;
 }
 
+// Whether a log with this entry differs from the committed part of this one. Terms never decrease
+// along a log, which also says something about entries that were cut.
+bool Core::Contradicts(Index index, Term term) const {
+  if (index > log_.commit()) return false;
+  const Index base = log_.first() - 1;
+  return index < base ? term > log_.TermAt(base) : !log_.Matches(index, term);
+}
+
+Index Core::FirstContradiction(const Message& append) const {
+  if (append.index > 0 && Contradicts(append.index, append.log_term)) return append.index;
+  for (const Entry& e : append.entries) {
+    if (e.index > log_.commit()) break;
+    if (Contradicts(e.index, e.term)) return e.index;
+  }
+  return 0;
+}
+
 void Core::HandleAppend(Message m) {
   if (!WellFormed(m)) return;
   leader_commit_ = std::max(leader_commit_, m.commit);
-  // What is committed matches; a delayed message must not be taken for a conflict.
+  if (const Index index = FirstContradiction(m); index != 0) {
+    // Only the sender's commit proves a loss. It may be deposed: this node's state can be from a
+    // later term than its hard state, after a snapshot or a crash.
+    if (index <= m.commit && contradicted_ == 0) contradicted_ = index;
+    return;
+  }
+  // A delayed message must not be taken for a conflict.
   if (m.index < log_.commit()) return ReplyAppended(m.from, log_.commit());
   if (!log_.Matches(m.index, m.log_term)) return ReplyMismatch(m);
   Index matched = m.index + m.entries.size();
@@ -79,6 +102,10 @@ void Core::HandleHeartbeat(const Message& m) {
 }
 
 void Core::HandleSnapshot(const Message& m) {
+  if (Contradicts(m.snapshot.index, m.snapshot.term)) {
+    if (contradicted_ == 0) contradicted_ = m.snapshot.index;
+    return;
+  }
   if (WantsSnapshot(m.snapshot)) {
     snapshot_ = m.snapshot;
     return;

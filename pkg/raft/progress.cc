@@ -45,7 +45,11 @@ void Progress::SentAppend(size_t entries, size_t bytes) {
 
 bool Progress::Acked(Index index, Index first) {
   bool advanced = index > match_;
-  if (advanced) match_ = index;
+  if (advanced) {
+    match_ = index;
+    idle_periods_ = 0;
+    due_ = 0;
+  }
   next_ = std::max(next_, match_ + 1);
   switch (state_) {
     case ProgressState::kProbe:
@@ -74,6 +78,12 @@ bool Progress::Rejected(Index rejected, Index hint) {
 void Progress::NoteHeard() {
   recent_active = true;
   unreachable = false;
+}
+
+void Progress::EndPeriod(Index last) {
+  const bool idle = active_before && match_ < due_ && state_ != ProgressState::kSnapshot;
+  idle_periods_ = idle ? std::min(idle_periods_ + 1, kStuckAfterTimeouts) : 0;
+  due_ = last;
 }
 
 void Progress::HeartbeatAcked(uint64_t read_round) {
@@ -119,6 +129,7 @@ void Progress::Enter(ProgressState state) {
 void Progress::SetSelf(Index persisted, Index last) {
   state_ = ProgressState::kReplicate;
   recent_active = true;
+  if (persisted > match_) due_ = 0;
   match_ = persisted;
   next_ = last + 1;
 }
@@ -135,6 +146,7 @@ ProgressStatus Progress::Status() const {
   s.suspect = suspect_;
   s.cordoned = cordoned;
   s.disk_full = disk_full;
+  s.stuck = stuck();
   return s;
 }
 

@@ -17,6 +17,7 @@ class Progress {
   Index next() const { return next_; }
   ProgressState state() const { return state_; }
   bool suspect() const { return suspect_; }
+  bool stuck() const { return idle_periods_ >= kStuckAfterTimeouts; }
   uint64_t read_round() const { return read_round_; }
   // In this period of CheckQuorum, or the one before.
   bool heard_lately() const { return recent_active || active_before; }
@@ -54,6 +55,8 @@ class Progress {
   // message.
   bool Rejected(Index rejected, Index hint);
   void NoteHeard();
+  // Call it after each CheckQuorum, with the leader's last index.
+  void EndPeriod(Index last);
   // The next answer to a heartbeat may set going again what seems lost. Not each does: read rounds
   // bring thousands a second, and a member that is stuck would be sent the same entries as often.
   void AllowRetry() { may_retry_ = true; }
@@ -87,6 +90,8 @@ class Progress {
   bool may_retry_ = false;
   bool blocked_ = false;
   bool suspect_ = false;
+  Index due_ = 0;         // the leader's last index when this period began
+  int idle_periods_ = 0;  // in a row: it answered, lacked due_, and its match stayed
   uint64_t read_round_ = 0;
   Window window_;
 };

@@ -21,6 +21,10 @@ class ProgressTest : public ::testing::Test {
     ASSERT_EQ(progress_.state(), ProgressState::kReplicate);
   }
 
+  void Periods(int count, Index last) {
+    for (int i = 0; i < count; ++i) progress_.EndPeriod(last);
+  }
+
   const Config config_ = Limits();
   Progress progress_{2, 5, config_};
 };
@@ -35,6 +39,36 @@ TEST_F(ProgressTest, ProbesOneAppendAtATime) {
   progress_.AllowRetry();
   progress_.HeartbeatAcked(0);
   EXPECT_TRUE(progress_.WantsAppend(9));
+}
+
+TEST_F(ProgressTest, IsStuckWhileItAnswersAndTakesNothing) {
+  progress_.active_before = true;
+  Replicate(8);
+  Periods(kStuckAfterTimeouts, 20);
+  EXPECT_FALSE(progress_.stuck());
+  Periods(1, 20);
+  EXPECT_TRUE(progress_.Status().stuck);
+  progress_.Acked(9, 1);
+  EXPECT_FALSE(progress_.stuck());
+}
+
+TEST_F(ProgressTest, IsNotStuckWhenIdleSlowSilentOrFetchingASnapshot) {
+  progress_.active_before = true;
+  Replicate(8);
+  Periods(3 * kStuckAfterTimeouts, 8);
+  EXPECT_FALSE(progress_.stuck());
+  for (Index match = 9; match < 20; ++match) {
+    progress_.Acked(match, 1);
+    Periods(kStuckAfterTimeouts, 100);
+    EXPECT_FALSE(progress_.stuck());
+  }
+  progress_.active_before = false;
+  Periods(3 * kStuckAfterTimeouts, 100);
+  EXPECT_FALSE(progress_.stuck());
+  progress_.active_before = true;
+  progress_.BecomeSnapshot(50);
+  Periods(3 * kStuckAfterTimeouts, 100);
+  EXPECT_FALSE(progress_.stuck());
 }
 
 TEST_F(ProgressTest, RefusalOfAnotherProbeIsStale) {

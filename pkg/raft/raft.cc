@@ -111,6 +111,7 @@ RaftStatus Raft::Status() const { return core_->Status(); }
 NodeId Raft::leader() const { return core_->leader(); }
 Role Raft::role() const { return core_->role(); }
 Index Raft::lost() const { return core_->lost(); }
+Index Raft::contradicted() const { return core_->contradicted(); }
 Index Raft::conf_known() const { return core_->conf_known(); }
 Term Raft::term() const { return core_->term(); }
 

@@ -74,6 +74,8 @@ inline constexpr int kCordonPatience = 2;
 // Nothing can be proposed during a transfer. A cordoned leader whose successor did not take over
 // tries again after so many election timeouts since the last attempt began.
 inline constexpr int kHandOverPause = 10;
+// A member that answers, lacks entries and gets none for this many election timeouts is stuck.
+inline constexpr int kStuckAfterTimeouts = 10;
 
 // What the log and the state machine hold at start.
 struct Initial {
@@ -122,6 +124,7 @@ struct ProgressStatus {
   bool cordoned = false;  // it shall not lead
   bool may_lead = false;  // it leads, or a transfer to it would not be refused
   bool disk_full = false;
+  bool stuck = false;  // see kStuckAfterTimeouts; never while it fetches a snapshot
 };
 
 struct RaftStatus {
@@ -222,6 +225,9 @@ class Raft {
   // An entry that this node acknowledged in its term, and that its log ends below: the disk has
   // lost what it said was durable, and nothing on it is to be trusted. For good; 0: none is known.
   Index lost() const;
+  // An index at which this node and a leader have committed different entries: the group has lost
+  // acknowledged writes. The node must stop and keep its log. 0: none is known.
+  Index contradicted() const;
   // A majority knows for good of every change of members up to this index, as far as this node has
   // heard: nobody can need the votes of those whom they removed any more.
   Index conf_known() const;

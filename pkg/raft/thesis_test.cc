@@ -201,6 +201,45 @@ TEST_F(ThesisTest, AFollowerKnowsWhatItHasLost) {
   EXPECT_EQ(raft_->lost(), 4u);
 }
 
+TEST_F(ThesisTest, Section3_6_ALeaderThatCommittedOtherEntriesIsFoundOut) {
+  Start(1, {1, 1, 1, 1}, 4);
+  raft_->Step(Append(2, 2, 1, MakeEntries(3, {2, 2, 2}), 5));
+  EXPECT_EQ(raft_->contradicted(), 3u);
+  const Ready r = Take();
+  EXPECT_TRUE(r.entries.empty() && r.messages.empty() && r.messages_after_persist.empty());
+}
+
+TEST_F(ThesisTest, Section3_6_TheEntryBeforeAnAppendCanContradict) {
+  for (const Index before : {3, 4}) {
+    Start(1, {1, 1, 1, 1}, 4);
+    raft_->Step(Append(2, before, 2, {}, 5));
+    EXPECT_EQ(raft_->contradicted(), before);
+  }
+}
+
+TEST_F(ThesisTest, Section3_6_ASnapshotCanContradict) {
+  Start(1, {1, 1, 1, 1}, 4);
+  Message snapshot = From(2, MessageType::kSnapshot, 2);
+  snapshot.snapshot = {.index = 3, .term = 2};
+  raft_->Step(snapshot);
+  EXPECT_EQ(raft_->contradicted(), 3u);
+}
+
+// Entry 3 was committed in term 4, and the node lost that term in a crash.
+TEST_F(ThesisTest, Section3_6_ADeposedLeaderProvesNoLoss) {
+  Start(2, {1, 1, 2}, 3);
+  raft_->Step(Append(3, 2, 1, MakeEntries(3, {3}), 2));
+  EXPECT_EQ(raft_->contradicted(), 0u);
+  EXPECT_TRUE(Take().messages_after_persist.empty());
+}
+
+TEST_F(ThesisTest, Section3_6_ADelayedAppendDoesNotContradict) {
+  Start(2, {1, 1, 2, 2}, 4);
+  raft_->Step(Append(2, 1, 1, MakeEntries(2, {1, 2}), 3));
+  EXPECT_EQ(raft_->contradicted(), 0u);
+  EXPECT_EQ(Only().index, 4u);
+}
+
 TEST_F(ThesisTest, Section3_5_ConflictReplacesTheTail) {
   Start(3, {1, 1, 2, 2, 2});
   raft_->Step(Append(3, 2, 1, MakeEntries(3, {3})));

@@ -31,6 +31,7 @@ std::string_view Core::TransferRefusal(const Progress& to) const {
   // A leader of less than an election timeout knows too little to tell.
   if (!settled_ && to.match() == 0) return "";
   if (!to.heard_lately()) return "node {} was not heard of lately: see that it runs and is reached";
+  if (to.stuck()) return "node {} makes no progress: it has {} of {} entries; see its log";
   if (to.state() == ProgressState::kSnapshot ||
       log_.last() - to.match() > config_.max_transfer_lag) {
     return "node {} lags: it has {} of {} entries; try again when it has caught up";
