@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
+#include "pkg/datadir/quarantine.h"
 #include "pkg/testing/disk/memory_file_system.h"
 
 namespace kdb::datadir {
@@ -69,6 +71,30 @@ TEST_F(DataDirectoryTest, QuarantineIsForEverAndKeepsTheFirstReason) {
   directory.reset();
   fs_.Crash();
   EXPECT_EQ(Open()->Quarantined(), first);
+}
+
+TEST_F(DataDirectoryTest, TheQuarantineOfALostEndCanBeLifted) {
+  ASSERT_TRUE(LiftQuarantineOfLostEnd(fs_, "/data").ok());
+  auto directory = Open();
+  EXPECT_THAT(directory->EnterQuarantine(DamageError(kLostLogEnd)).ToString(),
+              AllOf(HasSubstr("kdbctl member replace"), HasSubstr("--accept-data-loss")));
+  EXPECT_TRUE(absl::IsFailedPrecondition(LiftQuarantineOfLostEnd(fs_, "/data")));
+  directory.reset();
+  ASSERT_TRUE(LiftQuarantineOfLostEnd(fs_, "/data").ok());
+  fs_.Crash();
+  EXPECT_TRUE(Open()->Quarantined().ok());
+}
+
+TEST_F(DataDirectoryTest, NoOtherQuarantineIsLifted) {
+  ASSERT_FALSE(Open()->EnterQuarantine(DamageError("a bad block")).ok());
+  ASSERT_TRUE(LiftQuarantineOfLostEnd(fs_, "/data").ok());
+  EXPECT_FALSE(Open()->Quarantined().ok());
+}
+
+TEST_F(DataDirectoryTest, TheOnlyCopyOfLostWritesIsToBeKept) {
+  const std::string said = Open()->EnterQuarantine(DamageError(kHasLostWrites)).ToString();
+  EXPECT_THAT(said, HasSubstr("Do not empty"));
+  EXPECT_THAT(said, ::testing::Not(HasSubstr("member replace")));
 }
 
 TEST_F(DataDirectoryTest, ADamagedNoteCounts) {

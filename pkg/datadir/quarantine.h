@@ -15,4 +15,9 @@ absl::Status Quarantine(FileSystem& fs, const std::string& dir, const absl::Stat
 // DATA_LOSS with the reason and what to do.
 absl::Status CheckNotQuarantined(FileSystem& fs, const std::string& dir);
 
+// Ends a quarantine whose reason is the lost end of the log, and no other. The log is checked again
+// when the member starts. Call it before the directory is opened. FAILED_PRECONDITION: it is in
+// use.
+absl::Status LiftQuarantineOfLostEnd(FileSystem& fs, const std::string& dir);
+
 }  // namespace kdb::datadir

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/log_trouble.h"
 #include "pkg/raft/conf_change.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/shard/group_name.h"
@@ -233,7 +234,16 @@ absl::StatusOr<MemberKeeper::List> MemberKeeper::Members() const {
     return absl::UnavailableError("the new leader does not know the members yet: retry the call");
   }
   MutexLock lock(mu_);
-  return List{std::move(now.membership), std::move(now.status), waits_for_};
+  List list{std::move(now.membership), std::move(now.status), waits_for_};
+  for (const raft::ProgressStatus& p : list.status.progress) {
+    if (p.stuck) {
+      list.waits_for[p.id] = fmt::format("{}: has {} of {} entries; see its log", kNoProgress,
+                                         p.match, list.status.last_index);
+    } else if (p.state == raft::ProgressState::kSnapshot && p.recent_active) {
+      list.waits_for.try_emplace(p.id, "it waits for a snapshot");
+    }
+  }
+  return list;
 }
 
 }  // namespace kdb::member

@@ -76,7 +76,8 @@ class MemberKeeper {
   struct List {
     raftnode::Membership membership;
     raft::RaftStatus status;
-    std::map<raft::NodeId, std::string> waits_for;  // what keeps a learner from being a voter
+    // What keeps a learner from being a voter, or any member from getting entries.
+    std::map<raft::NodeId, std::string> waits_for;
   };
   // NotLeader on a node that does not lead; UNAVAILABLE on a new leader, for a moment.
   absl::StatusOr<List> Members() const;

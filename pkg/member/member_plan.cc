@@ -152,11 +152,11 @@ Plan AddLearner(const Situation& now, const std::string& address, const Newcomer
                                         raftnode::EncodeMember(member)}};
 }
 
-// The leader hears of it, and it has not lost what it acknowledged.
+// The leader hears of it, it has not lost what it acknowledged, and it is not stuck.
 bool IsWell(const raft::RaftStatus& status, NodeId id) {
   if (id == status.id) return true;
   const raft::ProgressStatus* p = FindProgress(status, id);
-  return p != nullptr && p->recent_active && !p->suspect;
+  return p != nullptr && p->recent_active && !p->suspect && !p->stuck;
 }
 
 // Writes that need this member are neither held up nor refused.

@@ -275,6 +275,14 @@ TEST_F(MemberPlanTest, AMemberThatLostDataDoesNotCount) {
             "healthy, which is not a majority: replace or restart member 3 first");
 }
 
+TEST_F(MemberPlanTest, AMemberThatMakesNoProgressDoesNotCount) {
+  Of(3).stuck = true;
+  EXPECT_EQ(Remove(2),
+            "FAILED_PRECONDITION: the voters of group 7 would be 1,3, but only 1 of these 2 are "
+            "healthy, which is not a majority: replace or restart member 3 first");
+  EXPECT_EQ(Remove(3), "remove 3");
+}
+
 // Every commit would need member 3.
 TEST_F(MemberPlanTest, RefusesARemovalThatLeavesWritesToOneThatDoesNotKeepUp) {
   now_.status.last_index = 10'000;

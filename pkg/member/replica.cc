@@ -76,6 +76,10 @@ void Replica::OnDisk(const raftnode::DiskStatus& disk) {
   if (!fenced_) env_.on_disk(disk.level);
 }
 
+void Replica::OnLossAccepted(const std::string& loss) {
+  env_.logger->warn("--accept-data-loss: starting without the end of the raft log: {}", loss);
+}
+
 void Replica::OnTornTail(uint64_t bytes) {
   env_.logger->warn(
       "dropped {} bytes of a torn write at the end of the raft log: normal after a power failure; "

@@ -104,6 +104,7 @@ class Replica : protected raftnode::Observer {
   void CheckHash();
 
   void OnTornTail(uint64_t bytes) final;
+  void OnLossAccepted(const std::string& loss) final;
   void OnMembershipKnown() final { group_.ForgetRemoved(); }
   void OnSnapshotNeeded(std::optional<raft::Index> index) final { env_.on_snapshot_needed(index); }
   void OnDegraded(const std::string& why, bool disk_full) final {

@@ -8,6 +8,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/mutant.h"
 #include "pkg/raftnode/lease_time.h"
 
@@ -66,6 +67,7 @@ Driver::Driver(const Parts& parts, std::unique_ptr<wal::Wal> log, const wal::Rec
       raft_(CoreConfig(options_, parts.id), start.initial, cache_, random),
       reads_(clock_, metrics_),
       transfers_(3 * options_.election_timeout()),
+      progress_(options_.tick, options_.election_ticks),
       noted_applied_(start.initial.applied),
       feed_({raft_, applier_, proposals_, maintenance_, clock_, metrics_, observer_},
             start.initial.applied, start.membership),
@@ -80,6 +82,8 @@ Driver::~Driver() {
   log_role_.Close();
   apply_role_.Close();
   writer_.MarkCleanly();
+  // The process ends anyway, and the earlier note is still true.
+  if (!failed_) log_->NoteEnd().IgnoreError();
   absl::Status aborted = absl::AbortedError("the node stopped: outcome unknown");
   absl::Status unavailable = absl::UnavailableError("the node stopped");
   Inbox inbox = mailbox_.Take();
@@ -94,6 +98,7 @@ Driver::~Driver() {
 void Driver::Start() {
   // Before any peer hears of this member: a leader without room would hand over to it.
   maintenance_.CheckSpace();
+  catch_up_role_.PostAfter(kNoteEndEvery, [this] { NoteLogEnd(); });
   raft_role_.Post([this] {
     next_tick_ = clock_.Monotonic() + options_.tick;
     raft_role_.PostAfter(options_.tick, [this] { Tick(); });
@@ -216,6 +221,15 @@ void Driver::ReadDisk(const LogCache::DiskRead& request) {
   });
 }
 
+// Writes would wait for it on the log role, and it would wait for flushes on the background role.
+void Driver::NoteLogEnd() {
+  if (KDB_MUTANT(end_noted_only_at_start)) return;
+  if (absl::Status s = log_->NoteEnd(); !s.ok()) {
+    return OnFailed(WithContext("noting the end of the log", s));
+  }
+  catch_up_role_.PostAfter(kNoteEndEvery, [this] { NoteLogEnd(); });
+}
+
 void Driver::Drain() {
   Inbox inbox = mailbox_.Take();
   if (!failed_) {
@@ -245,6 +259,12 @@ void Driver::Drain() {
 
 // Behind ProcessReady: the leader is told, too.
 void Driver::CheckNothingLost() {
+  if (raft_.contradicted() != 0) {
+    Fail(DamageError(fmt::format(
+        "raft log {}: entry {} is committed here, but the leader has committed another one in its "
+        "place. The other members have lost acknowledged writes, and {}",
+        options_.paths.log(), raft_.contradicted(), kHasLostWrites)));
+  }
   if (failed_ || raft_.lost() == 0) return;
   Fail(DamageError(
       fmt::format("raft log {}: this member acknowledged entry {} to its leader but no longer has "
@@ -396,6 +416,18 @@ void Driver::Tick() {
   ProcessReady();
   transfers_.Check(raft_, now);
   Publish();
+  if (TakesPart()) CheckProgress();
+}
+
+void Driver::CheckProgress() {
+  std::string why;
+  {
+    MutexLock lock(status_mu_);
+    why = progress_.Tick(status_);
+  }
+  const size_t own = troubles_.count(Trouble::kStuck);
+  if (troubles_.size() > own) why.clear();
+  if (own > 0 || !why.empty()) SetTrouble(Trouble::kStuck, why);
 }
 
 // A new group has no leader to wait for, and with one candidate no votes are split. The others may

@@ -20,6 +20,7 @@
 #include "pkg/raftnode/maintenance.h"
 #include "pkg/raftnode/node_metrics.h"
 #include "pkg/raftnode/peer_sender.h"
+#include "pkg/raftnode/progress_watch.h"
 #include "pkg/raftnode/proposals.h"
 #include "pkg/raftnode/raft_node.h"
 #include "pkg/raftnode/read_queue.h"
@@ -78,6 +79,8 @@ class Driver final : private RoleEvents {
   void OnFailed(absl::Status status) override;
   void PostEvent(Task event);
   void ReadDisk(const LogCache::DiskRead& request);
+  // Catch-up role. It repeats itself.
+  void NoteLogEnd();
 
   // All below: raft role.
   void Drain();
@@ -106,6 +109,7 @@ class Driver final : private RoleEvents {
   void NotePersisted();
   void NoteApplied();
   void CheckNothingLost();
+  void CheckProgress();
   void CheckStall(Clock::Duration now);
   void CheckCordon(Clock::Duration now);
   void CheckRoom();
@@ -142,6 +146,7 @@ class Driver final : private RoleEvents {
   ReadQueue reads_;
   bool watching_reads_ = false;
   TransferTracker transfers_;
+  ProgressWatch progress_;
   // What the core was told last.
   uint64_t noted_persisted_ = 0;
   raft::Index noted_applied_;

@@ -1,5 +1,7 @@
 #include "pkg/raftnode/raft_node.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "pkg/raftnode/driver.h"
 #include "pkg/raftnode/lease_time.h"
 #include "pkg/raftnode/start_check.h"
+#include "pkg/wal/recovery.h"
 
 namespace kdb::raftnode {
 namespace {
@@ -26,14 +29,45 @@ size_t MessageBytes(const raft::Message& message) {
 // A log that is made anew in place of a lost one would forget votes and acknowledged entries, so
 // the first one leaves a note in the data directory before this member can give any.
 absl::StatusOr<std::unique_ptr<wal::Wal>> OpenLog(const Options& options, FileSystem& fs,
-                                                  wal::Recovered* recovered) {
+                                                  bool accept_loss, wal::Recovered* recovered) {
   const datadir::Paths& paths = options.paths;
   KDB_RETURN_IF_ERROR(CreateDirs(fs, paths.log()));
   wal::Options wal = options.wal;
+  wal.accept_lost_end = accept_loss;
   KDB_ASSIGN_OR_RETURN(wal.must_exist, datadir::LogWasCreated(fs, paths.dir));
   KDB_ASSIGN_OR_RETURN(auto log, wal::Wal::Open(fs, paths.log(), wal, recovered));
   if (!wal.must_exist) KDB_RETURN_IF_ERROR(datadir::NoteLogCreated(fs, paths.dir));
   return log;
+}
+
+// The state on disk may be minutes old, so the log must not add members after it.
+absl::StatusOr<bool> MayAcceptLoss(const Options& options, FileSystem& fs, raft::NodeId id,
+                                   const Membership& birth, const AppliedState& applied) {
+  const raft::ConfState& conf =
+      applied.membership.conf.voters.empty() ? birth.conf : applied.membership.conf;
+  const bool alone = conf.voters == std::vector<raft::NodeId>{id} && conf.voters_outgoing.empty();
+  if (!options.accept_data_loss || !alone) return false;
+  KDB_RETURN_IF_ERROR(CreateDirs(fs, options.paths.log()));
+  KDB_ASSIGN_OR_RETURN(const raft::Index added,
+                       wal::LastAddedMember(fs, options.paths.log(), options.wal));
+  return added <= applied.index;
+}
+
+// Opens what is left of the log. If the state has more, the log begins anew after the state.
+absl::StatusOr<std::unique_ptr<wal::Wal>> OpenShortenedLog(const Options& options, FileSystem& fs,
+                                                           const AppliedState& applied,
+                                                           Observer& observer,
+                                                           wal::Recovered* recovered) {
+  KDB_ASSIGN_OR_RETURN(auto log, OpenLog(options, fs, /*accept_loss=*/true, recovered));
+  if (!recovered->accepted_loss.empty()) observer.OnLossAccepted(recovered->accepted_loss);
+  if (applied.index <= recovered->last_index) return log;
+  observer.OnLossAccepted(fmt::format("the log ends with entry {}, but the state has all up to {}",
+                                      recovered->last_index, applied.index));
+  const raft::HardState hard_state{.term = std::max(recovered->hard_state.term, applied.term),
+                                   .commit = applied.index};
+  KDB_RETURN_IF_ERROR(log->Reset(applied.index, applied.term, hard_state));
+  log.reset();
+  return OpenLog(options, fs, /*accept_loss=*/false, recovered);
 }
 
 // The time at which all promises of earlier runs are over, even if leases are off now. The note is
@@ -154,7 +188,12 @@ absl::StatusOr<std::unique_ptr<RaftNode>> RaftNode::Start(
     Executors executors, StateMachine& machine, Transport& transport, Observer& observer,
     const Clock& clock, Random random, obs::Registry& metrics) {
   wal::Recovered recovered;
-  KDB_ASSIGN_OR_RETURN(std::unique_ptr<wal::Wal> log, OpenLog(options, fs, &recovered));
+  KDB_ASSIGN_OR_RETURN(const bool accept_loss,
+                       MayAcceptLoss(options, fs, id, birth, machine.applied()));
+  KDB_ASSIGN_OR_RETURN(std::unique_ptr<wal::Wal> log,
+                       accept_loss
+                           ? OpenShortenedLog(options, fs, machine.applied(), observer, &recovered)
+                           : OpenLog(options, fs, /*accept_loss=*/false, &recovered));
   KDB_ASSIGN_OR_RETURN(StartPoint start,
                        CheckStart(*log, recovered, machine.applied(), birth, options.paths.log()));
   KDB_ASSIGN_OR_RETURN(start.initial.promised_until, RecallPromises(options, fs, clock));

@@ -5,7 +5,7 @@
 //   raft        the core and all of this class's state; a bounded mailbox
 //   log         appends, syncs and cuts; all that arrived during one sync goes into the next
 //   apply       the state machine
-//   catch_up    reads of old entries for slow followers
+//   catch_up    reads of old entries for slow followers; notes the log's durable end
 //   background  flushes, the log's next segment
 // Durability: a proposal's result is given only after its entry was durable on a majority and
 // applied here; that of a change of members once the change is in force.
@@ -36,6 +36,10 @@
 
 namespace kdb::raftnode {
 
+// How often the log's durable end is noted, if it has moved (wal::Wal::NoteEnd). Each time costs a
+// sync beside those of the log.
+inline constexpr std::chrono::milliseconds kNoteEndEvery{500};
+
 struct Options {
   datadir::Paths paths;  // of the log, and of the note that there is one
   wal::Options wal;
@@ -57,6 +61,9 @@ struct Options {
   // The node applies what it knew to be committed, and its log can be read. It never votes,
   // campaigns, acknowledges or cuts its log.
   bool fenced = false;
+  // The only voter of a group starts although its log has lost its end. Other members ignore it:
+  // they may have lost a vote.
+  bool accept_data_loss = false;
 };
 
 // Names the last entry of a log, or of the snapshot before an empty one.
@@ -81,6 +88,8 @@ class Observer {
   virtual ~Observer() = default;
   // The log ended in so many bytes of a torn write, which were dropped. From Start itself.
   virtual void OnTornTail(uint64_t /*bytes*/) {}
+  // Options::accept_data_loss let this loss pass. From Start itself.
+  virtual void OnLossAccepted(const std::string& /*loss*/) {}
   // On every change of role, term or known leader.
   virtual void OnLeadership(raft::Role role, raft::Term term, raft::NodeId leader) = 0;
   // The leader has cut entries that this member needs: a snapshot of at least this index has to be
@@ -102,9 +111,9 @@ class Observer {
   // The disk fails in a way that the process must not survive (EIO, a failed sync, damage). Called
   // once.
   virtual void OnFatal(const absl::Status& status) = 0;
-  // A disk stalls or is full, or the leader has cut the entries that this member needs: it is not
-  // ready, for this reason. Empty: all is well again. `disk_full`: a full disk is among the
-  // reasons.
+  // A disk stalls or is full, the leader has cut the entries that this member needs, or the member
+  // makes no progress: it is not ready, for this reason. Empty: all is well again. `disk_full`: a
+  // full disk is among the reasons.
   virtual void OnDegraded(const std::string& why, bool disk_full) = 0;
   // This member's cordon is in force or has ended; at once when it is lifted or has lapsed.
   virtual void OnCordon(bool /*cordoned*/) {}

@@ -20,6 +20,7 @@ enum class Trouble : uint8_t {
   kApplyDiskFull,
   kFlushDiskFull,
   kSnapshotNeeded,
+  kStuck,  // ProgressWatch, if no other trouble explains it
 };
 
 // Thread-safe; none blocks. The effects come later, on the raft role.

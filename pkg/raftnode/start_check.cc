@@ -24,7 +24,8 @@ absl::Status CheckApplied(const wal::Wal& log, const wal::Recovered& recovered,
   if (applied.index > recovered.last_index) {
     return Refused(
         log_dir,
-        fmt::format("the log ends at index {}, below the applied index {}: entries are missing",
+        fmt::format("the log ends at index {}, below the applied index {}: entries are missing (a "
+                    "group's only member starts without them with --accept-data-loss)",
                     recovered.last_index, applied.index));
   }
   if (applied.index == 0 && recovered.first_index > 1) {

@@ -8,6 +8,7 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/config/addresses.h"
+#include "pkg/datadir/quarantine.h"
 
 namespace kdb::process {
 namespace {
@@ -30,6 +31,8 @@ void AddSettings(const StorageProgram& program, config::Settings& s, LogSettings
   s.AddDuration("fsync-stall", &raft.fsync_stall,
                 "A leader steps down if an fsync takes longer than this", milliseconds(50),
                 milliseconds(60'000));
+  s.Add("accept-data-loss", &raft.accept_data_loss,
+        "The only member of a group starts although its raft log has lost its end");
   s.AddDuration("hash-check", &server.hash_check.every,
                 "How often replicas compare their states; 0s: never", milliseconds(0),
                 milliseconds(7 * 24 * 3600 * 1000));
@@ -45,6 +48,10 @@ absl::Status Serve(const StorageProgram& program, const config::Settings& settin
   LimitGrpcLog(logger);
   FitToDescriptors(*logger, kStorageDescriptors, "max-connections", &server.listen.max_connections);
   KDB_ASSIGN_OR_RETURN(std::unique_ptr<FileSystem> fs, OpenDisk(server.member.data_dir));
+  if (server.member.raft.accept_data_loss) {
+    logger->warn("--accept-data-loss is set: remove it after this start, or it hides later losses");
+    KDB_RETURN_IF_ERROR(datadir::LiftQuarantineOfLostEnd(*fs, server.member.data_dir));
+  }
   SystemClock clock;
   obs::Registry metrics = NewRegistry();
   KDB_ASSIGN_OR_RETURN(const Memory memory, ProcessMemory());
