@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <iterator>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,8 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kRepeatAfter{200};
 constexpr size_t kMostVoters = 5;
+// The window that the manual admits, on a clock that may be slow.
+constexpr milliseconds kUnnoticedFor = raftnode::kNoteEndEvery * 6 / 5;
 
 // Nobody is on the way to be a voter, or to be none.
 bool IsSettled(const Membership& members) {
@@ -70,6 +73,31 @@ void MemberChanges::LoseDisk(Random random) {
   if (!idle() || members_.conf.voters.size() < 3) return;
   random_ = random;
   const catalog::Member member = AnyVoter();
+  random_.OneIn(2) ? LoseLogEnd(member) : ReplaceDisk(member);
+}
+
+void MemberChanges::LoseLogEnd(const catalog::Member& member) {
+  SimServer& server = *world_.HostAt(member.address());
+  const absl::StatusOr<LogPlace> place =
+      FindLogEnd(server.machine().disk.files(), datadir::Paths{kDataDir}.log(), random_.OneIn(2));
+  if (server.member() == nullptr || !place.ok()) return ReplaceDisk(member);
+  server.machine().Thaw();
+  const auto history = [&server] {
+    return std::tuple(server.life(), server.running(), server.machine().stalls());
+  };
+  // No other change begins meanwhile.
+  change_ = Change{.what = "", .call = nullptr, .done = nullptr, .must = true};
+  world_.loop.After(kUnnoticedFor, [=, this, &server, before = history(), number = ++number_] {
+    if (number != number_ || idle()) return;
+    change_.reset();
+    if (healed_) return;
+    // A member that ended or stood still may not have noted that place.
+    if (history() == before) server.LoseLogEnd(*place);
+    ReplaceDisk(member);
+  });
+}
+
+void MemberChanges::ReplaceDisk(const catalog::Member& member) {
   SimServer& server = *world_.HostAt(member.address());
   SimServer* spare = random_.OneIn(3) ? Spare() : nullptr;
   world_.trace.Note("members", "the disk of {} is lost", server.name());
@@ -168,7 +196,7 @@ void MemberChanges::Meddle(SimServer& leader) {
 }
 
 void MemberChanges::OnAnswer(const Membership& now, const absl::Status& status) {
-  if (idle() || !IsSettled(now)) return;
+  if (idle() || change_->done == nullptr || !IsSettled(now)) return;
   const bool done = change_->done(now);
   if (!done && (status.ok() || change_->must)) return;
   world_.trace.Note("members", "{}: {}", raftnode::Describe(now),

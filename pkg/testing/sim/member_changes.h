@@ -30,7 +30,7 @@ class MemberChanges {
   // Each does nothing while a change is under way, or when the members do not allow for it. What it
   // does is drawn from `random`.
   void Any(Random random);  // adds, removes or replaces a member, or moves it to another address
-  void LoseDisk(Random random);
+  void LoseDisk(Random random);  // at once, or after the end of its log
   // A change that the group, which is healthy now, must carry out whatever it refused before: a new
   // member if there is a spare server. No change is under way.
   void Insist();
@@ -58,6 +58,9 @@ class MemberChanges {
   void Add(SimServer& spare, bool must);
   void Remove(const catalog::Member& member);
   void Replace(const catalog::Member& member, const std::string& by, bool must);
+  // A moment later, the member loses what is now the end of its log. Then its disk is replaced.
+  void LoseLogEnd(const catalog::Member& member);
+  void ReplaceDisk(const catalog::Member& member);
   void Move(const catalog::Member& member);
   void Begin(Change change);
   void Try(uint64_t number);

@@ -27,7 +27,12 @@ SimMachine::SimMachine(testing::SimLoop& loop, testing::EndpointId endpoint, Eng
 }
 
 void SimMachine::Freeze() {
-  for (const auto& thread : threads_) thread->Pause();
+  for (size_t thread = 0; thread < threads_.size(); ++thread) Starve(thread);
+}
+
+void SimMachine::Starve(size_t thread) {
+  ++stalls_;
+  threads_[thread]->Pause();
 }
 
 void SimMachine::Thaw() {

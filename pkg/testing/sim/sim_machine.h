@@ -37,8 +37,10 @@ class SimMachine {
 
   void Freeze();
   // One thread gets no time: the others go on without it.
-  void Starve(size_t thread) { threads_[thread]->Pause(); }
+  void Starve(size_t thread);
   void Thaw();
+  // Grows whenever a thread is stopped.
+  uint64_t stalls() const { return stalls_; }
   // Forgets all tasks.
   void DropTasks();
 
@@ -61,6 +63,7 @@ class SimMachine {
  private:
   const testing::EndpointId endpoint_;
   std::vector<std::unique_ptr<testing::SimExecutor>> threads_;
+  uint64_t stalls_ = 0;
 };
 
 }  // namespace kdb::sim

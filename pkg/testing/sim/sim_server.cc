@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
@@ -166,6 +168,20 @@ void SimServer::LoseDisk() {
   machine_.disk.Wipe();
   identity_ = {};
   fenced_ = false;
+}
+
+void SimServer::LoseLogEnd(const LogPlace& place) {
+  Stop(End::kPowerOff);
+  absl::Status status = LoseLogFrom(machine_.disk.files(), datadir::Paths{kDataDir}.log(), place);
+  ++life_;
+  running_ = powered_ = true;
+  if (status.ok()) status = Open();
+  const std::string said = status.ToString();
+  world_.trace.Note(name_, "starts without the end of its log: {}", said);
+  if (!IsDamage(status) || !NamesTrouble(said, kLostLogEnd)) {
+    world_.Problem(fmt::format("{} does not notice that its log lost its end: {}", name_, said));
+  }
+  Stop(End::kPowerOff);
 }
 
 void SimServer::Move() {

@@ -10,6 +10,7 @@
 #include "pkg/datadir/identity.h"
 #include "pkg/testing/sim/connection.h"
 #include "pkg/testing/sim/kv_member.h"
+#include "pkg/testing/sim/log_end/log_end.h"
 #include "pkg/testing/sim/meta_member.h"
 #include "pkg/testing/sim/sim_machine.h"
 #include "pkg/testing/sim/sim_member.h"
@@ -37,6 +38,9 @@ class SimServer {
   bool fenced() const { return fenced_; }
   // Its power fails, and its disk comes back empty. It does not start by itself.
   void LoseDisk();
+  // Its power fails, and its log loses everything from `place` on. It tries to start, and it is a
+  // problem of the simulation unless it refuses for that reason. Then it is off.
+  void LoseLogEnd(const LogPlace& place);
   // From now on it answers at another address, and at no other.
   void Move();
   const std::string& address() const { return address_; }
@@ -56,6 +60,7 @@ class SimServer {
   void MendDisk();
 
   bool running() const { return running_; }
+  uint64_t life() const { return life_; }  // grows with each start
   bool powered() const { return powered_; }
   const std::string& name() const { return name_; }
   testing::EndpointId endpoint() const { return machine_.endpoint(); }

@@ -30,6 +30,10 @@ inline constexpr std::string_view kBusyMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 think=5ms faults=transfer";
 inline constexpr std::string_view kAmbushedMoves =
     "moves=1 shards=2 move-gap=200ms upgrades=0 quiet=0 gap=150ms faults=ambush";
+inline constexpr std::string_view kShortLogs =
+    "faults=lost-disk gap=500ms quiet=0 segment=1048576 flush-log=33554432 log-keep=67108864";
+inline constexpr std::string_view kUnnoticedEnd =
+    "does not notice that its log lost its end|starts with a log up to";
 inline constexpr std::string_view kQueues = "queues=1 quiet=0";
 inline constexpr std::string_view kShortLeases =
     "copies=1 step-work=700 at-once=2 lease-ms=3 page-bytes=48 upgrades=0 quiet=0 think=5ms";
@@ -136,6 +140,15 @@ inline constexpr Mutant kMutants[] = {
     {"recovered_tail_not_synced",
      "a log that a killed process left in the page cache counts as durable", Finder::kCluster, 100,
      "was durable"},
+    {"lost_blocks_unnoticed", "a member votes although the last blocks of its log read as zeros",
+     Finder::kCluster, 20, kUnnoticedEnd, kShortLogs},
+    {"lost_segment_unnoticed", "a member votes although its newest segment is gone",
+     Finder::kCluster, 20, kUnnoticedEnd, kShortLogs},
+    {"end_noted_only_at_start", "a member does not notice a loss of what it wrote since its start",
+     Finder::kCluster, 20, kUnnoticedEnd, kShortLogs},
+    {"noted_end_of_any_segment", "a whole log is refused after a crash in a new segment",
+     Finder::kCluster, 20, "the end of the raft log is lost",
+     "faults=power-off,kill gap=500ms quiet=0 segment=16384"},
     {"superseded_tail_survives", "what a new leader superseded is back after a restart",
      Finder::kCluster, 800, "leader completeness|log matching|the segment follows entry"},
     {"flush_runs_ahead", "a flush keeps a newer applied index than the records that it writes",
