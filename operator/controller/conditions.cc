@@ -8,6 +8,7 @@
 #include "operator/tasks/obstacles.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
@@ -77,7 +78,8 @@ bool CopiesData(const Scope& scope) {
   return std::any_of(scope.servers.begin(), scope.servers.end(), [&](const Server& server) {
     const kube::Object pod = scope.PodOf(server);
     return scope.Lag(server) && !scope.KeepsUp(server) && !server.IsQuarantined() &&
-           pod != nullptr && !kube::IsDeleting(*pod);
+           !NamesTrouble(server.status->trouble(), kNoProgress) && pod != nullptr &&
+           !kube::IsDeleting(*pod);
   });
 }
 

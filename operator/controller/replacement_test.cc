@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/controller/bad_days_fixture_test.h"
+#include "pkg/base/log_trouble.h"
 
 namespace kdb::controller {
 namespace {
@@ -217,6 +218,30 @@ TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {
   EXPECT_THAT(api_.deletions,
               ElementsAre("persistentvolumeclaims/data-my-shard-1-2", "pods/my-shard-1-2"));
   EXPECT_THAT(servers_.calls, ElementsAre("replace 1 3 " + AddressOf("my-shard-1-2")));
+}
+
+TEST_F(ReplacementTest, TheOnlyCopyOfLostWritesStaysUntilAPersonDeletesItsClaim) {
+  Start();
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  ServerIn("my-shard-1-2").set_trouble(std::string(kHasLostWrites));
+  ChangePod("my-shard-1-2", FailProbe);
+  PassAfter(seconds(3600));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_EQ(Condition("Stalled"), "True WritesLost");
+  Patch(kube::kVolumeClaim, "data-my-shard-1-2",
+        {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+  Delete(kube::kVolumeClaim, "data-my-shard-1-2");
+  Pass();
+  EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-2"));
+}
+
+TEST_F(ReplacementTest, AMemberThatMakesNoProgressIsNoPartOfAMajority) {
+  Start();
+  ServerIn("my-shard-1-1").set_trouble(std::string(kNoProgress));
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  ChangePod("my-shard-1-2", FailProbe);
+  Pass();
+  EXPECT_THAT(api_.deletions, IsEmpty());
 }
 
 TEST_F(ReplacementTest, AnOperatorThatEndsAfterTheClaimIsGoneOnFrom) {

@@ -14,6 +14,7 @@
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
@@ -118,7 +119,24 @@ Outcome RepairNewcomer(Scope& scope, const Server& server) {
   return DiscardVolume(scope, **loss);
 }
 
+// Only a person may give up such a volume. While it waits, no other volume of the group goes.
+Outcome CheckNoneHasLostWrites(const Scope& scope, const catalog::Group& group) {
+  for (const Server* server : scope.Group(group.gid())) {
+    if (!server->IsQuarantined() || !NamesTrouble(server->status->trouble(), kHasLostWrites))
+      continue;
+    const kube::Object claim = scope.ClaimOf(*server);
+    if (claim != nullptr && kube::IsDeleting(*claim)) continue;
+    return Fail(
+        "WritesLost",
+        fmt::format("{} has acknowledged writes that the rest of {} has lost. Copy its "
+                    "volume, then delete the claim {} to have it replaced",
+                    server->pod, shard::GroupName(group.gid()), resources::ClaimName(server->pod)));
+  }
+  return Done();
+}
+
 Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
+  if (Outcome kept = CheckNoneHasLostWrites(scope, group); !kept.done()) return kept;
   std::vector<Loss> losses;
   for (const Server* server : scope.Group(group.gid())) {
     if (!scope.IsMember(*server)) continue;

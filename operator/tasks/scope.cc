@@ -5,6 +5,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/tasks/pods.h"
+#include "pkg/base/log_trouble.h"
 
 namespace kdb::tasks {
 namespace {
@@ -169,7 +170,8 @@ bool Scope::Votes(const Server& server) const {
 }
 
 bool Scope::KeepsUp(const Server& server) const {
-  return Votes(server) && Lag(server).value_or(kMuchLag) < kMuchLag;
+  return Votes(server) && Lag(server).value_or(kMuchLag) < kMuchLag &&
+         !NamesTrouble(server.status->trouble(), kNoProgress);
 }
 
 bool Scope::IsWell(const Server& server) const {
