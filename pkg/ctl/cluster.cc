@@ -32,7 +32,22 @@ struct MemberRow {
   bool cordoned = false;
   std::optional<shardpb::StatusReply> status = {};
   std::string trouble = {};
+  uint64_t lag = 0;  // entries of its own log, or committed by its leader, that it has not applied
 };
+
+// A member that gets no entries has applied all of its own log, so that log says too little.
+void FillLags(std::vector<MemberRow>& rows) {
+  std::map<uint64_t, uint64_t> committed;  // by gid
+  for (const MemberRow& row : rows) {
+    if (!row.status || row.status->role() != "leader") continue;
+    committed[row.gid] = std::max(committed[row.gid], row.status->commit());
+  }
+  for (MemberRow& row : rows) {
+    if (!row.status) continue;
+    const uint64_t goal = std::max(row.status->last_index(), committed[row.gid]);
+    row.lag = goal - std::min(goal, row.status->applied());
+  }
+}
 
 std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy& tls) {
   std::vector<MemberRow> rows;
@@ -66,6 +81,7 @@ std::vector<MemberRow> AskAll(const catalog::Catalog& catalog, const tls::Policy
     rows[i].trouble = replies[i]->trouble();
     rows[i].status = *std::move(replies[i]);
   }
+  FillLags(rows);
   return rows;
 }
 
@@ -105,7 +121,7 @@ nlohmann::json ToJson(const MemberRow& row) {
                {"leader", s.leader()},
                {"commit", s.commit()},
                {"applied", s.applied()},
-               {"lag", s.last_index() - std::min(s.last_index(), s.applied())},
+               {"lag", row.lag},
                {"keys", s.keys()},
                {"bytes", s.bytes()},
                {"slots", Slots(s)},
@@ -137,9 +153,8 @@ std::string MemberTable(const std::vector<MemberRow>& rows) {
       continue;
     }
     const shardpb::StatusReply& s = *row.status;
-    text += fmt::format(kRow, group, row.id, row.address, width, s.role(), s.term(),
-                        s.last_index() - std::min(s.last_index(), s.applied()), s.keys(), s.bytes(),
-                        row.gid == 0 ? "-" : Slots(s));
+    text += fmt::format(kRow, group, row.id, row.address, width, s.role(), s.term(), row.lag,
+                        s.keys(), s.bytes(), row.gid == 0 ? "-" : Slots(s));
   }
   for (const MemberRow& row : rows) {
     if (row.cordoned) {

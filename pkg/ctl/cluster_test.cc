@@ -14,7 +14,7 @@ namespace {
 // Answers as meta, and as the member that has the directory "new".
 class Server final : public metapb::Meta::Service, public shardpb::Admin::Service {
  public:
-  Server() {
+  explicit Server(shardpb::StatusReply status = Follower()) : status_(std::move(status)) {
     grpc::ServerBuilder builder;
     builder.RegisterService(static_cast<metapb::Meta::Service*>(this));
     builder.RegisterService(static_cast<shardpb::Admin::Service*>(this));
@@ -23,6 +23,13 @@ class Server final : public metapb::Meta::Service, public shardpb::Admin::Servic
     address_ = "127.0.0.1:" + std::to_string(port);
   }
   const std::string& address() const { return address_; }
+
+  static shardpb::StatusReply Follower() {
+    shardpb::StatusReply status;
+    status.set_uuid("new");
+    status.set_role("follower");
+    return status;
+  }
 
  private:
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
@@ -36,11 +43,11 @@ class Server final : public metapb::Meta::Service, public shardpb::Admin::Servic
   }
   grpc::Status Status(grpc::ServerContext*, const shardpb::StatusRequest*,
                       shardpb::StatusReply* reply) override {
-    reply->set_uuid("new");
-    reply->set_role("follower");
+    *reply = status_;
     return grpc::Status::OK;
   }
 
+  const shardpb::StatusReply status_;
   std::string address_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -59,6 +66,27 @@ TEST(ClusterTest, ADeadMemberIsNotTakenForItsReplacementAtTheSameAddress) {
   EXPECT_EQ(members[0]["role"], "unknown");
   EXPECT_EQ(members[0]["trouble"], "a server with another data directory answers at this address");
   EXPECT_EQ(members[1]["role"], "follower");
+}
+
+TEST(ClusterTest, LagCountsEntriesThatAMemberHasNotReceived) {
+  shardpb::StatusReply stuck = Server::Follower();
+  stuck.set_last_index(50);
+  stuck.set_applied(50);
+  shardpb::StatusReply leads = stuck;
+  leads.set_role("leader");
+  leads.set_last_index(201);
+  leads.set_commit(200);
+  leads.set_applied(200);
+  const Server follower(stuck), leader(leads);
+  catalog::Catalog catalog;
+  for (const Server* server : {&follower, &leader}) {
+    catalog::Member* member = catalog.mutable_meta()->add_members();
+    member->set_uuid("new");
+    member->set_address(server->address());
+  }
+  const auto members = nlohmann::json::parse(StatusOf(catalog, {}).json)["members"];
+  EXPECT_EQ(members[0]["lag"], 150);
+  EXPECT_EQ(members[1]["lag"], 1);
 }
 
 }  // namespace

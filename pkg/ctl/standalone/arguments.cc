@@ -27,6 +27,7 @@ Options:
   --log-level LEVEL     trace, debug, info, warn or error [info]
   --internal-port PORT  First of the ports on loopback, if they are free (Env:KDB_INTERNAL_PORT)
   --binaries DIR        Directory of the server programs [that of kdbctl]
+  --accept-data-loss    Start although the disk has lost the newest writes; use it once
   --kv-flag=FLAG        Extra argument for kdb-kv; may be repeated
   --proxy-flag=FLAG     The same for kdb-proxy
 
@@ -238,6 +239,11 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
   if (name == "help" || name == "version") {
     (name == "help" ? options->help : options->version) = true;
     return absl::OkStatus();
+  }
+  if (name == "accept-data-loss") {
+    options->accept_data_loss = true;
+    if (values.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError("--accept-data-loss takes no value: give it or leave it out");
   }
   if (name == "requirepass" && !values.empty()) options->secrets.push_back(first_value);
   // Several options in one argument must not hide a password in another option's value.

@@ -29,6 +29,7 @@ struct StandaloneOptions {
   std::string binaries;  // directory of the servers' programs; empty: that of kdbctl
   std::vector<std::string> kv_flags;
   std::vector<std::string> proxy_flags;
+  bool accept_data_loss = false;  // passed to kdb-kv and kdb-meta
   bool help = false;
   bool version = false;
 

@@ -25,6 +25,12 @@ TEST(StandaloneArguments, ListenOnLoopbackUnlessAsked) {
               ElementsAre("10.0.0.1", "-::1", "a"));
 }
 
+TEST(StandaloneArguments, AcceptDataLossOnlyWhenAsked) {
+  EXPECT_FALSE(ParseWithDir({})->accept_data_loss);
+  EXPECT_TRUE(ParseWithDir({"--accept-data-loss", "--port", "7000"})->accept_data_loss);
+  EXPECT_THAT(ParseWithDir({"--accept-data-loss=no"}).status().ToString(), HasSubstr("no value"));
+}
+
 TEST(StandaloneArguments, TakeThoseOfRedis) {
   const auto options =
       ParseWithDir({"--PORT=7000", "--appendonly", "yes", "--save", "", "--save", "60", "1",

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/ctl/demo/probe.h"
@@ -64,6 +65,13 @@ absl::Status Formation::Resume() {
 absl::Status Formation::CheckMember(uint64_t gid, const std::string& address) {
   KDB_ASSIGN_OR_RETURN(const shardpb::StatusReply status,
                        std::move(admin_.Status({address}, kFormationCall).front()));
+  if (status.role() == "quarantined" && NamesTrouble(status.trouble(), kLostLogEnd)) {
+    return absl::DataLossError(fmt::format(
+        "the disk has lost acknowledged writes of {} (see above). Check the disk and copy the "
+        "directory. Then start once with --accept-data-loss to go on without those writes, or "
+        "start on an empty directory and import an export of a backup",
+        gid == 0 ? "kdb-meta" : "kdb-kv"));
+  }
   if (status.role() == "quarantined") {
     return absl::DataLossError(fmt::format(
         "the data is damaged; start on an empty directory and import an export of a backup ({})",

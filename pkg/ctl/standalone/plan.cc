@@ -48,6 +48,12 @@ ChildSpec StandaloneChild(const StandalonePlan& plan, const std::string& name, i
   return spec;
 }
 
+std::vector<std::string> MemberFlags(const StandaloneOptions& options) {
+  std::vector<std::string> flags = {kStandaloneTick};
+  if (options.accept_data_loss) flags.emplace_back("--accept-data-loss");
+  return flags;
+}
+
 }  // namespace
 
 std::vector<uint16_t> InternalPorts::All() const {
@@ -98,15 +104,16 @@ ChildSpec StandalonePlan::Meta() const {
   return StandaloneChild(*this, "kdb-meta", /*stop_rank=*/2, /*memory=*/0,
                          {"--data-dir=" + options.dir + "/meta", "--listen=" + ports.meta(),
                           "--admin-listen=" + ports.meta_admin()},
-                         {kStandaloneTick});
+                         MemberFlags(options));
 }
 
 ChildSpec StandalonePlan::Kv() const {
   // A leader that steps down for a slow disk has no successor here. A start reads whole log
   // segments, so small ones save time and memory.
-  std::vector<std::string> defaults = {kStandaloneTick, "--fsync-stall=60s", "--segment-size=4MiB",
+  std::vector<std::string> defaults = {"--fsync-stall=60s", "--segment-size=4MiB",
                                        fmt::format("--disk-warn={}", disk_full_percent - 4),
                                        fmt::format("--disk-full={}", disk_full_percent)};
+  for (const std::string& flag : MemberFlags(options)) defaults.push_back(flag);
   if (memory.max_value != 0) {
     defaults.push_back(fmt::format("--op-memory={}", 3 * memory.max_value));
     defaults.push_back(fmt::format("--max-in-flight={}", 2 * memory.max_value));
