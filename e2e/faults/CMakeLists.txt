@@ -34,6 +34,7 @@ process_test(crowd crowd_test)
 process_test(crowd_groups crowd_test --groups 3)
 process_test(far far_test)
 process_test(damage damage_test PARALLEL 30)
+process_test(short_log short_log_test PARALLEL 20)
 process_test(hash_check hash_check_test)  # races with the restart of a server
 process_test(digest digest_test)
 process_test(slow_disk slow_disk_test --rounds 2)  # no command may time out
