@@ -124,7 +124,7 @@ class Session {
   bool UsersMayCome() const;
   // Checks a command, and logs a denial.
   acl::Denial Authorize(const redis::Command& command, ArgSpan args, uint8_t database,
-                        std::string_view context);
+                        acl::CheckBudget& budget, std::string_view context);
   void LogDenial(DenialLog::Event event);
   // These two return the error of a command that a restricted user may not run, or nothing.
   std::string Refusal(const redis::Command& command, ArgSpan args);
@@ -188,6 +188,7 @@ class Session {
   ClientInfo info_;
   routing::ClientOrder order_;
   Transaction transaction_;
+  acl::CheckBudget queued_checks_;  // EXEC checks all queued commands at once, so they share it
   std::shared_ptr<Execution> execution_;    // while the proxy runs its part; shared with RunLocals
   std::unique_ptr<Subscriber> subscriber_;  // from its first command for pub/sub on
   std::vector<std::string> waiting_;        // the arguments of a command that MustWait

@@ -113,8 +113,8 @@ void Session::AwaitUsers(const redis::Command& command, ArgSpan args) {
 }
 
 acl::Denial Session::Authorize(const redis::Command& command, ArgSpan args, uint8_t database,
-                               std::string_view context) {
-  const acl::Denial denial = info_.login.account->user.Check(command, args, database);
+                               acl::CheckBudget& budget, std::string_view context) {
+  const acl::Denial denial = info_.login.account->user.Check(command, args, database, budget);
   if (denial) LogDenial(DenialLog::EventOf(denial, command, args, context));
   return denial;
 }
@@ -128,8 +128,11 @@ void Session::LogDenial(DenialLog::Event event) {
 std::string Session::Refusal(const redis::Command& command, ArgSpan args) {
   const bool queues = transaction_.open();
   const uint8_t database = transaction_.NextDatabase(info_.database);
+  if (!queues) queued_checks_ = acl::CheckBudget();
+  acl::CheckBudget own;
+  acl::CheckBudget& budget = queues && Transaction::Queues(command) ? queued_checks_ : own;
   if (const acl::Denial denial =
-          Authorize(command, args, database, queues ? "multi" : "toplevel")) {
+          Authorize(command, args, database, budget, queues ? "multi" : "toplevel")) {
     return "NOPERM " + acl::DenialText(denial, info_.login.name(), command, args);
   }
   if (queues || !command.is(redis::kDerivesKeys)) return {};
@@ -139,7 +142,9 @@ std::string Session::Refusal(const redis::Command& command, ArgSpan args) {
 std::string Session::RefusalAtExec(const routing::QueuedCommand& queued) {
   std::vector<std::string_view> args;
   queued.args.Views(&args);
-  if (const acl::Denial denial = Authorize(*queued.command, args, queued.database, "multi")) {
+  acl::CheckBudget budget;
+  if (const acl::Denial denial =
+          Authorize(*queued.command, args, queued.database, budget, "multi")) {
     return fmt::format(
         "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC "
         "call. This command is no longer allowed for the following reason: {}",
