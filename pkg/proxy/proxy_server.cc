@@ -14,7 +14,6 @@ namespace kdb::proxy {
 namespace {
 
 constexpr auto kPasswordCheck = std::chrono::seconds(1);
-constexpr size_t kLargestSocketBuffer = 16 << 20;
 // Parts of max-output-total. Large reads wait long before any client is cut off.
 constexpr size_t kReplyRoomShare = 3;
 constexpr size_t kArrivingShare = 6;
@@ -130,8 +129,9 @@ void ProxyServer::CreateThreads() {
   options.router.max_queued_bytes = options_.max_queued_bytes;
   options.router.reply_room = &shared_.reply_room;
   options.router.script_texts = &info_.scripts;
-  // A client is cut off for more than that, unless its socket takes the difference at once.
-  options.router.max_merged_bytes = options_.max_output_bytes + kLargestSocketBuffer;
+  // A larger reply would close its client's connection without a word.
+  options.router.max_reply_bytes =
+      std::min(options_.max_output_bytes, options_.max_output_total_bytes);
   options.router.max_key_bytes = options_.max_key_bytes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;

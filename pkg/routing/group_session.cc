@@ -1,9 +1,11 @@
 #include "pkg/routing/group_session.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "pkg/routing/router.h"
+#include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
 namespace {
@@ -195,7 +197,24 @@ void GroupSession::Connect() {
   Flush();
 }
 
+// A read that needs more memory than a server has would kill one member after the other. Neither a
+// silent member nor one that was never reached has died of it.
+void GroupSession::OnBroken(const absl::Status& why) {
+  std::vector<OpPtr> suspects;
+  if ((greeted_ || leader_.confirmed()) && !absl::IsDeadlineExceeded(why)) {
+    for (ReadWindow& window : reads_) {
+      std::ranges::move(window.TakeSuspects(), std::back_inserter(suspects));
+    }
+  }
+  Leave({});
+  for (OpPtr& op : suspects) {
+    metrics_.timeouts.Increment();
+    Refuse(std::move(op), SuspectReadReply(gid_));
+  }
+}
+
 void GroupSession::Leave(std::string_view hint) {
+  greeted_ = false;
   leader_.Leave(hint);
   leaving_ = false;
   opening_ = false;

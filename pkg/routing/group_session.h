@@ -88,7 +88,7 @@ class GroupSession final : private ShardLinkHandler {
   void OnReadReply(std::string_view batch_reply) override;
   void OnProgress() override { leader_.NoteProgress(); }
   void OnLeaderChanged(std::string_view leader_address) override { Leave(leader_address); }
-  void OnBroken(const absl::Status& /*why*/) override { Leave({}); }
+  void OnBroken(const absl::Status& why) override;
 
   // When LeaderLink says that it is time.
   void Connect();
@@ -177,6 +177,7 @@ class GroupSession final : private ShardLinkHandler {
   uint32_t apply_level_ = 0;
   bool level_known_ = false;   // some leader has told it, or is of a release that does not
   bool level_wanted_ = false;  // by a read
+  bool greeted_ = false;       // the member on this link has told its level, so it was running
 
   uint64_t open_request_ = 0;
   bool opening_ = false;

@@ -22,6 +22,7 @@ bool UsesOtherDatabases(const ShardOp& op) {
 }  // namespace
 
 void GroupSession::OnApplyLevel(uint32_t level) {
+  greeted_ = true;
   apply_level_ = std::max(apply_level_, level);
   level_known_ = true;
   router_.WantFlush();  // reads may wait for it

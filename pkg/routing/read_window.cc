@@ -4,6 +4,20 @@
 #include <utility>
 
 namespace kdb::routing {
+namespace {
+
+// One break is an ordinary fail-over.
+constexpr int kBreaksOfSuspect = 2;
+
+// A lookup of one or two values needs little, and so do the proxy's own reads and a script's try.
+bool MayExhaustServer(const ShardOp& op) {
+  constexpr size_t kArgumentsOfLookup = 3;
+  if (op.client == nullptr || op.probe || op.tries()) return false;
+  return op.transaction != nullptr || (op.command->flags & redis::kFast) == 0 ||
+         op.args.size() > kArgumentsOfLookup;
+}
+
+}  // namespace
 
 bool ReadWindow::TakesMore() const {
   return !waiting_.empty() && waiting_.back().ops.size() < max_ops_ &&
@@ -65,6 +79,18 @@ ReadBatch ReadWindow::Take(uint64_t id) {
 bool ReadWindow::AnyOutstanding() const {
   return std::any_of(in_flight_.begin(), in_flight_.end(),
                      [](const ReadBatch& batch) { return batch.outstanding; });
+}
+
+std::vector<OpPtr> ReadWindow::TakeSuspects() {
+  std::vector<OpPtr> suspects;
+  for (ReadBatch& batch : in_flight_) {
+    if (!batch.outstanding || ++batch.breaks < kBreaksOfSuspect) continue;
+    for (OpPtr& op : batch.ops) {
+      if (!op->unwanted() && MayExhaustServer(*op)) suspects.push_back(std::move(op));
+    }
+    std::erase(batch.ops, nullptr);
+  }
+  return suspects;
 }
 
 void ReadWindow::NoteLinkLost() {

@@ -16,6 +16,7 @@ struct ReadBatch {
   std::vector<OpPtr> ops;
   size_t bytes = 0;
   bool outstanding = false;
+  int breaks = 0;  // connections that broke while a member had it
 };
 
 class ReadWindow {
@@ -44,6 +45,9 @@ class ReadWindow {
   ReadBatch Take(uint64_t id);
   bool AnyOutstanding() const;
   void NoteLinkLost();
+  // Call it before NoteLinkLost if the member may have died. Returns the reads that may have killed
+  // it, and another before. They are not sent again.
+  std::vector<OpPtr> TakeSuspects();
 
  private:
   bool TakesMore() const;

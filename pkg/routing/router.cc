@@ -318,6 +318,10 @@ void Router::Answer(ShardOp& op, PartEnd how, std::string text) {
     if (op.call != nullptr) op.call->claim() = {};
     return;
   }
+  if (how == PartEnd::kReply && op.client != nullptr && text.size() > options_.max_reply_bytes) {
+    how = op.writes() ? PartEnd::kUnknown : PartEnd::kReply;
+    text = op.writes() ? std::string(kLargeWriteText) : std::string(kLargeReadReply);
+  }
   if (op.call == nullptr) {
     if (how != PartEnd::kReply) text = fmt::format("-{}\r\n", text);
     return op.done(std::move(text));

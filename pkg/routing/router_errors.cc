@@ -88,6 +88,13 @@ std::string PartlyText(std::string_view failure) {
                      failure);
 }
 
+std::string SuspectReadReply(uint64_t gid) {
+  return fmt::format(
+      "-TIMEOUT a server of shard group {} went away twice during this read; nothing was executed. "
+      "If it ran out of memory, ask for less at once\r\n",
+      gid);
+}
+
 std::string NotForShardsReply(std::string_view command) {
   return fmt::format("-ERR '{}' does not run on shards\r\n", command);
 }

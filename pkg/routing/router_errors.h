@@ -45,6 +45,8 @@ std::string ForgottenText(uint64_t gid);
 std::string UnsettledText(uint64_t home);
 // Of several parts at several groups some were executed; `failure` is another's text.
 std::string PartlyText(std::string_view failure);
+// The connection to a member of the group broke twice while it had the read.
+std::string SuspectReadReply(uint64_t gid);
 std::string NotForShardsReply(std::string_view command);
 // For a command that was meant for this group alone.
 std::string RetiredReply(uint64_t gid);
@@ -70,6 +72,10 @@ inline constexpr char kWholeDatabaseReply[] =
 inline constexpr char kScanArityReply[] = "-ERR wrong number of arguments for 'scan' command\r\n";
 inline constexpr char kDiskFullReply[] =
     "-OOM the disk of the shard group's leader is full; nothing was executed\r\n";
+inline constexpr char kLargeReadReply[] =
+    "-ERR the reply would be too large (setting max-output): ask for less at once\r\n";
+inline constexpr char kLargeWriteText[] =
+    "UNKNOWN the command was executed, but its reply is too large (setting max-output)";
 inline constexpr char kMalformedReply[] =
     "-ERR the shard group does not understand this proxy's request\r\n";
 inline constexpr char kRefusedReply[] = "-ERR a shard group refused a command without slots\r\n";

@@ -261,7 +261,7 @@ std::string Router::PlaceCursor(ShardOp& op) {
 void Router::Divide(ShardOp& op, size_t keys) {
   if (op.call != nullptr) return op.call->Replace(op.part);
   op.call = std::make_shared<SplitCall>(*op.command, resp::Version{op.resp_version},
-                                        static_cast<uint32_t>(keys), options_.max_merged_bytes,
+                                        static_cast<uint32_t>(keys), options_.max_reply_bytes,
                                         std::move(op.done));
 }
 

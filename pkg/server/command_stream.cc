@@ -131,6 +131,8 @@ class CommandService::Stream final : public net::Handler {
   }
 
   void Read(net::Intake::Charge charge) {
+    // If this read kills the server, its proxy must know that the server was running.
+    if (told_level_ == 0 && replica_->leads()) Reassure(replica_->apply_level());
     shardpb::ReadBatch& read = *request_.mutable_read_batch();
     replica_->Read(
         std::move(*read.mutable_batch()), read.id(),
