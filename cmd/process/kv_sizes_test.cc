@@ -18,6 +18,12 @@ TEST(KvSizesTest, AreTheDocumentedSharesOfALimit) {
                                  50U << 20, 25U << 20));
 }
 
+TEST(KvSizesTest, AnOpGetsLessInASmallPod) {
+  EXPECT_EQ(KvSizesFor({.bytes = 512 << 20, .limited = true}).op_memory, 48U << 20);
+  EXPECT_EQ(KvSizesFor({.bytes = 256 << 20, .limited = true}).op_memory, 24U << 20);
+  EXPECT_EQ(KvSizesFor({.bytes = 256 << 20, .limited = false}).op_memory, 48U << 20);
+}
+
 TEST(KvSizesTest, LeaveAQuarterOfALimitFree) {
   for (uint64_t bytes = 64 << 20; bytes <= uint64_t{1} << 40; bytes += bytes / 4) {
     EXPECT_LE(MostUsed(KvSizesFor({.bytes = bytes, .limited = true})), bytes / 4 * 3) << bytes;

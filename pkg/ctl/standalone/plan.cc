@@ -12,6 +12,7 @@ namespace {
 constexpr uint64_t kLeastMemory = 120 << 20;  // a little under 128 MB
 constexpr uint64_t kMetaAndSupervisorMemory = 24 << 20;
 constexpr uint64_t kDefaultMaxValue = 16 << 20;
+constexpr uint64_t kKvMemoryOfFullOps = 512 << 20;  // with less, kdb-kv lowers op-memory
 
 // The only voter waits 10 to 20 ticks after a restart. A shorter tick costs CPU while idle.
 constexpr char kStandaloneTick[] = "--tick=20ms";
@@ -119,6 +120,9 @@ ChildSpec StandalonePlan::Kv() const {
     defaults.push_back(fmt::format("--max-in-flight={}", 2 * memory.max_value));
     // A restart holds the whole unflushed log in memory, so that must fit under the limit.
     defaults.push_back(fmt::format("--flush-log={}", 4 * memory.max_value + (4 << 20)));
+  } else if (memory.kv != 0 && memory.kv < kKvMemoryOfFullOps) {
+    // The container has room for the largest request, and --maxmemory only lowers the caches.
+    defaults.emplace_back("--op-memory=48MiB");
   }
   return StandaloneChild(*this, "kdb-kv", /*stop_rank=*/1, memory.kv,
                          {"--data-dir=" + options.dir + "/kv", "--listen=" + ports.kv(),
@@ -138,7 +142,10 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
     defaults.push_back(fmt::format("--max-request={}", 2 * memory.max_value));
     defaults.push_back(fmt::format("--max-queued={}", 2 * memory.max_value));
     defaults.push_back(fmt::format("--max-input-total={}", 4 * memory.max_value));
-    defaults.push_back(fmt::format("--max-output-total={}", 2 * memory.max_value + (16 << 20)));
+    // The reply of any write fits, because that is at most op-memory.
+    const uint64_t output = 2 * memory.max_value + (16 << 20);
+    defaults.push_back(fmt::format("--max-output={}", output));
+    defaults.push_back(fmt::format("--max-output-total={}", output));
   }
   return StandaloneChild(*this, "kdb-proxy", /*stop_rank=*/0, memory.proxy, fixed,
                          WithOverrides(defaults, options.proxy_flags));

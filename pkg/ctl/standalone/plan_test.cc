@@ -33,6 +33,19 @@ TEST(StandalonePlan, SharesTheMemoryLimit) {
   EXPECT_THAT(ShareMemory(kLimit / 2, 0).status().ToString(), HasSubstr("raise it"));
 }
 
+TEST(StandalonePlan, LetsTheProxyTakeTheReplyOfAnyWrite) {
+  StandalonePlan plan;
+  plan.memory = *ShareMemory(512 << 20, 0);
+  EXPECT_THAT(plan.Kv().argv, Contains("--op-memory=" + std::to_string(39 << 20)));
+  EXPECT_THAT(plan.Proxy("id").argv, Contains("--max-output=" + std::to_string(42 << 20)));
+}
+
+TEST(StandalonePlan, KeepsTheLimitsOfCommandsUnderALowMaxmemory) {
+  StandalonePlan plan;
+  plan.memory = *ShareMemory(0, 128 << 20);
+  EXPECT_THAT(plan.Kv().argv, Contains("--op-memory=48MiB"));
+}
+
 TEST(StandalonePlan, UsesMoreOfALargeDisk) {
   EXPECT_EQ(DiskFullPercent({.total_bytes = 0, .available_bytes = 0}), 92u);
   EXPECT_EQ(DiskFullPercent({.total_bytes = 50ull << 30, .available_bytes = 0}), 96u);
