@@ -8,6 +8,7 @@
 #include "cmd/process/kv_sizes.h"
 #include "cmd/process/memory.h"
 #include "cmd/process/process.h"
+#include "cmd/process/storage/fit_to_disk.h"
 #include "cmd/process/storage/storage_server.h"
 #include "pkg/rocks/checkpoint_checksums.h"
 #include "pkg/server/kv_server.h"
@@ -58,6 +59,10 @@ int main(int argc, char** argv) {
        .start =
            [&](const auto& env) {
              options.shard.local.known_apply_level = static_cast<uint32_t>(apply_level);
+             const kdb::process::DiskSizes disk = kdb::process::FitToDisk(env, options);
+             if (options.record_cache_bytes <= kdb::process::KvSizesFor(*memory).record_cache) {
+               options.record_cache_bytes = std::min(options.record_cache_bytes, disk.record_cache);
+             }
              env.logger->info("{} MiB of memory{}: {}", memory->bytes >> 20,
                               memory->limited ? ", the limit of this process" : "",
                               kdb::Sizes(options, rocks));

@@ -1,5 +1,6 @@
 // kdb-meta: one replica of the meta group, which keeps the catalog.
 
+#include "cmd/process/storage/fit_to_disk.h"
 #include "cmd/process/storage/storage_server.h"
 #include "pkg/meta/meta_server.h"
 
@@ -20,6 +21,10 @@ int main(int argc, char** argv) {
              settings.Add("proxy-admin", &options.proxy_admin,
                           "Accept SHARDGROUP JOIN, LEAVE and MOVE from proxies");
            },
-       .start = [&](const auto& env) { return kdb::meta::MetaServer::Start(options, env); }},
+       .start =
+           [&](const auto& env) {
+             kdb::process::FitToDisk(env, options);
+             return kdb::meta::MetaServer::Start(options, env);
+           }},
       argc, argv);
 }

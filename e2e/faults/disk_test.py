@@ -237,7 +237,7 @@ def disk(test):
     if not namespaces.inside():
         raise Skip("no mount namespace: root and unshare are needed")
     cluster = Cluster(test.build, test.work / "cluster",
-                      kv_flags=["--segment-size=4MiB", "--flush-log=8MiB", "--log-keep=160MiB", "--memtable=8MiB",
+                      kv_flags=["--segment-size=4MiB", "--flush-log=8MiB", "--log-keep=8MiB", "--memtable=8MiB",
                                 "--disk-warn=85", "--disk-full=92"])
     prepare(test, cluster)
     with cluster:

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/raftnode/room_forecast.h"
+
 namespace kdb::raftnode {
 namespace {
 
@@ -66,6 +68,21 @@ TEST_F(DiskWatchTest, ASmallDiskHasLittleReserve) {
 TEST_F(DiskWatchTest, ADiskWithoutASizeIsNotFull) {
   DiskWatch watch({.warn_percent = 1, .full_percent = 1, .min_free_bytes = 0});
   EXPECT_FALSE(watch.Update({.total_bytes = 0, .available_bytes = 0}));
+}
+
+TEST(RoomForecastTest, CountsEntriesInTheLogAndInTheState) {
+  RoomForecast forecast;
+  EXPECT_FALSE(forecast.Space().has_value());
+  forecast.Measured({.total_bytes = 1000 * kMebibyte, .available_bytes = 320 * kMebibyte});
+  forecast.Logged(100 * kMebibyte);
+  forecast.SetUnflushed(100 * kMebibyte);
+  EXPECT_EQ(forecast.Space().value_or(FileSystem::Space{}).available_bytes, 120 * kMebibyte);
+  EXPECT_TRUE(forecast.stale());
+  forecast.Measured({.total_bytes = 1000 * kMebibyte, .available_bytes = 220 * kMebibyte});
+  EXPECT_EQ(forecast.Space().value_or(FileSystem::Space{}).available_bytes, 120 * kMebibyte);
+  EXPECT_FALSE(forecast.stale());
+  forecast.SetUnflushed(500 * kMebibyte);
+  EXPECT_EQ(forecast.Space().value_or(FileSystem::Space{1, 1}).available_bytes, 0);
 }
 
 TEST_F(DiskWatchTest, Says) {

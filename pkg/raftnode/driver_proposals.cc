@@ -14,6 +14,8 @@ namespace {
 constexpr char kDiskFullPayload[] = "kdb-disk-full";
 // The shortest timer. One that fires a little early by this clock must not cause a busy loop.
 constexpr Clock::Duration kShortestWatch = std::chrono::microseconds(100);
+// The disk's reserve has room for smaller entries.
+constexpr size_t kLargeProposalBytes = 512 << 10;
 
 absl::Status DiskFull(const std::string& why) {
   absl::Status status = absl::ResourceExhaustedError(fmt::format("disk full: {}", why));
@@ -61,6 +63,7 @@ void Driver::Propose(std::vector<Proposal> proposals) {
                       (raft_.leader() == raft::kNoNode && leadership_.leader == raft::kNoNode &&
                        now - leader_since_ > options_.election_timeout());
   std::vector<Proposal> run;
+  uint64_t bytes = 0;  // of `run`
   for (Proposal& p : proposals) {
     metrics_.mailbox_seconds.Observe(Seconds(now - p.at));
     // A leader that has no room for data may still be repaired by a change of members.
@@ -72,10 +75,14 @@ void Driver::Propose(std::vector<Proposal> proposals) {
       Refuse(p, absl::UnavailableError("the proposal waited too long to be logged"));
     } else if (p.term && *p.term != raft_.term()) {
       Refuse(p, absl::FailedPreconditionError(fmt::format("not the leader of term {}", *p.term)));
+    } else if (raft_.role() == raft::Role::kLeader && p.data.size() > kLargeProposalBytes &&
+               bytes + p.data.size() > maintenance_.RoomForEntries()) {
+      Refuse(p, DiskFull(fmt::format("no room for an entry of {} bytes", p.data.size())));
     } else if (p.conf_change) {
       ProposeRun(std::exchange(run, {}));
       ProposeConfChange(std::move(p));
     } else {
+      bytes += p.data.size();
       run.push_back(std::move(p));
     }
   }

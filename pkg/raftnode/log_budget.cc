@@ -35,6 +35,7 @@ void LogBudget::Applied(raft::Index index, size_t bytes) {
 
 bool LogBudget::ShouldFlush(Clock::Duration now) const {
   if (applied_ == flush_began_at_) return false;
+  if (disk_level_ >= DiskLevel::kFull && now - last_flush_ >= kFlushIntervalWhenFull) return true;
   return unflushed_bytes_ >= options_.flush_bytes || spent_ - spent_at_flush_ >= kMostReplay ||
          now - last_flush_ >= options_.flush_interval;
 }
@@ -78,7 +79,15 @@ void LogBudget::Keep(uint64_t reader, std::optional<raft::Index> after, Clock::D
   held_behind_ = std::min(held_behind_, *after);
 }
 
+uint64_t LogBudget::UnflushedBytes() const {
+  if (persisted_ >= last_) return 0;
+  const auto flushed = std::find_if(points_.rbegin(), points_.rend(),
+                                    [this](const Point& p) { return p.index <= persisted_; });
+  return appended_ - (flushed == points_.rend() ? cut_bytes_ : flushed->bytes);
+}
+
 bool LogBudget::MayCut(const Point& point) const {
+  if (disk_level_ == DiskLevel::kReserve && point.index <= held_behind_) return true;
   const bool held = room_ && point.index > held_behind_ && last_ - point.index <= kMostEntriesHeld;
   const uint64_t keep =
       held ? std::max(options_.hold_bytes, options_.keep_bytes) : options_.keep_bytes;
@@ -94,6 +103,7 @@ raft::Index LogBudget::Cut() {
   raft::Index found = 0;
   while (!points_.empty() && points_.front().index <= persisted_ && MayCut(points_.front())) {
     found = points_.front().index;
+    cut_bytes_ = points_.front().bytes;
     points_.pop_front();
   }
   if (found <= cut_) return 0;

@@ -12,6 +12,7 @@
 
 #include "pkg/base/clock.h"
 #include "pkg/raft/raft.h"
+#include "pkg/raftnode/disk_watch.h"
 #include "pkg/wal/wal.h"
 
 namespace kdb::raftnode {
@@ -28,6 +29,8 @@ class LogBudget {
   // A restart applies again what was not flushed, and on cold caches. In time of a processor: who
   // waits for one would flush ever more often, and wait the longer.
   static constexpr std::chrono::seconds kMostReplay{3};
+  // Deleted data frees its space only after a flush.
+  static constexpr std::chrono::seconds kFlushIntervalWhenFull{2};
 
   struct Options {
     size_t keep_bytes = 0;
@@ -60,6 +63,10 @@ class LogBudget {
   void Keep(uint64_t reader, std::optional<raft::Index> after, Clock::Duration now);
   // False: the disk fills up, and nothing is kept for others beyond keep_bytes.
   void SetRoom(bool room) { room_ = room; }
+  // From kFull on, flushes come soon. In the reserve, only entries that somebody lacks are kept.
+  void SetDiskLevel(DiskLevel level) { disk_level_ = level; }
+  // The bytes of the entries that no flush has covered. It may be a step too high.
+  uint64_t UnflushedBytes() const;
   // The state machine restarts from `persisted`. Returns up to where the log may be cut now; 0:
   // nothing new.
   raft::Index CutAfterFlush(raft::Index persisted);
@@ -98,6 +105,8 @@ class LogBudget {
   std::map<raft::NodeId, Clock::Duration> heard_;  // of the members, and when last
   std::map<uint64_t, Reader> readers_;
   bool room_ = true;
+  DiskLevel disk_level_ = DiskLevel::kRoom;
+  uint64_t cut_bytes_ = 0;  // of the newest point that was cut
 };
 
 }  // namespace kdb::raftnode

@@ -52,6 +52,27 @@ TEST(LogBudget, FlushIsDueByTimeWhenThereIsSomethingNew) {
   EXPECT_FALSE(budget.ShouldFlush(seconds(1000)));
 }
 
+TEST(LogBudget, FlushIsDueSoonOnAFullDisk) {
+  LogBudget budget(kOptions, {}, 0, seconds(0));
+  budget.SetDiskLevel(DiskLevel::kFull);
+  EXPECT_FALSE(budget.ShouldFlush(seconds(50)));
+  budget.Applied(1, 10);
+  EXPECT_FALSE(budget.ShouldFlush(seconds(1)));
+  EXPECT_TRUE(budget.ShouldFlush(LogBudget::kFlushIntervalWhenFull));
+}
+
+TEST(LogBudget, CountsTheBytesThatNoFlushHasCovered) {
+  LogBudget budget(kOptions, {}, 0, seconds(0));
+  for (raft::Index i = 1; i <= 10; ++i) budget.Appended(i, kMiB);
+  EXPECT_EQ(budget.UnflushedBytes(), 10 * kMiB);
+  budget.CutAfterFlush(3);
+  EXPECT_EQ(budget.UnflushedBytes(), 7 * kMiB);
+  budget.CutAfterFlush(9);
+  EXPECT_EQ(budget.UnflushedBytes(), kMiB);
+  budget.CutAfterFlush(10);
+  EXPECT_EQ(budget.UnflushedBytes(), 0);
+}
+
 TEST(LogBudget, CutKeepsTheTailAndWhatIsNotPersisted) {
   LogBudget budget(kOptions, {}, 0, seconds(0));
   for (raft::Index i = 1; i <= 10; ++i) budget.Appended(i, kMiB);
@@ -159,6 +180,14 @@ TEST_F(HeldLog, IsNotLongerThanItsIndexMayBe) {
   Follow({.id = 2, .match = 3, .recent_active = true});
   budget_.Appended(11 + LogBudget::kMostEntriesHeld, kMiB);
   EXPECT_EQ(budget_.CutAfterFlush(11), 7);
+}
+
+TEST_F(HeldLog, IsAllThatStaysInTheDisksReserve) {
+  Follow({.id = 2, .match = 8, .recent_active = true});
+  budget_.SetRoom(false);
+  EXPECT_EQ(budget_.CutAfterFlush(10), 6);
+  budget_.SetDiskLevel(DiskLevel::kReserve);
+  EXPECT_EQ(budget_.Cut(), 8);
 }
 
 // A flush would need the room that the log takes.

@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "pkg/base/gated_executor.h"
+#include "pkg/base/mutex.h"
 #include "pkg/env/file_system.h"
 #include "pkg/raftnode/disk_watch.h"
 #include "pkg/raftnode/log_budget.h"
 #include "pkg/raftnode/node_metrics.h"
 #include "pkg/raftnode/raft_node.h"
 #include "pkg/raftnode/role_events.h"
+#include "pkg/raftnode/room_forecast.h"
 #include "pkg/raftnode/state_machine.h"
 
 namespace kdb::raftnode {
@@ -40,6 +42,8 @@ class Maintenance {
   // Starts what is due. Returns up to where the log may be cut; 0: nowhere. `applying`: as
   // LogBudget::Spent.
   raft::Index OnTick(Clock::Duration now, Clock::Duration applying);
+  // Returns how many bytes of entries fit into the log and the state, above the disk's reserve.
+  uint64_t RoomForEntries() const;
   // Background role, or before any role runs.
   void CheckSpace();
   // To be called on OnFlushed. Returns up to where the log may be cut; 0: nowhere.
@@ -49,6 +53,9 @@ class Maintenance {
   void StartFlush(Clock::Duration now);
   // Background role.
   void PrepareSegment();
+  void MeasureSpace();
+  // Reports a change of the level.
+  void JudgeSpaceLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(disk_mu_);
 
   const Options& options_;
   StateMachine& machine_;
@@ -66,7 +73,10 @@ class Maintenance {
   Clock::Duration next_space_check_{0};
   size_t unprepared_bytes_;  // appended since a segment was last made ready
 
-  DiskWatch disk_;  // background role
+  // A flush blocks the background role, so the raft role judges the space, too.
+  mutable Mutex disk_mu_;
+  RoomForecast forecast_ ABSL_GUARDED_BY(disk_mu_);
+  DiskWatch disk_ ABSL_GUARDED_BY(disk_mu_);
 };
 
 }  // namespace kdb::raftnode

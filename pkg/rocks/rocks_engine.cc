@@ -486,7 +486,12 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> OpenRocksEngine(FileSystem& fs,
                                                                  const Options& options) {
   auto patience = std::make_shared<Patience>();
   auto env = NewPatientEnv(std::make_shared<EnvAdapter>(fs, patience), patience);
-  return OpenRocksEngine(fs, dir, std::move(env), RocksOptions(options), std::move(patience),
+  KDB_RETURN_IF_ERROR(CreateDirs(fs, dir));
+  rocksdb::Options rocks = RocksOptions(options);
+  if (const auto space = fs.DiskSpace(dir); space.ok() && space->total_bytes > 0) {
+    rocks = FitToDisk(std::move(rocks), space->total_bytes);
+  }
+  return OpenRocksEngine(fs, dir, std::move(env), std::move(rocks), std::move(patience),
                          options.metrics);
 }
 

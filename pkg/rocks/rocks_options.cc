@@ -122,4 +122,17 @@ rocksdb::Options RocksOptions(const Options& options) {
   return rocks;
 }
 
+rocksdb::Options FitToDisk(rocksdb::Options options, uint64_t disk_bytes) {
+  constexpr uint64_t kLeastFileBytes = 256 << 10;
+  const uint64_t file_bytes = std::max(disk_bytes / 256, kLeastFileBytes);
+  if (file_bytes >= options.target_file_size_base) return options;
+  if (options.write_buffer_size <= Options().memtable_bytes) {  // a larger one was set on purpose
+    options.write_buffer_size = std::min<uint64_t>(options.write_buffer_size, file_bytes);
+  }
+  options.target_file_size_base = file_bytes;
+  options.max_bytes_for_level_base = Level0Policy::kUsualFiles * file_bytes;
+  options.max_compaction_bytes = 12 * file_bytes;
+  return options;
+}
+
 }  // namespace kdb::rocks

@@ -18,6 +18,9 @@ inline constexpr uint64_t kMinBlobBytes = 32 << 10;
 
 // But for the environment.
 rocksdb::Options RocksOptions(const Options& options);
+// A compaction needs room for its output beside its input. On a disk below 16 GiB, this shrinks
+// files and levels so that one takes about 6 % of the disk.
+rocksdb::Options FitToDisk(rocksdb::Options options, uint64_t disk_bytes);
 
 // As OpenRocksEngine of rocks_engine.h. `env` does its file operations on `fs`; shared with copies.
 // `patience` is that of its jobs; null: they have none.
