@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/commands/priced_glob.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/scan_cursor.h"
 #include "pkg/redis/table/internal_commands.h"
@@ -90,7 +91,7 @@ class Scanner {
   }
 
   absl::Status Visit(std::string_view key) {
-    if (!redis::GlobMatch(options_.match, key)) return absl::OkStatus();
+    if (!PricedGlobMatch(call_.keys.work(), options_.match, key)) return absl::OkStatus();
     KDB_RETURN_IF_ERROR(call_.keys.Find(key, &entry_));
     if (!entry_.found()) return absl::OkStatus();
     if (options_.type.empty() ||
