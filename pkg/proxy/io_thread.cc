@@ -45,7 +45,8 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       executor_(io_),
       dialer_(io_, shared.context.clock, options.tls),
       links_(dialer_, fmt::format("{}/{}", options.proxy_name, options.index),
-             kMaxHeldLinks / static_cast<size_t>(options.threads), &shared.arriving),
+             kMaxHeldLinks / static_cast<size_t>(options.threads), &shared.arriving,
+             options.router.max_reply_bytes),
       stats_(shared.metrics),
       scratch_(kScratchBytes),
       router_(std::make_unique<routing::Router>(

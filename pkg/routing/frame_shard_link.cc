@@ -11,8 +11,9 @@ using shardpb::CommandsRequest;
 
 class FrameShardLinkFactory::Link final : public ShardLink {
  public:
-  Link(net::Dialer& dialer, const std::string& address, net::Intake* intake)
-      : owner_(std::make_shared<LinkOwner>(LinkOwner{.intake = intake})),
+  Link(net::Dialer& dialer, const std::string& address, net::Intake* intake, size_t max_read_bytes)
+      : owner_(std::make_shared<LinkOwner>(
+            LinkOwner{.intake = intake, .max_read_bytes = max_read_bytes})),
         connection_(net::Connection::Dial(dialer, address, net::Service::kCommands,
                                           std::make_unique<ReplyReceiver>(owner_))) {
     owner_->connection = connection_;
@@ -65,8 +66,13 @@ class FrameShardLinkFactory::Link final : public ShardLink {
 };
 
 FrameShardLinkFactory::FrameShardLinkFactory(net::Dialer& dialer, std::string client,
-                                             size_t max_held, net::Intake* replies)
-    : dialer_(dialer), client_(std::move(client)), max_held_(max_held), replies_(replies) {}
+                                             size_t max_held, net::Intake* replies,
+                                             size_t max_read_bytes)
+    : dialer_(dialer),
+      client_(std::move(client)),
+      max_held_(max_held),
+      replies_(replies),
+      max_read_bytes_(max_read_bytes) {}
 
 FrameShardLinkFactory::~FrameShardLinkFactory() = default;
 
@@ -102,7 +108,7 @@ void FrameShardLinkFactory::Hold() {
 
 std::unique_ptr<FrameShardLinkFactory::Link> FrameShardLinkFactory::Dial(
     uint64_t gid, const std::string& address) {
-  auto link = std::make_unique<Link>(dialer_, address, replies_);
+  auto link = std::make_unique<Link>(dialer_, address, replies_, max_read_bytes_);
   CommandsRequest hello;
   hello.mutable_hello()->set_cluster_id(cluster_id_);
   hello.mutable_hello()->set_gid(gid);

@@ -20,8 +20,9 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
   // `client` names this proxy in the servers' logs. `dialer` outlives the factory and its links. At
   // most `max_held` members have a connection; of the others the addresses are looked up.
   // `replies` bounds the large replies that links are reading, and outlives them; null: no bound.
+  // A read's reply that is far above `max_read_bytes` is dropped while it arrives.
   FrameShardLinkFactory(net::Dialer& dialer, std::string client, size_t max_held,
-                        net::Intake* replies = nullptr);
+                        net::Intake* replies = nullptr, size_t max_read_bytes = SIZE_MAX);
   ~FrameShardLinkFactory() override;
 
   // The one that is in use: servers refuse proxies of another cluster.
@@ -45,6 +46,7 @@ class FrameShardLinkFactory final : public ShardLinkFactory {
   const std::string client_;
   const size_t max_held_;
   net::Intake* const replies_;
+  const size_t max_read_bytes_;
   std::string cluster_id_;
   std::map<std::pair<uint64_t, std::string>, Member> members_;  // by group and address
 };

@@ -5,6 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/free_memory.h"
+#include "pkg/routing/router_errors.h"
+#include "pkg/wire/cut_reply.h"
+
 namespace kdb::routing {
 namespace {
 
@@ -12,6 +16,8 @@ namespace {
 constexpr size_t kLargeReplyFrameBytes = 512 << 10;
 // Growing copies the parts, while capacity takes no memory until it is used.
 constexpr size_t kPartsGrowth = 8;
+// A kv server begins no more reads of a batch after 4 MiB of replies.
+constexpr size_t kBytesBeforeLastRead = 5 << 20;
 
 }  // namespace
 
@@ -61,8 +67,18 @@ absl::Status ReplyReceiver::Keep(std::string_view part) {
         fmt::format("a reply of more than {} bytes", max_reply_bytes_));
   }
   const size_t needed = parts_.size() + part.size();
-  if (needed > parts_.capacity()) parts_.reserve(std::min(kPartsGrowth * needed, max_reply_bytes_));
-  parts_.append(part);
+  if (!cut_reply_ && needed > kBytesBeforeLastRead &&
+      needed - kBytesBeforeLastRead > owner_->max_read_bytes) {
+    cut_reply_ = wire::CutReadReply(parts_, kLargeReadReply);
+  }
+  if (cut_reply_) {
+    FreeCapacity(parts_);
+  } else {
+    if (needed > parts_.capacity()) {
+      parts_.reserve(std::min(kPartsGrowth * needed, max_reply_bytes_));
+    }
+    parts_.append(part);
+  }
   reply_.Clear();  // a link that waits for memory must not keep the part twice
   owner_->handler->OnProgress();
   return absl::OkStatus();
@@ -72,6 +88,7 @@ absl::Status ReplyReceiver::Keep(std::string_view part) {
 void ReplyReceiver::Join() {
   bool read = reply_.kind_case() == CommandsReply::kReadReply;
   bool write = reply_.kind_case() == CommandsReply::kWriteReply;
+  if (read && cut_reply_) return reply_.set_read_reply(*std::exchange(cut_reply_, std::nullopt));
   if (parts_.empty() || !(read || write)) return;
   std::string& last = read ? *reply_.mutable_read_reply() : *reply_.mutable_write_reply();
   parts_.append(last);

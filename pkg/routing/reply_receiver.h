@@ -17,7 +17,8 @@ namespace kdb::routing {
 struct LinkOwner {
   ShardLinkHandler* handler = nullptr;  // null: the link is not in use yet, or gone
   uint32_t apply_level = 0;             // as told, also before the link was in use
-  net::Intake* intake = nullptr;  // for large replies of all links; null: they take any memory
+  net::Intake* intake = nullptr;     // for large replies of all links; null: they take any memory
+  size_t max_read_bytes = SIZE_MAX;  // a read with a larger reply gets an error instead
   std::weak_ptr<net::Connection> connection = {};
   bool paused = false;  // by the intake
 };
@@ -46,6 +47,7 @@ class ReplyReceiver final : public net::Handler {
   const std::shared_ptr<LinkOwner> owner_;  // shared with the link
   shardpb::CommandsReply reply_;
   std::string parts_;                            // of a reply that is not whole yet
+  std::optional<std::string> cut_reply_;         // replaces that reply; its parts are dropped
   std::optional<net::Intake::Account> account_;  // of these, and of a large frame
 };
 

@@ -5,6 +5,7 @@
 #include "pkg/base/check.h"
 #include "pkg/base/coding.h"
 #include "pkg/wire/batch.h"
+#include "pkg/wire/cut_reply.h"
 #include "pkg/wire/strict_reader.h"
 
 namespace kdb::wire {
@@ -160,6 +161,32 @@ std::string BatchReplyBuilder::Refusal(const BatchReply& reply) {
   if (reply.code == BatchCode::kGap) AppendVarint(out, reply.last);
   if (reply.code == BatchCode::kNotLeader) AppendLengthPrefixed(out, reply.hint);
   return out;
+}
+
+std::optional<std::string> CutReadReply(std::string_view front, std::string_view error) {
+  if (front.size() < kHeadBytes || static_cast<uint8_t>(front[0]) != kVersion ||
+      static_cast<BatchCode>(front[kCodeAt]) != BatchCode::kExecuted ||
+      LoadLittle<uint64_t>(front.data() + kSessionAt) != 0) {
+    return std::nullopt;
+  }
+  const auto results = LoadLittle<uint32_t>(front.data() + kResultsAt);
+  if (results > front.size()) return std::nullopt;
+  BatchReplyBuilder builder;
+  builder.Start(0, LoadLittle<uint64_t>(front.data() + kSeqAt),
+                LoadLittle<int64_t>(front.data() + kLogTimeAt));
+  StrictReader in(front.substr(kHeadBytes));
+  bool cut = false;
+  for (uint32_t i = 0; i < results; ++i) {
+    Result result;
+    if (cut) {
+      result.code = ResultCode::kByIndex;
+    } else if (!ReadResult(in, &result)) {
+      result = {.code = ResultCode::kFailed, .reply = error};
+      cut = true;
+    }
+    builder.AddResult(result);
+  }
+  return builder.Finish();
 }
 
 absl::StatusOr<BatchReply> DecodeBatchReply(std::string_view bytes) {
