@@ -58,7 +58,7 @@ TEST_F(ScriptGuardsTest, OneMatchEndsWithTheScriptsSteps) {
               HasSubstr("more than 1000000 steps"));
   Run("HSET h " + name_ + " v");
   Run("SET " + name_ + " v");
-  for (const char* call : {"'keys'", "'hscan', 'h', 0, 'match'"}) {
+  for (const char* call : {"'keys'", "'scan', 0, 'match'", "'hscan', 'h', 0, 'match'"}) {
     EXPECT_THAT(Eval(fmt::format("return redis.pcall({}, '{}')", call, pattern), {}),
                 HasSubstr("more than 1000000 steps"))
         << call;
