@@ -39,4 +39,6 @@ process_test(hash_check hash_check_test)  # races with the restart of a server
 process_test(digest digest_test)
 process_test(slow_disk slow_disk_test --rounds 2)  # no command may time out
 process_test(disk disk_test PARALLEL 45)
+process_test(small_disk small_disk_test PARALLEL 30)
+process_test(small_memory small_memory_test)
 process_test(descriptors descriptors_test)
