@@ -210,6 +210,18 @@ absl::Status CheckQuorum(const Situation& now, const raft::ConfChange& change,
   return CheckQuorum(now, *after, condition);
 }
 
+// A quarantined member that still votes has no state, and shows as cordoned.
+absl::Status CheckOneMayLead(const Situation& now, NodeId removed) {
+  for (NodeId id : now.membership.conf.voters) {
+    const raft::ProgressStatus* p = FindProgress(now.status, id);
+    if (id != removed && (p == nullptr || !p->cordoned)) return absl::OkStatus();
+  }
+  return Refuse(
+      "all other voters of {} are cordoned or quarantined: uncordon or replace one before you "
+      "remove member {}",
+      shard::GroupName(now.gid), removed);
+}
+
 // A replacement needs both majorities for a while: not at the cost of a voter that is well while
 // another is not.
 absl::Status CheckWorthReplacing(const Situation& now, NodeId id) {
@@ -350,6 +362,7 @@ absl::StatusOr<Plan> PlanRemove(const Situation& now, NodeId id) {
   if (!raft::IsLearner(m.conf, id)) KDB_RETURN_IF_ERROR(CheckNoChange(now));
   raft::ConfChange change{{{ConfChangeKind::kRemove, id}}, ""};
   KDB_RETURN_IF_ERROR(CheckQuorum(now, change, kWell));
+  if (raft::IsVoter(m.conf, id)) KDB_RETURN_IF_ERROR(CheckOneMayLead(now, id));
   // Without one that does not keep up the others are no worse off.
   if (raft::IsVoter(m.conf, id) && KeepsUp(now.status, id)) {
     KDB_RETURN_IF_ERROR(CheckQuorum(now, change, kKeepUp));

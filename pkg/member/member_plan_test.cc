@@ -268,6 +268,15 @@ TEST_F(MemberPlanTest, RefusesWhatLeavesNoLiveMajority) {
   EXPECT_EQ(Remove(3), "remove 3");
 }
 
+TEST_F(MemberPlanTest, RefusesToLeaveOnlyVotersThatMayHaveNoState) {
+  Of(2).cordoned = Of(3).cordoned = true;
+  EXPECT_EQ(
+      Remove(1),
+      "FAILED_PRECONDITION: all other voters of group 7 are cordoned or quarantined: uncordon "
+      "or replace one before you remove member 1");
+  EXPECT_EQ(Remove(2), "remove 2");
+}
+
 TEST_F(MemberPlanTest, AMemberThatLostDataDoesNotCount) {
   Of(3).suspect = true;
   EXPECT_EQ(Remove(2),
