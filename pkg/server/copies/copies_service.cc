@@ -29,7 +29,7 @@ absl::Status CopiesService::FenceBeforeStart(const catalog::Catalog& catalog) {
   std::promise<absl::Status> result;
   FenceMember([&result](const absl::Status& fenced) { result.set_value(fenced); });
   const absl::Status fenced = result.get_future().get();
-  // No member starts on a quarantined directory, so its server may stay without the fence.
+  // After this call nothing votes on a quarantined directory, so it may stay without the fence.
   return directory.Quarantined().ok() ? fenced : absl::OkStatus();
 }
 
