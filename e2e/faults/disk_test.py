@@ -84,6 +84,14 @@ def write_until_refused(client, seconds=30):
     raise Failure(f"no -OOM in {seconds} s; {len(acknowledged)} writes were acknowledged, the last reply is {reply!r}")
 
 
+def write_with_room(client):
+    """A full disk may refuse the very first write, so these give the checks something to read."""
+    values = {f"earlier:{number}": os.urandom(256 << 10) for number in range(4)}
+    for key, value in values.items():
+        wait_for("a write with room", lambda key=key, value=value: client.run("SET", key, value) == b"+OK", 30, step=0.1)
+    return values
+
+
 def timed_out(reply):
     return reply is not None and reply.startswith(b"-TIMEOUT ") and reply.endswith(b"; nothing was executed")
 
@@ -183,9 +191,11 @@ def watermarks(test, cluster):
 def all_full_disks(test, cluster):
     """No replica has room: writes are refused with -OOM, reads are right or time out; with room, writes are served again."""
     with Client(cluster.port) as client:
+        earlier = write_with_room(client)
         with full_disks(cluster):
             acknowledged, refused, reply = write_until_refused(client)
             test.say(f"after {len(acknowledged)} writes: {reply.decode()}")
+            acknowledged |= earlier
             wait_for("a kv that is not ready", lambda: not all(cluster.ready(n) for n in cluster.names("kv")), 10)
             served = check_values(client, acknowledged, full=True)
         start = time.monotonic()
@@ -201,9 +211,11 @@ def all_full_disks(test, cluster):
 
 def survives_restart_full(test, cluster):
     """Killed while full: every replica starts on a full disk, or says clearly why not; with room all is there."""
+    with Client(cluster.port) as client:
+        acknowledged = write_with_room(client)
     with full_disks(cluster):
         with Client(cluster.port) as client:
-            acknowledged, _, _ = write_until_refused(client)
+            acknowledged |= write_until_refused(client)[0]
         killed = cluster.kill(cluster.names("kv"))
         cluster.wait_restarted(killed)
         time.sleep(1)
