@@ -27,6 +27,8 @@ process_test(rescue_store rescue_store_test PARALLEL 40)
 process_test(rescue_refusals rescue_refusals_test PARALLEL 15)
 process_test(rescue_meta rescue_meta_test PARALLEL 50)
 process_test(rescue_loans rescue_loans_test PARALLEL 30)
+process_test(rescue_damage rescue_damage_test PARALLEL 30)
+process_test(rescue_halves rescue_halves_test)  # the kill must come before the fill ends
 process_test(rescue_moves rescue_moves_test)  # the kill must come before the move ends
 process_test(rescue_resume rescue_resume_test)  # the kill must come before the rescue ends
 process_test(budget budget_test)
@@ -35,6 +37,7 @@ process_test(crowd_groups crowd_test --groups 3)
 process_test(far far_test)
 process_test(damage damage_test PARALLEL 30)
 process_test(short_log short_log_test PARALLEL 20)
+process_test(damaged_leader damaged_leader_test PARALLEL 15)
 process_test(hash_check hash_check_test)  # races with the restart of a server
 process_test(digest digest_test)
 process_test(slow_disk slow_disk_test --rounds 2)  # no command may time out
