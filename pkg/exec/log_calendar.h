@@ -40,6 +40,8 @@ class LogCalendar {
     return log_ms - (right_from_ms_ - log_ms) / (kSlewDivisor - 1);
   }
 
+  friend bool operator==(const LogCalendar&, const LogCalendar&) = default;
+
  private:
   int64_t right_from_ms_ = 0;  // wall time; 0: always
 };

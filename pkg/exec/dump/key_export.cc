@@ -94,7 +94,7 @@ class KeyWriter {
     const auto expiry_at = [&](uint64_t rank) -> std::optional<int64_t> {
       const std::optional<int64_t> ms = hash->ExpiryAt(rank);
       if (!ms) return std::nullopt;
-      return std::clamp<int64_t>(*ms, 1, rdb::kMaxFieldExpiryMs);
+      return std::clamp<int64_t>(env_.calendar.WallOf(*ms), 1, rdb::kMaxFieldExpiryMs);
     };
     Begin(timed ? rdb::Type::kHashOffsets : rdb::Type::kHash);
     int64_t earliest_ms = rdb::kMaxFieldExpiryMs;
@@ -143,7 +143,11 @@ class KeyWriter {
   static void Require(const absl::Status& status) {
     if (!status.ok()) Work::Fail(status);
   }
-  void Begin(rdb::Type type) { Require(file_.BeginKey(database_, key_, type, head_.expire_ms)); }
+  void Begin(rdb::Type type) {
+    std::optional<int64_t> expire_ms = head_.expire_ms;
+    if (expire_ms) expire_ms = std::max<int64_t>(1, env_.calendar.WallOf(*expire_ms));
+    Require(file_.BeginKey(database_, key_, type, expire_ms));
+  }
   void Drain() { Require(file_.Drain()); }
   void Text(std::string_view bytes) {
     rdb::AppendString(out_, bytes);
@@ -201,7 +205,7 @@ class KeyWriter {
     for (uint64_t rank = consumers.first; rank < consumers.last; ++rank) {
       const Stream::Consumer consumer = stream.ConsumerAt(rank);
       Text(consumer.name);
-      AppendLittle(out_, consumer.seen_ms);
+      AppendLittle(out_, StreamWallTime(env_, consumer.seen_ms));
       WritePending(stream, group, &consumer);
     }
   }
@@ -214,7 +218,7 @@ class KeyWriter {
       const Stream::Pending pending = stream.PendingAt(group, rank);
       rdb::AppendRawId(out_, ExportedId(pending.id));
       if (consumer == nullptr) {
-        AppendLittle(out_, pending.delivered_ms);
+        AppendLittle(out_, StreamWallTime(env_, pending.delivered_ms));
         rdb::AppendLength(out_, pending.deliveries);
       }
       Drain();
@@ -244,7 +248,8 @@ KeyExport::KeyExport(const storage::Reader& state, rdb::FileWriter& file, Option
            .limits = {},
            .max_op_bytes = SIZE_MAX,
            .now_ms = options.now_ms,
-           .hold = options.hold} {}
+           .hold = options.hold,
+           .calendar = options.calendar} {}
 
 absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_view record_value,
                                     uint8_t database) {
@@ -252,7 +257,7 @@ absl::StatusOr<bool> KeyExport::Add(std::string_view record_key, std::string_vie
   if (!DecodeHead(record_value, &head)) return BadHead(record_value);
   if (Expired(env_, head)) return false;
   const bool due = head.expire_ms.value_or(kNoExpiry) <= env_.now_ms ||
-                   (head.fields.count > 0 && head.fields.first_ms <= env_.now_ms);
+                   (head.fields.count > 0 && head.first_field_ms() <= env_.now_ms);
   if (due && env_.hold.Holds(env_.now_ms)) ++held_keys_;
   KeyWriter writer(env_, file_, record_key, head, database);
   try {

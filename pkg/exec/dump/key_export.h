@@ -18,10 +18,11 @@ namespace kdb::exec {
 class KeyExport {
  public:
   struct Options {
-    int64_t now_ms = 0;              // keys and fields that have expired by then are left out
+    int64_t now_ms = 0;              // log time; what has expired by then is left out
     ExpiryHold hold = {};            // but not those that this keeps
     bool drop_field_expiry = false;  // the other fields are written without their expiry
     rdb::Padding padding = rdb::Padding::kUnknown;
+    LogCalendar calendar = {};  // the file has wall times
   };
 
   // `state` and `file` outlive this.

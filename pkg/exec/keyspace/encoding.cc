@@ -17,6 +17,7 @@ constexpr uint8_t kHasGeneration = 0x20;
 constexpr uint8_t kHasFieldTimes = 0x20;  // the same bit in the tag of a hash
 constexpr uint8_t kVersionMask = 0xC0;
 constexpr uint8_t kVersion1 = 0x40;
+constexpr uint8_t kVersionWithTimeMap = 0x80;
 constexpr Type kNewestType = Type::kStream;
 
 // A key's third byte has the database above the kind.
@@ -39,6 +40,10 @@ bool ReadFieldTimes(ByteReader& in, FieldTimes* fields) {
   fields->first_ms = static_cast<int64_t>(in.Varint());
   fields->last_ms = static_cast<int64_t>(in.Varint());
   return fields->count > 0 && fields->first_ms >= 0 && fields->first_ms <= fields->last_ms;
+}
+
+bool HasTimesInPages(const Head& head) {
+  return head.type == Type::kStream || head.fields.count > 0;
 }
 
 }  // namespace
@@ -64,7 +69,8 @@ std::string_view TypeName(Type type) {
 void EncodeHead(const Head& head, std::string* out) {
   out->clear();
   out->reserve(24 + head.payload.size());
-  uint8_t tag = kVersion1 | static_cast<uint8_t>(head.type);
+  const bool mapped = HasTimesInPages(head) && !head.time_map.identity();
+  uint8_t tag = (mapped ? kVersionWithTimeMap : kVersion1) | static_cast<uint8_t>(head.type);
   if (head.expire_ms) tag |= kHasExpiry;
   if (head.apart()) tag |= kHasGeneration;
   if (head.fields.count > 0) tag |= kHasFieldTimes;
@@ -77,6 +83,7 @@ void EncodeHead(const Head& head, std::string* out) {
     AppendVarint(*out, static_cast<uint64_t>(head.mark.until_ms));
   }
   if (head.fields.count > 0) AppendFieldTimes(head.fields, *out);
+  if (mapped) AppendTimeMap(head.time_map, *out);
   if (head.apart()) {
     AppendVarint(*out, head.generation);
     AppendVarint(*out, head.bytes_apart);
@@ -89,7 +96,8 @@ bool DecodeHead(std::string_view bytes, Head* head) {
   *head = {};
   ByteReader in(bytes);
   const auto tag = in.Little<uint8_t>();
-  if ((tag & kVersionMask) != kVersion1) return false;
+  const bool mapped = (tag & kVersionMask) == kVersionWithTimeMap;
+  if ((tag & kVersionMask) != kVersion1 && !mapped) return false;
   head->type = static_cast<Type>(tag & kTypeMask);
   if (head->type < Type::kString || head->type > kNewestType) return false;
   head->rev = in.Varint();
@@ -103,7 +111,11 @@ bool DecodeHead(std::string_view bytes, Head* head) {
   } else if (tag & kHasGeneration) {
     head->generation = in.Varint();
     head->bytes_apart = in.Varint();
-    return in.done() && head->apart() && head->type == Type::kString;
+    return in.done() && head->apart() && head->type == Type::kString && !mapped;
+  }
+  if (mapped) {
+    head->time_map = ReadTimeMap(in).value_or(TimeMap());
+    if (head->time_map.identity() || !HasTimesInPages(*head)) return false;
   }
   head->payload = in.rest();
   return in.ok();
@@ -113,11 +125,18 @@ bool IsPlainString(char tag) {
   return static_cast<uint8_t>(tag) == (kVersion1 | static_cast<uint8_t>(Type::kString));
 }
 
+bool HasTimeMap(std::string_view head) {
+  const uint8_t tag = head.empty() ? 0 : static_cast<uint8_t>(head[0]);
+  const auto type = static_cast<Type>(tag & kTypeMask);
+  return (tag & kVersionMask) == kVersionWithTimeMap &&
+         (type == Type::kHash || type == Type::kStream);
+}
+
 absl::Status BadHead(std::string_view bytes) {
   const uint8_t tag = bytes.empty() ? 0 : static_cast<uint8_t>(bytes[0]);
   const auto type = static_cast<Type>(tag & kTypeMask);
-  const bool newer = (tag & kVersionMask) > kVersion1 || type > kNewestType ||
-                     ((tag & kHasMark) != 0 && type <= Type::kString);
+  const bool newer = ((tag & kVersionMask) > kVersion1 && !HasTimeMap(bytes)) ||
+                     type > kNewestType || ((tag & kHasMark) != 0 && type <= Type::kString);
   if (!newer) return DamageError(fmt::format("a key's head of {} bytes is damaged", bytes.size()));
   return absl::UnimplementedError(
       fmt::format("a key's head of {} bytes is damaged, or was written by a newer release (then "

@@ -11,6 +11,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "pkg/base/siphash.h"
+#include "pkg/exec/time_map.h"
 #include "pkg/shard/database.h"
 #include "pkg/shard/slot.h"
 
@@ -28,7 +29,8 @@ enum class Type : uint8_t {
 // As TYPE replies.
 std::string_view TypeName(Type type);
 
-// Sums up the expiry times of a hash's fields, so that most commands need not read its pages.
+// Sums up the expiry times of a hash's fields, so that most commands need not read its pages. The
+// times are as the pages have them.
 struct FieldTimes {
   uint64_t count = 0;  // fields with an expiry; if 0, the other members are 0 too
   int64_t first_ms = 0;
@@ -51,7 +53,13 @@ struct Head {
   std::string_view payload;  // a string, or a tree's root; it points into the decoded bytes
   FieldTimes fields = {};
   CopyMark mark = {};
+  // Takes the times in a hash's or a stream's pages to log time. They differ once the value has
+  // come from a group with another log time. Other values store no map.
+  TimeMap time_map = {};
 
+  // In log time, of a hash whose fields expire.
+  int64_t first_field_ms() const { return time_map.Apply(fields.first_ms); }
+  int64_t last_field_ms() const { return time_map.Apply(fields.last_ms); }
   bool apart() const { return generation != 0; }
   // Of a string.
   size_t length() const { return apart() ? bytes_apart : payload.size(); }
@@ -63,7 +71,10 @@ void EncodeHead(const Head& head, std::string* out);
 bool DecodeHead(std::string_view bytes, Head* head);
 // By its first byte: a string in the head, without an expiry.
 bool IsPlainString(char tag);
-// What those are: damage, or DATA_LOSS alone when a newer release may have written them.
+// By its first byte too. Only groups from kClockLevel on can read such a head.
+bool HasTimeMap(std::string_view head);
+// For bytes that are not a head: damage, or DATA_LOSS alone when a newer release may have written
+// them.
 absl::Status BadHead(std::string_view bytes);
 
 enum class RecordKind : uint8_t {

@@ -9,6 +9,7 @@ namespace kdb::exec {
 namespace {
 
 constexpr uint8_t kHoldVersion = 1;
+constexpr uint8_t kHoldWithLead = 2;  // the version of a record that has one
 
 }  // namespace
 
@@ -16,17 +17,21 @@ std::string HoldKey() { return "\xFF\xFF\x12"; }
 
 std::string EncodeHold(const ExpiryHold& hold) {
   std::string bytes;
-  AppendLittle(bytes, kHoldVersion);
+  AppendLittle(bytes, hold.lead_ms != 0 ? kHoldWithLead : kHoldVersion);
   for (const int64_t ms : {hold.start_ms, hold.end_ms, hold.changed_ms}) AppendLittle(bytes, ms);
+  if (hold.lead_ms != 0) AppendLittle(bytes, hold.lead_ms);
   return bytes;
 }
 
 std::optional<ExpiryHold> DecodeHold(std::string_view bytes) {
   ByteReader in(bytes);
-  const bool known = in.Little<uint8_t>() == kHoldVersion;
+  const auto version = in.Little<uint8_t>();
   ExpiryHold hold;
   for (int64_t* ms : {&hold.start_ms, &hold.end_ms, &hold.changed_ms}) *ms = in.Little<int64_t>();
-  const bool in_range = hold.start_ms >= 0 && hold.start_ms < INT64_MAX && hold.end_ms >= 0;
+  if (version == kHoldWithLead) hold.lead_ms = in.Little<int64_t>();
+  const bool known = version == (hold.lead_ms != 0 ? kHoldWithLead : kHoldVersion);
+  const bool in_range = hold.start_ms >= 0 && hold.start_ms < INT64_MAX && hold.end_ms >= 0 &&
+                        hold.lead_ms >= hold.start_ms - INT64_MAX && hold.lead_ms <= INT64_MAX / 2;
   return known && in.done() && in_range ? std::optional(hold) : std::nullopt;
 }
 
@@ -35,7 +40,7 @@ absl::StatusOr<ExpiryHold> ReadHold(const storage::Reader& reader) {
   KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(HoldKey(), &bytes));
   if (!found) return ExpiryHold();
   const std::optional<ExpiryHold> hold = DecodeHold(bytes);
-  if (!hold) return BadRecord("hold record", bytes, kHoldVersion);
+  if (!hold) return BadRecord("hold record", bytes, kHoldWithLead);
   return *hold;
 }
 

@@ -89,10 +89,11 @@ absl::StatusOr<size_t> Keyspace::DeleteExpiredFields(std::string_view key, uint8
   KDB_RETURN_IF_ERROR(FindForWrite(key, database, &entry));
   if (!entry.found_ || entry.head_.fields.count == 0) return 1;
   if (IsBeingCopied(env_, entry.head_)) {  // the fields stay hidden until a later step
-    env_.expiries->LowerFields(entry.partition_, entry.head_.fields.first_ms);
+    env_.expiries->LowerFields(entry.partition_, entry.head_.first_field_ms());
     return 1;
   }
   collection.tree_.Open(entry.partition_, entry.head_.payload);
+  collection.time_map_ = entry.head_.time_map;
   collection.OpenFields(entry.head_.fields);
   const uint64_t due = hash.expired();
   size_t used = 0;

@@ -128,18 +128,18 @@ void Keyspace::MoveExpiry(const Entry& entry, std::optional<int64_t> to) {
   }
 }
 
-void Keyspace::MoveFieldExpiry(const Entry& entry, const FieldTimes& to) {
-  const FieldTimes from = entry.found_ ? entry.head_.fields : FieldTimes();
-  const bool stays = from.count > 0 && to.count > 0 && from.first_ms == to.first_ms;
-  if (from.count > 0 && !stays) {
-    FieldExpiryKey(entry.partition_, from.first_ms, entry.user_key_, &key_buffer_);
+void Keyspace::MoveFieldExpiry(const Entry& entry, const Head& head) {
+  const uint64_t from = entry.found_ ? entry.head_.fields.count : 0;
+  const uint64_t to = head.fields.count;
+  const bool stays = from > 0 && to > 0 && entry.head_.first_field_ms() == head.first_field_ms();
+  if (from > 0 && !stays) {
+    FieldExpiryKey(entry.partition_, entry.head_.first_field_ms(), entry.user_key_, &key_buffer_);
     env_.writer->Delete(key_buffer_);
   }
-  if (to.count == 0) return;
-  env_.expiries->LowerFields(entry.partition_, to.first_ms,
-                             to.count - std::min(from.count, to.count));
+  if (to == 0) return;
+  env_.expiries->LowerFields(entry.partition_, head.first_field_ms(), to - std::min(from, to));
   if (stays) return;
-  FieldExpiryKey(entry.partition_, to.first_ms, entry.user_key_, &key_buffer_);
+  FieldExpiryKey(entry.partition_, head.first_field_ms(), entry.user_key_, &key_buffer_);
   env_.writer->Insert(key_buffer_, {});
 }
 
@@ -202,7 +202,7 @@ void Keyspace::WriteHead(const Entry& entry, const Head& head) {
     WriteScanIndex(entry, true);
   }
   MoveExpiry(entry, head.expire_ms);
-  MoveFieldExpiry(entry, head.fields);
+  MoveFieldExpiry(entry, head);
 }
 
 absl::Status Keyspace::Patch(Entry& entry, size_t offset, std::string_view patch) {

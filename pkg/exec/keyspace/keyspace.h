@@ -78,7 +78,7 @@ inline bool Expired(const Environment& env, int64_t expire_ms) {
 // A key ends at its own expiry time, and a hash also with its last field.
 inline bool Expired(const Environment& env, const Head& head) {
   return (head.expire_ms && Expired(env, *head.expire_ms)) ||
-         (head.fields.all && Expired(env, head.fields.last_ms));
+         (head.fields.all && Expired(env, head.last_field_ms()));
 }
 
 // Whether changes of the key's pages must wait for a copy.
@@ -188,9 +188,8 @@ class Keyspace {
   absl::Status Transfer(Entry& from, Entry& to);
   // Rewrites the head with this mark. Clients notice no change, not even with WATCH.
   void SetMark(const Entry& entry, const CopyMark& mark);
-  // Replaces the entry's value, whatever its type.
-  void Store(Entry& entry, Type type, std::string_view payload, std::optional<int64_t> expire_ms,
-             const FieldTimes& fields = {});
+  // Replaces the entry's value, whatever its type. The new one has the type and times of `model`.
+  void Store(Entry& entry, std::string_view payload, const Head& model);
   // Deletes the records that hold the entry's value apart from its head.
   void DropValue(const Entry& entry);
   void Signal(const Entry& entry, Type type);
@@ -199,7 +198,7 @@ class Keyspace {
   // Makes `value` that of `head`, which replaces the entry's: in it, or apart.
   void Place(const Entry& entry, std::string_view value, Head* head);
   void MoveExpiry(const Entry& entry, std::optional<int64_t> to);
-  void MoveFieldExpiry(const Entry& entry, const FieldTimes& to);
+  void MoveFieldExpiry(const Entry& entry, const Head& head);
   void WriteScanIndex(const Entry& entry, bool present);
   void Put(Entry& entry, std::string_view value, std::optional<int64_t> expire_ms);
   // `deleted`: the rev that those who watch absent keys compare with (watch.h).

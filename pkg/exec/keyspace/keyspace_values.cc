@@ -37,6 +37,7 @@ absl::Status Keyspace::Attach(std::string_view key, bool replaces, Collection& c
   if (continues && entry.head_.type != collection.type_) return WrongType();
   collection.replaces_ = replaces;
   collection.tree_.Open(entry.partition_, continues ? entry.head_.payload : std::string_view());
+  if (continues) collection.time_map_ = entry.head_.time_map;
   if (continues && entry.head_.fields.count > 0) collection.OpenFields(entry.head_.fields);
   if (continues && IsBeingCopied(env_, entry.head_)) collection.tree_.Freeze();
   return absl::OkStatus();
@@ -83,24 +84,28 @@ void Keyspace::Save(Collection& collection, std::string_view event) {
   }
   if (!entry.found_) Tell(redis::kNewKeyEvents, "new", entry);
   Notify(collection, event);
-  if (!continues)
-    return Store(entry, collection.type_, payload, std::nullopt, collection.field_times());
-  WriteHead(entry, {.type = collection.type_,
-                    .rev = Rev(),
-                    .expire_ms = entry.head_.expire_ms,
-                    .payload = payload,
-                    .fields = collection.field_times(),
-                    .mark = collection.tree_.changed() ? CopyMark() : entry.head_.mark});
+  Head head{.type = collection.type_,
+            .expire_ms = std::nullopt,
+            .payload = payload,
+            .fields = collection.field_times(),
+            .time_map = collection.time_map_};
+  if (!continues) return Store(entry, payload, head);
+  head.rev = Rev();
+  head.expire_ms = entry.head_.expire_ms;
+  if (!collection.tree_.changed()) head.mark = entry.head_.mark;
+  WriteHead(entry, head);
 }
 
-void Keyspace::Store(Entry& entry, Type type, std::string_view payload,
-                     std::optional<int64_t> expire_ms, const FieldTimes& fields) {
-  if (type == Type::kString) return Put(entry, payload, expire_ms);
+void Keyspace::Store(Entry& entry, std::string_view payload, const Head& model) {
+  if (model.type == Type::kString) return Put(entry, payload, model.expire_ms);
   if (entry.found_) DropValue(entry);
-  WriteHead(
-      entry,
-      {.type = type, .rev = Rev(), .expire_ms = expire_ms, .payload = payload, .fields = fields});
-  Signal(entry, type);
+  WriteHead(entry, {.type = model.type,
+                    .rev = Rev(),
+                    .expire_ms = model.expire_ms,
+                    .payload = payload,
+                    .fields = model.fields,
+                    .time_map = model.time_map});
+  Signal(entry, model.type);
 }
 
 void Keyspace::SaveRestored(Collection& collection, std::optional<int64_t> expire_ms) {
@@ -128,7 +133,7 @@ absl::StatusOr<std::string_view> Keyspace::PayloadIn(Partition to, Entry& from) 
 absl::Status Keyspace::Copy(Entry& from, Entry& to) {
   KDB_ASSIGN_OR_RETURN(const std::string_view payload, PayloadIn(to.partition_, from));
   TellStored(to, from.head_.expire_ms);
-  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
+  Store(to, payload, from.head_);
   return absl::OkStatus();
 }
 
@@ -139,7 +144,7 @@ absl::Status Keyspace::Transfer(Entry& from, Entry& to) {
   } else {
     KDB_ASSIGN_OR_RETURN(payload, PayloadIn(to.partition_, from));
   }
-  Store(to, from.head_.type, payload, from.head_.expire_ms, from.head_.fields);
+  Store(to, payload, from.head_);
   Erase(from, Rev());
   return absl::OkStatus();
 }
@@ -164,8 +169,8 @@ absl::Status Keyspace::Swap(Entry& a, Entry& b) {
   if (!b.found_) return Transfer(a, b);
   KDB_ASSIGN_OR_RETURN(const std::string_view for_b, PayloadIn(b.partition_, a));
   KDB_ASSIGN_OR_RETURN(const std::string_view for_a, PayloadIn(a.partition_, b));
-  Store(b, a.head_.type, for_b, a.head_.expire_ms, a.head_.fields);
-  Store(a, b.head_.type, for_a, b.head_.expire_ms, b.head_.fields);
+  Store(b, for_b, a.head_);
+  Store(a, for_a, b.head_);
   return absl::OkStatus();
 }
 

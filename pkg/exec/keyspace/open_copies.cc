@@ -21,6 +21,16 @@ std::string OpenCopiesKey(Partition partition) {
 
 }  // namespace
 
+std::string EncodeOpenCopies(const OpenCopies& copies) {
+  std::string bytes;
+  for (const OpenCopy& copy : copies) {
+    AppendVarint(bytes, copy.mark.id);
+    AppendVarint(bytes, static_cast<uint64_t>(copy.mark.until_ms));
+    AppendLengthPrefixed(bytes, EncodeGarbage(copy.pages));
+  }
+  return bytes;
+}
+
 bool DecodeOpenCopies(std::string_view bytes, OpenCopies* copies) {
   copies->clear();
   for (ByteReader in(bytes); !in.done();) {
@@ -41,13 +51,7 @@ absl::StatusOr<OpenCopies> ReadOpenCopies(const storage::Reader& reader, Partiti
 
 void WriteOpenCopies(Environment& env, Partition partition, const OpenCopies& copies) {
   if (copies.empty()) return env.writer->Delete(OpenCopiesKey(partition));
-  std::string bytes;
-  for (const OpenCopy& copy : copies) {
-    AppendVarint(bytes, copy.mark.id);
-    AppendVarint(bytes, static_cast<uint64_t>(copy.mark.until_ms));
-    AppendLengthPrefixed(bytes, EncodeGarbage(copy.pages));
-  }
-  env.writer->Put(OpenCopiesKey(partition), bytes);
+  env.writer->Put(OpenCopiesKey(partition), EncodeOpenCopies(copies));
   env.expiries->SetGarbage(partition, true);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct OpenCopy {
 };
 using OpenCopies = std::vector<OpenCopy>;
 
+std::string EncodeOpenCopies(const OpenCopies& copies);
 // False: the bytes are damaged.
 bool DecodeOpenCopies(std::string_view bytes, OpenCopies* copies);
 

@@ -92,7 +92,7 @@ void SlotAudit::AddHead(std::string_view key, std::string_view value) {
     bytes_apart_ += head.bytes_apart;
     if (head.fields.count > 0) {
       std::string record;
-      FieldExpiryKey({SlotOfRecord(key), database}, head.fields.first_ms,
+      FieldExpiryKey({SlotOfRecord(key), database}, head.first_field_ms(),
                      key.substr(kKeyPrefixBytes), &record);
       field_owners_ += SipHash24({}, record);
     }

@@ -25,7 +25,7 @@ absl::StatusOr<Seen> Look(const Environment& env, std::string_view key, uint8_t 
   Head head;
   if (!DecodeHead(record, &head)) return BadHead(record);
   return Seen{.live = !Expired(env, head),
-              .hides_fields = head.fields.count > 0 && Expired(env, head.fields.first_ms),
+              .hides_fields = head.fields.count > 0 && Expired(env, head.first_field_ms()),
               .rev = head.rev};
 }
 

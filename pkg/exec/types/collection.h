@@ -48,6 +48,7 @@ class Collection {
   Work& work_;
   Tree tree_;
   uint64_t deleted_expired_ = 0;  // expired fields that a write has deleted
+  TimeMap time_map_;              // takes the times in the tree to log time
 
  private:
   friend class Keyspace;
@@ -161,8 +162,9 @@ class Hash final : public Dictionary {
 
   bool Put(std::string_view field, std::string_view value, bool keeps_expiry);
   void RemoveAt(uint64_t rank);
-  // A position is a field's place by time.
+  // A position is a field's place by time. These functions have the times as the tree has them.
   int64_t TimeAt(uint64_t position);
+  std::optional<int64_t> StoredTimeAt(uint64_t rank);
   uint64_t RankAt(uint64_t position);
   // These add the field at `rank` to the section by time, and remove it from there.
   void Index(uint64_t rank, int64_t expire_ms);

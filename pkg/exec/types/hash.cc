@@ -53,12 +53,12 @@ std::string FieldTimeKey(int64_t expire_ms, std::string_view order_key = {}) {
 void Hash::OpenFields(const FieldTimes& times) {
   if (times.count > tree_.size() / 2) FailForFieldIndex();
   times_ = times;
-  const int64_t until = HiddenUntil(work_.env());
+  const int64_t until = time_map_.Inverse().ApplyToEdge(HiddenUntil(work_.env()));
   if (times_.first_ms > until) return;
   const uint64_t end = tree_.LowerBound(FieldTimeKey(until + 1));
   if (end <= rank_count()) FailForFieldIndex();
   expired_ = end - rank_count();
-  newest_expired_ms_ = TimeAt(expired_ - 1);
+  newest_expired_ms_ = time_map_.Apply(TimeAt(expired_ - 1));
   // A write may delete hidden fields without a look at them, and a lender may hold their expiry.
   if (work_.env().borrowing != nullptr) Expired(work_.env(), newest_expired_ms_);
 }
@@ -95,8 +95,13 @@ uint64_t Hash::RankOfVisible(uint64_t index) {
 
 std::string_view Hash::ValueAt(uint64_t rank) { return DecodeField(tree_.At(rank).value).value; }
 
-std::optional<int64_t> Hash::ExpiryAt(uint64_t rank) {
+std::optional<int64_t> Hash::StoredTimeAt(uint64_t rank) {
   return DecodeField(tree_.At(rank).value).expire_ms;
+}
+
+std::optional<int64_t> Hash::ExpiryAt(uint64_t rank) {
+  const std::optional<int64_t> stored_ms = StoredTimeAt(rank);
+  return stored_ms ? std::optional(time_map_.Apply(*stored_ms)) : std::nullopt;
 }
 
 std::optional<std::string_view> Hash::Get(std::string_view field) {
@@ -136,7 +141,7 @@ bool Hash::Remove(std::string_view field) {
 // Hidden fields go with the last visible one, so that the key is deleted.
 void Hash::RemoveAt(uint64_t rank) {
   visible_before_.clear();
-  if (const auto expire_ms = has_expiries() ? ExpiryAt(rank) : std::nullopt)
+  if (const auto expire_ms = has_expiries() ? StoredTimeAt(rank) : std::nullopt)
     Unindex(rank, *expire_ms);
   tree_.Erase(rank, rank + 1);
   if (expired_ == 0 || rank_count() > expired_) return;
@@ -150,6 +155,7 @@ void Hash::RemoveFirstExpired() { RemoveAt(RankAt(0)); }
 void Hash::SetExpiryAt(uint64_t rank, std::optional<int64_t> expire_ms) {
   if (expire_ms && IsPast(work_.env(), *expire_ms)) return RemoveAt(rank);
   expire_ms = TimeToStore(work_.env(), expire_ms);
+  if (expire_ms) expire_ms = time_map_.Preimage(*expire_ms);
   StoredField stored = DecodeField(tree_.At(rank).value);
   const std::optional<int64_t> before = std::exchange(stored.expire_ms, expire_ms);
   if (before == expire_ms) return;

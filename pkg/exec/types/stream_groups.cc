@@ -100,7 +100,8 @@ Stream::Consumer Stream::ConsumerAt(uint64_t rank) {
   ByteReader key(record.key.substr(1));
   key.Varint();
   ByteReader in(record.value);
-  return {std::string(key.rest()), ReadOptionalNumber(in), ReadOptionalNumber(in), in.Varint()};
+  return {std::string(key.rest()), time_map_.Apply(ReadOptionalNumber(in)),
+          time_map_.Apply(ReadOptionalNumber(in)), in.Varint()};
 }
 
 std::optional<Stream::Consumer> Stream::FindConsumer(const Group& group, std::string_view name) {
@@ -112,8 +113,8 @@ std::optional<Stream::Consumer> Stream::FindConsumer(const Group& group, std::st
 void Stream::Put(const Group& group, Consumer& consumer) {
   if (consumer.number == 0) consumer.number = NextNumber();
   std::string value;
-  AppendOptionalNumber(value, consumer.seen_ms);
-  AppendOptionalNumber(value, consumer.active_ms);
+  AppendOptionalNumber(value, time_map_.Preimage(consumer.seen_ms));
+  AppendOptionalNumber(value, time_map_.Preimage(consumer.active_ms));
   AppendVarint(value, consumer.number);
   PutRecord(Prefix(Section::kConsumers, group.number) + consumer.name, value);
 }
@@ -144,7 +145,8 @@ Stream::Pending Stream::PendingAt(const Group& group, uint64_t rank) {
     rank = tree_.LowerBound(WithId(Prefix(Section::kPending, group.number), id));
   }
   ByteReader in(tree_.At(rank).value);
-  return {id, ReadOptionalNumber(in), in.Varint(), std::string(in.LengthPrefixed()), in.Varint()};
+  return {id, time_map_.Apply(ReadOptionalNumber(in)), in.Varint(),
+          std::string(in.LengthPrefixed()), in.Varint()};
 }
 
 std::optional<Stream::Pending> Stream::FindPending(const Group& group, StreamId id) {
@@ -155,7 +157,7 @@ std::optional<Stream::Pending> Stream::FindPending(const Group& group, StreamId 
 
 void Stream::Assign(const Group& group, const Consumer& consumer, const Pending& pending) {
   std::string value;
-  AppendOptionalNumber(value, pending.delivered_ms);
+  AppendOptionalNumber(value, time_map_.Preimage(pending.delivered_ms));
   AppendVarint(value, pending.deliveries);
   AppendLengthPrefixed(value, consumer.name);
   AppendVarint(value, consumer.number);
