@@ -230,7 +230,7 @@ absl::Status EntryExecutor::RunLoanOp(const wire::Op& op, bool spent, exec::Envi
   const wire::CommandArgs& args = op.commands.front();
   std::string answer;
   if (args[0] == wire::kLoanCommand) {
-    Lender lender(parts_.group.gid, state_, env.hold, parts_.overlay);
+    Lender lender(parts_.group.gid, state_, env.hold, parts_.overlay, env.calendar);
     KDB_ASSIGN_OR_RETURN(answer, lender.Execute(args[1], spent));
   } else if (spent) {
     answer = wire::EncodeLoanMessage(wire::RunAnswer{.code = wire::LoanCode::kBusy});

@@ -161,7 +161,10 @@ class LogPlayer {
     for (std::string_view rest = line.rest(); !rest.empty();) {
       ops.push_back(OpOf(line, Take("; ", rest)));
     }
-    const wire::LoanId id{line.Number("home", kTestGid), log_.now_ms + 1000, 1, log_.Last()};
+    if (line.Has("peers_ahead"))
+      peers_->PutAhead(log_.now_ms, line.Number("peers_ahead", int64_t{0}));
+    const uint64_t home = line.Number("home", kTestGid);
+    const wire::LoanId id{home, peers_->LogTimeOf(home, log_.now_ms + 1000), 1, log_.Last()};
     round_.emplace(id, ops, LoanPeers::Owner, [this](uint64_t gid, const wire::Op& op) {
       std::string reply = gid == kTestGid ? LoanReply(op) : peers_->Reply(gid, op, log_.now_ms);
       round_text_ += fmt::format("group {}, {}", gid, LoanText(op, reply));
@@ -169,6 +172,7 @@ class LogPlayer {
     });
     round_->run.claimant = {id.low, id.deadline_ms};
     round_->run.no_room = line.Has("full");
+    if (line.Has("home_level")) round_->home_level = line.Number("home_level", uint32_t{0});
     if (line.Has("steps")) round_->run.steps.assign(ops.size(), line.Number("steps", int64_t{0}));
   }
 
@@ -257,6 +261,13 @@ class LogPlayer {
                         .log_time_ms = log_.now_ms + line.Number("ahead", int64_t{0}),
                         .slots = *shard::ParseSlots(line.Text("slots"))};
     if (line.Has("expired")) import.expired_until_ms = log_.now_ms;
+    if (line.Has("clock")) {
+      const int64_t ahead_ms = line.Number("ahead", int64_t{0});
+      import.clock = wire::SourceClock{
+          .right_from_ms =
+              ahead_ms > 0 ? exec::LogCalendar(log_.now_ms, ahead_ms).right_from_ms() : 0,
+          .offset_ms = line.Number("offset", int64_t{0})};
+    }
     if (import.kind == wire::ImportKind::kPut) import.changes = frozen_records_;
     if (import.kind == wire::ImportKind::kSeal) {
       import.counts = {

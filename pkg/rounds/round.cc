@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/rounds/round_errors.h"
 #include "pkg/routing/op_keys.h"
 #include "pkg/shard/database.h"
@@ -106,6 +107,9 @@ void Round::Ask(uint64_t gid, Lender& lender) {
   if (lends) {
     op.claimant = ClaimantAt(gid);
     if (missed_) op.claimant.id = 0;
+    if (parts_.router.ViewOf(gid).level >= kClockLevel) {
+      op.home_level = parts_.router.ViewOf(home()).level;
+    }
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       if (slots[slot]) op.slots.push_back(slot);
     }

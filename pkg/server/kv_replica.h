@@ -104,6 +104,9 @@ class KvReplica final : public member::Replica, public MoveSource {
   raft::Term SettledTerm() const override;
   void ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) override;
   int64_t LogNowMs() override { return proposer_.NowMs(); }
+  exec::LogCalendar Calendar() override {
+    return proposer_.Calendar().value_or(exec::LogCalendar());
+  }
   bool DiskIsShort() const override { return disk_short_.load(std::memory_order_relaxed); }
   void Throttle(uint32_t one_in) override { one_in_.store(one_in, std::memory_order_relaxed); }
   void OnUnreadable(const absl::Status& why) override;

@@ -41,8 +41,10 @@ void LogTimeWatch::Look() {
   if (right) return;
   if (was_right) logger_->warn("{}", trouble);
   // The next leader goes on from the last entry. Time that is lost then makes log time less ahead,
-  // and what expires at a certain time does so that much later.
-  proposer_.Propose(kv::EntryKind::kTick, {}, [](const absl::StatusOr<Payload>&) {});
+  // and what expires at a certain time does so that much later. A rescue finds the calendar in the
+  // tick, even if no client writes.
+  const std::string stamp = kv::EncodeBatchStamp({.right_from_ms = calendar->right_from_ms()});
+  proposer_.Propose(kv::EntryKind::kTick, stamp, [](const absl::StatusOr<Payload>&) {});
 }
 
 std::string LogTimeWatch::SetTrouble(std::string trouble) {

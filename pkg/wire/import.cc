@@ -6,6 +6,7 @@ namespace kdb::wire {
 namespace {
 
 constexpr uint8_t kImportVersion = 1;
+constexpr uint8_t kImportWithClock = 2;  // the version of an op that has one
 
 absl::Status BadImport() { return absl::InvalidArgumentError("the import op is malformed"); }
 
@@ -14,7 +15,7 @@ absl::Status BadImport() { return absl::InvalidArgumentError("the import op is m
 std::string EncodeImport(const Import& import) {
   std::string out;
   out.reserve(64 + 2 * import.slots.size() + import.changes.size());
-  AppendLittle(out, kImportVersion);
+  AppendLittle(out, import.clock ? kImportWithClock : kImportVersion);
   AppendLittle(out, static_cast<uint8_t>(import.kind));
   AppendLittle(out, import.move);
   const bool owns = import.kind == ImportKind::kOwn;
@@ -22,6 +23,12 @@ std::string EncodeImport(const Import& import) {
   AppendLittle(out, import.level);
   AppendLittle(out, import.rev);
   AppendLittle(out, import.log_time_ms);
+  if (const std::optional<SourceClock>& clock = import.clock) {
+    for (const int64_t ms :
+         {clock->right_from_ms, clock->offset_ms, clock->held_since_ms, import.expired_until_ms}) {
+      AppendLittle(out, ms);
+    }
+  }
   AppendLittle(out, static_cast<uint16_t>(import.slots.size()));
   for (uint16_t slot : import.slots) AppendLittle(out, slot);
   for (const ImportCounts& counts : import.counts) {
@@ -45,6 +52,13 @@ absl::StatusOr<Import> DecodeImport(std::string_view bytes) {
   import.level = in.Little<uint32_t>();
   import.rev = in.Little<uint64_t>();
   import.log_time_ms = in.Little<int64_t>();
+  if (version == kImportWithClock) {
+    const SourceClock clock{in.Little<int64_t>(), in.Little<int64_t>(), in.Little<int64_t>()};
+    import.expired_until_ms = in.Little<int64_t>();
+    const bool fits = import.kind == ImportKind::kBegin || import.kind == ImportKind::kSeal;
+    if (!fits || clock.right_from_ms < 0 || clock.held_since_ms < 0) return BadImport();
+    import.clock = clock;
+  }
   for (auto left = in.Little<uint16_t>(); left > 0 && in.ok(); --left) {
     const auto slot = in.Little<uint16_t>();
     if (!import.slots.empty() && slot <= import.slots.back()) return BadImport();
@@ -58,7 +72,7 @@ absl::StatusOr<Import> DecodeImport(std::string_view bytes) {
   }
   if (import.kind == ImportKind::kPut) import.changes = in.Bytes(in.rest().size());
   const bool known = import.kind >= ImportKind::kBegin && import.kind <= ImportKind::kOwn;
-  if (!in.done() || version != kImportVersion || !known) return BadImport();
+  if (!in.done() || (version != kImportVersion && !import.clock) || !known) return BadImport();
   return import;
 }
 

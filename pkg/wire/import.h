@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,6 +29,15 @@ struct ImportCounts {
   friend bool operator==(const ImportCounts&, const ImportCounts&) = default;
 };
 
+// Lets the target convert the times in the records. It needs apply level 13.
+struct SourceClock {
+  int64_t right_from_ms = 0;  // of the source's calendar; 0: its log time is right
+  int64_t offset_ms = 0;      // the target's wall time is this far ahead of the source's
+  int64_t held_since_ms = 0;  // the start of the source's hold on expiry; 0: it has none
+
+  friend bool operator==(const SourceClock&, const SourceClock&) = default;
+};
+
 struct Import {
   ImportKind kind = ImportKind::kBegin;
   uint64_t move = 0;
@@ -39,6 +49,9 @@ struct Import {
   std::vector<ImportCounts> counts = {};  // kSeal: one for each slot
   std::string_view changes = {};          // kPut: as ChangesBuilder encodes them
   int64_t expired_until_ms = 0;           // kOwn: a hold on expiry starts no earlier than this
+  // Only for kBegin and kSeal, which then have the source's `log_time_ms`. A seal also has
+  // `expired_until_ms`, and its two times count in place of those of kOwn.
+  std::optional<SourceClock> clock = std::nullopt;
 
   friend bool operator==(const Import&, const Import&) = default;
 };

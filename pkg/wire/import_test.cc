@@ -9,6 +9,7 @@ TEST(ImportTest, EachKindComesBackAndNoPrefixOfItDoes) {
   const std::vector<Import> imports = {
       {.kind = ImportKind::kBegin, .move = 9, .attempt = 70, .level = 3, .slots = {1, 1023}},
       {.kind = ImportKind::kSeal, .move = 9, .slots = {4}, .counts = {{3, 2, 1}}},
+      {.kind = ImportKind::kBegin, .move = 9, .slots = {4}, .clock = SourceClock{5, -6, 7}},
       {.kind = ImportKind::kOwn,
        .move = 9,
        .rev = 77,
@@ -26,6 +27,8 @@ TEST(ImportTest, EachKindComesBackAndNoPrefixOfItDoes) {
 TEST(ImportTest, RefusesUnknownKindsAndSlotsOutOfOrder) {
   EXPECT_FALSE(DecodeImport(EncodeImport({.kind = static_cast<ImportKind>(5)})).ok());
   EXPECT_FALSE(DecodeImport(EncodeImport({.slots = {2, 2}})).ok());
+  EXPECT_FALSE(DecodeImport(EncodeImport({.kind = ImportKind::kPut, .clock = SourceClock()})).ok());
+  EXPECT_FALSE(DecodeImport(EncodeImport({.clock = SourceClock{.right_from_ms = -1}})).ok());
 }
 
 TEST(ImportTest, ChangesKeepTheirOrder) {

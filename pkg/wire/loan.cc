@@ -26,10 +26,12 @@ void Fields(auto& io, Is<Miss> auto& m) { io(m.op, m.want); }
 void Fields(auto& io, Is<LenderOutcome> auto& m) { io(m.lender, m.outcome); }
 void Fields(auto& io, Is<Parcel> auto& m) {
   io(m.id, m.lender, m.level, m.rev, m.log_time_ms, m.no_room, m.slots, m.records);
+  io.Trailing(m.right_from_ms);
 }
 void Fields(auto& io, Is<Outcome> auto& m) { io(m.id, m.rev, m.log_time_ms, m.slots, m.changes); }
 void Fields(auto& io, Is<LoanOp> auto& m) {
   io(m.kind, m.id, m.claimant, m.no_room, m.lender, m.slots, m.wants, m.outcome, m.settled);
+  io.Trailing(m.home_level);
 }
 void Fields(auto& io, Is<LoanAnswer> auto& m) { io(m.code, m.moved, m.served, m.body, m.busy); }
 void Fields(auto& io, Is<Run> auto& m) {
@@ -64,6 +66,10 @@ class FieldWriter {
   void Trailing(const auto& items) {
     if (!items.empty()) Write(items);
   }
+  template <typename T>
+  void Trailing(const std::optional<T>& item) {
+    if (item) Write(std::vector<T>{*item});
+  }
 
  private:
   template <typename T>
@@ -95,6 +101,13 @@ class FieldReader {
     if (in_.rest().empty()) return;
     Read(items);
     fits_ &= !items.empty();
+  }
+  template <typename T>
+  void Trailing(std::optional<T>& item) {
+    std::vector<T> items;
+    Trailing(items);
+    fits_ &= items.size() <= 1;
+    if (!items.empty()) item = items.front();
   }
   bool done() const { return fits_ && in_.done(); }
 

@@ -5,6 +5,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -65,6 +66,8 @@ struct Parcel {
   bool no_room = false;  // its disks are nearly full
   std::vector<SlotTotals> slots = {};
   std::string_view records = {};  // as ChangesBuilder encodes them; a deletion means "absent"
+  // Of the lender's calendar; 0: its log time is right. With it, the home may convert times.
+  std::optional<int64_t> right_from_ms = std::nullopt;
 };
 
 // Holds a committed run's changes to one lender's slots. Proxies pass it on as bytes.
@@ -96,6 +99,8 @@ struct LoanOp {
   std::vector<Want> wants = {};
   std::string_view outcome = {};  // an encoded Outcome
   std::vector<LoanId> settled = {};
+  // For kLend from kClockLevel on. If the home has that level too, the parcel gets a calendar.
+  std::optional<uint32_t> home_level = std::nullopt;
 };
 
 // Any code but kDone and kNeeds means that nothing has changed, except for claims.
@@ -108,7 +113,7 @@ enum class LoanCode : uint8_t {
   kNeeds = 5,      // the run lacks records. The home holds its slots for the next run
   kTooLarge = 6,   // the run's input or its changes pass the limit
   kLevel = 7,      // a lender has another apply level than the home
-  kSkew = 8,       // a lender's log time is more than a second from the home's
+  kSkew = 8,       // a lender's time is too far from the home's
 };
 
 struct MovedSlot {

@@ -94,6 +94,17 @@ TEST(LoanMessageTest, ParcelsAndOutcomesKeepTheirBytesAndHaveAChecksum) {
   ExpectEveryFlippedBitIsFound(outcome);
 }
 
+TEST(LoanMessageTest, TheHomesLevelAndTheCalendarFollowAsListsOfOne) {
+  const std::string lend = EncodeLoanMessage(LoanOp{.kind = LoanKind::kLend});
+  EXPECT_EQ(EncodeLoanMessage(LoanOp{.kind = LoanKind::kLend, .home_level = 13}),
+            lend + "\x01\x0d");
+  EXPECT_EQ(DecodeLoanMessage<LoanOp>(lend + "\x01\x0d")->home_level, 13);
+  EXPECT_EQ(DecodeLoanMessage<LoanOp>(lend)->home_level, std::nullopt);
+  EXPECT_FALSE(DecodeLoanMessage<LoanOp>(lend + "\x02\x0d\x0d").ok());
+  const Parcel parcel{.id = kAttempt, .right_from_ms = 0};
+  EXPECT_EQ(DecodeLoanMessage<Parcel>(EncodeLoanMessage(parcel))->right_from_ms, 0);
+}
+
 TEST(LoanMessageTest, NumbersMustFitTheirFields) {
   using std::string_literals::operator""s;
   EXPECT_TRUE(DecodeLoanMessage<LoanAnswer>("\x01\x08\x01\xff\xff\x03\0\0\0\0\0"s).ok());

@@ -7,6 +7,7 @@
 #include "pkg/base/status.h"
 #include "pkg/kv/loans/packer.h"
 #include "pkg/kv/loans/records.h"
+#include "pkg/kv/time_crossing.h"
 
 namespace kdb::kv {
 namespace {
@@ -60,7 +61,7 @@ std::vector<uint16_t> BusySlots(const GroupState& state, const exec::SlotSet& sl
 absl::StatusOr<std::string> Lender::Execute(std::string_view bytes, bool spent) {
   const auto op = wire::DecodeLoanMessage<wire::LoanOp>(bytes);
   const std::optional<exec::SlotSet> slots = op.ok() ? ToSlotSet(op->slots) : std::nullopt;
-  if (!slots) return LoanAnswerOf(LoanCode::kMalformed);
+  if (!slots || (op->home_level && !converts_times())) return LoanAnswerOf(LoanCode::kMalformed);
   Ledger& ledger = state_.ledger;
   switch (op->kind) {
     case wire::LoanKind::kLend:
@@ -110,11 +111,14 @@ absl::StatusOr<std::string> Lender::Lend(const wire::LoanOp& op, const exec::Slo
                       .rev = state_.system.rev,
                       .log_time_ms = now_ms(),
                       .no_room = op.no_room};
+  if (op.home_level >= kClockLevel) parcel.right_from_ms = calendar_.right_from_ms();
   for (const uint16_t slot : op.slots) parcel.slots.push_back(TotalsOf(state_.slots, slot));
   wire::ChangesBuilder hold;
   if (hold_.Holds(now_ms()) && !KDB_MUTANT(hold_is_not_lent)) {
     parcel.level = kHoldLevel;  // a home that knows no holds refuses it
-    hold.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold_)});
+    exec::ExpiryHold lent = hold_;
+    lent.lead_ms = 0;  // no home needs it, and an older one could not read it
+    hold.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(lent)});
   }
   const std::string first_records = hold.Finish();
   parcel.records = first_records;
@@ -137,7 +141,8 @@ bool Lender::ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent) {
   const auto changes = wire::DecodeChanges(outcome->changes);
   auto is_lent = [&lent](uint16_t slot) { return slot < shard::kSlots && lent[slot]; };
   auto allowed = [&](const wire::Change& change) {
-    return IsSound(change) && is_lent(exec::SlotOfRecord(change.key));
+    return IsSound(change) && is_lent(exec::SlotOfRecord(change.key)) &&
+           (converts_times() || !NeedsClockLevel(change));
   };
   if (!changes.ok() || !std::ranges::all_of(*changes, allowed) ||
       !std::ranges::all_of(outcome->slots, is_lent, &wire::SlotTotals::slot)) {
@@ -170,7 +175,8 @@ absl::StatusOr<std::string> Lender::Ask(const wire::LoanOp& op) {
 absl::StatusOr<std::string> Fetch(uint64_t gid, const storage::Reader& snapshot,
                                   std::string_view bytes) {
   const auto op = wire::DecodeLoanMessage<wire::LoanOp>(bytes);
-  if (!op.ok() || op->kind != wire::LoanKind::kFetch) return LoanAnswerOf(LoanCode::kMalformed);
+  if (!op.ok() || op->kind != wire::LoanKind::kFetch || op->home_level)
+    return LoanAnswerOf(LoanCode::kMalformed);
   KDB_ASSIGN_OR_RETURN(const std::optional<Loan> loan, ReadLoan(snapshot, op->id));
   if (!loan) return LoanAnswerOf(LoanCode::kGone);
   // A late lend can begin the loan anew with fewer slots.

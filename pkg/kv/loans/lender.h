@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/kv/entry_executor.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/wire/loan.h"
@@ -20,8 +21,10 @@ class Lender {
   static constexpr size_t kMaxFetchedBytes = 2 << 20;
 
   // `state` and `overlay` outlive it. `hold` is the group's, after the batch's earlier ops.
-  Lender(uint64_t gid, GroupState& state, const exec::ExpiryHold& hold, storage::Overlay& overlay)
-      : gid_(gid), state_(state), hold_(hold), overlay_(overlay) {}
+  // Only lends need the entry's `calendar`.
+  Lender(uint64_t gid, GroupState& state, const exec::ExpiryHold& hold, storage::Overlay& overlay,
+         exec::LogCalendar calendar = {})
+      : gid_(gid), state_(state), hold_(hold), overlay_(overlay), calendar_(calendar) {}
 
   // Takes an encoded wire::LoanOp, and returns a wire::LoanAnswer. An error is the engine's.
   // `spent`: the entry's budget is used up, so the answer carries no records.
@@ -33,12 +36,14 @@ class Lender {
   wire::LoanCode Return(const wire::LoanOp& op);
   bool ApplyOutcome(const wire::LoanOp& op, const exec::SlotSet& lent);
   absl::StatusOr<std::string> Ask(const wire::LoanOp& op);
+  bool converts_times() const { return state_.system.apply_level >= kClockLevel; }
   int64_t now_ms() const { return state_.system.log_time_ms; }
 
   const uint64_t gid_;
   GroupState& state_;
   const exec::ExpiryHold hold_;
   storage::Overlay& overlay_;
+  const exec::LogCalendar calendar_;
 };
 
 // Answers the argument of kdb.fetch from a snapshot, as Lender::Execute does.

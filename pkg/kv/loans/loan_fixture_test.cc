@@ -33,14 +33,15 @@ void LoanGroup::OpenSession() {
 wire::BatchReply LoanGroup::Send(const std::vector<wire::Op>& ops) {
   header.ack_below = ++header.seq;
   log.Add(EntryKind::kStampedBatch,
-          EncodeBatchStamp({.max_op_bytes = op_memory}) + EncodedBatch(header, ops));
+          EncodeBatchStamp({.right_from_ms = calendar.right_from_ms(), .max_op_bytes = op_memory}) +
+              EncodedBatch(header, ops));
   return wire::DecodeBatchReply(Apply()).value();
 }
 
 wire::Result LoanGroup::Read(const wire::Op& op) {
   const std::string batch = EncodedBatch({.may_step = true, .may_borrow = header.may_borrow}, {op});
   auto now = [this] { return log.now_ms; };
-  kept_.push_back(replica.state().Read(batch, 2, now, {}).value().reply);
+  kept_.push_back(replica.state().Read(batch, 2, now, {.calendar = calendar}).value().reply);
   return wire::DecodeBatchReply(kept_.back()).value().results.at(0);
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/kv/loans/test_round_test.h"
 #include "pkg/kv/replica_fixture_test.h"
 
@@ -38,6 +39,11 @@ class LoanGroup {
   wire::LoanAnswer Loan(const wire::LoanOp& op);
   // Logs an expiry step, `ms` later.
   void Expire(int64_t ms = 0);
+  // Its clocks were this far ahead, and are right again.
+  void PutAhead(int64_t ms) {
+    calendar = {log.now_ms, ms};
+    log.now_ms = calendar.LogOf(log.now_ms);
+  }
   // Exports and freezes the slot.
   void Freeze(shard::Slot slot);
 
@@ -52,6 +58,7 @@ class LoanGroup {
   Replica replica;
   wire::BatchHeader header{.may_step = true, .may_borrow = true};  // of the last batch
   uint64_t op_memory = 64 << 20;
+  exec::LogCalendar calendar;
 
  private:
   std::deque<std::string> kept_;
@@ -73,8 +80,18 @@ class LoanPeers {
   }
   std::string Reply(uint64_t gid, const wire::Op& op, int64_t now_ms) {
     LoanGroup& peer = gid == kHome ? home_ : lender_;
-    peer.log.now_ms = now_ms;
+    peer.log.now_ms = LogTimeOf(gid, now_ms);
     return std::string(peer.Reply(op));
+  }
+  // From now on both have kClockLevel, and a log time that is this far ahead.
+  void PutAhead(int64_t now_ms, int64_t ahead_ms) {
+    for (LoanGroup* peer : {&lender_, &home_}) {
+      peer->log.RaiseLevel(kClockLevel);
+      peer->calendar = {now_ms, ahead_ms};
+    }
+  }
+  int64_t LogTimeOf(uint64_t gid, int64_t now_ms) const {
+    return gid == kTestGid ? now_ms : home_.calendar.LogOf(now_ms);
   }
 
  private:

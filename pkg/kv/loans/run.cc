@@ -16,6 +16,7 @@
 #include "pkg/kv/growth.h"
 #include "pkg/kv/loans/borrowed_reader.h"
 #include "pkg/kv/loans/lender.h"
+#include "pkg/kv/loans/lender_times.h"
 #include "pkg/kv/loans/records.h"
 #include "pkg/redis/runs_script.h"
 
@@ -23,9 +24,6 @@ namespace kdb::kv {
 namespace {
 
 using wire::LoanCode;
-
-// A run lifts the log time of all of its groups, so one wrong clock must not spread.
-constexpr int64_t kMaxSkewMs = 1000;
 
 std::string RunAnswerOf(LoanCode code) {
   return wire::EncodeLoanMessage(wire::RunAnswer{.code = code});
@@ -87,7 +85,7 @@ class RunExecutor {
   exec::ExpiryHold SharedHoldAt(int64_t now_ms) const;
   bool HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const;
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
-  int64_t TimeFor(const wire::Op& op) const;
+  int64_t TimeOfOps() const;
   bool LacksRoom(const wire::Op& op) const;
   std::string Hold(const exec::SlotSet& named);
   // Fills outcomes_.
@@ -108,12 +106,13 @@ class RunExecutor {
   exec::ExpiryBounds expiries_;
   uint64_t rev_ = state_.system.rev;
   int64_t now_ms_ = state_.system.log_time_ms;
-  int64_t last_lend_ms_ = 0;
+  LenderTimes times_{now_ms_, entry_.calendar, run_.patience_ms};
+  int64_t last_lend_ms_ = 0;      // of the lenders that share the log time
   bool names_all_slots_ = false;  // of the home
   size_t published_bytes_ = 0;
   // The holds on expiry of the home and of each loan. They differ only while a change of them is
   // under way, or after it has failed.
-  std::vector<exec::ExpiryHold> expiry_holds_{entry_.hold};
+  std::vector<exec::ExpiryHold> expiry_holds_;
   bool hid_held_key_ = false;
   std::vector<int64_t> steps_ = run_.steps;  // for the answer
 
@@ -161,6 +160,9 @@ LoanCode RunExecutor::Admit(const exec::SlotSet& named) {
   }
   slots_.Serve(~ownership.frozen | on_hold_);
   names_all_slots_ = named == held_;
+  times_.Join(TimeOfOps(), entry_.hold, run_.parcels, reader_);
+  expiry_holds_ = times_.Holds();
+  expiry_holds_.push_back(entry_.hold);
   return LoanCode::kDone;
 }
 
@@ -169,16 +171,19 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
   if (!parcel.ok() || parcel->id != run_.id || parcel->lender >= run_.id.home) {
     return LoanCode::kMalformed;
   }
+  const bool converts = entry_.level >= kClockLevel;
+  if (parcel->right_from_ms && !converts) return LoanCode::kMalformed;
   if (!parcel->slots.empty()) {
     if (const LoanCode code = TakeLoan(*parcel); code != LoanCode::kDone) return code;
   }
   const auto records = wire::DecodeChanges(parcel->records);
   if (!records.ok()) return LoanCode::kMalformed;
   for (const wire::Change& record : *records) {
+    if (!converts && NeedsClockLevel(record)) return LoanCode::kMalformed;
     if (parcel->level == kHoldLevel && !parcel->slots.empty() && record.key == exec::HoldKey()) {
       const std::optional<exec::ExpiryHold> hold = exec::DecodeHold(record.value);
       if (!hold) return LoanCode::kMalformed;
-      expiry_holds_.back() = *hold;
+      times_.AddHold(*hold);
       continue;
     }
     if (!IsSound(record)) return LoanCode::kMalformed;
@@ -191,15 +196,16 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
   return LoanCode::kDone;
 }
 
-// The lender answered during the attempt, so at most `patience_ms` ago.
 LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   const uint32_t level = state_.system.apply_level;
   if (parcel.level < RecordLevel(level) || parcel.level > level) return LoanCode::kLevel;
-  const int64_t ahead_ms = parcel.log_time_ms - state_.system.log_time_ms;
-  if (ahead_ms > kMaxSkewMs || -ahead_ms - kMaxSkewMs > run_.patience_ms) return LoanCode::kSkew;
+  const LenderTimes::Fit fit = times_.AddLend(parcel);
+  if (fit == LenderTimes::Fit::kSkewed) return LoanCode::kSkew;
   rev_ = std::max(rev_, KDB_MUTANT(run_keeps_rev) ? 0 : parcel.rev);
-  now_ms_ = std::max(now_ms_, parcel.log_time_ms);
-  last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
+  if (fit == LenderTimes::Fit::kShared) {
+    now_ms_ = std::max(now_ms_, parcel.log_time_ms);
+    last_lend_ms_ = std::max(last_lend_ms_, parcel.log_time_ms);
+  }
   for (const wire::SlotTotals& totals : parcel.slots) {
     if (totals.slot >= shard::kSlots || held_[totals.slot]) return LoanCode::kMalformed;
     borrowed_[totals.slot] = {parcel.lender, totals};
@@ -207,13 +213,12 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
     full_[totals.slot] = parcel.no_room;
   }
   outcomes_.try_emplace(parcel.lender);
-  expiry_holds_.emplace_back();
   return LoanCode::kDone;
 }
 
 // The ops see no key that one of the groups would hide, because no hidden key may come back.
 exec::ExpiryHold RunExecutor::SharedHoldAt(int64_t now_ms) const {
-  exec::ExpiryHold shared = expiry_holds_.front();
+  exec::ExpiryHold shared = entry_.hold;
   for (const exec::ExpiryHold& hold : expiry_holds_) {
     if (!hold.Holds(now_ms)) return {};
     shared.start_ms = std::max(shared.start_ms, hold.start_ms);
@@ -270,7 +275,8 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     op.resume = op.bounded_reply = false;
     reader_.BeginOp(i);
     op.no_room = LacksRoom(op);
-    env.now_ms = TimeFor(op);
+    const bool late = op.not_after_ms != 0 && op.not_after_ms < now_ms_;
+    env.now_ms = late ? now_ms_ : TimeOfOps();
     env.hold = SharedHoldAt(env.now_ms);
     newest_hidden_ms = INT64_MIN;
     borrowing.random_seed = Random(run_.id.low + i).Next();
@@ -290,10 +296,9 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
 
 // A script that makes keys from TIME or a new stream id misses other keys in every run. So a run
 // keeps the time of the attempt's first run if no client can have used its slots since then.
-// The op's deadline still counts in log time.
-int64_t RunExecutor::TimeFor(const wire::Op& op) const {
-  const bool late = op.not_after_ms != 0 && op.not_after_ms < now_ms_;
-  if (late || !names_all_slots_ || on_hold_ != held_) return now_ms_;
+// An op's deadline still counts in log time.
+int64_t RunExecutor::TimeOfOps() const {
+  if (!names_all_slots_ || on_hold_ != held_) return now_ms_;
   return std::max(state_.ledger.book().loans.at(run_.id).since_ms, last_lend_ms_);
 }
 
@@ -320,7 +325,7 @@ std::string RunExecutor::Hold(const exec::SlotSet& named) {
 
 LoanCode RunExecutor::SortChanges() {
   std::map<uint64_t, wire::ChangesBuilder> changes;
-  bool allowed = true;
+  bool allowed = true, readable = true;
   size_t bytes = 0;
   ChangeVisitor::ForEach(overlay_, [&](const wire::Change& change, bool /*is_new*/) {
     const shard::Slot slot = exec::SlotOfRecord(change.key);
@@ -330,13 +335,20 @@ LoanCode RunExecutor::SortChanges() {
     // The lender would refuse any other change, and its loan would never end.
     allowed &= borrowed != borrowed_.end() && IsSound(change);
     bytes += change.key.size() + change.value.size();
-    if (allowed && bytes <= wire::kMaxRunBytes) changes[borrowed->second.lender].Add(change);
+    if (!allowed || bytes > wire::kMaxRunBytes) return;
+    const uint64_t lender = borrowed->second.lender;
+    readable &= times_.Takes(lender, change);
+    times_.AddChange(lender, change, changes[lender]);
   });
   if (!allowed) return LoanCode::kMalformed;
   if (bytes > wire::kMaxRunBytes) return LoanCode::kTooLarge;
+  if (!readable) return LoanCode::kLevel;
   for (auto& [lender, encoded] : outcomes_) {
     const std::string records = changes[lender].Finish();
-    wire::Outcome outcome{.id = run_.id, .rev = rev_, .log_time_ms = now_ms_, .changes = records};
+    wire::Outcome outcome{.id = run_.id,
+                          .rev = rev_,
+                          .log_time_ms = times_.TimeOfOutcome(lender, now_ms_),
+                          .changes = records};
     for (const auto& [slot, borrowed] : borrowed_) {
       const wire::SlotTotals totals = TotalsOf(slots_, slot);
       if (borrowed.lender == lender && totals != borrowed.totals) outcome.slots.push_back(totals);

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -100,9 +101,10 @@ class TestRound {
                                   {reads ? wire::kFetchCommand : wire::kLoanCommand, argument});
   }
 
-  wire::Run run;  // tests may change these two
+  wire::Run run;  // tests may change these three
   std::string batch;
-  wire::RunAnswer answer;  // of the last run
+  std::optional<uint32_t> home_level;  // for the lends; with it, the home may convert times
+  wire::RunAnswer answer;              // of the last run
   int runs = 0;
 
  private:
@@ -145,6 +147,7 @@ class TestRound {
       if (!lender.slots.contains(want.slot)) added.insert(want.slot);
     }
     op.kind = added.empty() ? wire::LoanKind::kFetch : wire::LoanKind::kLend;
+    if (!added.empty()) op.home_level = home_level;
     op.slots.assign(added.begin(), added.end());
     const wire::LoanAnswer lent = Send(gid, op);
     if (lent.code != wire::LoanCode::kDone) return lent.code;

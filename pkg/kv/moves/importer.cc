@@ -50,7 +50,8 @@ bool IsShared(const wire::Change& change, uint32_t level) {
         return level >= kStreamLevel && exec::DecodeLibrarySet(change.value).has_value();
       }
       if (change.key == exec::HoldKey()) {
-        return level >= kHoldLevel && exec::DecodeHold(change.value).has_value();
+        return level >= kHoldLevel && exec::DecodeHold(change.value).has_value() &&
+               (level >= kClockLevel || !NeedsClockLevel(change));
       }
       return exec::ScriptStore::IsText(change.key, change.value);
   }
@@ -63,6 +64,12 @@ bool IsInside(const wire::Change& change, const exec::SlotSet& slots) {
   if (slot >= shard::kSlots || !slots[slot]) return false;
   return change.kind != wire::Change::Kind::kDeleteRange ||
          change.value <= RecordsOfSlot(slot).upper;
+}
+
+void WriteImported(const wire::Change& change, storage::Overlay& writer) {
+  if (change.kind == wire::Change::Kind::kPut) return writer.Put(change.key, change.value);
+  if (change.kind == wire::Change::Kind::kDelete) return writer.Delete(change.key);
+  writer.DeleteRange(change.key, change.value);
 }
 
 void StoreHold(const exec::ExpiryHold& hold, exec::Environment& env) {
@@ -79,12 +86,18 @@ bool IsImport(const redis::Command& command) {
 absl::Status Importer::Run(const redis::Command& command, std::string_view argument,
                            resp::ReplyWriter& reply) {
   const absl::StatusOr<wire::Import> import = wire::DecodeImport(argument);
-  const bool fits =
-      import.ok() && (import->kind == wire::ImportKind::kOwn) == (&command == &redis::kKdbOwn);
+  const bool fits = import.ok() &&
+                    (import->kind == wire::ImportKind::kOwn) == (&command == &redis::kKdbOwn) &&
+                    (!import->clock || env_.level >= kClockLevel);
   if (const std::string error = fits ? Judge(*import) : std::string(kMalformedImport);
       !error.empty()) {
     reply.Error(error);
     return absl::OkStatus();
+  }
+  if (import->kind == wire::ImportKind::kBegin) {
+    if (import->clock) times_ = ImportTimes{.crossing = PlanCrossing(*import, env_)};
+  } else if (import->kind != wire::ImportKind::kOwn && !import->slots.empty()) {
+    KDB_ASSIGN_OR_RETURN(times_, TimesOf(import->slots.front()));
   }
   bool done = true;
   switch (import->kind) {
@@ -99,11 +112,11 @@ absl::Status Importer::Run(const redis::Command& command, std::string_view argum
       Seal(*import);
       break;
     case wire::ImportKind::kOwn:
-      Own(*import);
+      KDB_RETURN_IF_ERROR(Own(*import));
       break;
   }
-  done ? reply.Simple(fmt::format("OK {} {}", log_time_ms_, *env_.rev))
-       : reply.Error(kMalformedImport);
+  const int64_t now_ms = times_ ? times_->crossing.map.Inverse().Apply(log_time_ms_) : log_time_ms_;
+  done ? reply.Simple(fmt::format("OK {} {}", now_ms, *env_.rev)) : reply.Error(kMalformedImport);
   return absl::OkStatus();
 }
 
@@ -124,6 +137,11 @@ std::string Importer::Judge(const wire::Import& import) const {
   return {};
 }
 
+absl::StatusOr<std::optional<ImportTimes>> Importer::TimesOf(shard::Slot slot) const {
+  if (env_.level < kClockLevel) return std::optional<ImportTimes>();
+  return ReadImportTimes(env_.reader, slot);
+}
+
 void Importer::Begin(const wire::Import& import) {
   for (shard::Slot slot : import.slots) {
     const SlotRecord& before = slots_.record(slot);
@@ -132,6 +150,7 @@ void Importer::Begin(const wire::Import& import) {
                       .epoch = before.epoch,
                       .move = import.move,
                       .attempt = import.attempt});
+    if (env_.level >= kClockLevel) WriteImportTimes(slot, times_, *env_.writer);
   }
 }
 
@@ -149,15 +168,28 @@ absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
   for (const wire::Change& change : *changes) {
     if (exec::SlotOfRecord(change.key) == shard::kSystemSlot) {
       KDB_RETURN_IF_ERROR(PutShared(change, named));
-    } else if (change.kind == wire::Change::Kind::kPut) {
-      env_.writer->Put(change.key, change.value);
-    } else if (change.kind == wire::Change::Kind::kDelete) {
-      env_.writer->Delete(change.key);
     } else {
-      env_.writer->DeleteRange(change.key, change.value);
+      KDB_RETURN_IF_ERROR(PutRecord(change));
     }
   }
   return true;
+}
+
+absl::Status Importer::PutRecord(const wire::Change& change) {
+  auto write = [this](const wire::Change& each) { WriteImported(each, *env_.writer); };
+  if (!times_ || times_->crossing.map.identity()) {
+    write(change);
+    return absl::OkStatus();
+  }
+  std::string head;
+  bool found = false;
+  if (change.key.size() >= exec::kKeyPrefixBytes &&
+      exec::KindOfRecord(change.key) == exec::RecordKind::kHead) {
+    KDB_ASSIGN_OR_RETURN(found, env_.reader.Get(change.key, &head));
+  }
+  times_->crossing.Convert(change, found ? std::optional<std::string_view>(head) : std::nullopt,
+                           write);
+  return absl::OkStatus();
 }
 
 // A group without slots gets no SCRIPT FLUSH and no CONFIG SET, so the source's word counts there.
@@ -178,7 +210,8 @@ absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet
     env_.outbox->SetEvents(*redis::ParseEventClasses(change.value));
   } else if (change.key == exec::HoldKey()) {
     // With several sources, an older record can come last.
-    const exec::ExpiryHold hold = exec::DecodeHold(change.value).value();
+    exec::ExpiryHold hold = exec::DecodeHold(change.value).value();
+    if (times_) hold = times_->crossing.Convert(hold);
     const bool adopts = !serves && hold.changed_ms >= env_.hold.changed_ms;
     if (adopts && !KDB_MUTANT(hold_stays_at_source)) StoreHold(hold, env_);
   } else if (change.key == exec::LibrarySetKey()) {
@@ -190,7 +223,13 @@ absl::Status Importer::PutShared(const wire::Change& change, const exec::SlotSet
 }
 
 void Importer::Seal(const wire::Import& import) {
+  if (times_) {
+    const exec::TimeMap& map = times_->crossing.map;
+    times_->log_time_ms = map.ApplyToEdge(import.log_time_ms);
+    times_->expired_until_ms = map.ApplyToEdge(import.expired_until_ms);
+  }
   for (size_t i = 0; i < import.slots.size(); ++i) {
+    if (times_) WriteImportTimes(import.slots[i], times_, *env_.writer);
     SlotRecord record = slots_.record(import.slots[i]);
     record.keys = import.counts[i].keys;
     record.expires = import.counts[i].expires;
@@ -202,7 +241,7 @@ void Importer::Seal(const wire::Import& import) {
 // Versions and generations come from rev, so it must not repeat a value that the records have. A
 // key that the source has hidden as expired must not come back, so log time and a hold's start
 // follow, too.
-void Importer::Own(const wire::Import& import) {
+absl::Status Importer::Own(const wire::Import& import) {
   for (shard::Slot slot : import.slots) {
     SlotRecord record = slots_.record(slot);
     if (record.epoch >= import.move) continue;
@@ -210,13 +249,18 @@ void Importer::Own(const wire::Import& import) {
     record.epoch = import.move;
     slots_.Set(slot, record);
     *env_.rev = std::max(*env_.rev, KDB_MUTANT(rev_not_lifted) ? 0 : import.rev);
-    log_time_ms_ = std::max(log_time_ms_, import.log_time_ms);
+    KDB_ASSIGN_OR_RETURN(const std::optional<ImportTimes> sealed, TimesOf(slot));
+    if (sealed) WriteImportTimes(slot, std::nullopt, *env_.writer);
+    const ImportTimes times = sealed.value_or(ImportTimes{
+        .log_time_ms = import.log_time_ms, .expired_until_ms = import.expired_until_ms});
+    log_time_ms_ = std::max(log_time_ms_, times.log_time_ms);
     exec::ExpiryHold hold = env_.hold;
-    hold.start_ms = std::max(hold.start_ms, std::min(import.expired_until_ms, log_time_ms_));
+    hold.start_ms = std::max(hold.start_ms, std::min(times.expired_until_ms, log_time_ms_));
     if (hold.Holds(log_time_ms_) && hold != env_.hold) StoreHold(hold, env_);
   }
   env_.now_ms = log_time_ms_;
   env_.owned = slots_.ownership().owned;
+  return absl::OkStatus();
 }
 
 }  // namespace kdb::kv

@@ -10,6 +10,7 @@
 #include "pkg/kv/moves/move_step.h"
 #include "pkg/kv/moves/round_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
+#include "pkg/kv/time_crossing.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/wire/import.h"
 
@@ -30,7 +31,14 @@ class TestGroup {
   // One text for each op: its reply, or "frozen", "not owner", "moved GID EPOCH".
   std::vector<std::string> Send(const std::vector<wire::Op>& ops) {
     ++seq;
-    log.Batch({.session = session, .seq = seq, .ack_below = seq}, ops);
+    const wire::BatchHeader header{.session = session, .seq = seq, .ack_below = seq};
+    if (calendar.right()) {
+      log.Batch(header, ops);
+    } else {
+      log.Add(EntryKind::kStampedBatch,
+              EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()}) +
+                  EncodedBatch(header, ops));
+    }
     return Texts(Apply());
   }
   // These resume, as the first op after a refusal does.
@@ -75,6 +83,7 @@ class TestGroup {
   Replica replica;
   uint64_t session = 0;
   uint64_t seq = 0;
+  exec::LogCalendar calendar;
 
  private:
   static std::vector<std::string> Texts(const std::string& bytes) {
@@ -100,6 +109,7 @@ struct TestAttempt {
   uint64_t move;
   std::vector<shard::Slot> slots;
   uint64_t attempt = 0;
+  bool sends_clock = false;
 
   MoveStep Of(MoveStep::Kind kind) const {
     const uint64_t peer = kind == MoveStep::Kind::kExport ? 2 : 0;
@@ -110,6 +120,10 @@ struct TestAttempt {
     wire::Import import{kind, move, attempt, stats.apply_level, stats.rev, stats.log_time_ms,
                         slots};
     import.expired_until_ms = stats.hold.ExpiredUntil(stats.log_time_ms);
+    if (sends_clock && (kind == wire::ImportKind::kBegin || kind == wire::ImportKind::kSeal)) {
+      import.clock = wire::SourceClock{.right_from_ms = from.calendar.right_from_ms(),
+                                       .held_since_ms = HeldSince(stats.hold, stats.log_time_ms)};
+    }
     for (shard::Slot slot : slots) {
       const SlotRecord record = from.Record(slot);
       if (kind == wire::ImportKind::kSeal) {

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
+#include "pkg/kv/time_crossing.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::server {
@@ -60,15 +63,25 @@ MoveAttempt::MoveAttempt(const Parts& parts, Portion portion, Done done)
       portion_(std::move(portion)),
       done_(std::move(done)),
       log_(parts.source, parts.executor) {
-  wire::Import question = NewImport(wire::ImportKind::kBegin);
-  question.slots.clear();
-  Send(question);
+  Ask();
 }
 
 MoveAttempt::~MoveAttempt() { parts_.source.Throttle(1); }
 
 Clock::Duration MoveAttempt::Silence() const {
   return in_flight_ == 0 ? Clock::Duration::zero() : parts_.clock.Monotonic() - last_heard_;
+}
+
+void MoveAttempt::Ask() {
+  wire::Import question = NewImport(wire::ImportKind::kBegin);
+  question.slots.clear();
+  // The first question has no clock, so that a target of an earlier release can name its level.
+  if (!clock_ && question.level >= kClockLevel) {
+    clock_ = wire::SourceClock{.right_from_ms = parts_.source.Calendar().right_from_ms()};
+  } else {
+    phase_ = Phase::kComparing;
+  }
+  Send(question);
 }
 
 void MoveAttempt::Export() {
@@ -207,11 +220,20 @@ void MoveAttempt::HandOver() {
 }
 
 wire::Import MoveAttempt::NewImport(wire::ImportKind kind) const {
-  return {.kind = kind,
-          .move = portion_.move,
-          .attempt = attempt_,
-          .level = parts_.source.state().stats().apply_level,
-          .slots = portion_.slots};
+  const kv::ShardStats stats = parts_.source.state().stats();
+  wire::Import import{.kind = kind,
+                      .move = portion_.move,
+                      .attempt = attempt_,
+                      .level = stats.apply_level,
+                      .slots = portion_.slots};
+  if (clock_ && kind != wire::ImportKind::kPut) {
+    // The stats can lag a moment behind the applied index that AwaitNoted has seen.
+    import.log_time_ms = parts_.source.state().applied_log_time_ms();
+    import.expired_until_ms = stats.hold.ExpiredUntil(import.log_time_ms);
+    import.clock = clock_;
+    import.clock->held_since_ms = kv::HeldSince(stats.hold, import.log_time_ms);
+  }
+  return import;
 }
 
 void MoveAttempt::Send(const wire::Import& import) {
@@ -221,7 +243,9 @@ void MoveAttempt::Send(const wire::Import& import) {
                                          const auto& answer) { OnAnswer(answer, sent_ms); }));
 }
 
-// A log time that is ahead would spread to the target, or expire the keys there too early.
+// The target answers in the source's log time. If that differs, a wrong time would spread to the
+// target, or expire the keys there too early. The last question measures the difference that the
+// target then makes up for.
 void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer,
                            int64_t sent_ms) {
   --in_flight_;
@@ -229,16 +253,16 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   const Clock::Duration took = now - std::exchange(last_heard_, now);
   if (!answer.ok()) return Finish(ObstacleAtTarget(portion_.to, answer.status()));
   pacer_.Observe(now, parts_.source.state().stats().rev + answer->rev);
+  if (phase_ == Phase::kAsking) return Ask();
   const int64_t target_ms = answer->log_time_ms;
-  const int64_t skew_ms = std::max(sent_ms - target_ms, target_ms - parts_.source.LogNowMs());
-  if (skew_ms > parts_.options.max_skew.count()) {
-    return Finish(
-        Obstacle{Progress::CLOCKS,
-                 fmt::format("the clocks: the log time of group {} is {} s {} that of the source",
-                             portion_.to, (skew_ms + 500) / 1000,
-                             target_ms < sent_ms ? "behind" : "ahead of")});
+  const int64_t behind_ms =
+      std::max(sent_ms, std::min(target_ms, parts_.source.LogNowMs())) - target_ms;
+  if (phase_ == Phase::kComparing && clock_ && std::abs(behind_ms) <= kv::kMaxWallSkewMs) {
+    clock_->offset_ms = -behind_ms;
+  } else if (std::abs(behind_ms) > parts_.options.max_skew.count()) {
+    return FinishForClocks(behind_ms);
   }
-  if (phase_ == Phase::kAsking) return Export();
+  if (phase_ == Phase::kComparing) return Export();
   if (HoldsBack() && in_flight_ == 0 && !round_->done()) {
     return parts_.executor.PostAfter(
         std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
@@ -246,6 +270,13 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
   }
   if (phase_ == Phase::kRounds || phase_ == Phase::kLastRound) return Pump();
   if (phase_ == Phase::kSealed && in_flight_ == 0) HandOver();
+}
+
+void MoveAttempt::FinishForClocks(int64_t behind_ms) {
+  Finish(Obstacle{
+      Progress::CLOCKS,
+      fmt::format("the clocks: the time of group {} is {} s {} that of the source", portion_.to,
+                  (std::abs(behind_ms) + 500) / 1000, behind_ms > 0 ? "behind" : "ahead of")});
 }
 
 void MoveAttempt::Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then) {

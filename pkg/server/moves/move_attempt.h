@@ -80,8 +80,18 @@ class MoveAttempt {
   Clock::Duration Silence() const;
 
  private:
-  enum class Phase : uint8_t { kAsking, kRounds, kFreezing, kLastRound, kSealed, kHandingOver };
+  enum class Phase : uint8_t {
+    kAsking,
+    kComparing,
+    kRounds,
+    kFreezing,
+    kLastRound,
+    kSealed,
+    kHandingOver
+  };
 
+  // Asks whether the target can take slots, and for its time.
+  void Ask();
   void Export();
   void StartRound();
   // Sends as much of the round as may be in flight, and goes on when all is acknowledged.
@@ -101,6 +111,8 @@ class MoveAttempt {
   void HandOver();
 
   wire::Import NewImport(wire::ImportKind kind) const;
+  // The target's time is `behind_ms` before the source's, or after it if that is negative.
+  void FinishForClocks(int64_t behind_ms);
   void Send(const wire::Import& import);
   void OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& answer, int64_t sent_ms);
   void Log(kv::MoveStep::Kind kind, absl::AnyInvocable<void(raft::Index)> then);
@@ -114,7 +126,8 @@ class MoveAttempt {
   Lifetime lifetime_;
 
   Phase phase_ = Phase::kAsking;
-  raft::Index attempt_ = 0;  // the index of its export
+  raft::Index attempt_ = 0;                 // the index of its export
+  std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
   std::optional<kv::RoundReader> round_;
   int rounds_ = 0;
   MovePacer pacer_;

@@ -27,7 +27,7 @@ struct MoverOptions {
   // An attempt waits this long for an old loan before it freezes. A dead proxy's loan ends sooner.
   std::chrono::milliseconds loan_patience{3000};
   int patient_rounds = 5;  // that may fail to shrink the rest before clients are slowed down
-  std::chrono::milliseconds max_skew{1000};  // between the log times of both groups
+  std::chrono::milliseconds max_skew{1000};  // between both groups' log times, once converted
   std::chrono::milliseconds look_every{100};
 };
 
@@ -42,6 +42,8 @@ class MoveSource {
   // `done` gets the entry's result, on any thread.
   virtual void ProposeStep(const kv::MoveStep& step, raftnode::ProposeDone done) = 0;
   virtual int64_t LogNowMs() = 0;
+  // Relates log time to the members' clocks.
+  virtual exec::LogCalendar Calendar() = 0;
   virtual bool DiskIsShort() const = 0;
   // From now on only one write batch in `one_in` is taken; the others are answered `busy`.
   virtual void Throttle(uint32_t one_in) = 0;

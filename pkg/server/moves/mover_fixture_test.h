@@ -45,6 +45,11 @@ class FakeGroup final : public MoveSource {
     loop_.After(kCommitTime, [this] { EXPECT_TRUE(state_->Commit().ok()); });
     return results.at(0);
   }
+  Payload ApplyBatch(const std::string& batch) {
+    if (calendar.right()) return Apply(kv::EntryKind::kBatch, batch);
+    return Apply(kv::EntryKind::kStampedBatch,
+                 kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()}) + batch);
+  }
   // The reply to a command of one key, which is its first argument unless given. Empty: the group
   // does not serve its slot.
   std::string Run(const wire::CommandArgs& args, std::string_view key = {}) {
@@ -75,12 +80,14 @@ class FakeGroup final : public MoveSource {
       done(std::move(result));
     });
   }
-  int64_t LogNowMs() override { return clock.WallMillis(); }
+  int64_t LogNowMs() override { return calendar.LogOf(clock.WallMillis()); }
+  exec::LogCalendar Calendar() override { return calendar; }
   bool DiskIsShort() const override { return disk_short; }
   void Throttle(uint32_t value) override { one_in = value; }
-  void OnUnreadable(const absl::Status& why) override { ADD_FAILURE() << why; }
+  void OnUnreadable(const absl::Status& why) override { on_unreadable(why); }
 
   testing::FakeClock clock;
+  exec::LogCalendar calendar;
   obs::Registry metrics;
   const std::unique_ptr<storage::MemoryEngine> engine = storage::NewMemoryEngine();
   raft::Term term = 1;
@@ -89,6 +96,9 @@ class FakeGroup final : public MoveSource {
   std::function<bool()> has_room = [] { return true; };  // asked for each of those batches
   std::function<void(const kv::MoveStep&)> before_step = [](const kv::MoveStep&) {};
   std::optional<kv::MoveStep::Kind> loses_result_of;  // such a step is applied all the same
+  std::function<void(const absl::Status&)> on_unreadable = [](const absl::Status& why) {
+    ADD_FAILURE() << why;
+  };
   uint32_t one_in = 1;
   std::vector<kv::MoveStep::Kind> steps;
   std::vector<metapb::MoveReport> reports;
@@ -128,7 +138,7 @@ class FakeLink final : public routing::ShardLink {
   void SendWrite(std::string batch) override {
     Deliver([this, batch = std::move(batch)]() mutable {
       if (!group_.has_room()) kv::RefuseGrowth(std::string(batch), *group_.engine, &batch);
-      handler_.OnWriteReply(group_.Apply(kv::EntryKind::kBatch, batch).view());
+      handler_.OnWriteReply(group_.ApplyBatch(batch).view());
     });
   }
   void SendRead(uint64_t, std::string) override { ADD_FAILURE() << "a mover does not read"; }

@@ -131,6 +131,31 @@ TEST_F(MoverTest, WaitsWhileTheLogTimesDiffer) {
   EXPECT_TRUE(RunToTheEnd());
 }
 
+TEST_F(MoverTest, MovesKeysOutOfAndIntoAGroupWhoseClocksWereAhead) {
+  constexpr int64_t kYearMs = 365 * int64_t{86'400'000};
+  group(1).calendar = {group(1).clock.WallMillis(), kYearMs};
+  group(2).clock.JumpWall(2000);
+  group(1).Run({"SET", "a", "1", "EX", "100"});
+  Plan(2, {"a"});
+  ASSERT_TRUE(RunToTheEnd());
+  EXPECT_THAT(group(2).Run({"TTL", "a"}), ::testing::AnyOf(":100\r\n", ":99\r\n"));
+  EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
+  Plan(1, {"a"}, /*from=*/2);
+  ASSERT_TRUE(RunToTheEnd());
+  EXPECT_THAT(group(1).Run({"TTL", "a"}), ::testing::AnyOf(":100\r\n", ":99\r\n"));
+  EXPECT_LE(group(1).state().stats().log_time_ms, group(1).LogNowMs());
+}
+
+TEST_F(MoverTest, AJumpDuringAnAttemptEndsItAndDoesNotSpread) {
+  group(1).before_step = [this](const kv::MoveStep& step) {
+    if (step.kind == Kind::kFreeze) group(1).clock.JumpWall(60'000);
+  };
+  Plan(2, {"a"});
+  ASSERT_TRUE(RunUntilItWaitsFor(MoveProgress::CLOCKS));
+  EXPECT_THAT(group(1).steps, Not(Contains(Kind::kHandOver)));
+  EXPECT_LE(group(2).state().stats().log_time_ms, group(2).LogNowMs());
+}
+
 TEST_F(MoverTest, StopsAtASlotWhoseRecordsAreMissing) {
   group(1).Run({"SET", "a", "1"});
   loop_.RunFor(5ms);

@@ -118,6 +118,7 @@ class LogGenerator {
   size_t large_key_cases_ = 0;
   uint64_t rounds_ = 0;
   std::optional<kv::LoanPeers> peers_;
+  bool peers_ahead_ = false;
   std::vector<Unfinished> unfinished_;          // the oldest are abandoned
   std::deque<std::vector<std::string>> texts_;  // ops point into them
 };

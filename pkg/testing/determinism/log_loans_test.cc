@@ -12,6 +12,9 @@ namespace {
 
 constexpr size_t kRoundMemory = 1 << 20;
 constexpr int64_t kRoundMs = 500;
+// From kClockLevel on, the peers' log time soon jumps, and all later rounds convert times.
+constexpr uint64_t kRoundsBeforeJump = 16;
+constexpr int64_t kPeersAheadMs = 3'600'000;
 
 // With the tag of a borrowed slot, and that of the home. The first run lacks the script's key, and
 // mostly the page of LINDEX.
@@ -24,13 +27,19 @@ constexpr std::string_view kQueueCommands[] = {
 void LogGenerator::AddRound() {
   if (!peers_) peers_.emplace(kv::ShardOptions{.rules = kTinyRules}, level());
   const bool is_home = ++rounds_ % 2 == 0 && !owned_[shard::SlotOf("{p}")];
-  const wire::LoanId id{is_home ? kv::kTestGid : kv::LoanPeers::kHome, log_.now_ms + kRoundMs,
-                        random_.Next(), rounds_};
+  if (level() >= kClockLevel && !peers_ahead_ && rounds_ % kRoundsBeforeJump == 0) {
+    peers_->PutAhead(log_.now_ms, kPeersAheadMs);
+    peers_ahead_ = true;
+  }
+  const uint64_t home = is_home ? kv::kTestGid : kv::LoanPeers::kHome;
+  const wire::LoanId id{home, peers_->LogTimeOf(home, log_.now_ms + kRoundMs), random_.Next(),
+                        rounds_};
   const size_t op_memory = random_.OneIn(8) ? DrawOpMemory() : kRoundMemory;
   kv::TestRound round(
       id, DrawRoundOps(is_home), kv::LoanPeers::Owner,
       [&](uint64_t gid, const wire::Op& op) { return SendInRound(gid, op, op_memory); });
   round.run.claimant = {random_.Next(), id.deadline_ms};
+  if (peers_ahead_) round.home_level = kClockLevel;
   round.run.no_room = random_.OneIn(20);
   const wire::LoanOp ask{.kind = wire::LoanKind::kAsk,
                          .id = id,

@@ -28,6 +28,12 @@ void LogGenerator::AddMove() {
 
   ++move_;
   wire::Import import{.move = move_, .attempt = 1, .level = level(), .slots = {slot}};
+  // The records come back from a source whose log time is a little ahead, or behind.
+  if (level() >= kClockLevel && !random_.OneIn(4)) {
+    import.log_time_ms = log_.now_ms;
+    import.clock = wire::SourceClock{.right_from_ms = log_.now_ms + 600'000,
+                                     .offset_ms = static_cast<int64_t>(random_.Uniform(1000))};
+  }
   Import(import);
   if (random_.OneIn(4)) {
     Step(Kind::kDrop, slot);
