@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
 #include "pkg/rounds/messenger.h"
@@ -52,6 +53,9 @@ Settler::Metrics::Metrics(obs::Registry& registry)
       decisions(registry.AddGauge(
           "kdb_loans_decisions",
           "On the leader: committed runs whose changes may not have reached every lender")),
+      refused(registry.AddGauge(
+          "kdb_loans_refused_outcomes",
+          "On the leader: committed runs whose changes a lender refuses; their slots stay lent")),
       committed(SettledCounter(registry, "committed")),
       aborted(SettledCounter(registry, "aborted")) {}
 
@@ -70,7 +74,10 @@ Settler::Settler(Parts parts)
       random_(parts_.seed),
       table_(*shard::SlotTable::Build({})) {}
 
-Settler::~Settler() { metrics_.Show({}, 0); }
+Settler::~Settler() {
+  metrics_.Show({}, 0);
+  metrics_.refused.Set(0);
+}
 
 void Settler::SetCatalog(std::shared_ptr<const shard::SlotTable> table) {
   // No op for a newly abandoned group may be sent again, and no answer of it may be used.
@@ -91,6 +98,7 @@ void Settler::Look() {
   metrics_.Show(*book_, now_ms_);
   std::erase_if(delivered_,
                 [this](const auto& known) { return !book_->decisions.contains(known.first); });
+  ShowRefusals();
   if (table_->group(parts_.gid) != nullptr) {
     StartPasses();
     ForgetDelivered();
@@ -104,6 +112,8 @@ void Settler::Reset() {
   asking_.clear();
   delivering_.clear();
   delivered_.clear();
+  refusals_.clear();
+  metrics_.refused.Set(0);
   forgetting_ = false;
 }
 
@@ -129,7 +139,7 @@ void Settler::AskNext(const wire::LoanId& after) {
   const uint64_t home = after.home;
   for (auto next = book_->loans.upper_bound(after);
        next != book_->loans.end() && next->first.home == home; ++next) {
-    if (!IsOld(next->second)) continue;
+    if (!IsOld(next->second) || IsGivenUp(next->first, parts_.gid)) continue;
     const wire::LoanId id = next->first;
     // A group keeps its last slots until it has no decision, so a retired one has none for us.
     if (IsRetired(home)) return EndLoan(id, {});
@@ -159,7 +169,7 @@ void Settler::EndLoan(const wire::LoanId& id, std::string_view outcome) {
   channel().messenger.Send(parts_.gid,
                            {.kind = wire::LoanKind::kReturn, .id = id, .outcome = outcome},
                            [this, id, &settled](const auto& answer) {
-                             if (Succeeded(parts_.gid, answer)) settled.Increment();
+                             if (Returned(id, parts_.gid, answer)) settled.Increment();
                              AskNext(id);
                            });
 }
@@ -170,21 +180,54 @@ void Settler::DeliverNext(uint64_t lender, const wire::LoanId& after) {
     const wire::LoanId id = next->first;
     const kv::Decision& decision = next->second;
     if (!IsOld(decision) || !std::ranges::binary_search(decision.lenders, lender)) continue;
-    if (!Awaits(id, lender)) continue;
+    if (!Awaits(id, lender) || IsGivenUp(id, lender)) continue;
     const auto outcome = kv::ReadOutcome(parts_.source.state().engine(), id, lender);
     if (!outcome.ok()) {
       OnReadError(outcome.status());
       break;
     }
     if (!outcome->has_value()) continue;  // it is forgotten since the last look
+    // Every replica has computed the checksum itself, so the next leader has a whole copy.
+    if (!wire::DecodeLoanMessage<wire::Outcome>(**outcome).ok()) {
+      OnReadError(DamageError("the stored outcome of a command across groups is damaged"));
+      break;
+    }
     return channel().messenger.Send(
         lender, {.kind = wire::LoanKind::kReturn, .id = id, .outcome = **outcome},
         [this, id, lender](const auto& answer) {
-          if (Succeeded(lender, answer)) delivered_[id].insert(lender);
+          if (Returned(id, lender, answer)) delivered_[id].insert(lender);
           DeliverNext(lender, id);
         });
   }
   delivering_.erase(lender);
+}
+
+bool Settler::Returned(const wire::LoanId& id, uint64_t lender,
+                       const absl::StatusOr<wire::LoanAnswer>& answer) {
+  const bool refused = answer.ok() && answer->code == wire::LoanCode::kMalformed;
+  if (refused && ++refusals_[{id, lender}] == kMostRefusals) {
+    parts_.logger->error(
+        "group {} refuses the changes of a command that group {} has committed: they are damaged, "
+        "or do not fit its loan. Its lent slots stay locked, and only a new leader tries again; "
+        "see docs/alerts.md#kdbloanstuck",
+        lender, id.home);
+  }
+  return Succeeded(lender, answer);
+}
+
+bool Settler::IsGivenUp(const wire::LoanId& id, uint64_t lender) const {
+  const auto known = refusals_.find({id, lender});
+  return known != refusals_.end() && known->second >= kMostRefusals;
+}
+
+void Settler::ShowRefusals() {
+  std::erase_if(refusals_, [this](const auto& known) {
+    return !book_->loans.contains(known.first.first) &&
+           !book_->decisions.contains(known.first.first);
+  });
+  const auto given_up = std::ranges::count_if(
+      refusals_, [](const auto& known) { return known.second >= kMostRefusals; });
+  metrics_.refused.Set(static_cast<double>(given_up));
 }
 
 // A lent slot is never handed over, so a retired lender has no loan left.

@@ -11,6 +11,7 @@
 #include <memory>
 #include <set>
 #include <string_view>
+#include <utility>
 
 #include "pkg/base/clock.h"
 #include "pkg/base/executor.h"
@@ -34,6 +35,9 @@ class Settler {
   // A proxy has this long to finish by itself, in log time.
   static constexpr int64_t kLoanPatienceMs = 1000;
   static constexpr int64_t kDecisionPatienceMs = 2000;
+  // After a lender has refused an outcome this often, this leader stops sending it. The loan and
+  // the decision stay, because either way out would show half of a transaction.
+  static constexpr int kMostRefusals = 3;
 
   // All outlive it.
   struct Parts {
@@ -67,6 +71,7 @@ class Settler {
     obs::Gauge& lent_slots;
     obs::Gauge& oldest_seconds;
     obs::Gauge& decisions;
+    obs::Gauge& refused;
     obs::Counter& committed;
     obs::Counter& aborted;
   };
@@ -86,6 +91,12 @@ class Settler {
   void DeliverNext(uint64_t lender, const wire::LoanId& after);
   bool Awaits(const wire::LoanId& id, uint64_t lender) const;
   void ForgetDelivered();
+
+  // Counts the answer to a return if the lender has refused the outcome. Returns Succeeded.
+  bool Returned(const wire::LoanId& id, uint64_t lender,
+                const absl::StatusOr<wire::LoanAnswer>& answer);
+  bool IsGivenUp(const wire::LoanId& id, uint64_t lender) const;
+  void ShowRefusals();
 
   bool IsOld(const kv::Loan& loan) const { return now_ms_ - loan.since_ms >= kLoanPatienceMs; }
   bool IsOld(const kv::Decision& decision) const {
@@ -107,11 +118,12 @@ class Settler {
   std::shared_ptr<const shard::SlotTable> table_;  // shared with the router
 
   // Reset clears all below.
-  kv::ShardState::LoansView book_;                        // as of the last look
-  int64_t now_ms_ = 0;                                    // the log time of that look
-  std::set<uint64_t> asking_;                             // homes with a pass under way
-  std::set<uint64_t> delivering_;                         // lenders with a pass under way
-  std::map<wire::LoanId, std::set<uint64_t>> delivered_;  // lenders that have answered kDone
+  kv::ShardState::LoansView book_;                             // as of the last look
+  int64_t now_ms_ = 0;                                         // the log time of that look
+  std::set<uint64_t> asking_;                                  // homes with a pass under way
+  std::set<uint64_t> delivering_;                              // lenders with a pass under way
+  std::map<wire::LoanId, std::set<uint64_t>> delivered_;       // lenders that have answered kDone
+  std::map<std::pair<wire::LoanId, uint64_t>, int> refusals_;  // by attempt and lender
   bool forgetting_ = false;
   bool warned_ = false;
   std::unique_ptr<Channel> channel_;  // null while there is nothing to settle

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/base/damage.h"
 #include "pkg/server/loans/loan_fixture_test.h"
 
 namespace kdb::server {
@@ -69,6 +70,49 @@ TEST_F(SettlerTest, ALoanWithoutAVerdictDelaysNoOtherOfItsHome) {
   loop_.RunFor(1200ms);
   EXPECT_EQ(ValueOf("a"), "new");
   EXPECT_EQ(ValueOf("d"), "");
+}
+
+TEST_F(SettlerTest, StopsSendingAnOutcomeThatTheLenderRefuses) {
+  const Attempt attempt = Committed();
+  // The loan begins again with another slot, so the outcome no longer fits.
+  SendLoanOp(1, {.kind = wire::LoanKind::kReturn, .id = attempt.id});
+  Attempt other{attempt.id};
+  Lend(other, "d");
+  loop_.RunFor(4s);
+  const uint64_t entries = Entries();
+  loop_.RunFor(30s);
+  EXPECT_EQ(Entries(), entries);
+  for (uint64_t gid : {1, 2}) EXPECT_EQ(Gauge(gid, "kdb_loans_refused_outcomes"), 1) << gid;
+  EXPECT_EQ(ValueOf("d"), "") << "it stays lent";
+  EXPECT_EQ(BookOf(2).decisions.size(), 1);
+
+  group(2).term = 0;
+  loop_.RunFor(200ms);
+  group(2).term = 2;
+  loop_.RunFor(2s);
+  EXPECT_GT(Entries(), entries) << "a new leader tries again";
+  SendLoanOp(1, {.kind = wire::LoanKind::kReturn, .id = attempt.id});
+  loop_.RunFor(200ms);
+  EXPECT_EQ(Gauge(1, "kdb_loans_refused_outcomes"), 0);
+}
+
+TEST_F(SettlerTest, AHomeWhoseStoredOutcomeIsDamagedStops) {
+  Attempt attempt = Committed();
+  loop_.RunFor(5ms);
+  storage::MemoryEngine& engine = *group(2).engine;
+  const auto batch = engine.NewBatch();
+  const auto records = engine.NewIterator("\xFF\xFF\x0A", "\xFF\xFF\x0B");
+  for (records->SeekToFirst(); records->Valid(); records->Next()) {
+    batch->Put(records->key(), std::string(records->value()) + "x");
+  }
+  ASSERT_TRUE(engine.Write(*batch).ok());
+  absl::Status unreadable;
+  group(2).on_unreadable = [&unreadable](const absl::Status& why) { unreadable = why; };
+  loop_.RunFor(2500ms);
+  EXPECT_TRUE(IsDamage(unreadable)) << unreadable;
+  EXPECT_EQ(ValueOf("a"), "");
+  Return(attempt, 1);  // as the next leader does, from its own copy
+  EXPECT_EQ(ValueOf("a"), "new");
 }
 
 TEST_F(SettlerTest, EndsAHold) {
