@@ -14,6 +14,8 @@ constexpr std::chrono::milliseconds kEvery{20};
 // A leader whose clock drifts by percents, as no real one does, misjudges what it heard a while
 // ago.
 constexpr int64_t kToleranceMs = 3000;
+// A little less than the difference from which rounds convert times.
+constexpr int64_t kPartedMs = 900;
 // Log time stands still while nobody leads, and is put right when it is behind by a second. For
 // another one a leader may not have noticed that it lacks a majority: what it logged in time
 // commits when that is back, while reads have gone on without it.
@@ -74,6 +76,11 @@ void ClockWatch::Look() {
     seen.reached_ms = std::min(seen.reached_ms, newest_[group->gid()].log_time_ms);
   }
   seen_.push_back(seen);
+  if (!world_.scenario.Has(Fault::kClock)) return;
+  for (const auto& [gid, record] : newest_) {
+    const bool all_run = seen.reached_ms >= kEpochMs;
+    world_.log_times_parted |= all_run && record.log_time_ms - seen.reached_ms > kPartedMs;
+  }
 }
 
 int64_t ClockWatch::Latest(const ServerGroup& group) {

@@ -71,9 +71,10 @@ uint64_t HashOfRecord(std::string_view key, std::string_view value) {
   return SipHash24({SipHash24({}, key), 0}, value);
 }
 
-// A step of a copy changes the mark, but not the rev.
+// A step of a copy changes the mark, but not the rev. So does a move with the time map.
 uint64_t HashWithoutMark(std::string_view key, exec::Head head) {
   head.mark = {};
+  head.time_map = {};
   std::string bytes;
   exec::EncodeHead(head, &bytes);
   return HashOfRecord(key, bytes);

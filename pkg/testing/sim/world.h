@@ -74,8 +74,9 @@ struct World {
   uint64_t transfers = 0;  // of leadership
   uint64_t snapshots = 0;  // fetched, and started from
   uint64_t restored_backups = 0;
-  uint64_t restored_times = 0;   // from the archive
-  uint64_t restored_copies = 0;  // restores with an open copy
+  uint64_t restored_times = 0;    // from the archive
+  uint64_t restored_copies = 0;   // restores with an open copy
+  bool log_times_parted = false;  // clock faults have taken two groups' log times a second apart
   // With `copies`: the results `unfinished` and `held` that were sent to proxies.
   uint64_t steps = 0;
   uint64_t held = 0;

@@ -134,6 +134,9 @@ void Porter::UseTwins() {
   }
   Transaction({{"get", twins[0]}, {"get", twins[1]}}, {}, [this](const resp::Reply& reply) {
     if (IsError(reply) || reply.elements.at(0).text == reply.elements.at(1).text) return;
+    // A jump of one group's clocks expires only its own key. The other must not expire early.
+    const bool one_expired = reply.elements[0].text.empty() || reply.elements[1].text.empty();
+    if (one_expired && world_.log_times_parted) return;
     world_.Problem(fmt::format("two keys that expire together differ: '{}' and '{}'",
                                reply.elements[0].text, reply.elements[1].text));
   });
