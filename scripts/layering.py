@@ -42,7 +42,7 @@ ALLOWED = {
     "pkg/rpc": ["pkg/base", "pkg/net", "pkg/obs", "pkg/tls", "proto"],
     "pkg/member": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/net", "pkg/obs", "pkg/raft",
                    "pkg/raftnode", "pkg/rpc", "pkg/shard", "pkg/snapshot", "pkg/storage", "pkg/tls", "proto"],
-    "pkg/meta": ["pkg/acl", "pkg/base", "pkg/datadir", "pkg/hashcheck", "pkg/member", "pkg/net", "pkg/obs",
+    "pkg/meta": ["pkg/acl", "pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/member", "pkg/net", "pkg/obs",
                  "pkg/raftnode", "pkg/rpc", "pkg/shard", "pkg/storage", "proto"],
     "pkg/server": ["pkg/base", "pkg/datadir", "pkg/env", "pkg/hashcheck", "pkg/kv", "pkg/member", "pkg/net",
                    "pkg/obs", "pkg/pubsub", "pkg/raftnode", "pkg/redis", "pkg/rounds", "pkg/routing", "pkg/rpc",

@@ -7,6 +7,7 @@
 #include "pkg/base/revocable.h"
 #include "pkg/base/status.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/rpc/generation.h"
 
 namespace kdb::backup {
 namespace {
@@ -58,6 +59,9 @@ void RpcServers::Watch() {
 absl::Status RpcServers::FollowMetaBack() {
   const uint64_t known = Catalog().version();
   KDB_ASSIGN_OR_RETURN(const metapb::QueryReply reply, meta_.Query(kMetaTimeout));
+  // An old meta group that has returned after a recovery is no step back of the cluster.
+  if (rpc::GenerationOf(reply.catalog()) < known / rpc::kVersionsPerGeneration)
+    return absl::OkStatus();
   const bool behind = reply.catalog().version() < known;
   if (!std::exchange(meta_was_behind_, behind) || !behind) return absl::OkStatus();
   logger_->warn("meta's catalog went back from version {} to {}", known, reply.catalog().version());

@@ -19,7 +19,13 @@ absl::StatusOr<bool> IsAbandoned(FileSystem& fs, const std::string& dir) {
   return fs.Exists(FenceIn(dir));
 }
 
-std::string AbandonedAdvice(const std::string& dir) {
+std::string AbandonedAdvice(const std::string& dir, ServerKind kind) {
+  if (kind == ServerKind::kMeta) {
+    return fmt::format(
+        "a recovery has abandoned this server's meta group, so it never votes or serves again. "
+        "Stop it, and delete {}. On an empty directory it can join the new group",
+        dir);
+  }
   return fmt::format(
       "a rescue has abandoned this member's group, so it never votes or serves again. Keep this "
       "server running until the rescue has ended: it may have the best copy. Then stop it, and "

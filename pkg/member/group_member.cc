@@ -52,7 +52,7 @@ absl::Status GroupMember::Open(const Options& options, StartReplica start) {
       ForSnapshots(), self_, services_.restart);
   KDB_ASSIGN_OR_RETURN(replica_, start(raft, ForReplica()));
   keeper_ = std::make_unique<MemberKeeper>(ForKeeper(raft));
-  streams_->Open(replica_->group(), replica_->node());
+  streams_->Open(replica_->group(), replica_->node(), replica_->fenced());
   snapshots_->Open(replica_->group());
   return absl::OkStatus();
 }

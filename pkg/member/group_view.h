@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -88,6 +89,11 @@ class GroupView {
   // A member that knows more of the log said so.
   void NoteRemoved();
 
+  // `heard` is called whenever a peer refuses a stream because it is fenced. From any thread; must
+  // not block. Set it before the streams open.
+  void OnFencedPeer(std::function<void()> heard) { on_fenced_peer_ = std::move(heard); }
+  void NoteFencedPeer() const { on_fenced_peer_(); }
+
   // As raftnode::Observer tells; logged.
   void SetLeadership(const Leadership& leadership);
   void SetDegraded(const std::string& why, bool disk_full);
@@ -130,6 +136,7 @@ class GroupView {
   std::atomic<uint64_t> version_ = 0;
 
   std::function<void(const absl::Status&)> on_removed_ = [](const absl::Status&) {};
+  std::function<void()> on_fenced_peer_ = [] {};
 
   Mutex transport_mu_;  // before mu_: the newest peers are told last
   raftnode::Transport* transport_ ABSL_GUARDED_BY(transport_mu_) = nullptr;

@@ -57,7 +57,7 @@ void FillAbandoned(const datadir::DataDirectory& directory, shardpb::StatusReply
   const bool damaged = !directory.Quarantined().ok();
   reply->set_role("abandoned");
   reply->set_trouble(
-      datadir::AbandonedAdvice(directory.path()) +
+      datadir::AbandonedAdvice(directory.path(), directory.identity().kind) +
       (damaged ? ". Its data is damaged, so the rescue takes only what is whole" : ""));
   reply->set_trouble_code(damaged ? shardpb::StatusReply::QUARANTINED
                                   : shardpb::StatusReply::NOT_READY);

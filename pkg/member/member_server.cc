@@ -131,7 +131,8 @@ void MemberServer::Stop() {
 
 absl::Status MemberServer::Ready() const {
   if (directory_->abandoned()) {
-    return absl::UnavailableError(datadir::AbandonedAdvice(directory_->path()));
+    return absl::UnavailableError(
+        datadir::AbandonedAdvice(directory_->path(), directory_->identity().kind));
   }
   KDB_RETURN_IF_ERROR(directory_->Quarantined());
   if (auto member = host_.Use()) return member->replica().Ready();

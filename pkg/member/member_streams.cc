@@ -3,9 +3,23 @@
 #include <utility>
 
 #include "pkg/base/check.h"
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 
 namespace kdb::member {
+namespace {
+
+// Peers compare the text, so it must never change.
+constexpr char kFencedRefusal[] = "this member is fenced: its group is abandoned";
+
+}  // namespace
+
+absl::Status FencedRefusal() { return absl::AbortedError(kFencedRefusal); }
+
+bool IsFencedRefusal(const absl::Status& why) {
+  return absl::IsAborted(why) && why.message() == kFencedRefusal &&
+         !KDB_MUTANT(refusal_does_not_fence);
+}
 
 MemberIdentity SelfOf(const datadir::Identity& identity, uint32_t apply_level) {
   KDB_CHECK(identity.self().has_value(), "a passive server has no part in a group");
@@ -27,9 +41,10 @@ MemberStreams::MemberStreams(const TransportOptions& options, net::Dialer& diale
 
 MemberStreams::~MemberStreams() { Close(); }
 
-void MemberStreams::Open(GroupView& group, raftnode::RaftNode& node) {
+void MemberStreams::Open(GroupView& group, raftnode::RaftNode& node, bool fenced) {
   group_ = &group;
   node_ = &node;
+  fenced_ = fenced;
   {
     MutexLock lock(mu_);
     reachable_ = &node;
@@ -45,6 +60,7 @@ void MemberStreams::Close() {
 
 absl::Status MemberStreams::Accept(const raftpb::Hello& hello, const std::string& from) {
   KDB_RETURN_IF_ERROR(CheckHello(hello, self_));
+  if (fenced_) return FencedRefusal();
   KDB_RETURN_IF_ERROR(group_->Admit({.id = hello.from_id(),
                                      .uuid = hello.from_uuid(),
                                      .address = hello.from_address(),
@@ -64,6 +80,7 @@ void MemberStreams::OnUnreachable(raft::NodeId peer, const absl::Status& why) {
   MutexLock lock(mu_);
   if (reachable_ == nullptr) return;
   if (absl::IsNotFound(why)) group_->NoteRemoved();
+  if (!fenced_ && IsFencedRefusal(why)) group_->NoteFencedPeer();
   reachable_->ReportUnreachable(peer);
 }
 

@@ -16,6 +16,10 @@ namespace kdb::member {
 // program knows.
 MemberIdentity SelfOf(const datadir::Identity& identity, uint32_t apply_level);
 
+// A fenced member ends each stream that CheckHello has let in with this, so only peers get it.
+absl::Status FencedRefusal();
+bool IsFencedRefusal(const absl::Status& why);
+
 // Sends for a node, and hands it what members of its group send. Thread-safe.
 class MemberStreams final : private RaftSink {
  public:
@@ -28,8 +32,8 @@ class MemberStreams final : private RaftSink {
   raftnode::Transport& transport() { return transport_; }
 
   // From now on messages go to `node`, until Close. Streams of whom `group` does not admit are
-  // refused.
-  void Open(GroupView& group, raftnode::RaftNode& node);
+  // refused. If the member is `fenced`, all are.
+  void Open(GroupView& group, raftnode::RaftNode& node, bool fenced = false);
   // Waits for deliveries that are under way. Safe to repeat.
   void Close();
 
@@ -44,6 +48,7 @@ class MemberStreams final : private RaftSink {
   // Set before the first stream is accepted; Close waits for their use.
   GroupView* group_ = nullptr;
   raftnode::RaftNode* node_ = nullptr;
+  bool fenced_ = false;
 
   Mutex mu_;
   // node_, while the transport may report to it.

@@ -46,17 +46,19 @@ class Member {
       : service_(identity.uuid, obs::StreamLogger(log_)),
         group_(*identity.birth, identity.self()->id(), obs::NullLogger()),
         streams_({}, dialer, SelfOf(identity, 3), service_, obs::StreamLogger(log_), metrics_) {
+    group_.OnFencedPeer([this] { ++fenced_peers; });
     group_.Connect(streams_.transport());
   }
 
   RaftService& service() { return service_; }
   MemberStreams& streams() { return streams_; }
-  void Open() { streams_.Open(group_, node); }
+  void Open(bool fenced = false) { streams_.Open(group_, node, fenced); }
   GroupView& group() { return group_; }
   // Its lines, while no stream opens or ends.
   std::string log() const { return log_.str(); }
 
   Node node;
+  std::atomic<size_t> fenced_peers = 0;
 
  private:
   std::ostringstream log_;
@@ -101,7 +103,7 @@ class MemberStreamsTest : public ::testing::Test {
     receiver_.emplace(receivers_dialer_, IdentityOf(2, receiver_uuid, addresses));
     loop_.RunAndWait([this] { service_ = &receiver_->service(); });
     sender_.emplace(loop_.dialer(), IdentityOf(1, sender_uuid, addresses));
-    receiver_->Open();
+    receiver_->Open(receiver_is_fenced_);
     sender_->Open();
   }
   std::string address() const { return "127.0.0.1:" + std::to_string(listener_->port()); }
@@ -146,7 +148,22 @@ class MemberStreamsTest : public ::testing::Test {
   std::unique_ptr<net::Listener> listener_, senders_listener_;
   std::string senders_host_ = "127.0.0.1";
   std::atomic<size_t> senders_frames_ = 0;
+  bool receiver_is_fenced_ = false;
 };
+
+TEST_F(MemberStreamsTest, AFencedMemberSaysSoToItsPeer) {
+  receiver_is_fenced_ = true;
+  Open("u1");
+  SendUntilRises(sender_->fenced_peers);
+  EXPECT_EQ(receiver_->node.delivered, 0u);
+}
+
+TEST_F(MemberStreamsTest, AFencedStrangerAtAPeersAddressFencesNobody) {
+  receiver_is_fenced_ = true;
+  Open("u1", "another");
+  for (int i = 0; i < 3; ++i) SendUntilRises(sender_->node.unreachable);
+  EXPECT_EQ(sender_->fenced_peers, 0u);
+}
 
 TEST_F(MemberStreamsTest, AStreamThatIsOpenEndsWhenItsMemberIsRemoved) {
   Open("u1");

@@ -14,6 +14,7 @@ grpc::ServerUnaryReactor* AdminService::OwnSlots(grpc::CallbackServerContext* co
 grpc::ServerUnaryReactor* AdminService::Query(grpc::CallbackServerContext* context,
                                               const shardpb::QueryRequest*,
                                               shardpb::QueryReply* reply) {
+  if (const absl::Status stopped = hub_.stopped(); !stopped.ok()) return Answer(context, stopped);
   StatePtr state = hub_.Latest();
   if (state == nullptr) {
     return Answer(context, absl::UnavailableError("this meta server is not bootstrapped"));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "pkg/base/status.h"
+#include "pkg/datadir/abandoned.h"
 #include "pkg/meta/meta_replica.h"
 #include "pkg/obs/stop_log.h"
 
@@ -49,16 +50,44 @@ MetaServer::MetaServer(const MetaOptions& options, const member::Environment& en
       long_calls_(kLongCalls, kMaxQueuedCalls),
       short_calls_(kShortCalls, kMaxQueuedCalls),
       meta_service_({founding_, operations_, probe_, log_, hub_, long_calls_, short_calls_,
-                     env.metrics, options.proxy_admin}) {}
+                     env.metrics, options.proxy_admin}),
+      succession_(env.fs, directory().path(), directory().identity().uuid, hub_, env.logger),
+      abandoned_(env.metrics.AddGauge(
+          "kdb_abandoned",
+          "1 if a rescue or a recovery has abandoned this member's group: it never serves again")),
+      gossip_({.knowledge = [this] { return succession_.knowledge(); },
+               .on_catalog = [this](const catalog::Catalog& catalog) { OnGossip(catalog); }},
+              options.listen.tls, env.logger) {}
 
 absl::Status MetaServer::Open() {
+  if (directory().abandoned()) {
+    succession_.Resume();
+    NoteAbandoned();
+  }
   KDB_RETURN_IF_ERROR(ServeProbes());
   KDB_RETURN_IF_ERROR(StartIfBorn());
-  return Listen({&meta_service_, &admin_service_, &recovery_service_, &rescue_service_});
+  gossip_.Start();
+  return Listen(
+      {&meta_service_, &admin_service_, &recovery_service_, &rescue_service_, &gossip_.service()});
+}
+
+void MetaServer::OnGossip(const catalog::Catalog& catalog) {
+  if (!succession_.Take(catalog) || directory().abandoned()) return;
+  host().Fence([this](const absl::Status& fenced) {
+    if (fenced.ok()) return NoteAbandoned();
+    env().logger->warn("the member is not fenced: {}", std::string(fenced.message()));
+  });
+}
+
+void MetaServer::NoteAbandoned() {
+  abandoned_.Set(1);
+  env().logger->warn("{}",
+                     datadir::AbandonedAdvice(directory().path(), datadir::ServerKind::kMeta));
 }
 
 MetaServer::~MetaServer() {
   obs::StopLog log(env().clock, env().logger);
+  gossip_.Stop();
   hub_.Stop(absl::UnavailableError("the meta server is stopping"));
   admin_client().Cancel();
   founding_.Cancel();

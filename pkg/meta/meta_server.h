@@ -15,7 +15,9 @@
 #include "pkg/meta/recovery_service.h"
 #include "pkg/meta/rescue/rescue_service.h"
 #include "pkg/meta/state_hub.h"
+#include "pkg/meta/succession.h"
 #include "pkg/meta/worker_pool.h"
+#include "pkg/rpc/grpc_gossip.h"
 
 namespace kdb::meta {
 
@@ -41,6 +43,8 @@ class MetaServer final : public member::MemberServer {
   MetaServer(const MetaOptions& options, const member::Environment& env,
              std::unique_ptr<datadir::DataDirectory> opened, Random random);
   absl::Status Open();
+  void OnGossip(const catalog::Catalog& catalog);
+  void NoteAbandoned();
 
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const datadir::Identity& identity, const raftnode::Options& raft,
@@ -65,6 +69,9 @@ class MetaServer final : public member::MemberServer {
   MetaService meta_service_;
   RecoveryService recovery_service_{operations_, long_calls_};
   RescueService rescue_service_{operations_, long_calls_};
+  Succession succession_;
+  obs::Gauge& abandoned_;
+  rpc::GrpcGossip gossip_;
 };
 
 }  // namespace kdb::meta

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/base/mutex.h"
+#include "pkg/rpc/generation.h"
 #include "pkg/rpc/leave_group.h"
 
 namespace kdb::proxy {
@@ -48,13 +49,15 @@ class MetaCatalogAdmin final : public CatalogAdmin {
                    milliseconds move_patience)
       : query_timeout_(query_timeout),
         move_patience_(move_patience),
-        meta_(std::move(meta), random),
+        options_(std::move(meta)),
+        random_(random),
+        meta_(std::make_shared<rpc::MetaClient>(options_, random)),
         queries_(NewThreadExecutor("meta-query")),
         user_edits_(NewThreadExecutor("meta-users")),
         background_(NewThreadExecutor("meta-report")),
         changes_(NewThreadExecutor("meta-change")) {}
   // Ends the calls under way, so that the threads can be joined.
-  ~MetaCatalogAdmin() override { meta_.Cancel(); }
+  ~MetaCatalogAdmin() override { Meta()->Cancel(); }
 
   void Query(QueryDone done) override {
     {
@@ -69,12 +72,12 @@ class MetaCatalogAdmin final : public CatalogAdmin {
   }
   void Join(uint64_t gid, std::vector<std::string> addresses, Done done) override {
     Change(std::move(done), [this, gid, addresses = std::move(addresses)] {
-      return meta_.Join(gid, addresses, kChangeTimeout);
+      return Meta()->Join(gid, addresses, kChangeTimeout);
     });
   }
   void Leave(uint64_t gid, Done done) override {
     Change(std::move(done),
-           [this, gid] { return rpc::LeaveKnownGroup(meta_, gid, kChangeTimeout); });
+           [this, gid] { return rpc::LeaveKnownGroup(*Meta(), gid, kChangeTimeout); });
   }
   void Move(uint64_t gid, std::vector<uint32_t> slots, Done done) override {
     auto logged = [this, gid, slots, done = std::move(done)](absl::Status status) mutable {
@@ -82,23 +85,36 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       AwaitMove({gid, std::move(slots), Steady::now() + move_patience_, std::move(done)}, {});
     };
     Change(std::move(logged), [this, gid, slots = std::move(slots)] {
-      return meta_.Move(gid, slots, kChangeTimeout);
+      return Meta()->Move(gid, slots, kChangeTimeout);
     });
   }
   void EditUsers(rpc::UsersEdit edit, UsersDone done) override {
     if (user_edits_->Backlog() >= kMaxWaiting) return done(TooMany());
     user_edits_->Post([this, edit = std::move(edit), done = std::move(done)]() mutable {
-      done(rpc::EditUsers(meta_, edit, kUsersTimeout));
+      done(rpc::EditUsers(*Meta(), edit, kUsersTimeout));
     });
   }
   void ReportProxy(metapb::ReportProxyRequest request, Done done) override {
     if (background_->Backlog() >= kMaxWaiting) return done(TooMany());
     background_->Post([this, request = std::move(request), done = std::move(done)]() mutable {
-      done(meta_.ReportProxy(request, query_timeout_));
+      done(Meta()->ReportProxy(request, query_timeout_));
     });
   }
   void Learn(const std::vector<std::string>& meta_servers, const std::string& cluster_id) override {
-    meta_.Learn(meta_servers, cluster_id);
+    Meta()->Learn(meta_servers, cluster_id);
+  }
+  void FollowRecovery(const catalog::Catalog& catalog) override {
+    rpc::MetaClientOptions options = options_;
+    options.seeds = rpc::MetaServersOf(catalog);
+    options.cluster_id = catalog.cluster_id();
+    std::shared_ptr<rpc::MetaClient> lost;
+    {
+      MutexLock lock(mu_);
+      if (rpc::GenerationOf(catalog) <= generation_ || options.seeds.empty()) return;
+      generation_ = rpc::GenerationOf(catalog);
+      lost = std::exchange(meta_, std::make_shared<rpc::MetaClient>(std::move(options), random_));
+    }
+    lost->Cancel();
   }
 
  private:
@@ -111,10 +127,15 @@ class MetaCatalogAdmin final : public CatalogAdmin {
     Done done;
   };
 
+  std::shared_ptr<rpc::MetaClient> Meta() {
+    MutexLock lock(mu_);
+    return meta_;
+  }
+
   void AwaitMove(Moving moving, milliseconds pause) {
     background_->PostAfter(pause, [this, moving = std::move(moving)]() mutable {
       // Only the leader answers this call. A follower's catalog may not have the move yet.
-      const absl::StatusOr<metapb::ListMovesReply> reply = meta_.ListMoves(query_timeout_);
+      const absl::StatusOr<metapb::ListMovesReply> reply = Meta()->ListMoves(query_timeout_);
       // An earlier release only assigns slots without an owner, and has waited for that.
       if (absl::IsUnimplemented(reply.status())) return moving.done(absl::OkStatus());
       const absl::Status state =
@@ -136,7 +157,7 @@ class MetaCatalogAdmin final : public CatalogAdmin {
       MutexLock lock(mu_);
       asking.swap(asking_);
     }
-    const absl::StatusOr<metapb::QueryReply> reply = meta_.Query(query_timeout_);
+    const absl::StatusOr<metapb::QueryReply> reply = Meta()->Query(query_timeout_);
     for (QueryDone& done : asking) done(reply);
   }
 
@@ -152,8 +173,11 @@ class MetaCatalogAdmin final : public CatalogAdmin {
 
   const milliseconds query_timeout_;
   const milliseconds move_patience_;
-  rpc::MetaClient meta_;
+  const rpc::MetaClientOptions options_;
+  const Random random_;
   Mutex mu_;
+  std::shared_ptr<rpc::MetaClient> meta_ ABSL_GUARDED_BY(mu_);  // shared with the calls under way
+  uint64_t generation_ ABSL_GUARDED_BY(mu_) = 0;
   std::vector<QueryDone> asking_ ABSL_GUARDED_BY(mu_);
   // A change may take long; questions do not wait for it.
   std::unique_ptr<Executor> queries_;

@@ -39,6 +39,9 @@ class CatalogAdmin {
   // Where the catalog says that meta's servers are, beside those that were configured, and whose it
   // is: calls are for this cluster, unless one was configured.
   virtual void Learn(const std::vector<std::string>&, const std::string&) {}
+  // After a recovery, calls go only to the servers that catalogs name: old ones may be among the
+  // configured. Calls under way to the lost group are cancelled.
+  virtual void FollowRecovery(const catalog::Catalog&) {}
 };
 
 // Over gRPC; without seeds every call is UNAVAILABLE. Calls wait for one another: there are few.

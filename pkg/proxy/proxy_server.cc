@@ -211,6 +211,7 @@ void ProxyServer::OnCatalog(const catalog::Catalog& catalog) {
                    std::string(table.status().message()));
     return;
   }
+  catalog_->FollowRecovery(catalog);
   catalog_->Learn(rpc::MetaServersOf(catalog), catalog.cluster_id());
   info_.certain_replicas.store(CertainReplicas(catalog));
   if (!(*table)->serving_groups().empty()) shared_.shards.Expect(clock_.Monotonic());

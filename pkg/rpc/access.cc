@@ -64,6 +64,10 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/Uncordon", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ChangeMembers", kAdmins, kAudited},
 
+    {"/kdb.gossippb.Gossip/Ask", kEveryone},
+    // It can fence the server, so proxies and backups may not use it. The server logs its effect.
+    {"/kdb.gossippb.Gossip/Tell", kKv | kAdmins},
+
     {"/kdb.recoverypb.Recovery/Recover", kAdmins, kAudited},
 
     {"/kdb.rescuepb.Copies/Inspect", kAdmins},

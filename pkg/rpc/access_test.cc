@@ -15,6 +15,7 @@
 #include "pkg/testing/tls/test_authority.h"
 #include "pkg/testing/tls/test_chain.h"
 #include "proto/backup.grpc.pb.h"
+#include "proto/gossip.grpc.pb.h"
 #include "proto/meta.grpc.pb.h"
 #include "proto/recovery.grpc.pb.h"
 #include "proto/rescue.grpc.pb.h"
@@ -32,7 +33,7 @@ std::vector<std::string> AllMethods() {
   std::vector<std::string> paths;
   for (const auto* file :
        {metapb::QueryRequest::descriptor()->file(), shardpb::QueryRequest::descriptor()->file(),
-        backuppb::MarkRequest::descriptor()->file(),
+        backuppb::MarkRequest::descriptor()->file(), gossippb::View::descriptor()->file(),
         recoverypb::RecoverRequest::descriptor()->file(),
         rescuepb::StepRequest::descriptor()->file()}) {
     for (int s = 0; s < file->service_count(); ++s) {
@@ -61,7 +62,7 @@ class AccessTest : public ::testing::Test {
     }
     server_ = Server::Start({.address = "127.0.0.1:0", .tls = tls},
                             {loop_, clock_, metrics_, obs::StreamLogger(log_)},
-                            {&admin_, &meta_, &source_, &recovery_, &copies_, &rescue_},
+                            {&admin_, &meta_, &source_, &recovery_, &copies_, &rescue_, &gossip_},
                             std::move(streams))
                   .value();
   }
@@ -99,7 +100,7 @@ class AccessTest : public ::testing::Test {
   }
   static std::set<std::string> ReadsAnd(std::set<std::string> more) {
     more.insert({"Admin/Identify", "Admin/Status", "Admin/Query", "Admin/ListMembers", "Meta/Query",
-                 "Meta/Watch", "Meta/ListMembers"});
+                 "Meta/Watch", "Meta/ListMembers", "Gossip/Ask"});
     return more;
   }
   static std::set<std::string> BackupCallsAnd(std::set<std::string> more) {
@@ -134,6 +135,7 @@ class AccessTest : public ::testing::Test {
   recoverypb::Recovery::Service recovery_;
   rescuepb::Copies::Service copies_;
   rescuepb::Rescue::Service rescue_;
+  gossippb::Gossip::Service gossip_;
   std::unique_ptr<Server> server_;
 };
 
@@ -146,7 +148,7 @@ TEST_F(AccessTest, EveryMethodHasARule) {
 TEST_F(AccessTest, EachRoleAtAKvServer) {
   Serve(ca_.Require(Role::kKv));
   EXPECT_EQ(Usable(ca_.Require(Role::kKv)),
-            ReadsAnd({"Admin/AcceptBirth", "Meta/Report", "R", "S", "C"}));
+            ReadsAnd({"Admin/AcceptBirth", "Meta/Report", "Gossip/Tell", "R", "S", "C"}));
   EXPECT_EQ(Usable(ca_.Require(Role::kProxy)),
             ReadsAnd({"Meta/ReportProxy", "Meta/ListMoves", "Meta/Join", "Meta/Leave", "Meta/Move",
                       "Meta/ListUsers", "Meta/ChangeUsers", "C", "P"}));
@@ -159,7 +161,7 @@ TEST_F(AccessTest, EachRoleAtAKvServer) {
 TEST_F(AccessTest, OnlyMetaServersJoinMetasRaft) {
   Serve(ca_.Require(Role::kMeta));
   EXPECT_EQ(Usable(ca_.Require(Role::kMeta)), AdminCallsAnd({"R", "S"}));
-  EXPECT_EQ(Usable(ca_.Require(Role::kKv)), ReadsAnd({"Meta/Report"}));
+  EXPECT_EQ(Usable(ca_.Require(Role::kKv)), ReadsAnd({"Meta/Report", "Gossip/Tell"}));
   // A dialling server would stop at the meta server's role, so this asks the table.
   EXPECT_FALSE(CheckAccess(&RuleOf(net::Service::kRaft), Role::kKv, Role::kMeta).ok());
 }
@@ -258,7 +260,7 @@ TEST_F(AccessTest, NewConnectionsGetNewCertificates) {
   EXPECT_FALSE(Usable(ca_.Require(Role::kKv)).empty());
   own->Replace(testing::TestAuthority::Load(next.Issue(Role::kKv)));
   EXPECT_THAT(Usable(ca_.Require(Role::kKv)), ::testing::IsEmpty());
-  EXPECT_EQ(Usable(next.Require(Role::kKv)).size(), ReadsAnd({}).size() + 5);
+  EXPECT_EQ(Usable(next.Require(Role::kKv)).size(), ReadsAnd({}).size() + 6);
 }
 
 TEST_F(AccessTest, CallsThatChangeTheClusterAreLogged) {

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "pkg/rpc/channel.h"
+#include "pkg/rpc/generation.h"
+#include "pkg/rpc/grpc_gossip.h"
 #include "pkg/rpc/meta_client.h"
 #include "proto/shard.grpc.pb.h"
 
@@ -26,6 +28,7 @@ CatalogWatcher::CatalogWatcher(CatalogWatcherOptions options, OnCatalog on_catal
       on_catalog_(std::move(on_catalog)),
       random_(random),
       cluster_id_(options_.cluster_id),
+      gossip_(options_.gossips ? NewGossip() : nullptr),
       thread_([this] { Run(); }) {}
 
 CatalogWatcher::~CatalogWatcher() {
@@ -48,11 +51,32 @@ void CatalogWatcher::Refresh() {
   cv_.NotifyAll();
 }
 
+void CatalogWatcher::Offer(const catalog::Catalog& catalog) {
+  MutexLock lock(mu_);
+  if (offer_.has_value() && offer_->version() >= catalog.version()) return;
+  offer_ = catalog;
+  if (running_ != nullptr) running_->TryCancel();
+  cv_.NotifyAll();
+}
+
+std::unique_ptr<GrpcGossip> CatalogWatcher::NewGossip() {
+  const auto knowledge = [this] {
+    MutexLock lock(mu_);
+    return Knowledge{
+        .catalog = known_, .meta_seeds = options_.meta_seeds, .kv_seeds = options_.kv_seeds};
+  };
+  return std::make_unique<GrpcGossip>(
+      GossipHost{.knowledge = knowledge,
+                 .on_catalog = [this](const catalog::Catalog& catalog) { Offer(catalog); }},
+      options_.tls, logger_);
+}
+
 void CatalogWatcher::Run() {
   meta_servers_ = options_.meta_seeds;
   size_t next = meta_servers_.empty() ? 0 : random_.Uniform(meta_servers_.size());
   int failures = 0;
   while (!stopping()) {
+    TakeOffer();
     bool answered = false;
     if (!meta_servers_.empty()) {
       const std::string server = meta_servers_[next % meta_servers_.size()];
@@ -75,6 +99,7 @@ bool CatalogWatcher::Watch(const std::string& address) {
   {
     MutexLock lock(mu_);
     if (stopping_) return false;
+    if (offer_.has_value()) return true;
     refresh_ = false;
     running_ = &context;
   }
@@ -102,7 +127,7 @@ bool CatalogWatcher::Watch(const std::string& address) {
   MutexLock lock(mu_);
   running_ = nullptr;
   // A stream that lasted, on a catalog that did not change, is no failure either.
-  return version_ > had || (ours && refresh_);
+  return version_ > had || (ours && refresh_) || offer_.has_value();
 }
 
 void CatalogWatcher::AskKvServers() {
@@ -111,7 +136,7 @@ void CatalogWatcher::AskKvServers() {
     context.set_deadline(std::chrono::system_clock::now() + kKvTimeout);
     {
       MutexLock lock(mu_);
-      if (stopping_) return;
+      if (stopping_ || offer_.has_value()) return;
       running_ = &context;
     }
     auto stub = shardpb::Admin::NewStub(NewChannel(address, "catalog", options_.tls));
@@ -156,14 +181,54 @@ bool CatalogWatcher::Take(const catalog::Catalog& catalog, const std::string& fr
         Clock::now());
     return false;
   }
-  if (catalog.version() <= version_) return true;
+  if (catalog.version() > version_ && GenerationOf(catalog) >= generation_) {
+    Adopt(version_ == 0 && gossip_ != nullptr ? Survey(catalog) : catalog);
+  }
+  if (GenerationOf(catalog) >= generation_) return true;
+  warnings_.Warn(
+      fmt::format("refused the catalog from {}: it is from before meta's recovery", from),
+      Clock::now());
+  return false;
+}
+
+void CatalogWatcher::TakeOffer() {
+  std::optional<catalog::Catalog> offer;
+  {
+    MutexLock lock(mu_);
+    offer.swap(offer_);
+  }
+  if (offer.has_value()) Take(*offer, "another server");
+}
+
+catalog::Catalog CatalogWatcher::Survey(const catalog::Catalog& first) {
+  {
+    MutexLock lock(mu_);
+    known_ = std::make_shared<const catalog::Catalog>(first);
+  }
+  gossip_->Start([this] {
+    MutexLock lock(mu_);
+    surveyed_ = true;
+    cv_.NotifyAll();
+  });
+  const Clock::time_point until = Clock::now() + options_.survey;
+  MutexLock lock(mu_);
+  while (!stopping_ && !surveyed_ && Clock::now() < until) cv_.WaitUntil(mu_, until);
+  return offer_.has_value() && offer_->version() > first.version() ? *offer_ : first;
+}
+
+void CatalogWatcher::Adopt(const catalog::Catalog& catalog) {
   cluster_id_ = catalog.cluster_id();
   version_ = catalog.version();
+  generation_ = GenerationOf(catalog);
+  if (gossip_ != nullptr) {
+    auto known = std::make_shared<const catalog::Catalog>(catalog);
+    MutexLock lock(mu_);
+    known_.swap(known);
+  }
   if (!options_.meta_seeds.empty()) {
     meta_servers_ = WithLearned(options_.meta_seeds, MetaServersOf(catalog));
   }
   on_catalog_(catalog);
-  return true;
 }
 
 bool CatalogWatcher::Pause(int failures) {
@@ -174,7 +239,9 @@ bool CatalogWatcher::Pause(int failures) {
   const Clock::time_point until =
       Clock::now() + std::chrono::microseconds(bound.count() * (500 + random_.Uniform(501)));
   MutexLock lock(mu_);
-  while (!stopping_ && !refresh_ && Clock::now() < until) cv_.WaitUntil(mu_, until);
+  while (!stopping_ && !refresh_ && !offer_.has_value() && Clock::now() < until) {
+    cv_.WaitUntil(mu_, until);
+  }
   return !stopping_;
 }
 

@@ -1,6 +1,6 @@
 // Keeps a copy of the catalog new: watches a meta server, another when that fails, and while none
 // answers asks kv servers for the copies that they cache (design 6: proxies start, and serve on,
-// with meta down).
+// with meta down). It leaves a meta group that a recovery has replaced (README.md).
 #pragma once
 
 #include <chrono>
@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -24,6 +25,8 @@
 
 namespace kdb::rpc {
 
+class GrpcGossip;
+
 struct CatalogWatcherOptions {
   std::vector<std::string> meta_seeds;
   std::vector<std::string> kv_seeds;  // may be empty
@@ -32,9 +35,13 @@ struct CatalogWatcherOptions {
   std::chrono::milliseconds max_backoff{1000};
   std::chrono::milliseconds warn_after{2000};  // without an answer of meta
   tls::Policy tls = {};
+  uint64_t generation = 0;  // catalogs of earlier ones are refused (generation.h)
+  bool gossips = true;      // false: the owner does, and calls Offer
+  // The first catalog waits at most this long for the other servers, which may know of a recovery.
+  std::chrono::milliseconds survey{3000};
 };
 
-// Thread-safe. Has one thread of its own, joined by the destructor.
+// Thread-safe. Has threads of its own, joined by the destructor.
 class CatalogWatcher {
  public:
   // Called on the watcher's thread with ever newer versions; must not block for long.
@@ -47,6 +54,8 @@ class CatalogWatcher {
   // Somebody answered with a newer epoch than the catalog has: asks the next meta server at once,
   // unless the last such call was less than min_backoff ago.
   void Refresh();
+  // Takes a catalog from another source, and leaves the present server. Returns at once.
+  void Offer(const catalog::Catalog& catalog);
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -58,10 +67,15 @@ class CatalogWatcher {
   void AskKvServers();
   // Says why there is no catalog, once that has lasted.
   void Warn();
-  // False when the reply is damaged, or from another cluster.
+  // False when the reply is damaged, or Take refuses it.
   bool TakeReply(metapb::WatchReply reply, const std::string& from);
-  // False when it is none of this cluster.
+  // False when it is another cluster's, or from before a known recovery.
   bool Take(const catalog::Catalog& catalog, const std::string& from);
+  void TakeOffer();
+  // Starts the gossip, and returns the best catalog of its first round.
+  catalog::Catalog Survey(const catalog::Catalog& first);
+  void Adopt(const catalog::Catalog& catalog);
+  std::unique_ptr<GrpcGossip> NewGossip();
   // False when stopping.
   bool Pause(int failures);
   bool stopping();
@@ -76,6 +90,7 @@ class CatalogWatcher {
   std::vector<std::string> meta_servers_;  // the seeds, then those that the catalog names
   std::string cluster_id_;
   uint64_t version_ = 0;
+  uint64_t generation_ = options_.generation;
   CatalogUnpacker unpacker_;
   Clock::time_point heard_ = Clock::now();       // of meta
   std::map<std::string, std::string> troubles_;  // since then, the last one of each server
@@ -86,8 +101,12 @@ class CatalogWatcher {
   bool refresh_ ABSL_GUARDED_BY(mu_) = false;
   Clock::time_point last_refresh_ ABSL_GUARDED_BY(mu_);
   grpc::ClientContext* running_ ABSL_GUARDED_BY(mu_) = nullptr;
+  std::optional<catalog::Catalog> offer_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<const catalog::Catalog> known_ ABSL_GUARDED_BY(mu_);  // shared with the gossip
+  bool surveyed_ ABSL_GUARDED_BY(mu_) = false;
 
-  std::thread thread_;  // last: it uses all of the above
+  const std::unique_ptr<GrpcGossip> gossip_;  // null unless it gossips
+  std::thread thread_;                        // last: it uses all of the above
 };
 
 }  // namespace kdb::rpc

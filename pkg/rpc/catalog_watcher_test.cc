@@ -11,6 +11,8 @@
 
 #include "pkg/net/fixture_test.h"
 #include "pkg/rpc/channel.h"
+#include "pkg/rpc/generation.h"
+#include "pkg/rpc/grpc_gossip.h"
 #include "proto/shard.grpc.pb.h"
 
 namespace kdb::rpc {
@@ -69,6 +71,82 @@ TEST(CatalogWatcherTest, LeavesAServerThatIsAnotherClustersByNow) {
     CatalogWatcher watcher(options, take, obs::NullLogger(), Random(1));
     EXPECT_EQ(went_on.get_future().wait_for(kWatchPatience), std::future_status::ready);
   }
+}
+
+// A server that only gossips. It knows of a recovery from Recover on.
+class WitnessOfRecovery {
+ public:
+  WitnessOfRecovery() {
+    grpc::ServerBuilder builder;
+    builder.RegisterService(&gossip_.service());
+    server_ = *StartServer(builder, "127.0.0.1:0", &port_);
+  }
+  std::string address() const { return net::OnLoopback(port_); }
+  void Recover() { recovered_ = true; }
+
+ private:
+  Knowledge Know() const {
+    if (!recovered_) return {};
+    auto catalog = std::make_shared<catalog::Catalog>();
+    catalog->set_cluster_id("c1");
+    catalog->set_version(kVersionsPerGeneration);
+    return {.catalog = catalog, .uuid = "witness"};
+  }
+
+  std::atomic<bool> recovered_ = false;
+  GrpcGossip gossip_{{.knowledge = [this] { return Know(); }, .on_catalog = [](const auto&) {}},
+                     {},
+                     obs::NullLogger()};
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+TEST(CatalogWatcherTest, NeverStartsWithTheOldMetaGroupsCatalogIfASeedKnowsBetter) {
+  WatchedMeta old("c1", 10, /*restarts=*/false);
+  WitnessOfRecovery kv;
+  kv.Recover();
+  std::promise<uint64_t> first;
+  std::once_flag once;
+  CatalogWatcher watcher(
+      {.meta_seeds = {old.address()},
+       .kv_seeds = {kv.address()},
+       .cluster_id = "",
+       .survey = kWatchPatience},
+      [&](const catalog::Catalog& catalog) {
+        std::call_once(once, [&] { first.set_value(catalog.version()); });
+      },
+      obs::NullLogger(), Random(1));
+  EXPECT_EQ(first.get_future().get(), kVersionsPerGeneration);
+}
+
+TEST(CatalogWatcherTest, LeavesAnOldMetaGroupThatStillAnswers) {
+  WatchedMeta old("c1", 10, /*restarts=*/false);
+  WitnessOfRecovery kv;
+  std::promise<void> left;
+  const auto take = [&](const catalog::Catalog& catalog) {
+    GenerationOf(catalog) == 0 ? kv.Recover() : left.set_value();
+  };
+  CatalogWatcher watcher(
+      {.meta_seeds = {old.address()}, .kv_seeds = {kv.address()}, .cluster_id = ""}, take,
+      obs::NullLogger(), Random(1));
+  EXPECT_EQ(left.get_future().wait_for(kWatchPatience), std::future_status::ready);
+}
+
+TEST(CatalogWatcherTest, DoesNotStayAtAServerFromBeforeAKnownRecovery) {
+  WatchedMeta old("c1", 10, /*restarts=*/false);
+  WatchedMeta recovered("c1", kVersionsPerGeneration, /*restarts=*/true);
+  std::promise<void> went_on;
+  const auto take = [&](const catalog::Catalog& catalog) {
+    EXPECT_EQ(GenerationOf(catalog), 1u);
+    if (catalog.version() == kVersionsPerGeneration + 1) went_on.set_value();
+  };
+  CatalogWatcher watcher({.meta_seeds = {old.address(), recovered.address()},
+                          .kv_seeds = {},
+                          .cluster_id = "c1",
+                          .generation = 1,
+                          .gossips = false},
+                         take, obs::NullLogger(), Random(1));
+  EXPECT_EQ(went_on.get_future().wait_for(kWatchPatience), std::future_status::ready);
 }
 
 // A meta server that is bootstrapped while somebody watches.

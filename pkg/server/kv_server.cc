@@ -9,6 +9,8 @@
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
 #include "pkg/obs/stop_log.h"
+#include "pkg/rpc/generation.h"
+#include "pkg/server/copies/knowledge.h"
 #include "pkg/storage/write_buffer.h"
 
 namespace kdb::server {
@@ -77,7 +79,7 @@ absl::Status KvServer::Open() {
   auto commands = [this](auto connection) { return commands_.Open(std::move(connection)); };
   auto pubsub = [this](auto connection) { return pubsub_.Open(std::move(connection)); };
   KDB_RETURN_IF_ERROR(
-      Listen({&admin_service_, &backup_service_, &copies_service_},
+      Listen({&admin_service_, &backup_service_, &copies_service_, &gossip_.service()},
              {{net::Service::kCommands, commands}, {net::Service::kPubsub, pubsub}}));
   KDB_RETURN_IF_ERROR(StartIfBorn());
   StartMetaClients();
@@ -87,6 +89,7 @@ absl::Status KvServer::Open() {
 KvServer::~KvServer() {
   obs::StopLog log(env().clock, env().logger);
   log.Step("the calls to meta");
+  gossip_.Stop();
   meta_->Cancel();
   report_.reset();
   watcher_.reset();
@@ -123,14 +126,17 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
   const raft::NodeId id = identity.self()->id();
   raftnode::Options own = raft;
   own.flush_log_bytes -= own.flush_log_bytes / 8 * (id % 3);  // not all members at the same time
-  return KvReplica::Start({.raft = own,
-                           .shard = options_.shard,
-                           .lookups = {},
-                           .expiry = {},
-                           .hash_check = options_.hash_check,
-                           .broker = &pubsub_,
-                           .max_reply_bytes = options_.max_in_flight_bytes},
-                          *identity.birth, id, with_commands, std::move(readers));
+  auto replica = KvReplica::Start({.raft = own,
+                                   .shard = options_.shard,
+                                   .lookups = {},
+                                   .expiry = {},
+                                   .hash_check = options_.hash_check,
+                                   .broker = &pubsub_,
+                                   .max_reply_bytes = options_.max_in_flight_bytes},
+                                  *identity.birth, id, with_commands, std::move(readers));
+  if (replica.ok())
+    (*replica)->group().OnFencedPeer([this] { copies_service_.FollowFencedPeer(); });
+  return replica;
 }
 
 void KvServer::OnMemberStarted() {
@@ -158,15 +164,30 @@ std::vector<std::string> KvServer::MetaServers() const {
   return rpc::WithLearned(options_.meta_seeds, rpc::MetaServersOf(catalog_.Get()));
 }
 
+rpc::GossipHost KvServer::ForGossip() {
+  const auto knowledge = [this] {
+    const auto member = host().Use();
+    return KnowledgeOf(directory().identity(), directory().abandoned(), catalog_,
+                       member == nullptr ? nullptr : &member->replica().group(),
+                       options_.meta_seeds);
+  };
+  return {.knowledge = knowledge,
+          .on_catalog = [this](const catalog::Catalog& catalog) { watcher_->Offer(catalog); },
+          .on_fenced_peer = [this] { copies_service_.FollowFencedPeer(); }};
+}
+
 void KvServer::StartMetaClients() {
   report_ = std::make_unique<Periodic>(*reporter_, kReportEvery, [this] { Report(); });
   watcher_ = std::make_unique<rpc::CatalogWatcher>(
       rpc::CatalogWatcherOptions{.meta_seeds = MetaServers(),
                                  .kv_seeds = {},
                                  .cluster_id = catalog_.cluster_id(),
-                                 .tls = options_.listen.tls},
+                                 .tls = options_.listen.tls,
+                                 .generation = rpc::GenerationOf(catalog_.Get()),
+                                 .gossips = false},
       [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }, env().logger,
       Random(SystemSeed()));
+  gossip_.Start();
 }
 
 void KvServer::OnCatalog(const catalog::Catalog& catalog) {

@@ -12,6 +12,7 @@
 #include "pkg/member/member_server.h"
 #include "pkg/pubsub/broker_server.h"
 #include "pkg/rpc/catalog_watcher.h"
+#include "pkg/rpc/grpc_gossip.h"
 #include "pkg/rpc/meta_client.h"
 #include "pkg/server/admin_service.h"
 #include "pkg/server/backup_service.h"
@@ -59,6 +60,7 @@ class KvServer final : public member::MemberServer {
   void OnMemberStopping() override;
 
   std::vector<std::string> MetaServers() const;
+  rpc::GossipHost ForGossip();
   void StartMetaClients();
   void OnCatalog(const catalog::Catalog& catalog);
   void FollowCatalog();
@@ -80,6 +82,7 @@ class KvServer final : public member::MemberServer {
   MoverThread mover_;
   std::unique_ptr<Periodic> report_;
   std::unique_ptr<rpc::CatalogWatcher> watcher_;
+  rpc::GrpcGossip gossip_{ForGossip(), options_.listen.tls, env().logger};
 };
 
 }  // namespace kdb::server

@@ -1,5 +1,5 @@
 // The gRPC service by which a rescue inspects and fences a kv server (proto/rescue.proto). It also
-// fences the server when a catalog abandons its group.
+// fences the server when a catalog or a peer says that its group is abandoned.
 #pragma once
 
 #include <chrono>
@@ -37,6 +37,8 @@ class CopiesService final : public rescuepb::Copies::CallbackService {
   absl::Status FenceBeforeStart(const catalog::Catalog& catalog);
   // Returns at once.
   void FollowCatalog(const catalog::Catalog& catalog);
+  // A peer is fenced, so meta has abandoned the group. Returns at once.
+  void FollowFencedPeer();
 
   grpc::ServerUnaryReactor* Inspect(grpc::CallbackServerContext* context,
                                     const rescuepb::InspectRequest* request,

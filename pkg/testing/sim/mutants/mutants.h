@@ -53,6 +53,7 @@ inline constexpr std::string_view kBankBackups =
     "backups=1 bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
     "quiet=0 proxies=2 think=20ms log-hold=1073741824 time=6s calls=500 faults=transfer";
 inline constexpr std::string_view kCalmRescue = "rescue=1 lost-groups=1 backups=0 faults=transfer";
+inline constexpr std::string_view kReturns = "rescue=1 returns=1 moves=0 backups=0 servers=3";
 inline constexpr std::string_view kRescueAtHandOver =
     "rescue=1 lost-groups=1 backups=0 faults=transfer servers=3 moves=1 move-gap=200ms "
     "loss=handed-over";
@@ -318,6 +319,18 @@ inline constexpr Mutant kMutants[] = {
      10, "takes part in its group", kCalmRescue},
     {"purge_during_rescue", "a source deletes the last records of a slot that went to a lost group",
      Finder::kServerTest, 1, "RescuedMoveTest.NothingIsPurgedDuringARescueEvenWithAShortDisk"},
+
+    // Machines that return.
+    {"gossip_never_tells", "an old server that is only called learns nothing", Finder::kCluster, 40,
+     "an old server outlives its contact", kReturns},
+    {"gossip_ignores_answers", "an old server or proxy learns nothing from its own calls",
+     Finder::kCluster, 40, "an old (server|proxy) outlives its contact", kReturns},
+    {"refusal_does_not_fence", "old members serve on beside a survivor that refuses their streams",
+     Finder::kCluster, 60, "an old member outlives its contact", kReturns},
+    {"any_fence_spreads", "a fenced member also fences the members of other groups",
+     Finder::kCluster, 20, "the healthy server .* is fenced", kReturns},
+    {"ended_meta_serves_again", "an old meta server hands out its catalog again after a restart",
+     Finder::kCluster, 20, "serves again after a restart", kReturns},
 
     // Retries and order.
     {"repeat_executes_again", "a batch that comes again is executed again", Finder::kCluster, 100,

@@ -1,0 +1,148 @@
+#include "pkg/rpc/grpc_gossip.h"
+
+#include <map>
+#include <string>
+
+#include "pkg/base/revocable.h"
+#include "pkg/rpc/call_group.h"
+#include "pkg/rpc/channel.h"
+#include "pkg/rpc/connections.h"
+#include "pkg/rpc/generation.h"
+#include "pkg/rpc/lacks_call.h"
+#include "proto/gossip.grpc.pb.h"
+#include "proto/shard.grpc.pb.h"
+
+namespace kdb::rpc {
+namespace {
+
+constexpr std::chrono::seconds kGossipTimeout{3};  // a connection is made, too
+constexpr size_t kMaxGossipConnections = 64;
+// Less than a round, so that no round waits for gRPC's next attempt to connect.
+constexpr std::chrono::milliseconds kGossipRenewAfter{500};
+
+// A server of an older release shows only its catalog.
+gossippb::View ViewOfOlder(const catalog::Catalog& catalog) {
+  gossippb::View view;
+  view.set_cluster_id(catalog.cluster_id());
+  view.set_generation(GenerationOf(catalog));
+  view.set_abandoned(static_cast<uint64_t>(catalog.abandoned_size()));
+  *view.mutable_catalog() = catalog;
+  return view;
+}
+
+}  // namespace
+
+class GrpcGossip::Calls final : public GossipCalls {
+ public:
+  Calls(Executor& executor, const tls::Policy& tls)
+      : servers_("gossip", kMaxGossipConnections, tls, kGossipRenewAfter),
+        older_servers_("gossip", kMaxGossipConnections, tls, kGossipRenewAfter),
+        ends_(executor) {}
+
+  void Stop() {
+    ends_.Close();
+    group_.Cancel();
+    callbacks_.Revoke();
+  }
+
+  void Ask(const std::string& address, const gossippb::View& own, Done done) override {
+    Call<gossippb::View>(
+        servers_.To(address), own, [](auto& stub, auto... args) { stub.Ask(args...); },
+        [this, address, done](const absl::Status& status, const gossippb::View& view) {
+          if (LacksCall(status)) return AskOlder(address, done);
+          status.ok() ? done(view) : done(status);
+        });
+  }
+
+  // The next answer of that server shows whether the call has to be repeated.
+  void Tell(const std::string& address, const gossippb::View& own) override {
+    Call<gossippb::TellReply>(
+        servers_.To(address), own, [](auto& stub, auto... args) { stub.Tell(args...); },
+        [](const absl::Status&, const gossippb::TellReply&) {});
+  }
+
+ private:
+  void AskOlder(const std::string& address, const Done& done) {
+    Call<shardpb::QueryReply>(
+        older_servers_.To(address), shardpb::QueryRequest(),
+        [](auto& stub, auto... args) { stub.Query(args...); },
+        [done](const absl::Status& status, const shardpb::QueryReply& reply) {
+          status.ok() ? done(ViewOfOlder(reply.catalog())) : done(status);
+        });
+  }
+
+  template <typename Reply, typename Server, typename Request, typename Begin>
+  void Call(const Server& server, const Request& request, Begin begin,
+            const std::function<void(const absl::Status&, const Reply&)>& end) {
+    struct State {
+      explicit State(CallGroup& group) : context(group, kGossipTimeout) {}
+      Server server;
+      CallContext context;
+      Request request;
+      Reply reply;
+    };
+    const auto state = std::make_shared<State>(group_);
+    State* call = state.get();
+    call->server = server;
+    call->request = request;
+    running_[call] = state;
+    const std::function<void(grpc::Status)> ended =
+        [this, call, end, use = callbacks_.Use()](const grpc::Status& status) {
+          ends_.Post([this, call, end, status] {
+            end(FromGrpc(status), call->reply);
+            running_.erase(call);
+          });
+        };
+    begin(*server->stub->async(), &call->context, &call->request, &call->reply, ended);
+  }
+
+  CallGroup group_;
+  Connections<gossippb::Gossip> servers_;
+  Connections<shardpb::Admin> older_servers_;
+  // Of the executor: gRPC's threads must not destroy a channel. shared_ptr only erases the type.
+  std::map<const void*, std::shared_ptr<void>> running_;
+  Revocable<Calls> callbacks_{this};  // used by those that gRPC holds
+  GatedExecutor ends_;
+};
+
+class GrpcGossip::Service final : public gossippb::Gossip::CallbackService {
+ public:
+  explicit Service(rpc::Gossip& gossip) : gossip_(gossip) {}
+
+  grpc::ServerUnaryReactor* Ask(grpc::CallbackServerContext* context, const gossippb::View* request,
+                                gossippb::View* reply) override {
+    *reply = gossip_.Answer(*request);
+    return Succeed(context);
+  }
+  grpc::ServerUnaryReactor* Tell(grpc::CallbackServerContext* context,
+                                 const gossippb::View* request,
+                                 gossippb::TellReply* /*reply*/) override {
+    gossip_.Hear(*request);
+    return Succeed(context);
+  }
+
+ private:
+  static grpc::ServerUnaryReactor* Succeed(grpc::CallbackServerContext* context) {
+    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+    reactor->Finish(grpc::Status::OK);
+    return reactor;
+  }
+
+  rpc::Gossip& gossip_;
+};
+
+GrpcGossip::GrpcGossip(GossipHost host, const tls::Policy& tls, obs::Logger logger)
+    : calls_(std::make_unique<Calls>(*thread_, tls)),
+      gossip_(std::move(host), *calls_, *thread_, clock_, Random(SystemSeed()), std::move(logger)),
+      service_(std::make_unique<Service>(gossip_)) {}
+
+GrpcGossip::~GrpcGossip() { Stop(); }
+
+void GrpcGossip::Stop() {
+  gossip_.Stop();
+  calls_->Stop();
+}
+
+grpc::Service& GrpcGossip::service() { return *service_; }
+
+}  // namespace kdb::rpc
