@@ -36,6 +36,20 @@ void CatalogFollower::Refresh() {
   Ask(state_, state_->servers[++state_->next % state_->servers.size()]);
 }
 
+void CatalogFollower::Offer(const catalog::Catalog& catalog) {
+  if (state_->world.uninformed.contains(state_->endpoint)) return;
+  Take(*state_, catalog);
+  Refresh();
+}
+
+void CatalogFollower::Take(State& state, const catalog::Catalog& catalog) {
+  if (catalog.version() <= state.version) return;
+  state.version = catalog.version();
+  state.servers = rpc::WithLearned(state.world.meta_seeds, rpc::MetaServersOf(catalog));
+  state.world.SeenCatalog(catalog);
+  state.on_catalog(catalog);
+}
+
 void CatalogFollower::Poll(const std::shared_ptr<State>& state) {
   if (state->gone) return;
   // A watch brings news at once; here they wait for the next question.
@@ -65,11 +79,7 @@ void CatalogFollower::Ask(const std::shared_ptr<State>& state, const std::string
     auto take = [state, newer = *std::move(newer), meta] {
       if (state->gone || state->world.uninformed.contains(state->endpoint)) return;
       state->answered |= meta;
-      if (!newer.has_value() || newer->version() <= state->version) return;
-      state->version = newer->version();
-      state->servers = rpc::WithLearned(state->world.meta_seeds, rpc::MetaServersOf(*newer));
-      state->world.SeenCatalog(*newer);
-      state->on_catalog(*newer);
+      if (newer.has_value()) Take(*state, *newer);
     };
     state->world.network.Send(server->endpoint(), state->endpoint, std::move(take));
   };

@@ -25,12 +25,15 @@ class CatalogFollower {
 
   // Somebody has seen a newer one.
   void Refresh();
+  // As rpc::CatalogWatcher::Offer.
+  void Offer(const catalog::Catalog& catalog);
   // The seeds, and those that the catalog names.
   std::vector<std::string> meta_servers() const;
 
  private:
   struct State;
   static void Poll(const std::shared_ptr<State>& state);
+  static void Take(State& state, const catalog::Catalog& catalog);
   static void Ask(const std::shared_ptr<State>& state, const std::string& address);
 
   // Shared with questions and answers under way.

@@ -1,6 +1,7 @@
 #include "pkg/testing/sim/kv_member.h"
 
 #include "pkg/base/status.h"
+#include "pkg/server/copies/knowledge.h"
 #include "pkg/storage/write_buffer.h"
 #include "pkg/testing/sim/meta_member.h"
 
@@ -56,6 +57,7 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
       world(), machine().endpoint(), [this](const auto& catalog) { OnCatalog(catalog); });
   report_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kReportEvery,
                                        [this] { Report(); });
+  if (world().scenario.returns) StartGossip();
   // The mover also settles loans.
   if (world().scenario.moves || world().scenario.rescue ||
       (world().scenario.rounds && world().scenario.shards > 1)) {
@@ -80,6 +82,20 @@ void KvMember::OnCatalog(const catalog::Catalog& catalog) {
   if (!world().scenario.rescue) return;
   replica_->FollowCatalog(catalog);
   services_.on_catalog(catalog);
+}
+
+void KvMember::StartGossip() {
+  replica_->group().OnFencedPeer(services_.fence);
+  const auto knowledge = [this] {
+    return server::KnowledgeOf({.uuid = self_.uuid, .birth = birth_}, replica_->fenced(), catalog_,
+                               &replica_->group(), world().meta_seeds);
+  };
+  gossip_.emplace(
+      world(), machine().endpoint(),
+      rpc::GossipHost{.knowledge = knowledge,
+                      .on_catalog = [this](const auto& news) { follower_->Offer(news); },
+                      .on_fenced_peer = services_.fence},
+      services_.logger);
 }
 
 // A member that stops drops the tasks of its machine, so they may refer to it.
@@ -115,7 +131,7 @@ absl::StatusOr<std::optional<catalog::Catalog>> KvMember::NewerCatalog(uint64_t 
 void KvMember::Report() {
   if (!replica_->leads()) return;
   const raft::RaftStatus status = node().Status();
-  world().Watch(self_.gid).Observed(status);
+  world().Watch(self_.gid, self_.id).Observed(status);
   if (status.commit < status.term_start) return;
   metapb::ReportRequest report;
   report.set_cluster_id(self_.cluster_id);

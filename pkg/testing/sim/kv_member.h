@@ -11,6 +11,7 @@
 #include "pkg/testing/sim/broker_stream.h"
 #include "pkg/testing/sim/catalog_follower.h"
 #include "pkg/testing/sim/drawn/own_settings.h"
+#include "pkg/testing/sim/returns/sim_gossip.h"
 #include "pkg/testing/sim/signal_broker.h"
 #include "pkg/testing/sim/sim_member.h"
 #include "pkg/testing/sim/stream_links.h"
@@ -38,6 +39,7 @@ class KvMember final : public SimMember {
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const raftnode::Options& raft, const member::ReplicaEnvironment& env) override;
   void OnCatalog(const catalog::Catalog& catalog);
+  void StartGossip();
   void StartMover();
   void TellMover();
   // To meta's leader, while this member leads.
@@ -47,6 +49,7 @@ class KvMember final : public SimMember {
   server::KvReplica* replica_ = nullptr;  // SimMember's
   server::CatalogCache catalog_;
   std::unique_ptr<CatalogFollower> follower_;
+  std::optional<SimGossip> gossip_;
   std::unique_ptr<Periodic> report_;
   StreamLinks links_;
   std::unique_ptr<server::Mover> mover_;

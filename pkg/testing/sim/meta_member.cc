@@ -5,6 +5,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/status.h"
+#include "pkg/meta/recovery_rules.h"
 #include "pkg/rpc/refusals.h"
 #include "pkg/testing/sim/server_call.h"
 
@@ -25,7 +26,7 @@ class MetaMember::Witness final : public meta::StateHub::Subscriber {
 
   void OnChange() override {
     const meta::StatePtr state = hub_.Latest();
-    if (state == nullptr) return;
+    if (state == nullptr || meta::AwaitsRecovery(*state)) return;
     const catalog::Catalog& catalog = state->catalog();
     KDB_CHECK(version_ <= catalog.version(), "catalog {} after {}", catalog.version(), version_);
     version_ = catalog.version();
@@ -46,7 +47,8 @@ MetaMember::MetaMember(const MemberServices& services, const datadir::Identity& 
       reconciling_(machine().thread(SimMachine::kBackground), machine().clock),
       reconciler_({}, log_, hub_, reports_, admin_, reconciling_, machine().clock, services_.logger,
                   machine().metrics),
-      operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock) {
+      operations_({}, log_, hub_, reports_, reconciler_, admin_, machine().clock),
+      succession_(machine().disk.files(), kDataDir, identity.uuid, hub_, services_.logger) {
   hub_.Subscribe(witness_);
   for (int i = 0; i < world().scenario.meta_threads; ++i) {
     calls_.emplace_back(*machine().workers()[i % 2], machine().clock);
@@ -69,11 +71,22 @@ absl::StatusOr<std::unique_ptr<member::Replica>> MetaMember::StartReplica(
   KDB_ASSIGN_OR_RETURN(auto replica, meta::MetaReplica::Start(options, birth_, self_.id, env,
                                                               {.log = log_, .hub = hub_}));
   reconciler_.Start(birth_, self_.id);
+  if (replica->fenced()) succession_.Resume();
+  if (world().scenario.returns) {
+    const auto on_catalog = [this](const catalog::Catalog& catalog) {
+      if (succession_.Take(catalog)) services_.fence();
+    };
+    gossip_.emplace(world(), machine().endpoint(),
+                    rpc::GossipHost{.knowledge = [this] { return succession_.knowledge(); },
+                                    .on_catalog = on_catalog},
+                    services_.logger);
+  }
   return replica;
 }
 
 absl::StatusOr<std::optional<catalog::Catalog>> MetaMember::NewerCatalog(uint64_t version) {
   KDB_RETURN_IF_ERROR(hub_.stopped());
+  KDB_RETURN_IF_ERROR(meta::CheckHasCatalog(*state()));
   if (state()->catalog().version() > version) return state()->catalog();
   KDB_RETURN_IF_ERROR(hub_.behind());
   return std::nullopt;

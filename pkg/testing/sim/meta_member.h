@@ -4,6 +4,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,7 +13,9 @@
 #include "pkg/meta/operations.h"
 #include "pkg/meta/reconciler.h"
 #include "pkg/meta/state_hub.h"
+#include "pkg/meta/succession.h"
 #include "pkg/testing/lockstep_executor.h"
+#include "pkg/testing/sim/returns/sim_gossip.h"
 #include "pkg/testing/sim/sim_admin.h"
 #include "pkg/testing/sim/sim_member.h"
 
@@ -49,6 +52,8 @@ class MetaMember final : public SimMember {
   meta::Reconciler reconciler_;
   meta::Operations operations_;
   std::deque<testing::LockstepExecutor> calls_;
+  meta::Succession succession_;
+  std::optional<SimGossip> gossip_;
 };
 
 // True if the call may succeed when it is repeated, perhaps at another server.

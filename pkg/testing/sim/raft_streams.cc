@@ -17,9 +17,11 @@ RaftStreams::~RaftStreams() {
   for (auto& [_, lane] : lanes_) lane->sender = nullptr;
 }
 
-void RaftStreams::Open(member::GroupView& group, raftnode::RaftNode& node) {
+void RaftStreams::Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced) {
   group_ = &group;
   node_ = &node;
+  // Other runs need an old majority that goes on beside a fenced survivor.
+  fenced_ = fenced && world_.scenario.returns;
 }
 
 void RaftStreams::SetPeers(std::vector<raftnode::Peer> peers, raft::Index members_index) {
@@ -41,7 +43,7 @@ void RaftStreams::SetPeers(std::vector<raftnode::Peer> peers, raft::Index member
 
 void RaftStreams::Send(std::vector<raft::Message> messages) {
   for (raft::Message& m : messages) {
-    world_.Watch(self_.gid).Sent(m);
+    world_.Watch(self_.gid, self_.id).Sent(m);
     if (world_.on_sent) world_.on_sent(endpoint_, m);
     auto it = lanes_.find(m.to);
     if (it == lanes_.end()) continue;
@@ -76,6 +78,7 @@ absl::Status RaftStreams::Receive(Lane& lane, raft::Message message) {
 absl::Status RaftStreams::Accept(Lane& lane) {
   const raftpb::Hello& hello = lane.hello;
   KDB_RETURN_IF_ERROR(member::CheckHello(hello, self_));
+  if (fenced_) return member::FencedRefusal();
   KDB_RETURN_IF_ERROR(group_->Admit({.id = hello.from_id(),
                                      .uuid = hello.from_uuid(),
                                      .address = hello.from_address(),
@@ -89,6 +92,7 @@ absl::Status RaftStreams::Accept(Lane& lane) {
 void RaftStreams::OnRefused(const Lane& lane, const absl::Status& why) {
   if (node_ == nullptr) return;
   if (absl::IsNotFound(why)) group_->NoteRemoved();
+  if (!fenced_ && member::IsFencedRefusal(why)) group_->NoteFencedPeer();
   node_->ReportUnreachable(lane.peer.id);
 }
 

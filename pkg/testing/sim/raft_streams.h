@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "pkg/member/group_view.h"
+#include "pkg/member/member_streams.h"
 #include "pkg/member/raft_transport.h"
 #include "pkg/raftnode/raft_node.h"
 #include "pkg/raftnode/transport.h"
@@ -23,7 +24,7 @@ class RaftStreams final : public raftnode::Transport {
   ~RaftStreams() override;
 
   // From now on messages go to `node`, until Close.
-  void Open(member::GroupView& group, raftnode::RaftNode& node);
+  void Open(member::GroupView& group, raftnode::RaftNode& node, bool fenced);
   void Close() { node_ = nullptr; }
 
   void SetPeers(std::vector<raftnode::Peer> peers, raft::Index members_index) override;
@@ -54,6 +55,7 @@ class RaftStreams final : public raftnode::Transport {
   const uint64_t life_;
   member::GroupView* group_ = nullptr;
   raftnode::RaftNode* node_ = nullptr;
+  bool fenced_ = false;
   std::map<raft::NodeId, std::shared_ptr<Lane>> lanes_;  // shared with the messages under way
 };
 

@@ -150,6 +150,8 @@ struct Scenario {
   bool rescue = false;
   int lost_groups = 1;
   LossAt loss = LossAt::kAnyTime;  // of the first
+  // With `rescue`: the run is about machines that return afterwards (returns/returns_run.h).
+  bool returns = false;
 
   // These differ only when meta's traffic is measured (traffic.h), and have no text form.
   std::chrono::milliseconds catalog_every{100};  // mean, between a process's looks at the catalog

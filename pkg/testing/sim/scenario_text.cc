@@ -81,6 +81,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("rescue", s.rescue);
   visit("lost-groups", s.lost_groups);
   visit("loss", s.loss);
+  visit("returns", s.returns);
 }
 
 std::string Print(std::integral auto value) { return std::to_string(value); }
@@ -193,6 +194,10 @@ absl::Status Check(const Scenario& s) {
       (!s.rounds || s.upgrades || s.Has(Fault::kClock) || s.lost_groups < 1 || s.lost_groups > 2)) {
     return absl::InvalidArgumentError(
         "scenario: a rescue needs rounds=1, upgrades=0, 1 or 2 lost-groups, and no clock faults");
+  }
+  if (s.returns && (!s.rescue || s.moves || s.shards < 2)) {
+    return absl::InvalidArgumentError(
+        "scenario: returns need rescue=1, moves=0 and 2 or more shards");
   }
   if (s.move_gap.count() == 0 || s.mover.portion_slots == 0 || s.mover.op_bytes == 0) {
     return absl::InvalidArgumentError("scenario: move-gap, portion and op-bytes must not be 0");

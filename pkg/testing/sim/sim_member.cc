@@ -47,7 +47,7 @@ absl::Status SimMember::Open() {
       member::InstallSnapshot(files, raft.paths, raft.wal, machine().metrics, services_.logger));
   KDB_ASSIGN_OR_RETURN(storage::Engine * disk, machine().disk.OpenEngine(raft.paths.state()));
   unwatched_engine_ = OpenEngine(*disk);
-  GroupWatch& watch = world().Watch(self_.gid);
+  GroupWatch& watch = world().Watch(self_.gid, self_.id);
   KDB_RETURN_IF_ERROR(watch.Copied(self_.id, *unwatched_engine_));
   engine_ = std::make_unique<WatchedEngine>(watch, self_.id, *unwatched_engine_);
   snapshots_ = std::make_unique<member::SnapshotStreams>(
@@ -58,7 +58,7 @@ absl::Status SimMember::Open() {
   KDB_ASSIGN_OR_RETURN(replica_, StartReplica(raft, ForReplica()));
   watch.Started(node().Status());
   keeper_ = std::make_unique<member::MemberKeeper>(ForKeeper(raft));
-  streams_.Open(group(), node());
+  streams_.Open(group(), node(), replica_->fenced());
   snapshots_->Open(group());
   return absl::OkStatus();
 }

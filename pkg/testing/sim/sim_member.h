@@ -35,6 +35,7 @@ struct MemberServices {
   std::function<void()> on_leadership;
   // Gets each newer catalog of a shard group's member.
   std::function<void(const catalog::Catalog&)> on_catalog;
+  std::function<void()> fence;  // soon; safe to repeat
 };
 
 // Not thread-safe; neither started nor destroyed by tasks of its machine.

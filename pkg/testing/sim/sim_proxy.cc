@@ -39,10 +39,24 @@ void SimProxy::Start() {
   follower_ = std::make_unique<CatalogFollower>(
       world_, endpoint_, [this](const catalog::Catalog& catalog) { OnCatalog(catalog); });
   router_->SetCatalogWanted([this] { follower_->Refresh(); });
+  if (world_.scenario.returns) StartGossip();
   world_.trace.Note(name_, "started");
 }
 
+void SimProxy::StartGossip() {
+  known_ = nullptr;
+  const auto knowledge = [this] {
+    return rpc::Knowledge{.catalog = known_, .meta_seeds = world_.meta_seeds};
+  };
+  gossip_ = std::make_unique<SimGossip>(
+      world_, endpoint_,
+      rpc::GossipHost{.knowledge = knowledge,
+                      .on_catalog = [this](const auto& news) { follower_->Offer(news); }},
+      world_.trace.LoggerOf(name_));
+}
+
 void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
+  if (gossip_ != nullptr) known_ = std::make_shared<const catalog::Catalog>(catalog);
   auto table = shard::SlotTable::Build(catalog);
   KDB_CHECK(table.ok(), "{}", table.status().ToString());
   // A command for all groups skips slots without an owner, which the checks of moves would blame.
@@ -59,6 +73,7 @@ void SimProxy::OnCatalog(const catalog::Catalog& catalog) {
 void SimProxy::Kill() {
   if (!running()) return;
   world_.trace.Note(name_, "killed");
+  gossip_.reset();
   follower_.reset();
   blocked_.reset();
   coordinator_.reset();

@@ -10,6 +10,7 @@
 #include "pkg/testing/fake_clock.h"
 #include "pkg/testing/sim/catalog_follower.h"
 #include "pkg/testing/sim/proxy_waiters.h"
+#include "pkg/testing/sim/returns/sim_gossip.h"
 #include "pkg/testing/sim/stream_links.h"
 #include "pkg/testing/sim/world.h"
 
@@ -44,6 +45,7 @@ class SimProxy final {
   uint64_t catalog_version() const { return catalog_version_; }
 
  private:
+  void StartGossip();
   void OnCatalog(const catalog::Catalog& catalog);
 
   World& world_;
@@ -57,6 +59,8 @@ class SimProxy final {
   std::unique_ptr<rounds::Coordinator> coordinator_;
   std::unique_ptr<ProxyWaiters> blocked_;
   std::unique_ptr<CatalogFollower> follower_;
+  std::shared_ptr<const catalog::Catalog> known_;  // shared with the gossip
+  std::unique_ptr<SimGossip> gossip_;
   uint64_t life_ = 0;
   uint64_t catalog_version_ = 0;
 };

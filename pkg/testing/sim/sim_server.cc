@@ -64,9 +64,7 @@ absl::Status SimServer::AcceptBirth(const catalog::BirthCertificate& certificate
 absl::Status SimServer::StartMember() {
   // One that starts has nothing to compare its clock with.
   machine_.clock.SetGlitch(0);
-  if (world_.scenario.rescue && kind_ == datadir::ServerKind::kKv) {
-    KDB_RETURN_IF_ERROR(UpdateFence());
-  }
+  if (world_.scenario.rescue) KDB_RETURN_IF_ERROR(UpdateFence());
   KDB_ASSIGN_OR_RETURN(member_, SimMember::Start(Services(), identity_));
   const raft::RaftStatus status = member_->node().Status();
   world_.trace.Note(name_, "started: member {} applied {}, last {}, term {}", status.id,
@@ -94,7 +92,11 @@ void SimServer::Fence() {
 }
 
 void SimServer::OnCatalog(const catalog::Catalog& catalog) {
-  if (fenced_ || !server::CopySource::MustFence(catalog, identity_)) return;
+  if (server::CopySource::MustFence(catalog, identity_)) FenceSoon();
+}
+
+void SimServer::FenceSoon() {
+  if (fenced_) return;
   // The member stops a little later, when nobody uses it any more.
   const std::chrono::milliseconds in_use(world_.loop.random().Uniform(kLongestFenceMs));
   world_.loop.After(in_use, [this, life = life_] {
@@ -111,7 +113,8 @@ MemberServices SimServer::Services() {
           .on_fatal = [this](const absl::Status& status) { OnFatal(status); },
           .restart = [this] { Restart(); },
           .on_leadership = [this] { OnLeadership(); },
-          .on_catalog = [this](const catalog::Catalog& catalog) { OnCatalog(catalog); }};
+          .on_catalog = [this](const catalog::Catalog& catalog) { OnCatalog(catalog); },
+          .fence = [this] { FenceSoon(); }};
 }
 
 // In its first life, if it founded its group: who comes later is a learner first.
@@ -229,7 +232,7 @@ void SimServer::Accept(std::shared_ptr<Connection> connection) {
 
 void SimServer::OnLeadership() {
   if (member_ == nullptr) return;  // it is starting
-  world_.Watch(member_->self().gid).Observed(member_->node().Status());
+  world_.Watch(member_->self().gid, member_->self().id).Observed(member_->node().Status());
   if (kv() != nullptr) kv()->OnLeadership();
   const bool leads = this->leads();
   if (leads != std::exchange(led_, leads)) {

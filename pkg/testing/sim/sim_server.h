@@ -94,6 +94,7 @@ class SimServer {
   absl::Status StartMember();
   absl::Status UpdateFence();
   void OnCatalog(const catalog::Catalog& catalog);
+  void FenceSoon();
   // The member is to start again, on what it fetched.
   void Restart();
   void OnLeadership();

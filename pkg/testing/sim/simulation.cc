@@ -29,6 +29,7 @@
 #include "pkg/testing/sim/messages.h"
 #include "pkg/testing/sim/queues.h"
 #include "pkg/testing/sim/rescue/rescue_run.h"
+#include "pkg/testing/sim/returns/returns_run.h"
 #include "pkg/testing/sim/scaler.h"
 #include "pkg/testing/sim/world.h"
 
@@ -503,6 +504,7 @@ Report Simulation::MakeReport() const {
 }  // namespace
 
 Report Run(const Scenario& scenario, bool print_trace) {
+  if (scenario.returns) return RunWithReturns(scenario, print_trace);
   if (scenario.rescue) return RunWithRescue(scenario, print_trace);
   return Simulation(scenario, print_trace).Run();
 }

@@ -25,6 +25,10 @@ void World::Problem(std::string what) {
   if (problems.size() < kMaxProblems) problems.push_back(std::move(what));
 }
 
+GroupWatch& World::Watch(uint64_t gid, uint64_t member) {
+  return watches_[{gid, gid == 0 ? *std::prev(first_meta_ids.upper_bound(member)) : 0}];
+}
+
 void World::SeenCatalog(const catalog::Catalog& seen) {
   const std::string bytes = seen.SerializeAsString();
   const auto [it, fresh] = catalogs_.try_emplace(seen.version(), bytes);

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "pkg/testing/sim/element_ledger.h"
@@ -17,6 +18,10 @@
 #include "pkg/testing/sim_loop.h"
 #include "pkg/testing/sim_network.h"
 #include "proto/catalog.pb.h"
+
+namespace kdb::rpc {
+class Gossip;
+}  // namespace kdb::rpc
 
 namespace kdb::sim {
 
@@ -37,6 +42,13 @@ struct Volume {
   }
 };
 
+// The ways of returns/sim_gossip.h.
+struct GossipRoutes {
+  std::map<testing::EndpointId, rpc::Gossip*> running;
+  std::set<testing::SimNetwork::Link> tunnels;  // (caller, server): these calls pass every cut
+  bool muted = false;                           // no call passes
+};
+
 struct World {
   World(const Scenario& scenario, bool print_trace);
 
@@ -44,7 +56,8 @@ struct World {
   void Problem(std::string what);
   // Who answers at `address`; null: nobody.
   SimServer* HostAt(const std::string& address) const;
-  GroupWatch& Watch(uint64_t gid) { return watches_[gid]; }
+  // Returns the watch of this member's group. Each recovery founds another meta group.
+  GroupWatch& Watch(uint64_t gid, uint64_t member);
   // A version names one catalog, whoever has it.
   void SeenCatalog(const catalog::Catalog& seen);
   // All that were seen, serialized, by version.
@@ -81,14 +94,16 @@ struct World {
   uint64_t steps = 0;
   uint64_t held = 0;
   std::set<testing::EndpointId> uninformed;  // these processes get no catalog
+  GossipRoutes gossip;
+  std::set<uint64_t> first_meta_ids{0};  // each meta group's member ids start at one of these
   // Sees every message between members as it is sent, and from where.
   std::function<void(testing::EndpointId, const raft::Message&)> on_sent;
   // Sees everything that a mover sends, and from where. True: it takes `send`, and calls it later.
   std::function<bool(testing::EndpointId, const std::function<void()>& send)> hold_back;
 
  private:
-  std::map<uint64_t, GroupWatch> watches_;    // by group
-  std::map<uint64_t, std::string> catalogs_;  // by version
+  std::map<std::pair<uint64_t, uint64_t>, GroupWatch> watches_;  // by group and first id
+  std::map<uint64_t, std::string> catalogs_;                     // by version
 };
 
 }  // namespace kdb::sim
