@@ -26,6 +26,7 @@ process_test(rescue rescue_test PARALLEL 40)
 process_test(rescue_store rescue_store_test PARALLEL 40)
 process_test(rescue_refusals rescue_refusals_test PARALLEL 15)
 process_test(rescue_meta rescue_meta_test PARALLEL 50)
+process_test(returning returning_test PARALLEL 40)
 process_test(rescue_loans rescue_loans_test PARALLEL 30)
 process_test(rescue_damage rescue_damage_test PARALLEL 30)
 process_test(rescue_halves rescue_halves_test)  # the kill must come before the fill ends

@@ -54,8 +54,11 @@ def rescues(test):
             Background(cluster, *rescue_args(cluster, [1, 2], *targets), ACCEPT).says(f"into group {targets[1]}").end()
             before = cluster.ask("status")["rescue"]
             wipe(cluster.meta)
-            start(lost)  # without meta, each pair elects a leader
+            kill(knowing := [*survivors, *(server for gid in targets for server in cluster.groups[gid])])
+            start(lost)  # without a server that knows better, each pair elects a leader
             wait_for("the old groups' leaders", lambda: all(server.answers("/readyz") for server in lost), 30, step=0.1)
+            start(knowing)
+            await_fenced(lost)
             next_command = cluster.ctl(*recover_args(cluster, lost, ACCEPT)).splitlines()[-1]
             expect("the copies after a recovery", cluster.ask("status")["rescue"]["groups"], before["groups"])
             cluster.ctl(*shlex.split(next_command)[3:], "--scratch", cluster.dir / "scratch")

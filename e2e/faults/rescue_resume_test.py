@@ -83,7 +83,7 @@ def kill_at_each_step(cluster, gid, target):
 
 
 def two_at_once(cluster, gid, target):
-    """Afterwards the old members come back while meta is down. They fence themselves once it is back, and no write goes to them."""
+    """Afterwards the old members come back while meta is down. The survivor fences them, and no write goes to them."""
     with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
         began = time.time()
         ledger.await_writes(LOAD_S)
