@@ -5,30 +5,11 @@
 #include <utility>
 
 #include "pkg/base/damage.h"
-#include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
 #include "pkg/datadir/quarantine.h"
 
 namespace kdb::datadir {
-namespace {
-
-// As CheckNotQuarantined, with the advice that suits a trouble of the log.
-absl::Status QuarantineWithAdvice(FileSystem& fs, const std::string& dir) {
-  absl::Status status = CheckNotQuarantined(fs, dir);
-  const std::string said(status.message());
-  if (const size_t at = said.find(kHasLostWrites); at != said.npos) {
-    return absl::DataLossError(fmt::format(
-        "{}{}. This replica does not vote or serve. Do not empty or delete this directory before "
-        "you have copied it (docs/operations.md)",
-        said.substr(0, at), kHasLostWrites));
-  }
-  if (!NamesTrouble(said, kLostLogEnd)) return status;
-  return absl::DataLossError(
-      said + ". A group's only member can go on without the lost writes: --accept-data-loss");
-}
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileSystem& fs, std::string path,
                                                                    ServerKind kind,
@@ -38,7 +19,7 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileSystem& f
   KDB_ASSIGN_OR_RETURN(directory->lock_, fs.Lock(directory->path_ + "/LOCK"));
   KDB_ASSIGN_OR_RETURN(Identity identity, LoadIdentity(fs, directory->path_, kind, random));
   KDB_ASSIGN_OR_RETURN(directory->abandoned_, IsAbandoned(fs, directory->path_));
-  absl::Status quarantined = QuarantineWithAdvice(fs, directory->path_);
+  absl::Status quarantined = CheckNotQuarantined(fs, directory->path_);
   MutexLock lock(directory->mu_);
   directory->identity_ = std::move(identity);
   directory->quarantined_ = std::move(quarantined);
@@ -69,7 +50,7 @@ absl::Status DataDirectory::EnterQuarantine(const absl::Status& damage) {
                                    path_, std::string(noted.message())),
                        damage);
   }
-  absl::Status quarantined = QuarantineWithAdvice(fs_, path_);
+  absl::Status quarantined = CheckNotQuarantined(fs_, path_);
   MutexLock lock(mu_);
   quarantined_ = quarantined;
   return quarantined;

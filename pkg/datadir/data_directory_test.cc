@@ -92,6 +92,7 @@ TEST_F(DataDirectoryTest, NoOtherQuarantineIsLifted) {
 }
 
 TEST_F(DataDirectoryTest, TheOnlyCopyOfLostWritesIsToBeKept) {
+  ASSERT_FALSE(Open()->EnterQuarantine(DamageError("a bad table")).ok());
   const std::string said = Open()->EnterQuarantine(DamageError(kHasLostWrites)).ToString();
   EXPECT_THAT(said, HasSubstr("Do not empty"));
   EXPECT_THAT(said, ::testing::Not(HasSubstr("member replace")));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 #include "pkg/env/sealed_file.h"
 
@@ -13,11 +14,26 @@ constexpr uint8_t kMarkVersion = 1;
 
 std::string PathIn(const std::string& dir) { return dir + "/quarantine"; }
 
+std::string AdviceFor(std::string_view reason) {
+  if (NamesTrouble(reason, kHasLostWrites)) {
+    return "This replica does not vote or serve. Do not empty or delete this directory before you "
+           "have copied it (docs/operations.md)";
+  }
+  return fmt::format(
+      "This replica does not serve, because its data cannot be trusted. If the group has a leader, "
+      "{}. Keep this server running until the group is healthy: it may still be needed {}",
+      kReplaceMember,
+      NamesTrouble(reason, kLostLogEnd)
+          ? "for a rescue. A group's only member can go on without the lost writes: "
+            "--accept-data-loss"
+          : "to vote, or for a rescue");
+}
+
 }  // namespace
 
 absl::Status Quarantine(FileSystem& fs, const std::string& dir, const absl::Status& why) {
   KDB_ASSIGN_OR_RETURN(bool already, fs.Exists(PathIn(dir)));
-  if (already) return absl::OkStatus();
+  if (already && !NamesTrouble(why.ToString(), kHasLostWrites)) return absl::OkStatus();
   return WriteSealed(fs, PathIn(dir), kMarkVersion, std::string(why.message()));
 }
 
@@ -25,11 +41,16 @@ absl::Status CheckNotQuarantined(FileSystem& fs, const std::string& dir) {
   KDB_ASSIGN_OR_RETURN(bool quarantined, fs.Exists(PathIn(dir)));
   if (!quarantined) return absl::OkStatus();
   absl::StatusOr<std::string> why = ReadSealed(fs, PathIn(dir), kMarkVersion);
+  const std::string reason = why.ok() ? *why : "the reason cannot be read";
   return absl::DataLossError(
-      fmt::format("directory {} is in quarantine: {}. This replica does not serve, because its "
-                  "data cannot be trusted. If the group has a leader, {}. Keep this server running "
-                  "until the group is healthy: it may still be needed to vote, or for a rescue",
-                  dir, why.ok() ? *why : "the reason cannot be read", kReplaceMember));
+      fmt::format("directory {} is in quarantine: {}. {}", dir, reason, AdviceFor(reason)));
+}
+
+absl::Status LiftQuarantineOfLostEnd(FileSystem& fs, const std::string& dir) {
+  if (!NamesTrouble(CheckNotQuarantined(fs, dir).ToString(), kLostLogEnd)) return absl::OkStatus();
+  KDB_ASSIGN_OR_RETURN(const std::unique_ptr<FileLock> lock, fs.Lock(dir + "/LOCK"));
+  KDB_RETURN_IF_ERROR(fs.Remove(PathIn(dir)));
+  return fs.SyncDir(dir);
 }
 
 }  // namespace kdb::datadir

@@ -9,7 +9,7 @@
 
 namespace kdb::datadir {
 
-// Says so in `dir`, durably. The first reason stays.
+// Says so in `dir`, durably. The first reason stays, unless `why` has kHasLostWrites.
 absl::Status Quarantine(FileSystem& fs, const std::string& dir, const absl::Status& why);
 
 // DATA_LOSS with the reason and what to do.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
 #include "pkg/member/log_voter.h"
@@ -102,6 +103,11 @@ std::unique_ptr<GroupMember> MemberServer::StartVoter() {
 }
 
 void MemberServer::EndVote(const absl::Status& why) {
+  // A log voter's directory is in quarantine for its tables, and would be given up for that.
+  if (NamesTrouble(why.ToString(), kHasLostWrites) &&
+      !NamesTrouble(directory_->Quarantined().ToString(), kHasLostWrites)) {
+    env_.logger->error("{}", std::string(directory_->EnterQuarantine(why).message()));
+  }
   const absl::StatusOr<bool> dropped = DropVote(env_.fs, directory_->path());
   if (!dropped.ok()) {
     env_.logger->error(
