@@ -11,6 +11,7 @@
 #include "cmd/kdb-backup/removed_on_signal.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
+#include "pkg/backup/marks.h"
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
 #include "pkg/backup/restore/restore.h"
@@ -91,9 +92,9 @@ absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repositor
              .drop_field_expiry = drop,
              .rewrite_start = [&](std::string_view bytes) { return file.WriteAt(0, bytes); }});
   writer = &rdb;
-  auto add = [&rdb](const backup::GroupPoint&, const backup::ReplayedGroup& state,
-                    std::span<const shard::Slot> slots) {
-    return rdb.AddSlots(state.engine(), slots);
+  auto add = [&](const backup::GroupPoint& group, const backup::ReplayedGroup& state,
+                 std::span<const shard::Slot> slots) {
+    return rdb.AddSlots(state.engine(), slots, backup::CalendarAt(point.mark, group.mark.gid()));
   };
   KDB_RETURN_IF_ERROR(backup::ReplayPoint(repository, point, replay, add));
   KDB_RETURN_IF_ERROR(rdb.Finish());

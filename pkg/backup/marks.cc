@@ -15,6 +15,18 @@ const backuppb::GroupMark* FindMark(const backuppb::Mark& mark, uint64_t gid) {
   return found == mark.groups().end() ? nullptr : &*found;
 }
 
+exec::LogCalendar CalendarAt(const backuppb::Mark& mark, uint64_t gid) {
+  // A right log time can be a second ahead of the clocks, and the mark's time a second behind them.
+  constexpr int64_t kLeastLeadMs = 2000;
+  constexpr int64_t kLatestTimeMs = int64_t{1} << 52;
+  const backuppb::GroupMark* group = FindMark(mark, gid);
+  if (group == nullptr || mark.untimed() || mark.time_ms() <= 0) return {};
+  const int64_t log_ms =
+      group->asked_log_time_ms() != 0 ? group->asked_log_time_ms() : group->log_time_ms();
+  if (log_ms <= 0 || log_ms > kLatestTimeMs || log_ms - kLeastLeadMs <= EndOf(mark)) return {};
+  return {EndOf(mark), log_ms - EndOf(mark)};
+}
+
 uint64_t IndexOf(const backuppb::Mark& mark, uint64_t gid) {
   const backuppb::GroupMark* group = FindMark(mark, gid);
   return group == nullptr ? 0 : group->index();

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/exec/log_calendar.h"
 #include "pkg/shard/rebalance.h"
 #include "proto/backup_format.pb.h"
 
@@ -26,6 +27,9 @@ bool WentBack(const backuppb::GroupMark& earlier, const backuppb::GroupMark& lat
 inline bool HasFingerprint(const backuppb::GroupMark& mark) { return mark.term() != 0; }
 // Returns the time after which no write of the mark was sent.
 int64_t EndOf(const backuppb::Mark& mark);
+// Relates the group's log time to the mark's time. A lead that the mark cannot prove counts as
+// none, so keys may expire late by the result, but not early.
+exec::LogCalendar CalendarAt(const backuppb::Mark& mark, uint64_t gid);
 
 // Returns the group whose state supplies each slot, or 0 if no group ever had it. The highest epoch
 // wins, and at equal epochs a held slot beats a moved one.

@@ -320,6 +320,7 @@ absl::Status RescueRound::Fill(const backuppb::Mark& live, const Supply& supply)
                          parts_.sources.Of(part, supply, catalog_, live));
     const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
     for (const shard::Slot slot : slots) plan.owners[slot] = part.to();
+    plan.calendars[part.from()] = parts_.survey.CalendarOf(part.from(), live);
     logger()->info("filling slots {} into group {}", shard::FormatSlots(slots), part.to());
     const absl::Status filled =
         FillFrom(state->group->engine(), part.from(), slots, parts_.rescue.replay.progress,

@@ -75,7 +75,9 @@ absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog,
 // The largest lead counts, because it gives the earliest times.
 void RescueSurvey::LearnCalendar(uint64_t gid, const Entries& entries) {
   for (const raftpb::Entry& entry : entries) {
-    if (entry.type() != 0 || !kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch)) continue;
+    const bool stamped = kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch) ||
+                         kv::HasKind(entry.data(), kv::EntryKind::kTick);
+    if (entry.type() != 0 || !stamped) continue;
     absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
     if (!decoded.ok()) continue;  // apply refuses it, too
     const absl::StatusOr<kv::BatchStamp> stamp = kv::TakeBatchStamp(&decoded->body);
@@ -103,6 +105,12 @@ int64_t RescueSurvey::WallTimeOf(uint64_t gid, int64_t log_time_ms) const {
   const auto known = right_from_ms_.find(gid);
   if (known == right_from_ms_.end()) return log_time_ms;
   return exec::LogCalendar::RightFrom(known->second).WallOf(log_time_ms);
+}
+
+exec::LogCalendar RescueSurvey::CalendarOf(uint64_t gid, const backuppb::Mark& live) const {
+  const auto known = right_from_ms_.find(gid);
+  if (known != right_from_ms_.end()) return exec::LogCalendar::RightFrom(known->second);
+  return CalendarAt(FindMark(live, gid) == nullptr && point_ ? point_->mark : live, gid);
 }
 
 // A stale mark keeps the log times at which its group last answered.

@@ -11,6 +11,7 @@
 #include "pkg/backup/rescue/rescue.h"
 #include "pkg/backup/rescue/suppliers.h"
 #include "pkg/backup/take/marker.h"
+#include "pkg/exec/log_calendar.h"
 #include "pkg/rescue/survivors.h"
 
 namespace kdb::backup {
@@ -56,6 +57,9 @@ class RescueSurvey {
   // entries, and this converts by the newest ones that ReadStore and Members have seen.
   int64_t WallTimeOf(uint64_t gid, int64_t log_time_ms) const;
   void LearnCalendar(uint64_t gid, const Entries& entries);
+  // Returns the calendar for a state of the group: that of those entries, else that of `live` or
+  // of the store's mark.
+  exec::LogCalendar CalendarOf(uint64_t gid, const backuppb::Mark& live) const;
 
   // Returns a mark of all groups that are not abandoned. UNAVAILABLE: one of them has no leader.
   absl::StatusOr<backuppb::Mark> LiveMark(const catalog::Catalog& catalog);

@@ -149,6 +149,13 @@ absl::Status KeepRoundsWhole(const backuppb::Mark& before, const backuppb::Mark&
   return absl::OkStatus();
 }
 
+// CalendarAt needs the group's log time at the cut. Its place may be that of either mark.
+void DateAtCut(const backuppb::Mark& before, int64_t time_ms, backuppb::GroupMark& group) {
+  const backuppb::GroupMark& from = *FindMark(before, group.gid());
+  if (group.stale() || from.asked_log_time_ms() == 0) return;
+  group.set_asked_log_time_ms(from.asked_log_time_ms() + time_ms - before.time_ms());
+}
+
 }  // namespace
 
 absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const backuppb::Mark& after,
@@ -185,6 +192,7 @@ absl::StatusOr<backuppb::Mark> CutBetween(const backuppb::Mark& before, const ba
   }
   if (!HasSameLoanSteps(before, after))
     KDB_RETURN_IF_ERROR(KeepRoundsWhole(before, after, log, cut, &spread_ms));
+  for (backuppb::GroupMark& group : *cut.mutable_groups()) DateAtCut(before, time_ms, group);
   if (!SuppliersOf(cut).ok()) return absl::AbortedError("slots were moving then");
   cut.set_ended_ms(time_ms + took_ms + spread_ms + 2);  // both log times are rounded
   return cut;

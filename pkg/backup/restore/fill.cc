@@ -4,17 +4,21 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "pkg/backup/marks.h"
 #include "pkg/backup/restore/point_replay.h"
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/kv/moves/round_reader.h"
 #include "pkg/kv/slots.h"
+#include "pkg/kv/time_crossing.h"
 #include "pkg/storage/system_record.h"
 
 namespace kdb::backup {
@@ -40,6 +44,7 @@ class GroupSender {
       for (const shard::Slot slot : slots) total_keys_ += slots_.Keys(slot);
     }
     for (const auto& [gid, slots] : by_owner) {
+      KDB_RETURN_IF_ERROR(ChooseClock(gid));
       for (size_t i = 0; i < slots.size(); i += kPortionSlots) {
         const auto portion = std::span(slots).subspan(i, std::min(kPortionSlots, slots.size() - i));
         const absl::Status sent = SendPortion(gid, portion, /*with_shared=*/i == 0);
@@ -52,12 +57,28 @@ class GroupSender {
  private:
   using Portion = std::span<const shard::Slot>;
 
+  // Servers of an earlier release convert no times. They can still take older records, and then
+  // take over their log time.
+  absl::Status ChooseClock(uint64_t gid) {
+    clock_.reset();
+    const exec::LogCalendar calendar = plan_.calendars[from_];
+    if (system_.apply_level < kClockLevel) {
+      if (calendar.right()) return absl::OkStatus();
+      const wire::Import question{.move = plan_.move, .level = kClockLevel};
+      absl::Status asked = Insist(gid, [&] { return target_.Send(gid, question); });
+      if (!asked.ok()) return absl::IsUnimplemented(asked) ? absl::OkStatus() : asked;
+    }
+    KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(engine_));
+    clock_ = wire::SourceClock{.right_from_ms = calendar.right_from_ms(),
+                               .held_since_ms = kv::HeldSince(hold, system_.log_time_ms)};
+    return absl::OkStatus();
+  }
+
   absl::Status SendPortion(uint64_t gid, Portion portion, bool with_shared) {
     KDB_RETURN_IF_ERROR(Insist(gid, [&] { return SendRecords(gid, portion, with_shared); }));
     wire::Import own = NewOp(wire::ImportKind::kOwn, portion);
     own.attempt = 0;
     own.rev = std::max(system_.rev, plan_.least_rev);
-    own.log_time_ms = system_.log_time_ms;
     KDB_RETURN_IF_ERROR(Insist(gid, [&] { return target_.Send(gid, own); }));
     for (const shard::Slot slot : portion) {
       plan_.done.set(slot);
@@ -111,10 +132,12 @@ class GroupSender {
     KDB_ASSIGN_OR_RETURN(exec::ExpiryHold hold, exec::ReadHold(engine_));
     if (plan_.now_ms == 0 || !hold.Holds(system_.log_time_ms)) return absl::OkStatus();
     hold.end_ms = plan_.now_ms + std::max(hold.LeftMs(system_.log_time_ms), kLeastHoldMs);
-    hold.changed_ms = std::max(hold.changed_ms, plan_.now_ms);
     if (plan_.held_until_ms == 0 || hold.end_ms < plan_.held_until_ms) {
       plan_.held_until_ms = hold.end_ms;
     }
+    const auto calendar = exec::LogCalendar::RightFrom(clock_ ? clock_->right_from_ms : 0);
+    hold.end_ms = calendar.LogOf(hold.end_ms);
+    hold.changed_ms = std::max(hold.changed_ms, calendar.LogOf(plan_.now_ms));
     wire::ChangesBuilder builder;
     builder.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold)});
     const std::string changes = builder.Finish();
@@ -124,11 +147,14 @@ class GroupSender {
   }
 
   wire::Import NewOp(wire::ImportKind kind, Portion portion) const {
+    const bool timed = kind == wire::ImportKind::kBegin || kind == wire::ImportKind::kSeal;
     return {.kind = kind,
             .move = plan_.move,
             .attempt = plan_.attempt,
             .level = system_.apply_level,
-            .slots = {portion.begin(), portion.end()}};
+            .log_time_ms = system_.log_time_ms,
+            .slots = {portion.begin(), portion.end()},
+            .clock = timed ? clock_ : std::nullopt};
   }
 
   const storage::Engine& engine_;
@@ -138,6 +164,7 @@ class GroupSender {
   FillPlan& plan_;
   const std::string activity_ = fmt::format("sending the keys of group {}", from_);
   storage::SystemRecord system_;
+  std::optional<wire::SourceClock> clock_;  // for the group that is being filled
   kv::Slots slots_;
   uint64_t total_keys_ = 0;
   uint64_t sent_keys_ = 0;
@@ -157,6 +184,7 @@ absl::Status Fill(Repository& repository, const Point& point, const ReplayOption
                   ImportTarget& target, FillPlan& plan) {
   auto send = [&](const GroupPoint& group, const ReplayedGroup& state,
                   std::span<const shard::Slot> slots) {
+    plan.calendars[group.mark.gid()] = CalendarAt(point.mark, group.mark.gid());
     return FillFrom(state.engine(), group.mark.gid(), slots, options.progress, target, plan);
   };
   return ReplayPoint(repository, point, options, send,

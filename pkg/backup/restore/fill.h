@@ -5,10 +5,12 @@
 #include <bitset>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <span>
 
 #include "pkg/backup/restore/import_target.h"
 #include "pkg/backup/restore/replay.h"
+#include "pkg/exec/log_calendar.h"
 #include "pkg/shard/rebalance.h"
 
 namespace kdb::backup {
@@ -28,6 +30,9 @@ struct FillPlan {
   // and at least an hour. 0: it keeps its end.
   int64_t now_ms = 0;
   int64_t held_until_ms = 0;  // the fill sets it to the first end of such a hold
+  // By old group. The new groups convert its times, and so do not take over a log time that is
+  // ahead. Fill sets them from the point's mark.
+  std::map<uint64_t, exec::LogCalendar> calendars = {};
   // Runs when a group owns a portion. An error ends the fill. It may be null.
   std::function<absl::Status(uint64_t gid, std::span<const shard::Slot> slots)> on_owned = nullptr;
   // Runs before ops are sent again to a group that has not answered. The same applies.

@@ -23,13 +23,15 @@ class RdbExport::Impl {
       : options_(std::move(options)),
         file_(std::move(sink), options_.rewrite_start ? Sink(options_.rewrite_start) : Sink()) {}
 
-  absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots) {
+  absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots,
+                        exec::LogCalendar calendar) {
     if (TakesAll() && options_.databases.takes_all()) {
       KDB_RETURN_IF_ERROR(KeepNewestLibraries(state));
     }
     KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(state));
     exec::KeyExport out(state, file_,
-                        {options_.now_ms, hold, options_.drop_field_expiry, options_.padding});
+                        {calendar.LogOf(options_.now_ms), hold, options_.drop_field_expiry,
+                         options_.padding, calendar});
     for (const shard::Slot slot : slots) {
       // Redis refuses a file that has a key twice.
       if (slot >= shard::kSlots || added_[slot]) {
@@ -128,8 +130,9 @@ RdbExport::RdbExport(Sink sink, Options options)
     : impl_(std::make_unique<Impl>(std::move(sink), std::move(options))) {}
 RdbExport::~RdbExport() = default;
 
-absl::Status RdbExport::AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots) {
-  return impl_->AddSlots(state, slots);
+absl::Status RdbExport::AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots,
+                                 exec::LogCalendar calendar) {
+  return impl_->AddSlots(state, slots, calendar);
 }
 absl::Status RdbExport::Finish() { return impl_->Finish(); }
 uint64_t RdbExport::keys() const { return impl_->keys(); }

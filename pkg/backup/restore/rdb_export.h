@@ -11,6 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "pkg/backup/database_choice.h"
+#include "pkg/exec/log_calendar.h"
 #include "pkg/rdb/padding.h"
 #include "pkg/shard/slot.h"
 #include "pkg/storage/engine.h"
@@ -27,7 +28,7 @@ class RdbExport {
   // Takes the file's next bytes.
   using Sink = absl::AnyInvocable<absl::Status(std::string_view)>;
   struct Options {
-    int64_t now_ms = 0;  // keys and fields that have expired by then are left out
+    int64_t now_ms = 0;  // wall time; keys and fields that have expired by then are left out
     // A pattern as in KEYS; empty: all keys. With a pattern or chosen databases, the file has no
     // function libraries.
     std::string match = {};
@@ -46,8 +47,9 @@ class RdbExport {
   ~RdbExport();
 
   // Call it once per group, with the slots that the group supplies. DATA_LOSS if a slot does not
-  // have as many keys as its record says.
-  absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots);
+  // have as many keys as its record says. `calendar` takes the group's log times to wall time.
+  absl::Status AddSlots(const storage::Reader& state, std::span<const shard::Slot> slots,
+                        exec::LogCalendar calendar = {});
   // Writes the function libraries and the checksum.
   absl::Status Finish();
 
