@@ -21,6 +21,7 @@ process_test(scaling scaling_test)  # the kill must come before the move ends
 process_test(catalog catalog_test PARALLEL 15)
 process_test(loans loans_test PARALLEL 25)
 process_test(loan_limits loan_limits_test)
+process_test(clock clock_test PARALLEL 25)
 process_test(recover recover_test PARALLEL 45)
 process_test(rescue rescue_test PARALLEL 40)
 process_test(rescue_store rescue_store_test PARALLEL 40)

@@ -30,5 +30,13 @@ add_power_off_server(meta kdb_meta)
 add_custom_command(TARGET kdb-kv-power-off POST_BUILD
   COMMAND ${CMAKE_COMMAND} -E create_symlink ${CMAKE_BINARY_DIR}/bin/kdb-proxy ${power_off_dir}/kdb-proxy)
 
+# A kv server whose wall clock a test can put ahead.
+add_executable(kdb-kv-shifted-clock ${CMAKE_SOURCE_DIR}/cmd/kdb-kv/main.cc shifted_clock.cc)
+target_include_directories(kdb-kv-shifted-clock PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(kdb-kv-shifted-clock PRIVATE kdb_storage_process kdb_kv_settings kdb_server kdb_disk)
+kdb_use_precompiled(kdb-kv-shifted-clock network)
+set_target_properties(kdb-kv-shifted-clock PROPERTIES
+  OUTPUT_NAME kdb-kv RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/shifted_clock)
+
 python_test(e2e.faults harness_test)
 set_tests_properties(e2e.faults PROPERTIES LABELS unit TIMEOUT 60)

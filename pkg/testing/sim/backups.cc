@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "pkg/backup/marks.h"
 #include "pkg/backup/take/archiver.h"
 #include "pkg/backup/take/create.h"
 #include "pkg/base/status.h"
@@ -123,6 +124,21 @@ std::vector<Call> Backups::CheckRestores() {
   return std::move(reads_);
 }
 
+// The history has the records with their groups' log times. A restore converts those that were
+// ahead, unless the mark has no time.
+absl::StatusOr<SlotDigests> Backups::StoredDigests(backup::Point point,
+                                                   const RestoredCluster& restored) {
+  auto is_right = [&point](const backup::GroupPoint& group) {
+    return backup::CalendarAt(point.mark, group.mark.gid()).right();
+  };
+  if (std::ranges::all_of(point.groups, is_right)) return restored.Digests();
+  point.mark.set_untimed(true);
+  KDB_ASSIGN_OR_RETURN(
+      const auto unconverted,
+      RestoredCluster::Restore(repository_, point, 1, world_.scenario.engine, clock_));
+  return unconverted->Digests();
+}
+
 absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
                                    const backup::Choice& choice) {
   KDB_ASSIGN_OR_RETURN(const backup::Point point,
@@ -139,7 +155,7 @@ absl::Status Backups::CheckRestore(const backup::Inventory& inventory,
   const Time ended = std::chrono::milliseconds(point.mark.ended_ms() + 1 - kEpochMs) +
                      (exact ? Time(0) : archive_servers_.slowest_hold());
   if (exact) {
-    KDB_ASSIGN_OR_RETURN(const SlotDigests digests, restored->Digests());
+    KDB_ASSIGN_OR_RETURN(const SlotDigests digests, StoredDigests(point, *restored));
     const std::string difference = world_.history.Compare(digests, began, ended);
     if (!difference.empty()) return absl::DataLossError(difference);
   }

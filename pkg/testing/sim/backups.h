@@ -47,6 +47,7 @@ class Backups {
   void KeepArchiving();
   void Stop();
 
+  absl::StatusOr<SlotDigests> StoredDigests(backup::Point point, const RestoredCluster& restored);
   absl::Status CheckRestore(const backup::Inventory& inventory, const backup::Choice& choice);
   absl::Status ReadKeys(RestoredCluster& restored, const Call& pattern);
 

@@ -65,10 +65,14 @@ void Faults::Heal(SimServer* lost) {
     proxy->SetDrift(0);
     if (!proxy->running()) proxy->Start();
   }
-  if (world_.scenario.shares_slots() && world_.scenario.Has(Fault::kClock)) SetClocksAlike();
+  while (!leaps_ms_.empty()) EndLeap(leaps_ms_.begin()->first);
+  const Scenario& scenario = world_.scenario;
+  if (scenario.shares_slots() && scenario.Has(Fault::kClock) && !scenario.clocks_return) {
+    SetClocksAlike();
+  }
 }
 
-// Moves and rounds need groups with similar log times, and log time only steps forward.
+// Moves and rounds need groups with similar clocks, and before kClockLevel with similar log times.
 void Faults::SetClocksAlike() {
   constexpr int64_t kMarginMs = 4000;  // more than a drifting leader gets ahead of the clocks
   int64_t ahead_ms = 0;
@@ -292,6 +296,7 @@ void Faults::Transfer() {
 }
 
 void Faults::TurnClock() {
+  if (world_.scenario.clocks_return) return LeapAndReturn();
   SimServer& server = AnyServer();
   if (random_.OneIn(2)) {
     double ppm = (random_.Fraction() - 0.5) * (random_.OneIn(4) ? 100'000 : 1000);
@@ -323,6 +328,27 @@ void Faults::DisturbClocks() {
   Later(milliseconds(10), SettledClock::kSettleTime - milliseconds(500), [&servers] {
     for (const auto& server : servers) server->machine().clock.SetGlitch(0);
   });
+}
+
+// Each group leaps once, so that most of the run has right clocks and log times that differ.
+void Faults::LeapAndReturn() {
+  constexpr int64_t kLeapsMs[] = {4000, 60'000, 3'600'000, 365 * int64_t{86'400'000}};
+  const size_t group = 1 + random_.Uniform(cluster_.groups().size() - 1);
+  const auto& servers = cluster_.groups()[group]->servers();
+  if (!leaps_ms_.empty() || servers.front()->machine().clock.MostAheadMs() > 1000) return;
+  const int64_t leap_ms = leaps_ms_[group] = kLeapsMs[random_.Uniform(std::size(kLeapsMs))];
+  world_.trace.Note("faults", "the clocks of group {} leap by {} ms", group, leap_ms);
+  for (const auto& server : servers) server->machine().clock.JumpWall(leap_ms);
+  Later(SettledClock::kSettleTime + seconds(1), SettledClock::kSettleTime + seconds(2),
+        [this, group] { EndLeap(group); });
+}
+
+void Faults::EndLeap(size_t group) {
+  world_.trace.Note("faults", "the clocks of group {} are right again", group);
+  const int64_t leap_ms = leaps_ms_.extract(group).mapped();
+  for (const auto& server : cluster_.groups()[group]->servers()) {
+    server->machine().clock.JumpWall(-leap_ms);
+  }
 }
 
 void Faults::KillProxy() {

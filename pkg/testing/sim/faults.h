@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -63,6 +64,9 @@ class Faults {
   void TurnClock();
   // Those of most members of a group, for a moment: nobody may notice.
   void DisturbClocks();
+  // Puts the clocks of a shard group ahead for so long that its log time follows.
+  void LeapAndReturn();
+  void EndLeap(size_t group);
   void KillProxy();
   void DropConnection();
   void Ambush();
@@ -103,6 +107,7 @@ class Faults {
   };
   std::optional<Straggler> straggler_;
   uint64_t stragglers_ = 0;
+  std::map<size_t, int64_t> leaps_ms_;  // of the groups whose clocks are ahead
   std::vector<uint64_t> injected_;
   bool healed_ = false;
 };

@@ -138,6 +138,10 @@ struct Scenario {
 
   bool leases = false;  // kv servers run with lease-reads, unless own settings or a release say no
 
+  // Each clock fault takes a group's log time far ahead, and then puts its clocks right. No seed
+  // draws this.
+  bool clocks_return = false;
+
   bool rounds = false;  // proxies run commands across groups; else they refuse them, as 0.5 did
   bool bank = false;    // more clients send such commands (loans/bank.h)
   // FLUSHALL is atomic only in each group, so it would break the bank's invariants.

@@ -78,6 +78,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("rounds", s.rounds);
   visit("bank", s.bank);
   visit("leases", s.leases);
+  visit("clocks-return", s.clocks_return);
   visit("rescue", s.rescue);
   visit("lost-groups", s.lost_groups);
   visit("loss", s.loss);
