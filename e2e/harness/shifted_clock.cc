@@ -31,8 +31,7 @@ const std::atomic<int64_t>* const kShift = &MapShift();
 
 }  // namespace
 
-// NOLINTNEXTLINE(readability-identifier-naming,
-// readability-inconsistent-declaration-parameter-name)
+// NOLINTNEXTLINE(readability-*): libc's name
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   const auto result = static_cast<int>(syscall(SYS_clock_gettime, clock, time));
   if (result == 0 && clock == CLOCK_REALTIME && kShift != nullptr) time->tv_sec += kShift->load();

@@ -316,6 +316,7 @@ absl::Status FakeCluster::Send(uint64_t gid, const wire::Import& import) {
   op.commands.push_back(
       {import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import", argument});
   const std::string reply = Execute(gid, op);
+  if (reply.find(wire::kImportLevel) == 1) return absl::UnimplementedError(reply);
   return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
 }
 

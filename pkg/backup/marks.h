@@ -28,7 +28,7 @@ inline bool HasFingerprint(const backuppb::GroupMark& mark) { return mark.term()
 // Returns the time after which no write of the mark was sent.
 int64_t EndOf(const backuppb::Mark& mark);
 // Relates the group's log time to the mark's time. A lead that the mark cannot prove counts as
-// none, so keys may expire late by the result, but not early.
+// none, so keys expire early only by as much as the mark's time is behind: at most 1.25 s.
 exec::LogCalendar CalendarAt(const backuppb::Mark& mark, uint64_t gid);
 
 // Returns the group whose state supplies each slot, or 0 if no group ever had it. The highest epoch

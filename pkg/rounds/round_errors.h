@@ -19,8 +19,8 @@ inline constexpr std::string_view kTooManyStepsReply =
     "runs need more than the 200 million steps of one script or transaction; declare its keys, "
     "give them the same {hash tag}, or split its work over several calls\r\n";
 inline constexpr std::string_view kSkewReply =
-    "-ERR nothing was executed: the clocks of two shard groups are more than a second apart; "
-    "synchronize the clocks of all kv servers\r\n";
+    "-ERR nothing was executed: the clocks of two shard groups are too far apart; synchronize "
+    "the clocks of all kv servers, and finish any upgrade\r\n";
 inline constexpr std::string_view kDamagedReply =
     "-ERR nothing was executed: records that one shard group sent to another were damaged\r\n";
 inline constexpr std::string_view kOvertakenReply =

@@ -8,9 +8,43 @@
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
 #include "pkg/base/coding.h"
+#include "pkg/kv/entry.h"
 
 namespace kdb::backup {
 namespace {
+
+// Runs a command without keys in a group whose leader has this calendar, and returns the reply.
+std::string RunStamped(FakeCluster& cluster, uint64_t gid, const wire::CommandArgs& command,
+                       exec::LogCalendar calendar = {}) {
+  FakeCluster::Group& group = cluster.group(gid);
+  wire::Op op;
+  op.commands.push_back(command);
+  wire::BatchBuilder batch;
+  batch.AddOp(op);
+  ++group.seq;
+  std::string body = kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()});
+  body += batch.Finish({group.session, group.seq, group.seq});
+  const std::string reply = cluster.Log(gid, kv::EntryKind::kStampedBatch, body);
+  return std::string(wire::DecodeBatchReply(reply).value().results.at(0).reply);
+}
+
+// A new cluster of one group, whose clocks were an hour ahead.
+struct TargetThatIsAhead final : ImportTarget {
+  explicit TargetThatIsAhead(SteppedClock& clock)
+      : cluster(clock, 1, /*serving=*/false), calendar(clock.WallMillis(), 3'600'000) {
+    cluster.group(1).lag_ms = clock.WallMillis() - calendar.LogOf(clock.WallMillis());
+  }
+  absl::Status Send(uint64_t gid, const wire::Import& import) override {
+    const std::string argument = wire::EncodeImport(import);
+    const std::string_view name = import.kind == wire::ImportKind::kOwn ? "kdb.own" : "kdb.import";
+    const std::string reply = RunStamped(cluster, gid, {name, argument}, calendar);
+    return reply.starts_with("+OK") ? absl::OkStatus() : absl::FailedPreconditionError(reply);
+  }
+  absl::Status Drain() override { return absl::OkStatus(); }
+
+  FakeCluster cluster;
+  const exec::LogCalendar calendar;
+};
 
 // The parameter is the apply level of the old cluster.
 class ClockAheadTest : public BackupFixture, public ::testing::WithParamInterface<uint32_t> {
@@ -50,6 +84,15 @@ TEST_P(ClockAheadTest, ARestoreKeepsTheTimesOfBothGroups) {
   EXPECT_EQ(target.Run("HLEN {b}h"), ":0\r\n");
 }
 
+TEST_P(ClockAheadTest, ATargetThatIsAheadKeepsTheKeysOfBothGroups) {
+  TargetThatIsAhead target(clock_);
+  FillPlan plan;
+  plan.owners.fill(1);
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_EQ(target.cluster.Run("TTL {a}lock"), ":100\r\n");
+  EXPECT_EQ(target.cluster.Run("TTL {b}lock"), ":100\r\n");
+}
+
 TEST_P(ClockAheadTest, AnExportHasWallTimes) {
   const Point point = Find().value();
   std::string file;
@@ -77,6 +120,25 @@ TEST_P(ClockAheadTest, AnExportHasWallTimes) {
   EXPECT_NEAR(time_at("{b}h", 4), 100'000, 200);
   EXPECT_NEAR(time_at("consumer", 8), 0, 200) << "when it was seen";
   EXPECT_NEAR(time_at("consumer", -11), 0, 200) << "when its entry was delivered";
+}
+
+class JumpInHoldTest : public BackupFixture {};
+
+TEST_F(JumpInHoldTest, ARestoreKeepsHeldKeysAndTheOtherGroupsTimes) {
+  for (const uint64_t gid : {1, 2}) RunStamped(cluster_, gid, {"kdb.sethold", "for", "1000"});
+  cluster_.Run("SET {a}lock v EX 500");
+  cluster_.Run("SET {b}held v PX 5");
+  const std::string due = cluster_.Run("PEXPIRETIME {a}lock");
+  clock_.Advance(std::chrono::seconds(1));
+  cluster_.group(1).lag_ms = -60'000;
+  cluster_.Run("SET {b}later v");
+  ASSERT_EQ(Create().status(), absl::OkStatus());
+  FakeCluster target(clock_, 1, /*serving=*/false);
+  FillPlan plan;
+  plan.owners.fill(1);
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_EQ(target.Run("PEXPIRETIME {a}lock"), due);
+  EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
 }
 
 TEST(CalendarAtTest, OnlyALeadThatTheMarkProvesCounts) {

@@ -61,16 +61,22 @@ class GroupSender {
   // take over their log time.
   absl::Status ChooseClock(uint64_t gid) {
     clock_.reset();
-    const exec::LogCalendar calendar = plan_.calendars[from_];
     if (system_.apply_level < kClockLevel) {
-      if (calendar.right()) return absl::OkStatus();
       const wire::Import question{.move = plan_.move, .level = kClockLevel};
       absl::Status asked = Insist(gid, [&] { return target_.Send(gid, question); });
       if (!asked.ok()) return absl::IsUnimplemented(asked) ? absl::OkStatus() : asked;
     }
     KDB_ASSIGN_OR_RETURN(const exec::ExpiryHold hold, exec::ReadHold(engine_));
-    clock_ = wire::SourceClock{.right_from_ms = calendar.right_from_ms(),
-                               .held_since_ms = kv::HeldSince(hold, system_.log_time_ms)};
+    const int64_t since_ms = kv::HeldSince(hold, system_.log_time_ms);
+    exec::LogCalendar calendar = plan_.calendars[from_];
+    // The target joins the starts of all holds. If log time jumped during this one, the calendar
+    // is wrong for its start, and the other groups' keys would be shifted by the jump.
+    if (since_ms != 0 && hold.lead_ms == 0 &&
+        since_ms <= calendar.WallOf(system_.log_time_ms) + kv::kMaxWallSkewMs) {
+      calendar = {};
+    }
+    clock_ =
+        wire::SourceClock{.right_from_ms = calendar.right_from_ms(), .held_since_ms = since_ms};
     return absl::OkStatus();
   }
 

@@ -53,7 +53,8 @@ std::string FieldTimeKey(int64_t expire_ms, std::string_view order_key = {}) {
 void Hash::OpenFields(const FieldTimes& times) {
   if (times.count > tree_.size() / 2) FailForFieldIndex();
   times_ = times;
-  const int64_t until = time_map_.Inverse().ApplyToEdge(HiddenUntil(work_.env()));
+  const int64_t until =
+      std::min(time_map_.Inverse().ApplyToEdge(HiddenUntil(work_.env())), INT64_MAX - 1);
   if (times_.first_ms > until) return;
   const uint64_t end = tree_.LowerBound(FieldTimeKey(until + 1));
   if (end <= rank_count()) FailForFieldIndex();

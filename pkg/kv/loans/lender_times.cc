@@ -22,7 +22,9 @@ LenderTimes::Fit LenderTimes::AddLend(const wire::Parcel& parcel) {
   LenderClock& lender = lenders_[parcel.lender];
   lender.log_time_ms = std::max(lender.log_time_ms, parcel.log_time_ms);
   if (parcel.right_from_ms) lender.calendar = exec::LogCalendar::RightFrom(*parcel.right_from_ms);
-  if (IsWithin(parcel.log_time_ms - now_ms_, kMaxSharedSkewMs, patience_ms_)) return Fit::kShared;
+  // If the calendars differ, what looks like a late answer may be the home's lead.
+  const int64_t late_ms = lender.calendar.value_or(calendar_) == calendar_ ? patience_ms_ : 0;
+  if (IsWithin(parcel.log_time_ms - now_ms_, kMaxSharedSkewMs, late_ms)) return Fit::kShared;
   if (!lender.calendar) return Fit::kSkewed;
   const int64_t ahead_ms =
       -exec::TimeMap::Joining(*lender.calendar, parcel.log_time_ms, calendar_, now_ms_).offset_ms();

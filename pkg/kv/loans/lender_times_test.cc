@@ -171,6 +171,16 @@ TEST_F(ApartRoundTest, ClocksThatAreStillWrongRefuseTheRun) {
   EXPECT_EQ(home_.stats().log_time_ms, kNoon + 1);
 }
 
+TEST_F(ApartRoundTest, ALeadWithinThePatienceLiftsNoLender) {
+  home_.PutAhead(3000);
+  TestRound round = Round("MSET {a}k v {h}k v");
+  round.home_level = kClockLevel;
+  round.run.patience_ms = 4000;
+  EXPECT_EQ(round.Commit(), wire::LoanCode::kDone);
+  round.Finish();
+  EXPECT_EQ(a_.stats().log_time_ms, kNoon);
+}
+
 TEST_F(ApartRoundTest, ALenderThatMayBeOlderGetsNoTimeMap) {
   b_.PutAhead(kLeadOfAYearMs);
   b_.Run("XADD {b}s 1-1 f v");
