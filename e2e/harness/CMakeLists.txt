@@ -34,7 +34,6 @@ add_custom_command(TARGET kdb-kv-power-off POST_BUILD
 add_executable(kdb-kv-shifted-clock ${CMAKE_SOURCE_DIR}/cmd/kdb-kv/main.cc shifted_clock.cc)
 target_include_directories(kdb-kv-shifted-clock PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(kdb-kv-shifted-clock PRIVATE kdb_storage_process kdb_kv_settings kdb_server kdb_disk)
-kdb_use_precompiled(kdb-kv-shifted-clock network)
 set_target_properties(kdb-kv-shifted-clock PROPERTIES
   OUTPUT_NAME kdb-kv RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/shifted_clock)
 
