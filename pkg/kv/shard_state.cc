@@ -67,6 +67,7 @@ ShardState::ShardState(const ShardOptions& options, GroupRecord group, raftnode:
                        storage::Engine& engine, obs::Registry& metrics, LookupJournal* lookups)
     : rules_(options.rules),
       local_(options.local),
+      opens_damaged_slots_(options.opens_damaged_slots),
       group_(std::move(group)),
       birth_(std::move(birth)),
       engine_(engine),
@@ -105,7 +106,8 @@ absl::Status ShardState::Load() {
   KDB_RETURN_IF_ERROR(engine_.Get(exec::EventsKey(), &events).status());
   outbox_.SetEvents(redis::ParseEventClasses(events).value_or(0));
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
-    KDB_RETURN_IF_ERROR(LoadExpiryBounds(engine_, slot, *state));
+    KDB_RETURN_IF_ERROR(opens_damaged_slots_ ? LoadExpiryBounds(engine_, slot, *state)
+                                             : state->LookForExpiries(engine_, slot));
   }
   state_ = std::move(state);
   scripts_.ForgetLibraries();

@@ -53,6 +53,8 @@ namespace kdb::kv {
 struct ShardOptions {
   Rules rules = {};
   LocalSettings local = {};
+  // It opens although a slot's tables are damaged. The caller must check the slots that it uses.
+  bool opens_damaged_slots = false;
 };
 
 // What a read makes of keys that have expired by its time, but not by the applied log time.
@@ -197,6 +199,7 @@ class ShardState final : public raftnode::StateMachine {
 
   const Rules rules_;
   const LocalSettings local_;
+  const bool opens_damaged_slots_;
   const GroupRecord group_;
   const raftnode::Membership birth_;
   storage::Engine& engine_;

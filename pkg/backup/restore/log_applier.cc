@@ -27,7 +27,8 @@ absl::StatusOr<std::unique_ptr<LogApplier>> LogApplier::Open(const catalog::Cata
   birth.set_gid(gid);
   *birth.mutable_hash_seed() = catalog.hash_seed();
   std::unique_ptr<LogApplier> applier(new LogApplier());
-  const kv::ShardOptions options{.rules = rules, .local = {.op_memory = op_memory}};
+  const kv::ShardOptions options{
+      .rules = rules, .local = {.op_memory = op_memory}, .opens_damaged_slots = true};
   KDB_ASSIGN_OR_RETURN(applier->state_,
                        kv::ShardState::Open(options, birth, engine, applier->metrics_));
   if (applier->index() == 0) return applier;
