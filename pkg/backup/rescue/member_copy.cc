@@ -11,6 +11,7 @@
 #include "pkg/backup/rescue/whole_slots.h"
 #include "pkg/backup/restore/log_applier.h"
 #include "pkg/base/damage.h"
+#include "pkg/base/log_trouble.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/paths.h"
@@ -94,7 +95,12 @@ class MemberFetch {
     } else {
       KDB_RETURN_IF_ERROR(salvaged);
     }
-    return result_.damage.any() || result_.diverged ? ReplayWholeLog() : absl::OkStatus();
+    if (result_.damage.any() || result_.diverged) KDB_RETURN_IF_ERROR(ReplayWholeLog());
+    // No later entry is left to show this loss.
+    if (NamesTrouble(datadir::CheckNotQuarantined(fs, work_.dir).ToString(), kLostLogEnd)) {
+      result_.damage.cut_short = true;
+    }
+    return absl::OkStatus();
   }
 
   absl::Status OpenCheckpoint() {

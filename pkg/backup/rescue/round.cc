@@ -135,8 +135,10 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
   }
   KDB_ASSIGN_OR_RETURN(members, parts_.survey.Members(catalog_, gid));
   // One that has only just begun to answer may still change its log.
-  std::erase_if(members, [](const rescue::Answer& member) {
-    return !member.state.fenced() && !member.has_only_files();
+  std::erase_if(members, [&calls](const rescue::Answer& member) {
+    const bool called = std::ranges::any_of(
+        calls, [&member](const auto& call) { return call.address == member.address; });
+    return !member.state.fenced() && !member.stopped && !(member.state.quarantined() && called);
   });
   return members;
 }
