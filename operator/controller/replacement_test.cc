@@ -220,6 +220,21 @@ TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {
   EXPECT_THAT(servers_.calls, ElementsAre("replace 1 3 " + AddressOf("my-shard-1-2")));
 }
 
+TEST_F(ReplacementTest, ALostMemberGoesBeforeAQuarantinedOneThatVotes) {
+  Start(R"({"meta": {"replicas": 1}})");
+  LoseNode("node-1");
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  ChangePod("my-shard-1-2", FailProbe);
+  for (auto& member : *ServerIn("my-shard-1-0").mutable_progress()) {
+    member.set_active(member.id() != 2);
+  }
+  PassAfter(seconds(599));
+  EXPECT_THAT(DeletedClaims(), IsEmpty());
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  PassAfter(seconds(1));
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-1"));
+}
+
 TEST_F(ReplacementTest, TheOnlyCopyOfLostWritesStaysUntilAPersonDeletesItsClaim) {
   Start();
   ServerIn("my-shard-1-2").set_role("quarantined");

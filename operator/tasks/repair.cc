@@ -73,6 +73,20 @@ Outcome DiscardVolume(Scope& scope, const Loss& loss) {
               fmt::format("{} gets a new volume, because {}", server.pod, loss.why));
 }
 
+// It is quarantined, but its leader still hears it (pkg/member/log_voter.h).
+bool OnlyVotes(const Scope& scope, const Server& server) {
+  if (!server.IsQuarantined()) return false;
+  const kube::Object claim = scope.ClaimOf(server);
+  if (claim != nullptr && kube::IsDeleting(*claim)) return false;
+  for (const Server* leader : scope.Group(server.gid)) {
+    if (!leader->Leads()) continue;
+    for (const auto& member : leader->status->progress()) {
+      if (member.id() == server.status->member_id()) return member.active() && !member.learner();
+    }
+  }
+  return false;
+}
+
 // A member that is neither well nor lost may be the last replacement, which must end first.
 Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                     const std::vector<Loss>& losses) {
@@ -82,7 +96,8 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
   for (const Server* server : scope.Group(group.gid())) {
     if (server == first.server || !scope.IsMember(*server)) continue;
     const auto is_lost = [&](const Loss& loss) { return loss.server == server; };
-    if (scope.KeepsUp(*server)) {
+    // A vote without a state is enough to replace a member that is down.
+    if (scope.KeepsUp(*server) || (!first.server->status && OnlyVotes(scope, *server))) {
       ++well;
     } else if (std::none_of(losses.begin(), losses.end(), is_lost)) {
       unwell = server;
@@ -146,8 +161,8 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
   }
   if (losses.empty()) return Done();
   const auto order = [&](const Loss& loss) {
-    return std::tuple(scope.KeepsUp(*loss.server), !loss.begun, loss.due_millis,
-                      loss.server->ordinal);
+    return std::tuple(scope.KeepsUp(*loss.server), !loss.begun, OnlyVotes(scope, *loss.server),
+                      loss.due_millis, loss.server->ordinal);
   };
   std::sort(losses.begin(), losses.end(),
             [&](const Loss& a, const Loss& b) { return order(a) < order(b); });
