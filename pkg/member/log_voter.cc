@@ -110,6 +110,11 @@ class LogVoter final : public Replica {
   void ProposeHash(const std::optional<raft::StateHash>&, std::function<void(bool)> done) override {
     done(false);
   }
+  // A cordon alone keeps the lead if the others' disks are full. But they could read and delete.
+  void Look() override {
+    if (node().Status().role != raft::Role::kLeader) return;
+    node().TransferLeader(std::nullopt, [](const absl::Status&) {});  // the next look tries again
+  }
   void OnPeerClock(raft::NodeId, int64_t) override {}
   void OnFatal(const absl::Status& status) override { env_.on_fatal(status); }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "pkg/base/damage.h"
 #include "pkg/base/log_trouble.h"
 #include "pkg/base/status.h"
 #include "pkg/datadir/abandoned.h"
@@ -94,6 +95,7 @@ std::unique_ptr<GroupMember> MemberServer::StartVoter() {
   auto voter = StartLogVoter(options_.member, directory_->identity(), services);
   if (!voter.ok()) {
     env_.logger->warn("the member cannot go on voting: {}", voter.status().ToString());
+    if (IsDamage(voter.status())) EndVote(voter.status());
     return nullptr;
   }
   if (*voter != nullptr) {

@@ -45,7 +45,9 @@ absl::StatusOr<bool> MayAcceptLoss(const Options& options, FileSystem& fs, raft:
                                    const Membership& birth, const AppliedState& applied) {
   const raft::ConfState& conf =
       applied.membership.conf.voters.empty() ? birth.conf : applied.membership.conf;
-  const bool alone = conf.voters == std::vector<raft::NodeId>{id} && conf.voters_outgoing.empty();
+  // The lost end may have promoted a learner.
+  const bool alone = conf.voters == std::vector<raft::NodeId>{id} && conf.voters_outgoing.empty() &&
+                     conf.learners.empty();
   if (!options.accept_data_loss || !alone) return false;
   KDB_RETURN_IF_ERROR(CreateDirs(fs, options.paths.log()));
   KDB_ASSIGN_OR_RETURN(const raft::Index added,
