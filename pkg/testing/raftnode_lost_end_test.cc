@@ -6,6 +6,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/log_trouble.h"
 #include "pkg/testing/raft_cluster.h"
+#include "pkg/testing/raftnode_members_fixture_test.h"
 #include "pkg/wal/format.h"
 
 namespace kdb::testing {
@@ -83,6 +84,23 @@ TEST_F(RaftNodeLostEnd, IfItGoesUnnoticedTheWholeMemberStopsAndKeepsItsLog) {
   ASSERT_TRUE(log.ok());
   EXPECT_EQ(found.last_index, 51u);
   EXPECT_LT((*log)->TermAt(51), leader.term());
+}
+
+// The lost end might have promoted the learner.
+TEST_F(MembersTest, TheOnlyVoterAcceptsNoLossBesideALearner) {
+  RaftMember& only = cluster_.AwaitLeader();
+  ASSERT_TRUE(Remove(only.id() % 3 + 1).ok());
+  ASSERT_TRUE(Remove((only.id() + 1) % 3 + 1).ok());
+  servers_.Add("m4");
+  servers_.deaf = true;
+  ASSERT_TRUE(Add("m4").ok());
+  ASSERT_TRUE(Await("voters " + std::to_string(only.id()) + ", learner 4")) << Text();
+  ASSERT_TRUE(only.machine().Flush().ok());
+  WriteValues(cluster_, only, 50);
+  only.Stop();
+  ZeroLastBlock(only);
+  only.options.accept_data_loss = true;
+  EXPECT_TRUE(IsDamage(only.Start()));
 }
 
 class RaftNodeOnlyVoter : public ::testing::Test {
