@@ -5,6 +5,8 @@
 
 #include <rocksdb/table_properties.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -12,11 +14,16 @@
 
 namespace kdb::rocks {
 
-// Deletions of single keys may wait while less than 80 % of the disk is used.
+// Deletions of single keys may wait while a disk has this much free: a fifth of it. A small disk
+// needs more, because its server refuses writes earlier (cmd/process/disk_sizes.h).
+constexpr uint64_t AmpleRoomOn(uint64_t total_bytes) {
+  return std::max(total_bytes / 5, std::clamp<uint64_t>(total_bytes / 3, 16 << 20, 56 << 20));
+}
+
 inline bool IsShortOfRoom(FileSystem& fs, const std::string& dir) {
-  constexpr uint64_t kLeastPercent = 20;
   const absl::StatusOr<FileSystem::Space> space = fs.DiskSpace(dir);
-  return space.ok() && space->available_bytes < space->total_bytes / 100 * kLeastPercent;
+  return space.ok() && space->total_bytes > 0 &&
+         space->available_bytes < AmpleRoomOn(space->total_bytes);
 }
 
 class ReclaimFactory final : public rocksdb::TablePropertiesCollectorFactory {

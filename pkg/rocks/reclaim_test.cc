@@ -59,6 +59,14 @@ TEST_F(ReclaimTest, TheRoomOfKeysIsGivenBackOnADiskThatFillsUp) {
   ExpectReclaimed();
 }
 
+TEST(AmpleRoomTest, ReclaimingBeginsBeforeASmallDiskRefusesWrites) {
+  constexpr uint64_t kMebibyte = 1 << 20;
+  EXPECT_GT(AmpleRoomOn(32 * kMebibyte), 12 * kMebibyte);
+  EXPECT_GT(AmpleRoomOn(96 * kMebibyte), 24 * kMebibyte);
+  EXPECT_GT(AmpleRoomOn(180 * kMebibyte), 40 * kMebibyte);
+  EXPECT_EQ(AmpleRoomOn(1000 * kMebibyte), 200 * kMebibyte);
+}
+
 // They lie in files of their own, each with one that stays and has to move: a quarter of the files
 // at a time.
 TEST(ReclaimLargeTest, TheirRoomIsGivenBackOnADiskThatFillsUp) {
