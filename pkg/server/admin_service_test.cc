@@ -16,6 +16,20 @@ using ::testing::HasSubstr;
 
 constexpr std::chrono::milliseconds kPatience{60000};
 
+// Its member never runs. GCC 12 crashes if a member's initializer builds these parts.
+member::MemberHost<member::GroupMember>::Parts IdleHostParts(datadir::DataDirectory& directory,
+                                                             obs::Registry& metrics) {
+  return {.directory = directory,
+          .metrics = metrics,
+          .logger = obs::NullLogger(),
+          .start = nullptr,
+          .started = nullptr,
+          .end = nullptr,
+          .keep_vote = [](member::GroupMember&) {},
+          .start_voter = [] { return std::unique_ptr<member::GroupMember>(); },
+          .drop_vote = [](const absl::Status&) {}};
+}
+
 class AdminServiceTest : public ::testing::Test {
  protected:
   AdminServiceTest() {
@@ -54,12 +68,7 @@ class AdminServiceTest : public ::testing::Test {
   std::unique_ptr<datadir::DataDirectory> directory_ =
       *datadir::DataDirectory::Open(fs_, "/data", datadir::ServerKind::kKv, random_);
   obs::Registry metrics_;
-  member::MemberHost<member::GroupMember> host_{{.directory = *directory_,
-                                                 .metrics = metrics_,
-                                                 .logger = obs::NullLogger(),
-                                                 .start = nullptr,  // it never runs
-                                                 .started = nullptr,
-                                                 .end = nullptr}};
+  member::MemberHost<member::GroupMember> host_{IdleHostParts(*directory_, metrics_)};
   CatalogCache catalog_{fs_, "/catalog", obs::NullLogger()};
   AdminService service_{*directory_, host_, catalog_, "test", obs::NullLogger()};
   std::unique_ptr<grpc::Server> server_;
