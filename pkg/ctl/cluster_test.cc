@@ -32,6 +32,7 @@ class Server final : public metapb::Meta::Service, public shardpb::Admin::Servic
   }
 
  private:
+  using shardpb::Admin::Service::Query;
   grpc::Status Query(grpc::ServerContext*, const metapb::QueryRequest*,
                      metapb::QueryReply* reply) override {
     for (const char* uuid : {"old", "new"}) {

@@ -157,7 +157,8 @@ void Gossip::OnAnswer(const std::string& address, const absl::StatusOr<gossippb:
         !KDB_MUTANT(gossip_never_tells)) {
       calls_.Tell(address, view);
     }
-    if (!KDB_MUTANT(gossip_ignores_answers)) Learn(own, *answer, address);
+    const bool ignored = KDB_MUTANT(gossip_ignores_answers);
+    if (!ignored) Learn(own, *answer, address);
   }
   if (--asking_ == 0 && surveyed_ != nullptr) std::exchange(surveyed_, nullptr)();
 }

@@ -15,7 +15,7 @@ namespace {
 
 absl::Status Advised(const absl::Status& status) {
   if (!absl::IsDataLoss(status)) return status;
-  const absl::Status damaged = WithContext("raft log damaged", status);
+  absl::Status damaged = WithContext("raft log damaged", status);
   if (IsDamage(status)) return damaged;
   return absl::DataLossError(
       fmt::format("{}. This replica's log lost durable data, so it may have lost votes and "
@@ -88,7 +88,7 @@ class Recovery {
       return LostEnd(missing);
     }
     if (ids->empty()) return absl::OkStatus();
-    const absl::Status loaded = store_.Load(ids->back()).status();
+    absl::Status loaded = store_.Load(ids->back()).status();
     if (!IsDamage(loaded)) return loaded;
     KDB_RETURN_IF_ERROR(LostEnd(loaded));
     log_.garbage.push_back(ids->back());

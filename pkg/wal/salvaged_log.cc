@@ -1,10 +1,9 @@
 #include "pkg/wal/salvaged_log.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <memory>
 
+#include "fmt/format.h"
 #include "pkg/base/status.h"
 
 namespace kdb::wal {

@@ -279,9 +279,9 @@ absl::Status RescueRound::NoteHalfTransactions(const backuppb::Mark& live, const
     for (const uint32_t slot : part.slots()) origins[slot] = {part.from(), state};
   }
   for (const backuppb::GroupMark& group : live.groups()) {
-    const absl::Status searched = FindHalfTransactions(parts_.rescue, catalog_.cluster_id(),
-                                                       parts_.survey.leader(group.gid()), group,
-                                                       origins, *parts_.rescue.findings);
+    absl::Status searched = FindHalfTransactions(parts_.rescue, catalog_.cluster_id(),
+                                                 parts_.survey.leader(group.gid()), group, origins,
+                                                 *parts_.rescue.findings);
     if (IsFinal(searched)) return searched;
     if (searched.ok()) continue;
     logger()->warn("cannot search the log of group {} for half transactions: {}", group.gid(),
@@ -324,9 +324,8 @@ absl::Status RescueRound::Fill(const backuppb::Mark& live, const Supply& supply)
     for (const shard::Slot slot : slots) plan.owners[slot] = part.to();
     plan.calendars[part.from()] = parts_.survey.CalendarOf(part.from(), live);
     logger()->info("filling slots {} into group {}", shard::FormatSlots(slots), part.to());
-    const absl::Status filled =
-        FillFrom(state->group->engine(), part.from(), slots, parts_.rescue.replay.progress,
-                 parts_.rescue.cluster, plan);
+    absl::Status filled = FillFrom(state->group->engine(), part.from(), slots,
+                                   parts_.rescue.replay.progress, parts_.rescue.cluster, plan);
     if (lost_target_) return filled;
     // The target refuses if another run has begun these slots, and while it raises its level.
     const bool refused = absl::IsFailedPrecondition(filled) || absl::IsUnimplemented(filled);

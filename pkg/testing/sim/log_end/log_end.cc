@@ -1,5 +1,7 @@
 #include "pkg/testing/sim/log_end/log_end.h"
 
+#include <fmt/format.h>
+
 #include <string_view>
 #include <vector>
 
@@ -38,7 +40,7 @@ absl::Status LoseLogFrom(FileSystem& fs, const std::string& dir, const LogPlace&
   KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, SegmentNames(fs, dir));
   for (const std::string& name : names) {
     if (name < place.segment) continue;
-    const std::string path = dir + "/" + name;
+    const std::string path = fmt::format("{}/{}", dir, name);
     if (name > place.segment || place.offset == 0) {
       KDB_RETURN_IF_ERROR(fs.Remove(path));
       continue;
