@@ -52,12 +52,13 @@ class ClockAheadTest : public BackupFixture, public ::testing::WithParamInterfac
   ClockAheadTest() : BackupFixture(GetParam()) {
     cluster_.group(1).lag_ms = -365 * int64_t{86'400'000};
     // Group 1 has the tag {b}, and group 2 has {a}.
-    for (const char* line :
-         {"SET {b}lock v EX 100", "SET {a}lock v EX 100", "SET {b}gone v PX 1", "HSET {b}h f v",
-          "HEXPIRE {b}h 100 FIELDS 1 f", "XADD {b}s 1-1 f v", "XGROUP CREATE {b}s g 0"}) {
+    for (const char* line : {"SET {b}lock v EX 100", "SET {a}lock v EX 100", "SET {b}gone v PX 1",
+                             "HSET {b}h f v", "HEXPIRE {b}h 100 FIELDS 1 f", "XADD {b}s 1-1 f v"}) {
       EXPECT_FALSE(cluster_.Run(line).starts_with('-')) << line;
     }
-    cluster_.Transact({"XLEN {b}s", "XREADGROUP GROUP g consumer STREAMS {b}s >"});
+    // The fake cluster takes the second word of the first line for the key.
+    cluster_.Transact(
+        {"XLEN {b}s", "XGROUP CREATE {b}s g 0", "XREADGROUP GROUP g consumer STREAMS {b}s >"});
     written_ms_ = clock_.WallMillis();
     EXPECT_EQ(Create().status(), absl::OkStatus());
   }
