@@ -1,7 +1,9 @@
 // Opens and reads a log whose segments are arbitrary bytes. The input: for each segment a byte of
 // flags and a two-byte length, then its bytes. Flag 1 puts valid headers in front, so that the
 // records are reached; flag 2 repairs the checksums of the record headers, so that their fields
-// are.
+// are; flag 4 notes a durable end in that segment. An input of odd length accepts a lost end.
+#include <fmt/format.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -10,12 +12,14 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
 #include "pkg/testing/disk/disk_image.h"
+#include "pkg/wal/end_file.h"
 #include "pkg/wal/format.h"
 #include "pkg/wal/wal.h"
 
 namespace kdb::wal {
 namespace {
 
+constexpr char kLogDir[] = "/log";
 constexpr uint64_t kSegmentBytes = 16 << 10;
 constexpr uint64_t kIncarnation = 0x1234567;
 
@@ -56,18 +60,23 @@ void WriteSegments(DiskImage& disk, ByteReader in) {
       bytes.resize(kSegmentBytes);
     }
     if (flags & 2) RepairChecksums(bytes, id);
-    auto file =
-        disk.Open("/" + std::string(15, '0') + std::to_string(id) + ".wal", OpenMode::kCreateNew);
+    if (flags & 4) {
+      const DurableEnd end{id, kIncarnation, kFirstRecord + length, length, flags};
+      KDB_CHECK(EndFile(disk, kLogDir).Write(end).ok());
+    }
+    auto file = disk.Open(fmt::format("{}/{:016x}.wal", kLogDir, id), OpenMode::kCreateNew);
     KDB_CHECK(file.ok() && (*file)->WriteAt(0, bytes).ok());
   }
 }
 
 void OpenWhatIsThere(std::string_view input) {
   DiskImage disk;
+  KDB_CHECK(disk.CreateDir(kLogDir).ok());
   WriteSegments(disk, ByteReader(input));
   Options options{.segment_bytes = kSegmentBytes, .spare_segments = 1, .seed = 1};
+  options.accept_lost_end = input.size() % 2 == 1;
   Recovered recovered;
-  auto log = Wal::Open(disk, "/", options, &recovered);
+  auto log = Wal::Open(disk, kLogDir, options, &recovered);
   if (!log.ok()) return;
   if (recovered.first_index <= recovered.last_index) {
     auto entries = (*log)->Read(recovered.first_index, recovered.last_index + 1, SIZE_MAX);
@@ -76,7 +85,8 @@ void OpenWhatIsThere(std::string_view input) {
   // What was accepted is accepted again.
   Recovered again;
   log->reset();
-  auto second = Wal::Open(disk, "/", options, &again);
+  options.accept_lost_end = false;
+  auto second = Wal::Open(disk, kLogDir, options, &again);
   KDB_CHECK(second.ok(), "{}", second.status().ToString());
   KDB_CHECK(again.last_index == recovered.last_index && again.hard_state == recovered.hard_state);
 }
