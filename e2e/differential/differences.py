@@ -201,6 +201,7 @@ def info_text(reply):
 
 INFO_OURS = {"eraftkdb_version", "expired_subkeys", "total_blocking_keys", "total_blocking_keys_on_nokey",
              "expiry_hold_seconds", "expiry_hold_uneven"}  # Redis 7.0 lacks them
+INFO_WITH_AOF = {"aof_pending_rewrite", "aof_delayed_fsync"}  # the test's Redis has no append-only file
 INFO_BY_USE = ("Commandstats", "Errorstats", "Latencystats", "Keyspace")  # whose fields tell what was done
 
 
@@ -228,7 +229,7 @@ def same_info(_, ours, theirs):
         return False
     ours, theirs = info_sections(ours), info_sections(theirs)
     return list(ours) == list(theirs) and all(
-        ours[heading] <= theirs[heading] | INFO_OURS for heading in ours if heading not in INFO_BY_USE)
+        ours[heading] <= theirs[heading] | INFO_OURS | INFO_WITH_AOF for heading in ours if heading not in INFO_BY_USE)
 
 
 def any_integer(_, ours, theirs):
