@@ -18,6 +18,9 @@ endif()
 find_program(KDB_MOLD mold)
 if(KDB_MOLD)
   add_link_options(-fuse-ld=mold)
+  # The linker keeps the first copy of a template's function. Tests are not optimized, so the libraries come before them.
+  string(REPLACE "<OBJECTS> -o <TARGET> <LINK_LIBRARIES>" "-o <TARGET> <LINK_LIBRARIES> <OBJECTS>"
+         CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 
 set(KDB_SANITIZE "" CACHE STRING "Comma-separated -fsanitize= list, for the asan and tsan presets")
