@@ -1,8 +1,8 @@
 # Headers of libraries and of protoc are parsed once for each group of packages, not for every source. A source still includes what
 # it uses: `make lint` reads it without them.
-# With clang, ccache would need options of its own for them.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+  # Clang refuses a precompiled header that differs from the source in its support for threads.
+  add_compile_options(-pthread "SHELL:-Xclang -fno-pch-timestamp")
 endif()
 set(headers_common
     <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque> <functional> <map> <memory> <mutex> <optional> <set>
@@ -25,6 +25,16 @@ set(links_test GTest::gmock)
 # Optimizing GoogleTest's macros takes far longer than running them. The code under test is still optimized.
 set(options_test $<$<CONFIG:Release>:-O0>)
 
+# Instrumented code takes long to optimize. So `make sanitize` and `make tsan` optimize only the packages in which tests spend their
+# time. All others use the tests' headers, which are precompiled without optimization.
+set(KDB_OPTIMIZED "" CACHE STRING "The packages that get -O1 in a build with -O0")
+if(KDB_OPTIMIZED)
+  set(options_common -O1)
+  set(options_logging -O1)
+  set(options_network -O1)
+  set(options_test -O0)
+endif()
+
 file(WRITE ${CMAKE_BINARY_DIR}/precompiled/empty.cc "")
 foreach(group common logging network)
   foreach(suffix "" _test)
@@ -35,6 +45,10 @@ foreach(group common logging network)
       target_compile_options(precompiled_${group}${suffix} PRIVATE ${options_${part}})
       target_precompile_headers(precompiled_${group}${suffix} PRIVATE ${headers_${part}})
     endforeach()
+    if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
+      # Clang writes absolute paths into them, so ccache must not give them to another clone.
+      set_property(TARGET precompiled_${group}${suffix} PROPERTY CXX_COMPILER_LAUNCHER)
+    endif()
     if(NOT group STREQUAL common)
       target_include_directories(precompiled_${group}${suffix} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)
       add_dependencies(precompiled_${group}${suffix} generated)
@@ -43,6 +57,12 @@ foreach(group common logging network)
 endforeach()
 
 function(kdb_use_precompiled target group)
+  string(REGEX REPLACE "^kdb_" "" package ${target})
+  if(package IN_LIST KDB_OPTIMIZED)
+    target_compile_options(${target} PRIVATE ${options_${group}})
+  elseif(KDB_OPTIMIZED AND NOT group MATCHES "_test$")
+    set(group ${group}_test)
+  endif()
   target_precompile_headers(${target} REUSE_FROM precompiled_${group})
   if(group MATCHES "_test$")
     target_compile_options(${target} PRIVATE ${options_test})

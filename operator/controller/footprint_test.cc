@@ -5,6 +5,7 @@
 #include <chrono>
 #include <fstream>
 
+#include "absl/base/config.h"
 #include "operator/controller/fixture_test.h"
 
 namespace kdb::controller {
@@ -46,7 +47,7 @@ class FootprintTest : public ReconcilerFixture {
     RecordProperty("resident_bytes", std::to_string(resident));
     fmt::print("{} clusters: {} MiB, {} us for an unchanged one\n", kClusters, resident >> 20,
                pass.count());
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+#if !defined(ABSL_HAVE_ADDRESS_SANITIZER) && !defined(ABSL_HAVE_THREAD_SANITIZER)
     EXPECT_LT(resident, most_memory);
 #endif
   }
