@@ -403,6 +403,13 @@ absl::StatusOr<Plan> PlanPromotion(const Situation& now, NodeId learner) {
   auto it = m.members.find(learner);
   const NodeId replaces = it == m.members.end() ? raft::kNoNode : it->second.replaces();
   if (raft::IsVoter(m.conf, replaces)) {
+    // A quarantined learner acknowledges entries without a state, and shows as cordoned.
+    if (const auto* progress = FindProgress(now.status, learner); progress && progress->cordoned) {
+      return Refuse(
+          "member {} of {} is cordoned or quarantined, so it cannot replace member {}: uncordon or "
+          "remove it",
+          learner, shard::GroupName(now.gid), replaces);
+    }
     change.steps.push_back({ConfChangeKind::kRemove, replaces});
   }
   KDB_RETURN_IF_ERROR(CheckQuorum(now, change, kWell));

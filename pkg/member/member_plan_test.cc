@@ -371,6 +371,15 @@ TEST_F(MemberPlanTest, ALearnerIsPromoted) {
   EXPECT_EQ(Promote(2), "FAILED_PRECONDITION: member 2 of group 7 is not a learner");
 }
 
+TEST_F(MemberPlanTest, ALearnerThatMayHaveNoStateReplacesNobody) {
+  AddLearner(6);
+  now_.status.progress.back().cordoned = true;
+  now_.membership.members[6].set_replaces(2);
+  EXPECT_EQ(Promote(6),
+            "FAILED_PRECONDITION: member 6 of group 7 is cordoned or quarantined, so it cannot "
+            "replace member 2: uncordon or remove it");
+}
+
 TEST_F(MemberPlanTest, ALearnerIsNotPromotedWithoutALiveMajority) {
   AddLearner(6);
   now_.status.progress.back().recent_active = false;
