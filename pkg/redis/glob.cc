@@ -1,7 +1,9 @@
 #include "pkg/redis/glob.h"
 
+#include <array>
 #include <cstddef>
 #include <utility>
+#include <vector>
 
 #include "pkg/redis/ascii.h"
 
@@ -10,7 +12,8 @@ namespace {
 
 constexpr int64_t kComparisonsPerReport = 4096;
 
-bool SpendFreely(int64_t /*comparisons*/) { return true; }
+// Search may compare so often for each byte of the pattern and the text before Sweep takes over.
+constexpr int64_t kSearchEffort = 4;
 
 class Matcher {
  public:
@@ -22,7 +25,51 @@ class Matcher {
     return Report() && matches;
   }
 
+  // Gives the same result as Matches, but follows all tokens at once, 64 in a word. Bit i of a set
+  // says that the first i tokens match the text so far.
+  bool Sweep(std::string_view text) {
+    std::vector<size_t> tokens;  // where each begins; stars are none
+    Bits stars(text.size() / 64 + 1);
+    for (pattern_at_ = 0; pattern_at_ < pattern_.size();) {
+      if (Star()) {
+        Set(stars, tokens.size());
+        SkipStars();
+        continue;
+      }
+      if (tokens.size() == text.size()) return false;
+      tokens.push_back(pattern_at_);
+      Token('\0');
+    }
+    std::array<Bits, 256> takers;
+    Bits matched(tokens.size() / 64 + 1);
+    Set(matched, 0);
+    for (const char c : text) {
+      Bits& takes = takers[static_cast<unsigned char>(c)];
+      if (takes.empty()) takes = TokensThatTake(c, tokens);
+      uint64_t carry = 0;
+      for (size_t i = 0; i < matched.size(); ++i) {
+        const uint64_t advanced = matched[i] & takes[i];
+        matched[i] = (matched[i] & stars[i]) | advanced << 1 | carry;
+        carry = advanced >> 63;
+      }
+    }
+    return (matched.back() >> tokens.size() % 64 & 1) != 0;
+  }
+
  private:
+  using Bits = std::vector<uint64_t>;
+
+  static void Set(Bits& bits, size_t i) { bits[i / 64] |= uint64_t{1} << i % 64; }
+
+  Bits TokensThatTake(char c, const std::vector<size_t>& tokens) {
+    Bits takes(tokens.size() / 64 + 1);
+    for (size_t i = 0; i < tokens.size(); ++i) {
+      pattern_at_ = tokens[i];
+      if (Token(c)) Set(takes, i);
+    }
+    return takes;
+  }
+
   bool Report() { return spend_(std::exchange(comparisons_, 0)); }
 
   // Every token but a star takes exactly one byte. So when the tokens behind a star do not match,
@@ -119,10 +166,20 @@ class Matcher {
   int64_t comparisons_ = 0;  // since the last report
 };
 
+// Usual patterns need about one comparison a byte. Those that would need the product of both
+// lengths are swept instead.
+bool MatchWithoutPrice(std::string_view pattern, std::string_view text, bool ignore_case) {
+  int64_t left =
+      kComparisonsPerReport + kSearchEffort * static_cast<int64_t>(pattern.size() + text.size());
+  const auto spend = [&left](int64_t comparisons) { return (left -= comparisons) >= 0; };
+  Matcher matcher(pattern, ignore_case, spend);
+  return matcher.Matches(text) || (left < 0 && matcher.Sweep(text));
+}
+
 }  // namespace
 
 bool GlobMatch(std::string_view pattern, std::string_view text) {
-  return GlobMatch(pattern, text, SpendFreely);
+  return MatchWithoutPrice(pattern, text, /*ignore_case=*/false);
 }
 
 bool GlobMatch(std::string_view pattern, std::string_view text,
@@ -131,7 +188,7 @@ bool GlobMatch(std::string_view pattern, std::string_view text,
 }
 
 bool GlobMatchIgnoreCase(std::string_view pattern, std::string_view text) {
-  return Matcher(pattern, true, SpendFreely).Matches(text);
+  return MatchWithoutPrice(pattern, text, /*ignore_case=*/true);
 }
 
 std::string GlobPrefix(std::string_view pattern, bool* exact) {

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/base/random.h"
+
 namespace kdb::redis {
 namespace {
 
@@ -36,6 +38,28 @@ TEST(GlobMatch, StarsTakeAnyStretch) {
   ExpectMatches("*ab*ab*", "abcab");
   ExpectNoMatch("*ab*ab*", "abc");
   ExpectNoMatch("*a", "ab");
+}
+
+// The beginning takes so many comparisons that a caller who pays nothing gets the other algorithm.
+TEST(GlobMatch, CostlyPatternsMatchAsThePricedSearchDoes) {
+  Random random(1);
+  const auto draw = [&random](std::string_view bytes) {
+    std::string drawn(random.Uniform(7), '\0');
+    for (char& c : drawn) c = bytes[random.Uniform(bytes.size())];
+    return drawn;
+  };
+  int matches = 0;
+  for (int i = 0; i < 1000; ++i) {
+    const std::string pattern =
+        "*" + std::string(120 + random.Uniform(12), 'a') + "!" + draw("ab***??[]^-\\");
+    const std::string text = std::string(300, 'a') + "!" + draw("aab-\xff");
+    const bool expected = GlobMatch(pattern, text, [](int64_t) { return true; });
+    ASSERT_EQ(GlobMatch(pattern, text), expected) << pattern << " " << text;
+    matches += expected ? 1 : 0;
+  }
+  EXPECT_GT(matches, 30);
+  EXPECT_TRUE(GlobMatchIgnoreCase("*" + std::string(200, 'A') + "b", std::string(500, 'a') + "B"));
+  ExpectNoMatch("*" + std::string(200, 'a') + "b" + std::string(400, '?'), std::string(500, 'a'));
 }
 
 TEST(GlobMatch, OnlyOneStarMatchesTheEmptyText) {
