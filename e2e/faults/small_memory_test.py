@@ -35,6 +35,9 @@ def small_memory(test: Test) -> None:
             raise Failure(f"the servers need more than {LIMIT_MIB} MiB")
         expect("SETRANGE", client.run("SETRANGE", "longest", (16 << 20) - 1, "x"), b":%d" % (16 << 20))
         expect("the length of the longest value", len(client.run("GET", "longest")), 16 << 20)
+        memory = dict(line.split(":") for line in client.run("INFO", "memory").decode().split()[2:])
+        ratio = int(memory["used_memory_rss"]) / int(memory["used_memory"])
+        expect("mem_fragmentation_ratio", memory["mem_fragmentation_ratio"], f"{ratio:.2f}")
         expect("the servers", node.servers(), servers)
 
 

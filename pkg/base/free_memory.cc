@@ -1,11 +1,6 @@
 #include "pkg/base/free_memory.h"
 
-#include <cstddef>
-
-// It is null in a program that does not link jemalloc.
-// NOLINTNEXTLINE(readability-identifier-naming): jemalloc's name
-extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_size,
-                                             void* new_value, size_t new_size);
+#include "pkg/base/mallctl.h"
 
 namespace kdb {
 

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <optional>
 
+#include "pkg/base/allocated_bytes.h"
 #include "pkg/redis/databases.h"
 #include "pkg/resp/reply_reader.h"
 
@@ -84,24 +85,26 @@ size_t SystemBytes() {
   return static_cast<size_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-// used_memory is the resident size, so no memory counts as fragmented.
 std::string MemorySection(const Facts& facts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   size_t resident = ResidentBytes();
+  size_t used = AllocatedBytes().value_or(resident);
   size_t peak = static_cast<size_t>(usage.ru_maxrss) * 1024;
   size_t system = SystemBytes();
   return fmt::format(
-      "# Memory\r\nused_memory:{0}\r\nused_memory_human:{1}\r\nused_memory_rss:{0}\r\n"
-      "used_memory_rss_human:{1}\r\nused_memory_peak:{2}\r\nused_memory_peak_human:{3}\r\n"
+      "# Memory\r\nused_memory:{0}\r\nused_memory_human:{1}\r\nused_memory_rss:{8}\r\n"
+      "used_memory_rss_human:{9}\r\nused_memory_peak:{2}\r\nused_memory_peak_human:{3}\r\n"
       "total_system_memory:{4}\r\ntotal_system_memory_human:{5}\r\n"
       "used_memory_scripts:{6}\r\nnumber_of_cached_scripts:{7}\r\nmaxmemory:0\r\n"
       "maxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\nlazyfree_pending_objects:0\r\n"
       "lazyfreed_objects:0\r\nactive_defrag_running:0\r\nmem_replication_backlog:0\r\n"
-      "mem_clients_slaves:0\r\nmem_fragmentation_ratio:1.00\r\nmem_fragmentation_bytes:0\r\n"
+      "mem_clients_slaves:0\r\nmem_fragmentation_ratio:{10:.2f}\r\nmem_fragmentation_bytes:{11}\r\n"
       "mem_not_counted_for_evict:0\r\n",
-      resident, Human(resident), peak, Human(peak), system, Human(system),
-      facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count());
+      used, Human(used), std::max(peak, used), Human(std::max(peak, used)), system, Human(system),
+      facts.proxy.info.scripts.bytes(), facts.proxy.info.scripts.count(), resident, Human(resident),
+      static_cast<double>(resident) / static_cast<double>(std::max<size_t>(used, 1)),
+      static_cast<int64_t>(resident) - static_cast<int64_t>(used));
 }
 
 // Every acknowledged write is in a synced log, which Redis calls an append-only file. So the data
