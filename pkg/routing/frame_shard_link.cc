@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "pkg/net/connection.h"
-#include "pkg/routing/reply_receiver.h"
+#include "pkg/routing/receiver/reply_receiver.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::routing {

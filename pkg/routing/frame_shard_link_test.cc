@@ -10,7 +10,7 @@
 #include "pkg/base/mutex.h"
 #include "pkg/net/listener.h"
 #include "pkg/net/loop.h"
-#include "pkg/routing/reply_receiver.h"
+#include "pkg/routing/receiver/reply_receiver.h"
 #include "proto/shard.pb.h"
 
 namespace kdb::routing {

@@ -1,4 +1,4 @@
-#include "pkg/routing/reply_receiver.h"
+#include "pkg/routing/receiver/reply_receiver.h"
 
 #include <fmt/format.h>
 

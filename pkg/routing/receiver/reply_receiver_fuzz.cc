@@ -8,7 +8,7 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/coding.h"
-#include "pkg/routing/reply_receiver.h"
+#include "pkg/routing/receiver/reply_receiver.h"
 #include "pkg/wire/batch.h"
 
 namespace kdb::routing {
