@@ -22,7 +22,7 @@ constexpr size_t kDiskBlockBytes = 4096;
 bool IsListed(std::string_view folder, std::string_view name) {
   auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
   if (name.empty() || name.front() == '.' || !std::ranges::all_of(name, is_plain)) return false;
-  if (folder == "log") return name.ends_with(".wal");
+  if (folder == "log") return name.ends_with(".wal") || name == "end";
   return folder == "state" && !name.starts_with("LOG") && name != "LOCK";
 }
 

@@ -11,14 +11,14 @@ namespace {
 class DirectoryFilesTest : public ::testing::Test {
  protected:
   DirectoryFilesTest() {
-    for (const std::string name : {"quarantine", "catalog", "log/1.wal", "log/2.spare", "state/LOG",
-                                   "state/LOCK", "state/7.sst"}) {
+    for (const std::string name : {"quarantine", "catalog", "log/1.wal", "log/2.spare", "log/end",
+                                   "state/LOG", "state/LOCK", "state/7.sst"}) {
       EXPECT_TRUE(CreateDirs(fs_, ParentOf("/d/" + name)).ok());
       EXPECT_TRUE(WriteFileDurably(fs_, "/d/" + name, std::string(10'000, 'x')).ok());
     }
     listing_ = ListDirectory(fs_, "/d").value();
     part_.set_id(listing_.id());
-    part_.set_file(2);
+    part_.set_file(3);
     part_.set_bytes(1 << 20);
   }
 
@@ -30,7 +30,7 @@ class DirectoryFilesTest : public ::testing::Test {
 TEST_F(DirectoryFilesTest, ItListsWhatARescueNeeds) {
   std::vector<std::string> paths;
   for (const auto& file : listing_.files()) paths.push_back(PathOfListed(file.name()).value());
-  EXPECT_THAT(paths, ::testing::ElementsAre("quarantine", "log/1.wal", "state/7.sst"));
+  EXPECT_THAT(paths, ::testing::ElementsAre("quarantine", "log/1.wal", "log/end", "state/7.sst"));
   EXPECT_EQ(ReadListed(fs_, "/d", listing_, part_).value(), std::string(10'000, 'x'));
 }
 
@@ -38,7 +38,7 @@ TEST_F(DirectoryFilesTest, OtherNamesAndPartsAreRefused) {
   for (const char* name : {"", "birth", "state.", "state...", "state.a/b", "copies.1"}) {
     EXPECT_TRUE(absl::IsInvalidArgument(PathOfListed(name).status())) << name;
   }
-  part_.set_file(3);
+  part_.set_file(4);
   EXPECT_TRUE(absl::IsInvalidArgument(ReadListed(fs_, "/d", listing_, part_).status()));
   ASSERT_TRUE(fs_.Remove("/d/log/1.wal").ok());
   EXPECT_TRUE(absl::IsNotFound(ReadListed(fs_, "/d", *ListDirectory(fs_, "/d"), part_).status()));

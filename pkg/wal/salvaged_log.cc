@@ -37,6 +37,7 @@ absl::StatusOr<SalvagedLog> SalvagedLog::Open(FileSystem& fs, const std::string&
                                               raft::Index applied, raft::Term applied_term) {
   KDB_ASSIGN_OR_RETURN(const auto segments, OpenReadableSegments(fs, dir));
   SalvagedLog log(applied, applied_term);
+  KDB_ASSIGN_OR_RETURN(log.noted_, EndFile(fs, dir).Read());
   for (size_t i = 0; i < segments.size(); ++i) {
     const SegmentHeader& header = segments[i]->header;
     const bool sealed = i + 1 < segments.size() && segments[i + 1]->header.prev_id == header.id;
@@ -45,6 +46,12 @@ absl::StatusOr<SalvagedLog> SalvagedLog::Open(FileSystem& fs, const std::string&
         log.Scan(segments[i], sealed ? segments[i + 1]->header.prev_end : header.file_bytes));
   }
   return log;
+}
+
+// A leader of a later term than the noted one may have cut the log since.
+bool SalvagedLog::lost_entries() const {
+  if (!newest_.empty() && newest_.back().first > last_index()) return true;
+  return noted_ && noted_->last_index > last_index() && noted_->term >= TermAt(last_index());
 }
 
 // The header names the log's last entry, which tells whether lost records have changed it.

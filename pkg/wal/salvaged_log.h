@@ -4,12 +4,14 @@
 
 #include <cstddef>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "pkg/env/file_system.h"
+#include "pkg/wal/end_file.h"
 #include "pkg/wal/entry_reader.h"
 
 namespace kdb::wal {
@@ -25,8 +27,8 @@ class SalvagedLog {
   // Both are at least `applied`.
   raft::Index last_index() const { return applied_ + tail_.size(); }
   raft::Index commit() const { return commit_; }
-  // Whether the log has later entries, which a gap keeps from being used.
-  bool lost_entries() const { return !newest_.empty() && newest_.back().first > last_index(); }
+  // Whether the log had later entries: they follow a gap, or the file `end` vouches for them.
+  bool lost_entries() const;
 
   // Reads from `first` in (applied, last_index()]: one entry, and more up to about `max_bytes`.
   absl::StatusOr<std::vector<raft::Entry>> Read(raft::Index first, size_t max_bytes) const;
@@ -49,6 +51,7 @@ class SalvagedLog {
   raft::Index commit_;
   std::deque<LocatedEntry> tail_;
   std::deque<std::pair<raft::Index, LocatedEntry>> newest_;
+  std::optional<DurableEnd> noted_;
   // Records were lost since the last entry of `tail_`. They may have superseded it.
   bool skipped_ = false;
   // The log has another entry at `applied_` than the state, so what follows does not fit.

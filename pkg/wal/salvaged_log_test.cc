@@ -1,4 +1,4 @@
-// What a rescue takes from a log with flipped bytes.
+// Tests which entries a rescue takes from a damaged log.
 #include "pkg/wal/salvaged_log.h"
 
 #include <fmt/format.h>
@@ -68,7 +68,24 @@ TEST_F(SalvagedLogTest, DamageCostsOnlyEntriesThatTheStateLacks) {
   EXPECT_TRUE(log.lost_entries());
 }
 
-TEST_F(SalvagedLogTest, ASupersededEntryDoesNotStandInForALostOne) {
+TEST_F(SalvagedLogTest, TheNotedEndShowsThatTheLastEntryIsLost) {
+  Write(1, 30, 1);
+  ASSERT_TRUE(log_.wal().NoteEnd().ok());
+  EXPECT_FALSE(Salvage(5, 1).lost_entries());
+  Flip(30, 1);
+  EXPECT_TRUE(Salvage(5, 1).lost_entries());
+  EXPECT_FALSE(Salvage(30, 1).lost_entries());
+}
+
+TEST_F(SalvagedLogTest, EntriesThatALaterLeaderHasCutAreNotLost) {
+  Write(1, 5, 1, /*commit=*/2);
+  ASSERT_TRUE(log_.wal().NoteEnd().ok());
+  Write(3, 3, 2);
+  EXPECT_FALSE(Salvage(0, 0).lost_entries());
+}
+
+// Nothing shows that entry 3 was superseded, so it stays, but does not count as committed.
+TEST_F(SalvagedLogTest, EntriesOfALaterTermDoNotContinueAfterAGap) {
   Write(1, 3, 1);
   Write(3, 5, 2);
   Flip(3, 2);

@@ -28,7 +28,7 @@ class SegmentReader {
 
   // Reads the bytes below `end`; DATA_LOSS when the file is shorter.
   absl::Status Load(uint64_t end);
-  // As Load, but bytes that the file lacks count as zeros.
+  // Works like Load, but reads missing bytes as zeros.
   absl::Status LoadPadded(uint64_t end);
   // Passes the valid records in order to `sink`, up to the first damaged one; a damaged copy of a
   // hard state whose other copy is valid is passed over. Returns the offset of the damage, or the

@@ -194,7 +194,7 @@ class RescueCheck {
 
   absl::Status FindCopy(catalog::LostGroup& lost) {
     KDB_ASSIGN_OR_RETURN(const auto survivors, AwaitSilence(lost));
-    survivors_[lost.gid()] = survivors.size();
+    survivors_[lost.gid()] = survivors;
     KDB_RETURN_IF_ERROR(WarnOfMissingMembers(lost.gid()));
     const catalog::Copy best = rescue::BestCopy(survivors, survey_.StoredCopy(lost.gid()));
     if (ReplacesChoice(plan(), lost, best, options_)) {
@@ -229,9 +229,7 @@ class RescueCheck {
     KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> members, survey_.Members(now(), gid));
     for (int tries = 1;; ++tries) {
       const size_t answered = members.size();
-      if (answered < survivors_[gid]) {
-        return absl::UnavailableError(fmt::format("a member of group {} no longer answers", gid));
-      }
+      KDB_RETURN_IF_ERROR(CheckSurvivorsAnswer(gid, members));
       absl::StatusOr<catalog::Copy> best = sources_.CheckBest(now(), gid, members);
       if (!absl::IsUnavailable(best.status()) || tries == kReadTries) return best;
       KDB_RETURN_IF_ERROR(parts_.servers.Pause(kSilencePause));
@@ -239,6 +237,17 @@ class RescueCheck {
       KDB_ASSIGN_OR_RETURN(members, survey_.Members(now(), gid));
       if (members.size() < answered) return best;
     }
+  }
+
+  // Otherwise the plan would pass over a copy that may be the newest.
+  absl::Status CheckSurvivorsAnswer(uint64_t gid, const std::vector<rescue::Answer>& members) {
+    const auto uuid_of = [](const rescue::Answer& member) { return member.state.uuid(); };
+    for (const rescue::Answer& survivor : survivors_[gid]) {
+      if (std::ranges::count(members, survivor.state.uuid(), uuid_of) > 0) continue;
+      return absl::UnavailableError(
+          fmt::format("a member of group {} no longer answers: {}", gid, survivor.address));
+    }
+    return absl::OkStatus();
   }
 
   absl::Status CheckSurvivor(const rescue::Answer& survivor) const {
@@ -403,8 +412,8 @@ class RescueCheck {
   RescueSurvey& survey_;
   Sources& sources_;
   const rescuepb::SurveyReply& meta_;
-  catalog::Catalog after_;                // as it will be once the groups are abandoned
-  std::map<uint64_t, size_t> survivors_;  // how many have answered in each group
+  catalog::Catalog after_;  // as it will be once the groups are abandoned
+  std::map<uint64_t, std::vector<rescue::Answer>> survivors_;  // that answered first, by group
   std::vector<std::pair<uint64_t, rescue::Answer>> target_servers_;  // with their groups
 };
 

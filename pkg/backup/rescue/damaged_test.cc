@@ -194,6 +194,37 @@ TEST_F(DamagedCopyTest, WithoutItsSystemRecordACopyGivesWayToTheNext) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(DamagedCopyTest, AnOlderDirectoryDoesNotReplaceASurvivorThatDropsOut) {
+  StopFirstMember();
+  Write(2, "newer");
+  Lose(2);
+  options_.directories = {"/stopped"};
+  cluster_.before = [this, surveys = 0](std::string_view method) mutable {
+    if (method == "Survey" && ++surveys == 2) cluster_.down.insert("2.2");
+    return absl::OkStatus();
+  };
+  EXPECT_THAT(Refused(), HasSubstr("a member of group 2 no longer answers: 2.2"));
+  EXPECT_TRUE(cluster_.catalog.abandoned().empty());
+}
+
+TEST_F(DamagedCopyTest, ThePlanSaysThatADirectoryHasLostItsNewestSegment) {
+  StopFirstMember();
+  {
+    wal::Recovered recovered;
+    const auto log =
+        *wal::Wal::Open(scratch_, "/stopped/log", {.segment_bytes = 64 << 10}, &recovered);
+    const raft::Entry lost{.index = recovered.last_index + 1,
+                           .term = recovered.hard_state.term,
+                           .data = Payload("lost")};
+    ASSERT_TRUE(log->Append({&lost, 1}, {}).ok() && log->Sync().ok() && log->NoteEnd().ok());
+  }
+  ASSERT_EQ(scratch_.Remove("/stopped/log/0000000000000002.wal"), absl::OkStatus());
+  Lose(2, /*all=*/true);
+  options_.directories = {"/stopped"};
+  ASSERT_EQ(PlanRescue(Parts(), options_).status(), absl::OkStatus());
+  EXPECT_TRUE(findings_.damaged["member 1 of group 2 at /stopped"].cut_short);
+}
+
 TEST_F(DamagedCopyTest, ADirectoryMustBeOfALostMemberThatDoesNotRun) {
   StopFirstMember();
   Lose(2, /*all=*/true);
