@@ -55,6 +55,9 @@ std::string FormatFindings(const Findings& findings) {
   if (std::ranges::any_of(findings.damaged, has_slots)) {
     text += "A transaction on a damaged slot and on others may be there only in part.\n";
   }
+  if (findings.half_transactions.empty() && findings.more_half_transactions) {
+    text += "The search for transactions that are there only in part was not complete.\n";
+  }
   if (findings.half_transactions.empty()) return text;
   text +=
       "These transactions may be there only in part. Others may be missing from this list, which "

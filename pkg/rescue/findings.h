@@ -1,5 +1,5 @@
-// What a run of a rescue has learned beyond the catalog's report: damaged copies, and transactions
-// that may be there only in part. Meta does not store it.
+// Holds a rescue's findings beyond the catalog's report: damaged copies, and transactions that may
+// be there only in part. Meta does not store them.
 #pragma once
 
 #include <cstddef>

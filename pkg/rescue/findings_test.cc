@@ -21,6 +21,12 @@ TEST(FindingsTest, DamageNamesItsSlotsAndWhoHasThem) {
                 "slots 5-6 come from member 1 instead\n"));
 }
 
+TEST(FindingsTest, ASearchThatFailedDoesNotLookLikeAnEmptyOne) {
+  Findings findings;
+  findings.more_half_transactions = true;
+  EXPECT_THAT(FormatFindings(findings), HasSubstr("was not complete"));
+}
+
 TEST(FindingsTest, KeysStayOnOneLine) {
   Findings findings;
   findings.half_transactions.insert({1, 2, {{0, "a\n\"b"}, {3, "c"}}, false});

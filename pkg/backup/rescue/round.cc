@@ -284,6 +284,7 @@ absl::Status RescueRound::NoteHalfTransactions(const backuppb::Mark& live, const
                                                  *parts_.rescue.findings);
     if (IsFinal(searched)) return searched;
     if (searched.ok()) continue;
+    parts_.rescue.findings->more_half_transactions = true;
     logger()->warn("cannot search the log of group {} for half transactions: {}", group.gid(),
                    std::string(searched.message()));
   }
