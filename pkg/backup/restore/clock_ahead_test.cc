@@ -142,6 +142,23 @@ TEST_F(JumpInHoldTest, ARestoreKeepsHeldKeysAndTheOtherGroupsTimes) {
   EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
 }
 
+TEST_F(JumpInHoldTest, TheRenewedHoldOutlastsTheJump) {
+  for (const uint64_t gid : {1, 2}) RunStamped(cluster_, gid, {"kdb.sethold", "for", "10800"});
+  cluster_.Run("SET {b}held v PX 5");
+  clock_.Advance(std::chrono::seconds(1));
+  cluster_.group(1).lag_ms = -7'200'000;
+  cluster_.Run("SET {b}later v");
+  ASSERT_EQ(Create().status(), absl::OkStatus());
+  FakeCluster target(clock_, 2, /*serving=*/false);
+  FillPlan plan;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    plan.owners[slot] = slot < shard::kSlots / 2 ? 1 : 2;
+  }
+  plan.now_ms = clock_.WallMillis();
+  ASSERT_EQ(Fill(repository_, Find().value(), replay_, target, plan), absl::OkStatus());
+  EXPECT_EQ(target.Run("EXISTS {b}held"), ":1\r\n");
+}
+
 TEST(CalendarAtTest, OnlyALeadThatTheMarkProvesCounts) {
   backuppb::Mark mark;
   mark.set_time_ms(1'000'000);

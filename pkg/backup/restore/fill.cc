@@ -137,12 +137,15 @@ class GroupSender {
   absl::Status RenewHold(uint64_t gid, Portion portion) {
     KDB_ASSIGN_OR_RETURN(exec::ExpiryHold hold, exec::ReadHold(engine_));
     if (plan_.now_ms == 0 || !hold.Holds(system_.log_time_ms)) return absl::OkStatus();
-    hold.end_ms = plan_.now_ms + std::max(hold.LeftMs(system_.log_time_ms), kLeastHoldMs);
+    const int64_t left_ms = std::max(hold.LeftMs(system_.log_time_ms), kLeastHoldMs);
+    hold.end_ms = plan_.now_ms + left_ms;
     if (plan_.held_until_ms == 0 || hold.end_ms < plan_.held_until_ms) {
       plan_.held_until_ms = hold.end_ms;
     }
     const auto calendar = exec::LogCalendar::RightFrom(clock_ ? clock_->right_from_ms : 0);
     hold.end_ms = calendar.LogOf(hold.end_ms);
+    // Without a calendar, the target takes over this log time, which may be ahead of the clocks.
+    if (calendar.right()) hold.end_ms = std::max(hold.end_ms, system_.log_time_ms + left_ms);
     hold.changed_ms = std::max(hold.changed_ms, calendar.LogOf(plan_.now_ms));
     wire::ChangesBuilder builder;
     builder.Add({.key = exec::HoldKey(), .value = exec::EncodeHold(hold)});
