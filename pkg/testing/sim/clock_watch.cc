@@ -69,10 +69,14 @@ void ClockWatch::Look() {
   for (const auto& group : cluster_.groups()) {
     if (group->gid() != 0) seen.latest_ms = std::max(seen.latest_ms, Latest(*group));
   }
+  // Moves and rounds take log time from one group to another. From kClockLevel on, they do not pass
+  // on a leap of one group's clocks.
+  const Scenario& scenario = world_.scenario;
+  const bool converts = scenario.clocks_return && !scenario.upgrades;
+  const bool shares_time = (scenario.moves || scenario.rounds) && !converts;
   for (const auto& group : cluster_.groups()) {
     if (group->gid() == 0 || world_.IsRetired(group->gid())) continue;
-    // Moves and rounds take log time from one group to another.
-    Look(*group, world_.scenario.moves || world_.scenario.rounds ? seen.latest_ms : Latest(*group));
+    Look(*group, shares_time ? seen.latest_ms : Latest(*group));
     seen.reached_ms = std::min(seen.reached_ms, newest_[group->gid()].log_time_ms);
   }
   seen_.push_back(seen);
