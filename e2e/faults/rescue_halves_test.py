@@ -11,6 +11,7 @@ from e2e.harness.rescues import ACCEPT, Background, await_no_leader, check_end, 
 from e2e.harness.two_groups import OK, expect
 
 LOST, LIVE = 500, 1000  # slots
+BALLAST = 32  # MiB that make the fill last until the test has stopped it
 
 
 def transfer(client, name):
@@ -26,9 +27,11 @@ def rescues(test):
         gid = cluster.add_group(3, "0-959")
         cluster.add_group(1, "960-1023")
         with cluster.client() as client:
+            for n in range(BALLAST):
+                expect("a large write", client.run("SET", key_in_slot(n, "ballast"), b"x" * (1 << 20)), OK)
             whole = transfer(client, "whole")
             *lost, behind = cluster.leader_first(gid)
-            wait_for("the first transaction in the survivor", lambda: behind.metric("kdb_apply_keys") == 1, 30)
+            wait_for("the first transaction in the survivor", lambda: behind.metric("kdb_apply_keys") == BALLAST + 1, 30)
             behind.signal(signal.SIGTERM)
             behind.process.wait(60)
             half = transfer(client, "half")
