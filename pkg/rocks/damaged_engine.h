@@ -8,7 +8,7 @@
 
 namespace kdb::rocks {
 
-// As OpenRocksEngine, but a table that is damaged or missing fails only the reads that need it.
+// Works like OpenRocksEngine, but a damaged or missing table fails only the reads that need it.
 // Nothing is compacted, so writes go on, too. Its own iterators never pass over damage, though
 // those of a snapshot may. It changes the files, so give it a copy.
 absl::StatusOr<std::unique_ptr<storage::Engine>> OpenDamagedEngine(FileSystem& fs,

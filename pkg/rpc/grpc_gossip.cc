@@ -99,7 +99,8 @@ class GrpcGossip::Calls final : public GossipCalls {
   CallGroup group_;
   Connections<gossippb::Gossip> servers_;
   Connections<shardpb::Admin> older_servers_;
-  // Of the executor: gRPC's threads must not destroy a channel. shared_ptr only erases the type.
+  // Used only on the executor, because gRPC's threads must not destroy a channel. shared_ptr only
+  // erases the type.
   std::map<const void*, std::shared_ptr<void>> running_;
   Revocable<Calls> callbacks_{this};  // used by those that gRPC holds
   GatedExecutor ends_;

@@ -1,5 +1,5 @@
-// What the target of a move keeps about the source's log time, from the begin of an attempt until
-// it owns the slot. FORMAT.md has the record.
+// The target of a move keeps this record of the source's log time, from the start of an attempt
+// until it owns the slot. FORMAT.md has the record.
 #pragma once
 
 #include <cstdint>
