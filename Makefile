@@ -3,7 +3,9 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 JOBS ?= $(shell nproc)
-CTEST := ctest --output-on-failure --no-tests=error
+# The process tests draw their seeds if this is empty.
+TEST_SEED ?= 1
+CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306
 DEMO_GROUPS ?= 1

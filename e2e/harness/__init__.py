@@ -76,7 +76,7 @@ def parse(add_arguments):
     parser = argparse.ArgumentParser()
     parser.add_argument("--build", required=True, help="CMake's build directory")
     parser.add_argument("--name", help="of the working directory and the summary", default=pathlib.Path(sys.argv[0]).stem)
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=os.environ.get("KDB_TEST_SEED") or random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--keep", action="store_true", help="keep the working directory of a success, too")
     add_arguments(parser)
     return parser.parse_args()

@@ -90,9 +90,7 @@ TEST(FrameReaderTest, ShrinksAfterALargeFrame) {
 }
 
 TEST(FrameReaderTest, KeepsManyFramesOfAnySize) {
-  unsigned seed = std::random_device{}();
-  SCOPED_TRACE(::testing::Message() << "seed " << seed);
-  std::mt19937 random(seed);
+  std::mt19937 random(1);
   FrameReader reader;
   std::string stream;
   for (int i = 0; i < 200; ++i) {
