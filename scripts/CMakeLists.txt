@@ -25,7 +25,7 @@ add_test(NAME scripts.installed_links
 set_tests_properties(scripts.installed_links PROPERTIES LABELS unit TIMEOUT 60)
 add_test(NAME scripts.manual
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/manual.py ${CMAKE_SOURCE_DIR} $<TARGET_FILE:kdb-kv>
-                 $<TARGET_FILE:kdb-meta> $<TARGET_FILE:kdb-proxy>)
+                 $<TARGET_FILE:kdb-meta> $<TARGET_FILE:kdb-proxy> $<TARGET_FILE:kdbctl>)
 set_tests_properties(scripts.manual PROPERTIES LABELS unit TIMEOUT 60)
 if(NOT KDB_MUTANTS)
   add_test(NAME scripts.mutants

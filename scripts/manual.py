@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """manual.py ROOT PROGRAM...: checks the tables of docs/ against the product: settings and their defaults against the --help of
 the servers, commands against the rows in pkg/redis. Metrics that a page names must be in pkg/obs/metrics.txt, and
-reasons of conditions in the operator.
+reasons of conditions in the operator. docs/operations.md must list every command of kdbctl, and pkg/README.md every package.
 
 manual.py --write ROOT: writes the table of commands into docs/commands.md.
 """
@@ -25,11 +25,14 @@ FAMILIES = {"Strings": "strings", "Bitmaps": "bitmaps", "Hashes": "hashes", "Lis
             "Channels": "pub/sub", "Connection": "connection", "Server": "server", "Cluster": "cluster"}
 
 
+def help_of(program: pathlib.Path) -> str:
+    return subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
+
+
 def settings(program: pathlib.Path) -> dict[str, str]:
     """Name -> default, as --help shows them."""
-    text = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
     found = {}
-    for name, words in OPTION.findall(text):
+    for name, words in OPTION.findall(help_of(program)):
         default = re.search(r" \[([^\]]*)\]$", words)
         found[name] = default[1] if default else ""
     return {name: default for name, default in found.items() if name not in NOT_SETTINGS}
@@ -59,8 +62,7 @@ def documented(page: str, program: str) -> dict[str, str]:
 def check_settings(page: str, program: pathlib.Path) -> list[str]:
     real, told = settings(program), documented(page, program.name)
     where = f"docs/configuration.md: {program.name}"
-    return ([f"{where}: lacks {name}" for name in sorted(real.keys() - told.keys())]
-            + [f"{where}: there is no {name}" for name in sorted(told.keys() - real.keys())]
+    return (differences(where, set(real), set(told))
             + [f"{where}: {name} is {real[name] or 'empty'} by default, not {told[name] or 'empty'}"
                for name in sorted(real.keys() & told.keys()) if real[name] != told[name] and not told[name].endswith(" %")])
 
@@ -122,6 +124,31 @@ def check_reasons(page: str, sources: str) -> list[str]:
             + [f"docs/kubernetes-reference.md: there is no reason {name}" for name in sorted(told - literals)])
 
 
+def first_table(page: str) -> list[list[str]]:
+    """The cells of each row below the heading."""
+    rows = page.partition("\n\n|")[2].partition("\n\n")[0].splitlines()[2:]
+    return [[cell.strip() for cell in row.split("|")[1:-1]] for row in rows]
+
+
+def differences(where: str, real: set[str], told: set[str]) -> list[str]:
+    return [f"{where}: lacks {name}" for name in sorted(real - told)] + [f"{where}: there is no {name}" for name in sorted(told - real)]
+
+
+def check_kdbctl(page: str, usage: str) -> list[str]:
+    """Compares the first column of the page's first table with the subcommands in `usage`, the output of --help."""
+    real = set(re.findall(r"^  ([a-z][a-z-]*)", usage.partition("\nSubcommands:")[2], re.MULTILINE))
+    told = {name for row in first_table(page) for name in re.findall(r"`(?:kdbctl )?([a-z-]+)[^`]*`", row[0])}
+    return differences("docs/operations.md: kdbctl", real, told)
+
+
+def check_packages(pkg: pathlib.Path) -> list[str]:
+    """Compares the table in pkg/README.md with the folders that have a CMakeLists.txt. pkg/testing has a page for its own."""
+    folders = [path.parent.relative_to(pkg) for path in pkg.glob("*/**/CMakeLists.txt")]
+    real = {folder.as_posix() for folder in folders if folder.parts[0] != "testing"}
+    told = {row[1].removeprefix("[").partition("]")[0] for row in first_table((pkg / "README.md").read_text())}
+    return differences("pkg/README.md", real, told)
+
+
 def main() -> int:
     writes = sys.argv[1] == "--write"
     root = pathlib.Path(sys.argv[2 if writes else 1])
@@ -136,9 +163,13 @@ def main() -> int:
     listing = (root / "pkg/obs/metrics.txt").read_text()
     for page in sorted((root / "docs").glob("*.md")):
         errors += [f"docs/{page.name}: {error}" for error in check_metrics(page.read_text(), listing)]
-    for program in sys.argv[2:]:
-        errors += check_settings((root / "docs/configuration.md").read_text(), pathlib.Path(program))
-    print("\n".join(errors) if errors else "manual: its settings, commands, metrics and reasons are the product's")
+    errors += check_packages(root / "pkg")
+    for program in map(pathlib.Path, sys.argv[2:]):
+        if program.name == "kdbctl":
+            errors += check_kdbctl((root / "docs/operations.md").read_text(), help_of(program))
+        else:
+            errors += check_settings((root / "docs/configuration.md").read_text(), program)
+    print("\n".join(errors) if errors else "manual: its settings, commands, metrics, reasons and packages are the product's")
     return 1 if errors else 0
 
 

@@ -95,5 +95,24 @@ class ReasonsTest(unittest.TestCase):
                           "docs/kubernetes-reference.md: there is no reason DiskLost"])
 
 
+class ListsTest(unittest.TestCase):
+    def test_commands_of_kdbctl(self) -> None:
+        usage = "Options:\n  --meta TEXT\n\nSubcommands:\n  shard      Groups\n  get        Print\n  log-level  Change\n             it\n"
+        page = ("# Operations\n\n| command | |\n| --- | --- |\n| `kdbctl shard ...` | `join` |\n| `kdbctl get`, `log-level` | |\n\n"
+                "| `kdbctl other` | |\n")
+        self.assertEqual(manual.check_kdbctl(page, usage), [])
+        self.assertEqual(manual.check_kdbctl(page, usage.replace("get", "join")),
+                         ["docs/operations.md: kdbctl: lacks join", "docs/operations.md: kdbctl: there is no get"])
+
+    def test_packages(self) -> None:
+        pkg = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (pkg / "README.md").write_text("# Packages\n\n| layer | package |\n| --- | --- |\n| A | [kv](kv/README.md) |\n| | base |\n| | old |\n")
+        for name in ("kv", "kv/store", "base", "testing/sim"):
+            (pkg / name).mkdir(parents=True)
+            (pkg / name / "CMakeLists.txt").touch()
+        (pkg / "kv/moves").mkdir()
+        self.assertEqual(manual.check_packages(pkg), ["pkg/README.md: lacks kv/store", "pkg/README.md: there is no old"])
+
+
 if __name__ == "__main__":
     unittest.main()
