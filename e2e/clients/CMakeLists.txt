@@ -14,6 +14,7 @@ process_test(live_import live_import_test CLIENTS PARALLEL 50)
 # These install their libraries from a registry, or need another language.
 process_test(redis_py_locks redis_py_locks_test CLIENTS PARALLEL 10)
 process_test(redis_py_seeds redis_py_seeds_test CLIENTS PARALLEL 5)
+process_test(first_application first_application_test CLIENTS PARALLEL 10)
 process_test(django django_test CLIENTS PARALLEL 5)
 process_test(celery celery_test CLIENTS PARALLEL 20)
 process_test(rq rq_test CLIENTS PARALLEL 20)
