@@ -252,7 +252,7 @@ def markdown(summary, rows):
         "1 proxy (kdbctl demo), default durability.",
         *([f"{about['kvrocks']}, every write synced."] if about.get("kvrocks") else []),
         f"{about['rounds']} rounds in turn, about {about['seconds']} s a point; each row shows the run with the median "
-        "ops/s. docs/performance.md describes the points.",
+        "ops/s. e2e/bench/README.md describes the points.",
         f"fdatasync of 500 B on the disk, median (lowest - highest) over all runs: p50 "
         f"{_span([run['disk']['p50_ms'] for run in runs])} ms, p99 {_span([run['disk']['p99_ms'] for run in runs])} ms.",
         f"Load average of the machine before a run: {_span([run['load_before'] for run in runs])}.", ""]
