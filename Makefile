@@ -169,5 +169,15 @@ demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: com
 	@build/release/bin/kdbctl demo --dir $(DEMO_DIR) --port $(DEMO_PORT) --groups $(DEMO_GROUPS) \
 	  --script cmd/kdbctl/demo.transcript $(if $(CHECK),--check)
 
+.PHONY: docs
+docs: build/docs/venv/installed  ## the manual as a site, by MkDocs from PyPI: build/docs/site/index.html
+	@PYTHONDONTWRITEBYTECODE=1 build/docs/venv/bin/mkdocs build
+
+build/docs/venv/installed: scripts/docs_requirements.txt
+	@if [ "$${DEPS:-}" != skip ] && ! python3 -c 'import ensurepip' 2>/dev/null; then scripts/deps.sh <(echo python3-venv); fi
+	@python3 -m venv --clear $(@D)
+	@$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps --only-binary=:all: --requirement $<
+	@touch $@
+
 clean:  ## remove build output
 	rm -rf build

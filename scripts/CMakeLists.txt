@@ -12,7 +12,7 @@ set_tests_properties(scripts.dashboards PROPERTIES LABELS unit TIMEOUT 60)
 # Debian's package prometheus has promtool. It is looked up when the test runs: `make deps` may install it after the build.
 add_test(NAME scripts.alerts COMMAND ${CMAKE_COMMAND} -E env promtool test rules ${CMAKE_SOURCE_DIR}/charts/testdata/alerts_test.yaml)
 set_tests_properties(scripts.alerts PROPERTIES LABELS unit TIMEOUT 180)
-foreach(script checks dashboards layering links manual private_names)
+foreach(script checks dashboards docs_site layering links manual private_names)
   add_test(NAME scripts.${script}_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
   set_tests_properties(scripts.${script}_test PROPERTIES LABELS unit TIMEOUT 60)
 endforeach()
