@@ -67,6 +67,11 @@ def garbage(test, cluster):
             expect("after a protocol error", client.reader.read(), b"")
 
 
+def displaced(process):
+    lines = http(process["admin"], "/metrics")[1].splitlines()
+    return sum(float(line.split()[1]) for line in lines if line.startswith('kdb_server_connections_refused_total{reason="displaced"}'))
+
+
 def strangers(test, cluster):
     """More connections that say nothing, or not what they speak, than a server keeps."""
     for process in cluster.processes():
@@ -81,13 +86,11 @@ def strangers(test, cluster):
                     connections[-1].send(b"KDB" if i % 8 else b"PRI * HT")
                 if i % 100 == 0:
                     time.sleep(0.02)  # the backlog of the listening socket
+            # They may still wait in the backlog of a busy server.
+            wait_for(f"{process['name']} to close some", lambda: displaced(process) > 0, REPLY_S)
             open_files = len(list(pathlib.Path(f"/proc/{process['pid']}/fd").iterdir()))
             if open_files > STRANGERS:
                 raise Failure(f"{process['name']} has {open_files} descriptors open")
-            displaced = [line for line in http(process["admin"], "/metrics")[1].splitlines()
-                         if line.startswith('kdb_server_connections_refused_total{reason="displaced"}')]
-            if not displaced or float(displaced[0].split()[1]) < 1:
-                raise Failure(f"{process['name']} kept them all: {displaced}")
         finally:
             for s in connections:
                 s.close()
