@@ -28,6 +28,10 @@ if(KDB_SANITIZE)
   add_compile_options(-fsanitize=${KDB_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${KDB_SANITIZE})
 endif()
+if(KDB_SANITIZE MATCHES undefined)
+  # This check opens a pipe. In the tests that use up all descriptors, it would report every object as invalid.
+  add_compile_options(-fno-sanitize=vptr)
+endif()
 if(KDB_SANITIZE MATCHES thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # GCC says that TSan does not see fences. Asio's headers have some, beside their mutexes.
   add_compile_options(-Wno-tsan)
