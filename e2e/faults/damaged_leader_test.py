@@ -12,6 +12,10 @@ def write(client, key):
     wait_for(f"a write of {key}", lambda: client.run("SET", key, "v") == OK, 60)
 
 
+def all_healthy(cluster, gid):
+    return all(member["active"] and not member["waits_for"] for member in cluster.ask("member", "list", gid)["members"])
+
+
 def damaged_leader(test):
     with ShortLogs(test) as cluster:
         gid = cluster.add_group(3, "0-1023")
@@ -40,6 +44,7 @@ def damaged_leader(test):
             expect("all values", client.pipeline([("GET", key) for key in values]) == list(values.values()), True)
 
             start([whole, last := cluster.server("kv", "last")])
+            wait_for("three healthy members", lambda: all_healthy(cluster, gid), 60)
             cluster.ctl("member", "replace", gid, ids[damaged.address], last.address, "--wait")
             kill([damaged])
             write(client, "repaired")
