@@ -38,6 +38,8 @@ def small_memory(test: Test) -> None:
         memory = dict(line.split(":") for line in client.run("INFO", "memory").decode().split()[2:])
         ratio = int(memory["used_memory_rss"]) / int(memory["used_memory"])
         expect("mem_fragmentation_ratio", memory["mem_fragmentation_ratio"], f"{ratio:.2f}")
+        jemalloc = any("jemalloc" in pathlib.Path(f"/proc/{pid}/maps").read_text() for pid in servers.values())
+        expect("used_memory differs from the resident size", memory["used_memory"] != memory["used_memory_rss"], jemalloc)
         expect("the servers", node.servers(), servers)
 
 
