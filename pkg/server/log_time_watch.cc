@@ -37,12 +37,12 @@ void LogTimeWatch::Look() {
   const bool right = calendar->right();
   const std::string trouble = right ? "" : Describe(ahead_ms);
   const bool was_right = SetTrouble(trouble).empty();
-  if (right && !was_right) logger_->info("log time is correct again, or another member leads");
-  if (right) return;
+  if (right && was_right) return;
+  if (right) logger_->info("log time is correct again, or another member leads");
   if (was_right) logger_->warn("{}", trouble);
   // The next leader goes on from the last entry. Time that is lost then makes log time less ahead,
   // and what expires at a certain time does so that much later. A rescue finds the calendar in the
-  // tick, even if no client writes.
+  // tick, even if no client writes. The last tick says that the calendar has ended.
   const std::string stamp = kv::EncodeBatchStamp({.right_from_ms = calendar->right_from_ms()});
   proposer_.Propose(kv::EntryKind::kTick, stamp, [](const absl::StatusOr<Payload>&) {});
 }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pkg/server/log_time_watch.h"
 #include "pkg/server/moves/mover_fixture_test.h"
 #include "pkg/testing/idle_raft_node.h"
 
@@ -64,6 +65,29 @@ TEST(ProposerTest, ItsClockRunsOnFromALogTimeThatAnEntryHasLifted) {
   EXPECT_EQ(proposer.NowMs(), lifted_ms);
   loop.RunFor(std::chrono::milliseconds(100));
   EXPECT_GE(proposer.NowMs(), lifted_ms + 99);
+}
+
+TEST(ProposerTest, GetsTicksWhileLogTimeIsAheadAndOneWhenThatEnds) {
+  testing::SimLoop loop(1);
+  testing::FakeClock clock(loop, 1'000'000);
+  RecordingNode node;
+  Proposer proposer(clock);
+  proposer.SetNode(&node, nullptr);
+  proposer.SetVoters({1});
+  proposer.StartLeading(3, clock.WallMillis() + 600'000);
+  obs::Registry metrics;
+  LogTimeWatch watch(proposer, obs::NullLogger(), metrics);
+  const auto ticks_of_three_seconds = [&] {
+    node.terms.clear();
+    for (int i = 0; i < 3; ++i) {
+      loop.RunFor(std::chrono::seconds(1));
+      watch.Look();
+    }
+    return node.terms.size();
+  };
+  EXPECT_EQ(ticks_of_three_seconds(), 3u);
+  clock.JumpWall(600'000);
+  EXPECT_EQ(ticks_of_three_seconds(), 1u);
 }
 
 class HoldTest : public ::testing::Test {
