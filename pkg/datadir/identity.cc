@@ -143,9 +143,11 @@ std::string NewUuid(Random& random) {
 
 absl::StatusOr<Identity> LoadIdentity(FileSystem& fs, const std::string& dir, ServerKind kind,
                                       Random& random) {
-  // A process that was killed while it wrote a file here left it visible, but not durable. What it
-  // says is told to others from now on.
-  KDB_RETURN_IF_ERROR(fs.SyncDir(dir));
+  // A process that was killed while it wrote a file here left it visible, but not durable. Others
+  // rely on its content from now on. A read-only disk cannot be synced, and only rescues read one.
+  if (const absl::Status synced = fs.SyncDir(dir); !absl::IsPermissionDenied(synced)) {
+    KDB_RETURN_IF_ERROR(synced);
+  }
   std::string path = Join(dir, kIdentityFile);
   std::string birth_path = Join(dir, kBirthFile);
   absl::StatusOr<std::string> body = Read(fs, path);

@@ -207,6 +207,64 @@ TEST_F(DamagedCopyTest, AnOlderDirectoryDoesNotReplaceASurvivorThatDropsOut) {
   EXPECT_TRUE(cluster_.catalog.abandoned().empty());
 }
 
+TEST_F(DamagedCopyTest, AnOlderCopyOfTheSurvivorItselfDoesNotReplaceIt) {
+  StopFirstMember();
+  const std::string uuid =
+      datadir::LoadIdentity(scratch_, "/stopped", datadir::ServerKind::kKv, random_)->uuid;
+  edit_ = [&](const std::string& address, rescuepb::ServerState& state) {
+    if (address == "2.2") state.set_uuid(uuid);
+    return absl::OkStatus();
+  };
+  Write(2, "newer");
+  Lose(2);
+  options_.directories = {"/stopped"};
+  cluster_.before = [this, surveys = 0](std::string_view method) mutable {
+    if (method == "Survey" && ++surveys == 2) cluster_.down.insert("2.2");
+    return absl::OkStatus();
+  };
+  EXPECT_THAT(Refused(), HasSubstr("a member of group 2 no longer answers: 2.2"));
+  EXPECT_THAT(log_.str(), HasSubstr("/stopped is not used, because the same member runs at 2.2"));
+}
+
+TEST_F(DamagedCopyTest, TwoCopiesOfOneMemberAreRefused) {
+  StopFirstMember();
+  ASSERT_TRUE(CreateDirs(scratch_, "/older").ok());
+  for (const std::string name : {"/identity", "/birth"}) {
+    ASSERT_TRUE(scratch_.HardLink("/stopped" + name, "/older" + name).ok());
+  }
+  Lose(2, /*all=*/true);
+  options_.directories = {"/older", "/stopped"};
+  EXPECT_THAT(Refused(), HasSubstr("/older and /stopped are copies of one member"));
+}
+
+TEST_F(DamagedCopyTest, AResumedRescueFindsTheCalendarOfADirectory) {
+  cluster_.group(2).lag_ms = -600'000;
+  const kv::BatchStamp stamp{.right_from_ms = exec::LogCalendar(Now(), 600'000).right_from_ms()};
+  cluster_.Log(2, kv::EntryKind::kTick, kv::EncodeBatchStamp(stamp));
+  StopFirstMember();
+  Lose(2, /*all=*/true);
+  options_.directories = {"/stopped"};
+  cluster_.before = [](std::string_view method) {
+    return method == "Send" ? absl::CancelledError("killed") : absl::OkStatus();
+  };
+  ASSERT_TRUE(absl::IsCancelled(Rescue(options_).status()));
+  cluster_.before = [](std::string_view) { return absl::OkStatus(); };
+  sent_clock_ = {};
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_EQ(sent_clock_.right_from_ms, stamp.right_from_ms);
+}
+
+TEST_F(DamagedCopyTest, ADirectoryMayBeOnADiskThatTurnedReadOnly) {
+  StopFirstMember();
+  const Records before = cluster_.Served();
+  Lose(2, /*all=*/true);
+  scratch_.faults().Fail(FsOp::kSyncDir, "/stopped", 0, absl::PermissionDeniedError("read-only"),
+                         1000);
+  options_.directories = {"/stopped"};
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
 TEST_F(DamagedCopyTest, ThePlanSaysThatADirectoryHasLostItsNewestSegment) {
   StopFirstMember();
   {

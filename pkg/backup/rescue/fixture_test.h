@@ -121,6 +121,8 @@ class RescueFixture : public RoundsTest, public RescueCluster {
     return RoundsTest::SendLoanOp(gid, {wire::kLoanCommand, wire::EncodeLoanMessage(op)});
   }
   absl::Status Send(uint64_t gid, const wire::Import& import) override {
+    if (import.kind == wire::ImportKind::kBegin)
+      sent_clock_ = import.clock.value_or(wire::SourceClock());
     return cluster_.Send(gid, import);
   }
   absl::Status Drain() override { return absl::OkStatus(); }
@@ -128,6 +130,7 @@ class RescueFixture : public RoundsTest, public RescueCluster {
   bool with_store_ = false;
   storage::EngineFactory open_damaged_;
   rescue::Findings findings_;
+  wire::SourceClock sent_clock_{.right_from_ms = -1};  // of the last fill
   std::set<uint64_t> lost_;
   std::set<std::string> fenced_;
   rescuepb::ProxyState proxy_;

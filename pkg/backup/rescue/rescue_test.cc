@@ -124,6 +124,17 @@ TEST_F(RescueTest, TheTimeIsWallTimeWhileLogTimeIsAhead) {
               rescue::kClockMarginMs, 5);
 }
 
+TEST_F(RescueTest, TheFillIgnoresACalendarThatHasEnded) {
+  for (const exec::LogCalendar calendar :
+       {exec::LogCalendar(Now(), 86'400'000), exec::LogCalendar()}) {
+    cluster_.Log(2, kv::EntryKind::kTick,
+                 kv::EncodeBatchStamp({.right_from_ms = calendar.right_from_ms()}));
+  }
+  Lose(2);
+  ASSERT_EQ(Rescue(2).status(), absl::OkStatus());
+  EXPECT_EQ(sent_clock_.right_from_ms, 0);
+}
+
 TEST_F(RescueTest, TheTimeIsUnknownIfTheSurvivorDoesNotSendItsCalendar) {
   Lose(2);
   cluster_.before = [](std::string_view method) {

@@ -83,6 +83,7 @@ absl::StatusOr<Sources::State*> Sources::Read(const catalog::Catalog& catalog,
   };
   KDB_ASSIGN_OR_RETURN(State * state, Load(name, version, fetch));
   state->last_index = last_index;
+  survey_.LearnCalendar(copy.gid, state->newest.entries());
   const std::string& who = descriptions_[name] =
       fmt::format("member {} of group {} at {}", member.state.member_id(), copy.gid, copy.address);
   if (state->diverged && !survey_.IsNamed(member.address)) {
@@ -110,7 +111,6 @@ absl::StatusOr<bool> Sources::Examine(const catalog::Catalog& catalog, rescue::A
   said.set_last_index(state->end.applied_index);
   if (!member.has_only_files()) return true;
   // Without the calendar, the member's log time may be far ahead of the clocks.
-  survey_.LearnCalendar(said.gid(), state->newest.entries());
   const bool dated = !state->newest.entries().empty() && state->whole_until_ms != 0;
   said.set_whole_until_ms(dated ? survey_.WallTimeOf(said.gid(), state->whole_until_ms) : 0);
   said.set_bytes(state->group->engine().ApproximateBytes());

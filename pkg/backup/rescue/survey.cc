@@ -72,7 +72,6 @@ absl::Status RescueSurvey::ReadStore(const catalog::Catalog& catalog,
   return absl::OkStatus();
 }
 
-// The largest lead counts, because it gives the earliest times.
 void RescueSurvey::LearnCalendar(uint64_t gid, const Entries& entries) {
   for (const raftpb::Entry& entry : entries) {
     const bool stamped = kv::HasKind(entry.data(), kv::EntryKind::kStampedBatch) ||
@@ -81,7 +80,13 @@ void RescueSurvey::LearnCalendar(uint64_t gid, const Entries& entries) {
     absl::StatusOr<kv::DecodedEntry> decoded = kv::DecodeEntry(entry.data());
     if (!decoded.ok()) continue;  // apply refuses it, too
     const absl::StatusOr<kv::BatchStamp> stamp = kv::TakeBatchStamp(&decoded->body);
-    if (stamp.ok()) right_from_ms_[gid] = std::max(right_from_ms_[gid], stamp->right_from_ms);
+    if (!stamp.ok()) continue;
+    Calendars& known = calendars_[gid];
+    known.most_ahead = std::max(known.most_ahead, stamp->right_from_ms);
+    if (const std::pair at(entry.term(), entry.index()); at > known.newest_at) {
+      known.newest = stamp->right_from_ms;
+      known.newest_at = at;
+    }
   }
 }
 
@@ -102,14 +107,14 @@ absl::Status RescueSurvey::ReadCalendar(const std::string& cluster_id,
 }
 
 int64_t RescueSurvey::WallTimeOf(uint64_t gid, int64_t log_time_ms) const {
-  const auto known = right_from_ms_.find(gid);
-  if (known == right_from_ms_.end()) return log_time_ms;
-  return exec::LogCalendar::RightFrom(known->second).WallOf(log_time_ms);
+  const auto known = calendars_.find(gid);
+  if (known == calendars_.end()) return log_time_ms;
+  return exec::LogCalendar::RightFrom(known->second.most_ahead).WallOf(log_time_ms);
 }
 
 exec::LogCalendar RescueSurvey::CalendarOf(uint64_t gid, const backuppb::Mark& live) const {
-  const auto known = right_from_ms_.find(gid);
-  if (known != right_from_ms_.end()) return exec::LogCalendar::RightFrom(known->second);
+  const auto known = calendars_.find(gid);
+  if (known != calendars_.end()) return exec::LogCalendar::RightFrom(known->second.newest);
   return CalendarAt(FindMark(live, gid) == nullptr && point_ ? point_->mark : live, gid);
 }
 
@@ -160,8 +165,15 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Stopped() {
   if (stopped_) return *stopped_;
   std::vector<rescue::Answer> answers;
   for (const std::string& dir : directories_) {
+    if (std::ranges::count(answers, dir, &rescue::Answer::address) > 0) continue;
     absl::StatusOr<rescuepb::ServerState> state = InspectDirectory(parts_.replay.fs, dir);
     if (!state.ok()) return WithContext("--from", state.status());
+    for (const rescue::Answer& other : answers) {
+      if (other.state.uuid() != state->uuid()) continue;
+      return absl::InvalidArgumentError(
+          fmt::format("{} and {} are copies of one member: name only the newer one with --from",
+                      other.address, dir));
+    }
     answers.push_back({dir, *std::move(state), /*stopped=*/true});
   }
   return stopped_.emplace(std::move(answers));
@@ -188,6 +200,7 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
     for (rescue::Answer& answer : answers) {
       if (answer.state.cluster_id() != catalog.cluster_id() || answer.state.gid() != gid) continue;
       learn(answer.state.members());
+      answered_[answer.state.uuid()] = answer.address;
       const absl::Status read = ReadCalendar(catalog.cluster_id(), answer);
       if (IsFinal(read)) return read;
       // Without the calendar, the member's log time may be far ahead of the clocks.
@@ -201,9 +214,16 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueSurvey::Members(const catalog:
   KDB_ASSIGN_OR_RETURN(const std::vector<rescue::Answer> stopped, Stopped());
   for (const rescue::Answer& member : stopped) {
     if (member.state.cluster_id() != catalog.cluster_id() || member.state.gid() != gid) continue;
-    // A directory that was copied from a server that still answers has nothing newer.
-    auto is_same = [&](const auto& other) { return other.state.uuid() == member.state.uuid(); };
-    if (std::ranges::none_of(members, is_same)) members.push_back(member);
+    // A directory that was copied from a server may be much older than what that server has said.
+    const auto server = answered_.find(member.state.uuid());
+    if (server == answered_.end()) {
+      members.push_back(member);
+    } else if (ignored_.insert(member.address).second) {
+      parts_.replay.logger->warn(
+          "{} is not used, because the same member runs at {}: to use it, stop that server and run "
+          "the rescue again",
+          member.address, server->second);
+    }
   }
   return members;
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,16 +50,17 @@ class RescueSurvey {
   // Whether the options name this address or directory.
   bool IsNamed(const std::string& address) const;
   // Returns the group's own members that answer, also those that only another member knows of, and
-  // its stopped ones. Their `whole_until_ms` is wall time.
+  // its stopped ones. A directory never stands in for a server that has answered. Their
+  // `whole_until_ms` is wall time.
   absl::StatusOr<std::vector<rescue::Answer>> Members(const catalog::Catalog& catalog,
                                                       uint64_t gid);
 
   // Log time can stay far ahead of clocks that were set back. The leader then says so in its
-  // entries, and this converts by the newest ones that ReadStore and Members have seen.
+  // entries. This converts by the largest lead seen so far, which gives the earliest time.
   int64_t WallTimeOf(uint64_t gid, int64_t log_time_ms) const;
   void LearnCalendar(uint64_t gid, const Entries& entries);
-  // Returns the calendar for a state of the group: that of those entries, else that of `live` or
-  // of the store's mark.
+  // Returns the calendar for a state of the group: that of the newest entry seen, else that of
+  // `live` or of the store's mark.
   exec::LogCalendar CalendarOf(uint64_t gid, const backuppb::Mark& live) const;
 
   // Returns a mark of all groups that are not abandoned. UNAVAILABLE: one of them has no leader.
@@ -70,6 +72,13 @@ class RescueSurvey {
   void AddCandidates(const backuppb::Mark& live, std::vector<Candidate>& candidates) const;
 
  private:
+  // The values are those of exec::LogCalendar::right_from_ms.
+  struct Calendars {
+    int64_t most_ahead = 0;
+    int64_t newest = 0;
+    std::pair<uint64_t, uint64_t> newest_at;  // term and index
+  };
+
   absl::Status ReadCalendar(const std::string& cluster_id, const rescue::Answer& member);
   int64_t StoredTimeOf(const backuppb::GroupMark& mark) const;
 
@@ -79,7 +88,9 @@ class RescueSurvey {
   std::optional<std::vector<rescue::Answer>> stopped_;
   Marker marker_;
   std::optional<Point> point_;
-  std::map<uint64_t, int64_t> right_from_ms_;  // of each group's exec::LogCalendar
+  std::map<uint64_t, Calendars> calendars_;      // by group
+  std::map<std::string, std::string> answered_;  // the address of each member that did, by its UUID
+  std::set<std::string> ignored_;                // directories that the log has named
 };
 
 }  // namespace kdb::backup
