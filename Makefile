@@ -107,6 +107,8 @@ lint: deps  ## clang-format, clang-tidy, shellcheck, pyflakes, layering; SINCE=R
 	$(call build_preset,lint,generated tidy_scope)
 	@SINCE=$(SINCE) scripts/lint.sh build/lint $(JOBS)
 
+# The defaults, 256 MiB of freed memory and 30 frames for each allocation, make the simulation take 50 % longer.
+sanitize: export ASAN_OPTIONS ?= quarantine_size_mb=32:malloc_context_size=6
 LSAN := print_suppressions=0 suppressions=$(CURDIR)/cmake/lsan.supp
 sanitize: test-deps  ## all tests under ASan and UBSan
 	$(call build_preset,asan)

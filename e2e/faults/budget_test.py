@@ -1,6 +1,7 @@
 """Servers with the sizes of the default pod and full caches run the largest commands, transactions and scripts, and none needs more
 than that pod's memory. Slow scripts take turns with other clients, and expired keys do not pile up."""
 
+import contextlib
 import os
 import subprocess
 import time
@@ -67,8 +68,10 @@ def memory(test, cluster):
 
 def slow_scripts(test, cluster):
     """Another client of the same proxy is served long before the scripts end."""
-    port = cluster.redis_ports()[0]
-    with Client(port) as busy, Client(port) as other:
+    with contextlib.ExitStack() as stack:
+        # Under a sanitizer, one of these scripts outlasts the usual deadline.
+        port = cluster.redis_ports()[0] if instrumented.SLOWDOWN == 1 else stack.enter_context(PatientProxy(test, cluster)).port
+        busy, other = (stack.enter_context(Client(port)) for _ in range(2))
         began = time.monotonic()
         busy.run(*ENDLESS)
         one = time.monotonic() - began
