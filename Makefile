@@ -2,7 +2,10 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
-JOBS ?= $(shell nproc)
+# A compiler can take 2 GB. Docker Desktop, for one, has more cores than memory for that.
+JOBS ?= $(shell awk -v cores="$$(nproc)" '/^MemTotal/ {jobs = int($$2 / 1900000); print (jobs < 1 ? 1 : jobs < cores ? jobs : cores)}' /proc/meminfo)
+# ON makes warnings errors. A newer compiler's warnings must not stop a user's build.
+export KDB_WERROR ?= $(if $(CI),ON,OFF)
 # The process tests draw their seeds if this is empty.
 TEST_SEED ?= 1
 CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error

@@ -1,5 +1,6 @@
-# Warnings are errors; frame pointers stay so that perf can walk stacks; ccache and mold are used where present.
-add_compile_options(-Wall -Wextra -Werror -fno-omit-frame-pointer)
+# Frame pointers stay so that perf can walk stacks. ccache and mold are used where present.
+option(KDB_WERROR "Make warnings errors, for contributors and CI" OFF)
+add_compile_options(-Wall -Wextra $<$<BOOL:${KDB_WERROR}>:-Werror> -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   add_compile_options(-Wthread-safety)
 else()
