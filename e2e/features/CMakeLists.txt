@@ -24,4 +24,5 @@ process_test(functions functions_test PARALLEL 5)
 process_test(script_cost script_cost_test PARALLEL 20)
 process_test(quiet_scripts quiet_scripts_test PARALLEL 5)
 process_test(users users_test PARALLEL 10)
+process_test(replace_redis replace_redis_test)  # a standalone, as below
 process_test(standalone standalone_test)  # it chooses its own ports, so other tests cannot reserve theirs beside it

@@ -1,85 +1,17 @@
 """kdbctl standalone: data survives kills and other ports, passwords count, refusals change nothing, and a backup restores."""
 
-import contextlib
-import json
 import os
 import pathlib
 import signal
 import socket
-import subprocess
 
-from e2e.harness import instrumented, procfs, run
+from e2e.harness import procfs, run
 from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
-from e2e.harness.redis_client import Client
+from e2e.harness.cluster import free_ports, wait_for
+from e2e.harness.standalone import Standalone, files_of
 from e2e.harness.two_groups import OK, expect
 
 SECRET = "correct horse"
-
-
-class Standalone:
-    """A context manager. The servers die with the supervisor."""
-
-    def __init__(self, test, name, port, *args, env=None):
-        self.test, self.dir, self.port = test, test.work / name, port
-        self.log = test.work / f"{self.dir.name}-{test.random.randrange(1 << 32)}.log"
-        own = {key: value for key, value in os.environ.items() if not key.startswith(("KDB_PASSWORD", "KDB_BIND"))}
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen([test.build / "bin/kdbctl", "standalone", "--dir", self.dir, "--port", str(port), *args],
-                                            env=own | (env or {}), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            preexec_fn=die_with_parent)
-
-    def __enter__(self):
-        wait_for(f"the start (see {self.log})", lambda: "Ready to accept" in self.output() or self.process.poll() is not None, 30)
-        if self.process.poll() is not None:
-            raise Failure(f"it did not start: {self.output()}")
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
-
-    def output(self):
-        return self.log.read_text()
-
-    def exit_code(self):
-        return self.process.wait(instrumented.seconds(30))
-
-    def stop(self):
-        self.process.terminate()
-        expect(f"the exit code (see {self.log})", self.exit_code(), 0)
-
-    def refused(self, words):
-        if self.exit_code() == 0 or words not in self.output() or self.output().count("\n") != 1:
-            raise Failure(f"no refusal in one line with {words!r}: {self.output()}")
-
-    def client(self):
-        return Client(self.port, instrumented.seconds(30))
-
-    def run(self, *commands):
-        with self.client() as client:
-            return client.pipeline(commands)
-
-    def state(self):
-        return json.loads((self.dir / "standalone.json").read_text())
-
-    def servers(self):
-        """Returns their process ids by program."""
-        found = {}
-        for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
-            with contextlib.suppress(OSError):
-                name, rest = stat.read_text().split("(", 1)[1].rsplit(")", 1)
-                if int(rest.split()[1]) == self.process.pid:
-                    found[name] = int(stat.parent.name)
-        return found
-
-    def healthy(self):
-        return subprocess.run([self.test.build / "bin/kdbctl", "health", "--dir", self.dir], capture_output=True,
-                              timeout=instrumented.seconds(30), check=False).returncode == 0
-
-
-def files_of(directory):
-    return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in directory.rglob("*")}
 
 
 def first_start(test, port):

@@ -4,19 +4,25 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
+#include "pkg/ctl/standalone/directives.h"
+#include "pkg/ctl/standalone/image_variables.h"
+#include "pkg/ctl/standalone/redis_settings.h"
+#include "pkg/redis/event_classes.h"
 
 namespace kdb::ctl {
 
 const char* const kStandaloneHelp =
     R"(Run one durable node for Redis clients, in the foreground.
-Usage: kdbctl standalone --dir DIR [OPTIONS]
+Usage: kdbctl standalone [REDIS_CONF] --dir DIR [OPTIONS]
 
 Options:
   --dir DIR             Directory of the data (required)
@@ -31,100 +37,11 @@ Options:
   --kv-flag=FLAG        Extra argument for kdb-kv; may be repeated
   --proxy-flag=FLAG     The same for kdb-proxy
 
-Arguments of redis-server work (--requirepass, --maxclients), are noted as needless
-(--appendonly, --save), or are refused with the reason.
+Settings of redis-server work (--requirepass, --maxclients), are noted as needless
+(--appendonly, --save), or are refused with the reason. A first start imports DIR/dump.rdb.
 )";
 
 namespace {
-
-// An option and the words up to the next one.
-struct Directive {
-  std::string name;  // in lower case, without the dashes
-  std::vector<std::string> values;
-  std::pair<size_t, size_t> first_value;  // as in StandaloneOptions::secrets
-};
-
-// Names with "*" at the end are prefixes.
-struct RedisSettings {
-  std::string_view names;
-  std::string_view reason;
-};
-
-constexpr RedisSettings kNeedlessSettings[] = {
-    {"append* save dbfilename rdb* aof-* auto-aof-* no-appendfsync-on-rewrite "
-     "stop-writes-on-bgsave-error",
-     "every write is on disk before its reply"},
-    {"maxmemory-*", "no key is ever evicted, and data may be larger than memory"},
-    {"protected-mode", "--bind and the password decide which clients get in"},
-    {"daemonize supervised pidfile logfile always-show-logo",
-     "it runs in the foreground and logs to standard output"},
-    {"databases", "there are always 16 databases"},
-    {"tcp-* timeout hz dynamic-hz io-threads* lazyfree-* activedefrag activerehashing "
-     "ignore-warnings hash-max-* list-max-* set-max-* zset-max-*",
-     "it tunes Redis only"},
-};
-
-constexpr RedisSettings kRefusedSettings[] = {
-    {"replicaof slaveof master* replica-* sentinel", "for replicas, run a cluster"},
-    {"cluster-*", "for clients of Redis Cluster, use --proxy-flag=--redis-mode=cluster"},
-    {"aclfile user rename-command", "create users with ACL SETUSER, which is durable"},
-    {"tls-*", "for TLS, use --proxy-flag=--client-tls-dir=DIR"},
-    {"notify-keyspace-events", "send CONFIG SET notify-keyspace-events once, which is durable"},
-    {"loadmodule", "modules do not exist here, so remove it"},
-    {"unixsocket*", "connect by TCP"},
-    {"password pass", "set KDB_PASSWORD, or use --password-file"},
-};
-
-bool NamesSetting(const RedisSettings& settings, std::string_view name) {
-  const std::vector<std::string> patterns = absl::StrSplit(std::string(settings.names), ' ');
-  return std::any_of(patterns.begin(), patterns.end(), [name](std::string_view pattern) {
-    return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
-                                  : name == pattern;
-  });
-}
-
-absl::Status StrayArgument(const std::string& arg) {
-  if (arg.ends_with(".conf")) {
-    return absl::InvalidArgumentError(
-        "a configuration file of Redis is not read: give its settings as arguments, and its "
-        "password as KDB_PASSWORD");
-  }
-  return absl::InvalidArgumentError(
-      "the first argument is not an option: write them as in --dir DIR --port 6379, or see --help");
-}
-
-// Accepts "--name value", "--name=value", and both words in one argument, as Redis does.
-absl::StatusOr<std::vector<Directive>> SplitDirectives(const std::vector<std::string>& args) {
-  std::vector<Directive> directives;
-  bool value_is_next = false;  // even if it begins with dashes
-  for (size_t i = 0; i < args.size(); ++i) {
-    const std::string arg = args[i] == "-h" && !value_is_next ? "--help" : args[i];
-    if (std::exchange(value_is_next, false) || !arg.starts_with("--")) {
-      if (directives.empty() || (arg.ends_with(".conf") && !directives.back().values.empty())) {
-        return StrayArgument(arg);
-      }
-      if (directives.back().values.empty()) directives.back().first_value = {i, 0};
-      directives.back().values.push_back(arg);
-      continue;
-    }
-    const std::string lower = absl::AsciiStrToLower(arg);
-    const size_t end = lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz-");
-    Directive& directive = directives.emplace_back();
-    directive.name = lower.substr(0, end).substr(2);
-    if (end == arg.npos) {
-      value_is_next = directive.name == "requirepass" || directive.name.ends_with("-flag");
-    } else if (arg[end] == '=' || arg[end] == ' ') {
-      std::string value = arg.substr(end + 1);
-      const bool quoted = arg[end] == ' ' && value.size() >= 2 && value.front() == value.back() &&
-                          (value.front() == '"' || value.front() == '\'');
-      directive.values.push_back(quoted ? value.substr(1, value.size() - 2) : value);
-      directive.first_value = {i, end + 1};
-    } else {
-      directive.name += "...";  // no option has this name
-    }
-  }
-  return directives;
-}
 
 absl::StatusOr<uint16_t> ParsePortOf(std::string_view name, const std::string& text,
                                      uint32_t highest) {
@@ -192,7 +109,9 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
     o->password_file = value;
   } else if (name == "maxmemory") {
     KDB_ASSIGN_OR_RETURN(o->max_memory, ParseMaxMemory(value));
-    o->notes.emplace_back("--maxmemory only sizes the caches: no key is ever evicted");
+    if (o->max_memory != 0) {
+      o->notes.emplace_back("maxmemory only sizes the caches: no key is ever evicted");
+    }
   } else if (name == "maxclients") {
     uint32_t clients = 0;
     if (!absl::SimpleAtoi(value, &clients)) {
@@ -201,6 +120,17 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
     o->proxy_flags.push_back(fmt::format("--max-clients={}", clients));
   } else if (name == "log-level" || name == "loglevel") {
     KDB_ASSIGN_OR_RETURN(o->log_level, ParseLogLevel(value));
+  } else if (name == "notify-keyspace-events") {
+    if (!redis::ParseEventClasses(value)) {
+      return absl::InvalidArgumentError("--notify-keyspace-events needs letters such as Ex or KEA");
+    }
+    o->key_events = value;
+  } else if (name == "dbfilename") {
+    o->redis_files.dump = value;
+  } else if (name == "appendfilename") {
+    o->redis_files.append_only_file = value;
+  } else if (name == "appenddirname") {
+    o->redis_files.append_only_dir = value;
   } else if (name == "binaries") {
     o->binaries = value;
   } else if (name == "kv-flag") {
@@ -213,29 +143,12 @@ absl::StatusOr<bool> ApplyValue(const std::string& name, const std::string& valu
   return true;
 }
 
-absl::Status ApplyRedisSetting(const Directive& directive, StandaloneOptions* options) {
-  const std::string& name = directive.name;
-  if (name == "cluster-enabled" && directive.values == std::vector<std::string>{"no"}) {
-    return absl::OkStatus();
-  }
-  for (const RedisSettings& settings : kNeedlessSettings) {
-    if (!NamesSetting(settings, name)) continue;
-    options->notes.push_back(fmt::format("--{} has no effect: {}", name, settings.reason));
-    return absl::OkStatus();
-  }
-  for (const RedisSettings& settings : kRefusedSettings) {
-    if (!NamesSetting(settings, name)) continue;
-    return absl::InvalidArgumentError(
-        fmt::format("--{} is not supported: {}", name, settings.reason));
-  }
-  // A missing space would make the password a part of the name.
-  return absl::InvalidArgumentError(
-      fmt::format("--{} is not an option: remove it, or see kdbctl standalone --help",
-                  name.starts_with("requirepass") ? "requirepass..." : name));
-}
+// The settings that have no effect, by the reason.
+using NeedlessSettings = std::map<std::string_view, std::set<std::string>>;
 
-absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* options) {
-  const auto& [name, values, first_value] = directive;
+absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* options,
+                            NeedlessSettings* needless) {
+  const auto& [name, values, origin, first_value] = directive;
   if (name == "help" || name == "version") {
     (name == "help" ? options->help : options->version) = true;
     return absl::OkStatus();
@@ -245,7 +158,9 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
     if (values.empty()) return absl::OkStatus();
     return absl::InvalidArgumentError("--accept-data-loss takes no value: give it or leave it out");
   }
-  if (name == "requirepass" && !values.empty()) options->secrets.push_back(first_value);
+  if (name == "requirepass" && !values.empty() && origin.empty()) {
+    options->secrets.push_back(first_value);
+  }
   // Several options in one argument must not hide a password in another option's value.
   for (const std::string& value : values) {
     if (name == "requirepass" || absl::AsciiStrToLower(value).find("-requirepass") == value.npos) {
@@ -256,21 +171,38 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
   }
   if (name == "bind") return SetBind(values, options);
   const absl::StatusOr<bool> applied = ApplyValue(name, values.empty() ? "" : values[0], options);
-  if (applied.ok() && !*applied) return ApplyRedisSetting(directive, options);
+  if (applied.ok() && !*applied) {
+    KDB_ASSIGN_OR_RETURN(const std::string_view reason, WhyNeedless(directive));
+    (*needless)[reason].insert(name);
+    return absl::OkStatus();
+  }
   if (values.size() == 1) return applied.status();
   return absl::InvalidArgumentError(
       fmt::format("--{} needs one value, but has {}: {}", name, values.size(),
                   values.empty() ? "is a variable empty?" : "put a value with spaces in quotes"));
 }
 
-absl::Status ApplyVariables(const Variables& variables, StandaloneOptions* options) {
-  if (const auto it = variables.find("KDB_BIND"); it != variables.end() && !it->second.empty()) {
-    KDB_RETURN_IF_ERROR(SetBind({it->second}, options));
+absl::Status ApplyDirectives(const std::vector<Directive>& directives, StandaloneOptions* options) {
+  NeedlessSettings needless;
+  for (const Directive& directive : directives) {
+    const absl::Status status = ApplyDirective(directive, options, &needless);
+    if (!status.ok())
+      return directive.origin.empty() ? status : WithContext(directive.origin, status);
   }
-  if (const auto it = variables.find("KDB_INTERNAL_PORT");
-      it != variables.end() && !it->second.empty()) {
+  for (const auto& [reason, names] : needless) {
+    options->notes.push_back(fmt::format("{} {} no effect: {}", fmt::join(names, ", "),
+                                         names.size() == 1 ? "has" : "have", reason));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ApplyVariables(const Variables& variables, StandaloneOptions* options) {
+  if (const std::string bind = VariableOf(variables, "KDB_BIND"); !bind.empty()) {
+    KDB_RETURN_IF_ERROR(SetBind({bind}, options));
+  }
+  if (const std::string port = VariableOf(variables, "KDB_INTERNAL_PORT"); !port.empty()) {
     KDB_ASSIGN_OR_RETURN(options->internal_port,
-                         ParsePortOf(it->first, it->second, kHighestInternalPort));
+                         ParsePortOf("KDB_INTERNAL_PORT", port, kHighestInternalPort));
   }
   return absl::OkStatus();
 }
@@ -279,40 +211,58 @@ std::string_view ProgramName(std::string_view path) { return path.substr(path.rf
 
 }  // namespace
 
-absl::StatusOr<StandaloneOptions> ParseStandaloneArguments(const std::vector<std::string>& args,
+std::string VariableOf(const Variables& variables, const std::string& name) {
+  const auto it = variables.find(name);
+  return it == variables.end() ? "" : it->second;
+}
+
+bool StandaloneOptions::HasProxyFlag(std::string_view prefix) const {
+  return std::any_of(proxy_flags.begin(), proxy_flags.end(),
+                     [prefix](const std::string& flag) { return flag.starts_with(prefix); });
+}
+
+absl::StatusOr<StandaloneOptions> ParseStandaloneArguments(const StandaloneCommand& command,
                                                            const Variables& variables) {
   StandaloneOptions options;
   KDB_RETURN_IF_ERROR(ApplyVariables(variables, &options));
-  KDB_ASSIGN_OR_RETURN(const std::vector<Directive> directives, SplitDirectives(args));
-  for (const Directive& directive : directives) {
-    KDB_RETURN_IF_ERROR(ApplyDirective(directive, &options));
+  KDB_ASSIGN_OR_RETURN(std::vector<Directive> directives, DirectivesOfArguments(command.args));
+  if (command.in_image) {
+    options.dir = kImageDataDir;
+    KDB_ASSIGN_OR_RETURN(const std::vector<Directive> of_image,
+                         DirectivesOfImage(variables, &options.notes));
+    // The last directive wins. So the image's come after the first argument's file, and before the
+    // other arguments.
+    const bool has_file = !directives.empty() && directives.front().name == "include";
+    directives.insert(directives.begin() + (has_file ? 1 : 0), of_image.begin(), of_image.end());
   }
+  KDB_ASSIGN_OR_RETURN(directives, ExpandIncludes(std::move(directives), &options.notes));
+  KDB_RETURN_IF_ERROR(ApplyDirectives(directives, &options));
+  if (command.in_image) ApplyImagePassword(variables, &options);
   if (options.dir.empty() && !options.help && !options.version) {
     return absl::InvalidArgumentError("--dir is required: name a directory for the data");
   }
   return options;
 }
 
-bool IsEntryPoint(const std::string& program) { return ProgramName(program) == kEntryPoint; }
+bool IsEntryPoint(const std::string& program) {
+  return ProgramName(program) == "kdb-entrypoint" || ProgramName(program) == "docker-entrypoint.sh";
+}
 
-std::optional<std::vector<std::string>> StandaloneArgumentsOf(
-    const std::vector<std::string>& argv) {
+std::optional<StandaloneCommand> StandaloneCommandOf(const std::vector<std::string>& argv) {
   if (argv.empty()) return std::nullopt;
   const bool entry_point = IsEntryPoint(argv[0]);
-  auto rest = argv.begin() + (entry_point ? 1 : 0);
+  const auto rest = argv.begin() + (entry_point ? 1 : 0);
   const std::string_view program = rest == argv.end() ? "" : ProgramName(*rest);
   if (program == "kdbctl" && argv.end() - rest > 1 && rest[1] == "standalone") {
-    return std::vector<std::string>(rest + 2, argv.end());
+    return StandaloneCommand{.args = {rest + 2, argv.end()}, .in_image = entry_point};
   }
-  if (!entry_point) return std::nullopt;
   if (program == "redis-server" || program == "valkey-server") {
-    ++rest;
-  } else if (rest != argv.end() && !rest->starts_with('-') && !rest->ends_with(".conf")) {
-    return std::nullopt;
+    return StandaloneCommand{.args = {rest + 1, argv.end()}, .in_image = true};
   }
-  std::vector<std::string> args = {"--dir", "/data"};
-  args.insert(args.end(), rest, argv.end());
-  return args;
+  if (entry_point && (rest == argv.end() || rest->starts_with('-') || rest->ends_with(".conf"))) {
+    return StandaloneCommand{.args = {rest, argv.end()}, .in_image = true};
+  }
+  return std::nullopt;
 }
 
 }  // namespace kdb::ctl

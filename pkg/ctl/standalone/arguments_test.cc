@@ -6,6 +6,7 @@ namespace kdb::ctl {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::FieldsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::Optional;
@@ -14,7 +15,7 @@ using ::testing::Pair;
 absl::StatusOr<StandaloneOptions> ParseWithDir(std::vector<std::string> args,
                                                const Variables& variables = {}) {
   args.insert(args.begin(), {"--dir", "d"});
-  return ParseStandaloneArguments(args, variables);
+  return ParseStandaloneArguments({args}, variables);
 }
 
 TEST(StandaloneArguments, ListenOnLoopbackUnlessAsked) {
@@ -40,9 +41,16 @@ TEST(StandaloneArguments, TakeThoseOfRedis) {
   EXPECT_EQ(options->max_memory, 256u << 20);
   EXPECT_EQ(options->log_level, "warn");
   EXPECT_THAT(options->proxy_flags, ElementsAre("--max-clients=50"));
-  EXPECT_THAT(options->notes,
-              ElementsAre(HasSubstr("--appendonly has no effect"), HasSubstr("--save"),
-                          HasSubstr("--save"), HasSubstr("no key is ever evicted")));
+  EXPECT_THAT(options->notes, ElementsAre(HasSubstr("no key is ever evicted"),
+                                          HasSubstr("appendonly, save have no effect")));
+}
+
+TEST(StandaloneArguments, TakeKeyEventsAndTheNamesOfRedisFiles) {
+  EXPECT_EQ(ParseWithDir({})->key_events, std::nullopt);
+  EXPECT_EQ(ParseWithDir({"--notify-keyspace-events", "Ex"})->key_events, "Ex");
+  EXPECT_EQ(ParseWithDir({"--notify-keyspace-events", ""})->key_events, "");
+  EXPECT_EQ(ParseWithDir({"--dbfilename", "a.rdb"})->redis_files.dump, "a.rdb");
+  EXPECT_EQ(ParseWithDir({"--appenddirname", "b"})->redis_files.append_only_dir, "b");
 }
 
 TEST(StandaloneArguments, FindThePasswordInEverySpelling) {
@@ -72,6 +80,9 @@ TEST(StandaloneArguments, AreRefusedWithTheCauseButWithoutThePassword) {
       {{"--port", "65536"}, "from 1 to 65535"},
       {{"--maxmemory", "99999999999gb"}, "must be a size"},
       {{"--password-file", ""}, "needs a file"},
+      {{"--notify-keyspace-events", "secret!"}, "letters such as"},
+      {{"--cluster-enabled", "yes"}, "redis-mode"},
+      {{"--client-tls-dir=tls"}, "not an option"},
       {{"--bind"}, "needs an address"}};
   for (const auto& [args, words] : cases) {
     const absl::Status status = ParseWithDir(args).status();
@@ -83,23 +94,29 @@ TEST(StandaloneArguments, AreRefusedWithTheCauseButWithoutThePassword) {
 
 TEST(StandaloneArguments, NeedADirectoryExceptForHelp) {
   EXPECT_THAT(ParseStandaloneArguments({}, {}).status().ToString(), HasSubstr("--dir is required"));
-  EXPECT_TRUE(ParseStandaloneArguments({"-h"}, {})->help);
+  EXPECT_TRUE(ParseStandaloneArguments({.args = {"-h"}}, {})->help);
+  EXPECT_TRUE(ParseStandaloneArguments({.args = {"-v"}}, {})->version);
+  EXPECT_EQ(ParseStandaloneArguments({.args = {}, .in_image = true}, {})->dir, "/data");
 }
 
 TEST(StandaloneArguments, AreFoundInACommandLine) {
-  EXPECT_THAT(StandaloneArgumentsOf({"/bin/kdbctl", "standalone", "--dir", "d"}),
-              Optional(ElementsAre("--dir", "d")));
-  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "kdbctl", "standalone", "--dir", "d"}),
-              Optional(ElementsAre("--dir", "d")));
-  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint}), Optional(ElementsAre("--dir", "/data")));
-  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "/usr/bin/redis-server", "--port", "1"}),
-              Optional(ElementsAre("--dir", "/data", "--port", "1")));
-  EXPECT_THAT(StandaloneArgumentsOf({kEntryPoint, "--save", ""}),
-              Optional(ElementsAre("--dir", "/data", "--save", "")));
-  EXPECT_EQ(StandaloneArgumentsOf({kEntryPoint, "kdb-kv", "--help"}), std::nullopt);
-  EXPECT_EQ(StandaloneArgumentsOf({kEntryPoint, "kdbctl", "--help"}), std::nullopt);
-  EXPECT_EQ(StandaloneArgumentsOf({"redis-server", "--port", "1"}), std::nullopt);
-  EXPECT_EQ(StandaloneArgumentsOf({}), std::nullopt);
+  const auto command = [](bool in_image, auto... args) {
+    return Optional(FieldsAre(ElementsAre(args...), in_image));
+  };
+  EXPECT_THAT(StandaloneCommandOf({"/bin/kdbctl", "standalone", "--dir", "d"}),
+              command(false, "--dir", "d"));
+  EXPECT_THAT(StandaloneCommandOf({"kdb-entrypoint", "kdbctl", "standalone", "--dir", "d"}),
+              command(true, "--dir", "d"));
+  EXPECT_THAT(StandaloneCommandOf({"kdb-entrypoint"}), command(true));
+  EXPECT_THAT(StandaloneCommandOf({"kdb-entrypoint", "/usr/bin/redis-server", "--port", "1"}),
+              command(true, "--port", "1"));
+  EXPECT_THAT(StandaloneCommandOf({"kdb-entrypoint", "--save", ""}), command(true, "--save", ""));
+  EXPECT_THAT(StandaloneCommandOf({"docker-entrypoint.sh", "/a.conf"}), command(true, "/a.conf"));
+  EXPECT_THAT(StandaloneCommandOf({"valkey-server", "--port", "1"}), command(true, "--port", "1"));
+  EXPECT_FALSE(StandaloneCommandOf({"kdb-entrypoint", "kdb-kv", "--help"}));
+  EXPECT_FALSE(StandaloneCommandOf({"kdb-entrypoint", "kdbctl", "--help"}));
+  EXPECT_FALSE(StandaloneCommandOf({"kdbctl", "--help"}));
+  EXPECT_FALSE(StandaloneCommandOf({}));
 }
 
 }  // namespace

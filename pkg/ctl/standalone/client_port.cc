@@ -123,6 +123,20 @@ absl::Status CallProxy(const Endpoint& proxy, const std::vector<std::string>& wo
   return denied ? absl::PermissionDeniedError(error) : absl::FailedPreconditionError(error);
 }
 
+absl::Status LogInAndCall(const std::string& address, const std::string& password,
+                          const std::vector<std::string>& words) {
+  KDB_ASSIGN_OR_RETURN(HostPort where, ParseAddress(address));
+  // A container has an IPv6 socket for all addresses even if it has no IPv6 address.
+  if (where.host == "::" || where.host == "0.0.0.0") where.host = "127.0.0.1";
+  const Endpoint proxy(where.host, where.port);
+  if (const int error = proxy.Connect(); error != 0) {
+    return absl::UnavailableError(
+        fmt::format("{}: {}", address, std::system_category().message(error)));
+  }
+  if (!password.empty()) KDB_RETURN_IF_ERROR(CallProxy(proxy, {"AUTH", password}));
+  return CallProxy(proxy, words);
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ListenAddresses(const std::vector<std::string>& hosts,
@@ -145,18 +159,14 @@ absl::StatusOr<std::vector<std::string>> ListenAddresses(const std::vector<std::
 }
 
 absl::Status ProbeWrite(const std::string& address, const std::string& password) {
-  KDB_ASSIGN_OR_RETURN(HostPort where, ParseAddress(address));
-  // A container has an IPv6 socket for all addresses even if it has no IPv6 address.
-  if (where.host == "::" || where.host == "0.0.0.0") where.host = "127.0.0.1";
-  const Endpoint proxy(where.host, where.port);
-  if (const int error = proxy.Connect(); error != 0) {
-    return absl::UnavailableError(
-        fmt::format("{}: {}", address, std::system_category().message(error)));
-  }
-  if (!password.empty()) KDB_RETURN_IF_ERROR(CallProxy(proxy, {"AUTH", password}));
   Random random(SystemSeed());
   const std::string key = fmt::format("kdb-health:{:016x}{:016x}", random.Next(), random.Next());
-  return CallProxy(proxy, {"SET", key, "", "XX"});
+  return LogInAndCall(address, password, {"SET", key, "", "XX"});
+}
+
+absl::Status SetKeyEvents(const std::string& address, const std::string& password,
+                          const std::string& classes) {
+  return LogInAndCall(address, password, {"CONFIG", "SET", "notify-keyspace-events", classes});
 }
 
 }  // namespace kdb::ctl

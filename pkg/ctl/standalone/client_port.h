@@ -20,4 +20,8 @@ absl::StatusOr<std::vector<std::string>> ListenAddresses(const std::vector<std::
 // command was refused. FAILED_PRECONDITION: another error reply. UNAVAILABLE: no reply within 3 s.
 absl::Status ProbeWrite(const std::string& address, const std::string& password);
 
+// Sends CONFIG SET notify-keyspace-events. The errors are those of ProbeWrite.
+absl::Status SetKeyEvents(const std::string& address, const std::string& password,
+                          const std::string& classes);
+
 }  // namespace kdb::ctl

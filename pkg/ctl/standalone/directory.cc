@@ -57,6 +57,7 @@ absl::StatusOr<std::optional<StandaloneState>> ReadStandaloneState(FileSystem& f
   }
   return StandaloneState{.release = json["release"].get<std::string>(),
                          .formed = json["formed"].get<bool>(),
+                         .importing = json["importing"] == true,
                          .internal_port = json["internal_port"].get<uint16_t>()};
 }
 
@@ -72,9 +73,6 @@ absl::Status CheckHasNoOtherData(FileSystem& fs, const std::string& dir) {
        "has the data of a cluster's server: run kdb-kv or kdb-meta on it, or choose an empty "
        "directory"},
       {{"/demo.json"}, "belongs to kdbctl demo: run that, or choose an empty directory"},
-      {{"/dump.rdb", "/appendonlydir", "/appendonly.aof"},
-       "has data of Redis, which is not loaded from here: start on an empty directory or volume, "
-       "then load dump.rdb with kdb-backup import"},
       {{"/kv", "/meta"}, "already has a folder kv or meta: choose an empty directory"}};
   for (const auto& [names, why] : signs) {
     for (const char* name : names) {
@@ -99,13 +97,35 @@ absl::Status CheckServerDirs(FileSystem& fs, const std::string& dir) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<StandaloneState> InspectStandaloneDir(FileSystem& fs, const std::string& dir,
-                                                     const std::string& release) {
-  KDB_ASSIGN_OR_RETURN(const std::optional<StandaloneState> state, ReadStandaloneState(fs, dir));
-  if (!state) {
-    KDB_RETURN_IF_ERROR(CheckHasNoOtherData(fs, dir));
-    return StandaloneState();
+// Redis prefers its append-only file, so a dump beside that may lack the newest writes.
+absl::Status CheckRedisFiles(FileSystem& fs, const std::string& dir, const RedisFiles& redis) {
+  const RedisFiles usual;
+  for (const std::string& name : {redis.append_only_dir, redis.append_only_file,
+                                  usual.append_only_dir, usual.append_only_file}) {
+    KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(fmt::format("{}/{}", dir, name)));
+    if (!exists || name.empty()) continue;
+    return Unusable(dir, fmt::format("has {0} of Redis, which is not read and may be newer than "
+                                     "{1}: start Redis on it, run SAVE, stop it, and move {0} away",
+                                     Printable(name), Printable(redis.dump)));
   }
+  const std::string dump = dir + "/" + redis.dump;
+  absl::Status opened = fs.Open(dump, OpenMode::kReadOnly).status();
+  if (absl::IsNotFound(opened)) return absl::OkStatus();
+  struct stat info = {};
+  if (!absl::IsPermissionDenied(opened) || ::stat(dump.c_str(), &info) != 0) return opened;
+  return Unusable(Printable(dump),
+                  fmt::format("is not readable for user {0}: run as its owner (--user {1}), or "
+                              "chown it to {0}",
+                              ::geteuid(), info.st_uid));
+}
+
+absl::StatusOr<StandaloneState> InspectStandaloneDir(FileSystem& fs, const std::string& dir,
+                                                     const std::string& release,
+                                                     const RedisFiles& redis) {
+  KDB_ASSIGN_OR_RETURN(const std::optional<StandaloneState> state, ReadStandaloneState(fs, dir));
+  if (!state) KDB_RETURN_IF_ERROR(CheckHasNoOtherData(fs, dir));
+  if (!state || !state->formed) KDB_RETURN_IF_ERROR(CheckRedisFiles(fs, dir, redis));
+  if (!state) return StandaloneState();
   if (SeriesOf(state->release) > SeriesOf(release)) {
     return Unusable(dir,
                     fmt::format("was written by release {}, and this is {}: run {} or newer",
@@ -168,15 +188,20 @@ StandaloneDir::StandaloneDir(FileSystem& fs, std::string dir, std::string releas
       lock_(std::move(lock)) {}
 
 absl::StatusOr<StandaloneDir> StandaloneDir::Claim(FileSystem& fs, const std::string& dir,
-                                                   const std::string& release) {
+                                                   const std::string& release,
+                                                   const RedisFiles& redis) {
   // The first look keeps the lock file out of foreign directories. Only the second one is reliable.
-  absl::StatusOr<StandaloneState> state = InspectStandaloneDir(fs, dir, release);
+  absl::StatusOr<StandaloneState> state = InspectStandaloneDir(fs, dir, release, redis);
   if (!state.ok()) return WithCure(dir, state.status());
   absl::StatusOr<std::unique_ptr<FileLock>> lock = LockStandaloneDir(fs, dir);
   if (!lock.ok()) return WithCure(dir, lock.status());
-  state = InspectStandaloneDir(fs, dir, release);
+  state = InspectStandaloneDir(fs, dir, release, redis);
   if (!state.ok()) return WithCure(dir, state.status());
-  return StandaloneDir(fs, dir, release, *std::move(state), *std::move(lock));
+  StandaloneDir claimed(fs, dir, release, *std::move(state), *std::move(lock));
+  const std::string dump = dir + "/" + redis.dump;
+  KDB_ASSIGN_OR_RETURN(const bool has_dump, fs.Exists(dump));
+  if (has_dump && !redis.dump.empty()) claimed.dump_ = dump;
+  return claimed;
 }
 
 absl::StatusOr<StandaloneState> StandaloneDir::OfRunning(FileSystem& fs, const std::string& dir) {
@@ -188,13 +213,26 @@ absl::StatusOr<StandaloneState> StandaloneDir::OfRunning(FileSystem& fs, const s
 }
 
 absl::Status StandaloneDir::Begin(uint16_t internal_port) {
+  // The import may have filled the disk, so its files go before anything is written.
+  if (state_.importing && !state_.formed) KDB_RETURN_IF_ERROR(AbandonImport());
   state_.internal_port = internal_port;
   KDB_RETURN_IF_ERROR(Save());
   if (state_.formed) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(const bool may_have_keys, fs_->Exists(dir_ + "/kv/birth"));
-  if (may_have_keys) return SetAside();
+  KDB_RETURN_IF_ERROR(may_have_keys ? SetAside() : RemoveServerDirs());
+  state_.importing = !dump_.empty();
+  return Save();
+}
+
+absl::Status StandaloneDir::AbandonImport() {
+  KDB_RETURN_IF_ERROR(RemoveServerDirs());
+  state_.importing = false;
+  return Save();
+}
+
+absl::Status StandaloneDir::RemoveServerDirs() {
   for (const char* name : kServerDirs) KDB_RETURN_IF_ERROR(RemoveTree(*fs_, dir_ + name));
-  return absl::OkStatus();
+  return fs_->SyncDir(dir_);
 }
 
 // Moves meta first: while kv is still there, a start after a crash deletes nothing.
@@ -218,6 +256,7 @@ absl::Status StandaloneDir::SetAside() {
 
 absl::Status StandaloneDir::MarkFormed() {
   state_.formed = true;
+  state_.importing = false;
   state_.release = release_;
   return Save();
 }
@@ -225,9 +264,10 @@ absl::Status StandaloneDir::MarkFormed() {
 absl::Status StandaloneDir::Save() {
   const InternalPorts ports{state_.internal_port};
   // The addresses are for people and their scripts.
-  const nlohmann::json json{{"format", kStandaloneFormat}, {"release", state_.release},
-                            {"formed", state_.formed},     {"internal_port", state_.internal_port},
-                            {"meta", ports.meta()},        {"kv_api", ports.kv_api()}};
+  nlohmann::json json{{"format", kStandaloneFormat}, {"release", state_.release},
+                      {"formed", state_.formed},     {"internal_port", state_.internal_port},
+                      {"meta", ports.meta()},        {"kv_api", ports.kv_api()}};
+  if (state_.importing) json["importing"] = true;
   const std::string path = dir_ + kStandaloneJson, text = json.dump(2) + "\n";
   // A restart then needs no room here, which matters on a full disk.
   if (const auto old = ReadFile(*fs_, path); old.ok() && *old == text) return absl::OkStatus();

@@ -2,6 +2,7 @@
 //
 //   standalone.lock  held while a standalone runs here
 //   standalone.json  {"format": 1, "release": "0.4.0", "formed": true, "internal_port": 12306, ...}
+//   import.log       the output of the import of a dump
 //   meta/, kv/       the servers' data directories (pkg/datadir/FORMAT.md)
 //   unfinished-N/    meta/ and kv/ of a first start that did not finish
 //
@@ -9,6 +10,10 @@
 // "formed" before the proxy first starts. So a directory that is not formed has no client's data,
 // unless somebody copied it there, and the next start begins again. "release" is the last one whose
 // servers started; older ones refuse the directory.
+//
+// A first start imports the dump that Redis has left here, and never changes that file. Meanwhile
+// standalone.json has "importing": meta/ and kv/ then hold only a part of the dump, so the next
+// start deletes them.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +22,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "pkg/ctl/standalone/arguments.h"
 #include "pkg/env/file_system.h"
 
 namespace kdb::ctl {
@@ -24,6 +30,7 @@ namespace kdb::ctl {
 struct StandaloneState {
   std::string release;
   bool formed = false;
+  bool importing = false;
   uint16_t internal_port = 0;  // the base of InternalPorts; 0: it never ran
 };
 
@@ -33,7 +40,8 @@ class StandaloneDir {
   // Checks the directory, creates it if need be, and locks it. UNAVAILABLE: it is in use.
   // FAILED_PRECONDITION: it cannot be used, and the message says what to do. No data is changed.
   static absl::StatusOr<StandaloneDir> Claim(FileSystem& fs, const std::string& dir,
-                                             const std::string& release);
+                                             const std::string& release,
+                                             const RedisFiles& redis = {});
   // The state of the standalone that runs in `dir`. UNAVAILABLE: none does.
   static absl::StatusOr<StandaloneState> OfRunning(FileSystem& fs, const std::string& dir);
 
@@ -42,12 +50,17 @@ class StandaloneDir {
   absl::Status Begin(uint16_t internal_port);
   // The folder that Begin has moved those files to. Empty if they could not hold any data.
   const std::string& set_aside() const { return set_aside_; }
-  // Call it before the proxy starts.
+  // The path of Redis's dump; empty if there is none. Import it if the state is not formed.
+  const std::string& dump() const { return dump_; }
+  // Deletes what a failed import has written. Call it after the servers have ended.
+  absl::Status AbandonImport();
+  // Call it before the proxy starts for clients.
   absl::Status MarkFormed();
 
  private:
   StandaloneDir(FileSystem& fs, std::string dir, std::string release, StandaloneState state,
                 std::unique_ptr<FileLock> lock);
+  absl::Status RemoveServerDirs();
   absl::Status SetAside();
   absl::Status Save();
 
@@ -55,6 +68,7 @@ class StandaloneDir {
   std::string dir_;
   std::string release_;  // of this program
   std::string set_aside_;
+  std::string dump_;
   StandaloneState state_;
   std::unique_ptr<FileLock> lock_;
 };

@@ -90,7 +90,8 @@ TEST_F(StandaloneDirTest, LeavesOtherDataAlone) {
       {"member/identity", "a cluster's server"},
       {"debian/kv/identity", "a cluster's server"},
       {"demo/demo.json", "kdbctl demo"},
-      {"redis/dump.rdb", "kdb-backup import"},
+      {"redis6/appendonly.aof", "run SAVE"},
+      {"redis7/appendonlydir/appendonly.aof.manifest", "move appendonlydir away"},
       {"home/meta/thesis", "already has a folder"}};
   for (const auto& [path, words] : cases) {
     Put(path);
@@ -98,6 +99,44 @@ TEST_F(StandaloneDirTest, LeavesOtherDataAlone) {
     EXPECT_THAT(Refusal(dir), HasSubstr(words));
     EXPECT_EQ(fs_.List(dir)->size(), 1u);
   }
+}
+
+TEST_F(StandaloneDirTest, FindsTheDumpByItsConfiguredName) {
+  Put("d/other.rdb");
+  EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.8.0")->dump(), "");
+  EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.8.0", {.dump = "other.rdb"})->dump(), "d/other.rdb");
+}
+
+TEST_F(StandaloneDirTest, RefusesADumpBesideAnAppendOnlyFileOnlyBeforeItIsFormed) {
+  Put("d/dump.rdb");
+  RunOnce("0.4.0", /*formed=*/false);
+  Put("d/appendonly.aof");
+  EXPECT_THAT(Refusal(), HasSubstr("may be newer than dump.rdb"));
+  ASSERT_TRUE(fs_.Remove("d/appendonly.aof").ok());
+  RunOnce("0.4.0");
+  Put("d/appendonly.aof");
+  EXPECT_EQ(Refusal(), "OK");
+}
+
+TEST_F(StandaloneDirTest, DeletesWhatAnInterruptedImportWroteButNotAFinishedOne) {
+  Put("d/dump.rdb");
+  RunOnce("0.4.0", /*formed=*/false);
+  fs_.Crash();
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.4.0")->Begin(12600).ok());
+  for (const char* path : {"d/kv", "d/meta", "d/unfinished-1"}) EXPECT_FALSE(*fs_.Exists(path));
+  EXPECT_TRUE(*fs_.Exists("d/dump.rdb"));
+  RunOnce("0.4.0");
+  fs_.Crash();
+  ASSERT_TRUE(StandaloneDir::Claim(fs_, "d", "0.4.0")->Begin(12600).ok());
+  EXPECT_TRUE(*fs_.Exists("d/kv/log/1"));
+}
+
+TEST_F(StandaloneDirTest, SetsOlderFilesAsideBeforeAnImport) {
+  RunOnce("0.4.0", /*formed=*/false);
+  Put("d/dump.rdb");
+  auto dir = StandaloneDir::Claim(fs_, "d", "0.4.0");
+  ASSERT_TRUE(dir.ok() && dir->Begin(12600).ok() && dir->AbandonImport().ok());
+  EXPECT_TRUE(*fs_.Exists("d/unfinished-1/kv/log/1"));
 }
 
 TEST_F(StandaloneDirTest, OpensInNewerReleasesButNotInOlderOnes) {

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <fstream>
+#include <memory>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,25 +18,31 @@
 namespace kdb::ctl {
 namespace {
 
-// A container's health check does not know the container's command, so this looks it up.
+// A container's health check does not know the container's command. The directory may come from a
+// file or a mount, so this takes it from the arguments of the standalone's meta server.
 absl::StatusOr<std::string> FindStandaloneDir() {
-  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, NewPosixFileSystem()->List("/proc"));
+  constexpr std::string_view kFlag = "--data-dir=";
+  const std::unique_ptr<FileSystem> fs = NewPosixFileSystem();
+  KDB_ASSIGN_OR_RETURN(const std::vector<std::string> names, fs->List("/proc"));
   std::vector<std::string> dirs;
+  bool starting = false;
   for (const std::string& pid : names) {
     if (pid.find_first_not_of("0123456789") != pid.npos) continue;
     std::ifstream file(fmt::format("/proc/{}/cmdline", pid));
     std::vector<std::string> argv;
     for (std::string word; std::getline(file, word, '\0');) argv.push_back(word);
-    const auto args = StandaloneArgumentsOf(argv);
-    if (!args) continue;
-    const absl::StatusOr<StandaloneOptions> options = ParseStandaloneArguments(*args, {});
-    if (!options.ok() || options->dir.empty()) continue;  // that process is about to end
-    const std::string& dir = options->dir;
-    dirs.push_back(dir.starts_with('/') ? dir : fmt::format("/proc/{}/cwd/{}", pid, dir));
+    starting = starting || StandaloneCommandOf(argv).has_value();
+    for (const std::string& arg : argv) {
+      if (!arg.starts_with(kFlag) || !arg.ends_with("/meta")) continue;
+      std::string dir = ParentOf(arg.substr(kFlag.size()));
+      if (!dir.starts_with('/')) dir = fmt::format("/proc/{}/cwd/{}", pid, dir);
+      if (fs->Exists(dir + "/standalone.json").value_or(false)) dirs.push_back(dir);
+    }
   }
-  if (dirs.empty()) return absl::NotFoundError("no standalone runs here");
   if (dirs.size() > 1) return absl::InvalidArgumentError("several standalones run: give --dir");
-  return dirs.front();
+  if (!dirs.empty()) return dirs.front();
+  return starting ? absl::UnavailableError("it is starting")
+                  : absl::NotFoundError("no standalone runs here");
 }
 
 }  // namespace

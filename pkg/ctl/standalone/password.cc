@@ -1,6 +1,5 @@
 #include "pkg/ctl/standalone/password.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <sys/mman.h>
@@ -8,7 +7,6 @@
 
 #include <cerrno>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "pkg/acl/user.h"
@@ -16,13 +14,14 @@
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/printable.h"
+#include "pkg/ctl/standalone/small_file.h"
 #include "pkg/env/errno_status.h"
 #include "pkg/rpc/edit_users.h"
 
 namespace kdb::ctl {
 namespace {
 
-constexpr size_t kMaxPasswordFileBytes = 64 << 10;
+constexpr size_t kMaxPasswordFileKib = 64;
 
 struct PasswordSource {
   std::string name;
@@ -30,39 +29,10 @@ struct PasswordSource {
   bool is_file = false;
 };
 
-std::string VariableOf(const Variables& variables, const std::string& name) {
-  const auto it = variables.find(name);
-  return it == variables.end() ? "" : it->second;
-}
-
-// Reads in sequence, because the file may be a pipe.
-absl::StatusOr<std::string> ReadPasswordFile(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  std::string content(kMaxPasswordFileBytes + 1, '\0');
-  size_t size = 0;
-  ssize_t n = fd < 0 ? -1 : 1;
-  while (n > 0 && size < content.size()) {
-    n = ::read(fd, content.data() + size, content.size() - size);
-    if (n > 0) size += static_cast<size_t>(n);
-  }
-  const int error = errno;
-  if (fd >= 0) ::close(fd);
-  if (n < 0) {
-    return absl::InvalidArgumentError(fmt::format("{}; name a file that user {} can read",
-                                                  std::system_category().message(error),
-                                                  ::geteuid()));
-  }
-  if (size > kMaxPasswordFileBytes) {
-    return absl::InvalidArgumentError("it is larger than 64 KiB; name the file with the password");
-  }
-  content.resize(size);
-  return content;
-}
-
 absl::StatusOr<std::vector<std::string>> PasswordsOf(const PasswordSource& source) {
   std::string content = source.value;
   if (source.is_file) {
-    KDB_ASSIGN_OR_RETURN(content, ReadPasswordFile(source.value));
+    KDB_ASSIGN_OR_RETURN(content, ReadSmallFile(source.value, kMaxPasswordFileKib));
   }
   KDB_ASSIGN_OR_RETURN(const std::string_view text, TextOf(content));
   std::vector<std::string> passwords;

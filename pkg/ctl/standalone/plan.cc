@@ -151,4 +151,30 @@ ChildSpec StandalonePlan::Proxy(const std::string& cluster_id) const {
                          WithOverrides(defaults, options.proxy_flags));
 }
 
+ChildSpec StandalonePlan::ImportProxy(const std::string& cluster_id) const {
+  StandalonePlan plan = *this;
+  plan.listen = {ports.kv_api()};
+  plan.password_path.clear();
+  std::erase_if(plan.options.proxy_flags, [](const std::string& flag) {
+    return !flag.starts_with("--max-") || flag.starts_with("--max-clients");
+  });
+  ChildSpec proxy = plan.Proxy(cluster_id);
+  std::erase(proxy.argv, "--kv-listen=" + ports.kv_api());
+  return proxy;
+}
+
+ChildSpec StandalonePlan::Import(const std::string& dump) const {
+  ChildSpec spec;
+  spec.name = "kdb-backup";
+  spec.log_path = options.dir + "/import.log";
+  spec.orphan_signal = SIGKILL;
+  spec.argv = {options.binaries + "/" + spec.name, "import", "--to=" + ports.kv_api(), "--", dump};
+  // Its own variables would make it log in, or use TLS.
+  spec.environment.emplace();
+  for (const auto& [key, value] : variables) {
+    if (!key.starts_with("KDB_")) spec.environment->push_back(fmt::format("{}={}", key, value));
+  }
+  return spec;
+}
+
 }  // namespace kdb::ctl

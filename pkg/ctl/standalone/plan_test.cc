@@ -33,6 +33,23 @@ TEST(StandalonePlan, SharesTheMemoryLimit) {
   EXPECT_THAT(ShareMemory(kLimit / 2, 0).status().ToString(), HasSubstr("raise it"));
 }
 
+TEST(StandalonePlan, ImportsThroughAProxyThatClientsDoNotReach) {
+  StandalonePlan plan;
+  plan.ports = {12600};
+  plan.listen = {"0.0.0.0:6379"};
+  plan.password_path = "password";
+  plan.options.proxy_flags = {"--client-tls-dir=tls", "--max-bulk=32MiB"};
+  plan.variables = {{"KDB_USER", "app"}, {"TZ", "UTC"}};
+  const std::vector<std::string> argv = plan.ImportProxy("id").argv;
+  EXPECT_THAT(argv, Contains("--listen=127.0.0.1:12610"));
+  EXPECT_THAT(argv, Contains("--max-bulk=32MiB"));
+  EXPECT_THAT(argv, Not(Contains(HasSubstr("tls"))));
+  EXPECT_THAT(argv, Not(Contains(HasSubstr("kv-listen"))));
+  EXPECT_THAT(argv, Not(Contains(HasSubstr("password"))));
+  EXPECT_THAT(plan.Import("dump.rdb").argv, Contains("--to=127.0.0.1:12610"));
+  EXPECT_THAT(*plan.Import("dump.rdb").environment, ElementsAre("TZ=UTC"));
+}
+
 TEST(StandalonePlan, LetsTheProxyTakeTheReplyOfAnyWrite) {
   StandalonePlan plan;
   plan.memory = *ShareMemory(512 << 20, 0);

@@ -17,8 +17,10 @@
 
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
+#include "pkg/base/text.h"
 #include "pkg/ctl/demo/probe.h"
 #include "pkg/ctl/demo/supervisor.h"
+#include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/client_port.h"
 #include "pkg/ctl/standalone/directory.h"
 #include "pkg/ctl/standalone/formation.h"
@@ -54,8 +56,11 @@ class Standalone {
     KDB_RETURN_IF_ERROR(Prepare());
     if (::dup2(STDOUT_FILENO, STDERR_FILENO) < 0) return ErrnoStatus(errno, "dup2", "stdout");
     Introduce();
-    supervisor_ = std::make_unique<Supervisor>(SupervisorOptions{.reap_orphans = ::getpid() == 1},
-                                               std::vector{plan_.Meta(), plan_.Kv()}, nullptr);
+    if (MustImport()) {
+      const absl::Status imported = ImportDump();
+      if (!imported.ok()) return absl::IsCancelled(imported) ? absl::OkStatus() : imported;
+    }
+    StartMembers(/*restart=*/true);
     absl::Status status = Start();
     if (status.ok()) status = Watch();
     logger_->info("stopping");
@@ -73,19 +78,14 @@ class Standalone {
   absl::Status Prepare() {
     KDB_ASSIGN_OR_RETURN(passwords_, ChoosePasswords(plan_.options, plan_.variables));
     KDB_ASSIGN_OR_RETURN(plan_.memory, ShareMemory(memory_limit_, plan_.options.max_memory));
-    for (const char* name : kStandaloneServers) {
-      const std::string program = plan_.options.binaries + "/" + name;
-      if (::access(program.c_str(), X_OK) == 0) continue;
-      return absl::NotFoundError(
-          fmt::format("cannot run {} ({}): build it, or give its directory with --binaries",
-                      program, std::system_category().message(errno)));
-    }
+    for (const char* name : kStandaloneServers) KDB_RETURN_IF_ERROR(CheckProgram(name));
     const Time deadline = Now() + kPredecessorGrace;
     absl::Status claimed = Claim();
     while (absl::IsUnavailable(claimed) && Now() < deadline && !WaitForSignal(5 * kStartStep)) {
       claimed = Claim();
     }
     KDB_RETURN_IF_ERROR(claimed);
+    if (MustImport()) KDB_RETURN_IF_ERROR(CheckProgram("kdb-backup"));
     KDB_RETURN_IF_ERROR(ReserveInternalPorts());
     KDB_ASSIGN_OR_RETURN(const FileSystem::Space space, fs_->DiskSpace(plan_.options.dir));
     plan_.disk_full_percent = DiskFullPercent(space);
@@ -95,6 +95,14 @@ class Standalone {
     return dir_->Begin(plan_.ports.base);
   }
 
+  absl::Status CheckProgram(const char* name) const {
+    const std::string program = plan_.options.binaries + "/" + name;
+    if (::access(program.c_str(), X_OK) == 0) return absl::OkStatus();
+    return absl::NotFoundError(
+        fmt::format("cannot run {} ({}): build it, or give its directory with --binaries", program,
+                    std::system_category().message(errno)));
+  }
+
   absl::Status Claim() {
     KDB_ASSIGN_OR_RETURN(plan_.listen, ListenAddresses(plan_.options.bind, plan_.options.port));
     const std::string unread = UnreadPasswordVariable(plan_.variables);
@@ -102,7 +110,8 @@ class Standalone {
       return absl::InvalidArgumentError(fmt::format(
           "{} is not read, and the port would be open to anyone: set KDB_PASSWORD", unread));
     }
-    KDB_ASSIGN_OR_RETURN(dir_, StandaloneDir::Claim(*fs_, plan_.options.dir, release_));
+    KDB_ASSIGN_OR_RETURN(
+        dir_, StandaloneDir::Claim(*fs_, plan_.options.dir, release_, plan_.options.redis_files));
     return absl::OkStatus();
   }
 
@@ -139,11 +148,62 @@ class Standalone {
       logger_->warn("the first start did not finish, so it begins again; its files are in {}",
                     dir_->set_aside());
     }
+    if (!dir_->dump().empty() && !MustImport()) {
+      logger_->warn(
+          "{} is not read, because only a first start imports it: remove it, or use kdb-backup "
+          "import",
+          Printable(dir_->dump()));
+    }
     for (const std::string& note : options.notes) logger_->info("{}", note);
     if (plan_.memory.max_value != 0) {
       logger_->info("with {} MiB of memory, an argument can have {} MiB", memory_limit_ >> 20,
                     plan_.memory.max_value >> 20);
     }
+  }
+
+  void StartMembers(bool restart) {
+    supervisor_ = std::make_unique<Supervisor>(
+        SupervisorOptions{.restart = restart, .reap_orphans = ::getpid() == 1},
+        std::vector{plan_.Meta(), plan_.Kv()}, nullptr);
+  }
+
+  bool MustImport() const { return !dir_->state().formed && !dir_->dump().empty(); }
+
+  // The import has servers of its own, so no client sees a part of the dump.
+  absl::Status ImportDump() {
+    const std::string dump = Printable(dir_->dump());
+    logger_->info("importing {}; clients can connect afterwards", dump);
+    StartMembers(/*restart=*/false);
+    absl::Status status = RunImport();
+    status.Update(supervisor_->Stop());
+    supervisor_.reset();
+    if (status.ok()) return dir_->MarkFormed();
+    KDB_RETURN_IF_ERROR(dir_->AbandonImport());
+    return {status.code(), fmt::format("{} was not imported, and is unchanged: {}", dump,
+                                       std::string(status.message()))};
+  }
+
+  absl::Status RunImport() {
+    Formation formation(plan_.ports, [this](auto step) { return Retry(step); });
+    KDB_RETURN_IF_ERROR(formation.Found());
+    supervisor_->Add({plan_.ImportProxy(formation.cluster_id())});
+    KDB_RETURN_IF_ERROR(Retry([this] { return ProbeHttp(plan_.ports.proxy_admin(), "/readyz"); }));
+    const ChildSpec import = plan_.Import(dir_->dump());
+    KDB_RETURN_IF_ERROR(WriteFileDurably(*fs_, import.log_path, ""));
+    supervisor_->Add({import});
+    KDB_RETURN_IF_ERROR(Retry([&] {
+      if (!supervisor_->LastEnd(import.name).empty()) return absl::OkStatus();
+      return absl::UnavailableError(fmt::format("see {} for the progress", import.log_path));
+    }));
+    KDB_ASSIGN_OR_RETURN(const std::string output, ReadFile(*fs_, import.log_path));
+    std::string cause = DeathOf(import.name);
+    for (const std::string_view line : LinesOf(output)) {
+      logger_->info("{}", line);
+      if (line.starts_with(import.name + ": ")) cause = line;
+    }
+    if (supervisor_->LastEnd(import.name) == "exit code 0") return absl::OkStatus();
+    return absl::FailedPreconditionError(fmt::format(
+        "{}; to start empty, or to give flags to kdb-backup import, move the file away", cause));
   }
 
   // The proxy starts last, so a client that can connect can also write.
@@ -155,10 +215,14 @@ class Standalone {
     KDB_ASSIGN_OR_RETURN(const std::string redefined,
                          CheckDefaultUser(users, !passwords_.empty(), plan_.ports.meta()));
     supervisor_->Add({plan_.Proxy(formation.cluster_id())});
-    health_.Watch({.ports = plan_.ports,
-                   .address = plan_.listen.front(),
-                   .password = passwords_.empty() ? "" : passwords_.front(),
-                   .may_write = !HasProxyFlag("--client-tls")});
+    const StandaloneHealth::Target target = {
+        .ports = plan_.ports,
+        .address = plan_.listen.front(),
+        .password = passwords_.empty() ? "" : passwords_.front(),
+        .may_write = !plan_.options.HasProxyFlag("--client-tls")};
+    if (plan_.options.key_events)
+      KDB_RETURN_IF_ERROR(Retry([&] { return ApplyKeyEvents(target); }));
+    health_.Watch(target);
     KDB_RETURN_IF_ERROR(Retry([this] {
       absl::Status health = health_.Check();
       if (!absl::IsFailedPrecondition(health)) return health;
@@ -170,19 +234,27 @@ class Standalone {
     } else if (!HasPassword()) {
       logger_->warn("{}", NoPasswordWarning(plan_.variables, IsLocal()));
     }
-    logger_->info("Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
+    // Testcontainers and scripts wait for the line of Redis, some of them with its star.
+    logger_->info("* Ready to accept connections on {}, after {} ms", fmt::join(plan_.listen, " "),
                   (Now() - started_) / std::chrono::milliseconds(1));
     return absl::OkStatus();
   }
 
-  bool HasPassword() const { return !passwords_.empty() || HasProxyFlag("--password-file"); }
-  bool IsLocal() const { return std::all_of(plan_.listen.begin(), plan_.listen.end(), IsLoopback); }
-
-  bool HasProxyFlag(const char* prefix) const {
-    const std::vector<std::string>& flags = plan_.options.proxy_flags;
-    return std::any_of(flags.begin(), flags.end(),
-                       [prefix](const std::string& flag) { return flag.starts_with(prefix); });
+  // The setting is durable, so a start that cannot repeat it goes on with a warning.
+  absl::Status ApplyKeyEvents(const StandaloneHealth::Target& target) const {
+    absl::Status status =
+        target.may_write ? SetKeyEvents(target.address, target.password, *plan_.options.key_events)
+                         : absl::FailedPreconditionError("the port needs TLS");
+    if (status.ok() || absl::IsUnavailable(status)) return status;
+    logger_->warn("notify-keyspace-events was not set ({}): send CONFIG SET once, which is durable",
+                  std::string(status.message()));
+    return absl::OkStatus();
   }
+
+  bool HasPassword() const {
+    return !passwords_.empty() || plan_.options.HasProxyFlag("--password-file");
+  }
+  bool IsLocal() const { return std::all_of(plan_.listen.begin(), plan_.listen.end(), IsLoopback); }
 
   // It has no deadline: a restart takes as long as the log needs.
   absl::Status Retry(absl::FunctionRef<absl::Status()> step) {
