@@ -1,37 +1,32 @@
-# All programs of ERaftKDB, and nothing else that could run. `make image` builds this image: it puts the programs into
-# build/image/bin and names the Debian packages whose shared libraries they load, and the one with the public CAs.
+# `docker build .` compiles ERaftKDB and makes its image. Other targets:
 #
-# BASE provides these packages, so that a new image has Debian's security fixes. The image gets only the libraries' files:
-# that takes a third of the space of an image on top of BASE. With them come their licences and what scanners read.
+#   --target minimal   the programs alone, without a shell or redis-cli
+#   --target test      a container that compiles and runs `make test`
+#
+# The images get only the files that their programs load, which takes a third of the space of an image on top of BASE.
+# The classic builder builds every stage before the target, so the test stage does its work only when it runs.
 ARG BASE=debian:bookworm-slim
-FROM ${BASE} AS files
+FROM ${BASE} AS programs
+# If the host's programs fit BASE, `make image` puts them into build/image/bin and names the packages of their libraries here.
 ARG LIBRARIES
-RUN : "${LIBRARIES:?run make image}" \
- && apt-get update \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ${LIBRARIES}
+WORKDIR /src
+COPY scripts/deps.sh scripts/packages.txt scripts/image_packages.txt scripts/
+# The upgrade brings Debian's security fixes that are newer than BASE.
+RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y \
+ && if [ -n "${LIBRARIES}" ]; then printf '%s\n' ${LIBRARIES}; else cat scripts/packages.txt; fi >/packages.txt \
+ && scripts/deps.sh /packages.txt scripts/image_packages.txt
+COPY . .
+RUN [ -n "${LIBRARIES}" ] || make image-programs
 
-WORKDIR /image
-COPY build/image/bin/ usr/local/bin/
-COPY cmake/packaging/copyright usr/share/doc/eraftkdb/
-RUN set -e \
- && ldd usr/local/bin/* | awk '/not found/ {print > "/dev/stderr"; exit 1} $2 == "=>" {print $3} /^\t\/.*ld-linux/ {print $1}' >/files \
- && sort -u /files | xargs cp --dereference --parents --target-directory=. \
- && mkdir -p etc var/lib/dpkg/status.d \
- && for package in ${LIBRARIES}; do \
-      dpkg-query --status "$package" >"var/lib/dpkg/status.d/$package"; \
-      cp --dereference --parents "/usr/share/doc/$package/copyright" .; \
-    done \
- && cp --parents /etc/ssl/certs/ca-certificates.crt . \
- && cp --dereference /etc/os-release /etc/debian_version etc/ \
- && echo 'hosts: files dns' >etc/nsswitch.conf \
- && echo 'kdb:x:65532:65532::/:/none' >etc/passwd \
- && echo 'kdb:x:65532:' >etc/group \
- && ln -s kdbctl usr/local/bin/kdb-entrypoint \
- && install -d -m 1777 data
+FROM programs AS test
+CMD ["make", "test"]
 
-FROM scratch
-COPY --from=files /image/ /
-ENV PATH=/usr/local/bin
+FROM programs AS files
+RUN scripts/image_files.sh build/image/bin /minimal /tools
+
+FROM scratch AS minimal
+COPY --from=files /minimal/ /
+ENV PATH=/usr/local/bin:/bin
 # OpenSSL would look for the public CAs below /usr/lib/ssl, which the image lacks.
 ENV SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
 USER 65532:65532
@@ -44,7 +39,7 @@ EXPOSE 6379
 HEALTHCHECK --interval=5s --timeout=5s --start-period=2m CMD ["kdbctl", "health", "--if-running"]
 # The entry point runs any program that is named. It gives arguments of redis-server to a standalone.
 ENTRYPOINT ["kdb-entrypoint"]
-CMD ["kdbctl", "standalone", "--dir", "/data"]
+CMD ["redis-server"]
 
 ARG VERSION
 ARG REVISION
@@ -53,3 +48,6 @@ LABEL org.opencontainers.image.title="ERaftKDB" \
       org.opencontainers.image.licenses="Apache-2.0 AND MIT AND BSD-2-Clause" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
+
+FROM minimal
+COPY --from=files /tools/ /

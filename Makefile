@@ -21,7 +21,7 @@ VERSION := $(shell awk '/^project/ {print $$3}' CMakeLists.txt)
 IMAGE ?= eraftkdb/eraftkdb:$(VERSION)
 
 .PHONY: help version build-deps deps test-deps build package package-test image release kind-up kind-down kube-tools manifests test lint
-.PHONY: core-test-deps client-test-deps test-clients test-all image-test
+.PHONY: core-test-deps client-test-deps test-clients test-all image-programs image-test archive archive-test
 .PHONY: sanitize sanitize-changed tsan fuzz sim mutants bench faults chaos upgrade-test demo clean
 
 help:  ## list the targets
@@ -82,15 +82,28 @@ package: build-deps  ## a Debian package of the programs, with systemd units: bu
 package-test: deps package  ## install it in a clean Debian and run a cluster from it (root; else skipped, with the reason)
 	@cmake/packaging/package_test.sh build/release/eraftkdb_*.deb || [ $$? -eq 77 ]
 
-image: build-deps  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; BASE=IMAGE to start from (debian:bookworm-slim)
+ARCHIVE = build/release/eraftkdb_$(VERSION)_linux_$$(dpkg --print-architecture).tar.gz
+archive: build-deps  ## the programs with their libraries, for any Linux and without root: build/release/eraftkdb_*.tar.gz
+	$(call build_preset,release,binaries)
+	@scripts/archive.sh build/release/bin $(ARCHIVE)
+	@ls $(ARCHIVE)
+
+archive-test: archive  ## unpack it and run a standalone from it
+	@scripts/archive_test.sh $(ARCHIVE)
+
+image:  ## a container image of all programs, eraftkdb/eraftkdb:VERSION; IMAGE_TARGET=minimal: no shell; BASE=IMAGE (debian:bookworm-slim)
+	@MAKE='$(MAKE)' scripts/image.sh $(IMAGE)
+
+image-programs: build-deps
 	$(call build_preset,release,binaries kdb-operator)
-	@scripts/image.sh build/release $(IMAGE)
+	@rm -rf build/image/bin
+	@install -D --strip -t build/image/bin build/release/bin/{kdb-kv,kdb-meta,kdb-proxy,kdb-operator,kdbctl,kdb-backup}
 
 image-test: image  ## run it as a standalone: a session, a kill, another host name and user, health
 	@scripts/image_test.sh $(IMAGE)
 
 release: export PATH := $(PATH):$(CURDIR)/build/tools
-release: package image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
+release: package archive image  ## all files of a release in build/dist (needs Docker and helm); IMAGE=NAME:VERSION: the image that they name
 	@scripts/release.sh build/release $(VERSION) $(IMAGE) build/dist
 
 kind-up:  ## Kubernetes in Docker, by kind: 4 nodes that have the image; KIND_IMAGE=IMAGE of the nodes (kind's own)

@@ -2,8 +2,8 @@
 # deps.sh LIST...: installs the listed packages that are missing (root or sudo). Says what it does; does nothing when all is there.
 set -euo pipefail
 
-if ! command -v dpkg-query >/dev/null; then
-  echo "deps: this is not Debian: install what $* names, then run make with DEPS=skip" >&2
+if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
+  echo "deps: this system has no apt: use Docker (docs/docker.md), or install what $* names and run make with DEPS=skip" >&2
   exit 1
 fi
 

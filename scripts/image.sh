@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
-# image.sh BUILD IMAGE: makes the container image IMAGE of the programs in BUILD/bin. BASE is another image to start from.
+# image.sh IMAGE: makes the container image IMAGE. It takes the host's programs if they fit, and otherwise compiles inside Docker.
+# BASE is another image to start from, and IMAGE_TARGET another target of the Dockerfile. It also runs on the bash 3 of macOS.
 set -euo pipefail
-bin=$(realpath "$1")/bin
-image=$2
+image=$1
+base=${BASE:-debian:bookworm-slim}
 cd "$(dirname "$0")/.."
+# shellcheck source=scripts/libraries.sh
+source scripts/libraries.sh
 
 die() {
   echo "image: $*" >&2
@@ -12,34 +15,29 @@ die() {
 command -v docker >/dev/null || die "install Docker, or put another engine's client into PATH as docker"
 docker info >/dev/null 2>&1 || die "no Docker engine answers: start it, or check that you may use it (docker info)"
 
-programs=(kdb-kv kdb-meta kdb-proxy kdb-operator kdbctl kdb-backup)
-rm -rf build/image/bin
-mkdir -p build/image/bin
-for program in "${programs[@]}"; do
-  [ -x "$bin/$program" ] || die "$bin has no $program: run make build"
-  strip -o "build/image/bin/$program" "$bin/$program"
-done
-
-# libraries: the files that the programs load, one a line.
-libraries() {
-  ldd "${programs[@]/#/$bin/}" | awk '$2 == "=>" {print $3}' | sort -u
+build() {
+  docker build --tag "$image" ${IMAGE_TARGET:+--target "$IMAGE_TARGET"} --build-arg "BASE=$base" --build-arg "VERSION=${image##*:}" \
+    --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || echo unknown)" "$@" .
 }
 
-# packages: those that the libraries are from. dpkg may know a file below /usr/lib as one below /lib, or the other way round.
-packages() {
-  local file found
-  while read -r file; do
-    found=$(dpkg-query --search "$file" "/usr$file" "${file#/usr}" 2>/dev/null | sed -n '1s/:.*//p') || true
-    [ -n "$found" ] || die "no Debian package has $file"
-    echo "$found"
-  done < <(libraries) | sort -u
+build_from_host() {
+  local libraries packages
+  "${MAKE:-make}" --no-print-directory image-programs
+  libraries=$(libraries_of build/image/bin/*)
+  # shellcheck disable=SC2086  # one path a word
+  packages=$(packages_of $libraries | paste -sd ' ')
+  build --build-arg "LIBRARIES=$packages" >build/image/log 2>&1 || { cat build/image/log >&2; die "docker build failed"; }
 }
 
-# kdb-backup needs the public CAs to reach S3 by HTTPS.
-needed="$(packages | paste -sd ' ') ca-certificates"
-# The classic builder prints all it does; a plain engine has no other.
-DOCKER_BUILDKIT=0 docker build --tag "$image" ${BASE:+--build-arg "BASE=$BASE"} \
-  --build-arg "LIBRARIES=$needed" --build-arg "VERSION=${image##*:}" \
-  --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || echo unknown)" . >build/image/log 2>&1 ||
-  { cat build/image/log >&2; die "docker build failed"; }
+# shellcheck disable=SC2016  # the shell that runs it expands these
+describe='if [ -r /etc/os-release ]; then . /etc/os-release; fi; echo "${ID:-$(uname -s)} ${VERSION_ID:-} on $(uname -m)"'
+host=$(sh -c "$describe")
+inside=$(docker run --rm --entrypoint sh "$base" -c "$describe") || die "cannot run $base: name an image of Debian that Docker has, with BASE="
+if [ "$host" = "$inside" ] && [ "${IMAGE_TARGET:-}" != test ]; then
+  echo "image: compiling on this machine, which is $host like the image"
+  build_from_host
+else
+  echo "image: compiling inside Docker, for $inside; this machine is $host"
+  build || die "docker build failed"
+fi
 docker image inspect --format '{{.Size}}' "$image" | awk -v image="$image" '{printf "image: %s, %.0f MB\n", image, $1 / 1e6}'

@@ -9,7 +9,7 @@ clean_up() {
   local status=$?
   [ "$status" -eq 0 ] || docker logs --tail 40 "$name" >&2 || true
   docker rm --force --volumes "$name" "$name-second" >/dev/null 2>&1 || true
-  docker volume rm --force "$name" "$name-user" >/dev/null
+  docker volume rm --force "$name" "$name"-{user,other,wrong,dump} >/dev/null
   exit "$status"
 }
 trap clean_up EXIT
@@ -35,10 +35,16 @@ state() { docker inspect --format "{{.State.$1}}" "${2:-$name}"; }
 
 # start ARGUMENTS...: replaces the container. The arguments are those of `docker run`, with the image.
 start() {
-  docker rm --force "$name" >/dev/null 2>&1 || true
+  docker rm --force --volumes "$name" >/dev/null 2>&1 || true
   docker run --detach --pull never --name "$name" --publish 127.0.0.1::6379 "$@" >/dev/null
   eventually "the start" '*Ready to accept connections*' docker logs "$name"
   port=$(docker port "$name" 6379 | sed 's/.*://')
+}
+
+# refusal ARGUMENTS...: prints the output of a container that must end by itself.
+refusal() {
+  docker rm --force --volumes "$name-second" >/dev/null 2>&1 || true
+  timeout 20 docker run --name "$name-second" "$@" 2>&1 || true
 }
 
 echo "image test: a session, health, and a second container on the volume"
@@ -46,7 +52,7 @@ start --volume "$name:/data" --hostname first "$image"
 expect "SET" "$(redis set greeting hello)" OK
 expect "standard output" "$(docker logs "$name" 2>/dev/null)" '*no password*'
 expect "kdbctl in the container" "$(docker exec "$name" kdbctl get greeting)" hello
-expect "the second container" "$(timeout 20 docker run --name "$name-second" --volume "$name:/data" "$image" 2>&1 || true)" '*/data is in use*'
+expect "the second container" "$(refusal --volume "$name:/data" "$image")" '*/data is in use*'
 eventually "health" healthy state Health.Status
 expect "the keys after health checks" "$(redis dbsize)" 1
 docker exec "$name" kdb-backup create --meta 127.0.0.1:12326 --store /data/backups >/dev/null
@@ -68,9 +74,34 @@ start --volume "$name-user:/data" --user 1234 --read-only --cap-drop ALL --memor
 expect "SET as another user" "$(redis set greeting hello)" OK
 expect "the log" "$(docker logs "$name")" '*with 128 MiB of memory*'
 
-echo "image test: the password variable of another image"
-docker rm --force --volumes "$name-second" >/dev/null
-expect "the refusal" "$(timeout 20 docker run --name "$name-second" --env REDIS_PASSWORD=s3cret "$image" 2>&1 || true)" '*set KDB_PASSWORD'
+echo "image test: the volume and the variables of Bitnami's image"
+bitnami=(--volume "$name-other:/bitnami/redis/data" --env REDIS_PASSWORD=s3cret --env REDIS_DISABLE_COMMANDS=FLUSHALL "$image")
+start "${bitnami[@]}"
+expect "without the password" "$(redis set job 1)" 'NOAUTH*'
+expect "with the password" "$(REDISCLI_AUTH=s3cret redis set job 1)" OK
+start "${bitnami[@]}"
+expect "in a new container" "$(REDISCLI_AUTH=s3cret redis get job)" 1
+expect "health on that volume" "$(docker exec "$name" kdbctl health)" healthy
+expect "the log" "$(docker logs "$name")" '*REDIS_DISABLE_COMMANDS has no effect*'
+
+echo "image test: what would lose data or leave the port open"
+expect "a volume at a wrong path" "$(refusal --volume "$name-wrong:/redis" "$image")" '*pass --dir /redis;*'
+expect "a directory beside the volume" "$(refusal --volume "$name-wrong:/data" "$image" --dir /var/lib/redis)" '*pass --dir /data;*'
+expect "the refusal" "$(refusal --env REDIS_PASS=s3cret "$image")" '*set KDB_PASSWORD'
+
+echo "image test: a dump of Redis in the volume"
+docker rm --force --volumes "$name" >/dev/null
+docker run --rm --interactive --volume "$name-dump:/data" "$image" sh -c 'cat >/data/dump.rdb' <"$(dirname "$0")/../pkg/rdb/testdata/redis-7.4.rdb"
+start --volume "$name-dump:/data" --memory 128m "$image"
+expect "the imported keys" "$(redis dbsize)" '[1-9]*'
+
+echo "image test: a shell, redis-cli and redis.conf, also under Valkey's names"
+# shellcheck disable=SC2016  # the container's shell expands these
+start --env SECRET=s3cret --health-cmd '[ "$(VALKEYCLI_AUTH=$SECRET valkey-cli ping)" = PONG ]' --health-interval 200ms "$image" \
+  sh -c 'printf "dir ./\nrequirepass %s\n" "$SECRET" >/tmp/valkey.conf && valkey-server /tmp/valkey.conf --notify-keyspace-events Ex'
+eventually "a health check in a shell" healthy state Health.Status
+expect "key events" "$(docker exec --env REDISCLI_AUTH=s3cret "$name" redis-cli config get notify-keyspace-events)" '*xE'
+expect "the image's own check" "$(docker exec "$name" bash -c 'kdbctl health')" healthy
 
 echo "image test: the other programs"
 for program in kdb-kv kdb-meta kdb-proxy kdb-operator kdb-backup kdbctl; do

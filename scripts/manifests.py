@@ -33,7 +33,7 @@ OPERATOR = pathlib.Path("manifests/operator.yaml")
 # The files that repeat the version, and the text before it.
 VERSIONED = [CLUSTER_CHART / "Chart.yaml", OPERATOR_CHART / "Chart.yaml", OPERATOR, pathlib.Path("manifests/sample.yaml"),
              pathlib.Path("docs/kubernetes.md"), pathlib.Path("docs/kubernetes-reference.md"), pathlib.Path("README.md"),
-             pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml"), pathlib.Path("docs/docker.md")]
+             pathlib.Path("compose.yaml"), pathlib.Path("compose.replicas.yaml")]
 BEFORE_VERSION = r'^version: |^appVersion: |app\.kubernetes\.io/version: "|/eraftkdb:|^VERSION=|^Version '
 
 Schema = dict[str, Any]

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # release.sh BUILD VERSION IMAGE DIRECTORY: collects the files of a release in DIRECTORY. `make release` calls it once BUILD has the
-# package and Docker has IMAGE. The charts and operator.yaml there name IMAGE.
+# package and the archive, and Docker has IMAGE. The charts and operator.yaml there name IMAGE.
 set -euo pipefail
 build=$1 version=$2 image=$3 out=$4
 architecture=$(dpkg --print-architecture)
@@ -45,7 +45,7 @@ operator() {
   grep -v '^#' manifests/operator.yaml | with_image
 }
 
-# The image has dpkg's record of each package that it took a library from.
+# The image has dpkg's record of each package that it took a file from.
 components() {
   printf 'component\tversion\tuse\n'
   printf 'eraftkdb\t%s\tthe programs, from commit %s\n' "$version" \
@@ -53,13 +53,13 @@ components() {
   # shellcheck disable=SC2016  # dpkg-query's own fields
   dpkg-query -W -f='${Package}\t${Version}\tDebian package, compiled into the programs\n' "${header_libraries[@]}"
   docker cp "$container:/var/lib/dpkg/status.d" "$work/status" >/dev/null
-  awk '/^Package:/ {name = $2} /^Version:/ {print name "\t" $2 "\tDebian package, shared library in the image"}' "$work"/status/*
+  awk '/^Package:/ {name = $2} /^Version:/ {print name "\t" $2 "\tDebian package, files in the image"}' "$work"/status/*
 }
 
 command -v helm >/dev/null || die "there is no helm in PATH: install it, or run make kube-tools TOOLS=helm"
 [ "${image##*:}" = "$version" ] || die "the tag of IMAGE must be $version, as in ${image%:*}:$version"
 mkdir "$work/files"
-cp "$build/eraftkdb_${version}_$architecture.deb" "$work/files"
+cp "$build/eraftkdb_${version}_$architecture.deb" "$build/eraftkdb_${version}_linux_$architecture.tar.gz" "$work/files"
 charts
 operator >"$work/files/operator.yaml"
 grep -qF "image: \"$image\"" "$work/files/operator.yaml" || die "operator.yaml does not use $image: run make manifests"
