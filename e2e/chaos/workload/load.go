@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"eraftkdb/e2e/chaos/cluster"
 	"eraftkdb/e2e/chaos/history"
 )
 
@@ -87,7 +88,7 @@ func New(o Options) *Load {
 // Now is the time in the run.
 func (l *Load) Now() time.Duration { return time.Since(l.begin) }
 
-var kinds = []habits{{limit: patience}, {limit: impatience}, {limit: impatience, readsOnly: true}}
+var kinds = []habits{{limit: patience}, {limit: cluster.Scaled(impatience)}, {limit: cluster.Scaled(impatience), readsOnly: true}}
 
 func (l *Load) now() int64 { return int64(l.Now()) }
 
