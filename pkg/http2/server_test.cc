@@ -131,7 +131,11 @@ class MovingTest : public ServerTest {
   int32_t AskAndHold() {
     loop_.RunAndWait([&] { service_.hold = true; });
     const int32_t id = Ask("held");
-    net::Await(loop_, [&] { return !service_.held.empty(); });
+    net::Await(loop_, [&] {
+      bool held = false;
+      loop_.RunAndWait([&] { held = !service_.held.empty(); });
+      return held;
+    });
     loop_.RunAndWait([&] { service_.hold = false; });
     return id;
   }

@@ -35,6 +35,10 @@ class Monitor {
     }
     return true;
   }
+  size_t SizeOf(const auto& container) {
+    MutexLock lock(mu_);
+    return container.size();
+  }
 
  private:
   Mutex mu_;
@@ -122,7 +126,7 @@ class RaftTransportTest : public ::testing::Test {
   }
   // Sends until one arrives: while a stream is down messages are dropped.
   void SendUntilDelivered() {
-    size_t before = peer_.got.size();
+    const size_t before = peer_.monitor.SizeOf(peer_.got);
     for (bool there = false; !there;) {
       transport_->Send({Heartbeat(0)});
       there = peer_.monitor.Await([&] { return peer_.got.size() > before; },
@@ -278,10 +282,10 @@ TEST_F(RaftTransportTest, RefusesWithoutASinkAndAfterDetach) {
   transport_->SetPeers({peer_.peer()}, 0);
   SendUntilDelivered();
   peer_.service.Detach();
-  size_t before = peer_.got.size();
+  const size_t before = peer_.monitor.SizeOf(peer_.got);
   transport_->Send({Heartbeat(1)});
   EXPECT_TRUE(monitor_.Await([&] { return !unreachable_.empty(); }));
-  EXPECT_EQ(peer_.got.size(), before);
+  EXPECT_EQ(peer_.monitor.SizeOf(peer_.got), before);
   peer_.service.Attach(&peer_);
   SendUntilDelivered();
 }
@@ -292,11 +296,11 @@ TEST_F(RaftTransportTest, AMemberThatStartedAgainJudgesStreamsAnew) {
   peer_.Serve();
   transport_->SetPeers({peer_.peer()}, 0);
   SendUntilDelivered();
-  const size_t before = peer_.welcome.size();
+  ASSERT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() == 2; })) << "two lanes";
   peer_.service.Detach();
   peer_.service.Attach(&peer_);
   SendUntilDelivered();
-  EXPECT_GT(peer_.welcome.size(), before);
+  EXPECT_TRUE(peer_.monitor.Await([&] { return peer_.welcome.size() > 2; }));
 }
 
 // What a stranger may send instead of a stream, and what it is told.
