@@ -3,6 +3,8 @@
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
   # Clang refuses a precompiled header that differs from the source in its support for threads.
   add_compile_options(-pthread "SHELL:-Xclang -fno-pch-timestamp")
+  # CMake would also name the header itself, by a path that ccache 4.7 does not make relative.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 set(headers_common
     <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque> <functional> <map> <memory> <mutex> <optional> <set>
@@ -35,7 +37,7 @@ if(KDB_OPTIMIZED)
   set(options_test -O0)
 endif()
 
-file(WRITE ${CMAKE_BINARY_DIR}/precompiled/empty.cc "")
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/precompiled/empty.cc CONTENT "")
 foreach(group common logging network)
   foreach(suffix "" _test)
     string(REGEX MATCHALL "[a-z]+" parts ${group}${suffix})
@@ -48,6 +50,8 @@ foreach(group common logging network)
     if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
       # Clang writes absolute paths into them, so ccache must not give them to another clone.
       set_property(TARGET precompiled_${group}${suffix} PROPERTY CXX_COMPILER_LAUNCHER)
+      # For the sources that use them, ccache hashes this file instead. It also hashes every header in them, as the compiler lists those.
+      file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/CMakeFiles/precompiled_${group}${suffix}.dir/cmake_pch.hxx.pch.sum CONTENT ${group}${suffix})
     endif()
     if(NOT group STREQUAL common)
       target_include_directories(precompiled_${group}${suffix} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/gen)

@@ -14,7 +14,7 @@ if(KDB_CCACHE)
   # Clones and worktrees share what is cached: no path of theirs counts. The sloppiness is what precompiled headers need.
   set(CMAKE_CXX_COMPILER_LAUNCHER
       ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 ${KDB_CCACHE})
+      CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 CCACHE_PCH_EXTSUM=1 ${KDB_CCACHE})
 endif()
 find_program(KDB_MOLD mold)
 if(KDB_MOLD)
