@@ -6,6 +6,8 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 #endif
 
 namespace kdb {
@@ -37,6 +39,18 @@ __attribute__((target("sse4.2"))) uint32_t ExtendSse42(uint32_t crc, std::string
   for (; n > 0; ++p, --n) c32 = _mm_crc32_u8(c32, static_cast<uint8_t>(*p));
   return c32;
 }
+#elif defined(__aarch64__)
+// The instructions are optional in ARMv8.0. Compilers differ in how a single function may use their
+// intrinsics, so this is assembly.
+uint32_t ExtendArm(uint32_t c, std::string_view data) {
+  const char* p = data.data();
+  size_t n = data.size();
+  for (; n >= 8; p += 8, n -= 8) {
+    asm(".arch_extension crc\n crc32cx %w0, %w0, %x1" : "+r"(c) : "r"(LoadLittle<uint64_t>(p)));
+  }
+  for (; n > 0; ++p, --n) asm(".arch_extension crc\n crc32cb %w0, %w0, %w1" : "+r"(c) : "r"(*p));
+  return c;
+}
 #endif
 
 }  // namespace
@@ -44,6 +58,9 @@ __attribute__((target("sse4.2"))) uint32_t ExtendSse42(uint32_t crc, std::string
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view data) {
 #if defined(__x86_64__)
   if (__builtin_cpu_supports("sse4.2")) return ~ExtendSse42(~crc, data);
+#elif defined(__aarch64__)
+  static const bool kHasInstructions = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  if (kHasInstructions) return ~ExtendArm(~crc, data);
 #endif
   return ~ExtendPortable(~crc, data);
 }
