@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cfloat>
 #include <limits>
 #include <string>
 #include <vector>
@@ -159,7 +160,8 @@ TEST(FormatLongDouble, HasNoTrailingZeros) {
   EXPECT_EQ(FormatLongDouble(-0.0L), "0");
   EXPECT_EQ(FormatLongDouble(10.5L), "10.5");
   EXPECT_EQ(FormatLongDouble(100), "100");
-  EXPECT_EQ(FormatLongDouble(5000.0L / 3), "1666.66666666666666663");
+  EXPECT_EQ(FormatLongDouble(5000.0L / 3),
+            LDBL_MANT_DIG == 64 ? "1666.66666666666666663" : "1666.66666666666666667");
   EXPECT_EQ(FormatLongDouble(1e-18L), "0");
   EXPECT_EQ(FormatLongDouble(std::numeric_limits<long double>::max()).size(), 4933u);
 }

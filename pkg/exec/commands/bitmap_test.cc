@@ -2,28 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "pkg/exec/test_shard_test.h"
-#include "pkg/testing/engine/memory_engine.h"
+#include "pkg/exec/transcript_test.h"
 
 namespace kdb::exec {
 namespace {
 
-struct Line {
-  const char* command;
-  const char* reply;
-};
-
 constexpr char kBadOffset[] = "-ERR bit offset is not an integer or out of range\r\n";
 
-class BitmapTest : public testing::Test {
- protected:
-  void Play(std::initializer_list<Line> lines) {
-    for (const Line& line : lines) EXPECT_EQ(shard_(line.command), line.reply) << line.command;
-    shard_.CheckInvariants();
-  }
-
-  TestShard shard_{storage::NewMemoryEngine()};
-};
+class BitmapTest : public TranscriptTest {};
 
 TEST_F(BitmapTest, BitsAreNumberedFromTheHighestOfTheFirstByte) {
   Play({{"SETBIT k 1 1", ":0\r\n"},

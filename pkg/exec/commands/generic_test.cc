@@ -4,27 +4,14 @@
 #include <set>
 
 #include "pkg/exec/keyspace/encoding.h"
-#include "pkg/exec/test_shard_test.h"
+#include "pkg/exec/transcript_test.h"
 #include "pkg/resp/reply_reader.h"
-#include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
 namespace {
 
-struct Line {
-  const char* command;
-  const char* reply;
-};
-
-constexpr char kOk[] = "+OK\r\n";
-constexpr char kNull[] = "$-1\r\n";
-
-class GenericTest : public testing::Test {
+class GenericTest : public TranscriptTest {
  protected:
-  void Play(std::initializer_list<Line> lines) {
-    for (const Line& line : lines) EXPECT_EQ(shard_(line.command), line.reply) << line.command;
-    shard_.CheckInvariants();
-  }
   std::set<std::string> Keys(const std::string& pattern) {
     const std::string encoded = shard_.Run({"KEYS", pattern});
     auto reply = resp::ReadReply(encoded);
@@ -33,8 +20,6 @@ class GenericTest : public testing::Test {
     EXPECT_EQ(keys.size(), reply->elements.size());
     return keys;
   }
-
-  TestShard shard_{storage::NewMemoryEngine()};
 };
 
 TEST_F(GenericTest, KeysAreCountedDeletedAndNamed) {

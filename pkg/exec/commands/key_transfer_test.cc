@@ -2,30 +2,13 @@
 #include <gtest/gtest.h>
 
 #include "pkg/exec/keyspace/encoding.h"
-#include "pkg/exec/test_shard_test.h"
+#include "pkg/exec/transcript_test.h"
 #include "pkg/redis/dump_payload.h"
-#include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
 namespace {
 
-struct Line {
-  const char* command;
-  const char* reply;
-};
-
-constexpr char kOk[] = "+OK\r\n";
-constexpr char kNull[] = "$-1\r\n";
-
-class KeyTransferTest : public testing::Test {
- protected:
-  void Play(std::initializer_list<Line> lines) {
-    for (const Line& line : lines) EXPECT_EQ(shard_(line.command), line.reply) << line.command;
-    shard_.CheckInvariants();
-  }
-
-  TestShard shard_{storage::NewMemoryEngine()};
-};
+class KeyTransferTest : public TranscriptTest {};
 
 TEST_F(KeyTransferTest, TheExpiryGoesWithTheValue) {
   Play({{"SET a 1 EX 100", kOk},

@@ -1,33 +1,17 @@
 // The string family by table: what is typed, and what comes back.
 #include <gtest/gtest.h>
 
+#include <cfloat>
 #include <map>
 
 #include "pkg/base/damage.h"
 #include "pkg/exec/keyspace/encoding.h"
-#include "pkg/exec/test_shard_test.h"
-#include "pkg/testing/engine/memory_engine.h"
+#include "pkg/exec/transcript_test.h"
 
 namespace kdb::exec {
 namespace {
 
-struct Line {
-  const char* command;
-  const char* reply;
-};
-
-class StringTest : public testing::Test {
- protected:
-  void Play(std::initializer_list<Line> lines) {
-    for (const Line& line : lines) EXPECT_EQ(shard_(line.command), line.reply) << line.command;
-    shard_.CheckInvariants();
-  }
-
-  TestShard shard_{storage::NewMemoryEngine()};
-};
-
-constexpr char kNull[] = "$-1\r\n";
-constexpr char kOk[] = "+OK\r\n";
+class StringTest : public TranscriptTest {};
 
 TEST_F(StringTest, SetAndGet) {
   Play({{"GET a", kNull},
@@ -119,7 +103,9 @@ TEST_F(StringTest, Numbers) {
         {"SET n 1.5", kOk},
         {"INCR n", "-ERR value is not an integer or out of range\r\n"},
         {"INCRBYFLOAT n 0.1", "$3\r\n1.6\r\n"},
-        {"INCRBYFLOAT n 5e3", "$22\r\n5001.60000000000000009\r\n"},  // long double, as Redis
+        // Like Redis, it computes with long double, which is wider on arm64.
+        {"INCRBYFLOAT n 5e3",
+         LDBL_MANT_DIG == 64 ? "$22\r\n5001.60000000000000009\r\n" : "$6\r\n5001.6\r\n"},
         {"INCRBYFLOAT n x", "-ERR value is not a valid float\r\n"},
         {"INCRBYFLOAT n inf", "-ERR increment would produce NaN or Infinity\r\n"},
         {"INCRBYFLOAT f 3.0", "$1\r\n3\r\n"}});

@@ -9,8 +9,7 @@
 
 #include "pkg/base/damage.h"
 #include "pkg/exec/keyspace/encoding.h"
-#include "pkg/exec/test_shard_test.h"
-#include "pkg/testing/engine/memory_engine.h"
+#include "pkg/exec/transcript_test.h"
 
 namespace kdb::exec {
 namespace {
@@ -18,27 +17,15 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-struct Line {
-  const char* command;
-  const char* reply;
-};
-
-constexpr char kOk[] = "+OK\r\n";
-
 std::string Bulk(std::string_view value) {
   return fmt::format("${}\r\n{}\r\n", value.size(), value);
 }
 
-class StringChunksTest : public testing::Test {
+class StringChunksTest : public TranscriptTest {
  protected:
   StringChunksTest() {
     shard_.limits().max_head_value_bytes = 8;
     shard_.limits().chunk_bytes = 4;
-  }
-
-  void Play(std::initializer_list<Line> lines) {
-    for (const Line& line : lines) EXPECT_EQ(shard_(line.command), line.reply) << line.command;
-    shard_.CheckInvariants();
   }
 
   std::map<std::string, std::string> Chunks() {
@@ -58,8 +45,6 @@ class StringChunksTest : public testing::Test {
     for (const auto& [key, value] : Chunks()) values.push_back(value);
     return values;
   }
-
-  TestShard shard_{storage::NewMemoryEngine()};
 };
 
 TEST_F(StringChunksTest, TheSizeDecidesWhereAStringLies) {
