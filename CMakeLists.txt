@@ -12,6 +12,7 @@ list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(Toolchain)
 include(Dependencies)
 include(Precompile)
+include(Tests)
 include(KdbPackage)
 include(Allocator)
 

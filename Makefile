@@ -8,6 +8,8 @@ JOBS ?= $(shell awk -v cores="$$(nproc)" '/^MemTotal/ {jobs = int($$2 / 1900000)
 export KDB_WERROR ?= $(if $(CI),ON,OFF)
 # The process tests draw their seeds if this is empty.
 TEST_SEED ?= 1
+# The lanes of cmake/Tests.cmake, in which tests mostly wait, come on top of the cores.
+TEST_JOBS ?= $(shell echo $$(($(JOBS) + $(JOBS) / 2 + 3)))
 CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306
@@ -59,14 +61,14 @@ build: build-deps  ## release binaries in build/release/bin
 	$(call build_preset,release)
 
 test: core-test-deps build  ## unit tests, the simulation, chaos, and the process tests that need only Python and Redis
-	@$(CTEST) --test-dir build/release -j $(JOBS) -LE clients
+	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) -LE clients
 
 test-clients: client-test-deps  ## client libraries and frameworks in Python, Go, Java, Node, PHP and Ruby, and backups to S3
 	$(call build_preset,release,binaries)
-	@$(CTEST) --test-dir build/release -j $(JOBS) -L clients
+	@$(CTEST) --test-dir build/release -j $(TEST_JOBS) -L clients
 
 test-all: client-test-deps build  ## both
-	@$(CTEST) --test-dir build/release -j $(JOBS)
+	@$(CTEST) --test-dir build/release -j $(TEST_JOBS)
 
 .PHONY: unit
 unit: build-deps  ## the unit tests alone; PKG=proxy: one package's, compiled so that the next edit takes seconds
@@ -158,10 +160,11 @@ mutants: build-deps  ## known bugs, one at a time: the simulation must find each
 	$(call build_preset,mutants)
 	@build/mutants/bin/kdb-mutants --report build/mutants/report.md
 
-bench: deps build  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
+bench: deps  ## beside Redis, etcd and Kvrocks: a table, build/bench/summary.{md,json}; BENCH="--quick --check --baseline OLD_BUILD"
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh <(printf '%s\n' npm python3-pip ruby-sidekiq); fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/kvrocks kvrocks=2.14.0 || echo "Kvrocks could not be installed" >&2; fi
+	$(call build_preset,release,binaries bench_clients kdb-sim)
 	@python3 -B -m e2e.bench.bench --build build/release --dir build/bench $(BENCH)
 
 faults: deps build  ## the full fault run on real processes (ROUNDS=100)

@@ -72,3 +72,11 @@ function(kdb_use_precompiled target group)
     target_compile_options(${target} PRIVATE ${options_test})
   endif()
 endfunction()
+
+# kdb_compile_unoptimized(TARGET GROUP): for code that takes longer to optimize than to run. Only the tests' headers are precompiled so.
+function(kdb_compile_unoptimized target group)
+  kdb_use_precompiled(${target} ${group}_test)
+  target_link_libraries(${target} PRIVATE ${links_${group}} ${links_test})
+  # Without optimization, GCC misses that CHECK never returns.
+  target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-return-type>)
+endfunction()

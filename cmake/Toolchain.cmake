@@ -54,20 +54,3 @@ function(kdb_enable_mutants)
     endif()
   endforeach()
 endfunction()
-
-# How long one unit or simulation test may take. The sweeps over every byte of a log are about a hundred
-# times slower when instrumented.
-set(KDB_TEST_SECONDS 300)
-# By how much process tests and simulations may take longer; e2e/harness/instrumented.py reads it.
-set(KDB_SLOWDOWN 1)
-if(KDB_SANITIZE)
-  set(KDB_TEST_SECONDS 1500)
-  set(KDB_SLOWDOWN 5)
-endif()
-if(KDB_SANITIZE MATCHES thread)
-  set(KDB_SLOWDOWN 15)
-endif()
-set(KDB_TEST_LIMIT "" CACHE STRING "Seconds after which a unit test is stopped, for `make sanitize-changed`")
-if(KDB_TEST_LIMIT)
-  set(KDB_TEST_SECONDS ${KDB_TEST_LIMIT})
-endif()

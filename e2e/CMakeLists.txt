@@ -6,16 +6,9 @@ function(python_test name module)
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B -m e2e.${folder}.${module} ${ARGN} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 endfunction()
 
-# A test that runs beside others takes half of the cores, and at most four.
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-math(EXPR process_test_cores "(${cores} + 1) / 2")
-if(process_test_cores GREATER 4)
-  set(process_test_cores 4)
-endif()
-
 # process_test(NAME MODULE [CLIENTS] [PARALLEL seconds] arguments...) adds the test process.NAME.
 #   CLIENTS   `make test-clients` runs it, and `make test` does not.
-#   PARALLEL  It asserts no time, rate or memory size, so it may run beside others. Long tests start first.
+#   PARALLEL  It asserts no time or rate, so it may run beside other process tests. Long tests start first.
 # Exit code 77 means that this machine does not permit the test. Only a hang takes as long as the timeout.
 # Instrumented programs get KDB_SLOWDOWN times as long, and always run alone.
 function(process_test name module)
@@ -27,10 +20,13 @@ function(process_test name module)
   if(ARG_CLIENTS)
     set_property(TEST process.${name} APPEND PROPERTY LABELS clients)
   endif()
-  if(ARG_PARALLEL AND KDB_SLOWDOWN EQUAL 1)
-    set_tests_properties(process.${name} PROPERTIES PROCESSORS ${process_test_cores} COST ${ARG_PARALLEL})
-  else()
+  if(KDB_SANITIZE)
     set_tests_properties(process.${name} PROPERTIES RUN_SERIAL ON)
+  elseif(ARG_PARALLEL)
+    set_tests_properties(process.${name} PROPERTIES RESOURCE_GROUPS lanes:1 COST ${ARG_PARALLEL})
+  else()
+    # These come first, while the simulation can still fill the cores.
+    set_tests_properties(process.${name} PROPERTIES RESOURCE_GROUPS lanes:${KDB_LANES} COST 1000)
   endif()
 endfunction()
 

@@ -6,27 +6,28 @@ add_custom_command(OUTPUT ${generated} DEPENDS etcd_rpc.proto
   COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR} --cpp_out=${CMAKE_BINARY_DIR}/gen
           --grpc_out=${CMAKE_BINARY_DIR}/gen --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>
           ${CMAKE_CURRENT_SOURCE_DIR}/etcd_rpc.proto)
-add_library(kdb_etcd_proto STATIC ${generated})
+add_library(kdb_etcd_proto STATIC EXCLUDE_FROM_ALL ${generated})
 target_include_directories(kdb_etcd_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/gen)
 target_link_libraries(kdb_etcd_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
 target_compile_options(kdb_etcd_proto PRIVATE -w)
 add_custom_target(generate_etcd_proto DEPENDS ${generated})
 add_dependencies(generated generate_etcd_proto)
 
-add_executable(grpc_put_bench grpc_put_bench.cc)
+add_executable(grpc_put_bench EXCLUDE_FROM_ALL grpc_put_bench.cc)
 target_include_directories(grpc_put_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(grpc_put_bench PRIVATE kdb_etcd_proto kdb_kv_proto CLI11::CLI11 nlohmann_json::nlohmann_json
                       fmt::fmt Threads::Threads)
 
-add_executable(resp_group_bench resp_group_bench.cc resp_request.cc)
+add_executable(resp_group_bench EXCLUDE_FROM_ALL resp_group_bench.cc resp_request.cc)
 target_include_directories(resp_group_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_group_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
                       Threads::Threads)
 
-add_executable(resp_move_bench resp_move_bench.cc)
+add_executable(resp_move_bench EXCLUDE_FROM_ALL resp_move_bench.cc)
 target_include_directories(resp_move_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
                       Threads::Threads)
+add_custom_target(bench_clients DEPENDS grpc_put_bench resp_group_bench resp_move_bench)
 
 python_test(e2e.bench bench_test)
 python_test(e2e.bench_collections collection_test)

@@ -2,40 +2,42 @@
 add_library(kdb_faults STATIC accounting.cc client.cc recorder.cc workload.cc)
 target_include_directories(kdb_faults PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(kdb_faults PUBLIC kdb_base kdb_resp kdb_testing nlohmann_json::nlohmann_json)
+kdb_use_precompiled(kdb_faults common)
 
 add_executable(faults_test accounting_test.cc client_test.cc recorder_test.cc)
 target_link_libraries(faults_test PRIVATE kdb_faults GTest::gtest_main)
-gtest_discover_tests(faults_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120 TEST_PREFIX faults. PROPERTIES LABELS unit TIMEOUT 60)
+kdb_compile_unoptimized(faults_test common)
+kdb_add_tests(faults unit accounting_test.cc client_test.cc recorder_test.cc)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-add_executable(kdb-load load.cc)
-target_link_libraries(kdb-load PRIVATE kdb_faults CLI11::CLI11)
-add_executable(check_history check_history.cc)
-target_link_libraries(check_history PRIVATE kdb_faults CLI11::CLI11)
+function(add_tool name source)
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+  kdb_compile_unoptimized(${name} common)
+endfunction()
+add_tool(kdb-load load.cc kdb_faults CLI11::CLI11)
+add_tool(check_history check_history.cc kdb_faults CLI11::CLI11)
+add_tool(change_value change_value.cc kdb_rocks kdb_exec)
 
-add_executable(change_value change_value.cc)
-target_link_libraries(change_value PRIVATE kdb_rocks kdb_exec)
+# add_server_variant(VARIANT SERVER library...): the program kdb-SERVER in the folder VARIANT, with other libraries below its main.
+function(add_server_variant variant server)
+  set(target kdb-${server}-${variant})
+  add_executable(${target})
+  target_link_libraries(${target} PRIVATE kdb_${server}_main ${ARGN})
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME kdb-${server} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/${variant})
+endfunction()
 
 # The servers on a disk that forgets what was not synced, beside links to the programs that have none.
-set(power_off_dir ${CMAKE_BINARY_DIR}/power_off)
-function(add_power_off_server name)
-  add_executable(kdb-${name}-power-off ${CMAKE_SOURCE_DIR}/cmd/kdb-${name}/main.cc power_off_disk.cc)
-  target_include_directories(kdb-${name}-power-off PRIVATE ${CMAKE_SOURCE_DIR})
-  target_link_libraries(kdb-${name}-power-off PRIVATE kdb_storage_process kdb_testing_disk ${ARGN})
-  set_target_properties(kdb-${name}-power-off PROPERTIES
-    OUTPUT_NAME kdb-${name} RUNTIME_OUTPUT_DIRECTORY ${power_off_dir})
-endfunction()
-add_power_off_server(kv kdb_kv_settings kdb_server)
-add_power_off_server(meta kdb_meta)
-add_custom_command(TARGET kdb-kv-power-off POST_BUILD
-  COMMAND ${CMAKE_COMMAND} -E create_symlink ${CMAKE_BINARY_DIR}/bin/kdb-proxy ${power_off_dir}/kdb-proxy)
+add_library(kdb_power_off_disk OBJECT power_off_disk.cc)
+target_link_libraries(kdb_power_off_disk PUBLIC kdb_storage_process kdb_testing_disk)
+add_server_variant(power_off kv kdb_power_off_disk)
+add_server_variant(power_off meta kdb_power_off_disk)
+add_custom_command(TARGET kdb-kv-power_off POST_BUILD
+  COMMAND ${CMAKE_COMMAND} -E create_symlink ${CMAKE_BINARY_DIR}/bin/kdb-proxy ${CMAKE_BINARY_DIR}/power_off/kdb-proxy)
 
 # A kv server whose wall clock a test can put ahead.
-add_executable(kdb-kv-shifted-clock ${CMAKE_SOURCE_DIR}/cmd/kdb-kv/main.cc shifted_clock.cc)
-target_include_directories(kdb-kv-shifted-clock PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(kdb-kv-shifted-clock PRIVATE kdb_storage_process kdb_kv_settings kdb_server kdb_disk)
-set_target_properties(kdb-kv-shifted-clock PROPERTIES
-  OUTPUT_NAME kdb-kv RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/shifted_clock)
+add_server_variant(shifted_clock kv kdb_disk)
+target_sources(kdb-kv-shifted_clock PRIVATE shifted_clock.cc)
 
 python_test(e2e.faults harness_test)
 set_tests_properties(e2e.faults PROPERTIES LABELS unit TIMEOUT 60)

@@ -2,6 +2,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_executable(kdb-sim main.cc)
 target_link_libraries(kdb-sim PRIVATE kdb_sim_runner CLI11::CLI11)
 kdb_use_allocator(kdb-sim)
+kdb_compile_unoptimized(kdb-sim network)
 
 # A seed takes over ten times as long under a sanitizer, so those builds run a share of them. TSan needs few, because a simulation
 # has one thread besides those of RocksDB. The seeds that once failed give other runs in those builds, which use another compiler.
@@ -15,14 +16,14 @@ else()
 endif()
 
 # The seeds are fixed, so that the same code gives the same result; `make sim` draws new ones. Each seed can take a core.
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 function(sim_test name first seeds)
   math(EXPR seeds "(${seeds} + ${divisor} - 1) / ${divisor}")
-  add_test(NAME sim.${name} COMMAND kdb-sim run --first ${first} --seeds ${seeds} ${ARGN})
+  kdb_add_simulation(sim.${name} $<TARGET_FILE:kdb-sim> run --first ${first} --seeds ${seeds} ${ARGN})
+  set(cores ${KDB_CORES})
   if(seeds LESS cores)
     set(cores ${seeds})
   endif()
-  set_tests_properties(sim.${name} PROPERTIES LABELS sim PROCESSORS ${cores} TIMEOUT 1500)
+  set_tests_properties(sim.${name} PROPERTIES PROCESSORS ${cores})
 endfunction()
 
 sim_test(Seeds 1 300 ${known})

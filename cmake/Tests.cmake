@@ -1,0 +1,62 @@
+# Decides how long tests may take, and which of them ctest runs at once.
+include(GoogleTest)
+
+# How long one unit or simulation test may take. The sweeps over every byte of a log are about a hundred
+# times slower when instrumented.
+set(KDB_TEST_SECONDS 300)
+# By how much process tests and simulations may take longer; e2e/harness/instrumented.py reads it.
+set(KDB_SLOWDOWN 1)
+if(KDB_SANITIZE)
+  set(KDB_TEST_SECONDS 1500)
+  set(KDB_SLOWDOWN 5)
+endif()
+if(KDB_SANITIZE MATCHES thread)
+  set(KDB_SLOWDOWN 15)
+endif()
+set(KDB_TEST_LIMIT "" CACHE STRING "Seconds after which a unit test is stopped, for `make sanitize-changed`")
+if(KDB_TEST_LIMIT)
+  set(KDB_TEST_SECONDS ${KDB_TEST_LIMIT})
+endif()
+
+# Process tests mostly wait, so more of them run than there are cores. Each takes one lane, or all lanes if it must run without others.
+cmake_host_system_information(RESULT KDB_CORES QUERY NUMBER_OF_LOGICAL_CORES)
+cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR KDB_LANES "${KDB_CORES} / 2 + 3")
+math(EXPR lanes_in_memory "${mebibytes} / 3000 + 1")
+if(KDB_LANES GREATER lanes_in_memory)
+  set(KDB_LANES ${lanes_in_memory})
+endif()
+set(CTEST_RESOURCE_SPEC_FILE ${CMAKE_BINARY_DIR}/lanes.json)
+file(CONFIGURE OUTPUT ${CTEST_RESOURCE_SPEC_FILE}
+     CONTENT [[{"version": {"major": 1, "minor": 0}, "local": [{"lanes": [{"id": "0", "slots": @KDB_LANES@}]}]}]])
+
+# kdb_add_simulation(NAME command...): a test that uses the time in which process tests wait. Its result does not depend on its speed.
+# The priority is low, but not idle: on a busy machine it would then never end.
+function(kdb_add_simulation name)
+  add_test(NAME ${name} COMMAND nice -n 5 ${ARGN} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 3600 COST 2)
+endfunction()
+
+# kdb_add_tests(NAME LABEL source...): runs the GoogleTest program NAME_test, in one shard for every ten sources. Loading the libraries
+# takes longer than most tests. Under a sanitizer each test has a process of its own, so that a report names it.
+function(kdb_add_tests name label)
+  if(KDB_SANITIZE)
+    gtest_discover_tests(${name}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 120
+                         TEST_PREFIX ${name}. PROPERTIES LABELS ${label} TIMEOUT ${KDB_TEST_SECONDS})
+    return()
+  endif()
+  list(LENGTH ARGN sources)
+  math(EXPR shards "(${sources} + 9) / 10")
+  set(command $<TARGET_FILE:${name}_test> --gtest_brief=1)
+  foreach(shard RANGE 1 ${shards})
+    set(test ${name}.${shard}_of_${shards})
+    if(label STREQUAL sim)
+      kdb_add_simulation(${test} ${command})
+    else()
+      add_test(NAME ${test} COMMAND ${command} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+      set_tests_properties(${test} PROPERTIES LABELS ${label} TIMEOUT 1500)
+    endif()
+    math(EXPR index "${shard} - 1")
+    set_tests_properties(${test} PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=${shards};GTEST_SHARD_INDEX=${index}")
+  endforeach()
+endfunction()
