@@ -1,6 +1,6 @@
 add_library(kdb_backup_verbs STATIC compare.cc import.cc inspecting.cc invocation.cc removed_on_signal.cc rescuing.cc restoring.cc scratch.cc taking.cc)
 kdb_use_precompiled(kdb_backup_verbs network)
-target_link_libraries(kdb_backup_verbs PUBLIC kdb_backup kdb_process kdb_rocks nlohmann_json::nlohmann_json)
+target_link_libraries(kdb_backup_verbs PUBLIC kdb_backup kdb_migrate kdb_process kdb_rocks nlohmann_json::nlohmann_json)
 add_executable(kdb-backup main.cc)
 target_link_libraries(kdb-backup PRIVATE kdb_backup_verbs CLI11::CLI11)
 set_property(SOURCE main.cc APPEND PROPERTY COMPILE_DEFINITIONS KDB_VERSION="${PROJECT_VERSION}")

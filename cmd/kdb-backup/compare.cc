@@ -8,14 +8,14 @@
 #include <thread>
 
 #include "cmd/kdb-backup/print.h"
-#include "pkg/backup/compare/compare.h"
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
+#include "pkg/migrate/compare/compare.h"
 
 namespace kdb {
 namespace {
 
-namespace compare = backup::compare;
+namespace compare = migrate::compare;
 using std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kReplyTimeout(60);
@@ -75,7 +75,7 @@ absl::StatusOr<compare::Access> AccessOf(const std::string& side,
     KDB_ASSIGN_OR_RETURN(tls, tls::LoadClient(login.tls_files, SystemClock().WallMillis() / 1000));
   }
   return compare::Access{side, login.user, login.password, [tls](const std::string& address) {
-                           return backup::Connect(address, kReplyTimeout, tls);
+                           return migrate::Connect(address, kReplyTimeout, tls);
                          }};
 }
 
@@ -123,9 +123,7 @@ ExitCode PrintSummary(const compare::Summary& summary, const CompareFlags& flags
 absl::StatusOr<ExitCode> RunComparison(const CompareFlags& flags) {
   KDB_ASSIGN_OR_RETURN(compare::Options options, OptionsOf(flags));
   ProgressBar bar;
-  options.progress = [&](std::string_view, uint64_t done, uint64_t total) {
-    bar.Show(done, total);
-  };
+  options.progress = [&](uint64_t done, uint64_t total) { bar.Show(done, total); };
   // Each kind has a limit of its own, so that many missing keys do not hide the rest.
   std::map<compare::Kind, uint64_t> found;
   options.report = [&](const std::string& subject, const compare::Finding& finding) {

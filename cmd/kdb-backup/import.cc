@@ -9,13 +9,13 @@
 #include <memory>
 
 #include "cmd/kdb-backup/print.h"
-#include "pkg/backup/import/connection.h"
-#include "pkg/backup/import/file_source.h"
-#include "pkg/backup/import/loader.h"
-#include "pkg/backup/import/target.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/status.h"
 #include "pkg/env/file_system.h"
+#include "pkg/migrate/import/connection.h"
+#include "pkg/migrate/import/file_source.h"
+#include "pkg/migrate/import/loader.h"
+#include "pkg/migrate/import/target.h"
 
 namespace kdb {
 namespace {
@@ -31,13 +31,13 @@ class Importer {
   explicit Importer(const ImportFlags& flags) : flags_(flags) {}
 
   absl::Status Check() {
-    KDB_ASSIGN_OR_RETURN(databases_, backup::DatabaseChoice::Parse(flags_.databases, UINT64_MAX));
+    KDB_ASSIGN_OR_RETURN(databases_, migrate::DatabaseChoice::Parse(flags_.databases, UINT64_MAX));
     KDB_RETURN_IF_ERROR(OpenFile());
     KDB_ASSIGN_OR_RETURN(limits_, Connect());
     KDB_RETURN_IF_ERROR(SurveyAndReconnect());
-    KDB_ASSIGN_OR_RETURN(limits_, backup::ProbeLimits(*target_, survey_));
+    KDB_ASSIGN_OR_RETURN(limits_, migrate::ProbeLimits(*target_, survey_));
     if (!survey_.Fits(limits_)) KDB_RETURN_IF_ERROR(SurveyAndReconnect());
-    Print(stdout, "{}", backup::Describe(survey_));
+    Print(stdout, "{}", migrate::Describe(survey_));
     if (!survey_.obstacles.empty() && !flags_.skip) {
       return absl::FailedPreconditionError(
           "the file has data that cannot be imported; if a setting is named above, raise it on the "
@@ -49,12 +49,12 @@ class Importer {
   absl::Status Load() {
     const steady_clock::time_point start = steady_clock::now();
     rdb::Input in = Read("importing", 0);
-    backup::LoadOptions options{.skips_refused_libraries = flags_.skip};
+    migrate::LoadOptions options{.skips_refused_libraries = flags_.skip};
     options.report = [](const std::string& line) { Print(stdout, "{}\n", line); };
-    if (flags_.replace) options.existing = backup::Existing::kReplace;
-    if (flags_.keep_existing) options.existing = backup::Existing::kKeep;
-    KDB_ASSIGN_OR_RETURN(const backup::Loaded loaded,
-                         backup::LoadFile(in, survey_, options, *target_));
+    if (flags_.replace) options.existing = migrate::Existing::kReplace;
+    if (flags_.keep_existing) options.existing = migrate::Existing::kKeep;
+    KDB_ASSIGN_OR_RETURN(const migrate::Loaded loaded,
+                         migrate::LoadFile(in, survey_, options, *target_));
     for (const std::string& warning : loaded.warnings) Print(stdout, "warning: {}\n", warning);
     if (flags_.keep_existing) Print(stdout, "existing keys that were kept: {}\n", loaded.kept_keys);
     const std::chrono::duration<double> took = steady_clock::now() - start;
@@ -66,10 +66,10 @@ class Importer {
  private:
   absl::Status SurveyAndReconnect() {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const backup::SurveyOptions options{
+    const migrate::SurveyOptions options{
         .limits = limits_, .databases = databases_, .now_ms = now / std::chrono::milliseconds(1)};
     const auto open = [this](uint64_t offset) { return Read("checking", offset); };
-    KDB_ASSIGN_OR_RETURN(survey_, backup::SurveyFile(open, options));
+    KDB_ASSIGN_OR_RETURN(survey_, migrate::SurveyFile(open, options));
     // The survey can take minutes. Meanwhile, the connection may have ended or keys may have come.
     return Connect().status();
   }
@@ -87,19 +87,19 @@ class Importer {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<backup::TargetLimits> Connect() {
+  absl::StatusOr<migrate::TargetLimits> Connect() {
     target_.reset();
     tls::Policy tls;
     if (flags_.tls || flags_.tls_files.any()) {
       KDB_ASSIGN_OR_RETURN(tls,
                            tls::LoadClient(flags_.tls_files, SystemClock().WallMillis() / 1000));
     }
-    KDB_ASSIGN_OR_RETURN(connection_, backup::Connect(flags_.address, kProxyTimeout, tls));
-    target_ = std::make_unique<backup::Pipeline>(*connection_);
+    KDB_ASSIGN_OR_RETURN(connection_, migrate::Connect(flags_.address, kProxyTimeout, tls));
+    target_ = std::make_unique<migrate::Pipeline>(*connection_);
     KDB_ASSIGN_OR_RETURN(const auto limits,
-                         backup::GreetTarget(*target_, flags_.password, flags_.user));
+                         migrate::GreetTarget(*target_, flags_.password, flags_.user));
     if (!flags_.replace && !flags_.keep_existing) {
-      KDB_RETURN_IF_ERROR(backup::RequireEmpty(*target_, databases_));
+      KDB_RETURN_IF_ERROR(migrate::RequireEmpty(*target_, databases_));
     }
     return limits;
   }
@@ -112,18 +112,18 @@ class Importer {
       Print(stderr, "{}: {}% ({} of {} MiB)\n", activity, bytes * 100 / total, bytes >> 20,
             total >> 20);
     };
-    return {backup::FileSource(*file_, offset, show), {.string_bytes = limits_.string_bytes()}};
+    return {migrate::FileSource(*file_, offset, show), {.string_bytes = limits_.string_bytes()}};
   }
 
   const ImportFlags& flags_;
   const std::unique_ptr<FileSystem> file_system_ = NewPosixFileSystem();
   std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
-  std::unique_ptr<backup::Connection> connection_;
-  std::unique_ptr<backup::Pipeline> target_;
-  backup::DatabaseChoice databases_;
-  backup::TargetLimits limits_;
-  backup::Survey survey_;
+  std::unique_ptr<migrate::Connection> connection_;
+  std::unique_ptr<migrate::Pipeline> target_;
+  migrate::DatabaseChoice databases_;
+  migrate::TargetLimits limits_;
+  migrate::Survey survey_;
 };
 
 absl::Status WithOutcome(const absl::Status& status, std::string_view outcome) {

@@ -72,7 +72,7 @@ rdb::Padding PaddingFor(const std::string& server) {
 
 absl::StatusOr<uint64_t> WriteRdb(Invocation& run, backup::Repository& repository,
                                   const backup::Point& point, const backup::ReplayOptions& replay,
-                                  const backup::DatabaseChoice& databases, File& file) {
+                                  const migrate::DatabaseChoice& databases, File& file) {
   uint64_t offset = 0;
   uint64_t total = 0;
   for (const backup::GroupPoint& group : point.groups) total += group.mark.keys();
@@ -143,7 +143,7 @@ absl::Status RestoreVerb(Invocation& run) {
 
 absl::Status ExportVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(const auto databases,
-                       backup::DatabaseChoice::Parse(run.flags().databases, backup::kDatabases));
+                       migrate::DatabaseChoice::Parse(run.flags().databases, migrate::kDatabases));
   const std::string& path = run.flags().file;
   std::error_code unknown;  // Open reports it
   if (const auto status = std::filesystem::status(path, unknown);

@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
-#include "pkg/backup/import/survey.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/dump/key_export.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/exec/keyspace/slot_audit.h"
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/kv/system_records.h"
+#include "pkg/migrate/quote_key.h"
 #include "pkg/rdb/file_writer.h"
 #include "pkg/redis/glob.h"
 
@@ -73,7 +73,7 @@ class RdbExport::Impl {
     if (absl::IsInvalidArgument(written.status())) {
       return absl::InvalidArgumentError(fmt::format(
           "the key {} in database {}: {}; name the server that will load the file with --for",
-          QuoteKey(record_key.substr(exec::kKeyPrefixBytes)), source,
+          migrate::QuoteKey(record_key.substr(exec::kKeyPrefixBytes)), source,
           std::string(written.status().message())));
     }
     KDB_RETURN_IF_ERROR(written.status());

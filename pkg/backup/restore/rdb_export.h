@@ -10,8 +10,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "pkg/backup/database_choice.h"
 #include "pkg/exec/log_calendar.h"
+#include "pkg/migrate/database_choice.h"
 #include "pkg/rdb/padding.h"
 #include "pkg/shard/slot.h"
 #include "pkg/storage/engine.h"
@@ -32,7 +32,7 @@ class RdbExport {
     // A pattern as in KEYS; empty: all keys. With a pattern or chosen databases, the file has no
     // function libraries.
     std::string match = {};
-    DatabaseChoice databases = {};
+    migrate::DatabaseChoice databases = {};
     // That of the server that will load the file. If it is unknown, a key that depends on it is
     // INVALID_ARGUMENT.
     rdb::Padding padding = rdb::Padding::kUnknown;

@@ -232,7 +232,8 @@ TEST_F(RdbExportTest, ChoosesAndRenamesDatabases) {
   for (const uint8_t database : {0, 3, 4})
     group_.Run(fmt::format("RPUSH k {}", database), database);
   group_.SetLibrary(1, "code");
-  const DatabaseChoice databases = DatabaseChoice::Parse(Lines{"3", "4=0"}, kDatabases).value();
+  const migrate::DatabaseChoice databases =
+      migrate::DatabaseChoice::Parse(Lines{"3", "4=0"}, migrate::kDatabases).value();
   ASSERT_EQ(Export({.databases = databases}), absl::OkStatus());
   EXPECT_THAT(keys_, ElementsAre(Key("0 k"), Key("3 k")));
   EXPECT_THAT(keys_["0 k"], ElementsAre("list 0 '4'"));

@@ -1,0 +1,57 @@
+// Compares the data of running servers. It sends only commands that read, and never DUMP.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "pkg/migrate/compare/keys.h"
+
+namespace kdb::migrate::compare {
+
+struct Options {
+  std::vector<std::string> sources;  // host:port
+  std::string target;
+  Access source_access;
+  Access target_access;
+
+  int64_t tolerance_ms = 2000;  // between expiry times
+  // How long a difference may take to vanish, as it does when the target catches up.
+  std::chrono::milliseconds wait{3000};
+  // Unless it is 0, only this many keys are scanned in each database of each server. The counts of
+  // keys then stand in for the others.
+  uint64_t sample = 0;
+
+  std::function<void(std::chrono::milliseconds)> sleep;
+  // Is called often, with numbers of keys.
+  std::function<void(uint64_t done, uint64_t total)> progress = [](uint64_t, uint64_t) {};
+  // Gets each finding once it is certain, with a subject such as `database 0, key "a"`.
+  std::function<void(const std::string& subject, const Finding&)> report;
+};
+
+struct Summary {
+  struct Counts {
+    uint64_t source = 0;
+    uint64_t target = 0;
+  };
+
+  std::vector<std::string> sources;    // with all primaries of a cluster
+  std::map<size_t, Counts> databases;  // those with keys, at the start
+  uint64_t keys = 0;                   // of the source that were compared
+  uint64_t libraries = 0;
+  std::map<Kind, uint64_t> findings;
+  NoteCounts notes;
+  std::vector<std::string> warnings;
+
+  uint64_t differences() const;
+  // Counts what kept changing, or could not be read.
+  uint64_t undecided() const;
+};
+
+// A difference is not an error. An error names the server, and the command that it refused.
+absl::StatusOr<Summary> Compare(const Options& options, const Clock& clock);
+
+}  // namespace kdb::migrate::compare

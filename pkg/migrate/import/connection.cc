@@ -1,0 +1,166 @@
+#include "pkg/migrate/import/connection.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <system_error>
+
+#include "pkg/base/host_port.h"
+#include "pkg/base/status.h"
+#include "pkg/tls/stream.h"
+
+namespace kdb::migrate {
+namespace {
+
+class TcpConnection final : public Connection {
+ public:
+  explicit TcpConnection(std::string address) : address_(std::move(address)) {}
+  TcpConnection(const TcpConnection&) = delete;
+  TcpConnection& operator=(const TcpConnection&) = delete;
+  ~TcpConnection() override {
+    if (socket_ >= 0) close(socket_);
+  }
+
+  absl::Status Open(const addrinfo& peer, std::chrono::seconds timeout) {
+    socket_ = ::socket(peer.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const timeval limit{.tv_sec = timeout.count(), .tv_usec = 0};
+    const int on = 1;
+    const bool opened = socket_ >= 0 &&
+                        setsockopt(socket_, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+                        setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0 &&
+                        setsockopt(socket_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0 &&
+                        connect(socket_, peer.ai_addr, peer.ai_addrlen) == 0;
+    return opened ? absl::OkStatus() : Failed("connect to");
+  }
+
+  absl::Status Send(std::string_view bytes) override {
+    while (!bytes.empty()) {
+      const ssize_t sent = send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      if (sent < 0 && errno != EINTR) return Failed("send to");
+      if (sent > 0) bytes.remove_prefix(static_cast<size_t>(sent));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Receive(std::string* bytes) override {
+    char buffer[16 << 10];
+    ssize_t count = 0;
+    do {
+      count = recv(socket_, buffer, sizeof(buffer), 0);
+    } while (count < 0 && errno == EINTR);
+    if (count < 0) return Failed("read from");
+    if (count == 0) return absl::UnavailableError(address_ + " closed the connection");
+    bytes->append(buffer, static_cast<size_t>(count));
+    return absl::OkStatus();
+  }
+
+  int socket() const { return socket_; }
+
+ private:
+  absl::Status Failed(std::string_view action) const {
+    const int error = errno == EAGAIN || errno == EINPROGRESS ? ETIMEDOUT : errno;
+    return absl::UnavailableError(
+        fmt::format("cannot {} {}: {}", action, address_, std::generic_category().message(error)));
+  }
+
+  const std::string address_;
+  int socket_ = -1;
+};
+
+class TlsConnection final : public Connection {
+ public:
+  using State = tls::Stream::State;
+
+  TlsConnection(std::unique_ptr<TcpConnection> tcp, const HostPort& peer, const tls::Policy& policy,
+                std::chrono::milliseconds timeout)
+      : tcp_(std::move(tcp)),
+        host_(peer.host),
+        timeout_(timeout),
+        stream_(tls::Stream::Connect(policy.credentials, tcp_->socket(), "", peer.host)) {}
+
+  absl::Status ShakeHands() {
+    for (State state = stream_->Handshake(); state != State::kOk; state = stream_->Handshake()) {
+      KDB_RETURN_IF_ERROR(Await(state));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Send(std::string_view bytes) override {
+    while (!bytes.empty()) {
+      const iovec piece{const_cast<char*>(bytes.data()), bytes.size()};  // it is only read
+      const tls::Stream::Result result = stream_->Write({&piece, 1});
+      bytes.remove_prefix(result.bytes);
+      KDB_RETURN_IF_ERROR(Await(result.state));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Receive(std::string* bytes) override {
+    char buffer[16 << 10];
+    tls::Stream::Result result;
+    while (result.bytes == 0) {
+      result = stream_->Read(buffer);
+      KDB_RETURN_IF_ERROR(Await(result.state));
+    }
+    bytes->append(buffer, result.bytes);
+    return absl::OkStatus();
+  }
+
+ private:
+  // Returns when the call that gave `state` is worth repeating.
+  absl::Status Await(State state) const {
+    auto failed = [this](std::string_view why) {
+      return absl::UnavailableError(fmt::format("TLS with {}: {}", host_, why));
+    };
+    if (state == State::kOk) return absl::OkStatus();
+    if (state == State::kEnd) return failed("the server closed the connection");
+    if (state == State::kBroken) return failed(stream_->error());
+    pollfd wanted{.fd = tcp_->socket(),
+                  .events = static_cast<short>(state == State::kWantRead ? POLLIN : POLLOUT),
+                  .revents = 0};
+    const int ready = poll(&wanted, 1, static_cast<int>(timeout_.count()));
+    if (ready > 0 || (ready < 0 && errno == EINTR)) return absl::OkStatus();
+    return failed(std::generic_category().message(ready == 0 ? ETIMEDOUT : errno));
+  }
+
+  const std::unique_ptr<TcpConnection> tcp_;
+  const std::string host_;
+  const std::chrono::milliseconds timeout_;
+  const std::unique_ptr<tls::Stream> stream_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
+                                                    std::chrono::seconds timeout,
+                                                    const tls::Policy& tls) {
+  KDB_RETURN_IF_ERROR(CheckPeerAddress(address));
+  KDB_ASSIGN_OR_RETURN(const HostPort peer, ParseAddress(address));
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int error = getaddrinfo(peer.host.c_str(), peer.port.c_str(), &hints, &found)) {
+    return absl::UnavailableError(
+        fmt::format("cannot resolve {}: {}", peer.host, gai_strerror(error)));
+  }
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, freeaddrinfo);
+  absl::Status status = absl::UnavailableError(peer.host + " has no address");
+  for (const addrinfo* candidate = found; candidate != nullptr; candidate = candidate->ai_next) {
+    auto connection = std::make_unique<TcpConnection>(address);
+    status = connection->Open(*candidate, timeout);
+    if (!status.ok()) continue;
+    if (!tls.dials()) return connection;
+    auto secure = std::make_unique<TlsConnection>(std::move(connection), peer, tls, timeout);
+    KDB_RETURN_IF_ERROR(secure->ShakeHands());
+    return secure;
+  }
+  return status;
+}
+
+}  // namespace kdb::migrate

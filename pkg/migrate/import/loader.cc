@@ -1,0 +1,283 @@
+#include "pkg/migrate/import/loader.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "pkg/base/status.h"
+#include "pkg/migrate/import/large_element.h"
+#include "pkg/migrate/quote_key.h"
+
+namespace kdb::migrate {
+namespace {
+
+// Returns "0" for a key without an expiry. The cluster's clock decides whether a key has expired.
+std::string ExpiryArgument(const rdb::Record& key) {
+  return std::to_string(key.expire_ms ? std::max<int64_t>(*key.expire_ms, 1) : 0);
+}
+
+// Returns the name in the error "ERR Library 'NAME' already exists".
+std::optional<std::string> ExistingLibrary(std::string_view error) {
+  constexpr std::string_view kStart = "ERR Library '", kEnd = "' already exists";
+  if (!error.starts_with(kStart) || !error.ends_with(kEnd)) return std::nullopt;
+  return std::string(error.substr(kStart.size(), error.size() - kStart.size() - kEnd.size()));
+}
+
+std::string_view LengthCommandOf(rdb::Kind kind) {
+  if (kind == rdb::Kind::kList) return "LLEN";
+  if (kind == rdb::Kind::kSet) return "SCARD";
+  if (kind == rdb::Kind::kHash) return "HLEN";
+  return kind == rdb::Kind::kStream ? "XLEN" : "ZCARD";
+}
+
+// Whether that command counts the element.
+bool AddsToLength(const rdb::Element& element, int64_t now_ms) {
+  if (const auto* field = std::get_if<rdb::Field>(&element)) {
+    return !field->expire_ms || std::cmp_greater(*field->expire_ms, now_ms);
+  }
+  return std::holds_alternative<rdb::Text>(element) ||
+         std::holds_alternative<rdb::Scored>(element) ||
+         std::holds_alternative<rdb::StreamEntry>(element);
+}
+
+class Loader {
+ public:
+  Loader(rdb::Input& in, const Survey& survey, const LoadOptions& options, Pipeline& target)
+      : reader_(in), survey_(survey), options_(options), target_(target) {}
+
+  absl::StatusOr<Loaded> Run() {
+    while (true) {
+      KDB_ASSIGN_OR_RETURN(const rdb::Record* record, reader_.Next());
+      if (record->what == rdb::Record::What::kEnd) break;
+      if (record->what == rdb::Record::What::kKey) KDB_RETURN_IF_ERROR(LoadKey(*record));
+      if (record->what == rdb::Record::What::kLibrary) KDB_RETURN_IF_ERROR(LoadLibrary(*record));
+    }
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    return std::move(loaded_);
+  }
+
+ private:
+  // How far the current collection has come.
+  enum class Stage : uint8_t { kAbsent, kPartial, kDone };
+
+  bool keeps() const { return options_.existing == Existing::kKeep; }
+
+  // Unlike QuoteKey, it gives the whole name, because the user may have to delete the key.
+  std::string FullName(const rdb::Record& key) const {
+    return fmt::format("\"{}\" in database {}", absl::CHexEscape(std::string(key.text)), database_);
+  }
+
+  // Redis writes libraries before the keys. So if the cluster refuses one, no key is written.
+  absl::Status LoadLibrary(const rdb::Record& library) {
+    if (survey_.Omits(library)) return absl::OkStatus();
+    const std::string_view code = library.text;
+    const absl::StatusOr<resp::Reply> answer =
+        options_.existing == Existing::kReplace
+            ? target_.Call({"FUNCTION", "LOAD", "REPLACE", code})
+            : target_.Call({"FUNCTION", "LOAD", code});
+    KDB_RETURN_IF_ERROR(answer.status());
+    const resp::Reply& reply = *answer;
+    if (reply.type != resp::Reply::Type::kError) return absl::OkStatus();
+    const std::string refusal = fmt::format("the cluster refused {}: {}",
+                                            QuoteKey(code.substr(0, code.find('\n'))), reply.text);
+    if (const std::optional<std::string> name = ExistingLibrary(reply.text)) {
+      if (keeps()) return absl::OkStatus();
+      // FLUSHALL leaves the libraries of an earlier import.
+      KDB_ASSIGN_OR_RETURN(const bool same, HasLibrary(*name, code));
+      return same ? absl::OkStatus() : absl::AbortedError(refusal + ", with other code");
+    }
+    // Other errors, such as -TIMEOUT, are not the library's fault.
+    if (!reply.text.starts_with("ERR ")) return absl::AbortedError(refusal);
+    if (!options_.skips_refused_libraries) {
+      return absl::AbortedError(refusal + "; pass --skip to leave that library out");
+    }
+    loaded_.warnings.push_back("left out a library: " + refusal);
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> HasLibrary(std::string_view name, std::string_view code) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply list,
+                         target_.Call({"FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE"}));
+    if (list.type == resp::Reply::Type::kError) {
+      return absl::AbortedError(fmt::format("the cluster refused FUNCTION LIST: {}", list.text));
+    }
+    return std::ranges::any_of(list.elements, [code](const resp::Reply& library) {
+      return std::ranges::find(library.elements, code, &resp::Reply::text) !=
+             library.elements.end();
+    });
+  }
+
+  absl::Status LoadKey(const rdb::Record& key) {
+    if (survey_.Omits(key)) {
+      return reader_.ReadValue([](const rdb::Element&) { return absl::OkStatus(); }).status();
+    }
+    KDB_RETURN_IF_ERROR(Select(survey_.options.databases.TargetOf(key.database).value()));
+    if (key.kind == rdb::Kind::kString) {
+      const auto set = [&](const rdb::Element& value) {
+        return Set(key, std::get<rdb::Text>(value));
+      };
+      return reader_.ReadValue(set).status();
+    }
+    absl::Status status = LoadCollection(key);
+    if (status.ok() || !keeps() || stage_ != Stage::kPartial) return status;
+    return {status.code(), fmt::format("{}\nThe key {} may be incomplete. If so, delete it first: "
+                                       "--keep-existing would keep it.",
+                                       std::string(status.message()), FullName(key))};
+  }
+
+  absl::Status LoadCollection(const rdb::Record& key) {
+    stage_ = Stage::kAbsent;
+    found_existing_ = false;
+    int64_t length = 0;
+    const TargetLimits& limits = survey_.options.limits;
+    const auto restore = [&](const Part& part) { return Restore(key, part); };
+    PartLimits part_limits = options_.parts;
+    part_limits.bytes = std::min(part_limits.bytes, limits.payload_bytes() / 2);
+    ValueParts parts(key.kind, part_limits, restore);
+    LargeElements large(key.text, key.kind, limits);
+    const auto add = [&](const rdb::Element& element) -> absl::Status {
+      if (AddsToLength(element, survey_.options.now_ms)) ++length;
+      if (stage_ == Stage::kDone) return absl::OkStatus();
+      if (!large.Take(element)) return parts.Add(element);
+      KDB_RETURN_IF_ERROR(parts.Flush());
+      if (stage_ == Stage::kAbsent) KDB_RETURN_IF_ERROR(BeginWithoutPayload(key));
+      if (stage_ == Stage::kDone) return absl::OkStatus();
+      return large.Post(element, target_);
+    };
+    KDB_RETURN_IF_ERROR(reader_.ReadValue(add).status());
+    KDB_RETURN_IF_ERROR(parts.Finish());
+    if (found_existing_) return WarnIfShorter(key, length);
+    if (stage_ != Stage::kPartial) return absl::OkStatus();
+    if (key.expire_ms) {  // no last part has set it
+      const std::string expiry = ExpiryArgument(key);
+      args_ = {"PEXPIREAT", key.text, expiry};
+      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text));
+    }
+    return Complete(key);
+  }
+
+  absl::Status Select(uint64_t database) {
+    if (database == database_) return absl::OkStatus();
+    database_ = database;
+    const std::string number = std::to_string(database);
+    args_ = {"SELECT", number};
+    KDB_RETURN_IF_ERROR(target_.Post(args_, "SELECT " + number));
+    return target_.Drain();
+  }
+
+  uint64_t& KeptLike(const rdb::Record& key) {
+    return survey_.HasExpired(key) ? kept_expired_keys_ : loaded_.kept_keys;
+  }
+
+  absl::Status Set(const rdb::Record& key, rdb::Text value) {
+    const std::string expiry = ExpiryArgument(key);
+    args_ = {"SET", key.text, value.bytes};
+    if (key.expire_ms) args_.insert(args_.end(), {"PXAT", expiry});
+    if (keeps()) args_.emplace_back("NX");
+    return target_.Post(args_, key.text, 1, &KeptLike(key));
+  }
+
+  // Only the last part has the expiry. Otherwise the key could expire between two parts, and come
+  // back with the later ones alone.
+  absl::Status Restore(const rdb::Record& key, const Part& part) {
+    if (stage_ == Stage::kDone) return absl::OkStatus();
+    const std::string expiry = part.is_last ? ExpiryArgument(key) : "0";
+    args_ = {"RESTORE", key.text, expiry, part.payload};
+    if (stage_ == Stage::kPartial || !keeps()) {
+      args_.insert(args_.end(), {stage_ == Stage::kPartial ? "APPEND" : "REPLACE", "ABSTTL"});
+      stage_ = Stage::kPartial;
+      KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements));
+      return part.is_last ? Complete(key) : absl::OkStatus();
+    }
+    args_.emplace_back("ABSTTL");
+    uint64_t& kept = KeptLike(key);
+    if (part.is_last) {
+      stage_ = Stage::kDone;
+      return target_.Post(args_, key.text, part.elements, &kept);
+    }
+    // The other parts must wait for the answer, or they would go into an existing key.
+    KDB_RETURN_IF_ERROR(BeginUnlessExisting(key));
+    if (stage_ == Stage::kDone) return absl::OkStatus();
+    const uint64_t kept_before = kept;
+    KDB_RETURN_IF_ERROR(target_.Post(args_, key.text, part.elements, &kept));
+    KDB_RETURN_IF_ERROR(target_.Drain());
+    if (kept == kept_before) return absl::OkStatus();
+    stage_ = Stage::kDone;
+    options_.report(fmt::format("kept {}, which a client has just created", FullName(key)));
+    return absl::OkStatus();
+  }
+
+  absl::Status BeginWithoutPayload(const rdb::Record& key) {
+    if (keeps()) return BeginUnlessExisting(key);
+    stage_ = Stage::kPartial;
+    args_ = {"DEL", key.text};
+    return target_.Post(args_, key.text);
+  }
+
+  absl::Status BeginUnlessExisting(const rdb::Record& key) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target_.Call({"EXISTS", key.text}));
+    if (reply.type == resp::Reply::Type::kError) {
+      return absl::AbortedError(
+          fmt::format("the cluster refused {}: {}", QuoteKey(key.text), reply.text));
+    }
+    found_existing_ = reply.integer != 0;
+    stage_ = found_existing_ ? Stage::kDone : Stage::kPartial;
+    if (found_existing_) {
+      ++KeptLike(key);
+    } else {
+      options_.report("writing " + FullName(key));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status WarnIfShorter(const rdb::Record& key, int64_t length) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                         target_.Call({LengthCommandOf(key.kind), key.text}));
+    if (reply.type == resp::Reply::Type::kError) {
+      // No import of this file has made a key of another type.
+      if (reply.text.starts_with("WRONGTYPE")) return absl::OkStatus();
+      options_.report(
+          fmt::format("warning: kept {}, whose length is unknown: {}", FullName(key), reply.text));
+    } else if (reply.integer < length) {
+      options_.report(fmt::format(
+          "warning: kept {}, whose length is {}, but {} in the file; if an interrupted import "
+          "left it, delete it and import again",
+          FullName(key), reply.integer, length));
+    }
+    return absl::OkStatus();
+  }
+
+  // When existing keys are kept, at most one collection may be incomplete at a time.
+  absl::Status Complete(const rdb::Record& key) {
+    if (keeps()) {
+      KDB_RETURN_IF_ERROR(target_.Drain());
+      options_.report("finished " + FullName(key));
+    }
+    stage_ = Stage::kDone;
+    return absl::OkStatus();
+  }
+
+  rdb::FileReader reader_;
+  const Survey& survey_;
+  const LoadOptions& options_;
+  Pipeline& target_;
+  uint64_t database_ = 0;
+  Stage stage_ = Stage::kAbsent;
+  bool found_existing_ = false;  // EXISTS has found the current collection
+  std::vector<std::string_view> args_;
+  Loaded loaded_;
+  uint64_t kept_expired_keys_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
+                                Pipeline& target) {
+  return Loader(in, survey, options, target).Run();
+}
+
+}  // namespace kdb::migrate

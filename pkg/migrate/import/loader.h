@@ -1,0 +1,44 @@
+// The second pass of an import: it writes the keys and function libraries of an RDB file.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "pkg/migrate/import/pipeline.h"
+#include "pkg/migrate/import/survey.h"
+#include "pkg/migrate/import/value_parts.h"
+#include "pkg/rdb/input.h"
+
+namespace kdb::migrate {
+
+// Decides what happens if the cluster already has a key or a library of the same name.
+enum class Existing : uint8_t {
+  kUnexpected,  // the target had no keys. A key is replaced; a library must have the same code
+  kReplace,
+  kKeep,
+};
+
+struct LoadOptions {
+  PartLimits parts = {};
+  Existing existing = Existing::kUnexpected;
+  bool skips_refused_libraries = false;
+  // With Existing::kKeep, it gets a line before and after each collection that takes several
+  // commands. The process may be killed in between, so it must show the line at once.
+  std::function<void(const std::string&)> report = [](const std::string&) {};
+};
+
+struct Loaded {
+  uint64_t kept_keys = 0;  // without those that have expired in the file
+  std::vector<std::string> warnings;
+};
+
+// `survey` is that of the same file, and `target` has database 0 selected. On success, all writes
+// are acknowledged. After an error, `target` is unusable. A failed import can be repeated; with
+// Existing::kKeep that would keep an incomplete collection, so the error names it.
+absl::StatusOr<Loaded> LoadFile(rdb::Input& in, const Survey& survey, const LoadOptions& options,
+                                Pipeline& target);
+
+}  // namespace kdb::migrate

@@ -1,0 +1,112 @@
+#include "pkg/migrate/import/target.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "pkg/base/status.h"
+#include "pkg/migrate/import/large_element.h"
+#include "pkg/resp/integer.h"
+
+namespace kdb::migrate {
+namespace {
+
+std::string_view AdviceForRefusal(std::string_view command, std::string_view error) {
+  if (error == "ERR this port requires TLS") return " (pass --tls, or --cacert for a private CA)";
+  if (error.starts_with("NOAUTH") || command == "AUTH") {
+    return " (check --password or KDB_PASSWORD)";
+  }
+  return "";
+}
+
+absl::Status RefusalOf(std::string_view command, const resp::Reply& reply) {
+  return absl::FailedPreconditionError(fmt::format("the cluster answered {} with: {}{}", command,
+                                                   reply.text,
+                                                   AdviceForRefusal(command, reply.text)));
+}
+
+absl::StatusOr<resp::Reply> Ask(Pipeline& target, std::initializer_list<std::string_view> args) {
+  KDB_ASSIGN_OR_RETURN(resp::Reply reply, target.Call(args));
+  if (reply.type == resp::Reply::Type::kError) return RefusalOf(*args.begin(), reply);
+  return reply;
+}
+
+// A cluster that knows APPEND gets as far as the empty payload, and refuses that.
+absl::Status RequireAppend(Pipeline& target) {
+  KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call({"RESTORE", "", "0", "", "APPEND"}));
+  if (reply.text.starts_with("ERR DUMP payload")) return absl::OkStatus();
+  // A user with key patterns cannot make this test.
+  if (reply.text == "NOPERM No permissions to access a key") return absl::OkStatus();
+  if (reply.text != "ERR syntax error") return RefusalOf("RESTORE", reply);
+  return absl::FailedPreconditionError(
+      "the target cannot take an import; it is no ERaftKDB, or some of its servers need an "
+      "upgrade");
+}
+
+// Returns the number in an error such as "... the limit of 1024 bytes (setting max-key) ...".
+std::optional<size_t> LimitIn(const resp::Reply& reply, std::string_view setting) {
+  const size_t end = reply.text.find(fmt::format(" bytes (setting {})", setting));
+  if (reply.type != resp::Reply::Type::kError || end == std::string_view::npos) return std::nullopt;
+  const std::string_view start = reply.text.substr(0, end);
+  return resp::ParseInteger(start.substr(start.rfind(' ') + 1));
+}
+
+}  // namespace
+
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user) {
+  if (!user.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", user, password}).status());
+  } else if (!password.empty()) {
+    KDB_RETURN_IF_ERROR(Ask(target, {"AUTH", password}).status());
+  }
+  KDB_RETURN_IF_ERROR(Ask(target, {"PING"}).status());
+  KDB_RETURN_IF_ERROR(RequireAppend(target));
+  KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                       Ask(target, {"CONFIG", "GET", "proto-max-bulk-len"}));
+  const int64_t bytes =
+      reply.elements.size() == 2 ? resp::ParseInteger(reply.elements[1].text).value_or(0) : 0;
+  if (bytes <= 0) return absl::FailedPreconditionError("the proxy does not report its max-bulk");
+  return TargetLimits{.argument_bytes = static_cast<size_t>(bytes)};
+}
+
+absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey) {
+  constexpr size_t kLeastMaxKey = 256;
+  TargetLimits limits = survey.options.limits;
+  if (survey.longest_key.size() > kLeastMaxKey) {
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply,
+                         target.Call({"RESTORE", survey.longest_key, "0", "", "APPEND"}));
+    limits.key_bytes = LimitIn(reply, "max-key").value_or(limits.key_bytes);
+  }
+  // A proxy's max-request is never below its max-bulk.
+  if (survey.largest_request_bytes > limits.argument_bytes) {
+    const std::string filler(limits.argument_bytes, 'x');
+    // PING takes one argument at most, so the proxy answers this itself, with an error.
+    std::vector<std::string_view> args = {"PING", ""};
+    for (size_t bytes = RequestBytes(args); bytes <= survey.largest_request_bytes;
+         bytes += args.back().size()) {
+      args.push_back(std::string_view(filler).substr(0, survey.largest_request_bytes + 1 - bytes));
+    }
+    KDB_ASSIGN_OR_RETURN(const resp::Reply reply, target.Call(args));
+    limits.request_bytes = LimitIn(reply, "max-request").value_or(limits.request_bytes);
+  }
+  return limits;
+}
+
+absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases) {
+  for (uint64_t database = 0; database < kDatabases; ++database) {
+    if (!databases.IsTarget(database)) continue;
+    KDB_RETURN_IF_ERROR(Ask(target, {"SELECT", std::to_string(database)}).status());
+    KDB_ASSIGN_OR_RETURN(const resp::Reply size, Ask(target, {"DBSIZE"}));
+    if (size.integer == 0) continue;
+    return absl::FailedPreconditionError(fmt::format(
+        "the target is not empty (keys in database {}: {}); empty it with {}, or pass "
+        "--replace to overwrite the keys that the file also has, or --keep-existing to keep them",
+        database, size.integer, databases.takes_all() ? "FLUSHALL" : "FLUSHDB"));
+  }
+  return Ask(target, {"SELECT", "0"}).status();
+}
+
+}  // namespace kdb::migrate

@@ -1,0 +1,25 @@
+// Questions to the cluster before an import writes to it.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "pkg/migrate/import/pipeline.h"
+#include "pkg/migrate/import/survey.h"
+
+namespace kdb::migrate {
+
+// Logs in if there is a user or a password, and checks that the cluster can take an import. It
+// changes no key. Returns the limits with the proxy's max-bulk.
+absl::StatusOr<TargetLimits> GreetTarget(Pipeline& target, std::string_view password,
+                                         std::string_view user = {});
+
+// Tries the survey's longest key and the size of its largest command, in commands that change
+// nothing. Returns the survey's limits, with those that the proxy's refusals have named.
+absl::StatusOr<TargetLimits> ProbeLimits(Pipeline& target, const Survey& survey);
+
+// Returns FAILED_PRECONDITION if a database that the import may write to has a key. It leaves
+// database 0 selected.
+absl::Status RequireEmpty(Pipeline& target, const DatabaseChoice& databases);
+
+}  // namespace kdb::migrate
