@@ -13,10 +13,6 @@
 namespace kdb::backup {
 namespace {
 
-// Log time may be a second off, and an entry takes time to commit. A member that hung made a mark
-// of release 0.3.0 two seconds late.
-constexpr int64_t kStampNearMarkMs = 1800;
-
 const raftpb::Entry* EntryAt(const backuppb::Segment& segment, uint64_t index) {
   const auto found = std::ranges::find(segment.entries(), index, &raftpb::Entry::index);
   return found == segment.entries().end() ? nullptr : &*found;
@@ -113,19 +109,6 @@ absl::StatusOr<bool> StoredLog::Continues(const backuppb::GroupBackup& backup,
   KDB_RETURN_IF_ERROR(Unwrap(piece, &kept));
   const raftpb::Entry* last = EntryAt(kept, mark.index());
   return last == nullptr || (last->term() == entry->term() && last->data() == entry->data());
-}
-
-absl::StatusOr<bool> StoredLog::WasAt(const backuppb::GroupMark& mark, int64_t time_ms) {
-  auto fits = [&](uint64_t index) -> absl::StatusOr<bool> {
-    KDB_ASSIGN_OR_RETURN(const backuppb::Segment segment, Around(mark.gid(), index));
-    return std::ranges::all_of(segment.entries(), [&](const raftpb::Entry& entry) {
-      const int64_t later_ms = StampOf(entry).value_or(time_ms) - time_ms;
-      return (entry.index() <= mark.index() ? later_ms : -later_ms) <= kStampNearMarkMs;
-    });
-  };
-  KDB_ASSIGN_OR_RETURN(const bool last_fits, TrueIfDamaged(fits(mark.index())));
-  if (!last_fits) return false;
-  return TrueIfDamaged(fits(mark.index() + 1));
 }
 
 }  // namespace kdb::backup

@@ -45,8 +45,6 @@ class StoredLog {
   // False: the log has another entry at the backup's mark than the backup had, so they are of two
   // histories. Missing and damaged objects prove nothing; a replay reports them.
   absl::StatusOr<bool> Continues(const backuppb::Manifest& backup);
-  // False: the entries around the group's mark were logged seconds away from `time_ms`.
-  absl::StatusOr<bool> WasAt(const backuppb::GroupMark& mark, int64_t time_ms);
 
  private:
   absl::StatusOr<bool> Continues(const backuppb::GroupBackup& backup,

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/restore/cut.h"
+#include "pkg/backup/restore/point_errors.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
@@ -16,26 +17,9 @@
 namespace kdb::backup {
 namespace {
 
-// Without log times there is no cut between marks. A time then gets a mark that is at most so old.
-constexpr int64_t kOldMarkReachMs = 2000;
 constexpr int64_t kSlowMarkMs = 1000;
-// Two archives may write at once, and their marks are in no order if they are this close.
-constexpr int64_t kMarksOverlapMs = 200;
-
-absl::Status NameTimes(const absl::Status& error, std::optional<int64_t> earlier,
-                       std::optional<int64_t> later) {
-  if (!earlier && !later) return error;
-  const std::string times =
-      earlier && later
-          ? fmt::format("times that can be restored are {} and {}", FormatTime(*earlier),
-                        FormatTime(*later))
-          : "time that can be restored is " + FormatTime(earlier ? *earlier : later.value_or(0));
-  return {error.code(), fmt::format("{}. The nearest {}", std::string(error.message()), times)};
-}
-
-absl::Status NotRestorable(int64_t time_ms, std::string_view why) {
-  return absl::NotFoundError(fmt::format("{} cannot be restored: {}", FormatTime(time_ms), why));
-}
+// The machines that take backups and marks may have clocks that differ by this much.
+constexpr int64_t kToolClocksApartMs = 2000;
 
 absl::Status OutsideWindows(int64_t time_ms, const std::vector<Window>& windows) {
   std::optional<int64_t> earlier;
@@ -48,31 +32,6 @@ absl::Status OutsideWindows(int64_t time_ms, const std::vector<Window>& windows)
   if (!later) why = "the store has nothing that new";
   if (!earlier) why = "the store has nothing that old";
   return NameTimes(NotRestorable(time_ms, why), earlier, later);
-}
-
-bool IsDated(const backuppb::Mark& mark) {
-  return std::ranges::all_of(mark.groups(), [](const backuppb::GroupMark& group) {
-    return group.stale() || HasFingerprint(group);
-  });
-}
-
-bool IsObjectError(const absl::Status& status) {
-  return absl::IsDataLoss(status) || absl::IsNotFound(status);
-}
-
-// Adds what `mark` says about the groups that are replayed up to it.
-void AddChecks(const backuppb::Mark& mark, Point& point) {
-  for (GroupPoint& group : point.groups) {
-    const backuppb::GroupMark* seen = FindMark(mark, group.mark.gid());
-    if (seen == nullptr || seen->index() > group.mark.index()) continue;
-    const auto place =
-        std::ranges::lower_bound(group.checks, seen->index(), {}, &backuppb::GroupMark::index);
-    const bool known = place != group.checks.end() && place->index() == seen->index();
-    if (known && !HasFingerprint(*seen) && place->keys() == seen->keys()) continue;
-    backuppb::GroupMark& check = *group.checks.insert(place, *seen);
-    check.clear_claims();
-    check.clear_loans();
-  }
 }
 
 bool NeedsArchive(const Point& point) {
@@ -230,38 +189,6 @@ absl::StatusOr<Point> PointFinder::Between(const Archived& before, const Archive
   return point;
 }
 
-// A mark of servers of release 0.3.0 may be late or have a wrong time, so the log must confirm it.
-absl::StatusOr<Point> PointFinder::AtOldMark(const Neighbours& around, int64_t time_ms,
-                                             bool allow_stale) {
-  const backuppb::Mark& mark = around.before->mark;
-  const int64_t age_ms = time_ms - mark.time_ms();
-  if (age_ms > kOldMarkReachMs) {
-    return NameTimes(NotRestorable(time_ms, "the archive has a gap there"), mark.time_ms(),
-                     around.after ? around.after->mark.time_ms() : BackupAfter(time_ms));
-  }
-  KDB_ASSIGN_OR_RETURN(Point point, OfMark(*around.before));
-  bool changed = false;
-  for (const GroupPoint& group : point.groups) {
-    if (group.mark.stale()) continue;
-    changed |= !around.after || IndexOf(around.after->mark, group.mark.gid()) != group.mark.index();
-    KDB_ASSIGN_OR_RETURN(const bool right,
-                         Log(around.before->span.timeline).WasAt(group.mark, mark.time_ms()));
-    if (!right) point.mark.set_untimed(true);
-  }
-  if (point.mark.untimed() && !allow_stale) {
-    return NameTimes(NotRestorable(time_ms,
-                                   "by the log, its mark is late or has the time of a wrong clock; "
-                                   "--allow-stale accepts it"),
-                     BackupUpTo(time_ms)->mark.time_ms(), BackupAfter(time_ms));
-  }
-  if (changed && age_ms > 0) {
-    point.warnings.push_back(fmt::format(
-        "release 0.3.0 archived only its marks: the state lacks the writes of the last {} ms",
-        age_ms));
-  }
-  return point;
-}
-
 absl::StatusOr<PointFinder::Neighbours> PointFinder::NeighboursOf(int64_t time_ms,
                                                                   bool allow_stale) {
   std::vector<MarkSpan> spans;
@@ -361,7 +288,7 @@ absl::StatusOr<Point> PointFinder::OnBestBase(const Archived& archived) {
   // By the clock of another machine, the first backup may be a little newer than the mark.
   const BackupSummary* first = BackupUpTo(mark.time_ms());
   if (first != nullptr && !Precedes(first->mark, mark) &&
-      mark.time_ms() - first->mark.time_ms() <= kOldMarkReachMs) {
+      mark.time_ms() - first->mark.time_ms() <= kToolClocksApartMs) {
     return OfBackup(*first);
   }
   return absl::DataLossError(
@@ -399,39 +326,18 @@ absl::StatusOr<Point> PointFinder::Plan(const backuppb::Manifest& base, const ba
   return point;
 }
 
-// Release 0.3.0 went on with its chain when the cluster had gone back in time. Its marks have no
-// digest, so all of them since the backup serve as evidence.
-absl::Status PointFinder::FollowOldMarks(Point& point) {
-  const auto base = std::ranges::find(inventory_.backups, point.backup_id, &BackupSummary::id);
-  if (IsDated(base->mark)) return absl::OkStatus();
-  std::vector<MarkSpan> spans;  // from the last one that began before the backup
-  for (const MarkSpan& span : inventory_.marks) {
-    if (span.timeline != point.timeline || span.first_ms > point.mark.time_ms()) continue;
-    if (span.first_ms <= base->mark.time_ms()) spans.clear();
-    spans.push_back(span);
+void PointFinder::AddChecks(const backuppb::Mark& mark, Point& point) {
+  for (GroupPoint& group : point.groups) {
+    const backuppb::GroupMark* seen = FindMark(mark, group.mark.gid());
+    if (seen == nullptr || seen->index() > group.mark.index()) continue;
+    const auto place =
+        std::ranges::lower_bound(group.checks, seen->index(), {}, &backuppb::GroupMark::index);
+    const bool known = place != group.checks.end() && place->index() == seen->index();
+    if (known && !HasFingerprint(*seen) && place->keys() == seen->keys()) continue;
+    backuppb::GroupMark& check = *group.checks.insert(place, *seen);
+    check.clear_claims();
+    check.clear_loans();
   }
-  backuppb::Mark previous;
-  for (const MarkSpan& span : spans) {
-    KDB_ASSIGN_OR_RETURN(const backuppb::Marks marks, ReadMarks(span));
-    for (const backuppb::Mark& mark : marks.marks()) {
-      if (mark.time_ms() > point.mark.time_ms()) break;
-      if (mark.time_ms() <= base->mark.time_ms()) previous = mark;
-      if (mark.time_ms() <= EndOf(previous) + kMarksOverlapMs) continue;
-      for (const backuppb::GroupMark& group : mark.groups()) {
-        const backuppb::GroupMark* earlier = FindMark(previous, group.gid());
-        if (earlier == nullptr || !WentBack(*earlier, group)) continue;
-        return NameTimes(
-            absl::DataLossError(fmt::format(
-                "group {} went back from entry {} to {} at {}, and the archive has mixed the two "
-                "histories",
-                group.gid(), earlier->index(), group.index(), FormatTime(mark.time_ms()))),
-            previous.time_ms(), BackupAfter(mark.time_ms()));
-      }
-      AddChecks(mark, point);
-      previous = mark;
-    }
-  }
-  return absl::OkStatus();
 }
 
 absl::Status PointFinder::UpdateUsers(int64_t since_ms, Point& point) {

@@ -77,11 +77,16 @@ class PointFinder {
   absl::StatusOr<Point> AroundMissing(const Choice& choice, absl::StatusOr<Point> first,
                                       const absl::Status& missing);
 
+  // --- point_old_marks.cc
+  // False for a mark of servers of release 0.3.0.
+  static bool IsDated(const backuppb::Mark& mark);
+  absl::StatusOr<Point> AtOldMark(const Neighbours& around, int64_t time_ms, bool allow_stale);
+  absl::Status FollowOldMarks(Point& point);
+
   absl::StatusOr<Point> Choose(const Choice& choice);
   absl::StatusOr<Point> Newest(bool allow_stale);
   absl::StatusOr<Point> At(int64_t time_ms, bool allow_stale);
   absl::StatusOr<Point> Between(const Archived& before, const Archived& after, int64_t time_ms);
-  absl::StatusOr<Point> AtOldMark(const Neighbours& around, int64_t time_ms, bool allow_stale);
   absl::StatusOr<Neighbours> NeighboursOf(int64_t time_ms, bool allow_stale);
   absl::StatusOr<backuppb::Marks> ReadMarks(const MarkSpan& span);
   bool HasBase(const MarkSpan& span, int64_t time_ms) const;
@@ -92,7 +97,8 @@ class PointFinder {
   absl::StatusOr<Point> OnBestBase(const Archived& archived);
   absl::StatusOr<Point> Plan(const backuppb::Manifest& base, const backuppb::Mark& mark,
                              uint64_t timeline);
-  absl::Status FollowOldMarks(Point& point);
+  // Adds what `mark` says about the groups that are replayed up to it.
+  static void AddChecks(const backuppb::Mark& mark, Point& point);
   absl::Status UpdateUsers(int64_t since_ms, Point& point);
 
   absl::Status Refuse(const absl::Status& why, int64_t time_ms, uint64_t timeline, uint64_t gid = 0,
