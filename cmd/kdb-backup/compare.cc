@@ -10,6 +10,7 @@
 #include "cmd/kdb-backup/print.h"
 #include "pkg/base/host_port.h"
 #include "pkg/base/status.h"
+#include "pkg/client/connection.h"
 #include "pkg/migrate/compare/compare.h"
 
 namespace kdb {
@@ -75,7 +76,7 @@ absl::StatusOr<compare::Access> AccessOf(const std::string& side,
     KDB_ASSIGN_OR_RETURN(tls, tls::LoadClient(login.tls_files, SystemClock().WallMillis() / 1000));
   }
   return compare::Access{side, login.user, login.password, [tls](const std::string& address) {
-                           return migrate::Connect(address, kReplyTimeout, tls);
+                           return client::Connect(address, kReplyTimeout, tls);
                          }};
 }
 

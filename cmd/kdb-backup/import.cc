@@ -11,8 +11,8 @@
 #include "cmd/kdb-backup/print.h"
 #include "pkg/base/clock.h"
 #include "pkg/base/status.h"
+#include "pkg/client/connection.h"
 #include "pkg/env/file_system.h"
-#include "pkg/migrate/import/connection.h"
 #include "pkg/migrate/import/file_source.h"
 #include "pkg/migrate/import/loader.h"
 #include "pkg/migrate/import/target.h"
@@ -94,7 +94,7 @@ class Importer {
       KDB_ASSIGN_OR_RETURN(tls,
                            tls::LoadClient(flags_.tls_files, SystemClock().WallMillis() / 1000));
     }
-    KDB_ASSIGN_OR_RETURN(connection_, migrate::Connect(flags_.address, kProxyTimeout, tls));
+    KDB_ASSIGN_OR_RETURN(connection_, client::Connect(flags_.address, kProxyTimeout, tls));
     target_ = std::make_unique<migrate::Pipeline>(*connection_);
     KDB_ASSIGN_OR_RETURN(const auto limits,
                          migrate::GreetTarget(*target_, flags_.password, flags_.user));
@@ -119,7 +119,7 @@ class Importer {
   const std::unique_ptr<FileSystem> file_system_ = NewPosixFileSystem();
   std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
-  std::unique_ptr<migrate::Connection> connection_;
+  std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<migrate::Pipeline> target_;
   migrate::DatabaseChoice databases_;
   migrate::TargetLimits limits_;

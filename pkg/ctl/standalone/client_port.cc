@@ -8,19 +8,21 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <system_error>
 
 #include "pkg/base/host_port.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
+#include "pkg/client/resp_client.h"
 #include "pkg/ctl/printable.h"
 
 namespace kdb::ctl {
 namespace {
 
-constexpr timeval kWritePatience{.tv_sec = 3, .tv_usec = 0};
+constexpr std::chrono::seconds kWritePatience{3};
 
-// A TCP socket and the address that it is for. Calls return 0 or errno.
+// A TCP socket and the address that it would listen on.
 class Endpoint {
  public:
   Endpoint(const std::string& host, const std::string& port) {
@@ -37,20 +39,12 @@ class Endpoint {
   Endpoint(const Endpoint&) = delete;
   Endpoint& operator=(const Endpoint&) = delete;
 
-  int fd() const { return fd_; }
-
+  // Returns 0 or errno.
   int Bind() const {
     if (error_ != 0) return error_;
     const int one = 1;
     ::setsockopt(fd_, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     return ::bind(fd_, found_->ai_addr, found_->ai_addrlen) == 0 ? 0 : errno;
-  }
-
-  int Connect() const {
-    if (error_ != 0) return error_;
-    ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &kWritePatience, sizeof(kWritePatience));
-    ::setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &kWritePatience, sizeof(kWritePatience));
-    return ::connect(fd_, found_->ai_addr, found_->ai_addrlen) == 0 ? 0 : errno;
   }
 
   // Whether it is an IPv6 socket that also serves IPv4.
@@ -97,42 +91,28 @@ absl::Status CannotBind(const std::string& host, uint16_t port, int error) {
                   std::system_category().message(error), error == EACCES ? "--port" : "--bind"));
 }
 
-std::string EncodeCommand(const std::vector<std::string>& words) {
-  std::string text = fmt::format("*{}\r\n", words.size());
-  for (const std::string& word : words) text += fmt::format("${}\r\n{}\r\n", word.size(), word);
-  return text;
-}
-
-// For a command whose reply is one line.
-absl::Status CallProxy(const Endpoint& proxy, const std::vector<std::string>& words) {
-  const std::string request = EncodeCommand(words);
-  if (::send(proxy.fd(), request.data(), request.size(), MSG_NOSIGNAL) < 0) {
-    return absl::UnavailableError(std::system_category().message(errno));
+// For a command that replies OK or null.
+absl::Status CallProxy(client::RespClient& proxy, const std::vector<std::string_view>& words) {
+  const absl::StatusOr<resp::Reply> reply = proxy.Call(words);
+  if (absl::IsUnavailable(reply.status())) {
+    return absl::UnavailableError(fmt::format("{} got no reply", words[0]));
   }
-  std::string reply;
-  char buffer[1024];
-  while (reply.find('\r') == reply.npos && reply.size() < sizeof(buffer)) {
-    const ssize_t n = ::recv(proxy.fd(), buffer, sizeof(buffer), 0);
-    if (n <= 0) return absl::UnavailableError(fmt::format("{} got no reply", words[0]));
-    reply.append(buffer, static_cast<size_t>(n));
-  }
-  if (reply.starts_with("+OK") || reply.starts_with("$-1")) return absl::OkStatus();
-  const std::string error = Printable(reply.substr(1, reply.find('\r') - 1));
+  KDB_RETURN_IF_ERROR(reply.status());
+  if (reply->type == resp::Reply::Type::kNull || reply->text == "OK") return absl::OkStatus();
+  const std::string error = Printable(reply->text);
   const bool denied = error.starts_with("NOAUTH") || error.starts_with("NOPERM") ||
                       error.starts_with("WRONGPASS") || error.starts_with("ERR AUTH");
   return denied ? absl::PermissionDeniedError(error) : absl::FailedPreconditionError(error);
 }
 
 absl::Status LogInAndCall(const std::string& address, const std::string& password,
-                          const std::vector<std::string>& words) {
-  KDB_ASSIGN_OR_RETURN(HostPort where, ParseAddress(address));
+                          const std::vector<std::string_view>& words) {
+  KDB_ASSIGN_OR_RETURN(const HostPort where, ParseAddress(address));
   // A container has an IPv6 socket for all addresses even if it has no IPv6 address.
-  if (where.host == "::" || where.host == "0.0.0.0") where.host = "127.0.0.1";
-  const Endpoint proxy(where.host, where.port);
-  if (const int error = proxy.Connect(); error != 0) {
-    return absl::UnavailableError(
-        fmt::format("{}: {}", address, std::system_category().message(error)));
-  }
+  const bool listens_on_all = where.host == "::" || where.host == "0.0.0.0";
+  const std::string peer = listens_on_all ? "127.0.0.1:" + where.port : address;
+  KDB_ASSIGN_OR_RETURN(const auto connection, client::Connect(peer, kWritePatience));
+  client::RespClient proxy(*connection);
   if (!password.empty()) KDB_RETURN_IF_ERROR(CallProxy(proxy, {"AUTH", password}));
   return CallProxy(proxy, words);
 }

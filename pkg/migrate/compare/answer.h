@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "pkg/migrate/import/connection.h"
+#include "pkg/client/connection.h"
 
 namespace kdb::migrate::compare {
 
@@ -43,7 +43,7 @@ struct Answer {
 // After an error, the reader is unusable. Not thread-safe.
 class AnswerReader {
  public:
-  explicit AnswerReader(Connection& connection) : connection_(connection) {}
+  explicit AnswerReader(client::Connection& connection) : connection_(connection) {}
 
   absl::StatusOr<Answer> Read(const Keep& keep);
   // As Read, but an array comes without its items. The next `number` reads return them.
@@ -58,7 +58,7 @@ class AnswerReader {
   absl::StatusOr<std::string_view> ReadLine();
   absl::Status Receive();
 
-  Connection& connection_;
+  client::Connection& connection_;
   Keep left_;
   std::string received_;
   size_t consumed_ = 0;  // of received_

@@ -7,7 +7,7 @@
 namespace kdb::migrate::compare {
 namespace {
 
-class TrickleConnection final : public Connection {
+class TrickleConnection final : public client::Connection {
  public:
   TrickleConnection(std::string bytes, size_t piece) : bytes_(std::move(bytes)), piece_(piece) {}
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "pkg/migrate/import/connection.h"
+#include "pkg/client/connection.h"
 #include "pkg/resp/reply_reader.h"
 #include "pkg/resp/reply_writer.h"
 
@@ -39,7 +39,7 @@ class FakeRedis {
   using Args = std::vector<std::string>;
   using Database = std::map<std::string, FakeValue>;
 
-  std::unique_ptr<Connection> Dial() {
+  std::unique_ptr<client::Connection> Dial() {
     ++connections;
     return std::make_unique<Link>(*this);
   }
@@ -55,7 +55,7 @@ class FakeRedis {
   std::vector<std::string> lines;
 
  private:
-  class Link final : public Connection {
+  class Link final : public client::Connection {
    public:
     explicit Link(FakeRedis& server) : server_(server) {}
 

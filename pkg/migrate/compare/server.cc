@@ -76,7 +76,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Open(const std::string& address,
 }
 
 absl::Status Server::Connect() {
-  absl::StatusOr<std::unique_ptr<Connection>> connection = access_.dial(address_);
+  absl::StatusOr<std::unique_ptr<client::Connection>> connection = access_.dial(address_);
   if (!connection.ok()) return Named(connection.status());
   connection_ = *std::move(connection);
   reader_ = std::make_unique<AnswerReader>(*connection_);

@@ -23,7 +23,8 @@ struct Access {
   std::string side;  // for messages: "source" or "target"
   std::string user;
   std::string password;
-  std::function<absl::StatusOr<std::unique_ptr<Connection>>(const std::string& address)> dial;
+  std::function<absl::StatusOr<std::unique_ptr<client::Connection>>(const std::string& address)>
+      dial;
 };
 
 // Expiry times are Unix milliseconds, or one of these.
@@ -98,7 +99,7 @@ class Server {
   const std::string address_;
   const Access& access_;
   const Clock& clock_;
-  std::unique_ptr<Connection> connection_;
+  std::unique_ptr<client::Connection> connection_;
   std::unique_ptr<AnswerReader> reader_;
   Clock::Duration flushed_{};
   std::string unsent_;

@@ -22,7 +22,7 @@ using ::testing::HasSubstr;
 using Words = std::vector<std::string>;
 
 // Records commands. It answers one for each Receive, with +OK unless `replies` has another reply.
-class FakeProxy final : public Connection {
+class FakeProxy final : public client::Connection {
  public:
   absl::Status Send(std::string_view bytes) override {
     while (const std::optional<resp::Reply> request = resp::ReadReply(bytes)) {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "pkg/migrate/import/connection.h"
+#include "pkg/client/resp_client.h"
 #include "pkg/resp/reply_reader.h"
 
 namespace kdb::migrate {
@@ -24,7 +24,7 @@ class Pipeline {
   // An element costs the cluster about as much as this many bytes of a value.
   static constexpr uint64_t kBytesPerElement = 256;
 
-  explicit Pipeline(Connection& connection) : connection_(connection) {}
+  explicit Pipeline(client::Connection& connection) : server_(connection) {}
 
   // Queues a command that writes `elements` elements. It may wait for earlier replies. The first
   // error reply ends a later call with ABORTED, and the message names that command's `subject`.
@@ -46,15 +46,9 @@ class Pipeline {
     uint64_t* declined;
   };
 
-  void Encode(std::span<const std::string_view> args);
-  absl::Status Flush();
-  absl::StatusOr<resp::Reply> NextReply();
   absl::Status AwaitUntil(uint64_t unanswered_bytes);
 
-  Connection& connection_;
-  std::string unsent_;
-  std::string received_;
-  size_t consumed_ = 0;  // of received_
+  client::RespClient server_;
   std::deque<Unanswered> unanswered_;
   uint64_t unanswered_bytes_ = 0;
 };

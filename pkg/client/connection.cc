@@ -1,4 +1,4 @@
-#include "pkg/migrate/import/connection.h"
+#include "pkg/client/connection.h"
 
 #include <fmt/format.h>
 #include <netdb.h>
@@ -15,7 +15,7 @@
 #include "pkg/base/status.h"
 #include "pkg/tls/stream.h"
 
-namespace kdb::migrate {
+namespace kdb::client {
 namespace {
 
 class TcpConnection final : public Connection {
@@ -163,4 +163,4 @@ absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
   return status;
 }
 
-}  // namespace kdb::migrate
+}  // namespace kdb::client

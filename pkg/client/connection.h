@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "pkg/tls/policy.h"
 
-namespace kdb::migrate {
+namespace kdb::client {
 
 // Not thread-safe. Errors are UNAVAILABLE.
 class Connection {
@@ -27,4 +27,4 @@ absl::StatusOr<std::unique_ptr<Connection>> Connect(const std::string& address,
                                                     std::chrono::seconds timeout,
                                                     const tls::Policy& tls = {});
 
-}  // namespace kdb::migrate
+}  // namespace kdb::client
