@@ -56,8 +56,8 @@ bool Session::ready() const {
 
 // A command that was answered as given up may still be on its way, and keeps its place.
 bool Session::movable() const {
-  return subscriber_ == nullptr && cache_ == nullptr && !info_.redirect_target && !info_.monitor &&
-         transaction_.idle() && !held_ && (!replies_.empty() || order_.idle());
+  return subscriber_ == nullptr && !tracking_.active() && !info_.redirect_target &&
+         !info_.monitor && transaction_.idle() && !held_ && (!replies_.empty() || order_.idle());
 }
 
 void Session::Close() {
@@ -66,7 +66,7 @@ void Session::Close() {
   SetPaused(nullptr);
   thread_.router().Forget(order_);
   if (subscriber_ != nullptr) subscriber_->Close();
-  StopTracking();
+  tracking_.Close();
   StopMonitoring();
   if (!info_.blocked) return;
   thread_.WithWaiters([id = info_.id](blocking::Waiters& waiters) { waiters.Cancel(id); });
@@ -125,7 +125,7 @@ void Session::Start(const resp::Args& args) {
 void Session::Announce(const redis::Command& command, ArgSpan args) {
   if (thread_.context().info.slow_log.enabled()) PackRequest(command, args, logged_request_);
   if (thread_.monitors().wanted()) ShowToMonitors(command, args);
-  if (cache_ != nullptr) TrackCommand(command, args);
+  tracking_.OnCommand(command, args, replies_.next(), transaction_);
 }
 
 bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
@@ -211,7 +211,7 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
     transaction_ = {};
     if (subscriber_ != nullptr) subscriber_->Clear();
     info_.subscriptions = {};
-    StopTracking();
+    tracking_.Stop();
     StopMonitoring();
   }
   const LocalHandler handler = thread_.LocalHandlerOf(command);
@@ -224,6 +224,22 @@ std::optional<std::string> Session::Dispatch(const redis::Command& command, ArgS
   });
   handler(call);
   return call.later() ? std::nullopt : std::optional(call.TakeReply());
+}
+
+void Session::Track(TrackingOptions options, LocalCall::Done done) {
+  if (!options.on) {
+    tracking_.Stop();
+    return done("+OK\r\n");
+  }
+  held_ = true;  // later reads must wait until the leaders send changes
+  auto started = [this, done = std::move(done)](std::string_view error) mutable {
+    held_ = execution_ != nullptr;
+    if (!error.empty()) return done(std::string(error));
+    // The shard group has already run the reads of this transaction, and they were not tracked.
+    if (execution_ != nullptr) tracking_.InvalidateAllAfter(replies_.next() - 1);
+    done("+OK\r\n");
+  };
+  tracking_.Start(std::move(options), connection_.weak_from_this(), std::move(started));
 }
 
 void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
@@ -251,7 +267,7 @@ void Session::RunRouted(const redis::Command& command, const resp::Args& args) {
   if (info_.tracking.no_loop && HidesNewScores(command, args)) {
     auto counted = [this, number](std::string reply) {
       ZaddOutcome outcome = OutcomeOfCountedZadd(std::move(reply));
-      if (outcome.changed && cache_ != nullptr) cache_->NoteChanged(number);
+      if (outcome.changed) tracking_.NoteChanged(number);
       Complete(number, std::move(outcome.reply));
     };
     return thread_.router().SubmitTransaction(CountedZadd(command, args, info_.database), {},
@@ -271,16 +287,16 @@ void Session::Complete(uint64_t number, std::string reply) {
   const Clock::Duration now = thread_.clock().Monotonic();
   thread_.stats().Note(slot.command, slot.began, now, reply);
   NoteDuration(slot, now);
-  if (cache_ != nullptr) cache_->OnReply(number, reply);
+  tracking_.OnReply(number, reply);
   if (!slot.silent) thread_.stats().NoteOutput(static_cast<int64_t>(reply.size()));
   replies_.Complete(number, std::move(reply), [this](std::string&& out) {
     connection_.Send(std::move(out));
     // Pushes that waited for this reply go before the next one.
-    if (cache_ != nullptr) cache_->OnSent(replies_.first());
+    tracking_.OnSent(replies_.first());
     if (subscriber_ != nullptr) subscriber_->OnSent();
   });
   std::erase_if(charges_, [number](const auto& charge) { return charge.first == number; });
-  if (cache_ != nullptr) cache_->OnSent(replies_.first());
+  tracking_.OnSent(replies_.first());
   connection_.OnReply();
   if (subscriber_ != nullptr) subscriber_->OnReply();
 }

@@ -15,9 +15,9 @@
 #include "pkg/blocking/request.h"
 #include "pkg/net/intake.h"
 #include "pkg/proxy/commands/local_command.h"
-#include "pkg/proxy/push/client_cache.h"
 #include "pkg/proxy/push/subscriber.h"
 #include "pkg/proxy/session/reply_queue.h"
+#include "pkg/proxy/session/tracking.h"
 #include "pkg/proxy/session/transaction.h"
 #include "pkg/resp/request_parser.h"
 #include "pkg/routing/router.h"
@@ -34,7 +34,11 @@ inline constexpr size_t kLargeRequestBytes = 64 << 10;
 class Session {
  public:
   Session(Connection& connection, IoThread& thread, ClientInfo info)
-      : connection_(connection), thread_(thread), info_(std::move(info)) {}
+      : connection_(connection),
+        thread_(thread),
+        info_(std::move(info)),
+        tracking_(thread, info_, order_,
+                  [this](std::string_view keys) { PushInvalidation(keys); }) {}
 
   // Starts the command of a request of `bytes`, which was read at `read_at`.
   void Run(const resp::Args& args, size_t bytes, Clock::Duration read_at);
@@ -82,7 +86,6 @@ class Session {
   class Call;
   class PubsubSide;
   struct Execution;
-  struct TrackingRequest;
   using ArgSpan = std::span<const std::string_view>;
   // Takes the encoded reply, on the session's thread and while the session exists.
   using Finish = std::function<void(std::string reply)>;
@@ -97,6 +100,8 @@ class Session {
   // that comes later through FinishLocal.
   std::optional<std::string> Dispatch(const redis::Command& command, ArgSpan args, uint64_t number);
   void FinishLocal(uint64_t number, std::string reply);
+  // Runs CLIENT TRACKING.
+  void Track(TrackingOptions options, LocalCall::Done done);
   void RunRouted(const redis::Command& command, const resp::Args& args);
   // Answers the client's mistake. Nothing of an open transaction will run.
   void Reject(const redis::Command* command, std::string_view error);
@@ -147,19 +152,6 @@ class Session {
   void ShowToMonitors(const redis::Command& command, ArgSpan args);
   void NoteDuration(const ReplyQueue::Slot& slot, Clock::Duration now);
 
-  // --- session_tracking.cc
-  // Turning it on takes the steps CheckRedirect, JoinTracker and EnableTracking.
-  void Track(TrackingOptions options, LocalCall::Done done);
-  // The result may be called on any thread, with an encoded error, or with nothing to go on.
-  std::function<void(std::string)> NextTrackingStep(void (Session::*step)());
-  void CheckRedirect();
-  void JoinTracker();
-  void EnableTracking();
-  void AnswerTracking(const std::string& reply);
-  void StopTracking();
-  void TrackCommand(const redis::Command& command, ArgSpan args);
-  void SendInvalidation(std::string_view keys);
-
   // --- session_pubsub.cc
   // In RESP2 messages look like replies, so a subscriber may send only a few commands.
   bool OnlySubscribes() const;
@@ -197,10 +189,9 @@ class Session {
   // Large requests without a reply, by the numbers of their replies.
   std::vector<std::pair<uint64_t, net::Intake::Charge>> charges_;
   ReplyQueue replies_;
-  std::string logged_request_;                         // of the command that starts now
-  std::unique_ptr<ClientCache> cache_;                 // while it tracks keys
-  std::shared_ptr<TrackingRequest> tracking_request_;  // shared, so that its type can stay private
-  const redis::Command* paused_ = nullptr;             // the command in waiting_, during a pause
+  std::string logged_request_;  // of the command that starts now
+  Tracking tracking_;
+  const redis::Command* paused_ = nullptr;               // the command in waiting_, during a pause
   std::shared_ptr<const blocking::Request> blocked_in_;  // shared with the waiters
   std::string blocked_denial_;                           // its reply, if it was ended for that
   bool awaits_users_ = false;                            // the command in waiting_ does

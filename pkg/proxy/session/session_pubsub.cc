@@ -1,4 +1,4 @@
-// Runs SUBSCRIBE, PUBLISH and their like for a session.
+// Runs SUBSCRIBE, PUBLISH and their like for a session, and sends its pushes.
 #include <fmt/format.h>
 
 #include <utility>
@@ -55,6 +55,24 @@ void Session::CutOff() {
   thread_.executor().Post([weak = connection_.weak_from_this()] {
     if (std::shared_ptr<Connection> self = weak.lock()) self->Close(CloseReason::kSlowReader);
   });
+}
+
+void Session::PushInvalidation(std::string_view keys) {
+  if (info_.version == resp::Version::kResp3) {
+    Push(EncodeInvalidation(keys, info_.version));
+  } else if (OnlySubscribes()) {  // other RESP2 clients would take it for a reply
+    subscriber_->Push(EncodeInvalidation(keys, info_.version));
+  }
+}
+
+void Session::BreakRedirect(uint64_t target) {
+  if (!tracking_.BreakRedirect(target) || info_.version != resp::Version::kResp3) return;
+  std::string out;
+  resp::ReplyWriter reply(info_.version, out);
+  reply.Push(2);
+  reply.Bulk("tracking-redir-broken");
+  reply.Integer(static_cast<int64_t>(target));
+  Push(out);
 }
 
 bool Session::OnlySubscribes() const {
