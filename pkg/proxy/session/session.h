@@ -25,6 +25,7 @@
 namespace kdb::proxy {
 
 class Connection;
+class Execution;
 class IoThread;
 
 // A larger request counts towards max-input-total until it is answered; max-queued bounds the rest.
@@ -85,7 +86,6 @@ class Session {
  private:
   class Call;
   class PubsubSide;
-  struct Execution;
   using ArgSpan = std::span<const std::string_view>;
   // Takes the encoded reply, on the session's thread and while the session exists.
   using Finish = std::function<void(std::string reply)>;
@@ -168,12 +168,10 @@ class Session {
   void Execute(const redis::Command& command);
   // The shard group has run its commands of a transaction. The proxy's follow.
   void RunQueuedHere(const std::shared_ptr<Execution>& execution, std::string reply);
-  // Answers one of them with `refusal`, unless that is empty. Returns as Dispatch does.
-  std::optional<std::string> RunQueued(const routing::QueuedCommand& queued, std::string refusal,
-                                       uint64_t number);
+  // Runs one of them, if the user still may. Returns as Dispatch does.
+  std::optional<std::string> RunQueued(const routing::QueuedCommand& queued, uint64_t number);
   // Runs them one after the other: each may change the session for the next.
   void RunLocals();
-  void OnLocalReply(std::string reply);
 
   Connection& connection_;
   IoThread& thread_;
