@@ -42,7 +42,7 @@ bool ShardState::CommitFollows(const raft::Entry& entry) const {
   if (entry.type != raft::EntryType::kNormal) return false;
   const std::string_view bytes = entry.data.view();
   return HasKind(bytes, EntryKind::kHashCheck) ||
-         (HasKind(bytes, EntryKind::kMoveStep) && !KDB_MUTANT(last_round_before_freeze_visible));
+         (HasKind(bytes, EntryKind::kMoveStep) && !KDB_MUTANT(last_pass_before_freeze_visible));
 }
 
 absl::Status ShardState::Commit() {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "pkg/backup/rescue/checks.h"
-#include "pkg/backup/rescue/round.h"
+#include "pkg/backup/rescue/pass.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/shard/rescues.h"
@@ -15,7 +15,7 @@
 namespace kdb::backup {
 namespace {
 
-// Begins the rescue in meta, and runs rounds until it has ended.
+// Begins the rescue in meta, and runs passes until it has ended.
 class Rescuer {
  public:
   Rescuer(const RescueParts& parts, RescueOptions options)
@@ -29,7 +29,7 @@ class Rescuer {
       const absl::Status begun = Begin(*checked);
       if (absl::IsAborted(begun)) continue;
       KDB_RETURN_IF_ERROR(begun);
-      absl::StatusOr<catalog::Rescue> report = RunRounds(checked->plan);
+      absl::StatusOr<catalog::Rescue> report = RunPasses(checked->plan);
       if (report.ok()) return report;
       return WithEnding(report.status(), "the same command resumes the rescue");
     }
@@ -38,8 +38,8 @@ class Rescuer {
 
  private:
   static constexpr int kBeginTries = 3;
-  static constexpr std::chrono::milliseconds kRoundPause{250};
-  static constexpr std::chrono::seconds kRoundsWithoutProgress{60};
+  static constexpr std::chrono::milliseconds kPassPause{250};
+  static constexpr std::chrono::seconds kPassesWithoutProgress{60};
   static constexpr std::chrono::seconds kFirstFollowPatience{15};
 
   // Changes whenever any run gets further.
@@ -68,7 +68,7 @@ class Rescuer {
           "group {} needs a new group for its slots: --to ID=HOST:PORT,HOST:PORT,HOST:PORT",
           lost.gid()));
     }
-    // Once a rescue has begun, the rounds judge this with the copies at hand.
+    // Once a rescue has begun, the passes judge this with the copies at hand.
     if (checked.catalog.rescue().parts().empty()) {
       const std::vector parts(checked.plan.parts().begin(), checked.plan.parts().end());
       KDB_RETURN_IF_ERROR(CheckEmptySlots(parts, options_));
@@ -121,7 +121,7 @@ class Rescuer {
     parts_.replay.logger->info("another run of this rescue is at work: following it");
     Clock::Duration since = parts_.clock.Monotonic();
     while (catalog.has_rescue() && parts_.clock.Monotonic() - since < follow_patience_) {
-      KDB_RETURN_IF_ERROR(parts_.servers.Pause(kRoundPause));
+      KDB_RETURN_IF_ERROR(parts_.servers.Pause(kPassPause));
       KDB_ASSIGN_OR_RETURN(rescuepb::SurveyReply meta, parts_.cluster.Survey());
       if (PositionOf(meta.catalog()) != PositionOf(catalog)) since = parts_.clock.Monotonic();
       catalog = std::move(*meta.mutable_catalog());
@@ -131,7 +131,7 @@ class Rescuer {
     return catalog;
   }
 
-  absl::StatusOr<catalog::Rescue> RunRounds(const catalog::Rescue& shown) {
+  absl::StatusOr<catalog::Rescue> RunPasses(const catalog::Rescue& shown) {
     Position position;
     Clock::Duration failing_since{};
     bool failing = false;
@@ -154,17 +154,17 @@ class Rescuer {
       if (!std::exchange(failing, !last.ok()) || advanced || last.ok()) {
         failing_since = parts_.clock.Monotonic();
       }
-      if (parts_.clock.Monotonic() - failing_since > kRoundsWithoutProgress) return last;
-      RescueRound round({parts_, options_, shown, survey_, sources_, loans_}, std::move(catalog));
-      const absl::Status status = round.Run();
-      own_move = round.move();
-      if (round.has_chosen()) options_.choose_again = false;
+      if (parts_.clock.Monotonic() - failing_since > kPassesWithoutProgress) return last;
+      RescuePass pass({parts_, options_, shown, survey_, sources_, loans_}, std::move(catalog));
+      const absl::Status status = pass.Run();
+      own_move = pass.move();
+      if (pass.has_chosen()) options_.choose_again = false;
       if (absl::IsCancelled(status)) return status;
       if (MayPass(status) && !absl::IsAborted(status) && status != last) {
         parts_.replay.logger->warn("trying again: {}", std::string(status.message()));
       }
       last = status;
-      if (!last.ok()) KDB_RETURN_IF_ERROR(parts_.servers.Pause(kRoundPause));
+      if (!last.ok()) KDB_RETURN_IF_ERROR(parts_.servers.Pause(kPassPause));
     }
   }
 

@@ -154,7 +154,7 @@ void Importer::Begin(const wire::Import& import) {
   }
 }
 
-// Put, never Insert: an earlier round may have brought the record, and a later one may delete it.
+// Put, never Insert: an earlier pass may have brought the record, and a later one may delete it.
 absl::StatusOr<bool> Importer::Put(const wire::Import& import) {
   const absl::StatusOr<std::vector<wire::Change>> changes = wire::DecodeChanges(import.changes);
   exec::SlotSet named;

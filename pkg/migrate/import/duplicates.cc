@@ -29,7 +29,7 @@ void DuplicateFinder::Add(std::string_view member) {
   highest_ = hashes_.back().first;
 }
 
-bool DuplicateFinder::NeedsAnotherRound() {
+bool DuplicateFinder::NeedsAnotherPass() {
   Compare();
   if (found_ || highest_ == UINT64_MAX) return false;
   hashes_.clear();

@@ -9,7 +9,7 @@
 
 namespace kdb::migrate {
 
-// It compares hashes of 128 bits. If they do not all fit, each round over the members compares the
+// It compares hashes of 128 bits. If they do not all fit, each pass over the members compares the
 // next range of hashes. Not thread-safe.
 class DuplicateFinder {
  public:
@@ -19,9 +19,9 @@ class DuplicateFinder {
   // Begins another collection.
   void Reset();
   void Add(std::string_view member);
-  // Ends a round. Returns whether the caller must add all members again.
-  bool NeedsAnotherRound();
-  // Valid after the last round.
+  // Ends a pass. Returns whether the caller must add all members again.
+  bool NeedsAnotherPass();
+  // Valid after the last pass.
   bool found() const { return found_; }
 
  private:
@@ -29,7 +29,7 @@ class DuplicateFinder {
 
   const size_t capacity_;
   std::vector<std::pair<uint64_t, uint64_t>> hashes_;
-  // The round covers the hashes whose first half is in this closed range.
+  // The pass covers the hashes whose first half is in this closed range.
   uint64_t lowest_ = 0;
   uint64_t highest_ = UINT64_MAX;
   bool found_ = false;

@@ -138,7 +138,7 @@ class Surveyor {
       NoteMember(key.kind, element);
       return absl::OkStatus();
     };
-    while (members_.NeedsAnotherRound()) {
+    while (members_.NeedsAnotherPass()) {
       rdb::Input again = open_(key.offset);
       KDB_RETURN_IF_ERROR(reader_.ReadValueAgain(again, note).status());
     }

@@ -33,8 +33,8 @@ Clock::Duration NextLoanPause(Clock::Duration pause) {
 MoveMetrics::MoveMetrics(obs::Registry& registry)
     : slots(registry.AddCounter("kdb_move_slots_total", "Slots handed over to other groups")),
       bytes(registry.AddCounter("kdb_move_bytes_total", "Bytes of records sent to other groups")),
-      rounds(registry.AddCounter("kdb_move_rounds_total",
-                                 "Rounds in which slots, or their changes, were sent")),
+      passes(registry.AddCounter("kdb_move_rounds_total",
+                                 "Passes in which slots, or their changes, were sent")),
       given_up(registry.AddCounter("kdb_move_attempts_given_up_total",
                                    "Attempts to move slots that ended before the hand-over")),
       freeze_seconds(registry.AddLatency(
@@ -87,18 +87,18 @@ void MoveAttempt::Ask() {
 void MoveAttempt::Export() {
   Log(kv::MoveStep::Kind::kExport, [this](raft::Index index) {
     attempt_ = index;
-    phase_ = Phase::kRounds;
+    phase_ = Phase::kPasses;
     parts_.source.state().dirty().Start(portion_.slots, portion_.shared_sent);
     Send(NewImport(wire::ImportKind::kBegin));
-    StartRound();
+    StartPass();
   });
 }
 
-void MoveAttempt::StartRound() {
-  ++rounds_;
-  parts_.metrics.rounds.Increment();
+void MoveAttempt::StartPass() {
+  ++passes_;
+  parts_.metrics.passes.Increment();
   kv::ShardState& state = parts_.source.state();
-  round_.emplace(state.engine(), state.dirty().Take());
+  pass_.emplace(state.engine(), state.dirty().Take());
   Pump();
 }
 
@@ -106,10 +106,10 @@ void MoveAttempt::Pump() {
   // Clients of the target wait while it executes an op.
   const size_t window = HoldsBack() ? 1 : parts_.options.ops_in_flight;
   const size_t op_bytes = parts_.options.op_bytes / (HoldsBack() ? kSmallOpDivisor : 1);
-  while (!round_->done() && in_flight_ < window) {
-    const absl::StatusOr<std::string> changes = round_->Next(op_bytes);
+  while (!pass_->done() && in_flight_ < window) {
+    const absl::StatusOr<std::string> changes = pass_->Next(op_bytes);
     if (!changes.ok()) return OnReadError(changes.status());
-    if (rounds_ == 1) keys_sent_ = round_->keys();
+    if (passes_ == 1) keys_sent_ = pass_->keys();
     if (changes->empty()) continue;
     wire::Import put = NewImport(wire::ImportKind::kPut);
     put.changes = *changes;
@@ -117,17 +117,17 @@ void MoveAttempt::Pump() {
     parts_.metrics.bytes.Increment(static_cast<double>(changes->size()));
     Send(put);
   }
-  if (!round_->done()) return;
-  if (phase_ == Phase::kLastRound) return Seal();
-  if (in_flight_ == 0) EndRound();
+  if (!pass_->done()) return;
+  if (phase_ == Phase::kLastPass) return Seal();
+  if (in_flight_ == 0) EndPass();
 }
 
 bool MoveAttempt::HoldsBack() const {
-  return phase_ == Phase::kRounds && stalled_rounds_ == 0 && pacer_.holds_back();
+  return phase_ == Phase::kPasses && stalled_passes_ == 0 && pacer_.holds_back();
 }
 
-void MoveAttempt::EndRound() {
-  CaughtUp(parts_.source.state().dirty().size()) ? FreezeOrWait() : StartRound();
+void MoveAttempt::EndPass() {
+  CaughtUp(parts_.source.state().dirty().size()) ? FreezeOrWait() : StartPass();
 }
 
 bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
@@ -139,7 +139,7 @@ bool MoveAttempt::CaughtUp(const kv::DirtySize& rest) {
     least_rest_ = rest.bytes;
     return false;
   }
-  const int steps = ++stalled_rounds_ / options.patient_rounds;
+  const int steps = ++stalled_passes_ / options.patient_passes;
   parts_.source.Throttle(1U << std::min(steps, kMostThrottleSteps));
   // A single write may be larger than the rest should be. The freeze has a time limit anyway.
   return steps > kMostThrottleSteps && !rest.all && rest.bytes <= options.portion_bytes;
@@ -157,7 +157,7 @@ void MoveAttempt::FreezeOrWait() {
   const Clock::Duration now = parts_.clock.Monotonic();
   if (!freeze_put_off_since_) freeze_put_off_since_ = now;
   if (now - *freeze_put_off_since_ > parts_.options.loan_patience) return Freeze();
-  parts_.executor.PostAfter(kLongestLoanPause, lifetime_.Guard([this] { StartRound(); }));
+  parts_.executor.PostAfter(kLongestLoanPause, lifetime_.Guard([this] { StartPass(); }));
 }
 
 void MoveAttempt::Freeze() {
@@ -197,8 +197,8 @@ void MoveAttempt::AwaitNoted(raft::Index index, Clock::Duration pause) {
     return parts_.executor.PostAfter(
         pause, lifetime_.Guard([this, index, pause] { AwaitNoted(index, NextLoanPause(pause)); }));
   }
-  phase_ = Phase::kLastRound;
-  StartRound();
+  phase_ = Phase::kLastPass;
+  StartPass();
 }
 
 void MoveAttempt::Seal() {
@@ -263,12 +263,12 @@ void MoveAttempt::OnAnswer(const absl::StatusOr<routing::ImportSender::Answer>& 
     return FinishForClocks(behind_ms);
   }
   if (phase_ == Phase::kComparing) return Export();
-  if (HoldsBack() && in_flight_ == 0 && !round_->done()) {
+  if (HoldsBack() && in_flight_ == 0 && !pass_->done()) {
     return parts_.executor.PostAfter(
         std::min<Clock::Duration>(pacer_.RestAfter(took), kLongestPause),
         lifetime_.Guard([this] { Pump(); }));
   }
-  if (phase_ == Phase::kRounds || phase_ == Phase::kLastRound) return Pump();
+  if (phase_ == Phase::kPasses || phase_ == Phase::kLastPass) return Pump();
   if (phase_ == Phase::kSealed && in_flight_ == 0) HandOver();
 }
 

@@ -1,6 +1,6 @@
 // One attempt to hand a portion of slots over (design 5):
 //
-//   ask the target -> export -> begin -> rounds -> freeze -> loans end -> last round, seal
+//   ask the target -> export -> begin -> passes -> freeze -> loans end -> last pass, seal
 //   -> hand over
 //
 // Any answer but OK ends it. It then leaves the slots as they are: the mover serves frozen ones
@@ -30,7 +30,7 @@ struct MoveMetrics {
 
   obs::Counter& slots;
   obs::Counter& bytes;
-  obs::Counter& rounds;
+  obs::Counter& passes;
   obs::Counter& given_up;
   obs::Histogram& freeze_seconds;
 };
@@ -83,9 +83,9 @@ class MoveAttempt {
   enum class Phase : uint8_t {
     kAsking,
     kComparing,
-    kRounds,
+    kPasses,
     kFreezing,
-    kLastRound,
+    kLastPass,
     kSealed,
     kHandingOver
   };
@@ -93,13 +93,13 @@ class MoveAttempt {
   // Asks whether the target can take slots, and for its time.
   void Ask();
   void Export();
-  void StartRound();
-  // Sends as much of the round as may be in flight, and goes on when all is acknowledged.
+  void StartPass();
+  // Sends as much of the pass as may be in flight, and goes on when all is acknowledged.
   void Pump();
-  // Whether the round makes room for clients. One that has to catch up with them does not.
+  // Whether the pass makes room for clients. One that has to catch up with them does not.
   bool HoldsBack() const;
-  void EndRound();
-  // Whether to freeze with so much left. Slows clients down if the rounds do not catch up.
+  void EndPass();
+  // Whether to freeze with so much left. Slows clients down if the passes do not catch up.
   bool CaughtUp(const kv::DirtySize& rest);
   // Freezes, unless an old loan would keep the slots frozen for long.
   void FreezeOrWait();
@@ -128,13 +128,13 @@ class MoveAttempt {
   Phase phase_ = Phase::kAsking;
   raft::Index attempt_ = 0;                 // the index of its export
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  std::optional<kv::RoundReader> round_;
-  int rounds_ = 0;
+  std::optional<kv::RoundReader> pass_;
+  int passes_ = 0;
   MovePacer pacer_;
   size_t in_flight_ = 0;
   Clock::Duration last_heard_{};
-  size_t least_rest_ = SIZE_MAX;  // in bytes, after any round so far
-  int stalled_rounds_ = 0;
+  size_t least_rest_ = SIZE_MAX;  // in bytes, after any pass so far
+  int stalled_passes_ = 0;
   std::optional<Clock::Duration> frozen_since_;
   std::optional<Clock::Duration> freeze_put_off_since_;
   std::optional<kv::OpenRound> awaited_;  // by frozen slots

@@ -22,11 +22,11 @@ struct MoverOptions {
   // The slots are frozen when no more than this is left to send.
   size_t freeze_records = 1000;
   size_t freeze_bytes = 1 << 20;
-  // The target must acknowledge the last round within it. It doubles after each miss, three times.
+  // The target must acknowledge the last pass within it. It doubles after each miss, three times.
   std::chrono::milliseconds freeze_limit{500};
   // An attempt waits this long for an old loan before it freezes. A dead proxy's loan ends sooner.
   std::chrono::milliseconds loan_patience{3000};
-  int patient_rounds = 5;  // that may fail to shrink the rest before clients are slowed down
+  int patient_passes = 5;  // that may fail to shrink the rest before clients are slowed down
   std::chrono::milliseconds max_skew{1000};  // between both groups' log times, once converted
   std::chrono::milliseconds look_every{100};
 };

@@ -214,7 +214,7 @@ TEST_F(MoverTest, ACancelKeepsWhatWasHandedOverAndDropsTheRest) {
   }
 }
 
-TEST_F(MoverTest, WritesThatOutrunTheRoundsAreSlowedDownAndTheMoveEnds) {
+TEST_F(MoverTest, WritesThatOutrunThePassesAreSlowedDownAndTheMoveEnds) {
   uint32_t slowest = 1;
   int written = 0;
   Plan(2, {"a"});

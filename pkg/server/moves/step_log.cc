@@ -19,7 +19,7 @@ void StepLog::Log(const kv::MoveStep& step, Done done) {
         if (!bytes.ok()) return done(absl::UnavailableError(bytes.status().message()));
         const absl::StatusOr<kv::StepResult> result = kv::DecodeStepResult(bytes->view());
         if (!result.ok()) return done(result.status());
-        if (freezes && result->accepted && KDB_MUTANT(last_round_before_freeze_visible)) {
+        if (freezes && result->accepted && KDB_MUTANT(last_pass_before_freeze_visible)) {
           return done(result->index);
         }
         AwaitVisible(*result, kFirstVisibilityPause, std::move(done));

@@ -216,7 +216,7 @@ inline constexpr Mutant kMutants[] = {
     // Moves.
     {"hand_over_before_seal", "slots are handed over before the target has all their records",
      Finder::kCluster, 300, "with other data than|counts .* keys", kAmbushedMoves},
-    {"last_round_before_freeze_visible", "the last round misses the writes just before the freeze",
+    {"last_pass_before_freeze_visible", "the last pass misses the writes just before the freeze",
      Finder::kCluster, 300, "with other data than|counts .* keys|not linearizable", kBusyMoves},
     {"purge_before_own", "the source deletes slots that the target does not own yet",
      Finder::kCluster, 100, "before another group owns it", kBusyMoves},

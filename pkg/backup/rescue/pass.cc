@@ -1,4 +1,4 @@
-#include "pkg/backup/rescue/round.h"
+#include "pkg/backup/rescue/pass.h"
 
 #include <fmt/format.h>
 
@@ -49,7 +49,7 @@ bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) 
 
 }  // namespace
 
-absl::Status RescueRound::Run() {
+absl::Status RescuePass::Run() {
   const auto lost_groups = catalog_.rescue().groups();
   for (const catalog::LostGroup& lost : lost_groups) KDB_RETURN_IF_ERROR(FenceAndChoose(lost));
   has_chosen_ = true;
@@ -80,7 +80,7 @@ absl::Status RescueRound::Run() {
   return Finish();
 }
 
-absl::Status RescueRound::SettleLive(const backuppb::Mark& live) {
+absl::Status RescuePass::SettleLive(const backuppb::Mark& live) {
   for (const backuppb::GroupMark& group : live.groups()) {
     KDB_RETURN_IF_ERROR(parts_.loans.SettleLive(catalog_, group));
   }
@@ -89,7 +89,7 @@ absl::Status RescueRound::SettleLive(const backuppb::Mark& live) {
   return Record(step).status();
 }
 
-absl::StatusOr<uint64_t> RescueRound::Record(catalog::RescueStep step) {
+absl::StatusOr<uint64_t> RescuePass::Record(catalog::RescueStep step) {
   step.set_abandoned_at(abandoned_at_);
   KDB_ASSIGN_OR_RETURN(rescuepb::StepReply reply, parts_.rescue.cluster.Step(step));
   const catalog::Rescue& now = reply.catalog().rescue();
@@ -102,8 +102,8 @@ absl::StatusOr<uint64_t> RescueRound::Record(catalog::RescueStep step) {
   return reply.version();
 }
 
-absl::Status RescueRound::RecordOwned(uint64_t gid, uint64_t epoch,
-                                      std::span<const uint32_t> slots) {
+absl::Status RescuePass::RecordOwned(uint64_t gid, uint64_t epoch,
+                                     std::span<const uint32_t> slots) {
   catalog::RescueStep step;
   step.mutable_owned()->set_gid(gid);
   step.mutable_owned()->set_epoch(epoch);
@@ -113,7 +113,7 @@ absl::Status RescueRound::RecordOwned(uint64_t gid, uint64_t epoch,
 
 // Returns the members that can no longer change. Members that do not answer fence themselves when
 // they see a catalog.
-absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
+absl::StatusOr<std::vector<rescue::Answer>> RescuePass::Fence(uint64_t gid) {
   KDB_ASSIGN_OR_RETURN(std::vector<rescue::Answer> members, parts_.survey.Members(catalog_, gid));
   std::erase_if(members, [](const rescue::Answer& member) { return member.stopped; });
   Servers::Calls<rescuepb::FenceRequest> calls;
@@ -143,7 +143,7 @@ absl::StatusOr<std::vector<rescue::Answer>> RescueRound::Fence(uint64_t gid) {
   return members;
 }
 
-absl::Status RescueRound::FenceAndChoose(const catalog::LostGroup& lost) {
+absl::Status RescuePass::FenceAndChoose(const catalog::LostGroup& lost) {
   KDB_ASSIGN_OR_RETURN(const auto members, Fence(lost.gid()));
   if (!MayChoose(catalog_.rescue(), lost, parts_.options)) return absl::OkStatus();
   KDB_ASSIGN_OR_RETURN(catalog::Copy copy, parts_.sources.CheckBest(catalog_, lost.gid(), members));
@@ -172,7 +172,7 @@ absl::Status RescueRound::FenceAndChoose(const catalog::LostGroup& lost) {
 }
 
 // An old leader that no fence has reached could still complete a move, and make a second owner.
-absl::Status RescueRound::StopImports() {
+absl::Status RescuePass::StopImports() {
   auto is_open = [this](const catalog::Move& move) {
     return shard::IsAbandoned(catalog_, move.from()) && !shard::IsAbandoned(catalog_, move.to());
   };
@@ -194,7 +194,7 @@ absl::Status RescueRound::StopImports() {
 
 // Stopping a slot deletes the records that the target has from an earlier hand-over. It keeps them
 // if the copy has no newer ones.
-absl::StatusOr<std::vector<shard::Slot>> RescueRound::SlotsToStop(
+absl::StatusOr<std::vector<shard::Slot>> RescuePass::SlotsToStop(
     const catalog::Move& move, const backuppb::GroupMark& target) {
   const SlotClaims claims = ClaimsOf(target);
   SlotClaims copied(shard::kSlots);
@@ -220,7 +220,7 @@ absl::StatusOr<std::vector<shard::Slot>> RescueRound::SlotsToStop(
 
 // A `begin` of a later move replaces the import, and the group refuses the old move from then on.
 // It refuses the `begin` for a slot that it has come to own, or that an earlier run has stopped.
-absl::Status RescueRound::StopImport(uint64_t gid, const std::vector<shard::Slot>& slots) {
+absl::Status RescuePass::StopImport(uint64_t gid, const std::vector<shard::Slot>& slots) {
   if (slots.empty()) return absl::OkStatus();
   RescueCluster& cluster = parts_.rescue.cluster;
   absl::Status status = cluster.Send(gid, {.move = abandoned_at_, .attempt = 1, .slots = slots});
@@ -231,7 +231,7 @@ absl::Status RescueRound::StopImport(uint64_t gid, const std::vector<shard::Slot
   return absl::OkStatus();
 }
 
-absl::StatusOr<Supply> RescueRound::FindSuppliers(const backuppb::Mark& live) {
+absl::StatusOr<Supply> RescuePass::FindSuppliers(const backuppb::Mark& live) {
   std::vector<Candidate> candidates;
   parts_.survey.AddCandidates(live, candidates);
   // A run that was killed near its end needs no copy any more.
@@ -246,8 +246,8 @@ absl::StatusOr<Supply> RescueRound::FindSuppliers(const backuppb::Mark& live) {
   return ChooseSuppliers(catalog_, candidates);
 }
 
-absl::Status RescueRound::Prepare(const backuppb::Mark& live, const Supply& supply,
-                                  catalog::RescuedSlots& part) {
+absl::Status RescuePass::Prepare(const backuppb::Mark& live, const Supply& supply,
+                                 catalog::RescuedSlots& part) {
   if (part.to() == 0 || shard::IsAbandoned(catalog_, part.to())) {
     return absl::FailedPreconditionError("the rescue has no new group yet: name one with --to");
   }
@@ -269,7 +269,7 @@ absl::Status RescueRound::Prepare(const backuppb::Mark& live, const Supply& supp
 }
 
 // This comes before the fill, because the live groups go on cutting their logs.
-absl::Status RescueRound::NoteHalfTransactions(const backuppb::Mark& live, const Supply& supply) {
+absl::Status RescuePass::NoteHalfTransactions(const backuppb::Mark& live, const Supply& supply) {
   if (parts_.rescue.findings == nullptr || supply.parts.empty()) return absl::OkStatus();
   SlotOrigins origins;
   for (const catalog::RescuedSlots& part : supply.parts) {
@@ -292,7 +292,7 @@ absl::Status RescueRound::NoteHalfTransactions(const backuppb::Mark& live, const
 }
 
 // A proxy with an old catalog could still be served by two old members that have returned.
-absl::Status RescueRound::AwaitProxies() {
+absl::Status RescuePass::AwaitProxies() {
   const Clock& clock = parts_.rescue.clock;
   const Clock::Duration deadline = clock.Monotonic() + kProxyPatience;
   for (std::string told;;) {
@@ -305,9 +305,9 @@ absl::Status RescueRound::AwaitProxies() {
   }
 }
 
-// Each round has a move of its own. `own` names no attempt, so with a shared move one run could
+// Each pass has a move of its own. `own` names no attempt, so with a shared move one run could
 // make a group own the slots that another run has only begun to send.
-absl::Status RescueRound::Fill(const backuppb::Mark& live, const Supply& supply) {
+absl::Status RescuePass::Fill(const backuppb::Mark& live, const Supply& supply) {
   FillPlan plan;
   plan.move = move_;
   const uint64_t floor = kRevPerAbandonedGroup * static_cast<uint64_t>(catalog_.abandoned_size());
@@ -336,7 +336,7 @@ absl::Status RescueRound::Fill(const backuppb::Mark& live, const Supply& supply)
 }
 
 // An op has waited for its whole deadline by now, so no election is left to wait for.
-absl::Status RescueRound::CheckTargetLeads(uint64_t gid) {
+absl::Status RescuePass::CheckTargetLeads(uint64_t gid) {
   catalog::Catalog target;
   target.set_cluster_id(catalog_.cluster_id());
   if (const catalog::Group* group = GroupOf(catalog_, gid)) *target.add_groups() = *group;
@@ -348,7 +348,7 @@ absl::Status RescueRound::CheckTargetLeads(uint64_t gid) {
       "--to");
 }
 
-absl::Status RescueRound::Finish() {
+absl::Status RescuePass::Finish() {
   if (const size_t open = shard::DisputedSlots(catalog_).count(); open > 0) {
     return absl::UnavailableError(
         fmt::format("it waits for live groups to end the moves of {} slots", open));

@@ -9,9 +9,9 @@
 namespace kdb::backup {
 
 // Not thread-safe.
-class RescueRound {
+class RescuePass {
  public:
-  // All outlive the round.
+  // All outlive the pass.
   struct Parts {
     const RescueParts& rescue;
     const RescueOptions& options;
@@ -21,14 +21,14 @@ class RescueRound {
     OpenLoans& loans;
   };
 
-  RescueRound(const Parts& parts, catalog::Catalog catalog)
+  RescuePass(const Parts& parts, catalog::Catalog catalog)
       : parts_(parts), catalog_(std::move(catalog)) {}
 
-  // OK: the rescue has ended. ABORTED: another run has changed it. UNAVAILABLE: another round may
+  // OK: the rescue has ended. ABORTED: another run has changed it. UNAVAILABLE: another pass may
   // get further.
   absl::Status Run();
 
-  // The move that this round has planned; 0: none.
+  // The move that this pass has planned; 0: none.
   uint64_t move() const { return move_; }
   bool has_chosen() const { return has_chosen_; }
 
