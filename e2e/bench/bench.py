@@ -33,7 +33,7 @@ from e2e.harness.cluster import Failure, free_ports
 from e2e.harness.redis_server import redis_7_0, redis_7_4
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-VALID_SECONDS, VALID_ROUNDS = 2, 3
+VALID_SECONDS, VALID_REPEATS = 2, 3
 QUICK_SECONDS, QUICK_KEYS = 1, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 # Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
@@ -94,7 +94,7 @@ def parse_options(argv=None):
     parser.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
     parser.add_argument("--seconds", type=_at_least(1), help=f"for each point of speed and growth ({VALID_SECONDS}), "
                                                              f"crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
-    parser.add_argument("--rounds", type=_at_least(1), help=f"of each point ({VALID_ROUNDS})")
+    parser.add_argument("--rounds", type=_at_least(1), help=f"repeats of each point ({VALID_REPEATS})")
     options = parser.parse_args(argv)
     options.only = options.only or (("speed", "growth") if options.points or options.aims else USUAL_PARTS)
     options.has_kvrocks = options.kvrocks.exists() and not options.aims
@@ -103,7 +103,7 @@ def parse_options(argv=None):
 
 def _sizes(options):
     usual = (collection_speed.Sizes(QUICK_KEYS, QUICK_KEYS, 1, 1) if options.quick else
-             collection_speed.Sizes(collection_speed.ELEMENTS, collection_speed.POPS, collection_speed.SECONDS, VALID_ROUNDS))
+             collection_speed.Sizes(collection_speed.ELEMENTS, collection_speed.POPS, collection_speed.SECONDS, VALID_REPEATS))
     return collection_speed.Sizes(**{name: getattr(options, name) or size for name, size in vars(usual).items()})
 
 
@@ -129,7 +129,7 @@ def _about(options, file_system):
         "kvrocks": _first_line([options.kvrocks, "--version"]) if options.has_kvrocks else None,
         "baseline": options.baseline and _first_line(["git", "-C", str(options.baseline), "describe", "--always"]),
         "quick": options.quick, "all_points": not (options.points or options.aims),
-        "rounds": options.rounds or (1 if options.quick else VALID_ROUNDS),
+        "rounds": options.rounds or (1 if options.quick else VALID_REPEATS),
         "seconds": options.seconds or (QUICK_SECONDS if options.quick else VALID_SECONDS),
     }
 
@@ -197,7 +197,7 @@ def _growth(options, about):
     builds = {"kdb": options.build} | ({speed.BASELINE: options.baseline} if options.baseline else {})
     bench = growth.Bench(builds, options.dir / "growth", options.port, options.build / "e2e/bench/resp_group_bench",
                          fields=_sizes(options).elements, catalog_groups=growth.QUICK_CATALOG_GROUPS if options.quick else growth.CATALOG_GROUPS,
-                         seconds=about["seconds"], rounds=about["rounds"], say=say)
+                         seconds=about["seconds"], repeats=about["rounds"], say=say)
     for step, title in bench.titles().items():
         if re.search(options.points, title):
             say(title)
@@ -251,7 +251,7 @@ def _crossing(options, about):
                    groups=groups, proxies=proxies)
 
     bench = crossing.Bench(cluster_of, options.build / "e2e/bench/resp_group_bench",
-                           seconds=options.seconds or (1 if options.quick else crossing.SECONDS), rounds=about["rounds"],
+                           seconds=options.seconds or (1 if options.quick else crossing.SECONDS), repeats=about["rounds"],
                            has_baseline=bool(options.baseline), test=_queue_test(options), say=say)
     yield bench.measure(options.points)
 

@@ -73,14 +73,14 @@ class ReportTest(unittest.TestCase):
         rows = report.compare({"SET c=50": {"redis": [run(1000)], "kdb": []}})
         self.assertIsNone(report.verdicts(rows, {})[0]["met_must"])
 
-    def test_an_older_build_is_compared_within_rounds(self):
-        def rounds(*ops):  # of round 1, 2, ...
+    def test_an_older_build_is_compared_within_repeats(self):
+        def repeats(*ops):  # of repeat 1, 2, ...
             return [run(n, number=i) for i, n in enumerate(ops, 1) if n]
 
-        rows = report.compare({"GET c=1": {"redis": [run(9)], "kdb": rounds(100, 50, 200), "baseline": rounds(100, 60, 400)},
-                               "GET c=2": {"redis": [run(9)], "kdb": rounds(100, 95), "baseline": rounds(None, 100)},
-                               "GET c=3": {"redis": [run(9)], "kdb": [], "baseline": rounds(100)},
-                               "GET c=4": {"redis": [run(9)], "kdb": rounds(100)}})
+        rows = report.compare({"GET c=1": {"redis": [run(9)], "kdb": repeats(100, 50, 200), "baseline": repeats(100, 60, 400)},
+                               "GET c=2": {"redis": [run(9)], "kdb": repeats(100, 95), "baseline": repeats(None, 100)},
+                               "GET c=3": {"redis": [run(9)], "kdb": [], "baseline": repeats(100)},
+                               "GET c=4": {"redis": [run(9)], "kdb": repeats(100)}})
         self.assertEqual([(v["figure"], v["value"], v["met_must"]) for v in report.verdicts(rows, {})],
                          [("GET c=1, ops/s over the older build", 50 / 60, False),
                           ("GET c=2, ops/s over the older build", 0.95, True),
@@ -110,11 +110,11 @@ class ReportTest(unittest.TestCase):
 
 
 class ScaleTest(unittest.TestCase):
-    def test_a_slow_round_counts(self):
-        def rounds(*seconds):
+    def test_a_slow_repeat_counts(self):
+        def repeats(*seconds):
             return [{"ops": 1000, "seconds": s, "cpu_s": 2 * s} for s in seconds]
 
-        figures = {"keys": [10, 100], "runs": {"SET c=50": [rounds(1, 1, 1), rounds(1, 1, 4)]},
+        figures = {"keys": [10, 100], "runs": {"SET c=50": [repeats(1, 1, 1), repeats(1, 1, 4)]},
                    "memory": {"peak": 3, "allowed": 4}, "kill": {"all": {"write_s": 11, "ready_s": 2}}}
         single = scale.summary(figures)
         self.assertEqual(single, {"scale SET c=50": 2, "scale_memory": 0.75, "scale_kill_all_s": 11})

@@ -29,7 +29,7 @@ class Sizes:
     elements: int
     pops: int
     seconds: float
-    rounds: int
+    rounds: int  # repeats; the fields are named after their flags
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,7 +100,7 @@ def _throughput(systems, sizes, say):
                     row = rows.setdefault((point.title, pipeline),
                                           {"title": point.title, "kind": point.kind, "pipeline": pipeline, "runs": {}})
                     row["runs"].setdefault(name, []).append(run)
-                    say(f"round {number + 1}: {point.title:24} -P {pipeline:<2} {name:8} {run['ops_per_s']:9.0f}/s")
+                    say(f"repeat {number + 1}: {point.title:24} -P {pipeline:<2} {name:8} {run['ops_per_s']:9.0f}/s")
     return list(rows.values())
 
 

@@ -1,6 +1,6 @@
 """The crossing part: what commands across shard groups cost, and what they cost other commands.
 
-Each step returns rows for crossing_report. A row has the runs of a point, and those that it is compared with, one for each round.
+Each step returns rows for crossing_report. A row has the runs of a point, and those that it is compared with, one for each repeat.
 """
 
 import concurrent.futures
@@ -49,7 +49,7 @@ class Bench:
     cluster_of: object
     binary: str
     seconds: float
-    rounds: int
+    repeats: int
     has_baseline: bool
     test: object  # a harness.Test, for the queues' packages and logs
     say: object
@@ -117,7 +117,7 @@ class Bench:
         with running(self.cluster_of(0, groups)) as cluster:
             cluster.rebalance(_MOVE_TIMEOUT_S)
             for name, queue in queues.ALL.items():
-                yield name, queue_speed.measure(self.test, cluster, queue, self.seconds, self.rounds)
+                yield name, queue_speed.measure(self.test, cluster, queue, self.seconds, self.repeats)
 
     @contextlib.contextmanager
     def _halves(self, place, **options):
@@ -138,9 +138,9 @@ class Bench:
         return run
 
     def _in_turn(self, *loads):
-        """The order changes in each round, so that a drift of the machine favours neither load."""
+        """The order changes in each repeat, so that a drift of the machine favours neither load."""
         runs = [[] for _ in loads]
-        for number in range(self.rounds):
+        for number in range(self.repeats):
             for load, results in list(zip(loads, runs))[::-1 if number % 2 else 1]:
                 results.append(load())
         return runs

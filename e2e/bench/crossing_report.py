@@ -10,7 +10,7 @@ _COSTS = {"committed": "rounds", "restarted": "restarts", "misses": "misses", "w
 
 
 def compared(row):
-    """The median over the rounds of the ratio, or for a p99 of the difference in ms."""
+    """The median over the repeats of the ratio, or for a p99 of the difference in ms."""
     pairs = [(run[row["figure"]], other[row["figure"]]) for run, other in zip(row["runs"], row["others"])]
     return statistics.median(a - b if row["figure"] == "p99_ms" else a / b for a, b in pairs)
 
@@ -44,7 +44,7 @@ def _cells(row):
 
 def lines(rows):
     header = ["point", "measured", "against", "its figure", "comparison", "aim", "CPU us/op of both", *(f"{name}/op" for name in _COSTS.values())]
-    text = ["## Across groups", "", "Medians of the rounds. An op is a command, a transaction or a job.", ""]
+    text = ["## Across groups", "", "Medians of the repeats. An op is a command, a transaction or a job.", ""]
     text += table(header, [_cells(row) for row in rows])
     if reached := [run["transactions_per_s"] for row in rows for run in row["runs"] if "transactions_per_s" in run]:
         text += [f"The transactions beside the SETs reached {number(statistics.median(reached))} a second. The archive ran in both cases.", ""]

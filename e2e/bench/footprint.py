@@ -63,10 +63,10 @@ def _kv(cluster):
     return {name: process for name, process in cluster.processes().items() if process["kind"] == "kv"}
 
 
-def healthy_times(cluster, rounds):
+def healthy_times(cluster, repeats):
     """Starts of a new cluster, in ms; it runs at the end."""
     times = []
-    for i in range(rounds):
+    for i in range(repeats):
         if i:
             cluster.stop()
         cluster.start()
@@ -142,14 +142,14 @@ def kill_all(cluster, keys):
     return _kill_and_time(cluster, list(_kv(cluster)), keys)
 
 
-def kill_times(cluster, rounds, keys):
+def kill_times(cluster, repeats, keys):
     """One replica (the leader: the worst case) and all at once."""
-    one = [kill_leader(cluster, keys) for _ in range(rounds)]
-    every = [kill_all(cluster, keys) for _ in range(rounds)]
+    one = [kill_leader(cluster, keys) for _ in range(repeats)]
+    every = [kill_all(cluster, keys) for _ in range(repeats)]
     return {"one": one, "all": every}
 
 
-def measure(cluster, rounds, keys, say):
+def measure(cluster, repeats, keys, say):
     """All of it on `cluster`, which is not running yet and is stopped at the end. Returns figures and failures."""
     figures, failures = {}, []
 
@@ -167,12 +167,12 @@ def measure(cluster, rounds, keys, say):
         return cluster.healthy_ms
 
     try:
-        attempt("healthy_ms", lambda: healthy_times(cluster, rounds))
+        attempt("healthy_ms", lambda: healthy_times(cluster, repeats))
         if "healthy_ms" not in figures:
             return figures, failures
         attempt("idle_connection_bytes", lambda: idle_connection_bytes(cluster))
         attempt("memory", lambda: fill(cluster, keys))
-        attempt("kill", lambda: kill_times(cluster, rounds, keys))
+        attempt("kill", lambda: kill_times(cluster, repeats, keys))
         attempt("healthy_with_keys_ms", restart_ms)
     finally:
         cluster.stop()

@@ -77,7 +77,7 @@ class Bench:
     fields: int
     catalog_groups: int
     seconds: float
-    rounds: int
+    repeats: int
     say: object
 
     def titles(self):
@@ -161,8 +161,8 @@ class Bench:
         runs = {name: {case: [] for case in CASES} for name in self.builds}
         for load in loads.values():
             load(self.seconds / 2)  # warms up
-        for number in range(1, self.rounds + 1):
+        for number in range(1, self.repeats + 1):
             for name, case in in_turn(loads, number):
                 runs[name][case].append(run := loads[name, case](self.seconds))
-                self.say(f"round {number}: {case} {name:8} {run['ops_per_s']:9.0f}/s  {run['cpu_us']:.1f} us of CPU each")
+                self.say(f"repeat {number}: {case} {name:8} {run['ops_per_s']:9.0f}/s  {run['cpu_us']:.1f} us of CPU each")
         return runs

@@ -17,7 +17,7 @@ from e2e.bench.tables import number, table, times
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE, CHART, README = "docs/performance.md", "docs/performance.svg", "README.md"
-ROUNDS = 3
+REPEATS = 3
 
 
 class Unfit(Exception):
@@ -30,7 +30,7 @@ def _version(text):
 
 def _rows(summary):
     """Leaves out what a failure has cut short."""
-    complete = {title: {name: runs if len(runs) >= ROUNDS else [] for name, runs in by_system.items()}
+    complete = {title: {name: runs if len(runs) >= REPEATS else [] for name, runs in by_system.items()}
                 for title, by_system in summary["speed"].items()}
     return [row for row in report.compare(complete) if row["ratio"]]
 
@@ -86,7 +86,7 @@ def _footprint(figures):
 def _machine(about, rows):
     sync = statistics.median(row["ours"]["disk"]["p50_ms"] for row in rows)
     kvrocks = f", Kvrocks {_version(about['kvrocks'])}" if about["kvrocks"] else ""
-    return [f"The figures are medians of {about['rounds']} rounds of about {about['seconds']} s. The machine has {about['cores']} cores "
+    return [f"The figures are medians of {about['rounds']} repeats of about {about['seconds']} s. The machine has {about['cores']} cores "
             f"({about['cpu']}) and {about['file_system']['type']}, where a small fdatasync takes {sync:.2f} ms. "
             f"The peers are Redis {_version(about['redis'])}{kvrocks} and etcd {_version(about['etcd'])}.", ""]
 
@@ -109,8 +109,8 @@ def _headline(about, rows):
 def blocks(summary):
     """Returns (page, name of the block) -> its lines. They are empty or None if the run lacks that part."""
     about = summary["about"]
-    if about["quick"] or about["rounds"] < ROUNDS or not about["all_points"]:
-        raise Unfit(f"the page takes only runs of {ROUNDS} rounds or more, without --quick, --points or --aims")
+    if about["quick"] or about["rounds"] < REPEATS or not about["all_points"]:
+        raise Unfit(f"the page takes only runs of {REPEATS} repeats or more, without --quick, --points or --aims")
     summary = summary | {part: {} for part in ("speed", "growth", "footprint") if part not in summary["finished"]}
     rows = _rows(summary)
     redis, etcd = _beside(rows, "redis"), _beside(rows, "etcd")

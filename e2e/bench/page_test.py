@@ -11,13 +11,13 @@ from e2e.bench import chart, growth_report, page, report
 SVG = "{http://www.w3.org/2000/svg}"
 
 
-def rounds(*rates, **more):
+def repeats(*rates, **more):
     return [{"round": number, "ops_per_s": rate, "all_ops": 1000, "load_before": 0.5, "disk": {"p50_ms": 0.25, "p99_ms": 1},
              "processes": {"kv-0": {"cpu_s": 0.5, "context_switches": 10}}, **more} for number, rate in enumerate(rates, 1)]
 
 
 def timed(*rates):
-    return rounds(*rates, p50_ms=1, p99_ms=2.5)
+    return repeats(*rates, p50_ms=1, p99_ms=2.5)
 
 
 def cases(small, large):
@@ -32,7 +32,7 @@ def made_up():
                   "kvrocks": "kvrocks version 2.14.0 (commit 2f)", "baseline": "v1"},
         "speed": {"SET c=50": {"kvrocks": timed(100, 200, 300), "redis": timed(1000, 2000, 9000), "kdb": timed(5000, 1100, 10)},
                   "GET c=50": {"kvrocks": timed(4000, 4000, 4000), "redis": timed(4000, 4000, 4000), "kdb": timed(3000, 3000, 3000)},
-                  "BullMQ": {"redis": rounds(100, 100, 100), "kdb": rounds(70, 70, 70), "baseline": rounds(40, 40, 40)},
+                  "BullMQ": {"redis": repeats(100, 100, 100), "kdb": repeats(70, 70, 70), "baseline": repeats(40, 40, 40)},
                   "KV API put c=50": {"etcd": timed(10, 10, 10), "kdb": timed(35, 35, 35)}},
         "growth": {"library": {"title": "FCALL", "systems": {"kdb": cases((10, 20, 90), (5, 28, 30)), "baseline": cases([10], [310])}},
                    "catalog": {"title": "catalog bytes", "systems": {"kdb": 250_000_000, "baseline": 4_400_000_000}}},
@@ -97,11 +97,11 @@ class PageTest(unittest.TestCase):
     def test_short_and_partial_runs_are_refused(self):
         before = self.files()
         for change in ({"quick": True}, {"rounds": 2}, {"all_points": False}):
-            with self.assertRaisesRegex(page.Unfit, "3 rounds"):
+            with self.assertRaisesRegex(page.Unfit, "3 repeats"):
                 page.refresh(self.root, self.summary | {"about": self.summary["about"] | change})
         self.assertEqual(self.files(), before)
 
-    def test_figures_of_fewer_rounds_are_left_out(self):
+    def test_figures_of_fewer_repeats_are_left_out(self):
         self.summary["speed"]["BullMQ"]["kdb"].pop()
         self.summary["speed"]["SET c=50"]["kvrocks"].pop()
         page.refresh(self.root, self.summary)

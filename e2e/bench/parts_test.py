@@ -58,7 +58,7 @@ class Point:
             self.closed.add(system.name)
 
 
-class RoundsTest(unittest.TestCase):
+class RepeatsTest(unittest.TestCase):
     SYSTEMS = [types.SimpleNamespace(name=name) for name in "ab"]
 
     def test_systems_alternate_and_are_cleaned_up(self):
@@ -68,7 +68,7 @@ class RoundsTest(unittest.TestCase):
     def test_a_failure_ends_only_its_system(self):
         runs, failures = speed.measure_point(Point(failing="b"), self.SYSTEMS, 3, 1, lambda _: None)
         self.assertEqual({name: [run["round"] for run in found] for name, found in runs.items()}, {"a": [1, 2, 3], "b": [1]})
-        self.assertEqual(failures, ["p, b, round 2: no"])
+        self.assertEqual(failures, ["p, b, repeat 2: no"])
 
 
 class SavingTest(unittest.TestCase):

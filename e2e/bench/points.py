@@ -1,6 +1,6 @@
 """The points of the speed part: which load each one puts on a system.
 
-A point's `runs(system, seconds, meter)` prepares the system, and then yields one run for each round. It passes the timed part of a
+A point's `runs(system, seconds, meter)` prepares the system, and then yields one run for each repeat. It passes the timed part of a
 run to `meter`, which counts what the servers spent on it.
 """
 

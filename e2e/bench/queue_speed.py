@@ -71,11 +71,11 @@ def running(test, system, make_queue):
         raise NotMeasured(f"{make_queue.__name__}: {error}") from None
 
 
-def measure(test, cluster, make_queue, seconds, rounds):
-    """Returns a run for each round, with the cluster's costs per job."""
+def measure(test, cluster, make_queue, seconds, repeats):
+    """Returns a run for each repeat, with the cluster's costs per job."""
     runs = []
     with running(test, cluster, make_queue) as feeder:
-        for _ in range(rounds):
+        for _ in range(repeats):
             before = cluster.costs()
             run = feeder.run(seconds)
             runs.append(run | {"per_op": cluster.costs_per_op(before, run["all_ops"])})

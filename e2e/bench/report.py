@@ -67,7 +67,7 @@ def _ratio(mine, other, key):
 
 
 def baseline_ratio(by_system):
-    """Median over the rounds, in each of which both builds ran one after the other."""
+    """Median over the repeats, in each of which both builds ran one after the other."""
     older = {run["round"]: run["ops_per_s"] for run in by_system.get("baseline", ())}
     ratios = [run["ops_per_s"] / older[run["round"]] for run in by_system["kdb"] if run["round"] in older]
     return statistics.median(ratios) if ratios else None
@@ -151,7 +151,7 @@ def _baseline_table(rows):
             body.append([row["point"], number(row["baseline"]["ops_per_s"]), number(ratio),
                          f">= {BASELINE.must}x: {_word(BASELINE.met(ratio, BASELINE.must))}",
                          f">= {BASELINE.aim}x: {_word(BASELINE.met(ratio, BASELINE.aim))}"])
-    return table(["point", "its ops/s", "ERaftKDB's over them, median of the rounds", "must", "aim"], body)
+    return table(["point", "its ops/s", "ERaftKDB's over them, median of the repeats", "must", "aim"], body)
 
 
 def _joined(processes, cell):
@@ -243,7 +243,7 @@ def markdown(summary, rows):
     about, verdict_rows = summary["about"], summary["verdicts"]
     lines = ["# ERaftKDB beside Redis, Kvrocks and etcd", ""]
     if about["quick"]:
-        lines += ["**--quick: short points, one round, few keys. For development; not valid figures.**", ""]
+        lines += ["**--quick: short points, one repeat, few keys. For development; not valid figures.**", ""]
     runs = [run for by_system in summary["speed"].values() for runs in by_system.values() for run in runs]
     lines += [
         f"{about['date']}, commit {about['commit']}, {about['cpu']}, {about['cores']} cores, Linux {about['kernel']}, "
@@ -251,7 +251,7 @@ def markdown(summary, rows):
         f"{about['redis']}, appendfsync always. {about['etcd']}, 3 members, puts to the leader. ERaftKDB: 3 kv, 3 meta, "
         "1 proxy (kdbctl demo), default durability.",
         *([f"{about['kvrocks']}, every write synced."] if about.get("kvrocks") else []),
-        f"{about['rounds']} rounds in turn, about {about['seconds']} s a point; each row shows the run with the median "
+        f"{about['rounds']} repeats in turn, about {about['seconds']} s a point; each row shows the run with the median "
         "ops/s. e2e/bench/README.md describes the points.",
         f"fdatasync of 500 B on the disk, median (lowest - highest) over all runs: p50 "
         f"{_span([run['disk']['p50_ms'] for run in runs])} ms, p99 {_span([run['disk']['p99_ms'] for run in runs])} ms.",

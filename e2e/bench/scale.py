@@ -11,7 +11,7 @@ from e2e.harness import procfs
 
 KEYS = 10_000_000
 FACTOR = 10
-# Title -> test, pipeline, requests of a round for every ten keys of the larger cluster. Three rounds of pipelined SETs replace
+# Title -> test, pipeline, requests of a repeat for every ten keys of the larger cluster. Three repeats of pipelined SETs replace
 # enough of its keys to cause a compaction.
 POINTS = {
     "SET c=50 -P 16": ("set", 16, 3.0),
@@ -46,7 +46,7 @@ def memory(cluster):
             "allowed": allowed_bytes(pathlib.Path(servers[0]["log"]).read_text(errors="replace"))}
 
 
-def _measure(clusters, rounds, say):
+def _measure(clusters, repeats, say):
     sizes = list(clusters)
     unit = max(sizes) / 10
     runs = {title: {keys: [] for keys in sizes} for title in POINTS}
@@ -56,7 +56,7 @@ def _measure(clusters, rounds, say):
             warm = True
             for keys, cluster in clusters.items():
                 _run(cluster, keys, "get", 16, _WARM_UP * unit)
-        for number in range(rounds):
+        for number in range(repeats):
             for keys in sizes[::-1] if number % 2 else sizes:
                 run = _run(clusters[keys], keys, test, pipeline, requests * unit)
                 runs[title][keys].append(run)
@@ -72,7 +72,7 @@ def _measure(clusters, rounds, say):
             "memory": peak, "kill": kill}
 
 
-def measure(small, large, keys, rounds, say):
+def measure(small, large, keys, repeats, say):
     """On two clusters that are not running yet and are stopped at the end; `large` gets `keys` keys."""
     clusters = {keys // FACTOR: small, keys: large}
     with contextlib.ExitStack() as stack:
@@ -83,11 +83,11 @@ def measure(small, large, keys, rounds, say):
             load_keys(cluster.port, count, chunk=5000)
             say(f"{count:,} keys loaded in {time.monotonic() - began:.0f} s")
             cluster.settle()
-        return _measure(clusters, rounds, say)
+        return _measure(clusters, repeats, say)
 
 
 def totals(runs):
-    """Over all rounds, not their median: a compaction falls into only one of them."""
+    """Over all repeats, not their median: a compaction falls into only one of them."""
     ops = sum(run["ops"] for run in runs)
     return {"ops_per_s": ops / sum(run["seconds"] for run in runs), "cpu_us": sum(run["cpu_s"] for run in runs) / ops * 1e6}
 

@@ -41,11 +41,11 @@ class Stopwatch:
         self._runs += 1
         ns, reply = self.time(script, count, self._runs)
         if not reply.startswith(b":"):
-            raise Failure(f"{count} rounds of {script}: {reply!r}")
+            raise Failure(f"{count} iterations of {script}: {reply!r}")
         return ns, int(reply[1:])
 
-    def rounds(self, setup: str, body: str, least_ns: int) -> tuple[float, float]:
-        """Returns the nanoseconds and the steps of one round, from the median of three runs.
+    def per_iteration(self, setup: str, body: str, least_ns: int) -> tuple[float, float]:
+        """Returns the nanoseconds and the steps of one iteration, from the median of three runs.
 
         The loop grows until it outweighs its set-up, or nears the step limit.
         """
@@ -76,7 +76,7 @@ def script_prices(test: Test) -> None:
                 for first in range(0, script_work.ELEMENTS, KEYS_PER_FILL):
                     watch.time(script_work.FILL, first, first + KEYS_PER_FILL - 1)
             for name, (setup, body) in chosen.items():
-                ns, steps = watch.rounds(setup, body, test.args.ms * 1_000_000)
+                ns, steps = watch.per_iteration(setup, body, test.args.ms * 1_000_000)
                 test.say(f"{name:22} {ns:12.1f} ns {steps:12.1f} steps {ns / steps:8.1f} ns a step {ns / steps * STEP_LIMIT / endless_ns:7.2f}")
 
 

@@ -13,9 +13,9 @@ _DISK_SAMPLES = 100
 _QUIET_S = 0.15
 
 
-def in_turn(systems, round_number):
-    """The order changes in each round, so that a drift of the machine favours no system."""
-    return list(systems)[::1 if round_number % 2 else -1]
+def in_turn(systems, repeat_number):
+    """The order changes in each repeat, so that a drift of the machine favours no system."""
+    return list(systems)[::1 if repeat_number % 2 else -1]
 
 
 def _meter(system, load, per_reply=None):
@@ -32,27 +32,27 @@ def _meter(system, load, per_reply=None):
     return {**result, "disk": latency, "load_before": load_before, "processes": costs}
 
 
-def measure_point(point, systems, rounds, seconds, say):
-    """Returns system name -> runs, and what could not be measured. A system that fails is left out of the later rounds."""
+def measure_point(point, systems, repeats, seconds, say):
+    """Returns system name -> runs, and what could not be measured. A system that fails is left out of the later repeats."""
     results, failures = {system.name: [] for system in systems}, []
     with contextlib.ExitStack() as stack:
         sources = {system.name: stack.enter_context(contextlib.closing(point.runs(system, seconds, functools.partial(_meter, system))))
                    for system in systems}
-        for number in range(1, rounds + 1):
+        for number in range(1, repeats + 1):
             for name in in_turn(sources, number):
                 try:
                     run = next(sources[name])
                 except (NotMeasured, OSError) as error:
-                    failures.append(f"{point.title}, {name}, round {number}: {error}")
+                    failures.append(f"{point.title}, {name}, repeat {number}: {error}")
                     say(f"not measured: {failures[-1]}")
                     del sources[name]
                     continue
                 results[name].append({**run, "round": number})
-                say(f"round {number}: {point.title:30} {name:8} {run['ops_per_s']:9.0f}/s")
+                say(f"repeat {number}: {point.title:30} {name:8} {run['ops_per_s']:9.0f}/s")
     return results, failures
 
 
-def measure(family, systems, rounds, seconds, say):
+def measure(family, systems, repeats, seconds, say):
     """Yields the title, the runs and the failures of each point. The systems are not running yet, and are stopped at the end."""
     with contextlib.ExitStack() as stack:
         started, failures = [], []
@@ -66,6 +66,6 @@ def measure(family, systems, rounds, seconds, say):
                 failures.append(f"{family.points[0].title} and its family, {system.name}: {error}")
                 say(f"not measured: {failures[-1]}")
         for point in family.points:
-            runs, failed = measure_point(point, started, rounds, seconds, say)
+            runs, failed = measure_point(point, started, repeats, seconds, say)
             yield point.title, {system.name: [] for system in systems} | runs, failures + failed
             failures = []

@@ -44,10 +44,10 @@ def throughput(test: Test, plain: SecureCluster, secure: SecureCluster) -> None:
                   "Redis": ["-p", str(server.port)], "Redis TLS": ["-p", str(server.port + 1), *tls]}
         for command, depth in POINTS:
             warm = {name: rate(options, command, depth, 10_000 * depth) for name, options in setups.items()}
-            rounds = [{name: rate(options, command, depth, int(warm[name] * test.args.seconds)) for name, options in setups.items()}
+            repeats = [{name: rate(options, command, depth, int(warm[name] * test.args.seconds)) for name, options in setups.items()}
                       for _ in range(test.args.rounds)]
-            figures = {f"{name} / {base}": round(statistics.median(r[name] / r[base] for r in rounds), 2) for name, base in RATIOS}
-            test.summary[f"{command} -P {depth}"] = {"plain": round(statistics.median(r["plain"] for r in rounds)), **figures}
+            figures = {f"{name} / {base}": round(statistics.median(r[name] / r[base] for r in repeats), 2) for name, base in RATIOS}
+            test.summary[f"{command} -P {depth}"] = {"plain": round(statistics.median(r["plain"] for r in repeats)), **figures}
 
 
 def flood(port: int, folder: str, seconds: float) -> int:
