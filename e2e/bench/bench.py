@@ -1,6 +1,7 @@
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
 The parts speed, growth and footprint take under 30 minutes. The others run only with --only, and take over an hour in all.
+With --only, speed includes the long section `collections`, and scale includes `snapshot`. --only also takes these two alone.
 The summary is saved after each point or part.
 
 Exit code: 0; 1 when something could not be measured; 2 when --check is given and a must is missed.
@@ -26,7 +27,7 @@ sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
 from e2e import harness
 from e2e.bench import (collection_report, collection_speed, crossing, crossing_report, disk, footprint, growth, growth_report, huge, move,
-                       points, report, scale, snapshot, speed)
+                       points, report, scale, speed)
 from e2e.bench.clients import NotMeasured
 from e2e.bench.systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 from e2e.harness.cluster import Failure, free_ports
@@ -40,7 +41,9 @@ SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
 PORTS = max(70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1), 2 * growth.PORTS_PER_BUILD)
 REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100
 USUAL_PARTS = ("speed", "growth", "footprint")
-PARTS = (*USUAL_PARTS, "snapshot", "scale", "move", "crossing", "collections", "huge")
+PARTS = (*USUAL_PARTS, "scale", "move", "crossing", "huge")
+# A part that --only names also runs its long section. A section can be named alone, and has its own key in the summary.
+SECTIONS = {"speed": "collections", "scale": "snapshot"}
 
 
 def say(line):
@@ -58,9 +61,20 @@ def _at_least(least):
 
 def _parts(text):
     chosen = PARTS if text == "all" else tuple(text.split(","))
-    if unknown := set(chosen) - set(PARTS):
+    if unknown := set(chosen) - {*PARTS, *SECTIONS.values()}:
         raise argparse.ArgumentTypeError(f"no such part: {', '.join(sorted(unknown))}")
     return chosen
+
+
+def _with_sections(options):
+    """Adds each part's section to --only, unless --aims or --points leaves nothing of it."""
+    has_collections = not options.aims and any(re.search(options.points, step) for step in collection_speed.STEPS)
+    chosen = []
+    for part in options.only:
+        chosen.append(part)
+        if part in SECTIONS and (part != "speed" or has_collections):
+            chosen.append(SECTIONS[part])
+    return tuple(dict.fromkeys(chosen))
 
 
 def _pattern(text):
@@ -80,7 +94,7 @@ def parse_options(argv=None):
                         help="only points whose title matches this regular expression; "
                              "with --only, those of the move part are under_load, scale_out and groups; "
                              f"those of the crossing part are {', '.join(crossing.STEPS)}; "
-                             f"those of the collections part are {', '.join(collection_speed.STEPS)}")
+                             f"those of collections are {', '.join(collection_speed.STEPS)}")
     parser.add_argument("--aims", action="store_true", help="only SET, GET and the points of speed and growth that have an aim, beside Redis alone")
     parser.add_argument("--quick", action="store_true", help="short points, once, for development: no valid figures")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BUILD",
@@ -96,7 +110,10 @@ def parse_options(argv=None):
                                                              f"crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
     parser.add_argument("--rounds", type=_at_least(1), help=f"repeats of each point ({VALID_REPEATS})")
     options = parser.parse_args(argv)
-    options.only = options.only or (("speed", "growth") if options.points or options.aims else USUAL_PARTS)
+    if options.only:
+        options.only = _with_sections(options)
+    else:
+        options.only = ("speed", "growth") if options.points or options.aims else USUAL_PARTS
     options.has_kvrocks = options.kvrocks.exists() and not options.aims
     return options
 
@@ -221,7 +238,7 @@ def _footprint(options, about):
 def _snapshot(options, _):
     mebibytes = QUICK_SNAPSHOT_MIB if options.quick else SNAPSHOT_MIB
     cluster = Kdb(options.dir / "kdb-snapshot", options.port, options.build)
-    yield _attempt("snapshot", lambda: snapshot.measure(cluster, mebibytes, say))
+    yield _attempt("snapshot", lambda: scale.measure_snapshot(cluster, mebibytes, say))
 
 
 def _scale(options, about):
@@ -275,9 +292,10 @@ _MEASURE = {"speed": _speed, "growth": _growth, "footprint": _footprint, "snapsh
 def _save(directory, summary, begun):
     """Judges the figures of the parts that have `begun`, and writes the summary. Returns its Markdown."""
     single = {}
-    for part, module in (("footprint", footprint), ("snapshot", snapshot), ("scale", scale), ("move", move)):
+    for part, figures_of in (("footprint", footprint.summary), ("snapshot", scale.snapshot_summary), ("scale", scale.summary),
+                             ("move", move.summary)):
         if part in begun:
-            single |= module.summary(summary[part])
+            single |= figures_of(summary[part])
     further = (growth_report.targets(summary["growth"]) + crossing_report.targets(summary["crossing"])
                + collection_report.targets(summary["collections"]) + collection_report.huge_targets(summary["huge"]))
     rows = report.compare(summary["speed"])
@@ -295,7 +313,7 @@ def _replace(path, text):
 
 def measure_parts(options, about, parts):
     """Returns the summary. `parts`: name -> function, as in _MEASURE."""
-    summary = {"about": about, **{part: {} for part in PARTS}, "crossing": [], "not_measured": [], "finished": []}
+    summary = {"about": about, **{part: {} for part in _MEASURE}, "crossing": [], "not_measured": [], "finished": []}
     begun, began, text = [], time.monotonic(), None
     for part in options.only:
         begun.append(part)

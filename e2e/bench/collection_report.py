@@ -1,4 +1,4 @@
-"""Tables and targets of the parts `collections` and `huge`."""
+"""Tables and targets of the section `collections` and the part `huge`."""
 
 from e2e.bench.huge import POD_MIB
 from e2e.bench.scale import totals
@@ -51,7 +51,7 @@ def _delete_targets(title, count, delete):
 
 
 def targets(figures):
-    """(words, unit, value, Target) for each figure of the collections part that has a target."""
+    """(words, unit, value, Target) for each figure of the collections section that has a target."""
     judged = [(f"{_point(row)}, ops/s over redis", "x", _over(row["runs"], "redis"), Target(THROUGHPUT[row["kind"]][row["pipeline"]]))
               for row in figures.get("throughput", ())]
     judged += [(f"{title}, ops/s over kvrocks", "x", _over(runs, "kvrocks"), RANKS) for title, runs in figures.get("ranks", {}).items()]

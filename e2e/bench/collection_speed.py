@@ -1,4 +1,4 @@
-"""The collections part: hashes, lists, sets, sorted sets and streams beside Redis and Kvrocks, one system under load at a time."""
+"""The speed part's section `collections`: hashes, lists, sets, sorted sets and streams beside Redis and Kvrocks, one system under load at a time."""
 
 import contextlib
 import dataclasses

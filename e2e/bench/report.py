@@ -29,7 +29,7 @@ P50_RATIOS = {"SET c=1": Target(2.3, 1.8, most=True)}
 # ERaftKDB's ops/s over those of an older build, at every point. What is missing to 1 is for noise.
 BASELINE = Target(0.9, 0.95)
 KVROCKS = Target(None, 1)  # ERaftKDB's ops/s over those of Kvrocks, at every point
-# names of footprint.summary, snapshot.summary, scale.summary and move.summary -> (words, unit, bounds)
+# names of footprint.summary, scale.snapshot_summary, scale.summary and move.summary -> (words, unit, bounds)
 SINGLE = {
     "kv_rss_mib": ("RSS of the largest kv after 1,000,000 keys of 64 bytes", "MiB", Target(512, most=True)),
     "idle_connection_kib": ("memory of an idle client connection in the proxy", "KiB", Target(16, most=True)),
