@@ -13,7 +13,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/crc32c.h"
 #include "pkg/base/status.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/server/group_mark.h"
 #include "pkg/snapshot/engine_copy.h"
 
@@ -164,7 +164,7 @@ void FakeCluster::Move(shard::Slot slot, uint64_t from, uint64_t to, int steps) 
   step(Step::kExport);
   send(wire::ImportKind::kBegin, import);
   const std::string changes =
-      kv::RoundReader(*group(from).engine, {{slot, {.ranges = {}, .all = true, .keys = {}}}})
+      kv::PassReader(*group(from).engine, {{slot, {.ranges = {}, .all = true, .keys = {}}}})
           .Next(SIZE_MAX)
           .value();
   wire::Import put = import;

@@ -15,7 +15,7 @@
 #include "pkg/kv/loans/lender.h"
 #include "pkg/kv/loans/loan_fixture_test.h"
 #include "pkg/kv/moves/move_step.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/subscriber_counts.h"
@@ -249,7 +249,7 @@ class LogPlayer {
     if (line.Number("kind", MoveStep::Kind::kExport) != MoveStep::Kind::kFreeze) return;
     DirtyRecords all(SIZE_MAX);
     all.Start(*shard::ParseSlots(line.Text("slots")));
-    frozen_records_ = RoundReader(replica_.engine(), all.Take()).Next(SIZE_MAX).value();
+    frozen_records_ = PassReader(replica_.engine(), all.Take()).Next(SIZE_MAX).value();
   }
 
   void AppendImport(const Line& line, uint64_t session) {

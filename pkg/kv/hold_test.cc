@@ -93,7 +93,7 @@ TEST_F(HoldMoveTest, ANewGroupTakesTheHoldWithItsSlots) {
   a_.Run("SET {m}gone v PX 5");
   a_.Run("SET {m}held v PX 20");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   Pass(10);
   a_.Run("kdb.sethold for 60");
   Pass(100);

@@ -16,7 +16,7 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/slots.h"
 #include "pkg/kv/time_crossing.h"
 #include "pkg/storage/system_record.h"
@@ -113,7 +113,7 @@ class GroupSender {
     kv::DirtySlots dirty;
     for (const shard::Slot slot : portion) dirty[slot].all = true;
     if (with_shared) dirty[shard::kSystemSlot].all = true;
-    kv::RoundReader reader(engine_, std::move(dirty));
+    kv::PassReader reader(engine_, std::move(dirty));
     wire::Import put = NewOp(wire::ImportKind::kPut, portion);
     while (!reader.done()) {
       const absl::StatusOr<std::string> changes = reader.Next(kPutBytes);

@@ -10,7 +10,7 @@
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 
 namespace kdb::backup {
 namespace {
@@ -34,7 +34,7 @@ absl::StatusOr<uint64_t> CountKeys(const storage::Engine& engine, const GroupPoi
   constexpr size_t kStepBytes = 1 << 20;
   kv::DirtySlots slots;
   for (const shard::Slot slot : group.slots) slots[slot].all = true;
-  kv::RoundReader reader(engine, std::move(slots));
+  kv::PassReader reader(engine, std::move(slots));
   const std::string activity = fmt::format("reading group {}", group.mark.gid());
   while (!reader.done()) {
     if (const absl::Status read = reader.Next(kStepBytes).status(); !read.ok()) {

@@ -1,5 +1,5 @@
-// Notes which records of moving slots have changed since they were last sent (design 5). It keeps
-// keys alone: a round reads the newest values, so a hot key is sent once per round.
+// Notes which records of moving slots have changed since they were last sent. It keeps
+// keys alone: a pass reads the newest values, so a hot key is sent once per pass.
 #pragma once
 
 #include <atomic>
@@ -18,7 +18,7 @@
 
 namespace kdb::kv {
 
-// A round sends a slot's deleted ranges first, and then its records.
+// A pass sends a slot's deleted ranges first, and then its records.
 struct DirtySlot {
   std::set<std::pair<std::string, std::string>> ranges;
   bool all = false;                                 // every record; `keys` is empty then

@@ -22,7 +22,7 @@ class FunctionMoveTest : public MoveTest {
 TEST_F(FunctionMoveTest, AGroupHasTheNewestLibrariesBeforeItServes) {
   LoadNumber(a_, 1);
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   LoadNumber(a_, 2);
   move_.Freeze();
   move_.Complete();

@@ -45,7 +45,7 @@ TEST_P(OneAheadMoveTest, KeysAndFieldsKeepTheirTimeThroughAllRounds) {
     a_.Run(line);
   }
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   for (const char* line :
        {"EXPIRE {m}later 200", "PERSIST {m}kept", "DEL {m}deleted", "HEXPIRE {m}h 20 FIELDS 1 g"}) {
     a_.Run(line);
@@ -117,7 +117,7 @@ TEST_F(TimedMoveTest, AJumpAfterTheSealDoesNotSpread) {
   a_.Run("SET {m}k v EX 100");
   move_.Begin();
   move_.Freeze();
-  move_.Round();
+  move_.Pass();
   ASSERT_EQ(b_.Import(move_.Of(wire::ImportKind::kSeal)), "OK");
   b_.replica.Reopen();
   a_.log.now_ms += kMoveLeadMs;

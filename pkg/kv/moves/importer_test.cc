@@ -14,7 +14,7 @@ using wire::ImportKind;
 TEST_F(MoveTest, OpsOfAnOldAttemptAreRefused) {
   a_.Run("MSET m 1 {m}gone 1");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   const TestAttempt old = move_;
   a_.Run("DEL {m}gone");
   move_.Begin();
@@ -133,7 +133,7 @@ TEST_F(MoveTest, ScriptsAndTheEventsSettingGoAlong) {
   const std::string flushed = load(a_, "return(1)");
   a_.Run("kdb.setevents KA");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   EXPECT_EQ(b_.Read(stale), "*1\r\n:0\r\n");
   EXPECT_EQ(b_.Read(flushed), "*1\r\n:1\r\n");
   a_.Run("SCRIPT FLUSH");

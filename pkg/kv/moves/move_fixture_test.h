@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "pkg/kv/moves/move_step.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/kv/replica_fixture_test.h"
 #include "pkg/kv/time_crossing.h"
 #include "pkg/redis/table/internal_commands.h"
@@ -140,9 +140,9 @@ struct TestAttempt {
     ASSERT_EQ(to.Import(Of(wire::ImportKind::kBegin)), "OK");
   }
   // Returns the bytes that it sent.
-  size_t Round() {
+  size_t Pass() {
     size_t bytes = 0;
-    RoundReader reader(from.replica.engine(), from.replica.state().dirty().Take());
+    PassReader reader(from.replica.engine(), from.replica.state().dirty().Take());
     while (!reader.done()) {
       const std::string changes = reader.Next(200).value();
       wire::Import put = Of(wire::ImportKind::kPut);
@@ -153,16 +153,16 @@ struct TestAttempt {
     return bytes;
   }
   void Freeze() const { ASSERT_NE(from.Step(Of(MoveStep::Kind::kFreeze)), 0); }
-  // From the last round on.
+  // From the last pass on.
   void Complete() {
-    Round();
+    Pass();
     ASSERT_EQ(to.Import(Of(wire::ImportKind::kSeal)), "OK");
     ASSERT_NE(from.Step(Of(MoveStep::Kind::kHandOver)), 0);
     ASSERT_EQ(to.Import(Of(wire::ImportKind::kOwn)), "OK");
   }
   void RunAll() {
     Begin();
-    Round();
+    Pass();
     Freeze();
     Complete();
   }

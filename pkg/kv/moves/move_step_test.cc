@@ -27,7 +27,7 @@ TEST(MoveStepEncodingTest, RefusesWhatNoMoverWrites) {
 TEST_F(MoveTest, ClientsAreToldWhereTheSlotIsAtEachStep) {
   a_.Run("SET m 1");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   EXPECT_EQ(a_.Run("INCR m"), ":2\r\n");
   EXPECT_EQ(b_.Read("GET m"), "not owner");
   EXPECT_EQ(b_.Read("DBSIZE"), ":0\r\n");
@@ -114,7 +114,7 @@ TEST_F(MoveTest, AStepTakesAllOfItsSlotsOrNone) {
 TEST_F(MoveTest, AnEndedMoveNeverTakesTheSlotButALaterOneDoes) {
   a_.Run("SET m 1");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   move_.Freeze();
   ASSERT_NE(a_.Step(move_.Of(StepKind::kEnd)), 0);
   EXPECT_EQ(a_.Run("INCR m"), ":2\r\n");

@@ -15,7 +15,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/clock.h"
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/routing/import_sender.h"
 #include "pkg/server/moves/move_pacer.h"
@@ -128,7 +128,7 @@ class MoveAttempt {
   Phase phase_ = Phase::kAsking;
   raft::Index attempt_ = 0;                 // the index of its export
   std::optional<wire::SourceClock> clock_;  // nullopt: the target converts no times
-  std::optional<kv::RoundReader> pass_;
+  std::optional<kv::PassReader> pass_;
   int passes_ = 0;
   MovePacer pacer_;
   size_t in_flight_ = 0;

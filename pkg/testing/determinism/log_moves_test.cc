@@ -1,5 +1,5 @@
 // The generated log's moves. Clients go on between all steps.
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/shard/database.h"
 #include "pkg/testing/determinism/log_generator_test.h"
@@ -19,7 +19,7 @@ void LogGenerator::AddMove() {
   kv::DirtyRecords all(SIZE_MAX);
   all.Start({&slot, 1}, /*shared_sent=*/random_.OneIn(2));
   std::vector<std::string> portions;
-  for (kv::RoundReader reader(cold_.engine(), all.Take()); !reader.done();) {
+  for (kv::PassReader reader(cold_.engine(), all.Take()); !reader.done();) {
     portions.push_back(reader.Next(20'000).value());
   }
   if (OpenCopiesIn(slot) > 0) coverage_.NoteMovedCopy();

@@ -1,4 +1,4 @@
-// Reads one round of a move: turns dirty slots into the changes of `put` ops (design 5).
+// Reads one pass of a move: turns dirty slots into the changes of `put` ops.
 #pragma once
 
 #include <cstddef>
@@ -16,11 +16,11 @@
 namespace kdb::kv {
 
 // Each slot is read from a snapshot of its own, so that no snapshot pins memory for long. A change
-// that falls between two of them is dirty again, and the next round brings it. Not thread-safe.
-class RoundReader {
+// that falls between two of them is dirty again, and the next pass brings it. Not thread-safe.
+class PassReader {
  public:
   // `engine` outlives the reader.
-  RoundReader(const storage::Engine& engine, DirtySlots dirty)
+  PassReader(const storage::Engine& engine, DirtySlots dirty)
       : engine_(engine), dirty_(std::move(dirty)) {}
 
   bool done() const { return dirty_.empty(); }

@@ -1,4 +1,4 @@
-// Rounds: what DirtyRecords notes and RoundReader sends makes the target equal to the source.
+// Passes: what DirtyRecords notes and PassReader sends makes the target equal to the source.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,9 +9,9 @@
 namespace kdb::kv {
 namespace {
 
-class RoundTest : public MoveTest {
+class PassTest : public MoveTest {
  protected:
-  RoundTest()
+  PassTest()
       : MoveTest({.rules = {.limits = {.max_head_value_bytes = 20, .chunk_bytes = 16}},
                   .local = {.max_dirty_bytes = 2000}}) {}
 
@@ -22,13 +22,13 @@ class RoundTest : public MoveTest {
     ASSERT_TRUE(a_.replica.engine().Write(*batch).ok());
   }
   absl::Status ReadWholeSlot() {
-    RoundReader reader(a_.replica.engine(), {{moving_, {.ranges = {}, .all = true, .keys = {}}}});
+    PassReader reader(a_.replica.engine(), {{moving_, {.ranges = {}, .all = true, .keys = {}}}});
     return reader.Next(SIZE_MAX).status();
   }
   DirtySize Dirty() { return a_.replica.state().dirty().size(); }
 };
 
-TEST_F(RoundTest, AnyWritesBetweenRoundsReachTheTarget) {
+TEST_F(PassTest, AnyWritesBetweenPassesReachTheTarget) {
   Random random(7);
   auto write = [&] {
     const std::string key = fmt::format("{{m}}{}", random.Uniform(12));
@@ -45,8 +45,8 @@ TEST_F(RoundTest, AnyWritesBetweenRoundsReachTheTarget) {
   for (uint64_t move = 10; move < 20; ++move, std::swap(from, to)) {
     TestAttempt attempt{*from, *to, move, {moving_}};
     attempt.Begin();
-    for (int round = 0; round < 3; ++round) {
-      attempt.Round();
+    for (int pass = 0; pass < 3; ++pass) {
+      attempt.Pass();
       for (uint64_t n = random.Uniform(30); n > 0; --n) from->Run(write());
     }
     attempt.Freeze();
@@ -56,33 +56,33 @@ TEST_F(RoundTest, AnyWritesBetweenRoundsReachTheTarget) {
   }
 }
 
-TEST_F(RoundTest, AHotKeyIsSentOnceAndOtherSlotsNever) {
+TEST_F(PassTest, AHotKeyIsSentOnceAndOtherSlotsNever) {
   a_.Run("SET m 0");
   move_.Begin();
   EXPECT_TRUE(Dirty().all);
-  move_.Round();
+  move_.Pass();
   for (int i = 0; i < 50; ++i) a_.Send({CommandOp("INCR m"), CommandOp("INCR s")});
   EXPECT_EQ(Dirty().records, 1);
   EXPECT_FALSE(Dirty().all);
-  EXPECT_LT(move_.Round(), 20);
-  EXPECT_EQ(move_.Round(), 0);
+  EXPECT_LT(move_.Pass(), 20);
+  EXPECT_EQ(move_.Pass(), 0);
   a_.replica.state().dirty().Stop();
   a_.Run("INCR m");
   EXPECT_EQ(Dirty().records, 0);
 }
 
-TEST_F(RoundTest, TooManyChangesMakeTheWholeSlotDirty) {
+TEST_F(PassTest, TooManyChangesMakeTheWholeSlotDirty) {
   a_.Run("SET {m}gone 0");
   move_.Begin();
-  move_.Round();
+  move_.Pass();
   a_.Run("DEL {m}gone");
   for (int i = 0; i < 30; ++i) a_.Run(fmt::format("SET {{m}}{} 1", i));
   EXPECT_TRUE(Dirty().all);
-  move_.Round();
+  move_.Pass();
   EXPECT_EQ(b_.Records(moving_), a_.Records(moving_));
 }
 
-TEST_F(RoundTest, AMissingRecordOfAnyKindStopsTheRound) {
+TEST_F(PassTest, AMissingRecordOfAnyKindStopsThePass) {
   a_.Run("SET m 1 EX 100");
   a_.Run("SETRANGE {m}large 50 x");
   ASSERT_TRUE(ReadWholeSlot().ok());
@@ -97,7 +97,7 @@ TEST_F(RoundTest, AMissingRecordOfAnyKindStopsTheRound) {
   }
 }
 
-TEST_F(RoundTest, RecordsOfUnknownKindsAreCopiedAndHeadsOfOtherDatabasesCount) {
+TEST_F(PassTest, RecordsOfUnknownKindsAreCopiedAndHeadsOfOtherDatabasesCount) {
   a_.Run("SET m 1");
   for (const auto& [key, value] : a_.Records(moving_)) {
     Tamper(key, std::nullopt);

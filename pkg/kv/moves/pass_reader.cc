@@ -1,4 +1,4 @@
-#include "pkg/kv/moves/round_reader.h"
+#include "pkg/kv/moves/pass_reader.h"
 
 #include "pkg/base/status.h"
 #include "pkg/exec/outbox.h"
@@ -8,7 +8,7 @@
 
 namespace kdb::kv {
 
-absl::StatusOr<std::string> RoundReader::Next(size_t max_bytes) {
+absl::StatusOr<std::string> PassReader::Next(size_t max_bytes) {
   max_bytes_ = max_bytes;
   while (!dirty_.empty()) {
     if (snapshot_ == nullptr) snapshot_ = engine_.NewSnapshot();
@@ -20,7 +20,7 @@ absl::StatusOr<std::string> RoundReader::Next(size_t max_bytes) {
   return changes_.Finish();
 }
 
-absl::StatusOr<bool> RoundReader::ReadSlot(shard::Slot slot, DirtySlot& dirty) {
+absl::StatusOr<bool> PassReader::ReadSlot(shard::Slot slot, DirtySlot& dirty) {
   using Kind = wire::Change::Kind;
   for (; !dirty.ranges.empty(); dirty.ranges.erase(dirty.ranges.begin())) {
     const auto& [begin, end] = *dirty.ranges.begin();
@@ -47,7 +47,7 @@ absl::StatusOr<bool> RoundReader::ReadSlot(shard::Slot slot, DirtySlot& dirty) {
   return true;
 }
 
-absl::StatusOr<bool> RoundReader::ReadAll(shard::Slot slot, DirtySlot& dirty) {
+absl::StatusOr<bool> PassReader::ReadAll(shard::Slot slot, DirtySlot& dirty) {
   const bool shared = slot == shard::kSystemSlot;
   if (scan_ == nullptr) {
     const auto [first, end] = exec::ScriptStore::TextKeys();
@@ -72,14 +72,14 @@ absl::StatusOr<bool> RoundReader::ReadAll(shard::Slot slot, DirtySlot& dirty) {
   return true;
 }
 
-bool RoundReader::Add(const wire::Change& change) {
+bool PassReader::Add(const wire::Change& change) {
   const size_t bytes = changes_.bytes();
   if (bytes > 0 && bytes + change.key.size() + change.value.size() > max_bytes_) return false;
   changes_.Add(change);
   return true;
 }
 
-absl::Status RoundReader::CheckCounts(shard::Slot slot) {
+absl::Status PassReader::CheckCounts(shard::Slot slot) {
   std::string bytes;
   SlotRecord record;
   KDB_ASSIGN_OR_RETURN(const bool found, snapshot_->Get(SlotKey(slot), &bytes));
