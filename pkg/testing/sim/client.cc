@@ -294,7 +294,8 @@ void Client::UseNumberByScript() {
   const size_t room = static_cast<size_t>(world_.scenario.pipeline) - under_way_;
   std::vector<std::pair<std::string, bool>> calls;  // the command, and whether the script runs it
   for (size_t left = 1 + random_.Uniform(std::min<size_t>(room, 3)); left > 0; --left) {
-    calls.emplace_back(!reads_only_ && random_.OneIn(4) ? "incr" : "get", !random_.OneIn(3));
+    const bool by_script = !random_.OneIn(3);
+    calls.emplace_back(!reads_only_ && random_.OneIn(4) ? "incr" : "get", by_script);
   }
   under_way_ += calls.size();
   proxy_.executor().Post([this, key, calls = std::move(calls), connection = connection_] {

@@ -299,7 +299,8 @@ void Faults::TurnClock() {
   if (world_.scenario.clocks_return) return LeapAndReturn();
   SimServer& server = AnyServer();
   if (random_.OneIn(2)) {
-    double ppm = (random_.Fraction() - 0.5) * (random_.OneIn(4) ? 100'000 : 1000);
+    double ppm = random_.Fraction() - 0.5;
+    ppm *= random_.OneIn(4) ? 100'000 : 1000;
     SimProxy* proxy = random_.OneIn(4) ? &AnyProxy() : nullptr;
     world_.trace.Note("faults", "the clock of {} drifts by {:.0f} ppm",
                       proxy != nullptr ? proxy->name() : server.name(), ppm);
