@@ -1,6 +1,13 @@
 add_library(kdb_backup_verbs STATIC compare.cc import.cc inspecting.cc invocation.cc removed_on_signal.cc rescuing.cc restoring.cc scratch.cc taking.cc)
 kdb_use_precompiled(kdb_backup_verbs network)
+if(KDB_UNITY)
+  get_target_property(sources kdb_backup_verbs SOURCES)
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  kdb_compile_together(kdb_backup_verbs ${KDB_UNITY_SOURCES} ${CMAKE_SOURCE_DIR} ${sources})
+endif()
 target_link_libraries(kdb_backup_verbs PUBLIC kdb_backup kdb_migrate kdb_process kdb_rocks nlohmann_json::nlohmann_json)
 add_executable(kdb-backup main.cc)
 target_link_libraries(kdb-backup PRIVATE kdb_backup_verbs CLI11::CLI11)
 set_property(SOURCE main.cc APPEND PROPERTY COMPILE_DEFINITIONS KDB_VERSION="${PROJECT_VERSION}")
+# It only parses arguments, and CLI11 takes long to optimize.
+target_compile_options(kdb-backup PRIVATE -O0)
