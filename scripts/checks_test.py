@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 import sanitize_changed
+import tidy_unit
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
@@ -32,6 +33,7 @@ class Repository(unittest.TestCase):
                         "commit", "--quiet", "--allow-empty", "--message=test"], check=True)
 
 
+@unittest.skipUnless(shutil.which(tidy_unit.CLANG_TIDY), "needs the clang-tidy of `make lint`")
 class TidyTest(Repository):
     def setUp(self):
         super().setUp()

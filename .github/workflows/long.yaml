@@ -30,4 +30,4 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - run: .github/in-debian bash -c 'PATH=$PWD/build/tools:$PATH make ${{ matrix.targets }}'
+      - run: .github/in-debian bash -c "PATH=$PWD/build/tools:\$PATH make ${{ matrix.targets }}"

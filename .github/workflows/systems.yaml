@@ -1,0 +1,56 @@
+# The README's ways to start, on the systems that CI does not use.
+name: Systems
+
+on:
+  schedule:
+    - cron: "43 2 * * 3"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  make:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {debian: trixie, runner: ubuntu-24.04}
+          - {debian: bookworm, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
+    env:
+      DEBIAN: ${{ matrix.debian }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: .github/in-debian make demo CHECK=1 KDB_WERROR=OFF
+      - run: .github/in-debian make test KDB_WERROR=OFF
+
+  docker:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: docker build --tag eraftkdb .
+      - run: scripts/image_test.sh eraftkdb
+
+  archive:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: .github/in-debian make archive
+      - name: Run it on Ubuntu
+        run: |
+          sudo apt-get update && sudo apt-get install --yes redis-tools
+          scripts/archive_test.sh build/release/eraftkdb_*.tar.gz
