@@ -43,14 +43,14 @@ class CollectionDifferentialTest : public RedisComparison {
 };
 
 TEST_F(CollectionDifferentialTest, RepliesAndEventsAreThoseOfRedis) {
-  PlayAll(CollectionForms(), 6000);
+  PlayAll(FormsOf("collections"), 6000);
 }
 
 TEST_F(CollectionDifferentialTest, RowsAreAsCommandInfoSays) {
   for (const redis::Command* command : redis::AllCommands()) {
     if (command->level != kCollectionLevel) continue;
     CompareRow(command->name);
-    EXPECT_TRUE(Makes(CollectionForms(), command->name)) << command->name;
+    EXPECT_TRUE(Makes(FormsOf("collections"), command->name)) << command->name;
   }
 }
 

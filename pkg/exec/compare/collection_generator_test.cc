@@ -8,12 +8,13 @@
 namespace kdb::exec {
 
 bool Makes(Forms forms, std::string_view name) {
-  return std::ranges::any_of(
-      forms, [name](std::string_view form) { return redis::Words(form)[0] == name; });
+  return std::ranges::any_of(forms, [name](std::string_view form) {
+    return redis::Words(kdb::testing::MainStep(form))[0] == name;
+  });
 }
 
 std::vector<std::string> CollectionGenerator::Next() {
-  const std::string_view form = forms_[random_.Uniform(forms_.size())];
+  const std::string_view form = kdb::testing::MainStep(forms_[random_.Uniform(forms_.size())]);
   std::vector<std::string> args = Expand(form);
   // A spoiled command must not give a score to $X, nor let a scan take several calls.
   // The errors of strings and bitmaps follow Redis 7.0.

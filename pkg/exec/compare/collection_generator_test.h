@@ -9,8 +9,8 @@
 
 namespace kdb::exec {
 
-using kdb::testing::CollectionForms;
 using kdb::testing::Forms;
+using kdb::testing::FormsOf;
 
 // Whether a form makes this command, by its name in the table.
 bool Makes(Forms forms, std::string_view name);
@@ -19,7 +19,7 @@ bool Makes(Forms forms, std::string_view name);
 class CollectionGenerator : private kdb::testing::FormExpander {
  public:
   CollectionGenerator(Forms forms, uint64_t seed, uint64_t members, bool spoils = true)
-      : FormExpander(seed, members), forms_(forms), spoils_(spoils) {}
+      : FormExpander(seed, members, "comparisons"), forms_(forms), spoils_(spoils) {}
 
   std::vector<std::string> Next();
 

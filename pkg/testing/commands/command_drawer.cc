@@ -10,7 +10,6 @@
 #include "pkg/base/sha1.h"
 #include "pkg/rdb/payload.h"
 #include "pkg/redis/function_payload.h"
-#include "pkg/redis/words.h"
 #include "pkg/testing/commands/drawn_scripts.h"
 
 namespace kdb::testing {
@@ -41,6 +40,16 @@ const redis::Command& RowOfWords(const std::vector<Word>& words) {
   return *row;
 }
 
+const redis::Command& RowOfForm(std::string_view form) {
+  return RowOfWords(FormWords(MainStep(form)));
+}
+
+std::vector<std::string_view> SimulationForms(bool newer) {
+  std::vector<std::string_view> forms = FindFormClass("simulation")->forms;
+  for (const std::string_view form : newer ? FormsOf("newer") : Forms()) forms.push_back(form);
+  return forms;
+}
+
 // These take away what many other commands need.
 bool IsRare(const redis::Command& row) {
   return row.name.find("flush") != row.name.npos || row.reach == redis::Reach::kSwap;
@@ -65,18 +74,9 @@ bool AlwaysFails(const redis::Command& row) {
 const redis::Command& RowOf(const std::vector<std::string>& args) { return RowOfWords(args); }
 
 CommandDrawer::CommandDrawer(uint64_t seed, Options options)
-    : FormExpander(seed, options.members), options_(std::move(options)) {
-  for (const std::string_view text : DrawerForms()) {
-    forms_.push_back({&RowOfWords(redis::Words(text)), text});
-  }
-  // The other collection forms mix the types of keys so often that most commands would fail.
-  const std::set<std::string_view> groups = {"hash", "list", "set", "sorted-set"};
-  for (const std::string_view text : CollectionForms()) {
-    const redis::Command& row = RowOfWords(redis::Words(text));
-    if (groups.contains(row.group)) forms_.push_back({&row, text});
-  }
-  for (const std::string_view text : options_.newer ? NewerForms() : Forms()) {
-    forms_.push_back({&RowOfWords(redis::Words(text)), text});
+    : FormExpander(seed, options.members, options.placeholders), options_(std::move(options)) {
+  for (const std::string_view form : SimulationForms(options_.newer)) {
+    forms_.push_back({&RowOfForm(form), MainStep(form)});
   }
 }
 
@@ -85,7 +85,9 @@ bool CommandDrawer::HasForm(const redis::Command& row) const {
 }
 
 std::vector<std::string> CommandDrawer::Next(int64_t now_ms) {
-  return Begin(PickForm(Caller::kClient), now_ms);
+  const Form& form = PickForm(Caller::kClient);
+  Begin(now_ms);
+  return Expand(form.text);
 }
 
 std::vector<std::string> CommandDrawer::Draw(const redis::Command& row, int64_t now_ms) {
@@ -94,7 +96,17 @@ std::vector<std::string> CommandDrawer::Draw(const redis::Command& row, int64_t 
     if (form.row == &row) forms.push_back(&form);
   }
   KDB_CHECK(!forms.empty(), "{} has no form", row.name);
-  return Begin(*forms[random_.Uniform(forms.size())], now_ms);
+  const Form& form = *forms[random_.Uniform(forms.size())];
+  Begin(now_ms);
+  return Expand(form.text);
+}
+
+std::vector<std::vector<std::string>> CommandDrawer::DrawSteps(std::string_view form,
+                                                               int64_t now_ms) {
+  Begin(now_ms);
+  std::vector<std::vector<std::string>> commands;
+  for (const std::string_view step : Steps(form)) commands.push_back(Expand(step));
+  return commands;
 }
 
 const CommandDrawer::Form& CommandDrawer::PickForm(Caller caller) {
@@ -109,19 +121,16 @@ const CommandDrawer::Form& CommandDrawer::PickForm(Caller caller) {
   }
 }
 
-std::vector<std::string> CommandDrawer::Begin(const Form& form, int64_t now_ms) {
+void CommandDrawer::Begin(int64_t now_ms) {
+  BeginForm();
   now_ms_ = now_ms;
   prefix_ = kept_prefix_;
   if (prefix_.empty()) prefix_ = options_.prefixes[random_.Uniform(options_.prefixes.size())];
-  return Expand(form.text);
 }
 
 void CommandDrawer::Append(const std::string& word, std::vector<std::string>* args) {
   if (word == "$fields" || word == "$pairs") {
-    const bool pairs = word == "$pairs";
-    std::vector<std::string> fields = Expand(pairs ? "+$m,$v" : "+$m");
-    args->insert(args->end(), {"fields", std::to_string(fields.size() / (pairs ? 2 : 1))});
-    args->insert(args->end(), fields.begin(), fields.end());
+    FormExpander::Append(word, args);
   } else if (word == "$call" || word == "$call_ro") {
     const Caller caller = word == "$call" ? Caller::kScript : Caller::kReadingScript;
     AppendCall(Expand(PickForm(caller).text), args);
@@ -249,6 +258,28 @@ std::string CommandDrawer::Payload() {
     encoder.Add(rdb::Pending{last, now_ms_, 1});
   }
   return encoder.Finish();
+}
+
+std::vector<std::string_view> ChaosForms() {
+  std::vector<std::string_view> forms = FindFormClass("chaos")->forms;
+  std::set<const redis::Command*> covered;
+  for (const std::string_view form : forms) covered.insert(&RowOfForm(form));
+  for (const std::string_view form : SimulationForms(/*newer=*/true)) {
+    const redis::Command& row = RowOfForm(form);
+    if (redis::Writes(row) && !AlwaysFails(row) && covered.insert(&row).second) {
+      forms.push_back(form);
+    }
+  }
+  return forms;
+}
+
+CommandDrawer::Options ChaosOptions() {
+  // A script must not flush or swap the database that has the judged keys.
+  return {.prefixes = {"{%tag%}"},
+          .members = 8,
+          .longest_ttl_ms = 20'000,
+          .allows = [](const redis::Command& row) { return !IsRare(row); },
+          .placeholders = "chaos"};
 }
 
 }  // namespace kdb::testing

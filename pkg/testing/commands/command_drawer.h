@@ -30,7 +30,9 @@ class CommandDrawer : private FormExpander {
     int64_t longest_ttl_ms = 2000;
     // If set, Next and scripts use only the rows that it accepts. It is called for each draw.
     std::function<bool(const redis::Command&)> allows = nullptr;
-    bool newer = true;  // it also draws from NewerForms
+    bool newer = true;  // it also draws from the class "newer"
+    // The class of forms.txt whose placeholders it uses.
+    std::string_view placeholders = "simulation";
   };
 
   static constexpr size_t kKeysPerPrefix = 48;  // at most, in each database
@@ -42,6 +44,8 @@ class CommandDrawer : private FormExpander {
   std::vector<std::string> Next(int64_t now_ms);
   // Returns a command of this row, which must have a form.
   std::vector<std::string> Draw(const redis::Command& row, int64_t now_ms);
+  // Returns a command for each step of a form, which need not be in the file.
+  std::vector<std::vector<std::string>> DrawSteps(std::string_view form, int64_t now_ms);
   bool HasForm(const redis::Command& row) const;
 
   // Later commands use only this prefix, as those of a transaction must. Empty: any of the options.
@@ -55,7 +59,7 @@ class CommandDrawer : private FormExpander {
   enum class Caller { kClient, kScript, kReadingScript };
 
   const Form& PickForm(Caller caller);
-  std::vector<std::string> Begin(const Form& form, int64_t now_ms);
+  void Begin(int64_t now_ms);
   void Append(const std::string& word, std::vector<std::string>* args) override;
   void AppendCall(const std::vector<std::string>& command, std::vector<std::string>* args);
   std::vector<std::string> ProxyCommand();
@@ -74,5 +78,10 @@ class CommandDrawer : private FormExpander {
   int64_t now_ms_ = 0;
   char last_kind_ = 'A';
 };
+
+// The forms of the class "chaos". A write command without one gets its first of the simulation.
+std::vector<std::string_view> ChaosForms();
+// The options of the drawer that expands them.
+CommandDrawer::Options ChaosOptions();
 
 }  // namespace kdb::testing

@@ -13,7 +13,7 @@ constexpr int64_t kNowMs = 1'700'000'000'000;
 TEST(CommandDrawerTest, EveryRowThatRunsOnAShardHasAForm) {
   CommandDrawer drawer(1, {});
   for (const redis::Command* row : ShardRows()) {
-    ASSERT_TRUE(drawer.HasForm(*row)) << "add a form for " << row->name << " to drawer_forms.cc";
+    ASSERT_TRUE(drawer.HasForm(*row)) << "add a form for " << row->name << " to forms.txt";
     EXPECT_EQ(&RowOf(drawer.Draw(*row, kNowMs)), row) << row->name;
   }
 }
@@ -48,6 +48,28 @@ TEST(CommandDrawerTest, AllKeysOfACommandHaveOneOfThePrefixes) {
 TEST(CommandDrawerTest, ScriptsDoNotCallWhatIsNotAllowed) {
   CommandDrawer drawer(3, {.allows = [](const redis::Command& row) { return row.name != "hset"; }});
   for (int i = 0; i < 10'000; ++i) ASSERT_EQ(std::ranges::count(drawer.Next(kNowMs), "hset"), 0);
+}
+
+TEST(ChaosFormsTest, AllPlaceholdersHaveValues) {
+  CommandDrawer drawer(1, ChaosOptions());
+  for (const std::string_view form : ChaosForms()) {
+    for (const std::vector<std::string>& args : drawer.DrawSteps(form, kNowMs)) {
+      const std::vector<std::string_view> views(args.begin(), args.end());
+      const redis::Command* row = nullptr;
+      EXPECT_EQ(redis::Resolve(views, &row), absl::OkStatus()) << form;
+      for (const std::string& arg : args) EXPECT_EQ(arg.find('$'), arg.npos) << form;
+    }
+  }
+}
+
+TEST(ChaosFormsTest, FillCreatesTheFirstOfTwoDifferentKeys) {
+  CommandDrawer drawer(1, ChaosOptions());
+  for (int i = 0; i < 100; ++i) {
+    const auto steps = drawer.DrawSteps("rename $Y $K; $fill", kNowMs);
+    EXPECT_NE(steps[0][1], steps[0][2]);
+    EXPECT_EQ(steps[0][2], steps[1][1]);
+    EXPECT_TRUE(steps[0][1].starts_with("{%tag%}"));
+  }
 }
 
 }  // namespace
