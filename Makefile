@@ -176,7 +176,8 @@ chaos: deps build  ## MINUTES (3) of faults of every kind under load, judged by 
 
 upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to NEW=dir (build/release/bin): build/upgrade/report.md
 	@test -n "$(OLD)" || { echo "OLD must name the directory with the earlier release's programs" >&2; exit 2; }
-	@$(if $(NEW),true,$(MAKE) --no-print-directory deps build)
+	@$(MAKE) --no-print-directory $(if $(NEW),build-deps,deps build)
+	$(call build_preset,release,kdb-draw)
 	@cd e2e/chaos && CGO_ENABLED=0 go build -mod=readonly -o $(CURDIR)/build/kdb-chaos .
 	@build/kdb-chaos run --dir build/upgrade --upgrade-from "$(OLD)" $(if $(NEW),--binaries "$(NEW)") $(if $(SEED),--seed $(SEED))
 

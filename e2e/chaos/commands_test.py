@@ -1,4 +1,4 @@
-"""Every write command of the server's table has a form in commands/forms.go, and every form succeeds."""
+"""Every write command of the server's table has a form in pkg/testing/commands/forms.txt, and every form succeeds."""
 
 import pathlib
 import subprocess

@@ -83,6 +83,9 @@ func parse(args []string) (options, error) {
 		}
 		*path = absolute
 	}
+	if _, err := os.Stat(o.drawer()); err != nil {
+		return o, fmt.Errorf("build the target kdb-draw, or name another --build: %w", err)
+	}
 	return o, checkPrograms(o.old, o.binaries)
 }
 

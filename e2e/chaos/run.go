@@ -41,6 +41,9 @@ type options struct {
 	unconfined           string // why there are no namespaces; empty: there are
 }
 
+// drawer is the program that draws commands. It belongs to this checkout, whichever servers run.
+func (o options) drawer() string { return filepath.Join(o.build, "bin", "kdb-draw") }
+
 // run is one run from an empty directory to its report.
 type run struct {
 	options
@@ -109,7 +112,7 @@ func (r *run) play(ctx context.Context) int {
 func (r *run) tour(ctx context.Context) (err error) {
 	proxies := r.cluster.ProxyAddresses()
 	r.load = workload.New(workload.Options{Proxies: proxies, Seed: r.seed, Groups: cluster.Moving, GroupOf: cluster.GroupOfSlot})
-	if r.drawing, err = commands.New(ctx, commands.Options{Proxies: proxies, Seed: r.seed, Quiet: r.load.Quiet}); err != nil {
+	if r.drawing, err = commands.New(ctx, commands.Options{Proxies: proxies, Seed: r.seed, Program: r.drawer(), Quiet: r.load.Quiet}); err != nil {
 		return err
 	}
 	return r.drawing.Tour(ctx)

@@ -55,8 +55,8 @@ func TestWriteCommandNeedsAFormOfItsOwn(t *testing.T) {
 func TestNestingKeepsTheOtherSteps(t *testing.T) {
 	f := parseForm("SET a b; *INCR a; DEL a", Table{})
 	for want, nested := range map[string]form{
-		"[SET a b][WATCH $any][MULTI][INCR a][EXEC][DEL a]": f.inTransaction(),
-		"[SET a b][EVAL $relay 1 $any INCR a][DEL a]":       f.inScript(),
+		"[SET a b][WATCH $K][MULTI][INCR a][EXEC][DEL a]": f.inTransaction(),
+		"[SET a b][EVAL $relay 1 $K INCR a][DEL a]":       f.inScript(),
 	} {
 		got := ""
 		for _, s := range nested.steps {
@@ -68,25 +68,14 @@ func TestNestingKeepsTheOtherSteps(t *testing.T) {
 	}
 }
 
-func TestAllPlaceholdersHaveValues(t *testing.T) {
-	random := rand.New(rand.NewSource(1))
-	for _, text := range append(append([]string{}, forms...), fills...) {
-		d := newDraw(place{1, 2, "tag"}, "client", random)
-		for _, s := range parseForm(text, Table{}).inScript().steps {
-			if args := fmt.Sprint(d.expand(s.words)); strings.Contains(args, "$") {
-				t.Errorf("%s: %s", text, args)
-			}
-		}
+func TestDrawnStepsGetTheirPlaceAndTheReply(t *testing.T) {
+	steps, err := parseDrawn("set {%25tag%25}%25client%25 a%20+%0a \tx %25db%25 %25other%25 %25reply%25")
+	if err != nil || len(steps) != 2 {
+		t.Fatalf("%q, %v", steps, err)
 	}
-}
-
-func TestKeysOfADraw(t *testing.T) {
-	random := rand.New(rand.NewSource(1))
-	for i := 0; i < 100; i++ {
-		d := newDraw(place{tag: "tag"}, "client", random)
-		keys := d.expand([]string{"$any2", "$any", "$fill"})
-		if keys[0] == keys[1] || keys[1] != keys[3] || !strings.HasPrefix(keys[0].(string), "{tag}") {
-			t.Fatalf("%v", keys)
+	for i, want := range []array{{"set", "{t}ann", "a +\n", ""}, {"x", "1", "2", "%tag%"}} {
+		if got := (place{1, 2, "t"}).arguments(steps[i], "ann", "%tag%"); !reflect.DeepEqual(got, want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

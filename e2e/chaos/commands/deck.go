@@ -5,13 +5,19 @@ import (
 	"strings"
 )
 
+// This command would destroy the keys that Porcupine judges. It is sent only before those exist.
+const destroysAll = "flushall"
+
+// These commands act on whole databases. They are never sent in database 0, which has the judged keys.
+var wholeDatabase = map[string]bool{"flushdb": true, "swapdb": true}
+
 // step is one command of a form, with its placeholders.
 type step struct {
 	words []string
 	aside bool // it is sent later, on another connection
 }
 
-// form is a parsed line of forms.go.
+// form is a parsed form of pkg/testing/commands/forms.txt, which describes the marks of its steps.
 type form struct {
 	text    string
 	command string // the name of its row, or "" if the table has none
@@ -51,7 +57,7 @@ func newDeck(table Table, texts []string) ([]form, error) {
 		}
 	}
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("these write commands have no form in e2e/chaos/commands/forms.go: %s", strings.Join(missing, ", "))
+		return nil, fmt.Errorf("these write commands have no form in pkg/testing/commands/forms.txt: %s", strings.Join(missing, ", "))
 	}
 	return deck, nil
 }
@@ -67,11 +73,11 @@ func (f form) around(steps ...[]string) form {
 }
 
 func (f form) inTransaction() form {
-	return f.around([]string{"WATCH", "$any"}, []string{"MULTI"}, f.steps[f.main].words, []string{"EXEC"})
+	return f.around([]string{"WATCH", "$K"}, []string{"MULTI"}, f.steps[f.main].words, []string{"EXEC"})
 }
 
 func (f form) inScript() form {
-	return f.around(append([]string{"EVAL", "$relay", "1", "$any"}, f.steps[f.main].words...))
+	return f.around(append([]string{"EVAL", "$relay", "1", "$K"}, f.steps[f.main].words...))
 }
 
 // nests reports whether the form's command can be put into a transaction or a script.

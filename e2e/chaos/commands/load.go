@@ -31,18 +31,21 @@ const (
 type Options struct {
 	Proxies []string // their addresses
 	Seed    int64
+	Program string      // the path of kdb-draw
 	Quiet   func() bool // the clients send nothing while it returns true
 }
 
 // Load is the clients. Only WriteOneKey may run beside its other methods.
 type Load struct {
-	table  Table
-	deck   []form
-	places []place // for each group and for the moving slots: one in database 0, then one in another database
-	pools  []map[int]*redis.Client
-	quiet  func() bool
-	random *rand.Rand
-	tally  tally
+	table   Table
+	forms   []string
+	deck    []form
+	drawers []*drawer // one for each client
+	places  []place   // for each group and for the moving slots: one in database 0, then one in another database
+	pools   []map[int]*redis.Client
+	quiet   func() bool
+	random  *rand.Rand
+	tally   tally
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -67,7 +70,16 @@ func New(ctx context.Context, o Options) (*Load, error) {
 		l.table, err = ParseTable(reply)
 	}
 	if err == nil {
-		l.deck, err = newDeck(l.table, forms)
+		l.forms, err = readForms(o.Program)
+	}
+	if err == nil {
+		l.deck, err = newDeck(l.table, l.forms)
+	}
+	for err == nil && len(l.drawers) < clients {
+		var d *drawer
+		if d, err = startDrawer(o.Program, l.random.Int63()); err == nil {
+			l.drawers = append(l.drawers, d)
+		}
 	}
 	if err != nil {
 		l.Close()
@@ -89,8 +101,11 @@ func newPlaces() []place {
 	return places
 }
 
-// Close ends the connections.
+// Close ends the connections and the drawers.
 func (l *Load) Close() {
+	for _, d := range l.drawers {
+		d.close()
+	}
 	for _, pools := range l.pools {
 		for _, pool := range pools {
 			pool.Close()
@@ -101,7 +116,7 @@ func (l *Load) Close() {
 // Strays returns the forms whose command is not in the table.
 func (l *Load) Strays() []string {
 	var strays []string
-	for _, text := range forms {
+	for _, text := range l.forms {
 		if parseForm(text, l.table).command == "" {
 			strays = append(strays, text)
 		}
@@ -168,11 +183,13 @@ type client struct {
 	load   *Load
 	name   string
 	pools  map[int]*redis.Client // by database
+	drawer *drawer
 	random *rand.Rand
 }
 
 func (l *Load) newClient(i int) *client {
-	return &client{load: l, name: fmt.Sprint("client", i+1), pools: l.pools[i%len(l.pools)], random: rand.New(rand.NewSource(l.random.Int63()))}
+	return &client{load: l, name: fmt.Sprint("client", i+1), pools: l.pools[i%len(l.pools)], drawer: l.drawers[i],
+		random: rand.New(rand.NewSource(l.random.Int63()))}
 }
 
 // run goes through the deck again and again, each time in another order, so that no form depends on luck.
@@ -220,13 +237,18 @@ func (c *client) placeFor(f form) place {
 // play sends the steps on one connection. It returns the error of the main step, or of the connection. Other steps may get error
 // replies: other clients change the same keys, and faults go on.
 func (c *client) play(ctx context.Context, f form, p place) (result error) {
-	pool, d := c.pools[p.database], newDraw(p, c.name, c.random)
+	drawn, err := c.drawer.draw(f)
+	if err != nil {
+		c.load.tally.unreadable(f, err)
+		return err
+	}
+	pool, reply := c.pools[p.database], ""
 	connection := pool.Conn()
 	defer connection.Close()
 	var asides sync.WaitGroup
 	defer asides.Wait()
 	for i, s := range f.steps {
-		command := redis.NewCmd(ctx, d.expand(s.words)...)
+		command := redis.NewCmd(ctx, p.arguments(drawn[i], c.name, reply)...)
 		if s.aside {
 			asides.Add(1)
 			time.AfterFunc(asideDelay, func() {
@@ -243,7 +265,7 @@ func (c *client) play(ctx context.Context, f form, p place) (result error) {
 			return err
 		}
 		if text, ok := command.Val().(string); ok && text != "OK" && text != "QUEUED" {
-			d.values["reply"] = text
+			reply = text
 		}
 		if i == f.main {
 			result = err
