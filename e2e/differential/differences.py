@@ -5,7 +5,7 @@
 
 import collections
 
-from e2e.differential import dump, value_args
+from e2e.differential import dump
 from e2e.harness.redis_client import Reply
 
 CLOCK_SECONDS = 60  # of a machine that is busy; generated times are farther apart
@@ -119,8 +119,10 @@ def other_dump_encoding(_, ours, theirs):
     return theirs.value[0] in theirs_by_ours.get(ours.value[:1], b"") and dump.crc64(ours.value[:-8]) == ours.value[-8:]
 
 
+FIELD_EXPIRY = ("hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "httl")
+NEWEST = ("delex", "delifeq", "digest", "hgetdel", "hgetex", "hsetex", "msetex")
 OURS_ONLY = (b"client|setinfo", b"client|no-touch", b"shardgroup", b"waitaof", b"xackdel", b"xdelex")
-OURS_ONLY += tuple(row.encode() for row in (*value_args.FIELD_EXPIRY, *value_args.NEWEST))
+OURS_ONLY += tuple(row.encode() for row in (*FIELD_EXPIRY, *NEWEST))
 # These rows follow Redis 7.4, which describes them differently.
 CHANGED = (b"blmove", b"blpop", b"brpop", b"brpoplpush", b"bzpopmax", b"bzpopmin", b"sinterstore", b"zrank", b"zrevrank")
 CHANGED += (b"cluster|shards", b"cluster|slots")
@@ -264,8 +266,8 @@ DIFFERENCES = [
                 "latency|help", "slowlog|help", "module|help"),
                "the subcommands that we have, in our words", own_help),
     Difference(("client|setinfo", "client|no-touch"), "of Redis 7.2: golden.txt", unknown_to_redis),
-    Difference(value_args.FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
-    Difference(tuple(value_args.NEWEST), "of Redis 8 or Valkey 9: newer_test.py", unknown_to_redis),
+    Difference(FIELD_EXPIRY, "of Redis 7.4: the tests of pkg/exec", unknown_to_redis),
+    Difference(NEWEST, "of Redis 8 or Valkey 9: newer_test.py", unknown_to_redis),
     Difference(("shardgroup", "shardgroup|help", "shardgroup|join", "shardgroup|leave", "shardgroup|move", "shardgroup|query"),
                "our own: golden.txt", unknown_to_redis),
     Difference(("command",), "we have other commands; those that both have are described alike", same_rows),

@@ -1,6 +1,6 @@
 """The same generated commands to our proxies and to redis-server: replies must be the same bytes, but for differences.py.
 
-The rows come from our own COMMAND reply: one that generator.py has no line for fails the test.
+The rows come from our own COMMAND reply: one that Redis 7.0 has too must have a form (drawing.py).
 With --groups 3, neighbouring slots lie in different shard groups, and the keys lose their hash tag.
 """
 
@@ -8,7 +8,7 @@ import collections
 
 from e2e import harness
 from e2e.differential import differences
-from e2e.differential.generator import ELSEWHERE, ROWS, Generator
+from e2e.differential.drawing import ELSEWHERE, Drawer
 from e2e.harness.cluster import Cluster, Failure
 from e2e.harness.redis_client import Client, command, decode, inline_command
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_7_0
@@ -57,10 +57,11 @@ def table_rows(port):
     return rows
 
 
-def check_rows(names):
-    mine, table = set(ROWS), {n.decode() for n in names}
-    if mine != table:
-        raise Failure(f"no generator for {sorted(table - mine)}; not in the table: {sorted(mine - table)}")
+def check_rows(names: list[bytes], drawn: set[str]) -> None:
+    table = {name.decode() for name in names}
+    shared = {name.decode() for name in names if not name.startswith(differences.OURS_ONLY)}
+    if shared - drawn or drawn - table:
+        raise Failure(f"no form for {sorted(shared - drawn)}; not in the table: {sorted(drawn - table)}")
 
 
 class Run:
@@ -70,8 +71,8 @@ class Run:
         self.test = test
         self.random = test.random
         names = table_rows(ports[0])
-        check_rows(names)
-        self.generator = Generator(self.random, names, across_groups=test.args.groups > 1)
+        self.drawer = Drawer(test.build, self.random, names, across_groups=test.args.groups > 1)
+        check_rows(names, set(self.drawer.forms))
         self.pairs = [Pair(ports[i % PROXIES], reference) for i in range(2 * PROXIES)]
         for pair in self.pairs[PROXIES:]:
             pair.run(command(b"HELLO", b"3"), 1)
@@ -83,9 +84,9 @@ class Run:
         """Rows and commands, QUIT only as the last."""
         commands = []
         for _ in range(self.random.choice((1, 1, 5, 30, 100))):
-            row, args = self.generator.next()
+            row, args = self.drawer.next()
             commands.append((row, args))
-            commands += self.generator.rest(row)
+            commands += self.drawer.rest(row)
             if row == "quit":
                 break
             # Redis keeps a key that SET gave a time in the past until somebody looks at it; ours is gone at once.
@@ -140,7 +141,7 @@ class Run:
     def play(self, count):
         while sum(self.per_row.values()) < count and len(self.failures) < MAX_FAILURES:
             self.step()
-        for row in ROWS:  # however small its weight
+        for row in self.drawer.forms:  # however small its weight
             if not self.per_row[row] and len(self.failures) < MAX_FAILURES:
                 raise Failure(f"{row} was never generated: raise --commands")
 

@@ -21,13 +21,6 @@ def crc64(data):
     return crc.to_bytes(8, "little")
 
 
-def encode(value):
-    """Of at most 16383 bytes."""
-    size = bytes([len(value)]) if len(value) < 64 else (0x4000 | len(value)).to_bytes(2, "big")
-    body = b"\0" + size + value + VERSION
-    return body + crc64(body)
-
-
 def take_size(data):
     """A length at the beginning, and what follows it."""
     if data[0] < 0x40:
