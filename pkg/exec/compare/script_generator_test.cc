@@ -2,7 +2,19 @@
 
 #include <fmt/format.h>
 
+#include <tuple>
+
 namespace kdb::exec {
+namespace {
+
+// Every compiler evaluates a list in braces from left to right, but not the arguments of a call.
+template <typename... Parts>
+std::string FormatDrawn(std::string_view format, const std::tuple<Parts...>& parts) {
+  return std::apply(
+      [&](const Parts&... part) { return fmt::format(fmt::runtime(format), part...); }, parts);
+}
+
+}  // namespace
 
 std::string ScriptGenerator::Number(int depth) {
   static constexpr const char* kNumbers[] = {"0",   "1",    "2",    "-3",  "7.5", "0.1",
@@ -15,16 +27,17 @@ std::string ScriptGenerator::Number(int depth) {
     case 1:
       return fmt::format("math.floor({})", Number(depth - 1));
     case 2:
-      return fmt::format("math.max({}, {})", Number(depth - 1), Number(depth - 1));
+      return FormatDrawn("math.max({}, {})", std::tuple{Number(depth - 1), Number(depth - 1)});
     case 3:
-      return fmt::format("(tonumber({}) or {})", Text(depth - 1), Number(depth - 1));
+      return FormatDrawn("(tonumber({}) or {})", std::tuple{Text(depth - 1), Number(depth - 1)});
     case 4:  // never within f: a function that calls itself twice does not end
       return in_function_ ? "x" : fmt::format("f({})", Any(depth - 1));
     case 5:
-      return fmt::format("({} and {} or {})", Condition(depth - 1), Number(depth - 1),
-                         Number(depth - 1));
+      return FormatDrawn("({} and {} or {})",
+                         std::tuple{Condition(depth - 1), Number(depth - 1), Number(depth - 1)});
     default:
-      return fmt::format("({} {} {})", Number(depth - 1), OneOf(kOperators), Number(depth - 1));
+      return FormatDrawn("({} {} {})",
+                         std::tuple{Number(depth - 1), OneOf(kOperators), Number(depth - 1)});
   }
 }
 
@@ -38,23 +51,28 @@ std::string ScriptGenerator::Text(int depth) {
     case 0:
       return fmt::format("tostring({})", Number(depth - 1));
     case 1:
-      return fmt::format("string.rep({}, {})", Text(depth - 1), random_.Uniform(4));
+      return FormatDrawn("string.rep({}, {})", std::tuple{Text(depth - 1), random_.Uniform(4)});
     case 2:
-      return fmt::format("string.sub({}, {}, {})", Text(depth - 1),
-                         static_cast<int>(random_.Uniform(9)) - 3,
-                         static_cast<int>(random_.Uniform(9)) - 3);
+      return FormatDrawn("string.sub({}, {}, {})",
+                         std::tuple{Text(depth - 1), static_cast<int>(random_.Uniform(9)) - 3,
+                                    static_cast<int>(random_.Uniform(9)) - 3});
     case 3:
-      return fmt::format("(string.gsub({}, '{}', {}))", Text(depth - 1), OneOf(kPatterns),
-                         random_.OneIn(2) ? "'<%0>'" : "string.upper");
+      return FormatDrawn("(string.gsub({}, '{}', {}))",
+                         std::tuple{Text(depth - 1), OneOf(kPatterns),
+                                    random_.OneIn(2) ? "'<%0>'" : "string.upper"});
     case 4:
-      return fmt::format("(string.match({}, '{}') or 'none')", Text(depth - 1), OneOf(kPatterns));
+      return FormatDrawn("(string.match({}, '{}') or 'none')",
+                         std::tuple{Text(depth - 1), OneOf(kPatterns)});
     case 5:
-      return fmt::format("table.concat({{{}, {}}}, '-')", Any(depth - 1), Number(depth - 1));
+      return FormatDrawn("table.concat({{{}, {}}}, '-')",
+                         std::tuple{Any(depth - 1), Number(depth - 1)});
     case 6:
-      return fmt::format("string.format('%s:%.3f', {}, {})", Text(depth - 1), Number(depth - 1));
+      return FormatDrawn("string.format('%s:%.3f', {}, {})",
+                         std::tuple{Text(depth - 1), Number(depth - 1)});
     default:
-      return fmt::format("({} .. {})", Text(depth - 1),
-                         random_.OneIn(4) ? Any(depth - 1) : Text(depth - 1));
+      return FormatDrawn(
+          "({} .. {})",
+          std::tuple{Text(depth - 1), random_.OneIn(4) ? Any(depth - 1) : Text(depth - 1)});
   }
 }
 
@@ -65,13 +83,15 @@ std::string ScriptGenerator::Condition(int depth) {
     case 0:
       return fmt::format("not {}", Any(depth - 1));
     case 1:
-      return fmt::format("({} and {})", Condition(depth - 1), Condition(depth - 1));
+      return FormatDrawn("({} and {})", std::tuple{Condition(depth - 1), Condition(depth - 1)});
     case 2:
-      return fmt::format("({} or {})", Condition(depth - 1), Condition(depth - 1));
+      return FormatDrawn("({} or {})", std::tuple{Condition(depth - 1), Condition(depth - 1)});
     case 3:
-      return fmt::format("{} {} {}", Text(depth - 1), OneOf(kComparisons), Text(depth - 1));
+      return FormatDrawn("{} {} {}",
+                         std::tuple{Text(depth - 1), OneOf(kComparisons), Text(depth - 1)});
     default:
-      return fmt::format("{} {} {}", Number(depth - 1), OneOf(kComparisons), Number(depth - 1));
+      return FormatDrawn("{} {} {}",
+                         std::tuple{Number(depth - 1), OneOf(kComparisons), Number(depth - 1)});
   }
 }
 
@@ -122,29 +142,30 @@ std::string ScriptGenerator::Statement(int depth) {
     case 2:
       return fmt::format("s = string.sub({}, 1, 200)", Text(2));
     case 3:
-      return fmt::format("t[{}] = {}", random_.OneIn(2) ? "#t + 1" : Number(1), Any(2));
+      return FormatDrawn("t[{}] = {}", std::tuple{random_.OneIn(2) ? "#t + 1" : Number(1), Any(2)});
     case 4:
-      return fmt::format("t.{} = {}", Variable(), Any(2));
+      return FormatDrawn("t.{} = {}", std::tuple{Variable(), Any(2)});
     case 5:
-      return fmt::format("{}, {} = {}, {}", Variable(), Variable(), Any(1), Any(2));
+      return FormatDrawn("{}, {} = {}, {}", std::tuple{Variable(), Variable(), Any(1), Any(2)});
     case 6:
-      return fmt::format("local ok, e = pcall(function() {} = {} end) log(ok, e)", Variable(),
-                         Any(3));
+      return FormatDrawn("local ok, e = pcall(function() {} = {} end) log(ok, e)",
+                         std::tuple{Variable(), Any(3)});
     case 7: {
       in_function_ = true;
       std::string function =
-          fmt::format("f = function(x) local y = {} return {} end", Any(2), Number(2));
+          FormatDrawn("f = function(x) local y = {} return {} end", std::tuple{Any(2), Number(2)});
       in_function_ = false;
       return function;
     }
     case 8:
-      return fmt::format("log({}, {})", Any(2), Any(1));
+      return FormatDrawn("log({}, {})", std::tuple{Any(2), Any(1)});
     case 9:
     case 10:
-      return fmt::format("if {} then {}else {}end", Condition(2), Block(depth - 1),
-                         Block(depth - 1));
+      return FormatDrawn("if {} then {}else {}end",
+                         std::tuple{Condition(2), Block(depth - 1), Block(depth - 1)});
     case 11:
-      return fmt::format("do local {} = {} {}end", Variable(), Any(2), Block(depth - 1));
+      return FormatDrawn("do local {} = {} {}end",
+                         std::tuple{Variable(), Any(2), Block(depth - 1)});
     default:
       return Loop(depth);
   }
