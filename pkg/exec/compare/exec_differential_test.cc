@@ -11,26 +11,24 @@
 #include <span>
 
 #include "pkg/base/random.h"
-#include "pkg/exec/compare/command_generator_test.h"
+#include "pkg/exec/compare/redis_comparison_test.h"
 #include "pkg/exec/test_shard_test.h"
 #include "pkg/redis/dump_payload.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/reference_exceptions_test.h"
 #include "pkg/resp/reference_redis_test.h"
 #include "pkg/resp/reply_reader.h"
+#include "pkg/testing/commands/odd_drawer.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
 namespace {
 
+using CommandArgs = std::vector<std::string>;
+
 constexpr size_t kBatch = 200;
 constexpr int64_t kClockToleranceMs = 60'000;  // of a machine that is busy
 constexpr size_t kMaxValueBytes = 1 << 20;
-
-uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 int64_t WallMillis() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -38,7 +36,7 @@ int64_t WallMillis() {
       .count();
 }
 
-std::string Name(const Args& args) { return redis::ToLower(args[0]); }
+std::string Name(const CommandArgs& args) { return redis::ToLower(args[0]); }
 
 bool BothIntegers(const resp::Reply& a, const resp::Reply& b) {
   return a.type == resp::Reply::Type::kInteger && b.type == resp::Reply::Type::kInteger;
@@ -57,11 +55,11 @@ bool BothBulks(const resp::Reply& a, const resp::Reply& b) {
 
 constexpr char kLargest[] = "9223372036854775807";
 
-bool RestoresForTheLongestTime(const Args& args) {
+bool RestoresForTheLongestTime(const CommandArgs& args) {
   return Name(args) == "restore" && args.size() > 2 && args[2] == kLargest;
 }
 
-bool SaturatesTheLowest(const Args& args) {
+bool SaturatesTheLowest(const CommandArgs& args) {
   const auto saturates = [](const std::string& arg) { return redis::EqualsIgnoreCase(arg, "sat"); };
   const auto lowest = [](const std::string& arg) { return arg.starts_with("-92233720368547758"); };
   return Name(args) == "bitfield" && std::any_of(args.begin(), args.end(), saturates) &&
@@ -71,12 +69,12 @@ bool SaturatesTheLowest(const Args& args) {
 // Where replies may differ, and why.
 struct Difference {
   const char* reason;
-  bool (*covers)(const Args& args, const resp::Reply& ours, const resp::Reply& theirs);
+  bool (*covers)(const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs);
 };
 
 const Difference kDifferences[] = {
     {"the two clocks are not read at the same moment",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        const std::string name = Name(args);
        const bool seconds = name == "ttl" || name == "expiretime";
        if (!seconds && name != "pttl" && name != "pexpiretime") return false;
@@ -85,49 +83,49 @@ const Difference kDifferences[] = {
               (seconds ? kClockToleranceMs / 1000 : kClockToleranceMs);
      }},
     {"Redis overflows when it rounds an expiry within 500 ms of the largest integer",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return Name(args) == "expiretime" && BothIntegers(ours, theirs) &&
               ours.integer == 9223372036854776 && theirs.integer < 0;
      }},
     {"the order of KEYS is unspecified",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return Name(args) == "keys" && SameElements(ours, theirs);
      }},
     {"RANDOMKEY is random",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return Name(args) == "randomkey" && ours.type == resp::Reply::Type::kBulk &&
               theirs.type == ours.type;
      }},
     {"cursors and pages of SCAN are each server's own; ScanTest covers whole walks",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return Name(args) == "scan" && ours.elements.size() == 2 && theirs.elements.size() == 2 &&
               (ours.elements[0].text != "0" || theirs.elements[0].text != "0" || args[1] != "0" ||
                SameElements(ours.elements[1], theirs.elements[1]));
      }},
     {"Redis compresses what DUMP returns",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        if (Name(args) != "dump" || !BothBulks(ours, theirs)) return false;
        const auto mine = redis::DecodeDump(ours.text, kMaxValueBytes);
        const auto yours = redis::DecodeDump(theirs.text, kMaxValueBytes);
        return mine.ok() && yours.ok() && *mine == *yours;
      }},
     {"Redis adds the longest time to live to the clock, overflows, and deletes the key",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& /*theirs*/) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& /*theirs*/) {
        return RestoresForTheLongestTime(args) &&
               ours.text == "ERR invalid expire time in 'restore' command";
      }},
     {"Redis overflows when it saturates the lowest integers, and stores the highest",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return SaturatesTheLowest(args) && ours.elements.size() == theirs.elements.size();
      }},
     {"an object of Redis remembers which commands made it",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        if (Name(args) != "object") return false;
        return BothIntegers(ours, theirs) ||
               (BothBulks(ours, theirs) && (theirs.text == "raw" || theirs.text == "embstr"));
      }},
     {"each server has its own records",
-     [](const Args& args, const resp::Reply& ours, const resp::Reply& theirs) {
+     [](const CommandArgs& args, const resp::Reply& ours, const resp::Reply& theirs) {
        return Name(args) == "memory" && BothIntegers(ours, theirs);
      }},
 };
@@ -146,13 +144,13 @@ std::string Printable(std::string_view bytes) {
   return out;
 }
 
-std::string Printable(const Args& args) {
+std::string Printable(const CommandArgs& args) {
   std::string out;
   for (const std::string& arg : args) out += "'" + Printable(arg) + "' ";
   return out;
 }
 
-bool Agree(const Args& args, const std::string& ours, const std::string& theirs) {
+bool Agree(const CommandArgs& args, const std::string& ours, const std::string& theirs) {
   if (ours == theirs) return true;
   const auto left = resp::ReadReply(ours), right = resp::ReadReply(theirs);
   if (!left || !right) return false;
@@ -160,7 +158,7 @@ bool Agree(const Args& args, const std::string& ours, const std::string& theirs)
                      [&](const Difference& d) { return d.covers(args, *left, *right); });
 }
 
-class DifferentialTest : public testing::Test {
+class DifferentialTest : public ::testing::Test {
  protected:
   DifferentialTest() {
     shard_.limits() = {.max_value_bytes = kMaxValueBytes,
@@ -172,7 +170,7 @@ class DifferentialTest : public testing::Test {
   // Redis keeps a key that SET gave a time in the past until somebody looks at it; ours is gone at
   // once. Looking at it makes DBSIZE comparable. Where the two store different values, another one
   // replaces them.
-  static void FollowUp(const Args& args, std::vector<Args>* commands) {
+  static void FollowUp(const CommandArgs& args, std::vector<CommandArgs>* commands) {
     if (Name(args) == "set" && args.size() > 2) {
       commands->push_back({"EXISTS", args[1]});
     } else if (RestoresForTheLongestTime(args) || SaturatesTheLowest(args)) {
@@ -180,7 +178,7 @@ class DifferentialTest : public testing::Test {
     }
   }
 
-  void Compare(const std::vector<Args>& commands) {
+  void Compare(const std::vector<CommandArgs>& commands) {
     shard_.set_now_ms(WallMillis());
     const std::vector<std::string> theirs = redis_.Pipeline(commands);
     for (size_t i = 0; i < commands.size(); ++i) {
@@ -194,11 +192,11 @@ class DifferentialTest : public testing::Test {
   }
 
   void Play(uint64_t seed, uint64_t count) {
-    CommandGenerator generator(seed);
+    kdb::testing::OddDrawer drawer(seed, "executors");
     for (uint64_t sent = 0; sent < count && failures_ < 20;) {
-      std::vector<Args> commands;
+      std::vector<CommandArgs> commands;
       while (commands.size() < kBatch) {
-        commands.push_back(generator.Next());
+        commands.push_back(drawer.Next());
         FollowUp(commands.back(), &commands);
       }
       Compare(commands);
@@ -206,7 +204,7 @@ class DifferentialTest : public testing::Test {
     }
   }
 
-  // The generator expects one database, as the levels before collections have.
+  // The forms expect one database, as the levels before collections have.
   void SetUp() override { shard_.set_level(kCollectionLevel - 1); }
 
   resp::ReferenceRedis server_{
@@ -217,8 +215,8 @@ class DifferentialTest : public testing::Test {
 };
 
 TEST_F(DifferentialTest, RepliesAreThoseOfRedis) {
-  const uint64_t seed = FromEnvironment("KDB_SEED", 1);
-  const uint64_t count = FromEnvironment("KDB_COMMANDS", 15000);
+  const uint64_t seed = SettingOfRun("KDB_SEED", 1);
+  const uint64_t count = SettingOfRun("KDB_COMMANDS", 15000);
   std::printf("KDB_SEED=%llu\n", static_cast<unsigned long long>(seed));
   Play(seed, count);
   redis_.Pipeline({{"HELLO", "3"}});
@@ -241,7 +239,7 @@ std::string Repetitive(Random& random) {
 }
 
 TEST_F(DifferentialTest, DumpsGoFromRedisToUsAndBack) {
-  Random random(FromEnvironment("KDB_SEED", 1));
+  Random random(SettingOfRun("KDB_SEED", 1));
   for (int i = 0; i < 200; ++i) {
     const std::string value = Repetitive(random);
     const std::vector<std::string> theirs = redis_.Pipeline({{"SET", "k", value}, {"DUMP", "k"}});
@@ -259,7 +257,6 @@ bool RunsOnShards(const redis::Command& command) {
 }
 
 void ExpectGenerated(std::span<const redis::Command> commands) {
-  const auto names = CommandGenerator::Names();
   for (const redis::Command& command : commands) {
     ExpectGenerated(command.subcommands);
     const bool newer = std::any_of(std::begin(redis::kNotInRedis), std::end(redis::kNotInRedis),
@@ -267,12 +264,17 @@ void ExpectGenerated(std::span<const redis::Command> commands) {
     const bool elsewhere = command.group == "scripting";  // script_differential_test.cc
     if (command.level >= kCollectionLevel) continue;      // collection_differential_test.cc
     if (newer || elsewhere || !RunsOnShards(command)) continue;
-    EXPECT_NE(std::find(names.begin(), names.end(), command.name), names.end())
+    std::string start = std::string(command.name) + " ";
+    std::ranges::replace(start, '|', ' ');
+    const auto draws = [&](std::string_view form) {
+      return (std::string(form) + " ").starts_with(start);
+    };
+    EXPECT_TRUE(!command.subcommands.empty() || std::ranges::any_of(FormsOf("executors"), draws))
         << command.name << " is not tested against Redis";
   }
 }
 
-TEST(CommandGenerator, CoversEveryCommandThatRunsOnShards) {
+TEST(ExecutorForms, CoverEveryCommandThatRunsOnShards) {
   for (const redis::Command* command : redis::AllCommands()) ExpectGenerated({command, 1});
 }
 

@@ -4,8 +4,8 @@
 
 #include <map>
 
-#include "pkg/exec/compare/command_generator_test.h"
 #include "pkg/exec/test_shard_test.h"
+#include "pkg/testing/commands/odd_drawer.h"
 #include "pkg/testing/engine/memory_engine.h"
 
 namespace kdb::exec {
@@ -13,20 +13,20 @@ namespace {
 
 struct LogEntry {
   int64_t time_ms;
-  std::vector<Args> commands;
+  std::vector<std::vector<std::string>> commands;
   bool expires = false;  // the logged expiry step comes first
 };
 
 std::vector<LogEntry> MakeLog(uint64_t seed, size_t entries) {
-  CommandGenerator generator(seed);
+  kdb::testing::OddDrawer drawer(seed, "executors");
   Random random(seed);
   std::vector<LogEntry> log;
   int64_t time_ms = 1'700'000'000'000;
   for (size_t i = 0; i < entries; ++i) {
-    // Days pass, so that the generator's expiries come due.
+    // Days pass, so that the drawn expiries come due.
     time_ms += random.OneIn(20) ? 86'400'000 : static_cast<int64_t>(random.Uniform(50));
     LogEntry entry{time_ms, {}, random.OneIn(10)};
-    for (uint64_t n = random.Uniform(8); n-- > 0;) entry.commands.push_back(generator.Next());
+    for (uint64_t n = random.Uniform(8); n-- > 0;) entry.commands.push_back(drawer.Next());
     log.push_back(std::move(entry));
   }
   return log;
@@ -50,7 +50,8 @@ class Replica {
       shard::Slot slot = static_cast<shard::Slot>(index % shard::kSlots);
       replies.push_back(std::to_string(shard_.DeleteExpired(3, &slot).value()));
     }
-    for (const Args& command : entry.commands) replies.push_back(shard_.Run(command));
+    for (const std::vector<std::string>& command : entry.commands)
+      replies.push_back(shard_.Run(command));
     const storage::SystemRecord record{index, 1, "", entry.time_ms, shard_.rev(), 1};
     shard_.CloseBatch(&record);
     return replies;
@@ -81,7 +82,7 @@ class Replica {
 
 TEST(ExecReplay, CrashesAndReplaysEndInTheSameBytes) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
     const std::vector<LogEntry> log = MakeLog(seed, 300);
     Replica steady, crashing;
     std::vector<std::vector<std::string>> replies;

@@ -10,11 +10,6 @@
 namespace kdb::exec {
 namespace {
 
-uint64_t SettingOfRun(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
 // Redis shows the score -0 as 0 in small sorted sets only, and some scores with more digits than
 // they need.
 std::string Normal(std::string_view text) {
@@ -25,6 +20,11 @@ std::string Normal(std::string_view text) {
 }
 
 }  // namespace
+
+uint64_t SettingOfRun(const char* name, uint64_t otherwise) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
+}
 
 std::string RedisComparison::Describe(const resp::Reply& reply, bool sorted, bool blank) {
   std::vector<std::string> elements;

@@ -19,6 +19,9 @@
 
 namespace kdb::exec {
 
+// The number in this variable of the environment.
+uint64_t SettingOfRun(const char* name, uint64_t otherwise);
+
 class RedisComparison : public ::testing::Test {
  protected:
   using Args = std::vector<std::string>;

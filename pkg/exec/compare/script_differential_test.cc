@@ -8,6 +8,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "pkg/exec/compare/redis_comparison_test.h"
 #include "pkg/exec/compare/script_generator_test.h"
 #include "pkg/exec/test_shard_test.h"
 #include "pkg/resp/reference_redis_test.h"
@@ -16,7 +17,7 @@
 namespace kdb::exec {
 namespace {
 
-using Command = std::vector<std::string>;
+using ScriptCommand = std::vector<std::string>;
 
 std::vector<std::string> ReadScripts(const std::string& path) {
   std::ifstream in(path);
@@ -31,14 +32,9 @@ std::vector<std::string> ReadScripts(const std::string& path) {
   return scripts;
 }
 
-uint64_t FromEnvironment(const char* name, uint64_t otherwise) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
-
-class ScriptDifferentialTest : public testing::Test {
+class ScriptDifferentialTest : public ::testing::Test {
  protected:
-  void Compare(const Command& command) {
+  void Compare(const ScriptCommand& command) {
     const std::string theirs = redis_.Pipeline({command}).front();
     EXPECT_EQ(shard_.Run(command), theirs) << command[1];
   }
@@ -71,8 +67,8 @@ TEST_F(ScriptDifferentialTest, CommandsInScriptsReplyTheSame) {
 }
 
 TEST_F(ScriptDifferentialTest, RandomProgramsEndTheSame) {
-  const uint64_t seed = FromEnvironment("KDB_SEED", 1);
-  const uint64_t count = FromEnvironment("KDB_SCRIPTS", 1000);
+  const uint64_t seed = SettingOfRun("KDB_SEED", 1);
+  const uint64_t count = SettingOfRun("KDB_SCRIPTS", 1000);
   std::printf("KDB_SEED=%llu\n", static_cast<unsigned long long>(seed));
   ScriptGenerator generator(seed);
   for (uint64_t i = 0; i < count && !HasFailure(); ++i) Eval(generator.Next());
@@ -81,7 +77,7 @@ TEST_F(ScriptDifferentialTest, RandomProgramsEndTheSame) {
 TEST_F(ScriptDifferentialTest, CommandsAboutScriptsReplyTheSame) {
   const std::string one = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";  // of "return 1"
   const std::string upper = "E0E1F9FABFC9D4800C877A703B823AC0578FF8DB";
-  const std::vector<Command> commands = {
+  const std::vector<ScriptCommand> commands = {
       {"EVALSHA", one, "0"},
       {"SCRIPT", "EXISTS", one},
       {"SCRIPT", "LOAD", "return 1"},
@@ -125,7 +121,7 @@ TEST_F(ScriptDifferentialTest, CommandsAboutScriptsReplyTheSame) {
       {"EVAL", "#!lua flags=\nreturn 1", "0"},
       {"EVAL", "# comment\nreturn 1", "0"},
   };
-  for (const Command& command : commands) Compare(command);
+  for (const ScriptCommand& command : commands) Compare(command);
 }
 
 }  // namespace
