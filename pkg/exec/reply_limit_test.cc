@@ -10,12 +10,12 @@
 namespace kdb::exec {
 namespace {
 
-using testing::HasSubstr;
-using testing::StartsWith;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
 
 const std::string kTooLarge = "-ERR the reply would be too large: ";
 
-class ReplyLimitTest : public testing::Test {
+class ReplyLimitTest : public ::testing::Test {
  protected:
   void Fill(int keys, size_t key_bytes, size_t value_bytes) {
     for (int i = 0; i < keys; ++i) {

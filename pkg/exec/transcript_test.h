@@ -10,7 +10,7 @@
 
 namespace kdb::exec {
 
-class TranscriptTest : public testing::Test {
+class TranscriptTest : public ::testing::Test {
  protected:
   struct Line {
     const char* command;

@@ -71,7 +71,7 @@ TEST_F(BitmapTest, BitOpReadsNoMoreThanItsLimit) {
   args.resize(3 + 8, "k");
   EXPECT_EQ(shard_.Run(args), ":16777216\r\n");
   args.emplace_back("k");
-  EXPECT_THAT(shard_.Run(args), testing::StartsWith("-ERR the strings have more than 128 MiB"));
+  EXPECT_THAT(shard_.Run(args), ::testing::StartsWith("-ERR the strings have more than 128 MiB"));
 }
 
 }  // namespace

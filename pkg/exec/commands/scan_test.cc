@@ -21,7 +21,7 @@ struct Page {
   std::vector<std::string> keys;
 };
 
-class ScanTest : public testing::Test {
+class ScanTest : public ::testing::Test {
  protected:
   Page Scan(std::vector<std::string> args) {
     args.insert(args.begin(), "SCAN");
@@ -97,7 +97,7 @@ TEST_F(ScanTest, OneCallVisitsAboutCountKeysThoughFewMatch) {
 
 TEST_F(ScanTest, ReturnsWhatIsThereThroughoutWhateverChanges) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    SCOPED_TRACE(::testing::Message() << "seed " << seed);
     Random random(seed);
     shard_("FLUSHALL");
     keys_.clear();

@@ -14,8 +14,8 @@
 namespace kdb::exec {
 namespace {
 
-using testing::ElementsAre;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
 
 std::string Bulk(std::string_view value) {
   return fmt::format("${}\r\n{}\r\n", value.size(), value);
@@ -224,7 +224,7 @@ TEST_F(StringChunksTest, AMissingOrShortChunkIsDamage) {
     auto batch = shard_.engine().NewBatch();
     *bytes == '\0' ? batch->Delete(second) : batch->Put(second, bytes);
     ASSERT_TRUE(shard_.engine().Write(*batch).ok());
-    EXPECT_THAT(shard_.Read({"GET", "k"}), testing::StartsWith("STATUS DATA_LOSS"));
+    EXPECT_THAT(shard_.Read({"GET", "k"}), ::testing::StartsWith("STATUS DATA_LOSS"));
     EXPECT_EQ(shard_.Read({"GETRANGE", "k", "0", "3"}), "$4\r\n0123\r\n");
     EXPECT_EQ(shard_.Read({"STRLEN", "k"}), ":10\r\n");
   }

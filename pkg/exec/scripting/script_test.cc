@@ -30,7 +30,7 @@ std::map<std::string, std::string> Contents(TestShard& shard) {
   return contents;
 }
 
-class ScriptTest : public testing::Test {
+class ScriptTest : public ::testing::Test {
  protected:
   std::string Run(const Command& command) { return shard_.Run(command); }
 
@@ -131,7 +131,7 @@ TEST_F(ScriptTest, CommandsCostSteps) {
        {"while true do redis.pcall('get', 'k1') end", "while true do redis.pcall('keys', '*') end",
         "while true do redis.pcall('scan', 0, 'count', 10000) end",
         "while true do pcall(redis.call, 'nosuch') end"}) {
-    EXPECT_THAT(Run(Eval(endless)), testing::StartsWith("-ERR the script was stopped: "))
+    EXPECT_THAT(Run(Eval(endless)), ::testing::StartsWith("-ERR the script was stopped: "))
         << endless;
   }
 }
@@ -146,7 +146,7 @@ TEST_F(ScriptTest, LongArgumentsCostSteps) {
 TEST_F(ScriptTest, WritesOfOneScriptAreBounded) {
   EXPECT_THAT(Run(Eval("local v = string.rep('x', 16 * 1024 * 1024 - 1) for i = 1, 100 do "
                        "redis.call('set', i, v) end")),
-              testing::StartsWith("-ERR the script was stopped: it writes more than 128 MiB"));
+              ::testing::StartsWith("-ERR the script was stopped: it writes more than 128 MiB"));
 }
 
 TEST_F(ScriptTest, ReadersRunScriptsThatOnlyRead) {
@@ -154,7 +154,7 @@ TEST_F(ScriptTest, ReadersRunScriptsThatOnlyRead) {
   EXPECT_EQ(shard_.Read({"EVAL_RO", "return redis.call('get', KEYS[1])", "1", "a"}), "$1\r\n1\r\n");
   EXPECT_EQ(shard_.Read({"EVAL", "return 1", "0"}), "-ERR a write command was sent as a read\r\n");
   const std::string digest = Sha1Hex("return 7");
-  EXPECT_THAT(shard_.Read({"EVALSHA_RO", digest, "0"}), testing::StartsWith("-NOSCRIPT"));
+  EXPECT_THAT(shard_.Read({"EVALSHA_RO", digest, "0"}), ::testing::StartsWith("-NOSCRIPT"));
   Run({"SCRIPT", "LOAD", "return 7"});
   EXPECT_EQ(shard_.Read({"EVALSHA_RO", digest, "0"}), ":7\r\n");
 }
