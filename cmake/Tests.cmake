@@ -1,7 +1,7 @@
 # Decides how long tests may take, and which of them ctest runs at once.
 include(GoogleTest)
 
-# How long one unit or simulation test may take. The sweeps over every byte of a log are about a hundred
+# How long a test may take that has a process of its own. The sweeps over every byte of a log are about a hundred
 # times slower when instrumented.
 set(KDB_TEST_SECONDS 300)
 # By how much process tests and simulations may take longer; e2e/harness/instrumented.py reads it.
@@ -30,11 +30,15 @@ set(CTEST_RESOURCE_SPEC_FILE ${CMAKE_BINARY_DIR}/lanes.json)
 file(CONFIGURE OUTPUT ${CTEST_RESOURCE_SPEC_FILE}
      CONTENT [[{"version": {"major": 1, "minor": 0}, "local": [{"lanes": [{"id": "0", "slots": @KDB_LANES@}]}]}]])
 
-# kdb_add_simulation(NAME command...): a test that uses the time in which process tests wait. Its result does not depend on its speed.
-# The priority is low, but not idle: on a busy machine it would then never end.
-function(kdb_add_simulation name)
+# kdb_add_background_test(NAME LABEL command...): a test whose result does not depend on its speed. It uses the time in which process
+# tests wait. The priority is low, but not idle: on a busy machine it would then never end.
+function(kdb_add_background_test name label)
   add_test(NAME ${name} COMMAND nice -n 5 ${ARGN} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS sim TIMEOUT 3600 COST 2)
+  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 1500)
+  if(label STREQUAL sim)
+    # These are long, so they start before the unit tests. Each seed also has a limit of CPU time.
+    set_tests_properties(${name} PROPERTIES TIMEOUT 3600 COST 2)
+  endif()
 endfunction()
 
 # kdb_add_tests(NAME LABEL source...): runs the GoogleTest program NAME_test, in one shard for every ten sources. Loading the libraries
@@ -47,15 +51,9 @@ function(kdb_add_tests name label)
   endif()
   list(LENGTH ARGN sources)
   math(EXPR shards "(${sources} + 9) / 10")
-  set(command $<TARGET_FILE:${name}_test> --gtest_brief=1)
   foreach(shard RANGE 1 ${shards})
     set(test ${name}.${shard}_of_${shards})
-    if(label STREQUAL sim)
-      kdb_add_simulation(${test} ${command})
-    else()
-      add_test(NAME ${test} COMMAND ${command} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-      set_tests_properties(${test} PROPERTIES LABELS ${label} TIMEOUT 1500)
-    endif()
+    kdb_add_background_test(${test} ${label} $<TARGET_FILE:${name}_test>)
     math(EXPR index "${shard} - 1")
     set_tests_properties(${test} PROPERTIES ENVIRONMENT "GTEST_TOTAL_SHARDS=${shards};GTEST_SHARD_INDEX=${index}")
   endforeach()

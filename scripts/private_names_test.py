@@ -42,7 +42,7 @@ class PrivateNamesTest(unittest.TestCase):
 
     def test_a_package_without_batches_is_free(self):
         self.assertEqual(errors_of(self.OVERLOADS, "SEPARATE"), [])
-        self.assertEqual(len(errors_of(self.OVERLOADS, "SEPARATE_TESTS")), 1)
+        self.assertEqual(len(errors_of(self.OVERLOADS, "PRECOMPILED network")), 1)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ kdb_use_allocator(kdb-sim)
 kdb_compile_unoptimized(kdb-sim network)
 
 # A seed takes over ten times as long under a sanitizer, so those builds run a share of them. TSan needs few, because a simulation
-# has one thread besides those of RocksDB. The seeds that once failed give other runs in those builds, which use another compiler.
+# has one thread besides those of RocksDB. They leave out the seeds that once failed, too.
 if(KDB_SANITIZE MATCHES thread)
   set(divisor 100)
 elseif(KDB_SANITIZE)
@@ -18,7 +18,7 @@ endif()
 # The seeds are fixed, so that the same code gives the same result; `make sim` draws new ones. Each seed can take a core.
 function(sim_test name first seeds)
   math(EXPR seeds "(${seeds} + ${divisor} - 1) / ${divisor}")
-  kdb_add_simulation(sim.${name} $<TARGET_FILE:kdb-sim> run --first ${first} --seeds ${seeds} ${ARGN})
+  kdb_add_background_test(sim.${name} sim $<TARGET_FILE:kdb-sim> run --first ${first} --seeds ${seeds} ${ARGN})
   set(cores ${KDB_CORES})
   if(seeds LESS cores)
     set(cores ${seeds})
