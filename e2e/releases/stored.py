@@ -1,6 +1,8 @@
 """Writes the commands of contents.py, describes what a cluster then holds, and compares a cluster with such a description."""
 
+import functools
 import hashlib
+import os
 import time
 
 from e2e.harness import instrumented
@@ -90,11 +92,25 @@ def check_keys(client, keys, others):
     wait_for(f"DBSIZE is {count}", lambda: client.run("DBSIZE") == b":%d" % count, 20)
 
 
+@functools.cache
+def filler_exchange(first, end):
+    """The bytes of an MGET of these filler keys, and of its reply. Parsing the reply would take longer than the servers need."""
+    numbers = [b"%d" % n for n in range(first, end)]
+    request = b"".join([b"$%d\r\nfiller:%b\r\n" % (len("filler:") + len(n), n) for n in numbers])
+    reply = b"".join([b"$%d\r\n%b\r\n" % (len(n), n) for n in numbers])
+    return b"*%d\r\n$4\r\nMGET\r\n%b" % (len(numbers) + 1, request), b"*%d\r\n%b" % (len(numbers), reply)
+
+
 def check_filler(client, keys, step=2000):
     for first in range(0, keys, step):
-        numbers = range(first, min(first + step, keys))
-        values = client.run("MGET", *(f"filler:{n}" for n in numbers))
-        compare(f"filler keys from {first}", values, [b"%d" % n for n in numbers])
+        request, rest = filler_exchange(first, min(first + step, keys))
+        client.send(request)
+        while rest:
+            piece = client.reader.read1(len(rest))
+            same = len(piece) if rest.startswith(piece) else len(os.path.commonprefix([piece, rest]))
+            if not piece or same < len(piece):
+                raise Failure(f"filler keys from {first}: the reply goes on with {piece[same:same + 200]}, not {rest[same:same + 200]}")
+            rest = rest[same:]
 
 
 def check_events(port, client, setting):
