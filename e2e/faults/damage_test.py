@@ -7,8 +7,9 @@ import signal
 
 from e2e.harness import run
 from e2e.harness.cluster import Cluster, Failure, http, wait_for
+from e2e.harness.damage import await_settled
 from e2e.harness.members import Server, member, voters
-from e2e.harness.quarantine import others_serve, says_why
+from e2e.harness.quarantine import others_serve, says_why, set_all
 from e2e.harness.redis_client import Client
 
 KEYS = 2000
@@ -21,9 +22,7 @@ def write_all(client, rng):
     """Of random bytes, which do not compress: the files are as large as the values."""
     values = {f"large:{i}": rng.randbytes(50_000) for i in range(LARGE)}  # first: the others push them out of memory
     values |= {f"key:{i}": rng.randbytes(2000) for i in range(KEYS)}
-    for key, value in values.items():
-        if (reply := client.run("SET", key, value)) != b"+OK":
-            raise Failure(f"SET {key}: {reply!r}")
+    set_all(client, values)
     return values
 
 
@@ -140,6 +139,7 @@ def rots_unread(test, cluster, client, values):
     leader = cluster.leader()["name"]
     directory = pathlib.Path(cluster.dir) / leader
     wait_for("files", lambda: bytes_of(data_files(directory, ".blob")) > 100_000, 20)
+    await_settled(directory, leader)  # a compaction would read it
     Rot(directory, ".blob").spread()
     newcomer = Server(cluster, 3)
     try:

@@ -37,16 +37,21 @@ def flip(path: pathlib.Path, offset: int) -> None:
         os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, offset)[0] ^ 4]), offset)
 
 
-def flip_in_table(server: Server) -> None:
-    """Flips one bit in the middle of its largest table, once no compaction is about to replace that."""
+def await_settled(data: pathlib.Path, name: str) -> list[pathlib.Path]:
+    """Returns the server's tables, once no compaction is about to replace them."""
     seen: list[list[pathlib.Path]] = []
 
     def settled() -> bool:
-        seen.append(sorted((server.data / "state").glob("*.sst")))
+        seen.append(sorted((data / "state").glob("*.sst")))
         return len(seen) > 3 and all(tables == seen[-1] for tables in seen[-4:])
 
-    wait_for(f"the tables of {server.name} to settle", settled, 30, step=0.2)
-    table = max(seen[-1], key=lambda path: path.stat().st_size)
+    wait_for(f"the tables of {name} to settle", settled, 30, step=0.2)
+    return seen[-1]
+
+
+def flip_in_table(server: Server) -> None:
+    """Flips one bit in the middle of its largest table."""
+    table = max(await_settled(server.data, server.name), key=lambda path: path.stat().st_size)
     flip(table, table.stat().st_size // 2)
 
 

@@ -3,6 +3,21 @@
 from e2e.harness.cluster import Failure, http, wait_for
 from e2e.harness.prober import Prober
 
+PIPELINE = 50
+
+
+def batches(values):
+    """Splits a dict into pipelines, so that not every write waits for a sync of its own."""
+    items = list(values.items())
+    return [dict(items[first:first + PIPELINE]) for first in range(0, len(items), PIPELINE)]
+
+
+def set_all(client, values):
+    for batch in batches(values):
+        for key, reply in zip(batch, client.pipeline([("SET", *item) for item in batch.items()])):
+            if reply != b"+OK":
+                raise Failure(f"SET {key}: {reply!r}")
+
 
 def says_why(test, cluster, name, reason=""):
     """The process runs, and says everywhere that it does not serve, and what to do."""
@@ -23,9 +38,10 @@ def says_why(test, cluster, name, reason=""):
 def others_serve(cluster, client, values):
     prober = Prober(cluster.port)
     prober.start()
-    for key, value in values.items():
-        if client.run("GET", key) != value or client.run("SET", key, value) != b"+OK":
-            raise Failure(f"{key} is not served by the others")
+    for batch in batches(values):
+        if client.pipeline([("GET", key) for key in batch]) != list(batch.values()):
+            raise Failure(f"the others do not serve the values of {list(batch)}")
+        set_all(client, batch)
     prober.stop()
     if prober.errors():
         raise Failure(f"clients saw errors: {dict(prober.errors())}")
