@@ -3,11 +3,11 @@
 import pathlib
 import signal
 
-from e2e.features.standalone_test import Standalone
 from e2e.harness import procfs, run
 from e2e.harness.cluster import Cluster, Failure, free_ports, http, wait_for
 from e2e.harness.quarantine import says_why
 from e2e.harness.redis_client import Client
+from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
 
 LOST_END = "the end of the raft log is lost"

@@ -54,7 +54,7 @@ def stall(test, cluster, client, number):
 
 
 def slow_disk(test):
-    with Cluster(test.build, test.work / "cluster", binaries="power_off") as cluster:
+    with Cluster(test.build, test.work / "cluster", binaries="power_off", kv_flags=["--fsync-stall=1s"]) as cluster:
         load = Load(test, cluster, "load", connections=4).start()
         try:
             with Client(cluster.port) as client:

@@ -6,10 +6,10 @@ The disk is a tmpfs in a mount namespace of the test's own.
 import argparse
 import itertools
 
-from e2e.features.standalone_test import Standalone
 from e2e.harness import Skip, Test, namespaces, run
 from e2e.harness.cluster import Failure, free_ports, wait_for
 from e2e.harness.redis_client import Client
+from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import OK, expect
 
 BYTES_AT_ONCE = 1 << 20

@@ -3,9 +3,9 @@
 import pathlib
 import re
 
-from e2e.features.standalone_test import Standalone
 from e2e.harness import Test, instrumented, run
 from e2e.harness.cluster import Failure, free_ports
+from e2e.harness.standalone import Standalone
 from e2e.harness.two_groups import expect
 
 LIMIT_MIB = 128

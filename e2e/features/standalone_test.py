@@ -8,10 +8,16 @@ import socket
 from e2e.harness import procfs, run
 from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of
 from e2e.harness.cluster import free_ports, wait_for
-from e2e.harness.standalone import Standalone, files_of
+from e2e.harness.standalone import Standalone as OnReservedPorts, files_of
 from e2e.harness.two_groups import OK, expect
 
 SECRET = "correct horse"
+
+
+class Standalone(OnReservedPorts):
+    """No other test leaves the choice to kdbctl, so none takes these ports while the servers are down."""
+
+    CHOOSES_PORTS = True
 
 
 def first_start(test, port):

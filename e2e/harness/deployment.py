@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Optional
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import PORTS, Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.cluster import PATIENT_SYNCS, PORTS, Failure, die_with_parent, free_ports, http, metric, wait_for
 from e2e.harness.redis_client import Client
 
 SLOTS = 1024
@@ -65,6 +65,12 @@ def start(servers: Sequence[Server]) -> None:
     for server in servers:
         server.start()
     await_probe(servers, "/livez" if servers[0].program.name == "kdb-proxy" else "/startupz")
+
+
+def await_replicas(servers: Sequence[Server]) -> None:
+    """Returns when each of these members has applied all that their group has committed by now."""
+    committed = max(server.metric("kdb_raft_commit_index") for server in servers)
+    wait_for(f"entry {committed:.0f} at all members", lambda: all(server.metric("kdb_raft_applied_index") >= committed for server in servers), 60)
 
 
 def kill(servers: Sequence[Server]) -> None:
@@ -124,7 +130,7 @@ class Deployment:
     def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
         """It is not started yet. A kv server counts its disk as full from `disk_limit` percent on."""
         flags = [] if kind == "meta" else ["--meta", addresses(self.meta)]
-        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit)] if kind == "kv" else []
+        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), PATIENT_SYNCS] if kind == "kv" else []
         flags += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         self.servers.append(Server(self.programs / f"kdb-{kind}", self.dir / name, self._ports, flags))
         return self.servers[-1]

@@ -1,18 +1,19 @@
 """Servers with the default pod's memory limit, and how much of it they use."""
 
+import contextlib
+import mmap
 import os
-import pathlib
 import subprocess
 import threading
 
-from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import PATIENT_SYNCS, Failure, die_with_parent, http, wait_for
 
 MIB = 1 << 20
 POD_MIB = 512
 POD = {"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"}
 PATIENCE_S = 120
 # A busy disk or processor must not end a leadership.
-PATIENT_KV = ["--fsync-stall=60s", "--tick=200ms"]
+PATIENT_KV = [PATIENT_SYNCS, "--tick=200ms"]
 
 
 class PatientProxy:
@@ -58,10 +59,12 @@ class PeakMemory:
         self.thread.join()
 
     def _sample(self):
-        while not self.done.wait(0.003):
-            for name, pid in self.pids.items():
-                status = pathlib.Path(f"/proc/{pid}/status").read_text()
-                self.mib[name] = max(self.mib[name], int(status.split("RssAnon:")[1].split()[0]) >> 10)
+        with contextlib.ExitStack() as stack:
+            files = {name: stack.enter_context(open(f"/proc/{pid}/statm", "rb", buffering=0)) for name, pid in self.pids.items()}
+            while not self.done.wait(0.003):
+                for name, file in files.items():
+                    _, resident, shared, *_ = os.pread(file.fileno(), 256, 0).split()
+                    self.mib[name] = max(self.mib[name], (int(resident) - int(shared)) * mmap.PAGESIZE // MIB)
 
 
 def fill_caches(client):

@@ -1,24 +1,34 @@
 """Runs kdbctl standalone."""
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import subprocess
 
 from e2e.harness import instrumented
-from e2e.harness.cluster import Failure, die_with_parent, wait_for
+from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import expect
+
+
+@functools.cache
+def _reserved_port():
+    return free_ports()
 
 
 class Standalone:
     """A context manager. The servers die with the supervisor."""
 
+    CHOOSES_PORTS = False  # otherwise its servers get ports that this test has reserved
+
     def __init__(self, test, name, port, *args, env=None, conf=None):
         self.test, self.dir, self.port = test, test.work / name, port
         self.log = test.work / f"{self.dir.name}-{test.random.randrange(1 << 32)}.log"
         own = {key: value for key, value in os.environ.items() if not key.startswith(("KDB_PASSWORD", "KDB_BIND"))}
+        if not self.CHOOSES_PORTS:
+            own["KDB_INTERNAL_PORT"] = str(_reserved_port())
         command = [test.build / "bin/kdbctl", "standalone", *([conf] if conf else []), "--dir", self.dir, "--port", str(port), *args]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(command, env=own | (env or {}), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
