@@ -9,6 +9,7 @@ import time
 from e2e import harness
 from e2e.harness import instrumented
 from e2e.harness.cluster import Cluster, Failure, wait_for
+from e2e.harness.pod import PATIENT_KV
 from e2e.harness.redis_client import Client, command
 
 try:
@@ -67,7 +68,7 @@ def events(ports):
     pubsub = subscriber.pubsub(ignore_subscribe_messages=True)
     pubsub.psubscribe("__keyevent@0__:*")
     wait_for("the subscription", lambda: writer.pubsub_numpat() == 1, 20)
-    writer.set("event:a", "v", px=200)
+    writer.set("event:a", "v", px=600_000)
     writer.delete("event:a", "event:none")
     writer.set("event:b", "v", px=50)
     got = []
@@ -196,7 +197,7 @@ def arguments(parser):
 def main(test):
     if redis is None:
         raise Failure("redis-py (Debian package python3-redis) is not installed for this Python: run make deps")
-    with Cluster(test.build, test.work / "cluster", proxies=2) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, kv_flags=PATIENT_KV) as cluster:
         ports = cluster.redis_ports()
         application(ports)
         events(ports)

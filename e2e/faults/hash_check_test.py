@@ -1,6 +1,5 @@
 """One value of one replica changes behind everybody's back, with all checksums right: the group's hash check finds the replica, and it alone."""
 
-import signal
 import subprocess
 
 from e2e.harness import run
@@ -12,16 +11,14 @@ KEYS = 300
 
 
 def change_value(test, cluster, name, key):
-    """While the server does not run: kdbctl demo starts it again at once, so it is held back by the lock."""
+    """Changes it while the server is down. The killed process may hold the engine's lock for a moment."""
     db = cluster.dir / name / "state"
-    killed = cluster.kill([name])
-    for _ in range(100):
-        done = subprocess.run([test.build / "bin" / "change_value", db, key], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, check=False, timeout=30)
-        if done.returncode == 0:
-            cluster.wait_restarted(killed)
-            return
-        killed.update(cluster.signal([name], signal.SIGKILL, missing_ok=True))
+    with cluster.down(name):
+        for _ in range(100):
+            done = subprocess.run([test.build / "bin" / "change_value", db, key], stdin=subprocess.DEVNULL,
+                                  capture_output=True, text=True, check=False, timeout=30)
+            if done.returncode == 0:
+                return
     raise Failure(f"the value could not be changed: {done.stderr}")
 
 
@@ -38,7 +35,6 @@ def hash_check(test):
             wait_for("a flush", lambda: cluster.metric(name, "kdb_raft_flushes_total") > 0, 30)
             change_value(test, cluster, name, "key:0")
             says_why(test, cluster, name, "hash check")
-            cluster.excuse([name])  # the lock may have ended it
             others_serve(cluster, client, values)
             for other in names:
                 if other != name and cluster.metric(other, "kdb_quarantined") != 0:

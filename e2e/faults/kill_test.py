@@ -6,10 +6,11 @@ are gone, or a server that refuses to start because its data is. Any other failu
 
 import time
 
-from e2e.harness import Load, percentiles, run
-from e2e.harness.cluster import Cluster, DataLost, Failure
+from e2e.harness import MIN_WRITES, Load, percentiles, run
+from e2e.harness.cluster import Cluster, DataLost, Failure, wait_for
 
 MOST_ROUNDS_TO_LOSE = 5
+COMMANDS_BEFORE_KILL = 4 * MIN_WRITES  # so a round proves something on a slow machine, too
 MOST_SEEN = 1000  # characters of the proof, in the summary
 READ_BACK_LATER = 3  # rounds after which a round's keys are read again, beside the end
 
@@ -35,9 +36,15 @@ def victims(test, cluster, number):
     return choice, [test.random.choice(cluster.names(choice))]
 
 
+def answered(cluster):
+    return sum(cluster.metric(name, "kdb_proxy_commands_total") for name in cluster.names("proxy"))
+
+
 def play_round(test, cluster, number, load):
+    enough = answered(cluster) + COMMANDS_BEFORE_KILL
     load.start()
     time.sleep(test.random.uniform(0.3, 1.2))
+    wait_for("the load's first commands", lambda: answered(cluster) >= enough, 60)
     reason, names = victims(test, cluster, number)
     killed = cluster.kill(names)
     start = time.monotonic()

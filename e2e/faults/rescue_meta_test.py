@@ -9,7 +9,7 @@ from e2e.harness.backups import expect_keys, fill, keys_of, rest_of
 from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, addresses, kill, start, wipe
 from e2e.harness.ledger import Ledger
-from e2e.harness.rescues import ACCEPT, LOAD_S, Background, await_fenced, check_end, check_time, check_writes, rescue_args
+from e2e.harness.rescues import ACCEPT, Background, await_fenced, await_load, check_end, check_time, check_writes, rescue_args
 from e2e.harness.two_groups import expect
 
 WRITTEN = (3, 511, 512, 1023)  # slots
@@ -37,7 +37,7 @@ def rescues(test):
             keys, rest = keys_of(client), rest_of(client)
         with Ledger(cluster, WRITTEN) as ledger:
             began = time.time()
-            ledger.await_writes(LOAD_S)
+            await_load(ledger, *cluster.groups.values())
             members = [cluster.leader_first(gid) for gid in (1, 2)]
             lost, survivors = [server for group in members for server in group[:2]], [group[2] for group in members]
             wipe(cluster.meta)

@@ -10,7 +10,8 @@ from e2e.harness.backups import expect_keys, fill, keys_of, run_all
 from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, kill, start
 from e2e.harness.ledger import Ledger, key_in_slot
-from e2e.harness.rescues import ACCEPT, LOAD_S, Background, await_fenced, await_no_leader, check_end, check_time, check_writes, rescue_args
+from e2e.harness.rescues import (ACCEPT, LOAD_S, Background, await_fenced, await_load, await_no_leader, check_end, check_time, check_writes,
+                                 rescue_args)
 from e2e.harness.two_groups import expect
 
 HEALTHY, EXPOSED = 3, (64, 600, 1023)  # slots
@@ -50,7 +51,7 @@ def check_commands(cluster, gid, returned):
 def kill_at_each_step(cluster, gid, target):
     with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
         began = time.time()
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, cluster.groups[gid])
         *lost, survivor = cluster.leader_first(gid)
         kill(lost)
         lost_at = time.time()
@@ -86,7 +87,7 @@ def two_at_once(cluster, gid, target):
     """Afterwards the old members come back while meta is down. The survivor fences them, and no write goes to them."""
     with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
         began = time.time()
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, cluster.groups[gid])
         *lost, survivor = cluster.leader_first(gid)
         kill(lost)
         lost_at = time.time()

@@ -9,7 +9,7 @@ from e2e.harness.backups import expect_keys, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, kill, start, wipe
 from e2e.harness.ledger import Ledger, key_in_slot
-from e2e.harness.rescues import ACCEPT, LOAD_S, await_fenced, await_no_leader, check_end, check_time, check_writes, rescue, rescue_args
+from e2e.harness.rescues import ACCEPT, await_fenced, await_load, await_no_leader, check_end, check_time, check_writes, rescue, rescue_args
 from e2e.harness.two_groups import OK, expect
 
 HEALTHY, EXPOSED = 3, (100, 600, 1023)  # slots
@@ -25,7 +25,7 @@ def two_of_three(test, cluster, gid):
     with cluster.client() as client, cluster.client() as watcher:
         with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
             began = time.time()
-            ledger.await_writes(LOAD_S)
+            await_load(ledger, cluster.groups[gid])
             run_all(client, [("SET", WATCHED, "old"), ("SET", BRIEF, "v", "PX", 1000), ("SET", LASTING, "v", "EX", 3600)])
             expiry = client.run("PEXPIRETIME", LASTING)
             watcher.run("WATCH", WATCHED)
@@ -72,7 +72,7 @@ def leader_survives(cluster, gid):
     """Its log ends with writes that it never acknowledged. The new group has five members."""
     with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
         began = time.time()
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, cluster.groups[gid])
         survivor, *lost = cluster.leader_first(gid)
         kill(lost)
         lost_at = time.time()
@@ -90,7 +90,7 @@ def three_of_five(cluster, gid):
         *lost, behind, current = cluster.leader_first(gid)
         kill([behind])
         began = time.time()
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, [*lost, current])
         kill(lost)
         lost_at = time.time()
         start([behind])
@@ -110,7 +110,7 @@ def learner_survives(cluster, gid):
     wait_for("the learner's keys", lambda: learner.metric("kdb_apply_keys") > 0, 60, step=0.1)
     with Ledger(cluster, (HEALTHY, *EXPOSED)) as ledger:
         began = time.time()
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, [*cluster.groups[gid], learner])
         kill(cluster.groups[gid])
         lost_at = time.time()
         report = rescue(cluster, ledger, [gid], cluster.empty_group(1))

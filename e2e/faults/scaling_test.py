@@ -59,7 +59,7 @@ def shares(cluster):
 
 def await_shares(cluster, wanted):
     try:
-        wait_for("shares", lambda: shares(cluster) == wanted, 5, step=0.1)
+        wait_for("shares", lambda: shares(cluster) == wanted, 30, step=0.1)
     except Failure:
         expect("slots by group", shares(cluster), wanted)
 

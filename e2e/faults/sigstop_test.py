@@ -7,7 +7,7 @@ import time
 
 from e2e.harness import instrumented, percentiles, run
 from e2e.harness.bystanders import Bystanders, gap_arguments, judge_leaderless
-from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.cluster import Cluster, Failure, wait_for
 
 STOPPED_S = 5
 
@@ -18,6 +18,8 @@ def stop_leader(test, cluster, number):
         cluster.signal([leader], signal.SIGSTOP)
         start = time.monotonic()
         time.sleep(instrumented.seconds(STOPPED_S))
+        # A write that was sent in the first second may have been answered by the old leader.
+        wait_for("a write under another leader", lambda: all(p.first_ok_after(start + 1) for p in clients.probers), 30)
         cluster.signal([leader], signal.SIGCONT)
         cluster.wait_ready()
         time.sleep(1)

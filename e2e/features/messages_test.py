@@ -8,6 +8,7 @@ import time
 
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.pod import PATIENT_KV
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import await_groups, await_rounds
 
@@ -25,11 +26,15 @@ def subscriber(cluster, *args):
     return client
 
 
-def settle(transfers):
-    """Proxies follow one change of the leader at a time without a gap."""
+def settle(cluster, client, transfers=()):
+    """Proxies follow one change of the leader at a time without a gap. So this waits for a message from each group's leader."""
     for transfer in transfers:
         transfer.wait(30)
     time.sleep(instrumented.seconds(0.5))
+    with subscriber(cluster, "SUBSCRIBE", "settled") as listener:
+        for key in ("a", "b"):
+            client.run("EVAL", PUBLISH, 1, key, "settled", key)
+            expect("a message after a change of the leader", listener.reply()[2], key.encode())
 
 
 def order(cluster, client):
@@ -42,13 +47,13 @@ def order(cluster, client):
     with subscriber(cluster, "SUBSCRIBE", "c") as listener:
         for n in range(0, 800, 2):
             if n % 200 == 100:  # it runs beside the next messages
-                settle(transfers)
+                settle(cluster, client, transfers)
                 target = str(cluster.leader()["id"] % 3 + 1)
                 transfers.append(subprocess.Popen(cluster.ctl_argv("transfer-leader", "1", target), stdout=subprocess.DEVNULL))
             first, second = ways[n // 2 % 4](n), ways[n // 8 % 4](n + 1)
             for pipeline in [first + second] if n // 2 % 4 == 0 else [first, second]:
                 client.pipeline(pipeline)
-        settle(transfers)
+        settle(cluster, client, transfers)
         expect("the order", [int(listener.reply()[2]) for _ in range(800)], list(range(800)))
         count = "return redis.call('pubsub', 'numsub', 'c')[2]"
         expect("subscribers in scripts", client.pipeline([(verb, count, 1, "b") for verb in ("EVAL", "EVAL_RO")]), [b":1"] * 2)
@@ -83,7 +88,7 @@ def changes_of_leader(cluster, client):
         start_timers(client, 1000)
         for _ in range(3):
             cluster.ctl_until_done("transfer-leader", "1", str(cluster.leader()["id"] % 3 + 1))
-            time.sleep(0.5)
+            settle(cluster, client)
         cluster.signal([cluster.leader()["name"]], signal.SIGTERM)
         expect("events", sorted(listener.reply()[2] for _ in range(1000)), sorted(b"timer:%d" % n for n in range(1000)))
         cluster.wait_ready()
@@ -93,7 +98,7 @@ def changes_of_leader(cluster, client):
 
 
 def messages(test):
-    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=PATIENT_KV) as cluster:
         cluster.ctl_until_done("rebalance")
         await_groups(cluster)
         await_rounds(cluster, ["a", "b"])

@@ -40,7 +40,13 @@ def refusals(test, port, folder):
 
 
 def killed_import(test, port, folder):
-    node = Standalone(test, folder.name, port)
+    """In place of kdb-backup, it finds a program that does not end. So the import cannot end before the kill."""
+    (programs := test.work / "programs").mkdir()
+    for name in ("kdb-meta", "kdb-kv", "kdb-proxy"):
+        (programs / name).symlink_to(test.build / "bin" / name)
+    (programs / "kdb-backup").write_text("#!/bin/sh\nexec sleep 600\n")
+    (programs / "kdb-backup").chmod(0o755)
+    node = Standalone(test, folder.name, port, "--binaries", programs)
     wait_for("the import's kv server", (folder / "kv/birth").exists, instrumented.seconds(30))
     node.process.kill()
     node.process.wait()

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
-from e2e.harness.deployment import SLOTS, Deployment, Server, addresses, slots_in
+from e2e.harness.deployment import SLOTS, Deployment, Server, addresses, await_replicas, slots_in
 from e2e.harness.ledger import Ledger
 from e2e.harness.two_groups import expect
 
@@ -21,6 +21,13 @@ LOAD_S = 1.5
 def seconds_of(text: str | None) -> float:
     """An unknown time is 0."""
     return datetime.datetime.fromisoformat(text).timestamp() if text else 0
+
+
+def await_load(ledger: Ledger, *groups: Sequence[Server]) -> None:
+    """Returns when these members have the writes of LOAD_S. On a busy machine, a follower may be a second behind."""
+    ledger.await_writes(LOAD_S)
+    for members in groups:
+        await_replicas(members)
 
 
 def rescue_args(cluster: Deployment, lost: Iterable[int], *targets: int) -> list[str]:
