@@ -41,7 +41,7 @@ def stop(cluster, name, test):
     start = time.monotonic()
     cluster.wait_restarted(cluster.signal([name], signal.SIGTERM))
     test.summary["stop_seconds"] = seconds = round(time.monotonic() - start, 1)
-    if seconds > STOP_SECONDS:
+    if seconds > test.limit(STOP_SECONDS):
         raise Failure(f"without descriptors {name} took {seconds} s to stop")
 
 

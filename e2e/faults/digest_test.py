@@ -76,13 +76,14 @@ def is_found(test, cluster, client, name):
     before = cluster.leader()["applied"]
     client.run("GETSET", "key:0", "new")
     began = time.monotonic()
-    wait_for(f"{name} leaves service", lambda: cluster.metric(name, "kdb_quarantined") == 1, FOUND_WITHIN_S)
+    after = cluster.leader()["applied"]
+    wait_for(f"{name} leaves service", lambda: cluster.metric(name, "kdb_quarantined") == 1, test.limit(FOUND_WITHIN_S))
     test.say(f"{name} left service {time.monotonic() - began:.1f} s after its wrong result")
     says_why(test, cluster, name, "digest check")
     said = http(cluster.process(name)["admin"], "/readyz")[1]
     first = int(re.search(r"the first entry that may differ is (\d+)", said)[1])
-    if not before - 5 <= first <= before + 2 or cluster.metric(name, "kdb_digest_first_suspect_index") != first:
-        raise Failure(f"the wrong result came just after entry {before}, but {name} says: {said}")
+    if not before - 5 <= first <= after or cluster.metric(name, "kdb_digest_first_suspect_index") != first:
+        raise Failure(f"the wrong result came between the entries {before} and {after}, but {name} says: {said}")
     others = [n for n in cluster.names("kv") if n != name and cluster.metric(n, "kdb_quarantined")]
     if others or client.run("GET", "key:0") != b"new":
         raise Failure(f"the others do not serve; in quarantine: {others}")
@@ -94,7 +95,6 @@ def digest(test):
         name = a_follower(cluster)
         change_value(test, cluster, name, "key:0")
         cluster.wait_ready()
-        cluster.excuse([name])  # the lock may have ended it
         only_reports(cluster, name)
         is_found(test, cluster, client, name)
 

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import time
 
-from e2e.harness import run
+from e2e.harness import HANG_S, run
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
 from e2e.harness.members import Server, member, members
 from e2e.harness.redis_client import Client
@@ -26,7 +26,8 @@ class Proxy:
         self.log = pathlib.Path(cluster.dir) / "logs" / "proxy-far.log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                [template["argv"][0], "--listen", f"127.0.0.1:{self.port}", "--admin-listen", self.admin, "--meta", ",".join(meta)],
+                [template["argv"][0], "--listen", f"127.0.0.1:{self.port}", "--admin-listen", self.admin, "--meta", ",".join(meta),
+                 f"--deadline={HANG_S}s"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
 
     def __enter__(self):
@@ -45,8 +46,8 @@ def timed(what, test, limit, action):
     action()
     seconds = time.monotonic() - start
     test.say(f"{what}: {seconds:.1f} s")
-    if seconds > limit:
-        raise Failure(f"{what} took {seconds:.1f} s, more than {limit} s")
+    if seconds > test.limit(limit):
+        raise Failure(f"{what} took {seconds:.1f} s, more than {test.limit(limit)} s")
 
 
 def status(cluster, meta):

@@ -17,6 +17,7 @@ from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, expec
 CROWD = 10_000
 SPARE_DESCRIPTORS = 500
 QUIET_SECONDS = 1
+BYSTANDER_SECONDS = 1  # for two writes while the crowd leaves
 
 
 class Scene:
@@ -194,7 +195,7 @@ def crowd(scene):
 
     wait_for("the departure of the crowd", all_gone, 30)
     scene.test.add(crowd=2 * each, bystander_ms=round(max(waits) * 1000))
-    if max(waits) * 1000 > instrumented.seconds(scene.test.args.limit_ms):
+    if max(waits) > instrumented.seconds(scene.test.limit(BYSTANDER_SECONDS)):
         raise Failure(f"two writes took {max(waits):.1f} s while the crowd left")
     for key in ("crowd", "crowd:0:0", "{far}crowd"):
         scene.client.check(f"RPUSH {key} a", b":1")
@@ -251,4 +252,4 @@ def blocking(test):
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 
-run(blocking, lambda parser: parser.add_argument("--limit-ms", type=float, default=1000, help="for writes while the crowd leaves"))
+run(blocking)
