@@ -4,7 +4,7 @@ if(EXISTS /usr/bin/python3)
   set(Python3_EXECUTABLE /usr/bin/python3)
 endif()
 process_test(redis_py redis_py_test PARALLEL 5)
-process_test(pubsub pubsub_test)  # an unplanned election would end its subscribers
+process_test(pubsub pubsub_test PARALLEL 10)
 process_test(grpc_python grpc_python_test PARALLEL 5)
 process_test(redis_benchmark redis_benchmark_test PARALLEL 5)
 
