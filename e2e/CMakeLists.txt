@@ -8,7 +8,7 @@ endfunction()
 
 # process_test(NAME MODULE [CLIENTS] [PARALLEL seconds] arguments...) adds the test process.NAME.
 #   CLIENTS   `make test-clients` runs it, and `make test` does not.
-#   PARALLEL  It asserts no time or rate, so it may run beside other process tests. Long tests start first.
+#   PARALLEL  It passes on a busy machine, so it may run beside other process tests. Long tests start first.
 # Exit code 77 means that this machine does not permit the test. Only a hang takes as long as the timeout.
 # Instrumented programs get KDB_SLOWDOWN times as long, and always run alone.
 function(process_test name module)

@@ -56,7 +56,7 @@ def check_package(root: pathlib.Path, package: pathlib.Path) -> list[str]:
 
 def check(root: pathlib.Path) -> list[str]:
     listings = [path for top in ("cmd", "operator", "pkg") for path in sorted(root.glob(f"{top}/**/CMakeLists.txt"))]
-    return [error for path in listings if re.search(r"kdb_package\((?![^)]*\bSEPARATE\b)", path.read_text())
+    return [error for path in listings if re.search(r"kdb_package\((?![^)]*\bSEPARATE\b)|kdb_compile_together\(", path.read_text())
             for error in check_package(root, path.parent)]
 
 

@@ -59,9 +59,8 @@ def table_rows(port):
 
 def check_rows(names: list[bytes], drawn: set[str]) -> None:
     table = {name.decode() for name in names}
-    shared = {name.decode() for name in names if not name.startswith(differences.OURS_ONLY)}
-    if shared - drawn or drawn - table:
-        raise Failure(f"no form for {sorted(shared - drawn)}; not in the table: {sorted(drawn - table)}")
+    if table != drawn:
+        raise Failure(f"no form for {sorted(table - drawn)}; not in the table: {sorted(drawn - table)}")
 
 
 class Run:

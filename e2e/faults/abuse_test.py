@@ -238,7 +238,7 @@ def witnessed(test, cluster, scene):
     end = time.monotonic()
     if {p["name"]: p["pid"] for p in cluster.processes()} != pids:
         raise Failure(f"{scene.__name__}: a server died")
-    cluster.wait_ready()
+    cluster.wait_ready(instrumented.limit(10))
     latency = percentiles([(p.done - p.sent) * 1000 for p in prober.probes if p.outcome == "ok"])
     test.say(f"{scene.__name__}: {end - begin:.1f} s; others' writes took (ms) {latency}")
     test.summary.setdefault("others_ms", {})[scene.__name__] = latency

@@ -5,7 +5,7 @@ import resource
 import signal
 import time
 
-from e2e.harness import run
+from e2e.harness import instrumented, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.redis_client import Client, command
 
@@ -41,7 +41,7 @@ def stop(cluster, name, test):
     start = time.monotonic()
     cluster.wait_restarted(cluster.signal([name], signal.SIGTERM))
     test.summary["stop_seconds"] = seconds = round(time.monotonic() - start, 1)
-    if seconds > test.limit(STOP_SECONDS):
+    if seconds > instrumented.limit(STOP_SECONDS):
         raise Failure(f"without descriptors {name} took {seconds} s to stop")
 
 

@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import time
 
-from e2e.harness import HANG_S, run
+from e2e.harness import HANG_S, instrumented, run
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
 from e2e.harness.members import Server, member, members
 from e2e.harness.redis_client import Client
@@ -46,8 +46,8 @@ def timed(what, test, limit, action):
     action()
     seconds = time.monotonic() - start
     test.say(f"{what}: {seconds:.1f} s")
-    if seconds > test.limit(limit):
-        raise Failure(f"{what} took {seconds:.1f} s, more than {test.limit(limit)} s")
+    if seconds > instrumented.limit(limit):
+        raise Failure(f"{what} took {seconds:.1f} s, more than {instrumented.limit(limit)} s")
 
 
 def status(cluster, meta):

@@ -195,7 +195,7 @@ def crowd(scene):
 
     wait_for("the departure of the crowd", all_gone, 30)
     scene.test.add(crowd=2 * each, bystander_ms=round(max(waits) * 1000))
-    if max(waits) > instrumented.seconds(scene.test.limit(BYSTANDER_SECONDS)):
+    if max(waits) > instrumented.seconds(instrumented.limit(BYSTANDER_SECONDS)):
         raise Failure(f"two writes took {max(waits):.1f} s while the crowd left")
     for key in ("crowd", "crowd:0:0", "{far}crowd"):
         scene.client.check(f"RPUSH {key} a", b":1")

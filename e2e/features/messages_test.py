@@ -77,18 +77,20 @@ def many_patterns(cluster, client):
         expect("events", len({listener.reply()[2] for _ in range(10_000)}), 10_000)
 
 
-def start_timers(client, count):
-    client.pipeline([("SET", f"timer:{n}", 1, "PX", 300 + 4 * n) for n in range(count)])
+def start_timers(client, first):
+    """They expire over the next four seconds."""
+    client.pipeline([("SET", f"timer:{first + n}", 1, "PX", 300 + 16 * n) for n in range(250)])
     time.sleep(0.4)
 
 
 def changes_of_leader(cluster, client):
     client.run("CONFIG", "SET", "notify-keyspace-events", "Ex")
     with subscriber(cluster, "SUBSCRIBE", "__keyevent@0__:expired") as listener:
-        start_timers(client, 1000)
-        for _ in range(3):
+        for first in (0, 250, 500):
+            start_timers(client, first)
             cluster.ctl_until_done("transfer-leader", "1", str(cluster.leader()["id"] % 3 + 1))
             settle(cluster, client)
+        start_timers(client, 750)
         cluster.signal([cluster.leader()["name"]], signal.SIGTERM)
         expect("events", sorted(listener.reply()[2] for _ in range(1000)), sorted(b"timer:%d" % n for n in range(1000)))
         cluster.wait_ready()

@@ -18,7 +18,6 @@ from e2e.harness.cluster import DataLost, Failure, die_with_parent
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE
 MIN_WRITES = 100  # acknowledged ones, that a history must have to prove anything
-HANG_S = 60  # a step of a few seconds takes this long only if it hangs
 CHECK_LOST = 3  # check_history's exit code when acknowledged writes are missing
 
 
@@ -45,10 +44,6 @@ class Test:
 
     def say(self, line):
         print(f"[{time.strftime('%H:%M:%S')}] {line}", flush=True)
-
-    def limit(self, seconds):
-        """How long a step may take. Only a run with --timed has the machine to itself, and checks `seconds`."""
-        return seconds if self.args.timed else max(seconds, HANG_S)
 
     def add(self, **counts):
         for name, value in counts.items():
@@ -83,7 +78,6 @@ def parse(add_arguments):
     parser.add_argument("--name", help="of the working directory and the summary", default=pathlib.Path(sys.argv[0]).stem)
     parser.add_argument("--seed", type=int, default=os.environ.get("KDB_TEST_SEED") or random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--keep", action="store_true", help="keep the working directory of a success, too")
-    parser.add_argument("--timed", action="store_true", help="check limits of time that only an idle machine keeps")
     add_arguments(parser)
     return parser.parse_args()
 

@@ -20,9 +20,10 @@ from e2e.harness import instrumented
 
 PORTS = 70  # kdbctl demo takes so many from its --port on
 GROUP_PORTS = 20  # and so many more for each group id after 1
-FIRST_PORT, LAST_PORT = 13_600, 32_000  # of tests: above those that a standalone chooses, below the ephemeral ports
+FIRST_PORT, LAST_PORT = 13_590, 32_000  # of tests: above those that a standalone chooses, below the ephemeral ports
 # Another test's writes can hold up a sync for seconds. That must not end a leadership.
 PATIENT_SYNCS = "--fsync-stall=60s"
+SHARED_DISK = [] if instrumented.TIMED else [PATIENT_SYNCS]
 PR_SET_PDEATHSIG = 1
 
 
@@ -102,7 +103,7 @@ class Cluster:
     def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None, groups=1, group_ids=1, port=None,
                  own_session=False):
         """Group 1 gets all slots. Without `port`, ports are reserved for `group_ids` groups, or for `groups` if that is more.
-        Such a cluster shares the machine, so it gets PATIENT_SYNCS unless `kv_flags` has that setting.
+        Such a cluster shares the machine, so it gets SHARED_DISK unless `kv_flags` has that setting.
         With `own_session`, Ctrl-C does not reach the servers.
         """
         self.build = pathlib.Path(build)
@@ -111,7 +112,7 @@ class Cluster:
         self.proxies = proxies
         self.kv_flags = list(kv_flags)
         if port is None and not any(flag.startswith("--fsync-stall") for flag in self.kv_flags):
-            self.kv_flags.append(PATIENT_SYNCS)
+            self.kv_flags += SHARED_DISK
         self.env = dict(os.environ, **(env or {}))
         self.groups = groups
         self.demo_flags = []
@@ -230,7 +231,7 @@ class Cluster:
 
     @contextlib.contextmanager
     def down(self, name):
-        """Kills the server, and stops kdbctl demo, which restarts it only at the exit."""
+        """Kills the server, and keeps it down until the block ends."""
         self.demo.send_signal(signal.SIGSTOP)
         try:
             os.waitid(os.P_PID, self.demo.pid, os.WSTOPPED)

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Optional
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import PATIENT_SYNCS, PORTS, Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.cluster import PORTS, SHARED_DISK, Failure, die_with_parent, free_ports, http, metric, wait_for
 from e2e.harness.redis_client import Client
 
 SLOTS = 1024
@@ -130,7 +130,7 @@ class Deployment:
     def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
         """It is not started yet. A kv server counts its disk as full from `disk_limit` percent on."""
         flags = [] if kind == "meta" else ["--meta", addresses(self.meta)]
-        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), PATIENT_SYNCS] if kind == "kv" else []
+        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), *SHARED_DISK] if kind == "kv" else []
         flags += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         self.servers.append(Server(self.programs / f"kdb-{kind}", self.dir / name, self._ports, flags))
         return self.servers[-1]

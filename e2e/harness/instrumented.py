@@ -1,21 +1,28 @@
-"""What servers say as they crash; and those built with sanitizers, for which all takes more time and memory."""
+"""Limits of time and memory, which sanitizers and a busy machine widen, and what servers say as they crash."""
 
 import math
 import os
 import re
 
 SLOWDOWN = float(os.environ.get("KDB_SLOWDOWN", "1"))  # ctest sets it; 1: the build that limits are meant for
+TIMED = bool(os.environ.get("KDB_TIMED"))  # e2e/faults/run sets it: the test has the machine to itself
+HANG_S = 60  # a step of a few seconds takes this long only if it hangs
 _SANITIZER = r"ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|: runtime error: "
 _ABORT = r"check failed: |terminate called"
 
 
-def seconds(limit):
-    return limit * SLOWDOWN
+def seconds(usual):
+    return usual * SLOWDOWN
 
 
-def memory(limit):
+def limit(timed_seconds):
+    """How long a step may take. On a machine that may be busy, only a hang fails."""
+    return timed_seconds if TIMED else max(timed_seconds, HANG_S)
+
+
+def memory(usual):
     """Shadow memory and quarantines have no part in what a server needs."""
-    return limit if SLOWDOWN == 1 else math.inf
+    return usual if SLOWDOWN == 1 else math.inf
 
 
 def reports(directory, aborts=True):

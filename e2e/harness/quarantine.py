@@ -42,6 +42,7 @@ def others_serve(cluster, client, values):
         if client.pipeline([("GET", key) for key in batch]) != list(batch.values()):
             raise Failure(f"the others do not serve the values of {list(batch)}")
         set_all(client, batch)
+    wait_for("100 probes", lambda: len(prober.probes) >= 100, 60)
     prober.stop()
     if prober.errors():
         raise Failure(f"clients saw errors: {dict(prober.errors())}")

@@ -55,7 +55,7 @@ class Servers:
                 raise Failure(f"kdb-{kind} ended: {path.read_text().splitlines()[-3:]}")
             return http(self.admins[name], "/startupz")[0] == 200
 
-        wait_for(f"kdb-{kind} started, see {path}", started, 120)  # it applies its log first
+        wait_for(f"kdb-{kind} started, see {path}", started, 30 if instrumented.TIMED else 120)  # it applies its log first
 
     def __exit__(self, *_):
         for process in reversed(self.processes):

@@ -52,7 +52,11 @@ TEST(CommandDrawerTest, ScriptsDoNotCallWhatIsNotAllowed) {
 
 TEST(ChaosFormsTest, AllPlaceholdersHaveValues) {
   CommandDrawer drawer(1, ChaosOptions());
-  for (const std::string_view form : ChaosForms()) {
+  std::vector<std::string_view> forms = {
+      "eval $relay 1 $K get $A",
+      "$fillA; $fillB; $fillP; $fillH; $fillL; $fillS; $fillZ; $fillG; $fillT"};
+  for (const std::string_view form : ChaosForms()) forms.push_back(form);
+  for (const std::string_view form : forms) {
     for (const std::vector<std::string>& args : drawer.DrawSteps(form, kNowMs)) {
       const std::vector<std::string_view> views(args.begin(), args.end());
       const redis::Command* row = nullptr;
