@@ -35,11 +35,11 @@ class ProcessRunner {
   using Next = std::function<std::optional<Scenario>()>;
   using Done = std::function<void(uint64_t number, Result result)>;
 
-  // A hang is a run that takes more: one that loops, or one that sleeps. A simulation takes less
-  // than a second, twenty times that when it is instrumented.
+  // A run that loops or sleeps for longer counts as a hang. Most runs take about a second, but some
+  // with a rescue take 20 s.
   struct Limits {
     unsigned cpu_seconds = 60 * KDB_SLOWDOWN;
-    unsigned seconds = 600;
+    unsigned seconds = 600 * KDB_SLOWDOWN;
   };
 
   // `jobs`: how many at a time.
