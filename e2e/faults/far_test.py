@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import time
 
-from e2e.harness import HANG_S, instrumented, run
+from e2e.harness import instrumented, run
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
 from e2e.harness.members import Server, member, members
 from e2e.harness.redis_client import Client
@@ -27,7 +27,7 @@ class Proxy:
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
                 [template["argv"][0], "--listen", f"127.0.0.1:{self.port}", "--admin-listen", self.admin, "--meta", ",".join(meta),
-                 f"--deadline={HANG_S}s"],
+                 f"--deadline={instrumented.HANG_S}s"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
 
     def __enter__(self):

@@ -1,6 +1,6 @@
 # One feature a test, on real processes.
 process_test(tls tls_test PARALLEL 30)
-process_test(client_tls client_tls_test PARALLEL 10)
+process_test(client_tls client_tls_test)  # its largest values must pass within the proxy's deadline
 process_test(messages messages_test PARALLEL 20)
 process_test(blocking blocking_test PARALLEL 20)
 process_test(streams streams_test PARALLEL 5)
@@ -18,7 +18,7 @@ process_test(archive archive_test PARALLEL 35)
 process_test(standby_region standby_region_test PARALLEL 15)
 process_test(backup_rounds backup_rounds_test PARALLEL 25)
 process_test(s3 s3_test CLIENTS)
-process_test(export export_test PARALLEL 40)
+process_test(export export_test)  # its largest values must pass within the proxy's deadline
 process_test(expiry_hold expiry_hold_test PARALLEL 20)
 process_test(functions functions_test PARALLEL 5)
 process_test(script_cost script_cost_test PARALLEL 20)
