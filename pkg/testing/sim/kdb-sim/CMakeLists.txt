@@ -15,15 +15,12 @@ else()
   set(known --known ${CMAKE_CURRENT_SOURCE_DIR}/../seeds.txt)
 endif()
 
-# The seeds are fixed, so that the same code gives the same result; `make sim` draws new ones. Each seed can take a core.
+# The seeds are fixed, so that the same code gives the same result; `make sim` draws new ones. Each test uses all cores, so they
+# run one after another. They do not reserve the cores, or ctest would start them only after all process tests.
 function(sim_test name first seeds)
   math(EXPR seeds "(${seeds} + ${divisor} - 1) / ${divisor}")
   kdb_add_background_test(sim.${name} sim $<TARGET_FILE:kdb-sim> run --first ${first} --seeds ${seeds} ${ARGN})
-  set(cores ${KDB_CORES})
-  if(seeds LESS cores)
-    set(cores ${seeds})
-  endif()
-  set_tests_properties(sim.${name} PROPERTIES PROCESSORS ${cores})
+  set_tests_properties(sim.${name} PROPERTIES RESOURCE_LOCK simulation)
 endfunction()
 
 sim_test(Seeds 1 300 ${known})
