@@ -50,7 +50,7 @@ class Execution {
  private:
   struct Local {
     routing::QueuedCommand queued;
-    size_t place;  // among all
+    size_t place = 0;  // in the whole transaction
   };
 
   void FinishFirstLocal(std::string reply);
