@@ -9,7 +9,7 @@ export KDB_WERROR ?= $(if $(CI),ON,OFF)
 # The process tests draw their seeds if this is empty.
 TEST_SEED ?= 1
 # The lanes of cmake/Tests.cmake, in which tests mostly wait, come on top of the cores.
-TEST_JOBS ?= $(shell echo $$(($(JOBS) + $(JOBS) / 2 + 2)))
+TEST_JOBS ?= $(shell echo $$(($(JOBS) + $(JOBS) / 2 + 1)))
 CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306

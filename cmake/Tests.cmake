@@ -18,10 +18,10 @@ if(KDB_TEST_LIMIT)
   set(KDB_TEST_SECONDS ${KDB_TEST_LIMIT})
 endif()
 
-# Process tests mostly wait, so more of them run than there are cores. Each takes one lane, or all lanes if it must run without others.
+# Process tests mostly wait, so they run beside those that compute. Each takes one lane, or all lanes if it must run without others.
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR KDB_LANES "${cores} / 2 + 2")
+math(EXPR KDB_LANES "${cores} / 2 + 1")
 math(EXPR lanes_in_memory "${mebibytes} / 3000 + 1")
 if(KDB_LANES GREATER lanes_in_memory)
   set(KDB_LANES ${lanes_in_memory})

@@ -12,7 +12,7 @@ process_test(cross_group_signals cross_group_signals_test PARALLEL 5)
 process_test(large_keys large_keys_test PARALLEL 25)
 process_test(import import_test PARALLEL 5)
 process_test(replay replay_test PARALLEL 25)
-process_test(compare compare_test PARALLEL 70)
+process_test(compare compare_test)  # its largest values must pass within the proxy's deadline
 process_test(backup backup_test PARALLEL 45)
 process_test(archive archive_test PARALLEL 35)
 process_test(standby_region standby_region_test PARALLEL 15)
