@@ -51,6 +51,4 @@ jobs:
           persist-credentials: false
       - run: .github/in-debian make archive
       - name: Run it on Ubuntu
-        run: |
-          sudo apt-get update && sudo apt-get install --yes redis-tools
-          scripts/archive_test.sh build/release/eraftkdb_*.tar.gz
+        run: scripts/archive_test.sh build/release/eraftkdb_*.tar.gz

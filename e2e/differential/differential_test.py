@@ -1,6 +1,6 @@
 """The same generated commands to our proxies and to redis-server: replies must be the same bytes, but for differences.py.
 
-The rows come from our own COMMAND reply: one that Redis 7.0 has too must have a form (drawing.py).
+The rows come from our own COMMAND reply: each must have a form, unless another test covers it (drawing.py).
 With --groups 3, neighbouring slots lie in different shard groups, and the keys lose their hash tag.
 """
 
