@@ -147,6 +147,12 @@ bool Vm::Execute() {
         }
         break;
       case Op::kModulo:
+        if (!both_numbers(i)) {
+          arithmetic(i);
+        } else {
+          base[i.a] = MathOf(apply_level).modulo(operand(i.b).number, operand(i.c).number);
+        }
+        break;
       case Op::kPower:
         arithmetic(i);
         break;
