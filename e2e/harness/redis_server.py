@@ -18,11 +18,7 @@ REFERENCE = {"save": "", "appendfsync": "always", "maxclients": "10000", "proto-
 
 
 def redis_7_0():
-    """Returns Debian's program."""
-    program = shutil.which("redis-server")
-    if program is None:
-        raise Failure("redis-server (Debian package redis-server) is not installed: run make deps")
-    return _with_version(pathlib.Path(program), "7.0")
+    return _installed("redis", "7.0")
 
 
 def redis_7_4():
@@ -38,18 +34,12 @@ def valkey_9():
 
 
 def _installed(name, version):
-    """Returns a program that make has installed from conda-forge."""
-    program = pathlib.Path(__file__).resolve().parents[2] / f"build/tools/{name}-{version}/bin/{name}-server"
-    if not program.exists():
-        raise missing(f"{name.capitalize()} {version}")
-    return _with_version(program, version)
-
-
-def _with_version(program, wanted):
-    version = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
-    if f"v={wanted}." not in version:
-        raise Failure(f"the reference is {program.name} {wanted}.x, not {version.strip()}")
-    return program
+    """Returns the program that make has installed from conda-forge, or the system's if it has that version."""
+    from_conda = pathlib.Path(__file__).resolve().parents[2] / f"build/tools/{name}-{version}/bin/{name}-server"
+    for program in filter(None, map(shutil.which, (from_conda, f"{name}-server"))):
+        if f"v={version}." in subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout:
+            return pathlib.Path(program)
+    raise missing(f"{name.capitalize()} {version}")
 
 
 class RedisServer:

@@ -21,11 +21,9 @@ constexpr uint64_t kSeed = 20'240'607;
 
 using Request = std::vector<std::string>;
 
-class ParseReference : public testing::Test {
+class ParseReference : public resp::ReferenceTest {
  protected:
-  ParseReference() : connection_(redis_.socket_path()), random_(kSeed) {
-    RecordProperty("seed", std::to_string(kSeed));
-  }
+  ParseReference() : random_(kSeed) { RecordProperty("seed", std::to_string(kSeed)); }
 
   // Sends all requests at once: thousands of pairs take a fraction of a second.
   std::vector<std::string> Replies(const std::vector<Request>& requests) {
@@ -38,8 +36,8 @@ class ParseReference : public testing::Test {
         writer.Array(requests[i].size());
         for (const std::string& arg : requests[i]) writer.Bulk(arg);
       }
-      connection_.Send(bytes);
-      for (size_t i = begin; i < end; ++i) replies.push_back(connection_.ReadReply());
+      redis_->Send(bytes);
+      for (size_t i = begin; i < end; ++i) replies.push_back(redis_->ReadReply());
     }
     return replies;
   }
@@ -57,8 +55,6 @@ class ParseReference : public testing::Test {
   }
 
   static constexpr size_t kBatch = 100;
-  resp::ReferenceRedis redis_;
-  resp::ReferenceConnection connection_;
   Random random_;
 };
 

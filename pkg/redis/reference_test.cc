@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <map>
-#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -53,17 +53,15 @@ std::string OurReply(const std::vector<std::string>& args, Version version) {
 }
 
 // One connection in each protocol version.
-class Reference : public testing::Test {
+class Reference : public resp::ReferenceTest {
  protected:
-  static void SetUpTestSuite() { redis_ = std::make_unique<resp::ReferenceRedis>(); }
-  static void TearDownTestSuite() { redis_.reset(); }
-
-  Reference() : resp2_(redis_->socket_path()), resp3_(redis_->socket_path()) {
-    resp3_.Command(Encode({"HELLO", "3"}));
+  void OnConnected() override {
+    resp3_.emplace(server_->socket_path());
+    resp3_->Command(Encode({"HELLO", "3"}));
   }
 
   std::string TheirReply(const std::vector<std::string>& args, Version version) {
-    return (version == Version::kResp2 ? resp2_ : resp3_).Command(Encode(args));
+    return (version == Version::kResp2 ? redis_ : resp3_)->Command(Encode(args));
   }
 
   void ExpectSame(const std::vector<std::string>& args) {
@@ -72,12 +70,8 @@ class Reference : public testing::Test {
     }
   }
 
-  static std::unique_ptr<resp::ReferenceRedis> redis_;
-  resp::ReferenceConnection resp2_;
-  resp::ReferenceConnection resp3_;
+  std::optional<resp::ReferenceConnection> resp3_;
 };
-
-std::unique_ptr<resp::ReferenceRedis> Reference::redis_;
 
 std::vector<const Command*> Rows() {
   std::vector<const Command*> rows;

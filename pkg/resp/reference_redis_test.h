@@ -2,6 +2,7 @@
 #pragma once
 
 #include <fcntl.h>
+#include <gtest/gtest.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -10,12 +11,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/check.h"
@@ -99,8 +103,7 @@ class ReferenceConnection {
 // socket in a directory of its own.
 class ReferenceRedis {
  public:
-  explicit ReferenceRedis(const std::vector<std::string>& options = {},
-                          std::string program = "redis-server")
+  ReferenceRedis(std::string program, const std::vector<std::string>& options)
       : program_(std::move(program)) {
     std::string directory = std::filesystem::temp_directory_path() / "kdb-redis-XXXXXX";
     KDB_CHECK(mkdtemp(directory.data()) != nullptr, "mkdtemp: {}",
@@ -157,8 +160,7 @@ class ReferenceRedis {
     while (seen.find(" to accept connections") == seen.npos) {
       char chunk[4096];
       const ssize_t n = read(log_, chunk, sizeof(chunk));
-      KDB_CHECK(n > 0, "redis-server did not start; is the package redis-server installed?\n{}",
-                seen);
+      KDB_CHECK(n > 0, "{} did not start:\n{}", program_, seen);
       seen.append(chunk, static_cast<size_t>(n));
     }
   }
@@ -167,6 +169,54 @@ class ReferenceRedis {
   std::filesystem::path directory_;
   pid_t pid_ = -1;
   int log_ = -1;
+};
+
+// A fixture with a server of one release, and a connection to it. Without that release its tests
+// are skipped, or fail in CI.
+class ReferenceTest : public ::testing::Test {
+ protected:
+  explicit ReferenceTest(std::string release = "redis-7.0", std::vector<std::string> options = {})
+      : release_(std::move(release)), options_(std::move(options)) {}
+
+  void SetUp() override {
+    // `make test` installs it there, unless the system has it. Tests run in their package's folder.
+    std::string program =
+        std::filesystem::absolute("../../build/tools/" + release_ + "/bin/redis-server");
+    if (!std::filesystem::exists(program)) program = SystemRelease() == release_ ? kSystem : "";
+    if (program.empty()) {
+      const std::string missing =
+          release_ + " is missing: install micromamba, and run make test-deps";
+      if (const char* ci = std::getenv("CI"); ci != nullptr && *ci != '\0') FAIL() << missing;
+      GTEST_SKIP() << missing;
+    }
+    server_.emplace(program, options_);
+    redis_.emplace(server_->socket_path());
+    OnConnected();
+  }
+  // Ends SetUp, if the server runs.
+  virtual void OnConnected() {}
+
+  std::optional<ReferenceRedis> server_;
+  std::optional<ReferenceConnection> redis_;
+
+ private:
+  static constexpr char kSystem[] = "redis-server";
+
+  // Such as "redis-7.0"; empty if the system has no Redis.
+  static std::string SystemRelease() {
+    FILE* output = popen((std::string(kSystem) + " --version").c_str(), "re");
+    KDB_CHECK(output != nullptr);
+    char line[256];
+    const std::string text = fgets(line, sizeof(line), output) != nullptr ? line : "";
+    pclose(output);
+    constexpr std::string_view kStart = "Redis server v=";
+    if (!text.starts_with(kStart)) return "";
+    const size_t patch = text.find('.', text.find('.') + 1);
+    return "redis-" + text.substr(kStart.size(), patch - kStart.size());
+  }
+
+  const std::string release_;
+  const std::vector<std::string> options_;
 };
 
 }  // namespace kdb::resp

@@ -38,8 +38,7 @@ std::vector<std::string> OurReplies(std::string_view input) {
   }
 }
 
-TEST(Reference, RedisServerUnderstandsTheSame) {
-  const ReferenceRedis redis;
+TEST_F(ReferenceTest, RedisServerUnderstandsTheSame) {
   const std::string long_line(70'000, '1');
   const std::string inputs[] = {
       "*2\r\n$4\r\nECHO\r\n$3\r\na\r\n\r\n",
@@ -73,7 +72,7 @@ TEST(Reference, RedisServerUnderstandsTheSame) {
       "*1\r\n$" + long_line,
   };
   for (const std::string& input : inputs) {
-    ReferenceConnection connection(redis.socket_path());
+    ReferenceConnection connection(server_->socket_path());
     connection.Send(input);
     const std::vector<std::string> ours = OurReplies(input);
     EXPECT_FALSE(ours.empty()) << input.substr(0, 80);
@@ -83,8 +82,7 @@ TEST(Reference, RedisServerUnderstandsTheSame) {
   }
 }
 
-TEST(Reference, RedisServerWritesTheSameReplies) {
-  const ReferenceRedis redis;
+TEST_F(ReferenceTest, RedisServerWritesTheSameReplies) {
   const struct {
     const char* name;  // of DEBUG PROTOCOL
     std::function<void(ReplyWriter&)> write;
@@ -117,7 +115,7 @@ TEST(Reference, RedisServerWritesTheSameReplies) {
        }},
   };
   for (const Version version : {Version::kResp2, Version::kResp3}) {
-    ReferenceConnection connection(redis.socket_path());
+    ReferenceConnection connection(server_->socket_path());
     connection.Command(version == Version::kResp2 ? "HELLO 2\r\n" : "HELLO 3\r\n");
     for (const auto& reply : kReplies) {
       std::string ours;

@@ -158,9 +158,13 @@ bool Agree(const CommandArgs& args, const std::string& ours, const std::string& 
                      [&](const Difference& d) { return d.covers(args, *left, *right); });
 }
 
-class DifferentialTest : public ::testing::Test {
+class DifferentialTest : public resp::ReferenceTest {
  protected:
-  DifferentialTest() {
+  DifferentialTest()
+      : ReferenceTest("redis-7.0", {"--proto-max-bulk-len", std::to_string(kMaxValueBytes),
+                                    "--databases", "1"}) {
+    // The forms expect one database, as the levels before collections have.
+    shard_.set_level(kCollectionLevel - 1);
     shard_.limits() = {.max_value_bytes = kMaxValueBytes,
                        .max_readable_bytes = kMaxValueBytes,
                        .max_head_value_bytes = 32,
@@ -180,7 +184,7 @@ class DifferentialTest : public ::testing::Test {
 
   void Compare(const std::vector<CommandArgs>& commands) {
     shard_.set_now_ms(WallMillis());
-    const std::vector<std::string> theirs = redis_.Pipeline(commands);
+    const std::vector<std::string> theirs = redis_->Pipeline(commands);
     for (size_t i = 0; i < commands.size(); ++i) {
       const std::string ours = shard_.Run(commands[i]);
       if (Agree(commands[i], ours, theirs[i])) continue;
@@ -204,12 +208,6 @@ class DifferentialTest : public ::testing::Test {
     }
   }
 
-  // The forms expect one database, as the levels before collections have.
-  void SetUp() override { shard_.set_level(kCollectionLevel - 1); }
-
-  resp::ReferenceRedis server_{
-      {"--proto-max-bulk-len", std::to_string(kMaxValueBytes), "--databases", "1"}};
-  resp::ReferenceConnection redis_{server_.socket_path()};
   TestShard shard_{storage::NewMemoryEngine()};
   int failures_ = 0;
 };
@@ -219,7 +217,7 @@ TEST_F(DifferentialTest, RepliesAreThoseOfRedis) {
   const uint64_t count = SettingOfRun("KDB_COMMANDS", 15000);
   std::printf("KDB_SEED=%llu\n", static_cast<unsigned long long>(seed));
   Play(seed, count);
-  redis_.Pipeline({{"HELLO", "3"}});
+  redis_->Pipeline({{"HELLO", "3"}});
   shard_.set_version(resp::Version::kResp3);
   Play(seed + 1'000'000, count);
 }
@@ -242,13 +240,13 @@ TEST_F(DifferentialTest, DumpsGoFromRedisToUsAndBack) {
   Random random(SettingOfRun("KDB_SEED", 1));
   for (int i = 0; i < 200; ++i) {
     const std::string value = Repetitive(random);
-    const std::vector<std::string> theirs = redis_.Pipeline({{"SET", "k", value}, {"DUMP", "k"}});
+    const std::vector<std::string> theirs = redis_->Pipeline({{"SET", "k", value}, {"DUMP", "k"}});
     const std::string payload(resp::ReadReply(theirs[1])->text);
     ASSERT_EQ(shard_.Run({"RESTORE", "k", "0", payload, "REPLACE"}), "+OK\r\n");
     const std::string get = shard_("GET k"), dump = shard_("DUMP k");
     ASSERT_EQ(resp::ReadReply(get)->text, value);
     const std::string ours(resp::ReadReply(dump)->text);
-    EXPECT_EQ(redis_.Pipeline({{"RESTORE", "k", "0", ours, "REPLACE"}, {"GET", "k"}})[1], get);
+    EXPECT_EQ(redis_->Pipeline({{"RESTORE", "k", "0", ours, "REPLACE"}, {"GET", "k"}})[1], get);
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
+#include <utility>
 
 #include "pkg/redis/command_info.h"
 #include "pkg/redis/scores.h"
@@ -39,21 +39,14 @@ std::string RedisComparison::Describe(const resp::Reply& reply, bool sorted, boo
   return text;
 }
 
-void RedisComparison::SetUp() {
-  // `make test-deps` installs it. Tests run in their package's folder.
-  const std::string program = "../../build/tools/" + server_name_ + "/bin/redis-server";
-  if (!std::filesystem::exists(program)) {
-    const std::string missing =
-        server_name_ + " is missing: install micromamba, and run make test-deps";
-    if (const char* ci = std::getenv("CI"); ci != nullptr && *ci != '\0') FAIL() << missing;
-    GTEST_SKIP() << missing;
-  }
-  // With these, Redis keeps the order of insertion for as long as we do.
-  server_.emplace(Args{"--hash-max-listpack-entries", "512", "--hash-max-listpack-value", "1000",
-                       "--zset-max-listpack-entries", "512", "--zset-max-listpack-value", "1000",
-                       "--notify-keyspace-events", "EAn", "--locale-collate", "C"},
-                  std::filesystem::absolute(program));
-  redis_.emplace(server_->socket_path());
+// With these options, Redis keeps the order of insertion for as long as we do.
+RedisComparison::RedisComparison(std::string release)
+    : ReferenceTest(std::move(release),
+                    {"--hash-max-listpack-entries", "512", "--hash-max-listpack-value", "1000",
+                     "--zset-max-listpack-entries", "512", "--zset-max-listpack-value", "1000",
+                     "--notify-keyspace-events", "EAn", "--locale-collate", "C"}) {}
+
+void RedisComparison::OnConnected() {
   events_.emplace(server_->socket_path());
   events_->Pipeline({{"PSUBSCRIBE", "*"}});
   shard_.set_outbox(&outbox_);

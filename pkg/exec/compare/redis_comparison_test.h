@@ -22,15 +22,13 @@ namespace kdb::exec {
 // The number in this variable of the environment.
 uint64_t SettingOfRun(const char* name, uint64_t otherwise);
 
-class RedisComparison : public ::testing::Test {
+class RedisComparison : public resp::ReferenceTest {
  protected:
   using Args = std::vector<std::string>;
 
-  // `server` names a folder of build/tools.
-  explicit RedisComparison(std::string_view server = "redis-7.4") : server_name_(server) {}
+  explicit RedisComparison(std::string release = "redis-7.4");
 
-  // Skips the test if the server is not installed.
-  void SetUp() override;
+  void OnConnected() override;
 
   // Runs the command on both, and compares.
   virtual void Compare(const Args& args);
@@ -49,16 +47,12 @@ class RedisComparison : public ::testing::Test {
   Args TheirEvents();
   Args OurEvents();
 
-  std::optional<resp::ReferenceRedis> server_;
-  std::optional<resp::ReferenceConnection> redis_;
   std::optional<resp::ReferenceConnection> events_;
   Outbox outbox_;
   TestShard shard_{storage::NewMemoryEngine()};
 
  private:
   void Play(CollectionGenerator generator, uint64_t commands, size_t page_bytes);
-
-  const std::string server_name_;
 };
 
 }  // namespace kdb::exec

@@ -32,22 +32,20 @@ std::vector<std::string> ReadScripts(const std::string& path) {
   return scripts;
 }
 
-class ScriptDifferentialTest : public ::testing::Test {
+class ScriptDifferentialTest : public resp::ReferenceTest {
  protected:
   void Compare(const ScriptCommand& command) {
-    const std::string theirs = redis_.Pipeline({command}).front();
+    const std::string theirs = redis_->Pipeline({command}).front();
     EXPECT_EQ(shard_.Run(command), theirs) << command[1];
   }
   void Eval(const std::string& script) {
     Compare({"EVAL", script, "2", "key1", "key2", "arg1", "arg2"});
   }
   void UseResp3() {
-    redis_.Pipeline({{"HELLO", "3"}});
+    redis_->Pipeline({{"HELLO", "3"}});
     shard_.set_version(resp::Version::kResp3);
   }
 
-  resp::ReferenceRedis server_;
-  resp::ReferenceConnection redis_{server_.socket_path()};
   TestShard shard_{storage::NewMemoryEngine()};
 };
 
