@@ -12,45 +12,57 @@ from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
 from e2e.harness.name_server import ADDRESS, MODES, NameServer
 from e2e.harness.prober import Prober
 
-META = "meta-0.db.test"
 META_PORT, KV_PORT, ADMIN_PORT, REDIS_PORT = 8080, 8088, 9088, 6379
 
 
 class Pods:
     """One meta server, three kv servers and a proxy, each with an address and a name of its own."""
 
+    domain = "db.test"
+    search_suffix = ""  # the name server knows the names with this at their end
+
     def __init__(self, test, names):
         self.test = test
         self.names = names
         self.addresses = {}
         self.processes = {}
+        self.meta = f"meta-0.{self.domain}:{META_PORT}"
         self._hosts = itertools.count(2)
+
+    def full_name(self, name):
+        return f"{name}.{self.domain}{self.search_suffix}"
+
+    def command(self, _name, program):
+        return [self.test.build / "bin" / program]
 
     def start(self, name, program, port, *flags):
         """At an address that nobody had before."""
         host = f"127.0.1.{next(self._hosts)}" if port != REDIS_PORT else "127.0.0.1"
         self.addresses[name] = host
-        self.names[f"{name}.db.test"] = host
-        argv = [self.test.build / "bin" / program, "--listen", f"{host}:{port}", "--admin-listen", f"{host}:{ADMIN_PORT}", *flags]
+        self.names[self.full_name(name)] = host
+        argv = [*self.command(name, program), "--listen", f"{host}:{port}", "--admin-listen", f"{host}:{ADMIN_PORT}", *flags]
         with open(self.test.work / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
 
+    def start_meta(self, directory="meta-0"):
+        self.start("meta-0", "kdb-meta", META_PORT, "--data-dir", self.test.work / directory)
+
     def start_kv(self, name):
-        self.start(name, "kdb-kv", KV_PORT, "--data-dir", self.test.work / name, "--meta", f"{META}:{META_PORT}",
+        self.start(name, "kdb-kv", KV_PORT, "--data-dir", self.test.work / name, "--meta", self.meta,
                    "--disk-warn", "100", "--disk-full", "100")
 
     def ctl(self, *args):
-        argv = [self.test.build / "bin" / "kdbctl", "--meta", f"{META}:{META_PORT}", *args]
+        argv = [self.test.build / "bin" / "kdbctl", "--meta", self.meta, *args]
         return subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False).returncode == 0
 
     def found(self):
         kvs = [f"kv-{i}" for i in range(3)]
-        self.start("meta-0", "kdb-meta", META_PORT, "--data-dir", self.test.work / "meta-0")
+        self.start_meta()
         for name in kvs:
             self.start_kv(name)
-        self.start("proxy-0", "kdb-proxy", REDIS_PORT, "--meta", f"{META}:{META_PORT}")
-        members = ",".join(f"{name}.db.test:{KV_PORT}" for name in kvs)
-        for call in (("bootstrap", f"{META}:{META_PORT}"), ("shard", "join", "1", members), ("shard", "move", "1", "0-1023")):
+        self.start("proxy-0", "kdb-proxy", REDIS_PORT, "--meta", self.meta)
+        members = ",".join(f"{name}.{self.domain}:{KV_PORT}" for name in kvs)
+        for call in (("bootstrap", self.meta), ("shard", "join", "1", members), ("shard", "move", "1", "0-1023")):
             wait_for(" ".join(call), lambda call=call: self.ctl(*call), 60, step=0.2)
 
     def ready(self, name):

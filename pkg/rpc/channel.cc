@@ -3,12 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <optional>
 #include <string_view>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
+#include "pkg/base/host_port.h"
+#include "pkg/net/dns_client.h"
+#include "pkg/net/name_relay.h"
 #include "pkg/rpc/credentials.h"
 #include "pkg/rpc/refusals.h"
 
@@ -32,6 +37,13 @@ std::string WithLikelyCause(const std::string& why) {
   return why + " (the server may require TLS, or trust another CA)";
 }
 
+// The address for which TargetOf made `relayed`. Any other is returned as it is.
+std::string WithoutRelay(const std::string& relayed) {
+  const size_t port = relayed.rfind(".:");
+  if (port == std::string::npos) return relayed;
+  return net::HostOfRelayed(relayed.substr(0, port)) + relayed.substr(port + 1);
+}
+
 // gRPC's "failed to connect to all addresses; last error: UNKNOWN: ipv4:10.0.0.1:80: ... REASON"
 // and "DNS resolution failed for name:80: ... REASON" as Unreachable. OK: it says something else.
 absl::Status ConnectError(const std::string& message) {
@@ -47,7 +59,8 @@ absl::Status ConnectError(const std::string& message) {
     const std::string why = text.substr(reason + 2);
     const bool late =
         why == "tcp handshaker shutdown" || why.starts_with("connection attempt timed out");
-    return Unreachable(text.substr(0, end), late ? "timed out" : WithLikelyCause(why));
+    return Unreachable(WithoutRelay(text.substr(0, end)),
+                       late ? "timed out" : WithLikelyCause(why));
   }
   return absl::OkStatus();
 }
@@ -55,6 +68,27 @@ absl::Status ConnectError(const std::string& message) {
 bool IsName(const std::string& address) {
   return !address.starts_with('[') &&
          std::any_of(address.begin(), address.end(), absl::ascii_isalpha);
+}
+
+// Sends gRPC's look-ups to this process's resolver. On its own, gRPC waits for both families
+// through the whole search list, in every channel. Nothing: gRPC gets the address as it is.
+std::optional<std::string> TargetOf(const std::string& address) {
+  const absl::StatusOr<HostPort> where = ParseAddress(address);
+  const auto plain = [](char c) {
+    return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
+  };
+  if (!IsName(address) || !where.ok() || !std::ranges::all_of(where->host, plain)) {
+    return std::nullopt;
+  }
+  // gRPC asks no name server, and so no relay, if /etc/nsswitch.conf has only `files`.
+  if (net::IsInHostsFile(where->host)) return std::nullopt;
+  // That resolver refuses a target with a name server.
+  const char* resolver = std::getenv("GRPC_DNS_RESOLVER");  // NOLINT(concurrency-mt-unsafe)
+  if (resolver != nullptr && absl::EqualsIgnoreCase(resolver, "native")) return std::nullopt;
+  const std::optional<uint16_t> relay = net::NameRelayPort();
+  if (!relay.has_value()) return std::nullopt;
+  return fmt::format("dns://127.0.0.1:{}/{}:{}", *relay, net::RelayedName(where->host),
+                     where->port);
 }
 
 }  // namespace
@@ -79,7 +113,11 @@ std::shared_ptr<grpc::Channel> NewChannel(const std::string& address, const std:
   // One name may stand for all meta servers. A repeated call must reach another of them, because
   // the first may have lost its data and wait for that very call to replace it.
   if (purpose == "meta" && IsName(address)) args.SetLoadBalancingPolicyName("round_robin");
-  return grpc::CreateCustomChannel(address, ChannelCredentials(DialingContext(tls)), args);
+  const std::optional<std::string> target = TargetOf(address);
+  // TLS checks the server's certificate against the authority.
+  if (target.has_value()) args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
+  return grpc::CreateCustomChannel(target.value_or(address),
+                                   ChannelCredentials(DialingContext(tls)), args);
 }
 
 bool AwaitAttempt(grpc::Channel& channel, std::chrono::system_clock::time_point until) {

@@ -34,14 +34,18 @@ class MetaRecovery {
         meta_("recover", args.meta.size(), options.tls) {}
 
   absl::Status Run() {
-    KDB_RETURN_IF_ERROR(survey_.Start(args_.kv));
-    const absl::StatusOr<std::vector<NewMetaServer>> servers = IdentifyNewServers();
+    KDB_RETURN_IF_ERROR(Repeat([&] { return survey_.Start(args_.kv); }, options_.connect));
+    absl::StatusOr<std::vector<NewMetaServer>> servers = IdentifyNewServers();
     const auto recovered = [&] {
       return servers.ok() && IsRecoveredOn(survey_.catalog(), *servers);
     };
     if (recovered()) return FinishEarlierRun();
     KDB_RETURN_IF_ERROR(CheckOldServers());
-    KDB_RETURN_IF_ERROR(servers.status());
+    const auto identify = [&] {
+      if (!servers.ok()) servers = IdentifyNewServers();
+      return servers.status();
+    };
+    KDB_RETURN_IF_ERROR(Repeat(identify, options_.connect));
     recoverypb::RecoverRequest plan;
     KDB_RETURN_IF_ERROR(Repeat([&]() -> absl::Status {
       absl::Status asked = survey_.AskGroups(args_.lost);
@@ -79,14 +83,18 @@ class MetaRecovery {
     std::fflush(stdout);
   }
 
-  // Repeats `step` while it is UNAVAILABLE, until the timeout.
   absl::Status Repeat(absl::FunctionRef<absl::Status()> step) const {
-    const auto deadline = std::chrono::steady_clock::now() + options_.timeout;
+    return Repeat(step, options_.timeout);
+  }
+
+  // Repeats `step` while it is UNAVAILABLE or one of its calls times out, until `limit`.
+  static absl::Status Repeat(absl::FunctionRef<absl::Status()> step,
+                             std::chrono::milliseconds limit) {
+    const auto deadline = std::chrono::steady_clock::now() + limit;
     for (;; std::this_thread::sleep_for(kRecoveryPause)) {
       absl::Status status = step();
-      if (!absl::IsUnavailable(status) || std::chrono::steady_clock::now() >= deadline) {
-        return status;
-      }
+      const bool may_pass = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+      if (!may_pass || std::chrono::steady_clock::now() >= deadline) return status;
     }
   }
 
@@ -138,7 +146,7 @@ class MetaRecovery {
     for (const std::string& address : empty) {
       std::string hint;
       recoverypb::RecoverReply reply;
-      absl::Status probe = CallRecover(address, {}, &reply, &hint);
+      absl::Status probe = Repeat([&] { return CallRecover(address, {}, &reply, &hint); });
       if (absl::IsInvalidArgument(probe)) continue;
       if (!absl::IsUnimplemented(probe)) return probe;
       return absl::FailedPreconditionError(fmt::format(

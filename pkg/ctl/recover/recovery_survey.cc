@@ -26,6 +26,10 @@ RecoverySurvey::RecoverySurvey(rpc::AdminClient& admin, std::string cluster_id)
       cluster_id_(std::move(cluster_id)) {}
 
 absl::Status RecoverySurvey::Start(const std::vector<std::string>& seeds) {
+  // An earlier call may have failed.
+  visited_.clear();
+  silent_.clear();
+  first_error_ = absl::OkStatus();
   KDB_RETURN_IF_ERROR(Visit(seeds, /*seeds=*/true));
   if (catalog_.version() != 0) return FollowCatalog();
   return absl::UnavailableError(

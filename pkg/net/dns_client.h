@@ -1,0 +1,18 @@
+// One resolver serves the whole process, because the limit on queries is for a process. Event
+// loops reach it through NewDnsClient (name_client.h), and gRPC through a relay (name_relay.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace kdb::net {
+
+// Whether /etc/hosts lists it. Thread-safe.
+bool IsInHostsFile(const std::string& host);
+
+// The UDP port of this process's relay on 127.0.0.1, which the first call opens. Nothing if it
+// cannot be opened now. Thread-safe.
+std::optional<uint16_t> NameRelayPort();
+
+}  // namespace kdb::net
