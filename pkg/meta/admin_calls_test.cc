@@ -83,6 +83,7 @@ TEST_F(AdminCallsTest, EveryAdminCallRefusesAnotherCluster) {
       {"CancelMoves", [](auto& meta) { return meta.CancelMoves(0, kPatience).status(); }},
       {"ListMoves", [](auto& meta) { return meta.ListMoves(kPatience).status(); }},
       {"ListCrossSlot", [](auto& meta) { return meta.ListCrossSlot(kPatience).status(); }},
+      {"ForgetCommands", [](auto& meta) { return meta.ForgetCommands({}, kPatience); }},
       {"ReportProxy", [](auto& meta) { return meta.ReportProxy({}, kPatience); }},
       {"ListUsers", [](auto& meta) { return meta.ListUsers(kPatience).status(); }},
       {"ChangeUsers", [](auto& meta) { return meta.ChangeUsers({}, kPatience).status(); }},

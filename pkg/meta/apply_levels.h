@@ -14,11 +14,12 @@ inline constexpr uint32_t kMovesLevel = 2;
 inline constexpr uint32_t kUsersLevel = 3;
 // The level that brings `recover`.
 inline constexpr uint32_t kRecoveryLevel = 3;
-
 // The level that brings rescues.
 inline constexpr uint32_t kRescueLevel = 4;
+// The level that brings remembered commands.
+inline constexpr uint32_t kRememberLevel = 5;
 
 // The newest level that this program applies.
-inline constexpr uint32_t kApplyLevel = 4;
+inline constexpr uint32_t kApplyLevel = 5;
 
 }  // namespace kdb::meta

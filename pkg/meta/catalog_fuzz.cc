@@ -16,6 +16,7 @@
 #include "pkg/meta/catalog_checks.h"
 #include "pkg/meta/catalog_state.h"
 #include "pkg/meta/moves/move_plans.h"
+#include "pkg/meta/remembered_commands.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/shard/slot_table.h"
@@ -107,6 +108,7 @@ class Script {
     log_.push_back(std::move(committed));
     CheckCatalog(one_by_one_.state->state()->catalog());
     CheckMoves(state());
+    KDB_CHECK(state().remembered_commands_size() <= kMaxRememberedCommands);
   }
 
   const metalog::State& state() const { return *one_by_one_.state->state(); }
@@ -127,6 +129,7 @@ class Script {
     metalog::Command command;
     const uint8_t kind = Byte();
     if (kind >= 224) return RescueEntry(kind).SerializeAsString();
+    if (kind >= 216) return NamesEntry(kind).SerializeAsString();
     if (kind >= 128) return MoveEntry(kind).SerializeAsString();
     switch (kind % 10) {
       case 0:
@@ -199,6 +202,14 @@ class Script {
         command.mutable_slots_owned()->set_gid(state().assignments(0).gid());
         command.mutable_slots_owned()->set_assignment(state().assignments(0).index());
     }
+    return command;
+  }
+
+  metalog::Command NamesEntry(uint8_t kind) {
+    metalog::Command command;
+    metalog::CommandNames& names =
+        kind % 2 == 0 ? *command.mutable_remember_commands() : *command.mutable_forget_commands();
+    for (int n = Byte(); n > 0; --n) names.add_names(std::to_string(n + kind));
     return command;
   }
 

@@ -13,6 +13,7 @@
 #include "pkg/meta/cordons.h"
 #include "pkg/meta/moves/move_rules.h"
 #include "pkg/meta/recovery_rules.h"
+#include "pkg/meta/remembered_commands.h"
 #include "pkg/meta/rescue/rescue_rules.h"
 #include "pkg/meta/slot_owners.h"
 #include "pkg/meta/user_rules.h"
@@ -75,6 +76,12 @@ class Rules {
         return Changed(ApplyRecover(command.recover(), state_));
       case metalog::Command::kRescue:
         return Changed(ApplyRescueStep(command.rescue(), index_, state_));
+      case metalog::Command::kRememberCommands:
+        ApplyRememberCommands(command.remember_commands(), state_);
+        return Ok();
+      case metalog::Command::kForgetCommands:
+        ApplyForgetCommands(command.forget_commands(), state_);
+        return Ok();
       case metalog::Command::kRaiseLevel:
         return RaiseLevel(command.raise_level().level());
       // CatalogState handles these.
@@ -371,6 +378,7 @@ metalog::Result ApplyCommand(const metalog::Command& command, uint64_t index,
 
 // Not the newest level: members of an earlier release apply what they know.
 uint32_t LevelOf(const metalog::Command& command) {
+  if (command.has_remember_commands() || command.has_forget_commands()) return kRememberLevel;
   const catalog::Catalog& recovered = command.recover().catalog();
   const bool rescues =
       command.has_rescue() || !recovered.abandoned().empty() ||

@@ -134,6 +134,14 @@ grpc::ServerUnaryReactor* MetaService::ListCrossSlot(grpc::CallbackServerContext
   });
 }
 
+grpc::ServerUnaryReactor* MetaService::ForgetCommands(grpc::CallbackServerContext* context,
+                                                      const metapb::ForgetCommandsRequest* request,
+                                                      metapb::ForgetCommandsReply*) {
+  return RunOn(parts_.long_calls, context, [this, request](SteadyTime deadline) {
+    return parts_.operations.ForgetCommands(*request, deadline);
+  });
+}
+
 grpc::ServerUnaryReactor* MetaService::ReportProxy(grpc::CallbackServerContext* context,
                                                    const metapb::ReportProxyRequest* request,
                                                    metapb::ReportProxyReply*) {

@@ -60,6 +60,9 @@ class MetaService final : public metapb::Meta::CallbackService {
   grpc::ServerUnaryReactor* ListCrossSlot(grpc::CallbackServerContext* context,
                                           const metapb::ListCrossSlotRequest* request,
                                           metapb::ListCrossSlotReply* reply) override;
+  grpc::ServerUnaryReactor* ForgetCommands(grpc::CallbackServerContext* context,
+                                           const metapb::ForgetCommandsRequest* request,
+                                           metapb::ForgetCommandsReply* reply) override;
   grpc::ServerUnaryReactor* ReportProxy(grpc::CallbackServerContext* context,
                                         const metapb::ReportProxyRequest* request,
                                         metapb::ReportProxyReply* reply) override;

@@ -42,6 +42,7 @@ class Operations {
                          metapb::ListMovesReply* reply);
   absl::Status ListCrossSlot(const metapb::ListCrossSlotRequest& request, SteadyTime deadline,
                              metapb::ListCrossSlotReply* reply);
+  absl::Status ForgetCommands(const metapb::ForgetCommandsRequest& request, SteadyTime deadline);
   absl::Status TransferLeader(const metapb::TransferLeaderRequest& request, SteadyTime deadline);
   // Errors as proto/meta.proto says.
   absl::Status Cordon(const metapb::CordonRequest& request, SteadyTime deadline);

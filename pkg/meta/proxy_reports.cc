@@ -159,6 +159,19 @@ void ProxyReports::FillSurvey(uint64_t term, rescuepb::SurveyReply& reply) {
   reply.set_heard_all_proxies(HasHeardAllLocked(term));
 }
 
+std::set<std::string> ProxyReports::OneGroupCommands(const GroupCounts& groups) {
+  std::set<std::string> names;
+  if (groups.whole_database_calls > 0) names.insert(kWholeDatabase);
+  MutexLock lock(mu_);
+  ForgetSilentLocked();
+  for (const auto& [_, report] : reports_) {
+    for (const metapb::CrossSlotCount& count : report.counted.counts()) {
+      if (count.needs_one_group() && count.count() > 0) names.insert(count.command());
+    }
+  }
+  return names;
+}
+
 metapb::ListCrossSlotReply ProxyReports::List(uint64_t term, const GroupCounts& groups) {
   CountSums sums;
   AddScripts(kUndeclared, groups.undeclared_scripts, /*needs_one_group=*/false, sums);

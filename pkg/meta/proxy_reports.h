@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -52,6 +53,8 @@ class ProxyReports {
   absl::Status Record(const metapb::ReportProxyRequest& report);
   // `term` is that of this leader. The groups' counts become rows of their own.
   metapb::ListCrossSlotReply List(uint64_t term, const GroupCounts& groups);
+  // Returns the names of the rows of List that need one group.
+  std::set<std::string> OneGroupCommands(const GroupCounts& groups);
   // Adds the proxies and their catalog versions.
   void FillSurvey(uint64_t term, rescuepb::SurveyReply& reply);
 

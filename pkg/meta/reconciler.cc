@@ -78,6 +78,7 @@ bool Reconciler::Pass() {
   if (!leads) return true;
   if (std::exchange(term_, leadership.term) != leadership.term) {
     told_.clear();
+    logged_commands_.clear();
     cordons_ = {};
     reports_.groups.ForgetEmpty();
     reports_.proxies.StartLeading(term_);
@@ -91,6 +92,7 @@ bool Reconciler::ReconcileAll(const metalog::State& state) {
   bool done = EndCordons(state.catalog()).ok();
   done &= PlanSpread(state).ok();
   done &= RetireDrained(state).ok();
+  done &= RememberCommands(state.catalog()).ok();
   FindSilent(state);
   done &= DeliverBirth(meta_birth_, state.catalog().meta()).ok();
   for (const catalog::Group& group : state.catalog().groups()) {
@@ -157,6 +159,23 @@ absl::Status Reconciler::RetireDrained(const metalog::State& state) {
       logger_->info("group {} has left the cluster: its servers can be stopped", group.gid());
     }
   }
+  return absl::OkStatus();
+}
+
+// Logs a command only when it begins to be counted. Otherwise each ForgetCommands would be undone
+// at once, and the operator would call it again.
+absl::Status Reconciler::RememberCommands(const catalog::Catalog& catalog) {
+  std::set<uint64_t> owners;
+  for (const catalog::SlotRange& range : catalog.slots()) owners.insert(range.gid());
+  if (LevelOf(catalog) < kRememberLevel || owners.size() > 1) return absl::OkStatus();
+  std::set<std::string> counted =
+      reports_.proxies.OneGroupCommands(reports_.groups.CrossSlotCounts(catalog));
+  metalog::Command command;
+  for (const std::string& name : counted) {
+    if (!logged_commands_.contains(name)) command.mutable_remember_commands()->add_names(name);
+  }
+  if (command.has_remember_commands()) KDB_RETURN_IF_ERROR(Propose(command));
+  logged_commands_ = std::move(counted);
   return absl::OkStatus();
 }
 

@@ -4,8 +4,8 @@
 // the old one fell.
 //
 // One pass is an ordered list of idempotent tasks: cordons that lapse; the plan that is due; groups
-// that have drained; meta's own certificate; then for each group: certificate, joined, leader,
-// slots.
+// that have drained; commands to remember; meta's own certificate; then for each group:
+// certificate, joined, leader, slots.
 #pragma once
 
 #include <chrono>
@@ -73,6 +73,7 @@ class Reconciler {
   absl::Status EndCordons(const catalog::Catalog& catalog);
   absl::Status PlanSpread(const metalog::State& state);
   absl::Status RetireDrained(const metalog::State& state);
+  absl::Status RememberCommands(const catalog::Catalog& catalog);
   // nullptr: this server does not lead.
   void ShowMoves(const metalog::State* state);
   void FindSilent(const metalog::State& state);
@@ -103,6 +104,7 @@ class Reconciler {
   raft::Term term_ = 0;                           // of the leadership that the next are of
   std::set<std::pair<uint64_t, uint64_t>> told_;  // (gid, member) that has its certificate
   std::map<std::string, absl::Status> silent_;    // addresses of untold members, and why
+  std::set<std::string> logged_commands_;         // those that are still counted
   CordonLeases cordons_;
 
   mutable Mutex mu_;

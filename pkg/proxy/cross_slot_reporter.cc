@@ -1,5 +1,7 @@
 #include "pkg/proxy/cross_slot_reporter.h"
 
+#include <algorithm>
+
 namespace kdb::proxy {
 
 void CrossSlotTotals::Add(const routing::CrossSlotTally& more) {
@@ -15,7 +17,11 @@ routing::CrossSlotTally CrossSlotTotals::Get() const {
 void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& catalogs) {
   const bool awaited =
       reported_version_ < catalogs.abandoned_at && catalogs.abandoned_at <= catalogs.version;
-  if (turns_to_wait_-- > 0 && !awaited) return;
+  const routing::CrossSlotTally tally = totals_.Get();
+  const std::ptrdiff_t one_group_rows =
+      std::ranges::count(tally.rows(), true, &routing::CrossSlotTally::Row::needs_one_group);
+  if (turns_to_wait_-- > 0 && !awaited && one_group_rows == reported_one_group_rows_) return;
+  reported_one_group_rows_ = one_group_rows;
   reported_version_ = catalogs.version;
   turns_to_wait_ = kTurnsPerReport - 1;
   metapb::ReportProxyRequest request;
@@ -24,7 +30,6 @@ void CrossSlotReporter::Turn(Clock::Duration uptime, const CatalogsInForce& cata
   request.set_catalog_version(catalogs.version);
   request.set_period_ms(
       static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(uptime).count()));
-  const routing::CrossSlotTally tally = totals_.Get();
   for (const routing::CrossSlotTally::Row& row : tally.rows()) {
     metapb::CrossSlotCount& count = *request.add_counts();
     count.set_command(row.command);

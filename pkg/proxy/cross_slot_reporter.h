@@ -49,7 +49,8 @@ class CrossSlotReporter {
         logger_(std::move(logger)) {}
 
   // Every kTurn. The first call reports, also without counts: meta learns that the proxy runs.
-  // So does the first call at which all threads know of a newly abandoned group.
+  // So does the first call at which all threads know of a newly abandoned group, and the first
+  // after a new command that needs one group: the proxy may stop before its next report.
   void Turn(Clock::Duration uptime, const CatalogsInForce& catalogs);
 
  private:
@@ -62,6 +63,7 @@ class CrossSlotReporter {
   const obs::Logger logger_;
   int turns_to_wait_ = 0;
   uint64_t reported_version_ = 0;
+  std::ptrdiff_t reported_one_group_rows_ = 0;
   std::atomic<bool> failing_ = false;
 };
 

@@ -75,6 +75,18 @@ TEST_F(CrossSlotReporterTest, ReportsRoundsAndWhatNeedsOneGroup) {
   EXPECT_TRUE(report.counts(0).needs_one_group());
 }
 
+TEST_F(CrossSlotReporterTest, ReportsANewCommandThatNeedsOneGroupOutOfTurn) {
+  RunFor(CrossSlotReporter::kTurn);
+  routing::CrossSlotTally tally;
+  tally.CountOneGroup("dbsize", true);
+  for (int i = 0; i < 2; ++i) {
+    totals_.Add(tally);
+    RunFor(CrossSlotReporter::kTurn);
+    ASSERT_EQ(meta_.reports.size(), 2u);
+  }
+  EXPECT_TRUE(meta_.reports[1].counts(0).needs_one_group());
+}
+
 TEST_F(CrossSlotReporterTest, ReportsOutOfTurnOnceAllThreadsKnowOfAnAbandonedGroup) {
   RunFor(CrossSlotReporter::kTurn);
   EXPECT_EQ(meta_.reports.at(0).host(), "proxy-0");

@@ -49,6 +49,7 @@ constexpr Rule kMethods[] = {
     {"/kdb.metapb.Meta/ReportProxy", kProxy},
     {"/kdb.metapb.Meta/ListMoves", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ListCrossSlot", kAdmins},
+    {"/kdb.metapb.Meta/ForgetCommands", kAdmins, kAudited},
     {"/kdb.metapb.Meta/ListUsers", kAdmins | kProxy},
     {"/kdb.metapb.Meta/ChangeUsers", kAdmins | kProxy, kAudited},
     // Meta refuses these three to proxies if proxy-admin is off.

@@ -217,6 +217,19 @@ TEST_F(AccessTest, TheServerRefusesOtherDomainsAndMissingRoles) {
                                           "another domain than kdb://test/kv"));
 }
 
+TEST_F(AccessTest, ACertificateIsCheckedAgainstTheHostAsItWasGiven) {
+  const tls::Policy client{tls::Mode::kDial, testing::TestAuthority::CredentialsOf(
+                                                 ca_.Issue(Role::kAdmin), tls::Use::kDialing)};
+  for (const std::string host : {"localhost", "127.0.0.1"}) {
+    server_.reset();
+    Serve({tls::Mode::kRequire, testing::TestAuthority::CredentialsOf(ca_.Issue(
+                                    {.name = "kv", .uris = {"kdb://test/kv"}, .hosts = {host}}))});
+    const auto channel = NewChannel("localhost:" + std::to_string(server_->port()), "test", client);
+    const absl::Status status = Call(*channel, "/kdb.shardpb.Admin/Status");
+    EXPECT_EQ(absl::IsUnimplemented(status), host == "localhost") << status;
+  }
+}
+
 TEST_F(AccessTest, RefusalsNameTheirCause) {
   Serve(ca_.Require(Role::kKv));
   const tls::Policy proxy = ca_.Require(Role::kProxy);

@@ -149,6 +149,12 @@ absl::StatusOr<metapb::ListCrossSlotReply> MetaClient::ListCrossSlot(Timeout tim
   return Run(&Stub::ListCrossSlot, metapb::ListCrossSlotRequest(), timeout);
 }
 
+absl::Status MetaClient::ForgetCommands(const std::vector<std::string>& commands, Timeout timeout) {
+  metapb::ForgetCommandsRequest request;
+  request.mutable_commands()->Assign(commands.begin(), commands.end());
+  return Run(&Stub::ForgetCommands, request, timeout).status();
+}
+
 absl::Status MetaClient::TransferLeader(uint64_t gid, uint64_t target, Timeout timeout) {
   metapb::TransferLeaderRequest request;
   request.set_gid(gid);

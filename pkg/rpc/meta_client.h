@@ -63,6 +63,7 @@ class MetaClient {
   absl::StatusOr<metapb::CancelMovesReply> CancelMoves(uint64_t index, Timeout timeout);
   absl::StatusOr<metapb::ListMovesReply> ListMoves(Timeout timeout);
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot(Timeout timeout);
+  absl::Status ForgetCommands(const std::vector<std::string>& commands, Timeout timeout);
   // gid 0: the meta group. `target`: a member's Raft id.
   absl::Status TransferLeader(uint64_t gid, uint64_t target, Timeout timeout);
   // Errors as proto/meta.proto says.

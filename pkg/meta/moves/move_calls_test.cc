@@ -232,6 +232,43 @@ TEST_F(MoveCallsTest, CrossSlotCountsComeFromProxiesAndGroups) {
   EXPECT_EQ(reply.counts(1).command(), "mset");
 }
 
+TEST_F(MoveCallsTest, CommandsThatNeedOneGroupOutliveTheirCountsUntilTheyAreForgotten) {
+  Start();
+  metapb::ReportProxyRequest proxy;
+  proxy.set_proxy("p1");
+  const auto use = [&](const std::string& command, bool needs_one_group) {
+    metapb::CrossSlotCount& count = *proxy.add_counts();
+    count.set_command(command);
+    count.set_count(1);
+    count.set_needs_one_group(needs_one_group);
+  };
+  const auto remembered = [&](int count) {
+    metapb::ListCrossSlotReply reply;
+    Eventually("the record", [&] {
+      EXPECT_EQ(meta().ReportProxy(proxy, kPatience), absl::OkStatus());
+      reply = *meta().ListCrossSlot(kPatience);
+      return reply.remembered_size() >= count;
+    });
+    return reply.remembered();
+  };
+  use("mset", false);
+  use("exec with keys", true);
+  EXPECT_THAT(remembered(1), ElementsAre("exec with keys"));
+  ASSERT_EQ(meta().ForgetCommands({"exec with keys"}, kPatience), absl::OkStatus());
+  use("swapdb", true);
+  EXPECT_THAT(remembered(1), ElementsAre("swapdb")) << "an old count is not logged again";
+
+  cluster_->process(0).Upgrade(kApplyLevel);  // a restart ends the counts
+  const metapb::ListCrossSlotReply reply = *meta().ListCrossSlot(kPatience);
+  EXPECT_THAT(reply.counts(), SizeIs(0));
+  EXPECT_THAT(reply.remembered(), ElementsAre("swapdb"));
+}
+
+TEST_F(MoveCallsTest, AnOlderMetaGroupHasNothingToForget) {
+  Start(1, kRememberLevel - 1);
+  EXPECT_EQ(meta().ForgetCommands({"swapdb"}, kPatience), absl::OkStatus());
+}
+
 TEST_F(MoveCallsTest, RoundsNeedTheirLevelInEveryGroupWithSlots) {
   Start();
   metapb::ReportRequest report = ReportOf(1);

@@ -143,7 +143,18 @@ absl::Status Operations::ListCrossSlot(const metapb::ListCrossSlotRequest& reque
   KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
   *reply = reports_.proxies.List(log_.leadership().term,
                                  reports_.groups.CrossSlotCounts(state->catalog()));
+  *reply->mutable_remembered() = state->remembered_commands();
   return absl::OkStatus();
+}
+
+absl::Status Operations::ForgetCommands(const metapb::ForgetCommandsRequest& request,
+                                        SteadyTime deadline) {
+  KDB_ASSIGN_OR_RETURN(const StatePtr state, Fresh(request.cluster_id(), deadline));
+  // This also keeps the command out of a log whose members may not know it.
+  if (state->remembered_commands().empty()) return absl::OkStatus();
+  metalog::Command command;
+  *command.mutable_forget_commands()->mutable_names() = request.commands();
+  return log_.Propose(command, deadline).status();
 }
 
 absl::Status Operations::ReportProxy(const metapb::ReportProxyRequest& request) {
