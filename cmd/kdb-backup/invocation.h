@@ -55,6 +55,7 @@ struct BackupFlags {
 
   std::vector<std::string> lost;
   std::string moved_members;
+  std::string whole_until;
   bool accept_data_loss = false;
   bool accept_empty = false;
   bool choose_again = false;

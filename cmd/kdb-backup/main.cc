@@ -282,6 +282,11 @@ class Verbs {
                       "stopped members, comma-separated");
     rescue.add_flag("--accept-data-loss", flags_.accept_data_loss,
                     "Carry the plan out. Without it, the plan is only printed");
+    rescue
+        .add_option("--whole-until", flags_.whole_until,
+                    "Refuse a copy that lacks a write from before the group's time, as "
+                    "ID=TIME,...; the plan prints it. ID=TERM/INDEX names a log entry instead")
+        ->envname("KDB_WHOLE_UNTIL");
     rescue.add_flag("--empty", flags_.accept_empty, "Let slots that no copy has become empty");
     rescue.add_flag("--choose-again", flags_.choose_again,
                     "Give up the copy that an earlier run chose, and take the best that is left");

@@ -9,11 +9,13 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "cmd/kdb-backup/print.h"
 #include "cmd/kdb-backup/scratch.h"
 #include "cmd/kdb-backup/verbs.h"
 #include "pkg/backup/rescue/rescue.h"
 #include "pkg/backup/rescue/rpc_cluster.h"
+#include "pkg/backup/time_text.h"
 #include "pkg/base/status.h"
 #include "pkg/config/values.h"
 #include "pkg/rescue/report.h"
@@ -40,6 +42,38 @@ absl::Status ParseFrom(const std::string& list, backup::RescueOptions& options) 
   return absl::OkStatus();
 }
 
+absl::Status ParseWholeUntil(const std::string& list, backup::RescueOptions& options) {
+  for (const absl::string_view item : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(item, absl::MaxSplits('=', 1));
+    uint64_t gid = 0;
+    const bool has_gid = absl::SimpleAtoi(parts.first, &gid);
+    const absl::StatusOr<int64_t> time_ms = backup::ParseTime(parts.second);
+    const std::pair<std::string, std::string> end =
+        absl::StrSplit(parts.second, absl::MaxSplits('/', 1));
+    std::pair<uint64_t, uint64_t> entry;
+    if (has_gid && time_ms.ok()) {
+      options.whole_until_ms[gid] = *time_ms;
+    } else if (has_gid && absl::SimpleAtoi(end.first, &entry.first) &&
+               absl::SimpleAtoi(end.second, &entry.second)) {
+      options.log_until[gid] = entry;
+    } else {
+      return absl::InvalidArgumentError("write --whole-until like 2=2026-12-27T20:45:00Z");
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Returns the option that holds a later run to this plan, or an empty string.
+std::string ConsentTo(const catalog::Rescue& plan) {
+  std::vector<std::string> times;
+  for (const catalog::LostGroup& lost : plan.groups()) {
+    const int64_t time_ms = rescue::WholeUntil(plan, lost);
+    if (time_ms != 0)
+      times.push_back(fmt::format("{}={}", lost.gid(), rescue::FormatTime(time_ms)));
+  }
+  return times.empty() ? "" : fmt::format("--whole-until={} ", fmt::join(times, ","));
+}
+
 absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
   backup::RescueOptions options{
       .lost = {}, .accept_empty = flags.accept_empty, .choose_again = flags.choose_again};
@@ -50,6 +84,7 @@ absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {
     }
   }
   KDB_RETURN_IF_ERROR(ParseFrom(flags.moved_members, options));
+  KDB_RETURN_IF_ERROR(ParseWholeUntil(flags.whole_until, options));
   std::set<std::string> all;
   for (const std::string& group : flags.groups) {
     const size_t equals = group.find('=');
@@ -143,8 +178,8 @@ void PrintRescue(const catalog::Rescue& rescue, const rescue::Findings& findings
   const bool needs_target = std::ranges::count(rescue.groups(), 0, &catalog::LostGroup::to) > 0;
   Print(stdout,
         "The report may give an earlier time for slots that were moving or lent.\n"
-        "Nothing was changed. To abandon the lost groups for good, add {}--accept-data-loss.\n",
-        needs_target ? "--to ID=HOST:PORT,... and " : "");
+        "Nothing was changed. To abandon the lost groups for good, add {}{}--accept-data-loss.\n",
+        needs_target ? "--to ID=HOST:PORT,... and " : "", ConsentTo(rescue));
 }
 
 }  // namespace

@@ -25,6 +25,7 @@ constexpr char kRescueHelp[] = R"(Arguments:
   --store STORE               The backup store; it is used if it is newer than the members
   --scratch DIR               Directory with room for the lost groups' data
   --accept-data-loss          Carry out the plan, and abandon the groups for good
+  --whole-until GID=TIME,...  Refuse a copy that is older than the plan's, which prints this option
   --empty                     Let slots of which there is no copy become empty
   --from HOST:PORT,DIR,...    Survivors that run at a new address, and data directories of stopped
                               members, which are only read

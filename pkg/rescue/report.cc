@@ -94,6 +94,17 @@ std::string FormatTime(int64_t time_ms) {
                           absl::UTCTimeZone());
 }
 
+int64_t WholeUntil(const catalog::Rescue& rescue, const catalog::LostGroup& lost) {
+  int64_t earliest = lost.copy().time_ms();
+  if (lost.copy().kind() == catalog::Copy::STORE) return earliest;
+  for (const Slots& part : rescue.parts()) {
+    if (part.source() == Slots::STORE && part.from() == lost.gid()) {
+      earliest = std::min(earliest, part.time_ms());
+    }
+  }
+  return earliest;
+}
+
 int64_t WholeUntil(const catalog::Rescue& rescue) {
   std::optional<int64_t> earliest;
   auto add = [&earliest](int64_t ms) { earliest = std::min(earliest.value_or(ms), ms); };

@@ -48,6 +48,7 @@ class RescueCheck {
     for (catalog::LostGroup& lost : *plan().mutable_groups()) KDB_RETURN_IF_ERROR(CheckCopy(lost));
     KDB_RETURN_IF_ERROR(CheckTargetRoom());
     KDB_RETURN_IF_ERROR(PredictParts(live));
+    KDB_RETURN_IF_ERROR(CheckConsent());
     return CheckedRescue{now(), plan()};
   }
 
@@ -403,6 +404,39 @@ class RescueCheck {
                                  [&](uint32_t slot) { return planned.contains(slot); }),
                   slots.end());
       if (!slots.empty()) *plan().add_parts() = std::move(part);
+    }
+    return absl::OkStatus();
+  }
+
+  // Returns null if an earlier run chose the group's copy, which has then passed the check.
+  absl::StatusOr<const catalog::LostGroup*> UnchosenGroup(uint64_t gid) {
+    const catalog::LostGroup* lost = shard::FindLost(plan(), gid);
+    if (lost == nullptr) {
+      return absl::InvalidArgumentError(fmt::format("--whole-until: group {} is not lost", gid));
+    }
+    const catalog::LostGroup* recorded = shard::FindLost(now().rescue(), gid);
+    return recorded != nullptr && recorded->has_copy() && !options_.choose_again ? nullptr : lost;
+  }
+
+  absl::Status CheckConsent() {
+    const auto refusal = [](uint64_t gid, const std::string& has, const std::string& accepted) {
+      return absl::FailedPreconditionError(fmt::format(
+          "the best copy of group {} has all writes only until {}, but --whole-until asks for {}: "
+          "bring back the member that has them",
+          gid, has, accepted));
+    };
+    for (const auto& [gid, accepted_ms] : options_.whole_until_ms) {
+      KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
+      const int64_t time_ms = lost == nullptr ? accepted_ms : rescue::WholeUntil(plan(), *lost);
+      if (time_ms >= accepted_ms) continue;
+      return refusal(gid, rescue::FormatTime(time_ms), rescue::FormatTime(accepted_ms));
+    }
+    for (const auto& [gid, entry] : options_.log_until) {
+      KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
+      if (lost == nullptr || std::pair(lost->copy().term(), lost->copy().index()) >= entry)
+        continue;
+      return refusal(gid, fmt::format("entry {}/{}", lost->copy().term(), lost->copy().index()),
+                     fmt::format("{}/{}", entry.first, entry.second));
     }
     return absl::OkStatus();
   }

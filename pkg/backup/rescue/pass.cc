@@ -47,6 +47,14 @@ bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) 
   return std::ranges::equal(rescue.groups(), other.groups(), {}, copy_of, copy_of);
 }
 
+bool IsAccepted(const RescueOptions& options, uint64_t gid, const catalog::Copy& copy) {
+  const auto time = options.whole_until_ms.find(gid);
+  const auto entry = options.log_until.find(gid);
+  return (time == options.whole_until_ms.end() || copy.time_ms() >= time->second) &&
+         (entry == options.log_until.end() ||
+          std::pair(copy.term(), copy.index()) >= entry->second);
+}
+
 }  // namespace
 
 absl::Status RescuePass::Run() {
@@ -151,10 +159,11 @@ absl::Status RescuePass::FenceAndChoose(const catalog::LostGroup& lost) {
   if (const catalog::LostGroup* shown = shard::FindLost(parts_.shown, lost.gid())) {
     const catalog::Copy& promised = shown->copy();
     auto is_promised = [&](const auto& m) { return m.state.uuid() == promised.member().uuid(); };
+    const bool accepted = IsAccepted(parts_.options, lost.gid(), copy);
     if (!IsNewer(promised, copy)) {
       // A member that has restarted for the fence may not have applied its log again yet.
       copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));
-    } else if (replaces && !(std::ranges::any_of(members, is_promised) &&
+    } else if (replaces && !(accepted && std::ranges::any_of(members, is_promised) &&
                              parts_.sources.HasLostEntries(lost.gid(), promised))) {
       return absl::UnavailableError(fmt::format("the best copy of group {} no longer answers: {}",
                                                 lost.gid(), rescue::Describe(promised)));

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -28,6 +29,11 @@ struct RescueOptions {
   std::vector<std::string> moved_members = {};
   // Data directories of stopped members, on the file system of the scratch. They are only read.
   std::vector<std::string> directories = {};
+  // The loss that was accepted, by group: no copy is chosen that lacks a write from before this
+  // time.
+  std::map<uint64_t, int64_t> whole_until_ms = {};
+  // The same by term and index: no copy is chosen whose log ends before this entry.
+  std::map<uint64_t, std::pair<uint64_t, uint64_t>> log_until = {};
 };
 
 // All outlive the call. Each copy gets a folder below `replay.dir`.

@@ -325,6 +325,39 @@ TEST_F(RescueTest, AResumedRunKeepsItsCopyUnlessItMayChooseAgain) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(RescueTest, ConsentCoversALossAndNoLargerOne) {
+  Begin();
+  with_store_ = true;
+  const int64_t stored_ms = Now();
+  clock_.Advance(std::chrono::minutes(1));
+  Write(2, "new");
+  Lose(2);
+  RescueOptions options = two_to_three_;
+  const catalog::Rescue plan = PlanRescue(Parts(), options).value();
+  options.whole_until_ms[2] = rescue::WholeUntil(plan, plan.groups(0));
+  ASSERT_GT(options.whole_until_ms[2], stored_ms);
+  EXPECT_EQ(PlanRescue(Parts(), options).status(), absl::OkStatus());
+  Lose(2, /*all=*/true);
+  EXPECT_THAT(std::string(Rescue(options).status().message()), HasSubstr("--whole-until asks for"));
+  EXPECT_FALSE(cluster_.catalog.has_rescue());
+  options.whole_until_ms[2] = 1;
+  EXPECT_EQ(Rescue(options).value().groups(0).copy().kind(), catalog::Copy::STORE);
+}
+
+TEST_F(RescueTest, ConsentCanNameTheEndOfTheLog) {
+  Begin();
+  with_store_ = true;
+  Write(2, "new");
+  Lose(2);
+  RescueOptions options = two_to_three_;
+  const catalog::Copy copy = PlanRescue(Parts(), options).value().groups(0).copy();
+  options.log_until[2] = {copy.term(), copy.index()};
+  EXPECT_EQ(PlanRescue(Parts(), options).status(), absl::OkStatus());
+  Lose(2, /*all=*/true);
+  EXPECT_THAT(std::string(Rescue(options).status().message()), HasSubstr("only until entry"));
+  EXPECT_FALSE(cluster_.catalog.has_rescue());
+}
+
 // The second run begins the first one's slots between its seal and its `own`, and is then killed.
 TEST_F(RescueTest, ARunNeverMakesAGroupOwnWhatAnotherHasOnlyBegun) {
   for (int i = 0; i < 200; ++i) cluster_.Run(fmt::format("SET more{} v", i));
