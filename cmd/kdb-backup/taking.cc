@@ -101,16 +101,19 @@ class ArchiveThreads {
     });
   }
 
-  // Archives all that was written so far. It waits for no other work with the store.
+  // Archives all that was written so far, and what follows within seconds. It waits for no other
+  // work with the store.
   absl::Status Stop() {
     patient_store_.StopWaiting();
     marks_.reset();
-    MarkStep();
-    for (int i = 1; i < kLastMarkTries && archiver_.missed_mark(); ++i) MarkStep();
-    if (!archiver_.HasWaitingMarks()) repository_.Cancel();
+    const Clock::Duration deadline = run_.clock().Monotonic() + kLastWrites;
+    LastMarkStep();
+    const bool has_marks = archiver_.HasWaitingMarks();
+    if (!has_marks) repository_.Cancel();
     first_upload_.join();
     uploads_.reset();
     absl::Status uploaded = archiver_.HasWaitingMarks() ? archiver_.Upload() : absl::OkStatus();
+    if (uploaded.ok() && has_marks) uploaded = FollowLastWrites(deadline);
     repository_.Cancel();
     patient_.Cancel();
     servers_.Cancel();
@@ -121,6 +124,9 @@ class ArchiveThreads {
 
  private:
   static constexpr int kLastMarkTries = 6;  // the last one has the longest hold
+  // Proxies that stop at the same time serve for five more seconds.
+  static constexpr seconds kLastWrites{8};
+  static constexpr seconds kQuietAfterWrite{2};
   static constexpr seconds kKeepLogEvery{5};
   static constexpr seconds kLongestBackoff{3600};
   static constexpr seconds kPruneEvery{3600};
@@ -133,7 +139,27 @@ class ArchiveThreads {
     quiet_until = run_.clock().Monotonic() + kRepeatWarningAfter;
     run_.logger()->warn("cannot {}: {}", step, std::string(status.message()));
   }
-  void MarkStep() { Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_); }
+  void MarkStep() {
+    Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_);
+    if (archiver_.saw_writes()) writes_end_ = run_.clock().Monotonic() + kQuietAfterWrite;
+  }
+  void LastMarkStep() {
+    MarkStep();
+    for (int i = 1; i < kLastMarkTries && archiver_.missed_mark(); ++i) MarkStep();
+  }
+  // The servers may be stopping too, so each mark is uploaded at once.
+  absl::Status FollowLastWrites(Clock::Duration deadline) {
+    while (run_.clock().Monotonic() < writes_end_) {
+      if (run_.clock().Monotonic() >= deadline) {
+        run_.logger()->warn("the archive stops, but may lack the last writes: clients still wrote");
+        break;
+      }
+      KDB_RETURN_IF_ERROR(servers_.Pause(std::chrono::milliseconds(250)));
+      LastMarkStep();
+      KDB_RETURN_IF_ERROR(archiver_.Upload());
+    }
+    return absl::OkStatus();
+  }
   // The catalog's watcher already warns while meta does not answer, and the archive goes on.
   void KeepStep() {
     archiver_.KeepLog();
@@ -175,6 +201,7 @@ class ArchiveThreads {
   backup::Repository patient_{patient_store_, repository_.cluster_id()};
   const seconds interval_;
   const std::optional<backup::PruneOptions> retention_;
+  Clock::Duration writes_end_{0};  // from then on, clients are taken to have stopped
   backup::ArchiveMetrics metrics_{run_.metrics()};
   backup::Archiver archiver_{{servers_, repository_, run_.clock(), metrics_, run_.logger()},
                              Random(SystemSeed())};

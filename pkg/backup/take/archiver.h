@@ -49,6 +49,8 @@ class Archiver {
   absl::Status TakeMark();
   // Whether the last TakeMark was such a failure. Only for the thread of TakeMark.
   bool missed_mark() const { return missed_marks_ > 0; }
+  // Whether the last TakeMark found that a log had grown. Only for the thread of TakeMark.
+  bool saw_writes() const { return saw_writes_; }
   // Every few seconds. Has the members keep the log that is not uploaded yet.
   void KeepLog();
   // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
@@ -103,6 +105,7 @@ class Archiver {
   HoldLimit hold_;
   int missed_marks_ = 0;              // in a row
   std::optional<std::string> users_;  // encoded
+  bool saw_writes_ = false;
   bool own_clock_wrong_ = false;
   bool untimed_ = false;
   bool told_of_silence_ = false;

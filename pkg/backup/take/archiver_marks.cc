@@ -68,6 +68,7 @@ absl::StatusOr<bool> Archiver::MakeWhole(const catalog::Catalog& catalog, backup
 }
 
 absl::Status Archiver::TakeMark() {
+  saw_writes_ = false;
   const catalog::Catalog catalog = parts_.servers.Catalog();
   KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
   KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, mark));
@@ -75,6 +76,10 @@ absl::Status Archiver::TakeMark() {
   KDB_ASSIGN_OR_RETURN(const bool whole, MakeWhole(catalog, mark));
   if (!whole) return absl::OkStatus();
   TellOfSilence(mark);
+  saw_writes_ = std::ranges::any_of(mark.groups(), [this](const backuppb::GroupMark& group) {
+    const backuppb::GroupMark* before = FindMark(previous_, group.gid());
+    return before != nullptr && before->index() != group.index();
+  });
   previous_ = mark;
   Waiting waiting{std::move(mark), backuppb::Users()};
   *waiting.users->mutable_users() = catalog.users();

@@ -29,6 +29,15 @@ TEST_F(ArchiveTest, EverySecondSinceTheBackupCanBeRestored) {
   }
 }
 
+TEST_F(ArchiveTest, KnowsWhenWritesHaveEnded) {
+  Begin();
+  Pass(1);
+  EXPECT_TRUE(archiver_->saw_writes());
+  clock_.Advance(std::chrono::seconds(1));
+  ASSERT_EQ(archiver_->TakeMark(), absl::OkStatus());
+  EXPECT_FALSE(archiver_->saw_writes());
+}
+
 TEST_F(ArchiveTest, GoesOnAfterARestartAndAfterTheStoreWasAway) {
   Begin();
   Pass(3);
