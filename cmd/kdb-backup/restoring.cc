@@ -15,6 +15,7 @@
 #include "pkg/backup/restore/point_replay.h"
 #include "pkg/backup/restore/rdb_export.h"
 #include "pkg/backup/restore/restore.h"
+#include "pkg/backup/successors.h"
 #include "pkg/backup/time_text.h"
 #include "pkg/base/random.h"
 #include "pkg/base/status.h"
@@ -62,6 +63,31 @@ void NoteWarnings(Invocation& run, const std::vector<std::string>& warnings) {
     lines += warning + "\n";
   }
   run.Note("warnings", lines);  // also if empty: the report of an older release has no such field
+}
+
+// Only "the newest moment" can be meant for another cluster.
+absl::StatusOr<std::vector<std::string>> WarningsOfSuccessors(Invocation& run,
+                                                              const backup::Repository& source,
+                                                              const backup::Choice& choice) {
+  std::vector<std::string> warnings;
+  if (!choice.backup.empty() || choice.at_ms) return warnings;
+  KDB_ASSIGN_OR_RETURN(store::Store * store, run.OpenStore());
+  const auto successors = backup::FindSuccessors(*store, source.cluster_id());
+  // A key may be allowed to read only this cluster's folder, which is enough for the restore.
+  if (!successors.ok()) {
+    warnings.push_back("cannot check whether a newer cluster was restored from this one: " +
+                       std::string(successors.status().message()));
+    run.logger()->warn("{}", warnings.back());
+    return warnings;
+  }
+  for (const std::string& id : *successors) {
+    warnings.push_back(fmt::format(
+        "cluster {0} was restored from this one, and has backups of its own in the store. For the "
+        "newest data, restore with --cluster {0} instead",
+        id));
+    run.logger()->warn("{}", warnings.back());
+  }
+  return warnings;
 }
 
 rdb::Padding PaddingFor(const std::string& server) {
@@ -125,11 +151,17 @@ absl::Status RestoreVerb(Invocation& run) {
   KDB_ASSIGN_OR_RETURN(options.tls, run.Tls());
   KDB_ASSIGN_OR_RETURN(const auto repository, run.OpenRepository());
   KDB_ASSIGN_OR_RETURN(options.choice, ChoiceOrWindows(run, *repository));
+  KDB_ASSIGN_OR_RETURN(auto warnings, WarningsOfSuccessors(run, *repository, options.choice));
   KDB_ASSIGN_OR_RETURN(const auto scratch, Scratch::Open(run));
   KDB_ASSIGN_OR_RETURN(const backup::Restored restored,
                        backup::Restore(*repository, options, scratch->options()));
   run.NotePoint(restored.point);
-  NoteWarnings(run, restored.point.warnings);
+  warnings.insert(warnings.end(), restored.point.warnings.begin(), restored.point.warnings.end());
+  NoteWarnings(run, warnings);
+  // A restore needs no right to write to its store.
+  if (const auto noted = backup::RecordSuccessor(*repository, restored.cluster_id); !noted.ok()) {
+    run.logger()->info("the store does not record this restore: {}", std::string(noted.message()));
+  }
   const std::string time = backup::FormatTime(restored.point.mark.time_ms());
   if (restored.was_done) {
     Print(stdout, "cluster {} was already restored to {}; nothing was changed\n",
