@@ -9,7 +9,7 @@ export KDB_WERROR ?= $(if $(CI),ON,OFF)
 # The process tests draw their seeds if this is empty.
 TEST_SEED ?= 1
 # The lanes of cmake/Tests.cmake, in which tests mostly wait, come on top of the cores.
-TEST_JOBS ?= $(shell echo $$(($(JOBS) + $(JOBS) / 2 + 1)))
+TEST_JOBS ?= $(shell echo $$((2 * $(JOBS) + 1)))
 CTEST := env KDB_TEST_SEED=$(TEST_SEED) ctest --output-on-failure --no-tests=error
 DEMO_DIR ?= build/demo
 DEMO_PORT ?= 12306
@@ -40,6 +40,8 @@ deps: build-deps  ## also those of tests, lint and benchmarks; servers among the
 
 core-test-deps: build-deps
 	@if [ "$${DEPS:-}" != skip ]; then scripts/deps.sh scripts/test_packages.txt; fi
+	@if [ "$${DEPS:-}" != skip ] && [[ $$(redis-server --version) != *v=7.0.* ]]; then \
+	  scripts/conda_tool.sh build/tools/redis-7.0 redis-server=7.0 || [ $$? -eq 77 ]; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-7.4 redis-server=7.4 || [ $$? -eq 77 ]; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/redis-8.8 redis-server=8.8 || [ $$? -eq 77 ]; fi
 	@if [ "$${DEPS:-}" != skip ]; then scripts/conda_tool.sh build/tools/valkey-9.1 valkey-server=9.1 || [ $$? -eq 77 ]; fi
@@ -150,11 +152,13 @@ fuzz: deps  ## every fuzz target for FUZZ_SECONDS (60) seconds each; KEEP=1 keep
 	@KEEP=$(KEEP) scripts/fuzz.sh build/fuzz $(FUZZ_SECONDS) $(JOBS) pkg/testing/fuzz/corpus
 
 SIM := build/release/bin/kdb-sim run --known pkg/testing/sim/seeds.txt --keep $(if $(FIRST),--first $(FIRST))
-sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB and 200 with a rescue; FIRST=n repeats a run
-	$(call build_preset,release,kdb-sim)
+sim: build-deps  ## SEEDS (2000) fresh seeds of the simulation after all that ever failed, then 50 on RocksDB, 200 with a rescue, and SEEDS of the operator; FIRST=n repeats a run
+	$(call build_preset,release,kdb-sim operator_simulation_test)
 	@$(SIM) --seeds $(SEEDS)
 	@$(SIM) --seeds 50 engine=rocks
 	@$(SIM) --seeds 200 rescue=1
+	@cd operator/simulation && KDB_FIRST_SEED=$(or $(FIRST),$$(date +%s)) KDB_SEEDS=$(SEEDS) \
+	  ../../build/release/operator/simulation/operator_simulation_test --gtest_filter='*SeedsPass'
 
 mutants: build-deps  ## known bugs, one at a time: the simulation must find each; build/mutants/report.md
 	$(call build_preset,mutants)

@@ -9,4 +9,4 @@ add_test(NAME manifests.up_to_date COMMAND ${system_python} scripts/manifests.py
 add_test(NAME manifests.settings
          COMMAND ${system_python} -B ${CMAKE_CURRENT_SOURCE_DIR}/crd/settings_test.py $<TARGET_FILE:kdb-kv>
                  $<TARGET_FILE:kdb-meta> $<TARGET_FILE:kdb-proxy>)
-set_tests_properties(manifests.up_to_date manifests.settings PROPERTIES LABELS unit TIMEOUT 60)
+set_tests_properties(manifests.up_to_date manifests.settings PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})

@@ -75,7 +75,7 @@ CONFINED = {
     "rocksdb/": ["pkg/rocks", "pkg/testing"],
     "spdlog/": ["pkg/obs"],
     "prometheus/": ["pkg/obs"],
-    "yaml-cpp/": ["pkg/config"],
+    "yaml-cpp/": ["pkg/config", "operator/simulation"],
     "openssl/ssl.h": ["pkg/tls"],
     "ares.h": ["pkg/net"],
     "asio": ["pkg/http2", "pkg/net", "pkg/proxy", "pkg/routing", "e2e"],
@@ -154,7 +154,7 @@ def check_include(name, quote, included):
         target = layer_of(included)
         return None if may_use(layer, target, is_test) else f"{layer} must not use {target}"
     for library, folders in CONFINED.items():
-        if included.startswith(library) and layer not in folders:
+        if included.startswith(library) and layer not in folders and name.rpartition("/")[0] not in folders:
             return f"only {', '.join(folders)} may use it"
     if layer == "pkg/raft" and not is_test and IMPURE.match(included):
         return "pkg/raft is pure"

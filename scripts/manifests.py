@@ -63,7 +63,7 @@ CHART_VALUES: Schema = {
 }
 SAME_IN_JSON_SCHEMA = ("description", "type", "enum", "minimum", "maximum", "maxLength", "maxProperties", "maxItems")
 # Others set these fields, too. A value in values.yaml would make Helm undo that, or fail with a conflict.
-SET_BY_OTHERS = ("proxy.replicas", "hibernate", "paused")
+SET_BY_OTHERS = ("proxy.replicas", "hibernate", "moveMembers", "paused")
 
 
 def project_version() -> str:

@@ -15,7 +15,7 @@ OPTION = re.compile(r"^ +--([a-z-]+) +(.*)$", re.MULTILINE)
 NOT_SETTINGS = {"help", "version", "config"}
 ROW = re.compile(r"^\| ([^|]+?) \| ([^|]*?) \|", re.MULTILINE)
 NO_DEFAULT = {"none", "(required)", "false"}  # --help shows no default for a switch that is off
-REASON = re.compile(r'\b(?:Wait|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
+REASON = re.compile(r'\b(?:Wait|Deferred|Retry|Fail)\(\s*"(\w+)"|\bProblem\{\s*"(\w+)"')
 # A row begins with its family, or with a function of its file that names the family.
 COMMAND = re.compile(r'(?:\bk(\w+)\s*\.(?:Read|Write|Other)|^ {4}[A-Z][\w<>]+)\(\s*(?:"([a-z_-]+)(?:\|([a-z-]+))?")?', re.MULTILINE)
 # The families of pkg/redis/table/row.h, in the order of the manual.
@@ -115,7 +115,7 @@ def check_metrics(page: str, listing: str) -> list[str]:
 
 
 def check_reasons(page: str, sources: str) -> list[str]:
-    """Compares the page's tables of reasons with those that the operator's conditions can have."""
+    """Compares the page's table of reasons with those that the operator's conditions can have."""
     table = "\n".join(rest.partition("\n\n")[0] for rest in page.split("| reason |")[1:])
     told = {reason for cell in re.findall(r"^\| ([A-Z][^|]*) \|", table, re.MULTILINE) for reason in cell.split(", ")}
     used = {name for pair in REASON.findall(sources) for name in pair if name}
@@ -158,7 +158,8 @@ def main() -> int:
         commands.write_text(with_command_table(commands.read_text(), rows))
         return 0
     errors = check_commands(commands.read_text(), rows)
-    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*")) if "_test." not in path.name)
+    sources = "".join(path.read_text() for path in sorted(root.glob("operator/*/*.[ch]*"))
+                      if "_test." not in path.name and path.parent.name != "simulation")
     errors += check_reasons((root / "docs/kubernetes-reference.md").read_text(), sources)
     listing = (root / "pkg/obs/metrics.txt").read_text()
     for page in sorted((root / "docs").glob("*.md")):

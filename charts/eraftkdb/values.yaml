@@ -167,6 +167,10 @@ rescue: {}
 # How long a node may be away before its members get new volumes on other nodes, or Never.
 replacementDelay: 10m
 
+# Lets the operator replace healthy members: for another storage class or size, and to spread them over the nodes.
+# Leave it out if `kubectl patch` sets it.
+# moveMembers: false
+
 # true: the cluster has no pods, and keeps its data. Leave it out if `kubectl patch` sets it: upgrades then keep that value.
 # hibernate: false
 

@@ -64,6 +64,7 @@ restore:
   resources: {limits: {cpu: 1.5}}
   podTemplate: {labels: {tier: batch}}
 replacementDelay: Never
+moveMembers: true
 hibernate: true
 enabled: true
 paused: true

@@ -52,20 +52,29 @@ spec:
             - rule: size(self.metadata.name) > 40 || self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               fieldPath: .metadata.name
               message: "the name is part of Service names: use only lower-case letters, digits and '-', no dots, and begin with a letter"
+            # A rollback takes moveMembers back together with the storage.
             - rule: >-
+                self.spec.moveMembers || oldSelf.spec.moveMembers ||
                 !isQuantity(self.spec.meta.storage.size) || !isQuantity(oldSelf.spec.meta.storage.size) ||
                 !quantity(self.spec.meta.storage.size).isLessThan(quantity(oldSelf.spec.meta.storage.size)) ||
                 has(oldSelf.status.storage) &&
                 !quantity(self.spec.meta.storage.size).isLessThan(quantity(oldSelf.status.storage.meta))
               fieldPath: .spec.meta.storage.size
-              message: "volumes cannot shrink: keep at least status.storage.meta, or create a new cluster with smaller volumes and copy the data"
+              message: "volumes cannot shrink: keep at least status.storage.meta, or set spec.moveMembers to replace the members"
+            - rule: self.spec.moveMembers || oldSelf.spec.moveMembers || self.spec.meta.storage.className == oldSelf.spec.meta.storage.className
+              fieldPath: .spec.meta.storage.className
+              message: "volumes cannot change their storage class: keep it, or set spec.moveMembers to replace the members"
             - rule: >-
+                self.spec.moveMembers || oldSelf.spec.moveMembers ||
                 !isQuantity(self.spec.shards.storage.size) || !isQuantity(oldSelf.spec.shards.storage.size) ||
                 !quantity(self.spec.shards.storage.size).isLessThan(quantity(oldSelf.spec.shards.storage.size)) ||
                 has(oldSelf.status.storage) &&
                 !quantity(self.spec.shards.storage.size).isLessThan(quantity(oldSelf.status.storage.shards))
               fieldPath: .spec.shards.storage.size
-              message: "volumes cannot shrink: keep at least status.storage.shards, or create a new cluster with smaller volumes and copy the data"
+              message: "volumes cannot shrink: keep at least status.storage.shards, or set spec.moveMembers to replace the members"
+            - rule: self.spec.moveMembers || oldSelf.spec.moveMembers || self.spec.shards.storage.className == oldSelf.spec.shards.storage.className
+              fieldPath: .spec.shards.storage.className
+              message: "volumes cannot change their storage class: keep it, or set spec.moveMembers to replace the members"
             - rule: >-
                 has(self.spec.restore.store.url) || has(self.spec.restore.store.claimName) ||
                 !(has(oldSelf.spec.restore.store.url) || has(oldSelf.spec.restore.store.claimName)) || has(oldSelf.status.clusterID)
@@ -137,7 +146,7 @@ spec:
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 1Gi. At least 100Mi. It cannot become smaller than the volumes are.
+                          description: Size of the volume, such as 1Gi. At least 100Mi. A smaller one than the volumes have needs moveMembers.
                           type: string
                           maxLength: 32
                           default: 1Gi
@@ -147,13 +156,10 @@ spec:
                             - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity('100Mi'))"
                               message: "the volume is too small: use at least 100Mi"
                         className: &className
-                          description: Name of the StorageClass. Empty means the default class of Kubernetes. It cannot change.
+                          description: Name of the StorageClass. Empty means the default class of Kubernetes. A change needs moveMembers.
                           type: string
                           maxLength: 253
                           default: ""
-                          x-kubernetes-validations:
-                            - rule: self == oldSelf
-                              message: "volumes cannot change their storage class: keep it, or create a new cluster with the other class and copy the data"
                     resources: &resources
                       description: >-
                         CPU and memory that each pod requests, and its limits, as in any container. A missing request is the limit.
@@ -247,7 +253,7 @@ spec:
                       default: {}
                       properties:
                         size:
-                          description: Size of the volume, such as 10Gi. At least 100Mi. It cannot become smaller than the volumes are.
+                          description: Size of the volume, such as 10Gi. At least 100Mi. A smaller one than the volumes have needs moveMembers.
                           type: string
                           maxLength: 32
                           default: 10Gi
@@ -735,11 +741,11 @@ spec:
                     acceptDataLoss:
                       description: >-
                         The token in status.outage.token. It names the cluster, the groups and their last terms, so it is ignored at
-                        any other outage.
+                        any other outage. It also has the times of their best copies, and accepts no older ones.
                       type: string
                       maxLength: 16384
                       x-kubernetes-validations: &token
-                        - rule: self.matches('^[-0-9a-zA-Z]+-g[0-9]+t[0-9]+$')
+                        - rule: self.matches('^[-0-9a-zA-Z]+-g[0-9]+t[0-9]+(w[0-9]+)?$')
                           message: "not the token of an outage: copy it from status.outage.token"
                     acceptEmptySlots:
                       description: The same token, to let slots become empty if no member and no store has them.
@@ -761,6 +767,12 @@ spec:
                   x-kubernetes-validations:
                     - rule: self.matches('^(Never|([0-9]{1,5}[hms])+)$')
                       message: "not a delay: write it like 30s, 10m or 1h30m, or Never"
+                moveMembers:
+                  description: >-
+                    Lets the operator replace healthy members, one in a group at a time: for another storage class or size, and to
+                    make FaultTolerant True. A group of three has no spare member meanwhile.
+                  type: boolean
+                  default: false
                 hibernate:
                   description: While true, the cluster has no pods. Its volumes, password and Services stay.
                   type: boolean
@@ -797,7 +809,7 @@ spec:
                   description: Name of the Secret that has the password. The operator does not make it anew if it is deleted.
                   type: string
                 storage:
-                  description: The largest size that a volume has got. The sizes in the spec can be lowered as far as this.
+                  description: The size of the smallest volume. The sizes in the spec can be lowered as far as this.
                   type: object
                   required: [meta, shards]
                   properties:
@@ -934,6 +946,34 @@ spec:
                             description: That member has every write that was acknowledged before this time.
                             type: string
                             format: date-time
+                          bestSeen:
+                            description: The best copy that a member has reported during this outage. That member may be away now.
+                            type: object
+                            properties:
+                              copy:
+                                description: As bestCopy.
+                                type: string
+                              wholeUntil:
+                                description: As wholeUntil.
+                                type: string
+                                format: date-time
+                operator:
+                  description: Which operator acts on the cluster.
+                  type: object
+                  properties:
+                    namespace:
+                      description: Its namespace.
+                      type: string
+                    rival:
+                      description: The namespace of another operator, which takes over if the first does not answer it.
+                      type: string
+                    asked:
+                      description: When the other operator asked last.
+                      type: string
+                      format: date-time
+                    answered:
+                      description: True if the acting operator has answered since.
+                      type: boolean
                 rescue:
                   description: The rescue that is under way, or else the last one.
                   type: object
@@ -1047,6 +1087,7 @@ spec:
                     Secure is True when servers and clients must use TLS and prove who they are.
                     BackupHealthy is True when backups are recent and the last ones did not fail; only with spec.backup.
                     Stalled is True when somebody has to act.
+                    SoleOperator is False while two operators watch the cluster, and absent otherwise.
                     Unknown means that the operator could not find out.
                   type: array
                   x-kubernetes-list-type: map

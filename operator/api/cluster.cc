@@ -91,6 +91,7 @@ void ParseMetadata(const Json& object, Cluster* cluster) {
   cluster->name = kube::NameOf(object);
   cluster->ns = kube::NamespaceOf(object);
   cluster->uid = TextAt(object, "/metadata/uid");
+  cluster->created = TextAt(object, "/metadata/creationTimestamp");
   cluster->resource_version = TextAt(object, "/metadata/resourceVersion");
   cluster->generation = At<int64_t>(object, "/metadata/generation", 0);
   cluster->deleting = !TextAt(object, "/metadata/deletionTimestamp").empty();
@@ -138,6 +139,7 @@ absl::StatusOr<Cluster> ParseCluster(const Json& object) {
   cluster.restore = ParseRestore(PartAt(spec, "/restore"));
   cluster.rescue = ParseRescue(spec);
   KDB_RETURN_IF_ERROR(ParseDelay(spec, &cluster));
+  cluster.move_members = At<bool>(spec, "/moveMembers", false);
   cluster.hibernate = At<bool>(spec, "/hibernate", false);
   cluster.paused = At<bool>(spec, "/paused", false);
   cluster.delete_data = TextAt(spec, "/deletionPolicy") == "Delete";

@@ -64,6 +64,7 @@ struct Cluster {
   std::string name;
   std::string ns;
   std::string uid;
+  std::string created;  // RFC 3339
   std::string resource_version;
   int64_t generation = 0;
   bool deleting = false;
@@ -91,6 +92,7 @@ struct Cluster {
   std::optional<Restore> restore;
   Rescue rescue;
   std::optional<std::chrono::milliseconds> replacement_delay;  // nothing: never replace
+  bool move_members = false;                                   // to other volumes or nodes
   bool hibernate = false;
   bool paused = false;
   bool delete_data = false;  // with the cluster

@@ -18,6 +18,9 @@ struct Rescue {
   BackupPods pods;  // as in spec.backup, also if that names no store
 };
 
+// Such a token accepts any copy.
+std::string WithoutTimes(const std::string& token);
+
 // Takes the whole spec.
 Rescue ParseRescue(const kube::Json& spec);
 

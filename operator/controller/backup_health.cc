@@ -67,6 +67,7 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
     return {"False", outcome.reason, outcome.message};
   if (scope.cluster.hibernate) return {"Unknown", "Hibernated", "no backups are made or checked"};
   if (record.location.empty()) return {"False", "Creating", "the cluster is being created"};
+  if (!record.blocked_job.empty()) return {"False", "JobBlocked", record.blocked_job};
   if (record.verify_failure.time_s != 0) {
     return {"False", "VerificationFailed", record.verify_failure.message};
   }

@@ -46,6 +46,30 @@ class BackupTest : public BackupFixture {
   }
 };
 
+TEST_F(BackupTest, HibernationStopsTheArchiveAfterTheProxiesAndBeforeTheServers) {
+  StartWith();
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(1);
+  EXPECT_FALSE(Has(kube::kPod, "my-proxy-0"));
+  EXPECT_TRUE(Has(kube::kPod, "my-archive-0"));
+  Rounds(1);
+  EXPECT_FALSE(Has(kube::kPod, "my-archive-0"));
+  EXPECT_TRUE(Has(kube::kPod, "my-shard-1-0"));
+  Rounds(2);
+  EXPECT_EQ(Condition("Ready"), "True Hibernated");
+}
+
+TEST_F(BackupTest, AJobWithoutAPodShowsWithinMinutes) {
+  StartWith(kNoArchive);
+  Succeed(Fire("my-backup"));
+  const std::string job = Fire("my-backup");
+  PassAfter(std::chrono::minutes(4));
+  EXPECT_EQ(Condition("BackupHealthy"), "True Recent");
+  PassAfter(std::chrono::minutes(1));
+  EXPECT_EQ(Condition("BackupHealthy"), "False JobBlocked");
+  EXPECT_THAT(Message("BackupHealthy"), HasSubstr(job));
+}
+
 TEST_F(BackupTest, TurningItOnAndOffRestartsNoServer) {
   Install();
   EXPECT_EQ(Condition("BackupHealthy"), "none");
@@ -373,6 +397,25 @@ TEST_F(BackupRequestTest, ItRunsOneJobOnceAndShowsTheResult) {
   Restart();
   Rounds(2);
   EXPECT_THAT(api_.NamesOf(kube::kJob), IsEmpty());
+}
+
+TEST_F(BackupRequestTest, AppliedAgainItKeepsItsBackupUnlessItHasAnotherName) {
+  StartWith(kNoArchive);
+  Request("before-upgrade");
+  Succeed(JobOf("before-upgrade"));
+  Delete(kube::kJob, JobOf("before-upgrade"));
+  Json saved = Get(kube::kBackup, "before-upgrade");
+  saved.erase("status");
+  saved["metadata"].erase("uid");
+  Delete(kube::kBackup, "before-upgrade");
+  ASSERT_TRUE(api_.Create(kube::kBackup, saved).ok());
+  Pass();
+  EXPECT_EQ(StatusOfRequest("before-upgrade")["backup"], "b1");
+  EXPECT_THAT(api_.NamesOf(kube::kJob), IsEmpty());
+  saved["metadata"]["name"] = "copy";
+  ASSERT_TRUE(api_.Create(kube::kBackup, saved).ok());
+  Pass();
+  EXPECT_THAT(StateOf("copy"), HasSubstr("Running"));
 }
 
 TEST_F(BackupRequestTest, TheResultWaitsForTheReportOfThePod) {

@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/obstacles.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
-#include "pkg/base/log_trouble.h"
 #include "pkg/shard/group_name.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/slot.h"
@@ -16,17 +16,12 @@
 namespace kdb::controller {
 namespace {
 
-using std::chrono::seconds;
 using tasks::Outcome;
 using tasks::Scope;
 using tasks::Server;
 
-constexpr seconds kObstaclePatience{15};
-constexpr seconds kSchedulingPatience{120};  // an autoscaler may be adding a node
-constexpr seconds kLongestPatience{600};     // for one step of a roll, and for all other waits
-
 // Somebody may have added a member by hand, on a server elsewhere.
-std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
+std::optional<Outcome> FindMembersWithoutPod(const Scope& scope) {
   for (const catalog::Group* group : scope.AllGroups()) {
     if (!shard::HasJoined(*group)) continue;
     const auto& members = group->members();
@@ -34,10 +29,11 @@ std::optional<tasks::Problem> FindMembersWithoutPod(const Scope& scope) {
       return scope.At(member.address()) != nullptr;
     });
     if (all_have) continue;
-    return tasks::Problem{"MembersUnavailable",
-                          fmt::format("{} has a member that runs in none of its pods: `kdbctl "
-                                      "member list` shows it",
-                                      shard::GroupName(group->gid()))};
+    return tasks::Wait("MembersUnavailable",
+                       fmt::format("{} has a member that runs in none of its pods: `kdbctl "
+                                   "member list` shows it",
+                                   shard::GroupName(group->gid())),
+                       tasks::OnServers());
   }
   return std::nullopt;
 }
@@ -50,37 +46,69 @@ bool HasFullDisk(const shardpb::StatusReply& status) {
   return status.trouble_code() == shardpb::StatusReply::DISK_FULL;
 }
 
-std::optional<tasks::Problem> TroubleOf(const Scope& scope) {
-  if (auto problem = FindMembersWithoutPod(scope)) return problem;
+std::optional<tasks::Problem> FindFullDisk(const Scope& scope) {
+  for (const Server* server : VitalServers(scope)) {
+    if (!server->status || server->status->trouble().empty() || !HasFullDisk(*server->status))
+      continue;
+    return tasks::Problem{"DiskFull",
+                          fmt::format("{}: {}", server->pod, server->status->trouble())};
+  }
+  return std::nullopt;
+}
+
+// Returns what the pods still have to do when all tasks are done.
+Outcome AwaitPods(const Scope& scope) {
+  if (const auto outdated = tasks::OutdatedPod(scope, scope.VitalGroups())) {
+    return tasks::Wait("Restarting", *outdated + " runs an older template",
+                       tasks::OnPod(*outdated));
+  }
+  if (auto outcome = FindMembersWithoutPod(scope)) return *outcome;
   const std::vector<const Server*> servers = VitalServers(scope);
   for (const Server* server : servers) {
     if (!server->status || server->status->trouble().empty()) continue;
-    return tasks::Problem{HasFullDisk(*server->status) ? "DiskFull" : "MembersUnavailable",
-                          fmt::format("{}: {}", server->pod, server->status->trouble())};
+    return tasks::Wait("MembersUnavailable",
+                       fmt::format("{}: {}", server->pod, server->status->trouble()),
+                       tasks::OnPod(server->pod));
   }
   for (const Server* server : servers) {
     if (IsHealthy(scope, *server)) continue;
-    return tasks::Problem{"MembersUnavailable", fmt::format("{} is not ready", server->pod)};
+    return tasks::Wait("MembersUnavailable", server->pod + " is not ready",
+                       tasks::OnPod(server->pod));
   }
   const int ready = ReadyProxies(scope);
-  if (ready >= scope.cluster.proxy.replicas) return std::nullopt;
-  return tasks::Problem{"ProxiesUnavailable", fmt::format("{} of {} proxies are ready", ready,
-                                                          scope.cluster.proxy.replicas)};
+  if (ready >= scope.cluster.proxy.replicas) return tasks::Done();
+  return tasks::Wait(
+      "ProxiesUnavailable",
+      fmt::format("{} of {} proxies are ready", ready, scope.cluster.proxy.replicas),
+      {kube::kDeployment, resources::ProxyName(scope.cluster), std::to_string(ready)});
 }
 
-Condition Obstructed(const tasks::Problem& cause) {
-  return {"False", cause.reason, cause.message,
-          cause.reason == "Unschedulable" ? kSchedulingPatience : kObstaclePatience};
+std::optional<tasks::Problem> FindCause(const Scope& scope) {
+  tasks::Gids needed = scope.VitalGroups();
+  std::erase_if(needed, [&](uint64_t gid) { return scope.outage.IsGivenUp(gid); });
+  std::optional<tasks::Problem> cause = tasks::FindObstacle(scope, needed);
+  return cause ? cause : FindFullDisk(scope);
 }
 
-// A member catches up, which takes hours with much data.
-bool CopiesData(const Scope& scope) {
-  return std::any_of(scope.servers.begin(), scope.servers.end(), [&](const Server& server) {
-    const kube::Object pod = scope.PodOf(server);
-    return scope.Lag(server) && !scope.KeepsUp(server) && !server.IsQuarantined() &&
-           !NamesTrouble(server.status->trouble(), kNoProgress) && pod != nullptr &&
-           !kube::IsDeleting(*pod);
-  });
+// The advice of a failure often needs pods, so it also says why Kubernetes does not run them.
+Condition Failed(const Scope& scope, const Outcome& outcome) {
+  Condition failed{"False", outcome.reason, outcome.message, outcome.awaited};
+  const auto cause = tasks::FindObstacle(scope, scope.VitalGroups());
+  if (cause && outcome.message.find(cause->message) == std::string::npos) {
+    failed.message += ". Also, " + cause->message;
+  }
+  return failed;
+}
+
+std::string NoteOnOtherClasses(const Scope& scope) {
+  const auto differs = [&](const Server* server) {
+    const kube::Object claim = scope.ClaimOf(*server);
+    return claim != nullptr && tasks::HasOtherClass(scope.cluster.ServersOf(server->gid), *claim);
+  };
+  return std::ranges::any_of(VitalServers(scope), differs)
+             ? "; some volumes have another class than the spec: spec.moveMembers would replace "
+               "them"
+             : "";
 }
 
 bool HasLeader(const Scope& scope, uint64_t gid) {
@@ -127,35 +155,20 @@ int ReadyProxies(const Scope& scope) {
 }
 
 Condition Ready(const Scope& scope, const Outcome& outcome) {
-  if (outcome.kind == Outcome::Kind::kFail) {
-    return {"False", outcome.reason, outcome.message, seconds(0)};
-  }
-  if (scope.cluster.hibernate && !scope.cluster.paused) {
-    if (!outcome.done()) return {"False", outcome.reason, outcome.message, kLongestPatience};
+  if (outcome.kind == Outcome::Kind::kFail) return Failed(scope, outcome);
+  const bool asleep = scope.cluster.hibernate && !scope.cluster.paused;
+  if (asleep && outcome.done()) {
     return {"True", "Hibernated", "no pod runs, as specified; the volumes stay"};
   }
-  const std::optional<tasks::Problem> trouble = TroubleOf(scope);
-  const std::optional<std::string> outdated = tasks::OutdatedPod(scope, scope.VitalGroups());
-  if (outcome.done() && !trouble && !outdated) {
-    return {"True", "Healthy", "every member and proxy works"};
-  }
-  // A replacement needs nobody's help, although its pod may fit on no node for a while.
-  if (outcome.reason == "NodeLost") return {"False", outcome.reason, outcome.message};
-  // A rescue reports its own obstacles, and takes hours with much data.
-  if (outcome.reason == "Rescuing") return {"False", outcome.reason, outcome.message};
+  const Outcome wait = outcome.done() ? AwaitPods(scope) : outcome;
+  if (wait.done())
+    return {"True", "Healthy", "every member and proxy works" + NoteOnOtherClasses(scope)};
   // The cause comes before what follows from it.
-  tasks::Gids needed = scope.VitalGroups();
-  std::erase_if(needed, [&](uint64_t gid) { return scope.outage.IsGivenUp(gid); });
-  if (auto cause = tasks::FindObstacle(scope, needed)) return Obstructed(*cause);
-  if (trouble && trouble->reason == "DiskFull") return Obstructed(*trouble);
-  Condition ready{"False", outcome.reason, outcome.message};
-  if (outcome.done() && outdated) {
-    ready = {"False", "Restarting", *outdated + " runs an older template"};
-  } else if (outcome.done()) {
-    ready = {"False", trouble->reason, trouble->message};
+  if (const auto cause = asleep || wait.awaited.IsExplained() ? std::nullopt : FindCause(scope)) {
+    return {"False", cause->reason, cause->message, tasks::Awaited{.limit = cause->limit}};
   }
-  const bool may_last = CopiesData(scope) || ready.reason == "Restoring";
-  if (!scope.cluster.paused && !may_last) ready.patience = kLongestPatience;
+  Condition ready{"False", wait.reason, wait.message};
+  if (!scope.cluster.paused) ready.awaited = wait.awaited;
   return ready;
 }
 
@@ -190,29 +203,6 @@ Condition Progressing(const Scope& scope, const Outcome& outcome, const Outcome&
   if (scope.cluster.paused) return {"Unknown", "Paused", "the operator does not compare the spec"};
   if (std::string_view(ready.status) == "True") return {"False", "Done", "all is as specified"};
   return {"True", ready.reason, "waiting for pods"};
-}
-
-Condition StallWatch::Check(const Scope& scope, const Condition& ready, const Outcome& scaling) {
-  const bool rolls = ready.reason == "Restarting";
-  const std::string reason = rolls ? "RollStuck" : ready.reason;
-  // A roll's message changes with each step.
-  const std::string state =
-      fmt::format("{} {} {}", scope.cluster.generation, reason, rolls ? ready.message : "");
-  if (state != state_) {
-    // A new operator goes on from the status that the last one wrote.
-    const kube::Json& before = ConditionIn(scope.cluster.status, "Stalled");
-    const bool inherited =
-        state_.empty() && kube::TextAt(before, "/reason") == reason &&
-        kube::At<int64_t>(before, "/observedGeneration", 0) == scope.cluster.generation;
-    since_ = scope.now - (inherited ? kLongestPatience : seconds(0));
-    state_ = state;
-  }
-  if (ready.patience && scope.now - since_ >= *ready.patience)
-    return {"True", reason, ready.message};
-  if (scaling.kind == Outcome::Kind::kFail && scaling.reason != "Unschedulable") {
-    return {"True", scaling.reason, scaling.message};
-  }
-  return {"False", "NoFailure", "the operator needs no help"};
 }
 
 std::string RestoreCaveat(const kube::Json& restored) {

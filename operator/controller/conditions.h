@@ -1,7 +1,6 @@
 // The conditions of a KDBCluster. A condition that could not be found out is Unknown.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,8 +20,8 @@ struct Condition {
   const char* status;  // True, False, Unknown
   std::string reason;
   std::string message;
-  // For Ready: the cluster is stalled if this lasts so long. Nothing: it may last.
-  std::optional<std::chrono::seconds> patience = {};
+  // For Ready: what it waits for. Nothing: it may last.
+  std::optional<tasks::Awaited> awaited = {};
 };
 
 // Returns the servers of the groups that Ready is about.
@@ -37,17 +36,6 @@ Condition Available(const tasks::Scope& scope, const tasks::Outcome& outcome);
 Condition Progressing(const tasks::Scope& scope, const tasks::Outcome& outcome,
                       const tasks::Outcome& scaling, const Condition& ready);
 Condition FaultTolerant(const tasks::Scope& scope);
-
-// Finds the condition Stalled, which tells tools such as Helm and Flux to stop waiting. It
-// remembers how long a cluster has been unready for the same reason.
-class StallWatch {
- public:
-  Condition Check(const tasks::Scope& scope, const Condition& ready, const tasks::Outcome& scaling);
-
- private:
-  std::string state_;
-  std::chrono::nanoseconds since_{0};
-};
 
 // Returns what users must know about this status.restored, or an empty string.
 std::string RestoreCaveat(const kube::Json& restored);

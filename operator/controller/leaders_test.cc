@@ -38,6 +38,14 @@ TEST_F(LeadersTest, OneMovesEveryThirtySecondsUntilTheNodesDifferByOne) {
   EXPECT_THAT(servers_.calls, ElementsAre("transfer 1 2", "transfer 2 3"));
 }
 
+TEST_F(LeadersTest, AVolumeThatCannotGrowDoesNotStopThem) {
+  Found(2);
+  api_.refusals["data-my-shard-1-0"] = absl::PermissionDeniedError("exceeded quota: storage");
+  PatchSpec(R"({"shards": {"balanceLeaders": true, "storage": {"size": "20Gi"}}})");
+  PassAfter(30);
+  EXPECT_THAT(servers_.calls, ElementsAre("transfer 1 2"));
+}
+
 TEST_F(LeadersTest, NoneMovesIfThatIsTurnedOff) {
   Found(2);
   PassAfter(60);

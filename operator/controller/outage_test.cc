@@ -55,9 +55,9 @@ TEST_F(OutageTest, TheConditionHasTheBestCopyItsTimeAndThePatchButNothingHappens
   EXPECT_EQ(
       Command(),
       R"(kubectl -n shop patch kdb my --type=merge -p '{"spec":{"rescue":{"acceptDataLoss":")" +
-          Token("-g2t5") + R"(","groups":[2]}}}')");
+          Token("-g2t5w1799999999") + R"(","groups":[2]}}}')");
   EXPECT_EQ(StatusText("/outage/command"), Command());
-  EXPECT_EQ(StatusText("/outage/token"), Token("-g2t5"));
+  EXPECT_EQ(StatusText("/outage/token"), Token("-g2t5w1799999999"));
   EXPECT_EQ(StatusText("/outage/groups/0/wholeUntil"), "2027-01-15T07:59:59.000Z");
   EXPECT_THAT(Sets(), ElementsAre("my-meta", "my-shard-1", "my-shard-2"));
   EXPECT_THAT(api_.deletions, IsEmpty());
@@ -86,14 +86,15 @@ TEST_F(OutageTest, TheTokenStaysThroughRestartsAndHibernation) {
   Restart();
   Pass();
   EXPECT_EQ(Condition("Stalled"), "True NoMajority");
-  EXPECT_EQ(StatusText("/outage/token"), Token("-g2t5"));
+  EXPECT_EQ(api::WithoutTimes(StatusText("/outage/token")), Token("-g2t5"));
   for (const char* spec : {R"({"hibernate": true})", R"({"hibernate": false})"}) {
     PatchSpec(spec);
     for (int i = 0; i < 4; ++i) {
       Rounds(1);
-      EXPECT_EQ(StatusText("/outage/token"), Token("-g2t5"));
+      EXPECT_EQ(api::WithoutTimes(StatusText("/outage/token")), Token("-g2t5"));
     }
   }
+  EXPECT_EQ(StatusText("/outage/token"), Token("-g2t5w1799999999"));
 }
 
 TEST_F(OutageTest, WithoutASurvivorTheTokenHasTheTermThatMetaHeardOf) {

@@ -120,9 +120,11 @@ TEST_F(OwnershipTest, SoIsALostMetaBesideKeptShardVolumes) {
   Uninstall();
   for (int i = 0; i < 3; ++i) Delete(kube::kVolumeClaim, fmt::format("data-my-meta-{}", i));
   CreateCluster();
+  Patch(kube::kCluster, "my", {{"metadata", {{"creationTimestamp", "2027-01-01T00:00:00Z"}}}});
   Settle();
   EXPECT_EQ(Condition("Ready"), "False MetaLost");
   EXPECT_THAT(Message("Ready"), HasSubstr("still there"));
+  EXPECT_TRUE(Has(kube::kPod, "my-shard-1-0")) << "the recovery needs the catalog of a kv server";
 }
 
 TEST_F(OwnershipTest, OnlyDeleteNeedsAFinalizer) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/controller/rivals.h"
 #include "operator/controller/status.h"
 #include "operator/controller/time_text.h"
 #include "operator/resources/names.h"
@@ -22,6 +23,7 @@ using tasks::Scope;
 constexpr milliseconds kWhenDone{15'000};
 constexpr milliseconds kWhenWaiting{1000};
 constexpr milliseconds kWhenFailed{10'000};
+constexpr milliseconds kWhenStalled{5000};
 constexpr milliseconds kBetweenProgressWrites{5000};
 
 milliseconds NextLook(const tasks::Pass& pass, bool ready) {
@@ -93,23 +95,33 @@ std::optional<milliseconds> Reconciler::Run(const Key& key) {
     return std::nullopt;
   }
   wanted->platform = env_.platform;
+  const Turn turn = TakeTurn(kube::PartAt(wanted->status, "/operator"),
+                             env_.platform.operator_namespace, env_.clock.WallMillis());
+  if (!turn.acts) {
+    Forget(key);
+    AskOtherOperator(*wanted, turn.record);
+    return kWhenDone;
+  }
   const std::shared_ptr<Cluster> cluster = ClusterOf(key, *wanted);
   Scope scope{*wanted,    wanted->pod_tls,        env_.api,
               env_.store, *cluster->database,     cluster->memory,
               start,      env_.clock.WallMillis()};
   const tasks::Pass pass = tasks::RunTasks(tasks::kTasks, scope);
   Log(key, *cluster, pass);
-  bool ready = false;
+  bool ready = false, stalled = false;
   if (wanted->deleting) {
     cluster_metrics_.Remove(key);
   } else {
-    const Json status = StatusOf(scope, pass, Timestamp(env_.clock.WallMillis()), cluster->stall);
+    const Json status =
+        StatusOf(scope, pass, Timestamp(env_.clock.WallMillis()), turn.record, cluster->stall);
     cluster_metrics_.Update(scope, status);
     ready = kube::TextAt(ConditionIn(status, "Ready"), "/status") == "True";
+    stalled = kube::TextAt(ConditionIn(status, "Stalled"), "/status") == "True";
     Publish(scope, pass, status, *cluster);
   }
   pass_seconds_.Observe(Seconds(env_.clock.Monotonic() - start));
-  return NextLook(pass, ready);
+  // A stalled cluster may stay so for days, and each pass asks for Events.
+  return std::max(NextLook(pass, ready), stalled ? kWhenStalled : milliseconds(0));
 }
 
 // A cluster that was made anew under its old name begins without what was known of the old one.
@@ -131,6 +143,17 @@ std::shared_ptr<Reconciler::Cluster> Reconciler::ClusterOf(const Key& key,
   return cluster;
 }
 
+void Reconciler::AskOtherOperator(const api::Cluster& cluster, const Json& record) {
+  if (record == kube::PartAt(cluster.status, "/operator")) return;
+  const absl::Status asked = env_.api
+                                 .PatchStatus(kube::kCluster, cluster.ns, cluster.name,
+                                              {{"status", {{"operator", record}}}})
+                                 .status();
+  env_.logger->warn("{}/{}: left to the operator in the namespace {}{}", cluster.ns, cluster.name,
+                    kube::TextAt(record, "/namespace"),
+                    asked.ok() ? "" : "; cannot write the status: " + std::string(asked.message()));
+}
+
 void Reconciler::Forget(const Key& key) {
   cluster_metrics_.Remove(key);
   MutexLock lock(mu_);
@@ -142,19 +165,24 @@ void Reconciler::Forget(const Key& key) {
 void Reconciler::Publish(const Scope& scope, const tasks::Pass& pass, const Json& status,
                          Cluster& known) {
   const api::Cluster& cluster = scope.cluster;
+  // The store lacks the last write, so its Events would come twice. It starts a pass on arrival.
+  if (known.replaced_version == cluster.resource_version) return;
   const Json patch = Difference(cluster.status, status);
   if (patch.empty()) return;
   if (scope.now < known.next_progress && OnlyProgressDiffers(cluster.status, status)) return;
-  absl::Status written =
-      env_.api.PatchStatus(kube::kCluster, cluster.ns, cluster.name, {{"status", patch}}).status();
+  const absl::StatusOr<Json> written =
+      env_.api.PatchStatus(kube::kCluster, cluster.ns, cluster.name, {{"status", patch}});
   if (!written.ok()) {
-    if (!absl::IsNotFound(written)) {
+    if (!absl::IsNotFound(written.status())) {
       env_.logger->warn("{}/{}: cannot write the status: {}", cluster.ns, cluster.name,
-                        std::string(written.message()));
+                        std::string(written.status().message()));
     }
     return;
   }
   writes_.Increment();
+  if (kube::TextAt(*written, "/metadata/resourceVersion") != cluster.resource_version) {
+    known.replaced_version = cluster.resource_version;
+  }
   known.next_progress = env_.clock.Monotonic() + kBetweenProgressWrites;
   for (const Event& event : EventsOf(cluster, pass, status)) Announce(cluster, event);
 }

@@ -13,6 +13,7 @@
 #include "operator/controller/conditions.h"
 #include "operator/controller/events.h"
 #include "operator/controller/key.h"
+#include "operator/controller/stall_watch.h"
 #include "operator/kube/store.h"
 #include "operator/tasks/database.h"
 #include "operator/tasks/pass.h"
@@ -54,10 +55,12 @@ class Reconciler {
     StallWatch stall;
     std::map<std::string_view, std::string> logged;  // the last line of each unfinished task
     bool logged_done = false;
-    std::chrono::nanoseconds next_progress{0};  // no status write for progress alone before this
+    std::optional<std::string> replaced_version;  // of the KDBCluster, by the last status write
+    std::chrono::nanoseconds next_progress{0};    // no status write for progress alone before this
   };
 
   std::shared_ptr<Cluster> ClusterOf(const Key& key, const api::Cluster& wanted);
+  void AskOtherOperator(const api::Cluster& cluster, const kube::Json& record);
   void Forget(const Key& key);
   void Publish(const tasks::Scope& scope, const tasks::Pass& pass, const kube::Json& status,
                Cluster& known);

@@ -316,6 +316,14 @@ TEST_F(BadInputTest, SaysThatAUsersSecretIsMissing) {
   EXPECT_EQ(Condition("Ready"), "True Healthy");
 }
 
+TEST_F(BadInputTest, APassOnAnOldStatusRepeatsNoEvent) {
+  CreateCluster();
+  api_.refusals["my-meta"] = absl::PermissionDeniedError("exceeded quota: small");
+  Pass();
+  reconciler_->Run({"shop", "my"});
+  EXPECT_EQ(api_.NamesOf(kube::kEvent).size(), 1U);
+}
+
 TEST_F(BadInputTest, SaysThatAQuotaIsUsedUp) {
   CreateCluster();
   api_.refusals["my-meta"] = absl::PermissionDeniedError("exceeded quota: small");

@@ -188,6 +188,14 @@ TEST_F(RescueTest, AnOlderReleaseCanBeUpgradedAroundTheLostGroup) {
   EXPECT_THAT(Sets(), Not(Contains("my-shard-3")));
 }
 
+TEST_F(RescueTest, TheJobIsHeldToTheLogOfASurvivorThatNoLongerShowsItsTime) {
+  Begin();
+  LoseTwoVolumes(2);
+  servers_.log_time_ms = 0;
+  AcceptAndRunJob();
+  EXPECT_THAT(Get(kube::kJob, kJob).dump(), HasSubstr(R"("KDB_WHOLE_UNTIL","value":"2=5/1200")"));
+}
+
 TEST_F(RescueTest, ScalingRestartsAndReplacementsLeaveItAlone) {
   BeginRescue();
   ChangePod("my-shard-2-2", FailProbe);

@@ -138,6 +138,17 @@ TEST_F(ResizeTest, ASizeThatTheStorageRefusesCanBeTakenBack) {
   EXPECT_THAT(api_.deletions, IsEmpty());
 }
 
+TEST_F(ResizeTest, AFullQuotaCostsNoVolume) {
+  Start();
+  resizes_ = false;
+  api_.refusals["data-my-shard-1-0"] = absl::PermissionDeniedError("exceeded quota: storage");
+  PatchSpec(R"({"moveMembers": true})");
+  PatchSpec(kLarger);
+  Rounds(4);
+  EXPECT_THAT(Message("Stalled"), HasSubstr("exceeded quota"));
+  EXPECT_THAT(api_.deletions, IsEmpty());
+}
+
 TEST_F(ResizeTest, AFailedResizeIsQuoted) {
   Start();
   resizes_ = false;

@@ -410,12 +410,24 @@ TEST_F(RestoreTest, HalfRestoredVolumesAreServedByNoLaterCluster) {
   EXPECT_EQ(Condition("Available"), "True Serving");
 }
 
+TEST_F(RestoreTest, ARefusalFirstSaysHowToKeepTheData) {
+  Start();
+  Uninstall();
+  Delete(kube::kConfigMap, "my-identity");
+  CreateCluster(RestoreSpec());
+  Rounds(4);
+  ExpectRefusal();
+  const std::string message = Message("Ready");
+  EXPECT_LT(message.find("again without spec.restore"), message.find("and these claims"));
+}
+
 TEST_F(RestoreTest, HibernationStopsTheJobAndWakingStartsIt) {
   Begin();
   StartJobPod(kJob);
   FoundAndJoin();
   PatchSpec(R"({"hibernate": true})");
-  Converge();
+  Rounds(3);
+  EXPECT_EQ(Condition("Ready"), "False RestoreHibernated");
   EXPECT_THAT(api_.NamesOf(kube::kPod), IsEmpty());
   PatchSpec(R"({"hibernate": false})");
   Rounds(3);

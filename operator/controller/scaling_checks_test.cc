@@ -121,6 +121,21 @@ TEST_F(ScalingChecksTest, NoRestartOrRollbackEndsTheHold) {
   }
 }
 
+TEST_F(ScalingChecksTest, WhatMetaRemembersFromAPauseHoldsItUntilTheRecordIsDeleted) {
+  Found(1);
+  PatchSpec(R"({"paused": true})");
+  servers_.cross_slot.set_runs_rounds(true);
+  servers_.cross_slot.add_remembered("exec with dbsize");
+  Rounds(2);
+  PatchSpec(R"({"paused": false, "shards": {"count": 2}})");
+  ExpectHeld();
+  EXPECT_THAT(Message("Progressing"), HasSubstr("in: exec with dbsize."));
+  EXPECT_THAT(servers_.calls, ElementsAre("forget exec with dbsize"));
+  Delete(kube::kConfigMap, "my-cross-group");
+  Converge();
+  EXPECT_EQ(SlotsByGroup(), (Shares{{1, 512}, {2, 512}}));
+}
+
 TEST_F(ScalingChecksTest, NorDoesANewKdbClusterOnTheSameVolumes) {
   Found(1);
   CountAndForget();

@@ -144,10 +144,10 @@ TEST_F(ScalingTest, ClaimsGoOnlyAfterTheStatefulSetAndItsPods) {
   for (int i = 0; i < 5; ++i) meta_.Step();
   ASSERT_TRUE(meta_.IsRetired(2));
   Pass();
-  Pass();
   EXPECT_THAT(ObjectsOf(2), Not(Contains("statefulsets/my-shard-2")));
   EXPECT_THAT(ObjectsOf(2), SizeIs(kObjectsOfAGroup - 1));
-  RunPods();
+  Pass();
+  EXPECT_THAT(ObjectsOf(2), SizeIs(kObjectsOfAGroup - 4));
   Pass();
   EXPECT_THAT(ObjectsOf(2), IsEmpty());
 }

@@ -86,10 +86,11 @@ Outcome Scaling(const Scope& scope, const tasks::Pass& pass) {
   if (!outcome.done() || before.empty() || !pass.SkippedAny(tasks::Concern::kScaling)) {
     return outcome;
   }
-  if (scope.cluster.hibernate) return tasks::Wait(before, "scaling goes on when the cluster wakes");
-  return tasks::Wait(before, scope.cluster.paused
-                                 ? "the operator is paused; moves that have begun go on"
-                                 : "scaling goes on when the cluster is repaired");
+  if (scope.cluster.hibernate)
+    return tasks::Deferred(before, "scaling goes on when the cluster wakes");
+  return tasks::Deferred(before, scope.cluster.paused
+                                     ? "the operator is paused; moves that have begun go on"
+                                     : "scaling goes on when the cluster is repaired");
 }
 
 // `summary` is a column of `kubectl get`.
@@ -165,10 +166,21 @@ void AddBackups(const Scope& scope, const tasks::Pass& pass, const std::string& 
   if (!backup.is_null()) (*status)["backup"] = std::move(backup);
 }
 
+void AddOperators(const Scope& scope, const Json& operators, const std::string& now, Json* status) {
+  (*status)["operator"] = operators;
+  if (!operators.contains("rival")) return;
+  const Condition sole{
+      "False", "OtherOperator",
+      fmt::format("the operator in the namespace {} acts on this cluster, and the "
+                  "one in {} waits: uninstall one, or give each its own namespaces",
+                  kube::TextAt(operators, "/namespace"), kube::TextAt(operators, "/rival"))};
+  (*status)["conditions"].push_back(ConditionJson(scope, "SoleOperator", sole, now));
+}
+
 }  // namespace
 
 Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& now,
-              StallWatch& stall) {
+              const Json& operators, StallWatch& stall) {
   const Outcome outcome = pass.Worst(tasks::Concern::kHealth);
   const Outcome scaling = Scaling(scope, pass);
   Condition ready = Ready(scope, outcome);
@@ -178,6 +190,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   }
   if (!scope.outage.ignored.empty()) ready.message += "; " + scope.outage.ignored;
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
+  const Condition available = Available(scope, outcome);
   const auto healthy =
       std::count_if(scope.servers.begin(), scope.servers.end(),
                     [&](const Server& server) { return IsHealthy(scope, server); });
@@ -190,11 +203,11 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
       {"members", fmt::format("{}/{}", healthy, scope.servers.size())},
       {"conditions",
        {ConditionJson(scope, "Ready", ready, now),
-        ConditionJson(scope, "Available", Available(scope, outcome), now),
+        ConditionJson(scope, "Available", available, now),
         ConditionJson(scope, "Progressing", Progressing(scope, outcome, scaling, ready), now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now),
         ConditionJson(scope, "Secure", Secure(scope, pass), now),
-        ConditionJson(scope, "Stalled", stall.Check(scope, ready, scaling), now)}},
+        ConditionJson(scope, "Stalled", stall.Check(scope, ready, available, scaling), now)}},
       {"storage", {{"meta", GrantedSize(scope, "meta")}, {"shards", GrantedSize(scope, "shard")}}}};
   // A new KDBCluster takes a recorded id only if it finds that cluster's volumes.
   if (!scope.cluster_id.empty() && (scope.IsFounded() || !scope.cluster.cluster_id.empty())) {
@@ -208,6 +221,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (Json outage = OutageStatus(scope); !outage.is_null()) status["outage"] = std::move(outage);
   if (Json rescue = RescueStatus(scope); !rescue.is_null()) status["rescue"] = std::move(rescue);
   AddBackups(scope, pass, now, &status);
+  AddOperators(scope, operators, now, &status);
   return status;
 }
 

@@ -119,27 +119,24 @@ class Api {
 absl::Status WithRetryAfter(absl::Status error, std::chrono::seconds pause);
 std::chrono::seconds RetryAfter(const absl::Status& error);
 
-// The part of an object that a JSON pointer names ("/spec/replicas"), or `otherwise` where there is
-// none, or one of another type.
+// Returns the part that a JSON pointer names ("/spec/replicas"); null where there is none.
+const Json& PartAt(const Json& object, const char* pointer);
+const Json& PartAt(Json&& object, const char* pointer) = delete;  // would be gone
+// Returns `otherwise` where there is no such part, or one of another type.
 template <typename T>
 T At(const Json& object, const char* pointer, T otherwise) {
-  const Json::json_pointer path(pointer);
-  if (!object.contains(path)) return otherwise;
-  const Json& found = object.at(path);
-  const bool same = std::is_same_v<T, Json> || found.type() == Json(otherwise).type() ||
-                    (found.is_number() && std::is_arithmetic_v<T> && !std::is_same_v<T, bool>);
-  return same ? found.get<T>() : otherwise;
+  const Json& found = PartAt(object, pointer);
+  if constexpr (std::is_same_v<T, bool>) {
+    return found.is_boolean() ? found.get<T>() : otherwise;
+  } else if constexpr (std::is_arithmetic_v<T>) {
+    return found.is_number() ? found.get<T>() : otherwise;
+  } else {
+    return found.is_string() ? found.get<T>() : otherwise;
+  }
 }
 inline std::string TextAt(const Json& object, const char* pointer) {
   return At<std::string>(object, pointer, {});
 }
-// An object's or array's part; null where there is none.
-inline const Json& PartAt(const Json& object, const char* pointer) {
-  static const Json kNone;
-  const Json::json_pointer path(pointer);
-  return object.contains(path) ? object.at(path) : kNone;
-}
-const Json& PartAt(Json&& object, const char* pointer) = delete;  // would be gone
 inline std::string NameOf(const Json& object) { return TextAt(object, "/metadata/name"); }
 inline std::string NamespaceOf(const Json& object) { return TextAt(object, "/metadata/namespace"); }
 inline std::string UidOf(const Json& object) { return TextAt(object, "/metadata/uid"); }

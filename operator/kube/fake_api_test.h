@@ -4,14 +4,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "operator/kube/api.h"
 #include "operator/kube/store.h"
+#include "pkg/base/status.h"
 
 namespace kdb::kube {
 
@@ -100,6 +104,8 @@ class FakeApi final : public Api {
       return absl::AbortedError("the UID in the precondition does not match");
     }
     if (!may_write()) return absl::UnavailableError("no answer");
+    on_delete(kind, it->second, how);
+    changed_.insert(it->first);
     ++writes;
     deletions.push_back(fmt::format("{}/{}{}{}", kind.plural, name, how.orphan ? " orphan" : "",
                                     how.force ? " force" : ""));
@@ -114,6 +120,7 @@ class FakeApi final : public Api {
   absl::Status Evict(const std::string& ns, const std::string& name,
                      const std::string& uid) override {
     if (!evictions.ok()) return evictions;
+    if (!may_evict(name)) return absl::ResourceExhaustedError("it would violate the budget");
     absl::Status status = Delete(kPod, ns, name, {.uid = uid});
     if (status.ok()) deletions.back() += " evict";
     return status;
@@ -125,17 +132,34 @@ class FakeApi final : public Api {
     for (const Kind& kind : kWatchedKinds) {
       Json ours = Json::array();
       for (const auto& [key, object] : objects_) {
-        const bool managed = LabelOf(object, "app.kubernetes.io/managed-by") == "kdb-operator";
-        if (std::get<0>(key) == kind && (managed || IsCustomResource(kind))) ours.push_back(object);
+        if (std::get<0>(key) == kind && IsWatched(kind, object)) ours.push_back(object);
       }
       store.Replace(kind, "", ours);
     }
     store.Replace(kNode, "", List(kNode, {})->at("items"));
   }
+  // Does the same faster, for a store that only these two functions have changed.
+  void SyncChanges(kube::Store& store) {
+    for (const Key& key : std::exchange(changed_, {})) {
+      const auto& [kind, ns, name] = key;
+      const Json* object = Find(kind, ns, name);
+      if (object != nullptr && IsWatched(kind, *object)) {
+        store.Put(kind, *object);
+      } else if (const Object old = store.Get(kind, ns, name)) {
+        store.Remove(kind, *old);
+      }
+    }
+  }
+  // Null if there is none. It is valid until the object is deleted.
+  const Json* Find(const Kind& kind, const std::string& ns, const std::string& name) const {
+    const auto it = objects_.find({kind, ns, name});
+    return it == objects_.end() ? nullptr : &it->second;
+  }
   std::vector<std::string> NamesOf(const Kind& kind) const {
     std::vector<std::string> names;
-    for (const auto& [key, object] : objects_) {
-      if (std::get<0>(key) == kind) names.push_back(std::get<2>(key));
+    for (auto it = objects_.lower_bound({kind, "", ""});
+         it != objects_.end() && std::get<0>(it->first) == kind; ++it) {
+      names.push_back(std::get<2>(it->first));
     }
     return names;
   }
@@ -151,10 +175,22 @@ class FakeApi final : public Api {
   std::map<std::string, absl::Status> refusals;
   // Asked before every change. If it says no, the call fails and changes nothing.
   std::function<bool()> may_write = [] { return true; };
+  // Stands for the defaults and the validation of an API server. `before` is null for a new object.
+  std::function<absl::Status(const Kind&, const Json& before, Json& after)> admit =
+      [](const Kind&, const Json&, Json&) { return absl::OkStatus(); };
+  std::function<bool(const std::string& pod)> may_evict = [](const std::string&) { return true; };
+  // Runs before a deletion, and must not change an object.
+  std::function<void(const Kind&, const Json&, const Deletion&)> on_delete =
+      [](const Kind&, const Json&, const Deletion&) {};
 
  private:
   using Key = std::tuple<Kind, std::string, std::string>;
 
+  static bool IsWatched(const Kind& kind, const Json& object) {
+    if (kind == kNode || IsCustomResource(kind)) return true;
+    return std::ranges::count(kWatchedKinds, kind) > 0 &&
+           LabelOf(object, "app.kubernetes.io/managed-by") == "kdb-operator";
+  }
   static Key KeyOf(const Kind& kind, const Json& object) {
     return {kind, NamespaceOf(object), NameOf(object)};
   }
@@ -179,6 +215,10 @@ class FakeApi final : public Api {
   absl::StatusOr<Json> Store(const Key& key, Json next) {
     if (objects_.contains(key) && objects_.at(key) == next) return next;
     if (!may_write()) return absl::UnavailableError("no answer");
+    static const Json kNew;
+    KDB_RETURN_IF_ERROR(
+        admit(std::get<0>(key), objects_.contains(key) ? objects_.at(key) : kNew, next));
+    changed_.insert(key);
     Json& present = objects_[key];
     Json& metadata = next["metadata"];
     ++writes;
@@ -199,6 +239,7 @@ class FakeApi final : public Api {
 
   std::map<Key, Json> objects_;
   std::map<Key, Json> applied_;
+  std::set<Key> changed_;  // since SyncChanges
   int64_t version_ = 0;
 };
 

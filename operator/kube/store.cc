@@ -18,7 +18,9 @@ Json Trimmed(const Kind& kind, Json object) {
     Json ready = ConditionOf(object, "Ready");
     object["status"] = {{"conditions", Json::array({std::move(ready)})}};
     object["metadata"].erase("annotations");
-    object.erase("spec");
+    Json spec{{"taints", PartAt(object, "/spec/taints")},
+              {"unschedulable", At<bool>(object, "/spec/unschedulable", false)}};
+    object["spec"] = std::move(spec);
   } else if (kind == kPod) {
     const Json container{{"image", TextAt(object, "/spec/containers/0/image")}};
     Json spec{{"nodeName", TextAt(object, "/spec/nodeName")},

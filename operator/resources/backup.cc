@@ -349,7 +349,7 @@ Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore) {
 }
 
 Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
-                  const std::set<uint64_t>& targets) {
+                  const std::set<uint64_t>& targets, const std::string& whole_until) {
   const api::Rescue& rescue = cluster.rescue;
   Invocation run{.verb = "rescue",
                  .flags = {fmt::format("{}", fmt::join(rescue.groups, ",")),
@@ -366,6 +366,9 @@ Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
                      {"acceptEmptySlots", rescue.accept_empty},
                      {"chooseAgain", rescue.choose_again}};
   Json job = JobTemplate(cluster, rescue.pods, run);
+  // It is no part of the stamp: it changes when a member restarts. An older image would refuse the
+  // flag.
+  AddVariable("KDB_WHOLE_UNTIL", whole_until, &job["spec"]["template"]["spec"]);
   job["metadata"]["annotations"][kRequestAnnotation] = request.dump();
   return Owned(kube::kJob, cluster, RescueName(cluster), Json::object(), job);
 }

@@ -19,6 +19,8 @@ inline constexpr char kLocationAnnotation[] = "kdb.eraft.io/location";
 inline constexpr char kJobStampAnnotation[] = "kdb.eraft.io/job-template";
 // The annotation of the Job of a restore or a rescue that says what it was asked to do.
 inline constexpr char kRequestAnnotation[] = "kdb.eraft.io/request";
+// The annotation of a KDBBackup that has its result. Copies of the object lack its status.
+inline constexpr char kResultAnnotation[] = "kdb.eraft.io/result";
 inline constexpr char kBackupContainer[] = "backup";
 
 // A cluster's name has at most 40 characters, and a CronJob's may have 52.
@@ -50,9 +52,10 @@ Desired RestoreJob(const api::Cluster& cluster, const api::Restore& restore,
 // It is kept with the volumes.
 Desired RestoreMark(const api::Cluster& cluster, const api::Restore& restore);
 
-// Rescues the groups of spec.rescue into the groups `targets`.
+// Rescues the groups of spec.rescue into the groups `targets`. `whole_until` is the value of the
+// flag of that name.
 Desired RescueJob(const api::Cluster& cluster, const std::string& cluster_id,
-                  const std::set<uint64_t>& targets);
+                  const std::set<uint64_t>& targets, const std::string& whole_until = "");
 // Returns the lost groups that such a Job was made for.
 std::set<uint64_t> GroupsOfRescueJob(const kube::Json& job);
 

@@ -80,14 +80,16 @@ Desired HeadlessService(const Cluster& cluster, const std::string& name,
                   {"ports", Json::array({port})}}}});
 }
 
-Json VolumeClaim(const Cluster& cluster, const api::Servers& servers, const std::string& component,
-                 uint64_t gid) {
-  Json spec{{"accessModes", {"ReadWriteOnce"}},
-            {"resources", {{"requests", {{"storage", servers.storage_size}}}}}};
-  if (!servers.storage_class.empty()) spec["storageClassName"] = servers.storage_class;
-  Json claim = Kept(kube::kVolumeClaim, cluster, "data", Labels(cluster, component, gid));
+Json VolumeClaim(const Cluster& cluster, uint64_t gid, const std::optional<Storage>& other) {
+  const api::Servers& servers = cluster.ServersOf(gid);
+  const Storage storage = other.value_or(Storage{servers.storage_class, servers.storage_size});
+  Json claim = Kept(kube::kVolumeClaim, cluster, "data", Labels(cluster, ComponentOf(gid), gid));
   claim["metadata"].erase("namespace");
-  claim["spec"] = std::move(spec);
+  claim["spec"] = {{"accessModes", {"ReadWriteOnce"}},
+                   {"resources", {{"requests", {{"storage", storage.size}}}}}};
+  if (storage.class_name.empty()) return claim;
+  claim["spec"]["storageClassName"] = storage.class_name;
+  if (!other) claim["metadata"]["annotations"][kClassAnnotation] = storage.class_name;
   return claim;
 }
 
@@ -95,9 +97,9 @@ Json Stamped(const Cluster& cluster, const std::string& component) {
   return {{"annotations", {{kStampAnnotation, TemplateStamp(cluster, component)}}}};
 }
 
-Desired ServersSet(const Cluster& cluster, uint64_t gid, int pods) {
+Desired ServersSet(const Cluster& cluster, uint64_t gid, int pods,
+                   const std::optional<Storage>& storage) {
   const std::string component = ComponentOf(gid);
-  const api::Servers& servers = cluster.ServersOf(gid);
   const std::string name = ServersName(cluster, gid);
   return Owned(kube::kStatefulSet, cluster, name, Labels(cluster, component, gid),
                {{"metadata", Stamped(cluster, component)},
@@ -108,7 +110,7 @@ Desired ServersSet(const Cluster& cluster, uint64_t gid, int pods) {
                   {"updateStrategy", {{"type", "OnDelete"}}},
                   {"selector", {{"matchLabels", Selector(cluster, component, gid)}}},
                   {"template", ServerPods(cluster, gid)},
-                  {"volumeClaimTemplates", {VolumeClaim(cluster, servers, component, gid)}}}}});
+                  {"volumeClaimTemplates", {VolumeClaim(cluster, gid, storage)}}}}});
 }
 
 Desired ProxyDeployment(const Cluster& cluster) {
@@ -181,18 +183,22 @@ Json SecretData(const Json& texts) {
 
 }  // namespace
 
-std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid, int pods) {
+std::vector<Desired> ServerObjects(const Cluster& cluster, uint64_t gid, int pods,
+                                   const std::optional<Storage>& storage) {
   const std::string name = ServersName(cluster, gid);
-  return {HeadlessService(cluster, name, ComponentOf(gid), gid), ServersSet(cluster, gid, pods),
-          Budget(cluster, name, ComponentOf(gid), gid)};
+  return {HeadlessService(cluster, name, ComponentOf(gid), gid),
+          ServersSet(cluster, gid, pods, storage), Budget(cluster, name, ComponentOf(gid), gid)};
+}
+
+Desired ShardsService(const Cluster& cluster) {
+  return HeadlessService(cluster, ShardsName(cluster), "shard", 0);
 }
 
 // A new proxy gets the catalog from any kv server while meta is down.
 std::vector<Desired> ProxyObjects(const Cluster& cluster) {
   return {ProxyService(cluster), ProxyDeployment(cluster),
           Budget(cluster, ProxyName(cluster), "proxy", 0),
-          HeadlessService(cluster, ProxiesName(cluster), "proxy", 0),
-          HeadlessService(cluster, ShardsName(cluster), "shard", 0)};
+          HeadlessService(cluster, ProxiesName(cluster), "proxy", 0), ShardsService(cluster)};
 }
 
 Desired NetworkPolicy(const Cluster& cluster) {

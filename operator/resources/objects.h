@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,6 +11,14 @@
 #include "operator/resources/tls.h"
 
 namespace kdb::resources {
+
+// The annotation of a claim that has the class which the spec named when the claim was made.
+inline constexpr char kClassAnnotation[] = "kdb.eraft.io/class";
+
+struct Storage {
+  std::string class_name;
+  std::string size;
+};
 
 struct Desired {
   kube::Kind kind;
@@ -25,7 +34,11 @@ kube::Json Kept(const kube::Kind& kind, const api::Cluster& cluster, const std::
 
 // These follow the spec and are deleted with the cluster. Each list is in the order of creation.
 // No object depends on the number of shard groups, so scaling restarts no pod.
-std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid, int pods);  // 0: meta
+// With `storage`, new claims get that instead of the spec's.
+std::vector<Desired> ServerObjects(const api::Cluster& cluster, uint64_t gid, int pods,
+                                   const std::optional<Storage>& storage = {});
+// Gives all kv servers one name. It is one of the ProxyObjects.
+Desired ShardsService(const api::Cluster& cluster);
 std::vector<Desired> ProxyObjects(const api::Cluster& cluster);
 // Admits only the cluster's own pods and the operator to meta and the shard groups.
 Desired NetworkPolicy(const api::Cluster& cluster);

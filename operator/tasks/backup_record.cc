@@ -9,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "operator/resources/backup.h"
+#include "operator/tasks/diagnosis.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
@@ -20,6 +21,7 @@ namespace {
 
 // The archive moves the window's end every few seconds, and the status follows in such steps.
 constexpr int64_t kWindowStepSeconds = 60;
+constexpr int64_t kJobStartSeconds = 300;
 constexpr double kLargestSample = 1e11;  // as a time, it still has a year of four digits
 
 BackupRecord::Failure FailureAt(const kube::Json& failure) {
@@ -59,6 +61,14 @@ void NoteJob(const Scope& scope, const kube::Json& job, BackupRecord* record) {
     if (state.finished_s > failure.time_s) failure = {state.finished_s, state.trouble};
   } else if (state.phase != JobState::Phase::kSucceeded) {
     if (!state.trouble.empty()) record->job_trouble = state.trouble;
+    const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(job, "/metadata/creationTimestamp");
+    if (state.phase == JobState::Phase::kPending && age_s >= kJobStartSeconds) {
+      const std::string name = kube::NameOf(job);
+      const std::string cause =
+          state.trouble.empty() ? Diagnose(scope, {kube::kJob, name}) : state.trouble;
+      record->blocked_job =
+          fmt::format("the Job {} has no running pod{}", name, cause.empty() ? "" : "; " + cause);
+    }
   } else if (verifies) {
     record->verified_s = std::max(record->verified_s, state.finished_s);
   } else {

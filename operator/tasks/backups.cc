@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/resources/backup.h"
+#include "operator/tasks/hibernation.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
@@ -113,7 +114,28 @@ RequestState StateOfRequest(const Scope& scope, const kube::Json& job) {
                    {"bytes", kube::At<int64_t>(state.report, "/bytes", 0)},
                    {"uploadedBytes", kube::At<int64_t>(state.report, "/uploaded", 0)}});
   }
-  return {"Succeeded", "the backup is in the store", fields};
+  return {"Succeeded",
+          fmt::format("the Job {} has taken a new backup, which is in the store", name), fields};
+}
+
+// Velero and `kubectl apply` bring an object back without its status. A copy under another name is
+// a new request.
+std::optional<RequestState> RecordedResult(const kube::Json& request) {
+  kube::Json result = kube::Json::parse(kube::AnnotationOf(request, resources::kResultAnnotation),
+                                        nullptr, /*allow_exceptions=*/false);
+  if (kube::TextAt(result, "/name") != kube::NameOf(request)) return std::nullopt;
+  result.erase("name");
+  return RequestState{"Succeeded", "the backup of this object was taken earlier", result};
+}
+
+Outcome RecordResult(Scope& scope, const kube::Json& request, const RequestState& state) {
+  if (state.reason != "Succeeded" || RecordedResult(request)) return Done();
+  kube::Json result = state.fields, patch;
+  result["name"] = kube::NameOf(request);
+  patch["metadata"]["annotations"][resources::kResultAnnotation] = result.dump();
+  const absl::Status status =
+      scope.api.Patch(kube::kBackup, scope.cluster.ns, kube::NameOf(request), patch).status();
+  return status.ok() || absl::IsNotFound(status) ? Done() : ApiError(status);
 }
 
 // A Job that was deleted before its end starts again: a second backup does no harm.
@@ -171,6 +193,8 @@ Outcome KeepBackups(Scope& scope) {
   Outcome worst = cluster.hibernate ? Done() : CheckBackupInputs(scope, backup);
   KeepWorse(KeepSchedule(scope, "create", resources::BackupSchedule(cluster, backup, id)), &worst);
   KeepWorse(KeepSchedule(scope, "verify", resources::VerifySchedule(cluster, backup, id)), &worst);
+  // The archive must get the last writes, so it stops after the proxies.
+  if (cluster.hibernate && ServingProxy(scope) != nullptr) return worst;
   KeepWorse(KeepIf(scope, backup.archive, resources::ArchiveDeployment(cluster, backup, id)),
             &worst);
   return worst;
@@ -181,10 +205,16 @@ Outcome RunRequestedBackups(Scope& scope) {
   std::optional<std::string> unfinished;
   for (const kube::Object& request : scope.ObjectsNamingCluster(kube::kBackup)) {
     if (IsFinalReason(kube::TextAt(kube::ConditionOf(*request, "Ready"), "/reason"))) continue;
+    if (const auto recorded = RecordedResult(*request)) {
+      KeepWorse(WriteRequestStatus(scope, *request, *recorded), &worst);
+      continue;
+    }
     const RequestState state =
         unfinished ? RequestState{"Pending", "waiting for the KDBBackup " + *unfinished}
                    : AdvanceRequest(scope, *request);
     if (!unfinished && !IsFinalReason(state.reason)) unfinished = kube::NameOf(*request);
+    // A request with a final status gets no further pass.
+    KeepWorse(RecordResult(scope, *request, state), &worst);
     KeepWorse(WriteRequestStatus(scope, *request, state), &worst);
   }
   return worst;

@@ -35,54 +35,61 @@ Outcome Record(Scope& scope, const std::string& id) {
 }
 
 Outcome Foreign(const Server& server, const std::string& cluster_id) {
-  return Fail("ForeignVolumes",
-              fmt::format("the volume of {} belongs to cluster {}{}; if its data is not needed, "
-                          "delete the claim data-{} and the pod",
-                          server.pod, server.status->cluster_id(),
-                          cluster_id.empty() ? ", whose meta volumes are missing"
-                                             : fmt::format(", not to {}", cluster_id),
-                          server.pod));
+  return Fail(
+      "ForeignVolumes",
+      fmt::format("the volume of {0} belongs to cluster {1}, not to {2}; if its data is not "
+                  "needed, delete the claim data-{0} and the pod",
+                  server.pod, server.status->cluster_id(), cluster_id));
 }
 
 // Afterwards the meta servers have the recorded id again, and Bootstrap is done.
-std::string RecoverCommand(const Scope& scope) {
+std::string RecoverCommand(const Scope& scope, const std::string& cluster_id) {
   std::vector<std::string> meta;
   for (const Server* server : scope.Group(0)) meta.push_back(server->address);
   const Gids lost = scope.outage.Shards();
   return fmt::format(
       "kubectl -n {} exec {} -- kdbctl --timeout=60 recover --cluster {} --meta {} --kv {} "
       "{}--accept-data-loss",
-      scope.cluster.ns, resources::PodName(scope.cluster, 0, 0), scope.cluster_id,
-      fmt::join(meta, ","), resources::KvSeed(scope.cluster),
+      scope.cluster.ns, resources::PodName(scope.cluster, 0, 0), cluster_id, fmt::join(meta, ","),
+      resources::KvSeed(scope.cluster),
       lost.empty() ? "" : fmt::format("--lost {} ", fmt::join(lost, ",")));
 }
 
+// The way that keeps the data comes first.
+Outcome WithoutMeta(const Scope& scope, const Server& server) {
+  const std::string& id = server.status->cluster_id();
+  return Fail(
+      "ForeignVolumes",
+      fmt::format("the volume of {0} belongs to cluster {1}, whose meta volumes are missing. "
+                  "To serve its data, run `{2}`. If that is not needed, delete the claim "
+                  "data-{0} and the pod",
+                  server.pod, id, RecoverCommand(scope, id)));
+}
+
 std::string RecoverAdvice(const Scope& scope) {
+  if (std::string obstacle = WhyMetaCannotRecover(scope); !obstacle.empty()) return obstacle;
   const Gids lost = scope.outage.Shards();
   if (lost.empty()) {
     return fmt::format(
         "The shard groups' volumes are still there. If meta's are gone for good, run `{}`",
-        RecoverCommand(scope));
+        RecoverCommand(scope, scope.cluster_id));
   }
   return fmt::format(
       "Also, {}. If the missing volumes are gone for good, run `{}`. That abandons {} for good, "
       "and "
       "the reason NoMajority then has the patch for the rescue",
-      DescribeLostShards(scope), RecoverCommand(scope), GroupsText(lost));
+      DescribeLostShards(scope), RecoverCommand(scope, scope.cluster_id), GroupsText(lost));
 }
 
-Outcome MetaLost(const Scope& scope, bool shards_are_empty) {
+Outcome MetaLost(const Scope& scope) {
   const std::string lost =
       fmt::format("all volumes of {} are empty, but the ConfigMap {} says that this is cluster {}",
                   resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
                   scope.cluster_id);
-  return Fail(
-      "MetaLost",
-      fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
-                  "and all its claims, and create it again",
-                  lost,
-                  shards_are_empty ? "The shard groups have no data either: restore a backup"
-                                   : RecoverAdvice(scope)));
+  return Fail("MetaLost",
+              fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
+                          "and all its claims, and create it again",
+                          lost, RecoverAdvice(scope)));
 }
 
 // A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.
@@ -95,14 +102,12 @@ Outcome OnEmptyMeta(Scope& scope) {
   if (shard_claims == 0 && identity != nullptr && scope.cluster.cluster_id.empty()) {
     const absl::Status status = DeleteObject(scope, kube::kConfigMap, *identity);
     if (!status.ok()) return ApiError(status);
-    return Wait("Creating",
-                fmt::format("the volumes of cluster {} are gone; this is a new database",
-                            scope.cluster_id));
+    return Wait(
+        "Creating",
+        fmt::format("the volumes of cluster {} are gone; this is a new database", scope.cluster_id),
+        OnServers());
   }
-  const auto empty = std::count_if(scope.servers.begin(), scope.servers.end(), [](const Server& s) {
-    return s.gid != 0 && s.status && s.status->cluster_id().empty();
-  });
-  return MetaLost(scope, empty >= shard_claims);
+  return MetaLost(scope);
 }
 
 // An earlier cluster that was scaled may have left volumes under ids that no server starts on now.
@@ -124,9 +129,10 @@ Outcome Found(Scope& scope) {
   for (const Server& server : scope.servers) {
     if (!server.status && !scope.IsCore(server.gid)) continue;  // the count was lowered
     if (!server.status) {
-      return Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod));
+      return Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod),
+                  OnPod(server.pod));
     }
-    if (!server.status->cluster_id().empty()) return Foreign(server, "");
+    if (!server.status->cluster_id().empty()) return WithoutMeta(scope, server);
   }
   if (Outcome outcome = CheckOtherClaims(scope); !outcome.done()) return outcome;
   absl::StatusOr<std::string> id = scope.database.Bootstrap(resources::Addresses(scope.cluster, 0));
@@ -155,7 +161,7 @@ Outcome Bootstrap(Scope& scope) {
   if (members > group.size() / 2) return Record(scope, id);
   if (members == 0 && !recorded) return Found(scope);
   if (answers < group.size()) {
-    return Wait("WaitingForPods", "some meta servers do not answer yet");
+    return Wait("WaitingForPods", "some meta servers do not answer yet", OnServers());
   }
   if (recorded) return OnEmptyMeta(scope);
   // Founding has not reached most of them: the same call goes on with it.

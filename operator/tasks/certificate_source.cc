@@ -71,8 +71,9 @@ Outcome KeepAuthority(Scope& scope, const kube::Json& secret, CertificateSource*
 Outcome RequireSecret(const Scope& scope, const Secrets& secrets, const std::string& name) {
   if (!secrets.at(name).is_null()) return Done();
   std::string message = "spec.tls: there is no Secret " + name;
-  return scope.cluster.cluster_id.empty() ? Wait("SecretMissing", std::move(message))
-                                          : Fail("SecretMissing", std::move(message));
+  return scope.cluster.cluster_id.empty()
+             ? Wait("SecretMissing", std::move(message), {kube::kSecret, name})
+             : Fail("SecretMissing", std::move(message));
 }
 
 Outcome InvalidSecret(const std::string& name, const absl::Status& error) {

@@ -1,6 +1,6 @@
-// Meta knows only what the running servers have counted, so any restart would end a hold. The
-// ConfigMap NAME-cross-group keeps the commands while one group has all slots. It outlives the
-// KDBCluster, as the volumes do.
+// The ConfigMap NAME-cross-group keeps the commands that hold a scale-out, while one group has all
+// slots. It outlives the KDBCluster, as the volumes do. Meta remembers a command only until it is
+// recorded there, so a person ends the hold by deleting the ConfigMap.
 #include <fmt/format.h>
 
 #include <set>
@@ -42,6 +42,8 @@ UsedCommands WithCounted(UsedCommands used, const metapb::ListCrossSlotReply& se
     used.atomic.insert(count.command());
     if (count.needs_one_group()) used.one_group.insert(count.command());
   }
+  used.atomic.insert(seen.remembered().begin(), seen.remembered().end());
+  used.one_group.insert(seen.remembered().begin(), seen.remembered().end());
   return used;
 }
 
@@ -75,7 +77,8 @@ Outcome HoldFor(const Scope& scope, const UsedCommands& used, bool runs_rounds) 
 }
 
 Outcome AwaitProxies(const Scope& scope) {
-  return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta");
+  return Wait(ScalingReason(scope), "waiting for the proxies to report their commands to meta",
+              {kube::kDeployment, resources::ProxyName(scope.cluster)});
 }
 
 }  // namespace
@@ -97,9 +100,15 @@ Outcome RecordCrossGroup(Scope& scope) {
   scope.many_cross_group = cluster.shard_groups > 1 && seen->runs_rounds() && seen->many_atomic();
   const UsedCommands known = record == nullptr ? UsedCommands() : RecordedCommands(scope, *record);
   const UsedCommands used = WithCounted(known, *seen);
-  if (used == known) return Done();
-  return ApplyAll(
-      scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, used.atomic, used.one_group)});
+  if (used != known) {
+    return ApplyAll(scope, {resources::CrossGroupRecord(cluster, scope.cluster_id, used.atomic,
+                                                        used.one_group)});
+  }
+  // Meta forgets only what the store shows, because the next record is made from that.
+  if (seen->remembered().empty()) return Done();
+  const absl::Status status =
+      scope.database.ForgetCommands({seen->remembered().begin(), seen->remembered().end()});
+  return status.ok() ? Done() : Retry("MetaUnavailable", status);
 }
 
 // The store may not show the record yet, so this asks the API server.

@@ -25,6 +25,9 @@ struct LoadedCertificates {
   std::string for_clients = {};
 };
 
+// Long enough for a member to hand over and to stop. A cordon ends by itself.
+inline constexpr std::chrono::milliseconds kCordon{60'000};
+
 // Of one cluster. Not thread-safe; calls block for seconds at most, and may be repeated.
 class Database {
  public:
@@ -67,6 +70,7 @@ class Database {
   virtual absl::Status Leave(uint64_t gid) = 0;
   virtual absl::StatusOr<metapb::ListMovesReply> ListMoves() = 0;
   virtual absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() = 0;
+  virtual absl::Status ForgetCommands(const std::vector<std::string>& commands) = 0;
   // These need meta's apply level 3.
   virtual absl::StatusOr<metapb::UsersReply> ListUsers() = 0;
   virtual absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) = 0;

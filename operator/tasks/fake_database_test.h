@@ -267,6 +267,11 @@ class FakeDatabase final : public Database {
     KDB_RETURN_IF_ERROR(servers_.meta_leader);
     return servers_.cross_slot;
   }
+  absl::Status ForgetCommands(const std::vector<std::string>& commands) override {
+    KDB_RETURN_IF_ERROR(servers_.Note(fmt::format("forget {}", fmt::join(commands, ","))));
+    servers_.cross_slot.clear_remembered();
+    return absl::OkStatus();
+  }
   absl::StatusOr<metapb::UsersReply> ListUsers() override {
     KDB_RETURN_IF_ERROR(servers_.user_calls);
     metapb::UsersReply reply;

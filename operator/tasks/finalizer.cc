@@ -60,13 +60,14 @@ Outcome DeleteData(Scope& scope) {
   const api::Cluster& cluster = scope.cluster;
   if (absl::Status s = DeleteAll(scope, kube::kStatefulSet); !s.ok()) return Retry("Deleting", s);
   const auto sets = scope.store.Of(kube::kStatefulSet, cluster.ns, cluster.name);
-  if (!sets.empty()) return Wait("Deleting", "waiting for the StatefulSets to go");
+  if (!sets.empty()) return Wait("Deleting", "waiting for the StatefulSets to go", OnServers());
   for (const kube::Kind& kind : {kube::kVolumeClaim, kube::kSecret, kube::kConfigMap}) {
     if (absl::Status s = DeleteAll(scope, kind); !s.ok()) return Retry("Deleting", s);
   }
   const size_t volumes = DoomedObjects(scope, kube::kVolumeClaim).size();
   if (volumes == 0) return Done();
-  return Wait("Deleting", fmt::format("waiting for {} volumes to go", volumes));
+  return Wait("Deleting", fmt::format("waiting for {} volumes to go", volumes),
+              OnServers(std::to_string(volumes)));
 }
 
 }  // namespace
@@ -87,7 +88,8 @@ Outcome KeepFinalizer(Scope& scope) {
     // After a conflict, the newer object starts another pass.
     return status.ok() || absl::IsAborted(status) ? Done() : ApiError(status);
   }
-  if (ours == finalizers.end()) return Wait("Deleting", "others still have finalizers on it");
+  if (ours == finalizers.end())
+    return Wait("Deleting", "others still have finalizers on it", OnServers());
   if (cluster.delete_data) {
     const absl::StatusOr<bool> orphaning = IsOrphaning(scope);
     if (!orphaning.ok()) return Retry("Deleting", orphaning.status());
@@ -96,7 +98,7 @@ Outcome KeepFinalizer(Scope& scope) {
   finalizers.erase(ours);
   absl::Status status = SetFinalizers(scope, finalizers);
   if (!status.ok() && !absl::IsNotFound(status)) return Retry("Deleting", status);
-  return Wait("Deleting", "Kubernetes deletes what belongs to it");
+  return Wait("Deleting", "Kubernetes deletes what belongs to it", OnServers());
 }
 
 }  // namespace kdb::tasks

@@ -16,10 +16,12 @@ namespace {
 Outcome Join(Scope& scope, uint64_t gid) {
   if (Outcome outcome = CheckVolumes(scope, gid); !outcome.done()) return outcome;
   const std::vector<const Server*> servers = scope.Group(gid);
-  if (servers.empty()) return Wait("WaitingForPods", fmt::format("group {} has no pods yet", gid));
+  if (servers.empty())
+    return Wait("WaitingForPods", fmt::format("group {} has no pods yet", gid), OnServers());
   for (const Server* server : servers) {
     if (!server->status) {
-      return Wait("WaitingForPods", fmt::format("{} does not answer yet", server->pod));
+      return Wait("WaitingForPods", fmt::format("{} does not answer yet", server->pod),
+                  OnPod(server->pod));
     }
   }
   absl::Status status = scope.database.Join(gid, resources::Addresses(scope.cluster, gid));
@@ -74,7 +76,7 @@ Outcome AssignSlots(Scope& scope) {
   for (const auto& [gid, slots] : FirstShares(scope)) {
     if (absl::Status s = scope.database.Move(gid, slots); !s.ok()) return Retry("Creating", s);
   }
-  return Wait("Creating", "the shard groups take their slots");
+  return Wait("Creating", "the shard groups take their slots", OnServers());
 }
 
 }  // namespace kdb::tasks

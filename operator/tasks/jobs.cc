@@ -9,6 +9,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/time/time.h"
 #include "operator/resources/backup.h"
+#include "operator/tasks/diagnosis.h"
+#include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
 #include "operator/tasks/pods.h"
@@ -115,7 +117,7 @@ std::string LingeringContainer(const kube::Json& pod) {
   return "";
 }
 
-JobState StateOfPods(const std::vector<kube::Object>& pods) {
+JobState StateOfPods(const Scope& scope, const std::vector<kube::Object>& pods) {
   JobState state;
   for (const kube::Object& pod : pods) {
     const std::string phase = kube::TextAt(*pod, "/status/phase");
@@ -126,13 +128,19 @@ JobState StateOfPods(const std::vector<kube::Object>& pods) {
           kube::NameOf(*pod), other);
       continue;
     }
+    if (const auto absence = HasEnded(*pod) ? std::nullopt : AbsenceOfNode(scope, *pod)) {
+      state.trouble = fmt::format("pod {} is away, because {}", kube::NameOf(*pod), absence->what);
+      continue;
+    }
     if (phase == "Succeeded") state.report = ReportIn(EndOfContainer(*pod));
     if (phase == "Running" || phase == "Succeeded") state.phase = JobState::Phase::kRunning;
     if (phase == "Failed") {
       if (kube::TextAt(*pod, "/status/reason") == "Evicted") ++state.evictions;
       state.trouble = fmt::format("pod {}: {}", kube::NameOf(*pod), ErrorOfPod(*pod));
-    } else if (const auto problem = ProblemOf(*pod)) {
+    } else if (const auto problem = DiagnosePod(scope, *pod)) {
       state.trouble = problem->message;
+    } else if (phase == "Pending" && !state.trouble.empty()) {
+      state.trouble += fmt::format("; pod {} has not started", kube::NameOf(*pod));
     }
   }
   return state;
@@ -157,7 +165,7 @@ Outcome CheckStoreSecret(Scope& scope, const std::string& name, const std::strin
 
 JobState StateOfJob(const Scope& scope, const kube::Json& job) {
   const std::vector<kube::Object> pods = PodsOfJob(scope, job);
-  JobState state = StateOfPods(pods);
+  JobState state = StateOfPods(scope, pods);
   const kube::Json& failed = kube::ConditionOf(job, "Failed");
   const bool has_failed = kube::TextAt(failed, "/status") == "True";
   const kube::Json& end = has_failed ? failed : kube::ConditionOf(job, "Complete");

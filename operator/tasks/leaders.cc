@@ -57,7 +57,7 @@ const Server* BestNewLeader(const Scope& scope) {
 }  // namespace
 
 Outcome BalanceLeaders(Scope& scope) {
-  if (!scope.cluster.balance_leaders) return Done();
+  if (!scope.cluster.balance_leaders || scope.members_move) return Done();
   if (scope.now - scope.memory.last_transfer < kBetweenTransfers) return Done();
   if (!scope.catalog->moves().empty() || scope.catalog->plan_due() || scope.list_changed) {
     return Done();
@@ -67,8 +67,10 @@ Outcome BalanceLeaders(Scope& scope) {
   scope.memory.last_transfer = scope.now;
   absl::Status status = scope.database.TransferLeader(target->gid, target->status->member_id());
   if (!status.ok()) return Retry("BalancingLeaders", status);
-  return Wait("BalancingLeaders", fmt::format("{} on node {} takes over as leader", target->pod,
-                                              NodeOf(scope, *target)));
+  return Wait(
+      "BalancingLeaders",
+      fmt::format("{} on node {} takes over as leader", target->pod, NodeOf(scope, *target)),
+      OnPod(target->pod));
 }
 
 }  // namespace kdb::tasks

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/nodes.h"
+#include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 #include "pkg/base/status.h"
 #include "pkg/rescue/report.h"
@@ -20,6 +22,7 @@ namespace kdb::tasks {
 namespace {
 
 constexpr int kMostCatalogCalls = 3;
+constexpr std::chrono::seconds kCopyPatience{30};
 
 // Counts the voters of a group.
 struct Census {
@@ -127,6 +130,9 @@ uint64_t NoteBestCopy(const Scope& scope, uint64_t gid, LostGroup* lost) {
     if (replies[i].ok()) {
       // Only the rescue reads its files, and learns what they have.
       if (replies[i]->quarantined()) lost->copy = "perhaps the damaged one at " + addresses[i];
+      if (!replies[i]->running() && !replies[i]->quarantined() && replies[i]->member_id() != 0) {
+        lost->silent.push_back(scope.At(addresses[i])->pod);
+      }
       answers.push_back({addresses[i], *std::move(replies[i])});
     } else if (scope.At(addresses[i])->status->cluster_id() == scope.cluster_id) {
       lost->copy = "perhaps the one at " + addresses[i];
@@ -136,8 +142,52 @@ uint64_t NoteBestCopy(const Scope& scope, uint64_t gid, LostGroup* lost) {
       rescue::BestCopy(rescue::SurvivorsOf(scope.cluster_id, gid, answers), catalog::Copy());
   if (best.kind() == catalog::Copy::NONE) return 0;
   lost->copy = rescue::Describe(best);
+  lost->bytes = best.bytes();
+  lost->shown_until_ms = best.time_ms();
+  lost->log_end = fmt::format("{}/{}", best.term(), best.index());
   if (best.time_ms() != 0) lost->whole_until = rescue::FormatTime(best.time_ms());
   return best.term();
+}
+
+// A copy is named by its member and the end of its log, so the same name means the same writes.
+void RememberBestCopy(const LostGroup* before, LostGroup* lost) {
+  if (before != nullptr && before->best_seen_until > lost->whole_until) {
+    lost->best_seen = before->best_seen;
+    lost->best_seen_until = before->best_seen_until;
+    if (lost->copy == lost->best_seen) lost->whole_until = lost->best_seen_until;
+  } else if (!lost->whole_until.empty()) {
+    lost->best_seen = lost->copy;
+    lost->best_seen_until = lost->whole_until;
+  }
+}
+
+// A claim without a volume, or one that is going, has no copy.
+void NoteSilentMembers(const Scope& scope, const catalog::Group& group, LostGroup* lost) {
+  for (const catalog::Member& member : group.members()) {
+    const Server* server = scope.At(member.address());
+    if (server == nullptr || server->status || !WhyGone(scope, group, member, *server).empty())
+      continue;
+    const kube::Object claim = scope.ClaimOf(*server);
+    if (claim == nullptr || IsBound(*claim)) lost->silent.push_back(server->pod);
+  }
+}
+
+// A member restarts to fence itself, or has only just started.
+bool AwaitsCopy(const Scope& scope, const Outage& outage) {
+  const auto runs = [&](const std::string& name) {
+    const kube::Object pod = scope.store.Get(kube::kPod, scope.cluster.ns, name);
+    return pod != nullptr && !AbsenceOfNode(scope, *pod) && !ProblemOf(*pod) &&
+           ContainerHasRun(*pod, "kv");
+  };
+  auto& since = scope.memory.copy_awaited_since;
+  if (std::ranges::none_of(outage.groups, [&](const auto& lost) {
+        return std::ranges::any_of(lost.second.silent, runs);
+      })) {
+    since.reset();
+    return false;
+  }
+  if (!since) since = scope.now;
+  return scope.now - *since < kCopyPatience;
 }
 
 // The term never falls when a survivor restarts. Once the group is abandoned, it stays as it is.
@@ -176,8 +226,11 @@ absl::StatusOr<Outage> OutageIn(const Scope& scope, const catalog::Catalog& cata
     if (!lost) continue;
     const uint64_t seen = std::max(NoteBestCopy(scope, gid, &*lost), group->leader_term());
     lost->term = TermOfToken(*lost, before, seen);
+    RememberBestCopy(before, &*lost);
+    if (gid != 0) NoteSilentMembers(scope, *group, &*lost);
     outage.groups[gid] = *std::move(lost);
   }
+  outage.is_provisional = AwaitsCopy(scope, outage);
   JudgeRescue(scope.cluster.rescue, scope.cluster_id, catalog, &outage);
   return outage;
 }

@@ -21,7 +21,8 @@ Outcome AddMissing(Scope& scope, const catalog::Group& group) {
   for (const Server* server : scope.Group(group.gid())) {
     if (scope.IsMember(*server) || IsSurplus(scope, *server)) continue;
     Outcome wait =
-        Wait("ChangingMembers", fmt::format("{} becomes a member of its group", server->pod));
+        Wait("ChangingMembers", fmt::format("{} becomes a member of its group", server->pod),
+             OnPod(server->pod));
     // A server with an id has been added, or RepairMembers gives it an empty volume.
     if (!server->status || server->status->cluster_id() == scope.cluster_id) return wait;
     absl::Status status = scope.database.Add(group.gid(), server->address);
@@ -49,11 +50,13 @@ Outcome RemoveSurplus(Scope& scope, const catalog::Group& group) {
   if (leaving == nullptr) return Done();
   if (unwell != nullptr && scope.Votes(*leaving)) {
     return Wait("ChangingMembers",
-                fmt::format("{} leaves its group when {} is ready", leaving->pod, unwell->pod));
+                fmt::format("{} leaves its group when {} is ready", leaving->pod, unwell->pod),
+                OnPod(unwell->pod));
   }
   const absl::Status status = scope.database.Remove(group.gid(), id);
   if (!status.ok() && !absl::IsNotFound(status)) return Retry("ChangingMembers", status);
-  return Wait("ChangingMembers", fmt::format("{} leaves its group", leaving->pod));
+  return Wait("ChangingMembers", fmt::format("{} leaves its group", leaving->pod),
+              OnPod(leaving->pod));
 }
 
 Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
@@ -64,7 +67,8 @@ Outcome ReplaceLost(Scope& scope, const catalog::Group& group) {
     if (!status.ok()) return Retry("MembersUnavailable", status);
     return Wait("MembersUnavailable",
                 fmt::format("the server at {} lost its data, and gets a copy of its group's",
-                            member.address()));
+                            member.address()),
+                OnPod(scope.At(member.address())->pod));
   }
   return Done();
 }
@@ -95,7 +99,8 @@ Outcome DeleteSurplusClaims(Scope& scope) {
     const std::optional<int> ordinal = resources::OrdinalOf(cluster, gid, pod);
     if (!ordinal || name != resources::ClaimName(pod) || *ordinal < scope.Replicas(gid)) continue;
     if (!scope.IsCore(gid) || !scope.MembersAreCertain(gid)) continue;
-    KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod)),
+    KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod),
+                   {kube::kVolumeClaim, name}),
               &worst);
     const kube::Object set =
         Observed(scope, kube::kStatefulSet, resources::ServersName(cluster, gid));

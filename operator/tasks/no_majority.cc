@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/diagnosis.h"
+#include "operator/tasks/nodes.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 
@@ -24,6 +26,13 @@ std::string DescribeCopy(const LostGroup& group) {
                      group.copy, group.whole_until);
 }
 
+std::string DescribeSilent(const LostGroup& group) {
+  if (group.silent.empty()) return "";
+  const bool known = group.best_seen_until > group.whole_until;
+  return fmt::format(". A newer copy may be with {}{}", fmt::join(group.silent, " or "),
+                     known ? ": one had all writes until " + group.best_seen_until : "");
+}
+
 // Returns why a pod with a new claim does not run.
 std::optional<Problem> ProblemOfNewMeta(const Scope& scope) {
   for (const Server* server : scope.Group(0)) {
@@ -37,20 +46,31 @@ std::optional<Problem> ProblemOfNewMeta(const Scope& scope) {
   return std::nullopt;
 }
 
+// The claims have been deleted already, or their pods have a fault that new ones would have, too.
+bool NoMetaPodHasStarted(const Scope& scope) {
+  return std::ranges::all_of(scope.Group(0), [&](const Server* server) {
+    const kube::Object pod = scope.PodOf(*server);
+    return pod != nullptr && !kube::IsDeleting(*pod) && !scope.LosesVolume(*server) &&
+           !AbsenceOfNode(scope, *pod) && kube::TextAt(*pod, "/status/phase") == "Pending" &&
+           !kube::TextAt(*pod, "/spec/nodeName").empty();
+  });
+}
+
 // Meta is formed again from the catalog that the kv servers keep, so its last volume is not needed.
 std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
   if (const auto problem = ProblemOfNewMeta(scope)) {
     return "Its recovery needs all of its pods, but " + problem->message;
   }
+  if (meta.for_good && NoMetaPodHasStarted(scope)) {
+    return "Its recovery needs all of its pods, but " +
+           Diagnose(scope, {kube::kStatefulSet, resources::ServersName(scope.cluster, 0)});
+  }
   const api::Cluster& cluster = scope.cluster;
   const std::string start = meta.for_good
                                 ? "Waiting does not help:"
                                 : fmt::format("{}. If they are lost for good,", kBringThemBack);
-  const auto has_catalog = [&](const Server& server) {
-    return server.gid != 0 && server.status && server.status->cluster_id() == scope.cluster_id;
-  };
-  if (std::ranges::none_of(scope.servers, has_catalog)) {
-    return start + " restore a backup. Meta cannot be recovered while no kv server answers";
+  if (const std::string obstacle = WhyMetaCannotRecover(scope); !obstacle.empty()) {
+    return meta.for_good ? obstacle : fmt::format("{}. {}", kBringThemBack, obstacle);
   }
   return fmt::format(
       "{0} run `kubectl -n {1} delete pvc -l {2} --wait=false && kubectl -n {1} delete pod -l {2} "
@@ -60,16 +80,32 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
                   resources::kComponentLabel));
 }
 
+}  // namespace
+
+std::string WhyMetaCannotRecover(const Scope& scope) {
+  std::vector<std::string> silent;
+  for (const Server& server : scope.servers) {
+    if (server.gid == 0) continue;
+    if (server.status && server.status->cluster_id() == scope.cluster_id) return "";
+    if (!server.status && silent.size() < kMostDescribedGroups) silent.push_back(server.pod);
+  }
+  if (silent.empty()) return "The shard groups have no data either: restore a backup";
+  return fmt::format(
+      "Meta cannot be recovered while no kv server answers. Bring {} back. If their data is gone "
+      "too, restore a backup",
+      fmt::join(silent, " or "));
+}
+
 std::string ShardsWayOut(const Scope& scope) {
-  const bool for_good = std::ranges::all_of(scope.outage.groups,
-                                            [](const auto& lost) { return lost.second.for_good; });
+  if (scope.outage.is_provisional) return "Wait a moment: a member is about to report its copy";
+  const bool for_good = std::ranges::all_of(scope.outage.groups, [](const auto& lost) {
+    return lost.second.for_good && lost.second.silent.empty();
+  });
   return fmt::format("{} accept the loss, and rescue the slots into new groups: `{}`",
                      for_good ? "Waiting does not help. Keep the claims,"
                               : fmt::format("{}. If they are lost for good,", kBringThemBack),
                      AcceptCommand(scope));
 }
-
-}  // namespace
 
 std::string DescribeLostShards(const Scope& scope) {
   const Gids gids = scope.outage.Shards();
@@ -80,8 +116,8 @@ std::string DescribeLostShards(const Scope& scope) {
       break;
     }
     const LostGroup& group = scope.outage.groups.at(gid);
-    parts.push_back(
-        fmt::format("group {} has no majority: {}. {}", gid, group.causes, DescribeCopy(group)));
+    parts.push_back(fmt::format("group {} has no majority: {}. {}{}", gid, group.causes,
+                                DescribeCopy(group), DescribeSilent(group)));
   }
   if (scope.cluster.backup) {
     parts.emplace_back("The backup store may have a newer copy, which a rescue would take");

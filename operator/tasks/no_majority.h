@@ -13,4 +13,11 @@ std::string DescribeLostShards(const Scope& scope);
 // Returns the command that accepts the rescue of all lost shard groups.
 std::string AcceptCommand(const Scope& scope);
 
+// Says what to do about the lost shard groups, and ends with AcceptCommand.
+std::string ShardsWayOut(const Scope& scope);
+
+// Returns an empty string if a kv server answers that has the catalog. Otherwise it says what to
+// do.
+std::string WhyMetaCannotRecover(const Scope& scope);
+
 }  // namespace kdb::tasks

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/time/time.h"
+#include "operator/tasks/scheduling.h"
 #include "pkg/base/status.h"
 
 namespace kdb::tasks {
@@ -23,24 +24,6 @@ std::optional<Absence> AbsenceOf(const Scope& scope, const kube::Json& node) {
   if (kube::TextAt(ready, "/status") == "True") return std::nullopt;
   return Absence{fmt::format("node {} is not ready", kube::NameOf(node)),
                  MillisAt(scope, ready, "/lastTransitionTime")};
-}
-
-// Volumes use the operator In. Any other counts as met, which errs towards keeping a volume.
-bool Meets(const kube::Json& requirement, const std::string& value) {
-  const kube::Json& values = kube::PartAt(requirement, "/values");
-  return kube::TextAt(requirement, "/operator") != "In" ||
-         std::find(values.begin(), values.end(), value) != values.end();
-}
-
-bool MatchesTerm(const kube::Json& node, const kube::Json& term) {
-  const kube::Json& labels = kube::PartAt(term, "/matchExpressions");
-  const kube::Json& names = kube::PartAt(term, "/matchFields");
-  return std::all_of(labels.begin(), labels.end(),
-                     [&](const kube::Json& label) {
-                       return Meets(label, kube::LabelOf(node, kube::TextAt(label, "/key")));
-                     }) &&
-         std::all_of(names.begin(), names.end(),
-                     [&](const kube::Json& name) { return Meets(name, kube::NameOf(node)); });
 }
 
 }  // namespace
@@ -67,8 +50,7 @@ absl::StatusOr<std::optional<Absence>> AbsenceOfVolume(const Scope& scope, const
   if (terms.empty()) return std::nullopt;
   std::optional<Absence> latest;
   for (const kube::Object& node : scope.store.All(kube::kNode)) {
-    const auto matches = [&](const kube::Json& term) { return MatchesTerm(*node, term); };
-    if (std::none_of(terms.begin(), terms.end(), matches)) continue;
+    if (!MatchesTerms(*node, terms)) continue;
     std::optional<Absence> its = AbsenceOf(scope, *node);
     if (!its) return std::nullopt;
     if (!latest || its->since_millis > latest->since_millis) latest = std::move(its);

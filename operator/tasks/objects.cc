@@ -7,8 +7,11 @@
 #include <functional>
 #include <string>
 
+#include "operator/resources/backup.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pods.h"
+#include "operator/tasks/claim_templates.h"
+#include "operator/tasks/hibernation.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
@@ -42,10 +45,12 @@ bool IsUnchanged(const Scope& scope, const resources::Desired& desired, const st
 
 // A StatefulSet's claim templates cannot change: GrowVolumes and TidyObjects change the claims.
 void KeepClaimTemplates(const Json& present, Json* desired) {
-  for (const char* field : {"/spec/volumeClaimTemplates/0/spec/resources/requests/storage",
-                            "/spec/volumeClaimTemplates/0/metadata"}) {
-    const Json& value = kube::PartAt(present, field);
-    if (!value.is_null()) (*desired)[Json::json_pointer(field)] = value;
+  kube::Json& claim = (*desired)["spec"]["volumeClaimTemplates"][0];
+  claim["spec"].erase("storageClassName");
+  for (const char* field :
+       {"/spec/resources/requests/storage", "/spec/storageClassName", "/metadata"}) {
+    const Json& value = kube::PartAt(kube::PartAt(present, "/spec/volumeClaimTemplates/0"), field);
+    if (!value.is_null()) claim[Json::json_pointer(field)] = value;
   }
 }
 
@@ -76,9 +81,15 @@ void KeepPresentParts(const Scope& scope, const Json& present, resources::Desire
 }
 
 Outcome Write(Scope& scope, const resources::Desired& desired) {
-  const std::string key = MemoryKey(desired.kind, kube::NameOf(desired.object));
+  const std::string name = kube::NameOf(desired.object);
+  const std::string key = MemoryKey(desired.kind, name);
   const uint64_t hash = std::hash<std::string>()(desired.object.dump());
   if (IsUnchanged(scope, desired, key, hash)) return Done();
+  // A StatefulSet that was just deleted for its claim template would come back with the same one.
+  if (desired.kind == kube::kStatefulSet && scope.store.Get(desired.kind, scope.cluster.ns, name) &&
+      absl::IsNotFound(scope.api.Get(desired.kind, scope.cluster.ns, name).status())) {
+    return Wait("Creating", fmt::format("StatefulSet {} is made anew", name), {desired.kind, name});
+  }
   absl::StatusOr<Json> applied = scope.api.Apply(desired.kind, desired.object);
   if (!applied.ok()) return Refused(desired, applied.status());
   scope.memory.applied[key] = {hash, VersionOf(*applied)};
@@ -91,7 +102,7 @@ Outcome CheckClusterStays(Scope& scope) {
   const absl::StatusOr<Json> live = scope.api.Get(kube::kCluster, cluster.ns, cluster.name);
   if (!live.ok() && !absl::IsNotFound(live.status())) return ApiError(live.status());
   if (live.ok() && kube::UidOf(*live) == cluster.uid && !kube::IsDeleting(*live)) return Done();
-  return Wait("Deleting", "the KDBCluster was deleted");
+  return Wait("Deleting", "the KDBCluster was deleted", OnServers());
 }
 
 Outcome ApplyOne(Scope& scope, resources::Desired desired) {
@@ -103,34 +114,14 @@ Outcome ApplyOne(Scope& scope, resources::Desired desired) {
   if (desired.kind == kube::kStatefulSet) KeepRestartMark(scope, present, &desired.object);
   if (present == nullptr) return Write(scope, desired);
   if (kube::IsDeleting(*present)) {
-    return Wait("Creating",
-                fmt::format("waiting for the old {} {} to go", desired.kind.name, name));
+    return Wait("Creating", fmt::format("waiting for the old {} {} to go", desired.kind.name, name),
+                {desired.kind, name});
   }
   if (!IsOwned(scope.cluster, *present)) {
     if (Outcome outcome = CheckClusterStays(scope); !outcome.done()) return outcome;
   }
   KeepPresentParts(scope, *present, &desired);
   return Write(scope, desired);
-}
-
-// A pod on a lost node stays Terminating for good, but its readiness is gone.
-bool ProxiesStillServe(const Scope& scope) {
-  const std::vector<kube::Object> pods = scope.ProxyPods();
-  return std::any_of(pods.begin(), pods.end(), [](const kube::Object& pod) {
-    return kube::TextAt(kube::ConditionOf(*pod, "Ready"), "/status") == "True";
-  });
-}
-
-// Proxies stop first, so that their clients' last commands are answered.
-Outcome MayStopServers(const Scope& scope) {
-  for (const Server& server : scope.servers) {
-    if (!scope.LosesVolume(server)) continue;
-    return Fail("ClaimDeleted",
-                fmt::format("the claim of {} is being deleted, and its data would go with the pod: "
-                            "set spec.hibernate back until the member is replaced",
-                            server.pod));
-  }
-  return ProxiesStillServe(scope) ? Wait("Hibernating", "the proxies stop") : Done();
 }
 
 }  // namespace
@@ -225,25 +216,20 @@ Outcome ApplyServers(Scope& scope) {
   gids.insert(0);
   Outcome worst;
   for (uint64_t gid : gids) {
-    KeepWorse(ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid))),
-              &worst);
+    KeepWorse(ApplyAll(scope, ServerObjects(scope, gid)), &worst);
   }
   return worst;
 }
 
 Outcome ApplyProxies(Scope& scope) {
   if (scope.awaits_restore && !scope.cluster.hibernate) {
-    return Wait("Restoring", "the proxies start when the data is restored");
+    // The recovery of meta needs this Service.
+    Outcome outcome = ApplyAll(scope, {resources::ShardsService(scope.cluster)});
+    if (!outcome.done()) return outcome;
+    return Wait("Restoring", "the proxies start when the data is restored",
+                {kube::kJob, resources::RestoreName(scope.cluster)});
   }
   return ApplyAll(scope, resources::ProxyObjects(scope.cluster));
-}
-
-Outcome Hibernate(Scope& scope) {
-  if (!scope.cluster.hibernate) return Done();
-  const auto pods = scope.store.Of(kube::kPod, scope.cluster.ns, scope.cluster.name);
-  const bool all_ended =
-      std::all_of(pods.begin(), pods.end(), [](const kube::Object& pod) { return HasEnded(*pod); });
-  return all_ended ? Done() : Wait("Hibernating", "the servers stop");
 }
 
 }  // namespace kdb::tasks

@@ -2,8 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
+
+#include "operator/resources/names.h"
+#include "operator/tasks/diagnosis.h"
+#include "operator/tasks/rollouts.h"
 
 namespace kdb::tasks {
 namespace {
@@ -13,14 +18,15 @@ std::optional<Problem> FindMissingClass(const Scope& scope, const Gids& gids) {
     if (kube::TextAt(*claim, "/status/phase") != "Pending") continue;
     const std::string name = kube::TextAt(*claim, "/spec/storageClassName");
     if (name.empty()) {
-      return Problem{"StorageClassMissing",
-                     "Kubernetes has no default StorageClass: name one in "
-                     "spec.meta.storage.className and spec.shards.storage.className"};
+      return Problem{
+          "StorageClassMissing",
+          "Kubernetes has no default StorageClass: name one, together with spec.moveMembers, in "
+          "spec.meta.storage.className and spec.shards.storage.className"};
     }
     if (absl::IsNotFound(scope.api.Get(kube::kStorageClass, "", name).status())) {
       return Problem{"StorageClassMissing",
-                     fmt::format("there is no StorageClass {}: create it, or delete this "
-                                 "KDBCluster and its claims and name another",
+                     fmt::format("there is no StorageClass {}: create it, or name another one "
+                                 "together with spec.moveMembers",
                                  name)};
     }
   }
@@ -51,6 +57,23 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
   return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
 }
 
+// A corrected spec does not reach a pod that keeps a deleted claim's volume alive.
+std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
+                                  std::optional<Problem> problem) {
+  const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
+  if (!problem || server == scope.servers.end() || !RunsOldTemplate(scope, server->gid, pod)) {
+    return problem;
+  }
+  // The store lacks a claim without our labels. After an error, the next pass asks again.
+  const auto claim =
+      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server->pod));
+  if (claim.ok() && kube::IsDeleting(*claim)) {
+    problem->message +=
+        ". Its claim is being deleted, so correct the pod itself, or delete it and lose its data";
+  }
+  return problem;
+}
+
 }  // namespace
 
 std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners) {
@@ -74,10 +97,17 @@ std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& ow
 
 std::optional<Problem> FindObstacle(const Scope& scope, const Gids& gids) {
   if (auto problem = FindMissingClass(scope, gids)) return problem;
-  for (const kube::Object& pod : scope.ObjectsOf(kube::kPod, gids)) {
-    if (auto problem = ProblemOf(*pod)) return problem;
+  std::optional<Problem> surest = FindRefusal(scope, gids);
+  const std::vector<kube::Object> pods = scope.ObjectsOf(kube::kPod, gids);
+  // The problem with the shortest limit wins, because it is least likely to pass by itself.
+  for (const kube::Object& pod : pods) {
+    std::optional<Problem> problem = WithWayOut(scope, *pod, ProblemOf(*pod));
+    if (problem && (!surest || problem->limit < surest->limit)) surest = std::move(problem);
   }
-  return FindRefusal(scope, gids);
+  for (size_t i = 0; i < pods.size() && !surest; ++i) {
+    surest = WithWayOut(scope, *pods[i], DiagnosePod(scope, *pods[i]));
+  }
+  return surest;
 }
 
 }  // namespace kdb::tasks

@@ -4,6 +4,9 @@
 
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "operator/tasks/jobs.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::tasks {
@@ -20,7 +23,8 @@ std::string WhyIgnored(const api::Rescue& rescue, const std::string& cluster_id,
                ? fmt::format("the rescue of group {} has ended", gid)
                : fmt::format("group {} has not lost its majority", gid);
   }
-  if (rescue.token != RescueToken(cluster_id, outage, rescue.groups)) {
+  if (api::WithoutTimes(rescue.token) !=
+      api::WithoutTimes(RescueToken(cluster_id, outage, rescue.groups))) {
     return "its token is for an earlier outage, or for other groups";
   }
   for (const uint64_t gid : lost) {
@@ -28,6 +32,18 @@ std::string WhyIgnored(const api::Rescue& rescue, const std::string& cluster_id,
     return fmt::format("it leaves out group {}, which is abandoned", gid);
   }
   return "";
+}
+
+// Takes the part of a token after the cluster's id. A time that cannot be read accepts no copy.
+std::map<uint64_t, int64_t> TimesIn(const std::string& groups) {
+  std::map<uint64_t, int64_t> times;
+  for (const absl::string_view group : absl::StrSplit(groups, "-g", absl::SkipEmpty())) {
+    const std::vector<std::string> numbers = absl::StrSplit(group, absl::ByAnyChar("tw"));
+    uint64_t gid = 0;
+    if (numbers.size() < 3 || !absl::SimpleAtoi(numbers[0], &gid)) continue;
+    if (!absl::SimpleAtoi(numbers[2], &times[gid])) times[gid] = INT64_MAX;
+  }
+  return times;
 }
 
 }  // namespace
@@ -42,9 +58,15 @@ Gids Outage::Shards() const {
 
 std::string RescueToken(const std::string& cluster_id, const Outage& outage, const Gids& gids) {
   std::string token = cluster_id;
-  for (const uint64_t gid : gids) token += fmt::format("-g{}t{}", gid, outage.groups.at(gid).term);
+  for (const uint64_t gid : gids) {
+    const LostGroup& group = outage.groups.at(gid);
+    token += fmt::format("-g{}t{}", gid, group.term);
+    if (!group.whole_until.empty()) token += fmt::format("w{}", SecondsIn(group.whole_until));
+  }
   return token;
 }
+
+int64_t SecondsIn(const std::string& time) { return SecondsAt(time, ""); }
 
 void JudgeRescue(const api::Rescue& rescue, const std::string& cluster_id,
                  const catalog::Catalog& catalog, Outage* outage) {
@@ -52,6 +74,7 @@ void JudgeRescue(const api::Rescue& rescue, const std::string& cluster_id,
   const std::string why = WhyIgnored(rescue, cluster_id, catalog, *outage);
   if (why.empty()) {
     outage->accepted = rescue.groups;
+    outage->accepted_until_s = TimesIn(rescue.token.substr(cluster_id.size()));
   } else {
     outage->ignored = "spec.rescue is ignored: " + why;
   }
@@ -74,6 +97,9 @@ kube::Json LostGroupsJson(const Outage& outage) {
                     {"causes", group.causes}};
     if (!group.copy.empty()) json["bestCopy"] = group.copy;
     if (!group.whole_until.empty()) json["wholeUntil"] = group.whole_until;
+    if (!group.best_seen.empty()) {
+      json["bestSeen"] = {{"copy", group.best_seen}, {"wholeUntil", group.best_seen_until}};
+    }
     groups.push_back(std::move(json));
   }
   return groups;
@@ -88,7 +114,9 @@ std::map<uint64_t, LostGroup> ParseLostGroups(const kube::Json& groups) {
         .abandoned = kube::At<bool>(json, "/abandoned", false),
         .causes = kube::TextAt(json, "/causes"),
         .copy = kube::TextAt(json, "/bestCopy"),
-        .whole_until = kube::TextAt(json, "/wholeUntil")};
+        .whole_until = kube::TextAt(json, "/wholeUntil"),
+        .best_seen = kube::TextAt(json, "/bestSeen/copy"),
+        .best_seen_until = kube::TextAt(json, "/bestSeen/wholeUntil")};
   }
   return lost;
 }

@@ -2,15 +2,35 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "operator/kube/api.h"
 
 namespace kdb::tasks {
 
 // The reason while slots move although the number of groups is as specified.
 inline constexpr char kMovingSlots[] = "MovingSlots";
+
+// The object of a wait. controller/stall_watch.h turns a wait without progress into Stalled.
+struct Awaited {
+  kube::Kind kind = kube::kCluster;  // the cluster stands for its servers
+  std::string name = {};
+  std::string progress = {};  // takes new values while the wait gets on
+  // A task that knows the cause of its wait sets one of these two.
+  std::optional<std::chrono::seconds> limit = {};  // for a time without progress
+  int64_t due_millis = 0;                          // the wait is planned until this wall time
+
+  bool IsExplained() const { return limit || due_millis != 0; }
+};
+
+inline Awaited OnServers(std::string progress = {}) { return {.progress = std::move(progress)}; }
+inline Awaited OnPod(std::string name, std::string progress = {}) {
+  return {kube::kPod, std::move(name), std::move(progress)};
+}
 
 struct Outcome {
   enum class Kind {
@@ -23,21 +43,28 @@ struct Outcome {
   Kind kind = Kind::kDone;
   std::string reason = {};   // of the cluster's conditions: one word
   std::string message = {};  // for people: what is wrong, and what to do about it
+  Awaited awaited = {};
 
   bool done() const { return kind == Kind::kDone; }
 };
 
 inline Outcome Done() { return {}; }
-inline Outcome Wait(std::string reason, std::string message) {
-  return {Outcome::Kind::kWait, std::move(reason), std::move(message)};
+inline Outcome Wait(std::string reason, std::string message, Awaited awaited) {
+  return {Outcome::Kind::kWait, std::move(reason), std::move(message), std::move(awaited)};
+}
+// Waits for another task, or for the person who has stopped the cluster. It has no limit of its
+// own.
+inline Outcome Deferred(std::string reason, std::string message) {
+  return Wait(std::move(reason), std::move(message), {.limit = std::chrono::years(100)});
 }
 inline Outcome Retry(std::string reason, const absl::Status& error) {
   return {Outcome::Kind::kRetry, std::move(reason), std::string(error.message())};
 }
 // A call of the Kubernetes API failed.
 inline Outcome ApiError(const absl::Status& error) { return Retry("ApiError", error); }
-inline Outcome Fail(std::string reason, std::string message) {
-  return {Outcome::Kind::kFail, std::move(reason), std::move(message)};
+// The cluster is stalled once this has lasted for `limit`.
+inline Outcome Fail(std::string reason, std::string message, std::chrono::seconds limit = {}) {
+  return {Outcome::Kind::kFail, std::move(reason), std::move(message), {.limit = limit}};
 }
 
 // Keeps the first failure, else the first outcome that is not done.

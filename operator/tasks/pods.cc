@@ -72,6 +72,13 @@ bool ContainerRuns(const Json& pod, const std::string& name) {
   return container != nullptr && !kube::PartAt(*container, "/state/running").is_null();
 }
 
+bool ContainerHasRun(const Json& pod, const std::string& name) {
+  const Json* container = ContainerNamed(pod, name);
+  return container != nullptr &&
+         (ContainerRuns(pod, name) || !kube::PartAt(*container, "/state/terminated").is_null() ||
+          !kube::PartAt(*container, "/lastState/terminated").is_null());
+}
+
 bool ContainerIsReady(const Json& pod, const std::string& name) {
   const Json* container = ContainerNamed(pod, name);
   return container != nullptr && kube::At<bool>(*container, "/ready", false);
@@ -87,8 +94,10 @@ std::optional<Problem> ProblemOf(const Json& pod) {
   const std::string name = kube::NameOf(pod);
   const Json& scheduled = kube::ConditionOf(pod, "PodScheduled");
   if (TextAt(scheduled, "/reason") == "Unschedulable") {
+    // An autoscaler may be adding a node.
     return Problem{"Unschedulable",
-                   fmt::format("pod {} fits on no node: {}", name, TextAt(scheduled, "/message"))};
+                   fmt::format("pod {} fits on no node: {}", name, TextAt(scheduled, "/message")),
+                   std::chrono::minutes(2)};
   }
   for (const char* containers : {"/status/initContainerStatuses", "/status/containerStatuses"}) {
     for (const Json& container : kube::PartAt(pod, containers)) {

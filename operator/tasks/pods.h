@@ -1,6 +1,7 @@
 // Reads the state of a pod.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -14,14 +15,17 @@ bool IsReady(const kube::Json& pod);
 bool HasEnded(const kube::Json& pod);
 // The process of the container with this name runs, whatever the other containers do.
 bool ContainerRuns(const kube::Json& pod, const std::string& name);
+// It runs, or has run before in this pod.
+bool ContainerHasRun(const kube::Json& pod, const std::string& name);
 bool ContainerIsReady(const kube::Json& pod, const std::string& name);
 
 // host:port of its admin port.
 std::string AdminAddress(const kube::Json& pod);
 
 struct Problem {
-  std::string reason;   // as of a cluster's condition
-  std::string message;  // with the pod's name
+  std::string reason;              // as of a cluster's condition
+  std::string message;             // with the pod's name
+  std::chrono::seconds limit{15};  // the cluster is stalled if it lasts that long
 };
 // What keeps it from running that does not pass by itself.
 std::optional<Problem> ProblemOf(const kube::Json& pod);

@@ -37,11 +37,12 @@ int64_t DueAt(const Scope& scope, const Absence& absence) {
 absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
   const kube::Object claim = scope.ClaimOf(server);
-  if (pod == nullptr || !scope.cluster.replacement_delay) return std::nullopt;
+  if (pod == nullptr) return std::nullopt;
   std::optional<Absence> absence = server.status ? std::nullopt : AbsenceOfNode(scope, *pod);
   if (claim != nullptr && kube::IsDeleting(*claim)) {
     return Loss{&server, "its claim is being deleted", 0, absence.has_value(), true};
   }
+  if (!scope.cluster.replacement_delay) return std::nullopt;
   if (server.IsQuarantined())
     return Loss{&server, "it is quarantined: " + server.status->trouble()};
   if (!absence && claim != nullptr) {
@@ -61,7 +62,8 @@ Outcome DiscardVolume(Scope& scope, const Loss& loss) {
     return Wait("ReplacingMember",
                 fmt::format("{} must be replaced, because {}. The operator did not make its claim: "
                             "delete {} and the pod",
-                            server.pod, loss.why, resources::ClaimName(server.pod)));
+                            server.pod, loss.why, resources::ClaimName(server.pod)),
+                OnPod(server.pod));
   }
   absl::Status status = DeleteObject(scope, kube::kVolumeClaim, *claim);
   if (status.ok() && pod != nullptr) {
@@ -70,7 +72,8 @@ Outcome DiscardVolume(Scope& scope, const Loss& loss) {
   }
   if (!status.ok()) return Retry("ReplacingMember", status);
   return Wait("ReplacingMember",
-              fmt::format("{} gets a new volume, because {}", server.pod, loss.why));
+              fmt::format("{} gets a new volume, because {}", server.pod, loss.why),
+              OnPod(server.pod));
 }
 
 // It is quarantined, but its leader still hears it (pkg/member/log_voter.h).
@@ -93,6 +96,7 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
   const Loss& first = losses.front();
   int well = 0;
   const Server* unwell = nullptr;
+  std::string also_lost;
   for (const Server* server : scope.Group(group.gid())) {
     if (server == first.server || !scope.IsMember(*server)) continue;
     const auto is_lost = [&](const Loss& loss) { return loss.server == server; };
@@ -101,18 +105,20 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
       ++well;
     } else if (std::none_of(losses.begin(), losses.end(), is_lost)) {
       unwell = server;
+    } else {
+      also_lost += fmt::format(", and {} is away too", server->pod);
     }
   }
   if (unwell != nullptr) {
     return Wait("ReplacingMember",
-                fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod));
+                fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod),
+                OnPod(unwell->pod));
   }
   if (2 * well > group.members_size()) return Done();
-  return Fail(
-      "NoMajority",
-      fmt::format("{} cannot be replaced, although {}: {} has no majority without it. Bring "
-                  "members back, or restore a backup",
-                  first.server->pod, first.why, shard::GroupName(group.gid())));
+  return Fail("NoMajority",
+              fmt::format("{} cannot be replaced, although {}: {} has no majority without it{}. "
+                          "Bring members back, or restore a backup",
+                          first.server->pod, first.why, shard::GroupName(group.gid()), also_lost));
 }
 
 // Replicas were lowered and raised again before the claim was deleted. Its data is of no use.
@@ -173,7 +179,8 @@ Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
         "NodeLost",
         fmt::format("{}; unless that changes, {} is replaced at {}", first.why, first.server->pod,
                     absl::FormatTime("%FT%TZ", absl::FromUnixMillis(first.due_millis),
-                                     absl::UTCTimeZone())));
+                                     absl::UTCTimeZone())),
+        {.kind = kube::kPod, .name = first.server->pod, .due_millis = first.due_millis});
   }
   return others.done() ? DiscardVolume(scope, first) : others;
 }
@@ -202,8 +209,8 @@ Outcome DeleteLostPods(Scope& scope) {
   for (const kube::Object& pod : scope.store.Of(kube::kPod, cluster.ns, cluster.name)) {
     const auto runs_in = [&](const Server& server) { return server.pod == kube::NameOf(*pod); };
     const bool proxy = kube::LabelOf(*pod, resources::kComponentLabel) == "proxy";
-    const bool unwanted =
-        kube::IsDeleting(*pod) && std::none_of(scope.servers.begin(), scope.servers.end(), runs_in);
+    const bool unwanted = kube::IsDeleting(*pod) &&
+                          (cluster.hibernate || std::ranges::none_of(scope.servers, runs_in));
     if (!proxy && !unwanted) continue;
     const std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
     if (!absence || DueAt(scope, *absence) > scope.wall_millis) continue;

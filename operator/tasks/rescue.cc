@@ -4,17 +4,22 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "operator/resources/backup.h"
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/groups.h"
 #include "operator/tasks/jobs.h"
+#include "operator/tasks/no_majority.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/rescue/report.h"
 #include "pkg/shard/rescues.h"
 
 namespace kdb::tasks {
@@ -23,6 +28,55 @@ namespace {
 constexpr uint32_t kMetaLevelOfRescues = 4;
 // A healthy proxy reports a new catalog to meta well within this time.
 constexpr std::chrono::seconds kOldCatalogPatience{20};
+
+// A replay shows no progress, so its limit grows with the data.
+std::chrono::seconds RescueLimit(const Scope& scope) {
+  constexpr uint64_t kSlowestBytesPerSecond = 2 << 20;
+  uint64_t bytes = 0;
+  for (const auto& [gid, lost] : scope.outage.groups) {
+    const catalog::LostGroup* chosen = shard::FindLost(scope.catalog->rescue(), gid);
+    bytes += std::max(lost.bytes, chosen == nullptr ? 0 : chosen->copy().bytes());
+  }
+  return std::chrono::minutes(20) + std::chrono::seconds(bytes / kSlowestBytesPerSecond);
+}
+
+// Returns the accepted time of each group whose copy the Job has yet to choose.
+std::map<uint64_t, int64_t> OpenConsent(const Scope& scope) {
+  std::map<uint64_t, int64_t> times = scope.outage.accepted_until_s;
+  std::erase_if(times, [&](const auto& accepted) {
+    const catalog::LostGroup* lost = shard::FindLost(scope.catalog->rescue(), accepted.first);
+    return lost != nullptr && lost->has_copy();
+  });
+  return times;
+}
+
+// Consent covers a loss, and no larger one.
+Outcome CheckConsent(const Scope& scope) {
+  for (const auto& [gid, until_s] : OpenConsent(scope)) {
+    if (SecondsIn(scope.outage.groups.at(gid).whole_until) >= until_s) continue;
+    return Fail("CopyAway",
+                fmt::format("the rescue waits, because the copy that you accepted for group {} is "
+                            "away, and any other one needs a new decision. Now {}. {}",
+                            gid, DescribeLostShards(scope), ShardsWayOut(scope)));
+  }
+  return Done();
+}
+
+// The Job checks the consent again. A member that has restarted shows an earlier time than the
+// accepted one, so the end of its log stands in for that.
+std::string WholeUntilFlag(const Scope& scope) {
+  std::vector<std::string> limits;
+  for (const auto& [gid, until_s] : OpenConsent(scope)) {
+    const LostGroup& lost = scope.outage.groups.at(gid);
+    const int64_t shown_s = std::min(until_s, lost.shown_until_ms / 1000);
+    if (shown_s > 0)
+      limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(shown_s * 1000)));
+    if (shown_s < until_s && !lost.log_end.empty()) {
+      limits.push_back(fmt::format("{}={}", gid, lost.log_end));
+    }
+  }
+  return fmt::format("{}", fmt::join(limits, ","));
+}
 
 // Groups without data that an earlier pass, or a scale-out, has begun to add.
 Gids SpareGroups(const Scope& scope) {
@@ -67,8 +121,7 @@ Gids RescueTargets(const Scope& scope) {
 Outcome ApplyTargets(Scope& scope, const Gids& targets) {
   for (const uint64_t gid : targets) {
     if (scope.IsCore(gid)) continue;
-    Outcome outcome =
-        ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid)));
+    Outcome outcome = ApplyAll(scope, ServerObjects(scope, gid));
     if (!outcome.done()) return outcome;
   }
   return Done();
@@ -85,7 +138,8 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     if (const auto cause = FindObstacle(scope, targets)) {
       return Fail(cause->reason, "the rescue needs a new group, but " + cause->message);
     }
-    return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid));
+    return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid),
+                {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
   }
   return Done();
 }
@@ -96,7 +150,8 @@ Outcome StartRescue(Scope& scope, const Gids& targets, const resources::Desired&
     outcome = CheckStore(scope, scope.cluster.rescue.pods.store, "spec.backup.store");
   }
   if (outcome.done()) outcome = CreateOnce(scope, job);
-  return outcome.done() ? Wait("Rescuing", "the Job starts") : outcome;
+  return outcome.done() ? Wait("Rescuing", "the Job starts", {kube::kJob, kube::NameOf(job.object)})
+                        : outcome;
 }
 
 std::string RescueProgress(const catalog::Rescue& rescue) {
@@ -117,6 +172,11 @@ Outcome RescueRefused(const Scope& scope, const std::string& job, const std::str
     fields[field] = cluster.rescue.token;
     message += fmt::format(", or set {}: `{}`", field, RescuePatch(cluster, fields));
   }
+  if (trouble.find("--whole-until") != std::string::npos) {
+    message += fmt::format(
+        ", or accept an older copy: `{}`",
+        RescuePatch(cluster, {{"acceptDataLoss", api::WithoutTimes(cluster.rescue.token)}}));
+  }
   return Fail("RescueFailed", message);
 }
 
@@ -128,18 +188,20 @@ Outcome FollowRescue(Scope& scope, const kube::Json& job, const kube::Json& want
                              kube::AnnotationOf(wanted, resources::kRequestAnnotation);
   if (!IsOwned(scope.cluster, job) || other_request || (!runs && IsOutdatedJob(job, wanted))) {
     const Outcome outcome = DeleteJob(scope, job);
-    return outcome.done() ? Wait("Rescuing", "the Job starts again") : outcome;
+    return outcome.done() ? Wait("Rescuing", "the Job starts again", {kube::kJob, name}) : outcome;
   }
   if (state.phase == JobState::Phase::kFailed) return RescueRefused(scope, name, state.trouble);
-  if (state.Finished()) return Wait("Rescuing", "the Job has ended; waiting for meta to show that");
+  if (state.Finished())
+    return Wait("Rescuing", "the Job has ended; waiting for meta to show that", OnServers());
   const std::string trouble = state.trouble.empty() ? "" : "; " + state.trouble;
   if (runs) {
-    return Wait("Rescuing", fmt::format("the Job {} {}{}", name,
-                                        RescueProgress(scope.catalog->rescue()), trouble));
+    return Wait(
+        "Rescuing",
+        fmt::format("the Job {} {}{}", name, RescueProgress(scope.catalog->rescue()), trouble),
+        {kube::kJob, name, RescueProgress(scope.catalog->rescue()), RescueLimit(scope)});
   }
-  // This reason stalls the cluster if it lasts.
-  return Wait(trouble.empty() ? "Rescuing" : "WaitingForPods",
-              fmt::format("the Job {} has no running pod{}", name, trouble));
+  return Wait("Rescuing", fmt::format("the Job {} has no running pod{}", name, trouble),
+              {kube::kJob, name});
 }
 
 Outcome AdvanceRescue(Scope& scope, const kube::Object& job) {
@@ -149,10 +211,18 @@ Outcome AdvanceRescue(Scope& scope, const kube::Object& job) {
                 "spec.image");
   }
   // A follower's catalog may lack the targets that meta has recorded.
-  if (!scope.moves) return Wait("MetaUnavailable", "the rescue waits for meta's leader to answer");
+  if (!scope.moves)
+    return Wait("MetaUnavailable", "the rescue waits for meta's leader to answer", OnServers());
   const Gids targets = RescueTargets(scope);
   if (Outcome outcome = ApplyTargets(scope, targets); !outcome.done()) return outcome;
-  const resources::Desired wanted = resources::RescueJob(scope.cluster, scope.cluster_id, targets);
+  const bool runs = job != nullptr && StateOfJob(scope, *job).phase == JobState::Phase::kRunning;
+  if (Outcome consent = runs ? Done() : CheckConsent(scope); !consent.done()) {
+    // A new Job starts when the copy is back.
+    const Outcome deleted = job == nullptr ? Done() : DeleteJob(scope, *job);
+    return deleted.done() ? consent : deleted;
+  }
+  const resources::Desired wanted =
+      resources::RescueJob(scope.cluster, scope.cluster_id, targets, WholeUntilFlag(scope));
   return job == nullptr ? StartRescue(scope, targets, wanted)
                         : FollowRescue(scope, *job, wanted.object);
 }
@@ -194,7 +264,8 @@ Outcome RescueGroups(Scope& scope) {
     return outcome;
   }
   if (Outcome outcome = StopUnwantedJob(scope, job); !outcome.done()) return outcome;
-  return scope.catalog->has_rescue() ? Wait("Rescuing", "waiting for spec.rescue") : Done();
+  return scope.catalog->has_rescue() ? Wait("Rescuing", "waiting for spec.rescue", OnServers())
+                                     : Done();
 }
 
 // Such a proxy could still reach old members that return, so the Job waits for it.
@@ -216,7 +287,8 @@ Outcome RestartOldProxies(Scope& scope) {
   // An eviction could wait for good: the other proxies may have been on the lost nodes.
   if (absl::Status s = DeleteObject(scope, kube::kPod, *pod); !s.ok()) return ApiError(s);
   since.reset();
-  return Wait("Rescuing", kube::NameOf(*pod) + " restarts, because it keeps an old catalog");
+  return Wait("Rescuing", kube::NameOf(*pod) + " restarts, because it keeps an old catalog",
+              OnPod(kube::NameOf(*pod)));
 }
 
 // The claims stay: they may hold writes that the rescue did not take.
@@ -229,8 +301,10 @@ Outcome RemoveRescuedGroups(Scope& scope) {
     }
   }
   for (const kube::Object& pod : scope.ObjectsOf(kube::kPod, gids)) {
-    if (!kube::IsDeleting(*pod) || !AbsenceOfNode(scope, *pod)) continue;
-    const absl::Status status = DeleteObject(scope, kube::kPod, *pod, {.force = true});
+    // Pods have no owner while their StatefulSet is made anew.
+    if (!kube::IsDeleting(*pod) && scope.SetOf(GroupOfObject(*pod)) != nullptr) continue;
+    const absl::Status status =
+        DeleteObject(scope, kube::kPod, *pod, {.force = AbsenceOfNode(scope, *pod).has_value()});
     if (!status.ok()) return ApiError(status);
   }
   return Done();

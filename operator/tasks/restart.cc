@@ -18,8 +18,10 @@
 namespace kdb::tasks {
 namespace {
 
-// Long enough to hand over and to stop; it ends by itself.
-constexpr std::chrono::milliseconds kCordon{60'000};
+// Switching TLS takes several rolls.
+std::string ProgressOfRoll(const Scope& scope, size_t outdated) {
+  return fmt::format("{} {}", static_cast<int>(scope.pod_tls.step), outdated);
+}
 
 // The server's pod if it runs an old template and nobody has deleted it yet; else null.
 kube::Object OldPodOf(const Scope& scope, const Server& server) {
@@ -30,13 +32,26 @@ kube::Object OldPodOf(const Scope& scope, const Server& server) {
 }
 
 Outcome RestartNow(Scope& scope, const Server& server, const kube::Json& pod) {
+  // The store lacks a claim without our labels. If that is being deleted, it would go with the pod.
+  if (server.gid != 0 && scope.ClaimOf(server) == nullptr) {
+    const auto claim =
+        scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server.pod));
+    if (!claim.ok() && !absl::IsNotFound(claim.status()))
+      return Retry("Restarting", claim.status());
+    if (claim.ok() && kube::IsDeleting(*claim)) {
+      return Wait("Restarting", server.pod + " stays, because its claim is being deleted",
+                  OnPod(server.pod));
+    }
+  }
   const absl::Status status = TakePod(scope, pod);
   if (absl::IsResourceExhausted(status)) {
     return Wait("Restarting",
-                fmt::format("{} restarts when its disruption budget allows", server.pod));
+                fmt::format("{} restarts when its disruption budget allows", server.pod),
+                OnPod(server.pod));
   }
   if (!status.ok()) return Retry("Restarting", status);
-  return Wait("Restarting", fmt::format("{} restarts with its new template", server.pod));
+  return Wait("Restarting", fmt::format("{} restarts with its new template", server.pod),
+              OnPod(server.pod));
 }
 
 // Leadership moves first, so that no client waits for an election.
@@ -45,7 +60,8 @@ Outcome Restart(Scope& scope, const Server& server, const kube::Json& pod) {
   absl::Status status = scope.database.Cordon(server.gid, server.status->member_id(), kCordon);
   if (!status.ok()) return Retry("Restarting", status);
   return Wait("Restarting",
-              fmt::format("{} hands its leadership over before it restarts", server.pod));
+              fmt::format("{} hands its leadership over before it restarts", server.pod),
+              OnPod(server.pod));
 }
 
 // The other members of the server's group. Without a catalog, every server may be one.
@@ -84,11 +100,13 @@ bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component) {
   return fails;
 }
 
-// Kubernetes cannot start the server's container, so deleting the pod loses nothing.
+// The server has never run in this pod, or Kubernetes cannot start it again. Deleting the pod then
+// loses nothing, whatever state it is in.
 bool NeverStarts(const Server& server, const kube::Json& pod) {
+  const std::string container = resources::ContainerName(server.gid);
+  if (!ContainerHasRun(pod, container)) return true;
   const std::optional<Problem> problem = ProblemOf(pod);
-  return problem && problem->reason != "ServersFail" &&
-         !ContainerRuns(pod, resources::ContainerName(server.gid));
+  return problem && problem->reason != "ServersFail" && !ContainerRuns(pod, container);
 }
 
 // Decides about an old pod that has started and is not ready. Its server may serve all the same, if
@@ -113,8 +131,13 @@ Outcome RenewGroup(Scope& scope, uint64_t gid) {
                         [](const Server* s) { return !s->Leads(); });
   for (const Server* server : servers) {
     const kube::Object pod = OldPodOf(scope, *server);
-    if (pod == nullptr || IsReady(*pod) || scope.LosesVolume(*server)) continue;
+    if (pod == nullptr || IsReady(*pod)) continue;
     const bool never_starts = NeverStarts(*server, *pod);
+    // A deleted claim's volume goes with the pod. The repair decides that, but it needs meta, which
+    // can be recovered from the shard groups.
+    if (scope.LosesVolume(*server) && !(never_starts && gid == 0 && !scope.catalog)) continue;
+    // A rescue reads from the survivors of an abandoned group.
+    if (!never_starts && scope.outage.IsAbandoned(gid)) continue;
     if (!never_starts && !MayRenew(scope, *server, *pod)) continue;
     Outcome outcome = Restart(scope, *server, *pod);
     if (outcome.kind == Outcome::Kind::kRetry) return outcome;
@@ -139,8 +162,6 @@ Outcome RenewStuckPods(Scope& scope) {
   for (const Server& server : scope.servers) gids.insert(server.gid);
   Outcome worst;
   for (uint64_t gid : gids) {
-    // A rescue reads from the survivors of an abandoned group.
-    if (scope.outage.IsAbandoned(gid)) continue;
     if (MakesNewPods(scope, gid)) KeepWorse(RenewGroup(scope, gid), &worst);
   }
   return worst;
@@ -159,14 +180,16 @@ Outcome RestartServers(Scope& scope) {
   if (outdated.empty()) return Done();
   const bool rescues = !scope.outage.accepted.empty() || scope.catalog->has_rescue();
   if (rescues && !scope.rescue_is_stuck) {
-    return Wait("Restarting", "servers with an older template restart after the rescue");
+    return Wait("Restarting", "servers with an older template restart after the rescue",
+                OnServers());
   }
   for (const Server& server : scope.servers) {
     const char* awaited = rolls(server) ? AwaitedFrom(scope, server) : nullptr;
     if (awaited == nullptr) continue;
     return Wait("Restarting",
                 fmt::format("{} servers run an older template; the next one restarts when {} {}",
-                            outdated.size(), server.pod, awaited));
+                            outdated.size(), server.pod, awaited),
+                OnPod(server.pod, ProgressOfRoll(scope, outdated.size())));
   }
   // Meta goes last, and in each group the leader.
   const auto& [server, pod] =
@@ -175,7 +198,8 @@ Outcome RestartServers(Scope& scope) {
                std::pair(b.first->gid == 0, b.first->Leads());
       });
   if (!MakesNewPods(scope, server->gid)) {
-    return Wait("Restarting", "waiting for Kubernetes to take the new template");
+    return Wait("Restarting", "waiting for Kubernetes to take the new template",
+                {kube::kStatefulSet, resources::ServersName(scope.cluster, server->gid)});
   }
   return Restart(scope, *server, *pod);
 }

@@ -24,6 +24,8 @@ namespace {
 
 // Finer steps would change the status in every pass.
 constexpr uint64_t kProgressStepMiB = 256;
+// The download and the replay of a group show no progress, and the size of the backup is not known.
+constexpr std::chrono::hours kRestoreLimit{12};
 // The Job does not count evictions as failures, so it would start over without end.
 constexpr int kTooManyEvictions = 3;
 
@@ -42,20 +44,26 @@ Outcome DeleteMark(Scope& scope, const kube::Json& mark) {
   return status.ok() ? Done() : ApiError(status);
 }
 
-Outcome VolumesInUse(const Scope& scope, const std::string& content) {
-  return Fail("RestoreRefused",
-              fmt::format("the claims data-{}-* have {}. Restore under another name, or delete "
-                          "this KDBCluster and these claims first",
-                          scope.cluster.name, content));
+// `keeping` says how to serve the data instead, if that is possible. It comes first.
+Outcome VolumesInUse(const Scope& scope, const std::string& content, const std::string& keeping) {
+  return Fail(
+      "RestoreRefused",
+      fmt::format("the claims data-{}-* have {}. {}Restore under another name, or, if nobody "
+                  "needs that data, delete this KDBCluster and these claims first",
+                  scope.cluster.name, content, keeping));
 }
 
 // Is done if no server belongs to a cluster, and all of them say so.
-Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content) {
+Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content,
+                             const std::string& keeping = "") {
   Outcome worst;
   for (const Server& server : scope.servers) {
-    if (server.status && !server.status->cluster_id().empty()) return VolumesInUse(scope, content);
+    if (server.status && !server.status->cluster_id().empty())
+      return VolumesInUse(scope, content, keeping);
     if (server.status || !scope.IsCore(server.gid)) continue;
-    KeepWorse(Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod)), &worst);
+    KeepWorse(Wait("WaitingForPods", fmt::format("{} does not answer yet", server.pod),
+                   OnPod(server.pod)),
+              &worst);
   }
   return worst;
 }
@@ -75,9 +83,8 @@ Outcome RefuseOtherData(const Scope& scope, const kube::Json& restored) {
         fmt::format(", which another restore took from {}{}", kube::TextAt(restored, "/store"),
                     kube::At<bool>(restored, "/allowStale", false) ? " with allowStale" : "");
   }
-  Outcome refusal = VolumesInUse(scope, content);
-  if (scope.IsFounded()) refusal.message += ". To serve that data, remove spec.restore";
-  return refusal;
+  return VolumesInUse(scope, content,
+                      scope.IsFounded() ? "To serve that data, remove spec.restore. " : "");
 }
 
 bool HasShardClaims(const Scope& scope) {
@@ -124,7 +131,9 @@ Outcome OnRecordedCluster(Scope& scope, const kube::Object& mark) {
 // A Job of an earlier KDBCluster may still run, and could found the cluster at any moment.
 Outcome AwaitNoRestorePod(const Scope& scope) {
   for (const kube::Object& pod : BackupObjects(scope, kube::kPod, "restore")) {
-    if (!HasEnded(*pod)) return Wait("WaitingForPods", kube::NameOf(*pod) + " has not ended yet");
+    if (!HasEnded(*pod))
+      return Wait("WaitingForPods", kube::NameOf(*pod) + " has not ended yet",
+                  OnPod(kube::NameOf(*pod)));
   }
   return Done();
 }
@@ -139,7 +148,8 @@ Outcome DropOtherMark(Scope& scope, const kube::Json& mark) {
   }
   if (outcome.done()) outcome = AwaitNoRestorePod(scope);
   if (outcome.done()) outcome = DeleteMark(scope, mark);
-  return outcome.done() ? Wait("Creating", "an earlier restore has left no data") : outcome;
+  return outcome.done() ? Wait("Creating", "an earlier restore has left no data", OnServers())
+                        : outcome;
 }
 
 Outcome StartRestore(Scope& scope, const api::Restore& restore, const resources::Desired& job,
@@ -147,19 +157,28 @@ Outcome StartRestore(Scope& scope, const api::Restore& restore, const resources:
   const api::Cluster& cluster = scope.cluster;
   Outcome outcome = CheckStore(scope, restore.pods.store, "spec.restore.store");
   if (outcome.done()) outcome = AwaitNoRestorePod(scope);
-  if (outcome.done() && !marked) outcome = CheckServersAreEmpty(scope, "another cluster's data");
+  if (outcome.done() && !marked) {
+    outcome = CheckServersAreEmpty(
+        scope, "the data of an earlier cluster, which may be newer than any backup",
+        fmt::format("To serve that data, {}delete this KDBCluster, keep the claims, and create it "
+                    "again without spec.restore. ",
+                    cluster.delete_data ? "set spec.deletionPolicy to Retain, " : ""));
+  }
   if (!outcome.done()) return outcome;
   // The store may not show the identity that the last pass recorded.
   const absl::Status identity =
       scope.api.Get(kube::kConfigMap, cluster.ns, resources::IdentityName(cluster)).status();
   if (identity.ok()) {
     outcome = CheckName(scope, kube::kConfigMap, resources::IdentityName(cluster));
-    return outcome.done() ? Wait("Creating", "the cluster's id is being recorded") : outcome;
+    return outcome.done() ? Wait("Creating", "the cluster's id is being recorded", OnServers())
+                          : outcome;
   }
   if (!absl::IsNotFound(identity)) return ApiError(identity);
   if (!marked) outcome = CreateOnce(scope, resources::RestoreMark(cluster, restore));
   if (outcome.done()) outcome = CreateOnce(scope, job);
-  return outcome.done() ? Wait("Restoring", "the Job starts") : outcome;
+  return outcome.done()
+             ? Wait("Restoring", "the Job starts", {kube::kJob, resources::RestoreName(cluster)})
+             : outcome;
 }
 
 std::string RestoreProgress(const Scope& scope) {
@@ -175,7 +194,8 @@ std::string RestoreProgress(const Scope& scope) {
 // The catalog of this pass may be older than the Job's end. AssignSlots must not act on that one.
 Outcome FinishRestore(Scope& scope, const api::Restore& restore, const kube::Json& report) {
   if (!scope.catalog || scope.roster.founding) {
-    return Wait("WaitingForPods", "the restore has ended, but meta does not show its slots yet");
+    return Wait("WaitingForPods", "the restore has ended, but meta does not show its slots yet",
+                OnServers());
   }
   scope.restored = restore.Request();
   if (const int64_t time_s = SecondsAt(report, "/time"); time_s != 0) {
@@ -207,7 +227,7 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
   const bool runs = state.phase == JobState::Phase::kRunning;
   if (!owned || (!runs && IsOutdatedJob(job, wanted))) {
     const Outcome outcome = DeleteJob(scope, job);
-    return outcome.done() ? Wait("Restoring", "the Job starts again") : outcome;
+    return outcome.done() ? Wait("Restoring", "the Job starts again", {kube::kJob, name}) : outcome;
   }
   if (state.phase == JobState::Phase::kFailed) {
     return Fail("RestoreFailed",
@@ -222,11 +242,13 @@ Outcome FollowRestore(Scope& scope, const api::Restore& restore, const kube::Jso
                             state.evictions, name, trouble));
   }
   if (runs) {
-    return Wait("Restoring", fmt::format("the Job {} {}{}", name, RestoreProgress(scope), trouble));
+    return Wait("Restoring", fmt::format("the Job {} {}{}", name, RestoreProgress(scope), trouble),
+                {kube::kJob, name, RestoreProgress(scope), kRestoreLimit});
   }
   Outcome store = CheckStore(scope, restore.pods.store, "spec.restore.store");
   if (!store.done()) return store;
-  return Wait("WaitingForPods", fmt::format("the Job {} has no running pod{}", name, trouble));
+  return Wait("WaitingForPods", fmt::format("the Job {} has no running pod{}", name, trouble),
+              {kube::kJob, name});
 }
 
 }  // namespace
@@ -241,7 +263,10 @@ Outcome RestoreData(Scope& scope) {
   scope.awaits_restore = true;
   const kube::Object job = scope.store.Get(kube::kJob, cluster.ns, name);
   if (cluster.hibernate) {
-    return job == nullptr || StateOfJob(scope, *job).Finished() ? Done() : DeleteJob(scope, *job);
+    const bool ended = job == nullptr || StateOfJob(scope, *job).Finished();
+    if (Outcome outcome = ended ? Done() : DeleteJob(scope, *job); !outcome.done()) return outcome;
+    return Fail("RestoreHibernated",
+                "the restore has not ended, and cannot go on while spec.hibernate is true");
   }
   if (!cluster.restore || (mark != nullptr && !IsFromSource(*mark, *cluster.restore))) {
     return DropOtherMark(scope, *mark);

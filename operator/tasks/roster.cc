@@ -5,6 +5,7 @@
 #include <string>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/objects.h"
 #include "pkg/shard/group_state.h"
 #include "pkg/shard/rescues.h"
 #include "pkg/shard/slot.h"
@@ -59,6 +60,24 @@ GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& st
   CollectGroups(cluster, store, kube::kService, &objects.others);
   CollectGroups(cluster, store, kube::kDisruptionBudget, &objects.others);
   CollectGroups(cluster, store, kube::kVolumeClaim, &objects.claims);
+  for (const kube::Object& service : store.Of(kube::kService, cluster.ns, cluster.name)) {
+    if (IsOwned(cluster, *service)) objects.in_use.insert(GroupOfObject(*service));
+  }
+  for (const kube::Object& pod : store.Of(kube::kPod, cluster.ns, cluster.name)) {
+    const auto claim =
+        store.Get(kube::kVolumeClaim, cluster.ns, resources::ClaimName(kube::NameOf(*pod)));
+    if (kube::IsDeleting(*pod) || claim == nullptr || kube::IsDeleting(*claim)) continue;
+    objects.in_use.insert(GroupOfObject(*pod));
+  }
+  objects.in_use.erase(0);
+  objects.others.insert(objects.in_use.begin(), objects.in_use.end());
+  for (const kube::Object& claim : store.Of(kube::kVolumeClaim, cluster.ns, cluster.name)) {
+    const bool older = kube::TextAt(*claim, "/metadata/creationTimestamp") < cluster.created;
+    if (older && !kube::IsDeleting(*claim) && kube::TextAt(*claim, "/status/phase") == "Bound") {
+      objects.kept.insert(GroupOfObject(*claim));
+    }
+  }
+  objects.kept.erase(0);
   return objects;
 }
 
@@ -69,7 +88,12 @@ Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& obj
   return roster;
 }
 
-Roster RosterWithoutCatalog(const GroupObjects& objects) { return {.core = objects.sets}; }
+// A StatefulSet is missing while it is made anew.
+Roster RosterWithoutCatalog(const GroupObjects& objects) {
+  Roster roster{.core = objects.sets};
+  roster.core.insert(objects.in_use.begin(), objects.in_use.end());
+  return roster;
+}
 
 Roster RosterOf(const api::Cluster& cluster, const catalog::Catalog& catalog,
                 const GroupObjects& objects) {

@@ -16,8 +16,10 @@ using Gids = std::set<uint64_t>;
 // The shard groups that have objects in Kubernetes.
 struct GroupObjects {
   Gids sets = {};    // a StatefulSet
-  Gids others = {};  // a Service or a budget
+  Gids others = {};  // a Service, a budget or a pod
   Gids claims = {};
+  Gids in_use = {};  // a Service of this KDBCluster, or a pod with its claim
+  Gids kept = {};    // a claim with a volume, which is older than the KDBCluster
 };
 
 struct Roster {

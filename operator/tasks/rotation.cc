@@ -120,7 +120,9 @@ std::optional<std::string> FindLaggingProxy(Scope& scope) {
     if (!RunsWithTls(*pod)) continue;
     const auto loaded = scope.database.CertificatesOfProxy(AdminAddress(*pod));
     if (!loaded.ok()) {
-      return fmt::format("{}: {}", kube::NameOf(*pod), std::string(loaded.status().message()));
+      return fmt::format(
+          "{}: {}. If the namespace denies all traffic, set spec.networkPolicy.clientsFrom",
+          kube::NameOf(*pod), std::string(loaded.status().message()));
     }
     const api::PodTls uses = resources::TlsOf(*pod);
     if ((uses.Dials() &&
@@ -173,12 +175,13 @@ Outcome RotateAuthority(Scope& scope) {
   const Certificates& certificates = memory.certificates;
   const auto wait = [&](const std::string& whom) {
     return Wait("Rotating",
-                fmt::format("the CA changes ({}): waiting for {}", certificates.rotation, whom));
+                fmt::format("the CA changes ({}): waiting for {}", certificates.rotation, whom),
+                OnServers(certificates.rotation + whom));
   };
   // The kubelets must hear of the Secret before they hear of their pods.
   if (memory.files_changed && scope.now - *memory.files_changed < std::chrono::seconds(1)) {
     return certificates.waits_for_pods ? wait("the pods")
-                                       : Wait("Renewing", "the pods get new files");
+                                       : Wait("Renewing", "the pods get new files", OnServers());
   }
   Outcome touched;
   if (certificates.waits_for_pods || memory.files_changed) touched = TouchPods(scope);

@@ -165,6 +165,10 @@ absl::StatusOr<metapb::ListCrossSlotReply> RpcDatabase::ListCrossSlot() {
   return meta_->ListCrossSlot(kQueryTimeout);
 }
 
+absl::Status RpcDatabase::ForgetCommands(const std::vector<std::string>& commands) {
+  return meta_->ForgetCommands(commands, kQueryTimeout);
+}
+
 absl::StatusOr<metapb::UsersReply> RpcDatabase::ListUsers() {
   return meta_->ListUsers(kQueryTimeout);
 }

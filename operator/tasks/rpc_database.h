@@ -43,6 +43,7 @@ class RpcDatabase final : public Database {
   absl::Status Leave(uint64_t gid) override;
   absl::StatusOr<metapb::ListMovesReply> ListMoves() override;
   absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override;
+  absl::Status ForgetCommands(const std::vector<std::string>& commands) override;
   absl::StatusOr<metapb::UsersReply> ListUsers() override;
   absl::Status ChangeUsers(const std::vector<catalog::UserChange>& changes) override;
   absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override;

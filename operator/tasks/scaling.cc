@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/groups.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
@@ -25,8 +27,7 @@ Outcome AsScaling(const Scope& scope, Outcome outcome) {
 
 Outcome ApplyGroups(Scope& scope, const Gids& gids) {
   for (uint64_t gid : gids) {
-    Outcome outcome =
-        ApplyAll(scope, resources::ServerObjects(scope.cluster, gid, scope.Replicas(gid)));
+    Outcome outcome = ApplyAll(scope, ServerObjects(scope, gid));
     if (!outcome.done()) return AsScaling(scope, outcome);
   }
   return Done();
@@ -54,20 +55,25 @@ Outcome CheckNewGroups(const Scope& scope, const Gids& gids) {
   const Gids owners = SlotOwners(*scope.catalog);
   for (const Server& server : scope.servers) {
     if (!gids.contains(server.gid) || owners.contains(server.gid) || scope.IsWell(server)) continue;
-    return Wait(ScalingReason(scope), fmt::format("waiting for {} to be ready", server.pod));
+    return Wait(ScalingReason(scope), fmt::format("waiting for {} to be ready", server.pod),
+                OnPod(server.pod));
   }
   return Done();
 }
 
-Outcome SetList(Scope& scope, const Gids& gids) {
+Outcome SetList(Scope& scope, const Gids& gids, bool takes_back) {
   if (Outcome outcome = CheckScaling(scope); !outcome.done()) return outcome;
   if (Outcome outcome = CheckNewGroups(scope, gids); !outcome.done()) return outcome;
+  if (scope.members_move && !takes_back) {
+    return Deferred(ScalingReason(scope), "the slots move after the members");
+  }
   if (Outcome outcome = CheckRoom(scope, gids); !outcome.done()) return outcome;
   const absl::Status status = scope.database.SetGroups({gids.begin(), gids.end()});
   if (!status.ok()) return Retry(ScalingReason(scope), status);
   scope.list_changed = true;
   return Wait(ScalingReason(scope),
-              fmt::format("the slots are spread over groups {}", fmt::join(gids, ", ")));
+              fmt::format("the slots are spread over groups {}", fmt::join(gids, ", ")),
+              OnServers());
 }
 
 std::string DescribeMoves(const Scope& scope) {
@@ -89,11 +95,13 @@ Outcome FollowMoves(const Scope& scope) {
     // Only the last status tells the moves of a scale-out from moves that somebody began by hand.
     const std::string& before = scope.cluster.scaling;
     const bool by_hand = reason == "ScalingOut" && (before.empty() || before == kMovingSlots);
-    return Wait(by_hand ? kMovingSlots : reason, DescribeMoves(scope));
+    return Wait(by_hand ? kMovingSlots : reason, DescribeMoves(scope),
+                OnServers(ProgressOfSlots(scope)));
   }
   for (uint64_t gid : scope.roster.core) {
     if (scope.roster.chosen.contains(gid)) continue;
-    return Wait(reason, fmt::format("group {} is empty; waiting for meta to retire it", gid));
+    return Wait(reason, fmt::format("group {} is empty; waiting for meta to retire it", gid),
+                OnServers(std::to_string(gid)));
   }
   return Done();
 }
@@ -104,15 +112,16 @@ Outcome RetireUnjoined(Scope& scope, uint64_t gid) {
   if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
   if (Outcome outcome = CheckVolumes(scope, gid); !outcome.done()) return outcome;
   if (absl::Status s = scope.database.Leave(gid); !s.ok()) return Retry("ScalingIn", s);
-  return Wait("ScalingIn", fmt::format("group {} is no longer needed", gid));
+  return Wait("ScalingIn", fmt::format("group {} is no longer needed", gid),
+              OnServers(std::to_string(gid)));
 }
 
 // The StatefulSet goes first: as long as it exists, it makes new pods and claims.
 Outcome DeleteRetired(Scope& scope, uint64_t gid) {
   const Gids group{gid};
-  std::vector<kube::Kind> kinds{kube::kStatefulSet};
-  if (scope.ObjectsOf(kube::kStatefulSet, group).empty() &&
-      scope.ObjectsOf(kube::kPod, group).empty()) {
+  // Pods have no owner while their StatefulSet is made anew.
+  std::vector<kube::Kind> kinds{scope.SetOf(gid) != nullptr ? kube::kStatefulSet : kube::kPod};
+  if (scope.ObjectsOf(kinds[0], group).empty()) {
     kinds = {kube::kVolumeClaim, kube::kService, kube::kDisruptionBudget};
   }
   for (const kube::Kind& kind : kinds) {
@@ -122,7 +131,8 @@ Outcome DeleteRetired(Scope& scope, uint64_t gid) {
       }
     }
   }
-  return Wait("ScalingIn", fmt::format("group {} has left; its pods and claims are deleted", gid));
+  return Wait("ScalingIn", fmt::format("group {} has left; its pods and claims are deleted", gid),
+              {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
 }
 
 }  // namespace
@@ -139,9 +149,10 @@ Outcome AddGroups(Scope& scope) {
   if (Outcome outcome = CheckScaling(scope); !outcome.done()) return outcome;
   if (Outcome outcome = ApplyGroups(scope, roster.fresh); !outcome.done()) return outcome;
   const Outcome joined = JoinChosen(scope);
-  if (joined.done()) return Wait(ScalingReason(scope), "the new groups have joined");
+  if (joined.done()) return Wait(ScalingReason(scope), "the new groups have joined", OnServers());
   if (joined.kind == Outcome::Kind::kWait) {
-    if (const auto cause = FindObstacle(scope, joining)) return Fail(cause->reason, cause->message);
+    if (const auto cause = FindObstacle(scope, joining))
+      return Fail(cause->reason, cause->message, cause->limit);
   }
   return AsScaling(scope, joined);
 }
@@ -156,7 +167,8 @@ Outcome SpreadSlots(Scope& scope) {
   }
   // A leaving group is taken back at once: it would drain while new groups start.
   const bool due = joined == scope.roster.chosen || takes_back;
-  return due && ListDiffers(scope, joined) ? SetList(scope, joined) : FollowMoves(scope);
+  return due && ListDiffers(scope, joined) ? SetList(scope, joined, takes_back)
+                                           : FollowMoves(scope);
 }
 
 Outcome RemoveGroups(Scope& scope) {

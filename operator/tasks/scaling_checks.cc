@@ -23,7 +23,8 @@ const metapb::GroupUsage* UsageOf(const Scope& scope, uint64_t gid) {
 }
 
 Outcome AwaitReport(const Scope& scope, uint64_t gid) {
-  return Wait(ScalingReason(scope), fmt::format("waiting for group {} to report its size", gid));
+  return Wait(ScalingReason(scope), fmt::format("waiting for group {} to report its size", gid),
+              OnServers());
 }
 
 Outcome CheckDisk(const metapb::GroupUsage& usage, uint64_t incoming) {
@@ -50,19 +51,30 @@ std::string ScalingReason(const Scope& scope) {
   return "ScalingOut";
 }
 
+std::string ProgressOfSlots(const Scope& scope) {
+  uint64_t sent = 0;
+  if (scope.moves) {
+    for (const metapb::MoveView& move : scope.moves->moves()) sent += move.progress().bytes_sent();
+  }
+  return fmt::format("{} {}", scope.SlotsLeft(), sent);
+}
+
 Outcome CheckMeta(const Scope& scope) {
   if (scope.catalog->apply_level() < kMetaLevelOfMoves) {
     return Fail("UpgradeNeeded",
                 "some meta servers run a release that cannot move slots: set a newer spec.image, "
                 "or set spec.shards.count back");
   }
-  return scope.moves ? Done() : Wait(ScalingReason(scope), "waiting for meta's leader to answer");
+  return scope.moves
+             ? Done()
+             : Wait(ScalingReason(scope), "waiting for meta's leader to answer", OnServers());
 }
 
 Outcome CheckScaling(Scope& scope) {
   if (Outcome outcome = CheckRecordedCommands(scope); !outcome.done()) return outcome;
   if (const auto pending = PendingRestart(scope)) {
-    return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending));
+    return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending),
+                OnPod(*pending));
   }
   if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
   return CheckCountedCommands(scope);

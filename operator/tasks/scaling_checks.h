@@ -13,6 +13,8 @@ inline constexpr uint32_t kMetaLevelOfMoves = 2;
 
 // ScalingIn while a group that is not chosen is left, else ScalingOut.
 std::string ScalingReason(const Scope& scope);
+// Returns a text that changes while slots move.
+std::string ProgressOfSlots(const Scope& scope);
 
 // Meta can move slots, and its leader has confirmed the catalog.
 Outcome CheckMeta(const Scope& scope);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,10 @@ struct Memory {
 
   // When a rescue began to wait for a proxy that has an old catalog.
   std::optional<std::chrono::nanoseconds> old_catalog_since;
+  // When a running member of a lost group began not to report its copy.
+  std::optional<std::chrono::nanoseconds> copy_awaited_since;
+  // The last pass has chosen this group for the trial of new storage.
+  std::optional<uint64_t> trial_group;
 };
 
 // A server that should run: of meta (gid 0) or a shard group.
@@ -82,7 +87,13 @@ struct Scope {
   // Nothing: meta's leader does not answer or cannot move slots, and `catalog` may be an old one.
   std::optional<metapb::ListMovesReply> moves = {};
   Roster roster = {};
-  std::vector<Server> servers = {};  // of meta, the core groups and the waiting groups
+  std::vector<Server> servers = {};          // of meta, the core groups and the waiting groups
+  std::optional<uint64_t> trial_group = {};  // its StatefulSet gets the storage that is on trial
+
+  // GrowVolumes sets it: these claims refuse to grow, and spec.moveMembers replaces them.
+  std::set<std::string> ungrown_claims = {};
+  // Members move by spec.moveMembers, so no slots or leaders may begin to.
+  bool members_move = false;
 
   // FindOutage sets it.
   Outage outage = {};

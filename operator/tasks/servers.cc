@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "operator/resources/names.h"
 #include "operator/tasks/scaling_checks.h"
@@ -109,14 +110,42 @@ std::string RecordedId(const Scope& scope) {
 Roster DecideRoster(const Scope& scope) {
   const GroupObjects objects = FindGroupObjects(scope.cluster, scope.store);
   if (scope.catalog) return RosterOf(scope.cluster, *scope.catalog, objects);
-  return scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
-                                  : RosterWithoutCatalog(objects);
+  Roster roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
+                                           : RosterWithoutCatalog(objects);
+  // If meta is lost, only the servers on the kept volumes know the cluster.
+  const auto is_empty = [](const Server* s) {
+    return s->status && s->status->cluster_id().empty();
+  };
+  if (std::ranges::all_of(scope.Group(0), is_empty)) {
+    roster.core.insert(objects.kept.begin(), objects.kept.end());
+  }
+  return roster;
+}
+
+// Members know each other by names that have their namespace.
+Outcome CheckNamespace(const Scope& scope) {
+  const std::string service = "." + resources::ServersName(scope.cluster, 0) + ".";
+  for (const catalog::Member& member : scope.catalog->meta().members()) {
+    const std::string& address = member.address();
+    const size_t at = address.find(service), end = address.find(".svc:");
+    if (at == address.npos || end == address.npos || end < at + service.size()) continue;
+    const std::string ns = address.substr(at + service.size(), end - at - service.size());
+    if (ns == scope.cluster.ns) return Done();
+    return Fail("NamespaceChanged",
+                fmt::format("these volumes are from the namespace {0}, and their members look for "
+                            "each other there. Keep the volumes, and create their claims, the "
+                            "ConfigMaps, the Secrets and the KDBCluster in {0}. To change the "
+                            "namespace, restore a backup into a KDBCluster with new volumes",
+                            ns));
+  }
+  return Done();
 }
 
 }  // namespace
 
 Outcome AskServers(Scope& scope) {
   if (scope.cluster.deleting) return Done();  // it gets no status any more
+  scope.trial_group = std::exchange(scope.memory.trial_group, std::nullopt);
   scope.cluster_id = RecordedId(scope);
   AskGroups(scope, {0});
   AskMeta(scope);
@@ -130,9 +159,9 @@ Outcome AskServers(Scope& scope) {
 }
 
 Outcome RequireCatalog(Scope& scope) {
-  if (scope.catalog) return Done();
+  if (scope.catalog) return CheckNamespace(scope);
   if (!scope.catalog_error.ok()) return Retry("MetaUnavailable", scope.catalog_error);
-  return Wait("Creating", "the meta group starts");
+  return Wait("Creating", "the meta group starts", OnServers());
 }
 
 }  // namespace kdb::tasks

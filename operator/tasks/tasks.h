@@ -24,6 +24,8 @@ Outcome FindOutage(Scope& scope);
 Outcome RecordCrossGroup(Scope& scope);
 // Applies or deletes the NetworkPolicies.
 Outcome KeepNetworkPolicy(Scope& scope);
+// Gives the operator's labels to the claims of members that lack them.
+Outcome AdoptClaims(Scope& scope);
 // Applies the objects of meta and of the core groups.
 Outcome ApplyServers(Scope& scope);
 // Runs the Job of spec.restore. Is done when Bootstrap may record or found the cluster.
@@ -47,7 +49,7 @@ Outcome ReportOutage(Scope& scope);
 // Adds the groups and runs the Job of spec.rescue. Is done when no rescue is asked for or under
 // way.
 Outcome RescueGroups(Scope& scope);
-// Is done when the catalog is known.
+// Is done when the catalog is known, and is of this namespace.
 Outcome RequireCatalog(Scope& scope);
 // Restarts a proxy that a rescue waits for, because it keeps an old catalog.
 Outcome RestartOldProxies(Scope& scope);
@@ -63,6 +65,10 @@ Outcome RepairMembers(Scope& scope);
 Outcome DeleteSurplusClaims(Scope& scope);
 // Restarts servers that run an old template: one by one, leaders last.
 Outcome RestartServers(Scope& scope);
+// With spec.moveMembers, replaces members whose volumes have another class or size.
+Outcome MoveToNewVolumes(Scope& scope);
+// With spec.moveMembers, moves pods until the cluster can do without any one node or zone.
+Outcome SpreadPods(Scope& scope);
 // Is done when the templates have the last step of switching TLS on or off.
 Outcome AwaitTls(Scope& scope);
 // Makes the next step of a change of the CA, once all pods have loaded the last one.
@@ -113,6 +119,7 @@ inline constexpr Task kTasks[] = {
     {.name = "outage", .run = FindOutage, .looks = true},
     {"commands", RecordCrossGroup, {"finalizer"}, Concern::kTuning},
     {"policy", KeepNetworkPolicy, {"finalizer"}},
+    {"claims", AdoptClaims, {"finalizer"}},
     {"objects", ApplyServers, {"finalizer"}},
     {"restore", RestoreData, {"finalizer"}},
     {"password", KeepPassword, {"finalizer"}},
@@ -120,7 +127,7 @@ inline constexpr Task kTasks[] = {
     {"connection", ApplyConnection, {"password"}},
     {"volumes", GrowVolumes, {"finalizer"}},
     {"hibernate", Hibernate, {"finalizer"}},
-    {"stuck", RenewStuckPods, {"finalizer"}, Concern::kHealth, true},
+    {"stuck", RenewStuckPods, {"finalizer", "claims"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
     {"bootstrap", Bootstrap, {"finalizer", "restore"}, Concern::kHealth, true},
     {.name = "majority", .run = ReportOutage, .looks = true},
@@ -130,9 +137,11 @@ inline constexpr Task kTasks[] = {
     {"rescued", RemoveRescuedGroups, {"catalog"}},
     {"slots", AssignSlots, {"catalog"}},
     {"members", KeepMembers, {"catalog", "outage"}},
-    {"repair", RepairMembers, {"catalog", "outage"}},
+    {"repair", RepairMembers, {"catalog", "outage", "claims"}},
     {"surplus", DeleteSurplusClaims, {"objects", "catalog"}},
-    {"restart", RestartServers, {"objects", "slots"}},
+    {"restart", RestartServers, {"objects", "slots", "claims"}},
+    {"storage", MoveToNewVolumes, {"catalog", "outage", "claims"}},
+    {"placement", SpreadPods, {"storage", "volumes", "objects", "restart"}},
     {"switch", AwaitTls, {"finalizer"}},
     {"rotation", RotateAuthority, {"finalizer", "certificates"}, Concern::kTuning},
     {"users", KeepUsers, {"catalog"}},
@@ -142,7 +151,7 @@ inline constexpr Task kTasks[] = {
     {"add", AddGroups, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"spread", SpreadSlots, {"objects", "proxies", "slots", "rescue"}, Concern::kScaling},
     {"remove", RemoveGroups, {"catalog", "rescue"}, Concern::kScaling},
-    {"leaders", BalanceLeaders, {"majority", "rescue", "members", "restart"}, Concern::kTuning},
+    {"leaders", BalanceLeaders, {"majority", "rescue", "members"}, Concern::kTuning},
     {"tidy", TidyObjects, {"objects", "proxies"}, Concern::kTuning},
 };
 

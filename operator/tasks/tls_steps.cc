@@ -158,8 +158,10 @@ Outcome AwaitTls(Scope& scope) {
   const TlsStep step = scope.pod_tls.step, wanted = WantedTls(scope).step;
   if (step == wanted) return Done();
   const auto misfit = FindMisfit(TlsUsers(scope), StepTowards(step, wanted));
-  return Wait("Restarting", fmt::format("TLS is at the step \"{}\"; the next one waits for {}",
-                                        resources::StepName(step), misfit.value_or("Kubernetes")));
+  return Wait("Restarting",
+              fmt::format("TLS is at the step \"{}\"; the next one waits for {}",
+                          resources::StepName(step), misfit.value_or("Kubernetes")),
+              OnServers(resources::StepName(step) + misfit.value_or("")));
 }
 
 }  // namespace kdb::tasks

@@ -82,8 +82,10 @@ absl::Status DeclareUsers(Scope& scope, std::vector<Declaration>* declarations) 
 Outcome OutcomeOfMeta(const absl::Status& status) {
   if (status.ok()) return Done();
   if (absl::IsUnimplemented(status) || absl::IsFailedPrecondition(status)) {
-    return Wait("UpgradeNeeded", "users need an image of 0.3.0 or later in all meta servers: " +
-                                     std::string(status.message()));
+    return Wait("UpgradeNeeded",
+                "users need an image of 0.3.0 or later in all meta servers: " +
+                    std::string(status.message()),
+                OnServers());
   }
   if (absl::IsInvalidArgument(status)) return Fail("UsersInvalid", std::string(status.message()));
   return Retry("MetaUnavailable", status);

@@ -8,6 +8,7 @@
 
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
@@ -15,31 +16,43 @@
 namespace kdb::tasks {
 namespace {
 
-bool IsBound(const kube::Json& claim) { return kube::TextAt(claim, "/status/phase") == "Bound"; }
-
-uint64_t RequestOf(const kube::Json& claim) {
-  return resources::BytesOf(kube::PartAt(claim, "/spec/resources/requests/storage")).value_or(0);
+// Only a volume that can never grow is worth a new one. A quota or a full pool would refuse that
+// too.
+Outcome NotGrown(Scope& scope, const kube::Json& claim, const std::string& size,
+                 std::string_view why, bool for_good) {
+  if (for_good && scope.cluster.move_members) {
+    scope.ungrown_claims.insert(kube::NameOf(claim));
+    return Done();
+  }
+  return Fail(
+      "VolumeNotGrown",
+      fmt::format("volume {} cannot grow to {}: {}. Set the old size again, or {}",
+                  kube::NameOf(claim), size, why,
+                  for_good ? "spec.moveMembers to have its member replaced" : "remove the cause"));
 }
 
-uint64_t CapacityOf(const kube::Json& claim) {
-  return resources::BytesOf(kube::PartAt(claim, "/status/capacity/storage")).value_or(0);
+// Null if there is none.
+const kube::Json& ResizeErrorOf(const kube::Json& claim) {
+  const kube::Json& error = kube::ConditionOf(claim, "ControllerResizeError");
+  return error.is_null() ? kube::ConditionOf(claim, "NodeResizeError") : error;
 }
 
-Outcome NotGrown(const kube::Json& claim, const std::string& size, std::string_view why) {
-  return Fail("VolumeNotGrown",
-              fmt::format("volume {} cannot grow to {}: {}", kube::NameOf(claim), size, why));
-}
-
-Outcome AwaitGrowth(const kube::Json& claim, const std::string& size) {
-  for (const char* type : {"ControllerResizeError", "NodeResizeError"}) {
-    const kube::Json& error = kube::ConditionOf(claim, type);
-    if (!error.is_null()) return NotGrown(claim, size, kube::TextAt(error, "/message"));
+Outcome AwaitGrowth(Scope& scope, const kube::Json& claim, const std::string& size) {
+  const bool for_good =
+      kube::TextAt(claim, "/status/allocatedResourceStatuses/storage").ends_with("Infeasible");
+  // The error of an earlier size stays until Kubernetes tries this one.
+  const auto tried = resources::BytesOf(kube::PartAt(claim, "/status/allocatedResources/storage"));
+  const bool is_earlier = for_good && tried && tried != resources::ParseQuantity(size);
+  if (const kube::Json& error = ResizeErrorOf(claim); !error.is_null() && !is_earlier) {
+    return NotGrown(scope, claim, size, kube::TextAt(error, "/message"), for_good);
   }
   const bool offline = !kube::ConditionOf(claim, "FileSystemResizePending").is_null();
-  return Wait("GrowingVolumes",
-              fmt::format("volume {} grows from {} to {}{}", kube::NameOf(claim),
-                          kube::TextAt(claim, "/status/capacity/storage"), size,
-                          offline ? "; if that does not end, delete its pod" : ""));
+  return Wait(
+      "GrowingVolumes",
+      fmt::format("volume {} grows from {} to {}{}", kube::NameOf(claim),
+                  kube::TextAt(claim, "/status/capacity/storage"), size,
+                  offline ? "; if that does not end, delete its pod" : ""),
+      {kube::kVolumeClaim, kube::NameOf(claim), kube::TextAt(claim, "/status/capacity/storage")});
 }
 
 // Kubernetes resizes a claim only once it is bound. A volume may be larger than its claim asked
@@ -47,73 +60,112 @@ Outcome AwaitGrowth(const kube::Json& claim, const std::string& size) {
 Outcome GrowVolume(Scope& scope, const kube::Json& claim, const std::string& size) {
   const uint64_t wanted = resources::ParseQuantity(size).value_or(0);
   if (!IsBound(claim) || kube::IsDeleting(claim) || CapacityOf(claim) >= wanted) return Done();
-  if (RequestOf(claim) < wanted) {
-    const kube::Json patch{{"spec", {{"resources", {{"requests", {{"storage", size}}}}}}}};
+  // A request that has failed may be lowered. Older versions of Kubernetes refuse that for good.
+  const bool lowers = RequestOf(claim) > wanted && !ResizeErrorOf(claim).is_null();
+  if (RequestOf(claim) < wanted || lowers) {
+    kube::Json patch{{"spec", {{"resources", {{"requests", {{"storage", size}}}}}}}};
+    patch["metadata"]["annotations"][kSizeAnnotation] = size;
     const absl::Status status =
         scope.api.Patch(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(claim), patch).status();
     if (absl::IsPermissionDenied(status) || absl::IsInvalidArgument(status)) {
-      return NotGrown(claim, size, std::string(status.message()));
+      const std::string why(status.message());
+      // A policy that has capped this claim would cap its replacement, too.
+      const bool capped =
+          resources::ParseQuantity(kube::AnnotationOf(claim, kSizeAnnotation)) == wanted;
+      const bool for_good = lowers ? absl::IsInvalidArgument(status)
+                                   : !capped && why.find("must support resize") != why.npos;
+      return NotGrown(scope, claim, size, why, for_good);
     }
     if (!status.ok()) return ApiError(status);
   }
-  return AwaitGrowth(claim, size);
+  return AwaitGrowth(scope, claim, size);
 }
 
-// After a size was lowered, a claim that never got a volume still asks for the old one.
-Outcome DeleteOversizeClaims(Scope& scope, uint64_t gid, uint64_t wanted) {
+// A claim with a source or a selector waits for data.
+bool IsEmpty(const kube::Json& claim) {
+  return kube::TextAt(claim, "/status/phase") == "Pending" &&
+         kube::TextAt(claim, "/spec/volumeName").empty() &&
+         kube::PartAt(claim, "/spec/dataSourceRef").is_null() &&
+         kube::PartAt(claim, "/spec/selector").is_null();
+}
+
+// After a change was taken back, a claim that never got a volume still asks for the other storage.
+Outcome DeleteStaleClaims(Scope& scope, uint64_t gid, const kube::Json& claim_template) {
+  const api::Servers& spec = scope.cluster.ServersOf(gid);
   for (const Server* server : scope.Group(gid)) {
     const kube::Object claim = scope.ClaimOf(*server);
-    if (claim == nullptr || RequestOf(*claim) <= wanted) continue;
-    const bool empty = kube::TextAt(*claim, "/status/phase") == "Pending" &&
-                       kube::TextAt(*claim, "/spec/volumeName").empty() &&
-                       kube::PartAt(*claim, "/spec/dataSourceRef").is_null();
-    if (!empty) continue;
-    if (absl::Status s = DeleteObject(scope, kube::kVolumeClaim, *claim); !s.ok())
-      return ApiError(s);
+    if (claim == nullptr || !IsEmpty(*claim)) continue;
+    // Under the template of an earlier release, only a policy makes a claim differ.
+    if (kube::AnnotationOf(*claim, kSizeAnnotation).empty() &&
+        kube::AnnotationOf(claim_template, kSizeAnnotation).empty()) {
+      continue;
+    }
+    const std::string asked = kube::AnnotationOf(*claim, resources::kClassAnnotation);
+    const bool stale =
+        (IsOversize(spec, *claim) && RequestOf(*claim) > RequestOf(claim_template)) ||
+        (asked.empty() ? HasOtherClass(spec, *claim) && !HasOtherClass(spec, claim_template)
+                       : asked != spec.storage_class);
+    if (!stale) continue;
+    // The store may not have heard of its binding yet.
+    const auto live = scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(*claim));
+    absl::Status status = live.status();
+    if (live.ok() && IsEmpty(*live)) status = DeleteObject(scope, kube::kVolumeClaim, *claim);
+    if (!status.ok() && !absl::IsNotFound(status)) return ApiError(status);
   }
   return Done();
 }
 
+// The trial's StatefulSet keeps the new storage until it has made the member's new claim.
+bool AwaitsTrialClaim(const Scope& scope, uint64_t gid) {
+  return MakesClaimsWith(scope, gid, std::nullopt) &&
+         std::ranges::any_of(scope.Group(gid), [&](const Server* server) {
+           const kube::Object claim = scope.ClaimOf(*server);
+           return claim == nullptr || kube::IsDeleting(*claim);
+         });
+}
+
 // A claim template cannot change. So the StatefulSet is deleted without its pods, and the next one
 // adopts them.
-Outcome RenewClaimTemplate(Scope& scope, uint64_t gid, uint64_t wanted) {
+Outcome RenewClaimTemplate(Scope& scope, uint64_t gid) {
   const kube::Object set = scope.SetOf(gid);
   if (set == nullptr || !IsOwned(scope.cluster, *set)) return Done();
-  if (RequestOf(kube::PartAt(*set, "/spec/volumeClaimTemplates/0")) == wanted) {
-    return DeleteOversizeClaims(scope, gid, wanted);
+  const auto storage = scope.trial_group == gid ? std::nullopt : StorageBeforeTrial(scope, gid);
+  if (MakesClaimsWith(scope, gid, storage) || AwaitsTrialClaim(scope, gid)) {
+    return DeleteStaleClaims(scope, gid, kube::PartAt(*set, "/spec/volumeClaimTemplates/0"));
   }
-  // Without a catalog, only the StatefulSets tell which groups there are.
-  if (!scope.catalog && !scope.cluster_id.empty()) return Done();
   // Its successor could be refused too.
   if (!MakesNewPods(scope, gid)) return Done();
   const absl::Status status = DeleteObject(scope, kube::kStatefulSet, *set, {.orphan = true});
   if (!status.ok()) return ApiError(status);
   return Wait("GrowingVolumes",
-              fmt::format("StatefulSet {} is made anew around its pods", kube::NameOf(*set)));
+              fmt::format("StatefulSet {} is made anew around its pods", kube::NameOf(*set)),
+              {kube::kStatefulSet, kube::NameOf(*set)});
 }
 
 Outcome GrowGroup(Scope& scope, uint64_t gid) {
-  const std::string& size = scope.cluster.ServersOf(gid).storage_size;
-  const std::optional<uint64_t> wanted = resources::ParseQuantity(size);
-  if (!wanted) return Done();
+  const api::Servers& spec = scope.cluster.ServersOf(gid);
+  if (!resources::ParseQuantity(spec.storage_size)) return Done();
+  const bool moves = scope.cluster.move_members;
   Outcome worst;
   for (const Server* server : scope.Group(gid)) {
     const kube::Object claim = scope.ClaimOf(*server);
-    if (claim != nullptr) KeepWorse(GrowVolume(scope, *claim, size), &worst);
+    if (claim == nullptr || (moves && HasOtherClass(spec, *claim))) continue;
+    KeepWorse(GrowVolume(scope, *claim, spec.storage_size), &worst);
   }
-  return worst.done() ? RenewClaimTemplate(scope, gid, *wanted) : worst;
+  return worst.done() ? RenewClaimTemplate(scope, gid) : worst;
 }
 
 }  // namespace
 
 uint64_t GrantedBytes(const Scope& scope, const std::string& component) {
-  uint64_t most = 0;
-  for (const kube::Object& claim :
-       scope.store.Of(kube::kVolumeClaim, scope.cluster.ns, scope.cluster.name)) {
-    if (kube::LabelOf(*claim, resources::kComponentLabel) != component) continue;
-    most = std::max(most, std::min(RequestOf(*claim), CapacityOf(*claim)));
+  std::optional<uint64_t> least;
+  for (const Server& server : scope.servers) {
+    const kube::Object claim =
+        resources::ComponentOf(server.gid) == component ? scope.ClaimOf(server) : nullptr;
+    if (claim == nullptr || !IsBound(*claim)) continue;
+    least = std::min({least.value_or(UINT64_MAX), RequestOf(*claim), CapacityOf(*claim)});
   }
-  return most;
+  return least.value_or(0);
 }
 
 Outcome GrowVolumes(Scope& scope) {
@@ -121,6 +173,10 @@ Outcome GrowVolumes(Scope& scope) {
   Outcome worst = GrowGroup(scope, 0);
   for (uint64_t gid : scope.roster.core) {
     if (!scope.outage.IsGivenUp(gid)) KeepWorse(GrowGroup(scope, gid), &worst);
+  }
+  // A new group may wait for volumes of a class or size that was taken back.
+  for (uint64_t gid : scope.roster.waiting) {
+    if (!scope.IsCore(gid) && scope.catalog) KeepWorse(RenewClaimTemplate(scope, gid), &worst);
   }
   return worst;
 }

@@ -8,8 +8,8 @@
 
 namespace kdb::tasks {
 
-// Returns the most bytes that a claim of the component (meta or shard) has asked for and got. The
-// CRD refuses a size below that.
+// Returns the size of the smallest volume of the component (meta or shard), as far as its claim has
+// asked for it. The CRD refuses a size below that, and larger volumes stay as they are.
 uint64_t GrantedBytes(const Scope& scope, const std::string& component);
 
 }  // namespace kdb::tasks

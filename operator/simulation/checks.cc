@@ -1,0 +1,144 @@
+#include "operator/simulation/checks.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "operator/resources/names.h"
+#include "operator/resources/quantity.h"
+#include "operator/simulation/controllers.h"
+#include "operator/simulation/kubelets.h"
+#include "operator/tasks/jobs.h"
+#include "operator/tasks/pods.h"
+
+namespace kdb::simulation {
+namespace {
+
+using kube::NameOf;
+using kube::TextAt;
+
+constexpr int64_t kJobStartSeconds = 400;
+
+// Null if the claim has no volume, or that is on a destroyed node.
+const Volume* VolumeOf(const World& world, const Json& claim) {
+  const std::string name = TextAt(claim, "/spec/volumeName");
+  if (name.empty() || world.destroyed_nodes.contains(NodeOfVolume(world, name))) return nullptr;
+  return &world.servers.volumes.at(name);
+}
+
+const Json* PodOfClaim(const World& world, const Json& claim) {
+  return world.Find(kube::kPod, NameOf(claim).substr(resources::ClaimName("").size()));
+}
+
+// A deleted claim keeps its volume only until its pod stops.
+bool IsDoomed(const World& world, const Json& claim) {
+  const Json* pod = PodOfClaim(world, claim);
+  return kube::IsDeleting(claim) && (pod == nullptr || kube::IsDeleting(*pod));
+}
+
+bool IsLastCopy(const World& world, const Json& claim) {
+  const Volume* volume = VolumeOf(world, claim);
+  if (volume == nullptr || volume->gid == 0 || IsDoomed(world, claim) ||
+      world.servers.moves.SlotsOf(volume->gid) == 0) {
+    return false;
+  }
+  const auto backup = world.servers.stored.find(volume->gid);
+  int64_t others_ms = backup == world.servers.stored.end() ? 0 : backup->second.whole_until_ms;
+  for (const Json* other : world.All(kube::kVolumeClaim)) {
+    const Volume* copy =
+        other == &claim || IsDoomed(world, *other) ? nullptr : VolumeOf(world, *other);
+    if (copy != nullptr && copy->gid == volume->gid) {
+      others_ms = std::max(others_ms, copy->whole_until_ms);
+    }
+  }
+  return others_ms < volume->whole_until_ms;
+}
+
+// Returns an empty string if the group is as the spec says.
+std::string FaultOfGroup(const World& world, uint64_t gid) {
+  const Json& spec = world.Cluster()["spec"][gid == 0 ? "meta" : "shards"];
+  const catalog::Group& group = *world.servers.Find(gid);
+  if (group.members_size() != kube::At<int>(spec, "/replicas", 3)) return "the number of members";
+  for (const catalog::Member& member : group.members()) {
+    if (!world.servers.Runs(member) || !world.servers.IsReady(member.address())) {
+      return member.address() + " does not work";
+    }
+    const std::string pod = member.address().substr(0, member.address().find('.'));
+    const Json& claim = *world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
+    if (kube::IsDeleting(claim)) return NameOf(claim) + " is being deleted";
+    if (group.state() == catalog::Group::LEAVING) continue;  // its members do not move
+    if (resources::BytesOf(claim["status"]["capacity"]["storage"]) <
+        resources::BytesOf(spec["storage"]["size"])) {
+      return NameOf(claim) + " is too small";
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+void CheckDeletion(World& world, const kube::Kind& kind, const Json& object) {
+  if (world.actor != Actor::kOperator && world.actor != Actor::kPerson) return;
+  const Json* claim = kind == kube::kVolumeClaim ? &object : nullptr;
+  if (kind == kube::kPod) {
+    claim = world.Find(kube::kVolumeClaim, ClaimOfPod(object));
+    if (claim != nullptr && !kube::IsDeleting(*claim)) claim = nullptr;
+  }
+  if (claim == nullptr || !IsLastCopy(world, *claim)) return;
+  world.Violate(fmt::format("deleting {} destroys the last copy of a write", NameOf(object)));
+}
+
+void CheckRescue(World& world) {
+  for (const catalog::LostGroup& lost : world.servers.catalog.rescue().groups()) {
+    const auto promised = world.promised_ms.find(lost.gid());
+    if (!lost.has_copy() || promised == world.promised_ms.end()) continue;
+    if (lost.copy().time_ms() < promised->second) {
+      world.Violate("the rescue takes an older copy than was accepted");
+    }
+  }
+}
+
+void CheckReady(World& world) {
+  const Json& ready = kube::ConditionOf(world.Cluster(), "Ready");
+  if (TextAt(ready, "/reason") == "Hibernated") {
+    const auto has_ended = [](const Json* pod) { return tasks::HasEnded(*pod); };
+    if (!std::ranges::all_of(world.All(kube::kPod), has_ended))
+      world.Violate("Hibernated, with pods");
+  }
+  // A paused operator does not compare the spec.
+  if (TextAt(ready, "/reason") != "Healthy" ||
+      kube::At<bool>(world.Cluster(), "/spec/paused", false)) {
+    return;
+  }
+  tasks::Gids gids = tasks::SlotOwners(world.servers.catalog);
+  gids.insert(0);
+  for (const uint64_t gid : gids) {
+    const std::string fault = FaultOfGroup(world, gid);
+    if (!fault.empty()) world.Violate(fmt::format("Healthy, despite group {}: {}", gid, fault));
+  }
+}
+
+void CheckBackupHealthy(World& world) {
+  if (TextAt(kube::ConditionOf(world.Cluster(), "BackupHealthy"), "/status") != "True") return;
+  for (const Json* job : world.All(kube::kJob)) {
+    if (!NameOf(*job).starts_with("my-backup") || job->contains("status")) continue;
+    const auto runs = [&](const Json* pod) {
+      return NameOf(*pod).starts_with(NameOf(*job) + "-") &&
+             TextAt(*pod, "/status/phase") == "Running";
+    };
+    const int64_t age_s =
+        world.WallMillis() / 1000 - tasks::SecondsAt(*job, "/metadata/creationTimestamp");
+    if (age_s > kJobStartSeconds && std::ranges::none_of(world.All(kube::kPod), runs)) {
+      world.Violate("BackupHealthy, although a Job does not start");
+    }
+  }
+}
+
+bool NoCopyIsLeft(const World& world) {
+  return std::ranges::none_of(world.All(kube::kVolumeClaim), [&](const Json* claim) {
+    const Volume* volume = VolumeOf(world, *claim);
+    return volume != nullptr && world.servers.moves.SlotsOf(volume->gid) > 0 && volume->gid != 0;
+  });
+}
+
+}  // namespace kdb::simulation

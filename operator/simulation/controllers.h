@@ -1,0 +1,44 @@
+// Models the controllers of Kubernetes: they make and delete pods, claims and Jobs.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "operator/simulation/world.h"
+
+namespace kdb::simulation {
+
+class Controllers {
+ public:
+  explicit Controllers(World& world) : world_(world) {}
+
+  void Step();
+  // Must hear of every deletion before it happens.
+  void OnDelete(const kube::Kind& kind, const Json& object, const kube::Deletion& how);
+  // Applies the disruption budget of the pod's group.
+  bool MayEvict(const std::string& pod) const;
+  // Starts a Job of this CronJob, if the CronJob would.
+  void Fire(const std::string& cron_job);
+
+ private:
+  void CollectGarbage();
+  void RunSet(const Json& set);
+  void RunDeployment(const Json& deployment);
+  void RunJob(const Json& job);
+  void ReleaseClaims();
+  std::vector<const Json*> PodsOf(const Json& owner) const;
+  void MakePod(const Json& owner, const std::string& name);
+  void MakeClaim(const Json& set, const std::string& pod);
+
+  World& world_;
+  std::set<std::string> deleted_owners_;  // by uid, unless their objects were orphaned
+  int made_ = 0;
+};
+
+// Records a Warning about the object, in place of the last one.
+void Warn(World& world, const Json& object, const std::string& reason, const std::string& message);
+
+// The name of the claim that the pod mounts, or an empty string.
+std::string ClaimOfPod(const Json& pod);
+
+}  // namespace kdb::simulation

@@ -1,0 +1,138 @@
+#include "operator/simulation/database.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "pkg/base/status.h"
+
+namespace kdb::simulation {
+namespace {
+
+class SimulatedDatabase final : public tasks::Database {
+ public:
+  SimulatedDatabase(Servers& servers, std::function<bool()> may_write)
+      : servers_(servers), may_write_(std::move(may_write)) {}
+
+  absl::Status UseTls(const tls::Pem&) override { return absl::OkStatus(); }
+  absl::StatusOr<tasks::LoadedCertificates> CertificatesOfProxy(const std::string&) override {
+    return absl::UnimplementedError("the simulation has no TLS");
+  }
+  absl::StatusOr<std::string> Metrics(const std::string&) override {
+    return absl::UnimplementedError("the simulation has no archive");
+  }
+  std::vector<absl::StatusOr<shardpb::StatusReply>> Status(
+      const std::vector<std::string>& addresses) override {
+    std::vector<absl::StatusOr<shardpb::StatusReply>> replies;
+    for (const std::string& address : addresses) replies.push_back(servers_.Status(address));
+    return replies;
+  }
+  std::vector<absl::StatusOr<rescuepb::ServerState>> Inspect(
+      const std::vector<std::string>& addresses) override {
+    std::vector<absl::StatusOr<rescuepb::ServerState>> replies;
+    for (const std::string& address : addresses) replies.push_back(servers_.Inspect(address));
+    return replies;
+  }
+  absl::StatusOr<catalog::Catalog> CachedCatalog(const std::string&) override {
+    return servers_.catalog;
+  }
+  absl::StatusOr<std::string> Bootstrap(const std::vector<std::string>& addresses) override {
+    if (!may_write_()) return absl::UnavailableError("no answer");
+    if (!servers_.MetaAnswers()) KDB_RETURN_IF_ERROR(servers_.Found(0, addresses));
+    return Servers::kClusterId;
+  }
+  absl::StatusOr<catalog::Catalog> Catalog() override {
+    if (!servers_.MetaAnswers()) return absl::UnavailableError("no meta server answers");
+    return servers_.catalog;
+  }
+
+  absl::Status Join(uint64_t gid, const std::vector<std::string>& addresses) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    return servers_.Found(gid, addresses);
+  }
+  absl::Status Move(uint64_t gid, const std::vector<uint32_t>& slots) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    servers_.moves.Give(gid, slots);
+    return absl::OkStatus();
+  }
+  absl::Status Add(uint64_t gid, const std::string& address) override {
+    return Replace(gid, 0, address);
+  }
+  absl::Status Replace(uint64_t gid, uint64_t member, const std::string& address) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    return servers_.AddLearner(gid, address, member);
+  }
+  absl::Status Remove(uint64_t gid, uint64_t member) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    return servers_.Remove(gid, member);
+  }
+  absl::Status Cordon(uint64_t gid, uint64_t, std::chrono::milliseconds) override {
+    return TransferLeader(gid, 0);
+  }
+  absl::Status TransferLeader(uint64_t gid, uint64_t member) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    return servers_.HandOver(gid, member);
+  }
+  absl::Status SetGroups(const std::vector<uint64_t>& gids) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    if (servers_.catalog.has_rescue())
+      return absl::FailedPreconditionError("a rescue is under way");
+    return servers_.moves.SetGroups(gids);
+  }
+  absl::Status Leave(uint64_t gid) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    return servers_.moves.Leave(gid);
+  }
+
+  absl::StatusOr<metapb::ListMovesReply> ListMoves() override {
+    KDB_RETURN_IF_ERROR(AskLeader());
+    metapb::ListMovesReply reply;
+    *reply.mutable_catalog() = servers_.catalog;
+    for (const catalog::Group& group : servers_.catalog.groups()) {
+      if (!servers_.HasLeader(group.gid())) continue;
+      metapb::GroupUsage& usage = *reply.add_groups();
+      usage.set_gid(group.gid());
+      usage.set_bytes(Servers::kGroupBytes);
+    }
+    return reply;
+  }
+  absl::StatusOr<metapb::ListCrossSlotReply> ListCrossSlot() override {
+    KDB_RETURN_IF_ERROR(AskLeader());
+    metapb::ListCrossSlotReply reply;
+    reply.set_complete(true);
+    return reply;
+  }
+  absl::Status ForgetCommands(const std::vector<std::string>&) override {
+    return absl::UnimplementedError("the simulation has no commands across groups");
+  }
+  absl::StatusOr<metapb::UsersReply> ListUsers() override { return metapb::UsersReply(); }
+  absl::Status ChangeUsers(const std::vector<catalog::UserChange>&) override {
+    return absl::UnimplementedError("the simulation has no users");
+  }
+  absl::StatusOr<rescuepb::SurveyReply> SurveyRescue() override {
+    KDB_RETURN_IF_ERROR(AskLeader());
+    rescuepb::SurveyReply reply;
+    *reply.mutable_catalog() = servers_.catalog;
+    return reply;
+  }
+
+ private:
+  absl::Status AskLeader() const {
+    return servers_.HasLeader(0) ? absl::OkStatus() : absl::UnavailableError("meta has no leader");
+  }
+  absl::Status BeginChange() const {
+    KDB_RETURN_IF_ERROR(AskLeader());
+    return may_write_() ? absl::OkStatus() : absl::UnavailableError("no answer");
+  }
+
+  Servers& servers_;
+  const std::function<bool()> may_write_;
+};
+
+}  // namespace
+
+std::unique_ptr<tasks::Database> OpenDatabase(Servers& servers, std::function<bool()> may_write) {
+  return std::make_unique<SimulatedDatabase>(servers, std::move(may_write));
+}
+
+}  // namespace kdb::simulation

@@ -1,0 +1,43 @@
+// KDB_FIRST_SEED and KDB_SEEDS in the environment choose other seeds. A single seed prints its
+// trace.
+#include "operator/simulation/simulation.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+
+namespace kdb::simulation {
+namespace {
+
+uint64_t NumberIn(const char* variable, uint64_t otherwise) {
+  const char* text = std::getenv(variable);
+  return text == nullptr ? otherwise : std::stoull(text);
+}
+
+TEST(OperatorSimulation, SeedsPass) {
+  const uint64_t first = NumberIn("KDB_FIRST_SEED", 1), seeds = NumberIn("KDB_SEEDS", 50);
+  for (uint64_t seed = first; seed < first + seeds; ++seed) {
+    const Report report = simulation::Run(seed);
+    if (seeds == 1) fmt::print("{}\n", fmt::join(report.trace, "\n"));
+    EXPECT_TRUE(report.violation.empty())
+        << fmt::format("KDB_FIRST_SEED={} KDB_SEEDS=1: {}", seed, report.violation);
+  }
+}
+
+// Each of these has shown a fault of the operator.
+TEST(OperatorSimulation, SeedsThatOnceFailedPass) {
+  for (const uint64_t seed :
+       {7000122, 7000139, 7000607, 7001280, 7001336, 7011084, 7013117, 7022812, 7030024, 7030512}) {
+    EXPECT_EQ(simulation::Run(seed).violation, "") << seed;
+  }
+}
+
+TEST(OperatorSimulation, ARunDependsOnlyOnItsSeed) {
+  EXPECT_EQ(simulation::Run(7).trace, simulation::Run(7).trace);
+  EXPECT_NE(simulation::Run(7).trace, simulation::Run(8).trace);
+}
+
+}  // namespace
+}  // namespace kdb::simulation

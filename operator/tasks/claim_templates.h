@@ -1,0 +1,37 @@
+// Decides which class and size new claims get. Those of the spec are used only when a member works
+// with them, or for the trial move that finds this out.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "operator/resources/objects.h"
+#include "operator/tasks/scope.h"
+
+namespace kdb::tasks {
+
+// On a claim: the size that the operator asked for. A policy or a person may have raised the
+// request.
+inline constexpr char kSizeAnnotation[] = "kdb.eraft.io/size";
+
+bool IsBound(const kube::Json& claim);
+uint64_t RequestOf(const kube::Json& claim);
+uint64_t CapacityOf(const kube::Json& claim);
+
+// Any class will do if the spec names none.
+bool HasOtherClass(const api::Servers& spec, const kube::Json& claim);
+// The volume is larger than the spec says, and was made or grown for another size.
+bool IsOversize(const api::Servers& spec, const kube::Json& claim);
+
+// Returns the storage that members have, while none works with that of the spec. `gid` stands for
+// meta or for all shard groups.
+std::optional<resources::Storage> StorageBeforeTrial(const Scope& scope, uint64_t gid);
+
+// The objects of a group's servers, as they should be now.
+std::vector<resources::Desired> ServerObjects(const Scope& scope, uint64_t gid);
+// The StatefulSet makes claims with this storage, or with nothing that of the spec.
+bool MakesClaimsWith(const Scope& scope, uint64_t gid,
+                     const std::optional<resources::Storage>& storage);
+
+}  // namespace kdb::tasks

@@ -1,0 +1,22 @@
+// Quotes what Kubernetes knows about an object that does not get on. These list Events, so call
+// them only for objects that are late.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "operator/tasks/pods.h"
+#include "operator/tasks/scope.h"
+
+namespace kdb::tasks {
+
+// Returns ProblemOf, or else the newest Warning of a pod that has had a minute to start.
+std::optional<Problem> DiagnosePod(const Scope& scope, const kube::Json& pod);
+
+// Names the pods that hold up the wait, each with its reason. Empty: none does.
+std::string Diagnose(const Scope& scope, const Awaited& awaited);
+
+// A pod of the cluster pulls its image, or its server replays a log.
+bool AnyPodIsStarting(const Scope& scope);
+
+}  // namespace kdb::tasks

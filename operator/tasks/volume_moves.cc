@@ -1,0 +1,204 @@
+// Replaces the members whose volumes cannot take the class or size of the spec in place. The first
+// move is a trial, and the only one in the cluster. Every decision follows from the claims and the
+// servers, so a failed trial also stops a new operator.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "operator/resources/names.h"
+#include "operator/resources/quantity.h"
+#include "operator/tasks/claim_templates.h"
+#include "operator/tasks/member_moves.h"
+#include "operator/tasks/nodes.h"
+#include "operator/tasks/pods.h"
+#include "operator/tasks/rollouts.h"
+#include "operator/tasks/tasks.h"
+#include "pkg/shard/group_name.h"
+
+namespace kdb::tasks {
+namespace {
+
+// docs/scaling.md has the rule: twice the data, and the log. Small volumes keep less log.
+bool HasRoom(uint64_t volume_bytes, uint64_t data_bytes) {
+  constexpr uint64_t kLogBytes = uint64_t{4} << 30;
+  return 2 * data_bytes + std::min(kLogBytes, volume_bytes / 4) <= volume_bytes;
+}
+
+std::string StorageField(uint64_t gid) {
+  return gid == 0 ? "spec.meta.storage" : "spec.shards.storage";
+}
+
+bool NeedsOtherVolume(const Scope& scope, const Server& server) {
+  const api::Servers& spec = scope.cluster.ServersOf(server.gid);
+  const kube::Object claim = scope.ClaimOf(server);
+  return claim != nullptr && IsBound(*claim) && server.ordinal < spec.replicas &&
+         (HasOtherClass(spec, *claim) || IsOversize(spec, *claim) ||
+          scope.ungrown_claims.contains(kube::NameOf(*claim)));
+}
+
+bool GroupStays(const Scope& scope, uint64_t gid) {
+  return (gid == 0 || scope.roster.chosen.contains(gid)) && scope.IsCore(gid) &&
+         !scope.outage.IsGivenUp(gid);
+}
+
+// The claims do not show the last move: it lasts until its member votes again. A pod that is stuck
+// does not count, because fewer groups may be the way out.
+bool SomeMemberReturns(const Scope& scope) {
+  const Gids vital = scope.VitalGroups();
+  return std::ranges::any_of(scope.servers, [&](const Server& server) {
+    if (!vital.contains(server.gid) || !GroupStays(scope, server.gid) ||
+        server.ordinal >= scope.cluster.ServersOf(server.gid).replicas) {
+      return false;
+    }
+    const kube::Object pod = scope.PodOf(server);
+    const bool stuck = pod != nullptr && (ProblemOf(*pod) || AbsenceOfNode(scope, *pod));
+    return !stuck && (scope.LosesVolume(server) || !scope.Votes(server));
+  });
+}
+
+// Returns the next member to move in each group that stays. Leaders go last.
+std::map<uint64_t, const Server*> NextMembers(const Scope& scope) {
+  std::map<uint64_t, const Server*> next;
+  for (const Server& server : scope.servers) {
+    if (!GroupStays(scope, server.gid) || !NeedsOtherVolume(scope, server)) continue;
+    const Server*& chosen = next[server.gid];
+    if (chosen == nullptr || chosen->Leads()) chosen = &server;
+  }
+  return next;
+}
+
+// A policy that has changed the class of one claim would change that of its replacement, too.
+Outcome CheckClassIsGranted(const Scope& scope) {
+  for (const Server& server : scope.servers) {
+    const api::Servers& spec = scope.cluster.ServersOf(server.gid);
+    const kube::Object claim = scope.ClaimOf(server);
+    if (claim == nullptr || kube::IsDeleting(*claim) || !HasOtherClass(spec, *claim) ||
+        kube::AnnotationOf(*claim, resources::kClassAnnotation) != spec.storage_class) {
+      continue;
+    }
+    return Fail(
+        "ObjectRefused",
+        fmt::format("the claim {} asked for the class {}, and got {}: set {}.className to "
+                    "that, or correct the policy that changes claims and delete this one",
+                    kube::NameOf(*claim), spec.storage_class,
+                    kube::TextAt(*claim, "/spec/storageClassName"), StorageField(server.gid)));
+  }
+  return Done();
+}
+
+// A policy that has capped one claim would cap the others, too. GrowVolumes says if it cannot grow.
+Outcome CheckSizeIsGranted(const Scope& scope) {
+  for (const Server& server : scope.servers) {
+    const auto size = resources::ParseQuantity(scope.cluster.ServersOf(server.gid).storage_size);
+    const kube::Object claim = scope.ClaimOf(server);
+    if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) ||
+        resources::ParseQuantity(kube::AnnotationOf(*claim, kSizeAnnotation)) != size ||
+        std::max(RequestOf(*claim), CapacityOf(*claim)) >= size ||
+        NeedsOtherVolume(scope, server)) {
+      continue;
+    }
+    return Wait("MovingMembers",
+                "the next member moves when " + kube::NameOf(*claim) + " has its size",
+                {kube::kVolumeClaim, kube::NameOf(*claim)});
+  }
+  return Done();
+}
+
+// Returns a server that waits for a volume of an old class that is gone, or null.
+const Server* FindStranded(const Scope& scope) {
+  for (const Server& server : scope.servers) {
+    const kube::Object claim = scope.ClaimOf(server);
+    if (claim == nullptr || IsBound(*claim) || scope.outage.IsGivenUp(server.gid) ||
+        !HasOtherClass(scope.cluster.ServersOf(server.gid), *claim) ||
+        !StorageBeforeTrial(scope, server.gid)) {
+      continue;
+    }
+    const std::string name = kube::TextAt(*claim, "/spec/storageClassName");
+    if (name.empty() || absl::IsNotFound(scope.api.Get(kube::kStorageClass, "", name).status())) {
+      return &server;
+    }
+  }
+  return nullptr;
+}
+
+// Finds what can be known before a volume is given up.
+Outcome CheckNewVolume(const Scope& scope, const Server& server) {
+  const api::Servers& spec = scope.cluster.ServersOf(server.gid);
+  const std::string field = StorageField(server.gid);
+  if (spec.replicas < 3) {
+    return Fail("TooFewMembers",
+                fmt::format("{} needs three replicas to move a member: raise them, or set {} back",
+                            shard::GroupName(server.gid), field));
+  }
+  const uint64_t bytes = server.status ? server.status->bytes() : 0;
+  const uint64_t size = resources::ParseQuantity(spec.storage_size).value_or(0);
+  const kube::Object claim = scope.ClaimOf(server);
+  if (claim == nullptr) return Done();  // the store changes during a pass
+  const bool shrinks = std::min(RequestOf(*claim), CapacityOf(*claim)) > size;
+  // A local volume may hold more than its claim asks for.
+  if (shrinks ? !HasRoom(size, bytes) : bytes >= size) {
+    return Fail("NoRoom", fmt::format("{} is too small for the data of {}: raise {}.size to twice "
+                                      "the data, plus 4Gi for the log",
+                                      spec.storage_size, shard::GroupName(server.gid), field));
+  }
+  if (spec.storage_class.empty()) return Done();
+  const absl::Status found = scope.api.Get(kube::kStorageClass, "", spec.storage_class).status();
+  if (!absl::IsNotFound(found)) return found.ok() ? Done() : ApiError(found);
+  return Fail("StorageClassMissing",
+              fmt::format("there is no StorageClass {}: create it, or set {}.className back",
+                          spec.storage_class, field));
+}
+
+Outcome MoveToNewVolume(Scope& scope, const Server& server) {
+  if (!MakesClaimsWith(scope, server.gid, std::nullopt) || !MakesNewPods(scope, server.gid)) {
+    const std::string set = resources::ServersName(scope.cluster, server.gid);
+    return Wait("MovingMembers", fmt::format("StatefulSet {} gets the new storage", set),
+                {kube::kStatefulSet, set});
+  }
+  return GiveUpVolume(scope, server, "as " + StorageField(server.gid) + " says");
+}
+
+Outcome RunTrial(Scope& scope, const Server& server) {
+  for (const uint64_t gid : scope.VitalGroups()) {
+    if (Outcome outcome = AwaitWholeGroup(scope, gid); !outcome.done()) return outcome;
+  }
+  if (Outcome outcome = AwaitWholeGroup(scope, server.gid); !outcome.done()) return outcome;
+  scope.memory.trial_group = server.gid;
+  return MoveToNewVolume(scope, server);
+}
+
+}  // namespace
+
+Outcome MoveToNewVolumes(Scope& scope) {
+  if (!scope.cluster.move_members) return Done();
+  scope.members_move = SomeMemberReturns(scope);
+  // It has no volume to lose, and its group cannot become whole first.
+  if (const Server* stranded = FindStranded(scope)) {
+    scope.memory.trial_group = stranded->gid;
+    return Wait("MovingMembers",
+                stranded->pod + " tries the new class, because its old one is gone",
+                OnPod(stranded->pod));
+  }
+  const std::map<uint64_t, const Server*> next = NextMembers(scope);
+  if (next.empty()) return Done();
+  for (const auto& [gid, server] : next) {
+    if (Outcome outcome = CheckNewVolume(scope, *server); !outcome.done()) return outcome;
+  }
+  if (Outcome outcome = CheckClassIsGranted(scope); !outcome.done()) return outcome;
+  if (Outcome outcome = CheckSizeIsGranted(scope); !outcome.done()) return outcome;
+  if (Outcome outcome = AwaitCalm(scope); !outcome.done()) return outcome;
+  scope.members_move = true;
+  for (const auto& [gid, server] : next) {
+    if (StorageBeforeTrial(scope, gid)) return RunTrial(scope, *server);
+  }
+  Outcome worst;
+  for (const auto& [gid, server] : next) {
+    const Outcome whole = AwaitWholeGroup(scope, gid);
+    KeepWorse(whole.done() ? MoveToNewVolume(scope, *server) : whole, &worst);
+  }
+  return worst;
+}
+
+}  // namespace kdb::tasks
