@@ -37,13 +37,16 @@ var cases = []struct {
 	{"charts", tryCharts},                      // all that they can render
 	{"conditions", reportObstacles},            // that the schema cannot know
 	{"operator", killOperator},                 // after each step of an install
-	{"meta", loseMeta},                         // with all its volumes
+	{"meta", loseMeta},                         // with all its volumes, also between two installs
+	{"dns", silenceUpstreamDNS},                // kdbctl works, and pods ask seldom
 	{"upgrade", upgradeFromOldRelease},         // the operator, then the database
-	{"rollback", rollBadChangesBack},           // a bad image, a bad setting, an unready pod
+	{"previous", upgradePreviousOperator},      // no pod restarts
+	{"rollback", rollBadChangesBack},           // a bad image, a bad setting, an unready pod, a pod that hangs
 	{"mistakes", takeMistakesBack},             // with Helm and with server-side apply
 	{"drain", drainDuringRoll},                 // without an error
 	{"lostnode", loseNode},                     // for good, and the operator is killed in the repair
 	{"replicas", growAndShrink},                // 3, 5, 3
+	{"moves", moveMembers},                     // to free nodes, and to another storage class
 	{"large", writeLargeValues},                // into default pods
 	{"alert", alertOnLostGroup},                // with a real Prometheus
 	{"nometa", startProxiesWithoutMeta},        // they ask the kv servers
@@ -52,9 +55,10 @@ var cases = []struct {
 	{"certificates", renewAndRotate},           // and the operator is killed in the rotation
 	{"users", declareUsers},                    // with a KDBUser and an ACL file
 	{"backup", backUpAndRestore},               // by the manual
+	{"lastwrite", archiveLastWrite},            // before hibernation, and before an uninstall
 	{"majority", loseMajorityAndRestore},       // with and without the other group's newer writes
-	{"rescue", rescueFromLostClaims},           // two of three, by the manual
-	{"twonodes", rescueFromLostNodes},          // with meta's majority
+	{"rescue", rescueFromLostClaims},           // two of three, by the manual; the survivor is away for a while
+	{"twonodes", rescueFromLostNodes},          // with meta's majority; then they return
 }
 
 var caseLimit = cluster.Scaled(12 * time.Minute)
@@ -73,7 +77,10 @@ func TestCases(t *testing.T) {
 	defer s.report(t)
 	defer s.awaitNamespaces(t)
 	if chosen["upgrade"] || chosen["tls"] {
-		s.buildOldRelease(t)
+		s.buildRelease(t, oldRelease)
+	}
+	if chosen["previous"] {
+		s.buildRelease(t, previousRelease)
 	}
 	for _, c := range cases {
 		if chosen[c.name] {
@@ -132,6 +139,9 @@ func newSuite(t *testing.T, cluster string) *suite {
 	ctx, cancel := context.WithTimeout(context.Background(), caseLimit)
 	defer cancel()
 	if s.cluster, err = kind.Open(ctx, cluster, s.helm, t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.checkDisks(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if s.image, err = s.installOperator(ctx, root); err != nil {

@@ -17,10 +17,12 @@ import (
 const (
 	pollStep = 500 * time.Millisecond
 
-	recovery       = 4 * time.Minute // for what has no bound of its own
 	removal        = 2 * time.Minute
 	namespaceLimit = 3 * time.Minute
 )
+
+// recovery limits a wait that has no bound of its own.
+var recovery = cluster.Scaled(4 * time.Minute)
 
 // env is what a case works with. Its methods end the test rather than return errors.
 type env struct {

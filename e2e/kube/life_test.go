@@ -126,7 +126,8 @@ func (e *env) killOperatorPod() {
 
 // loseMeta: the catalog is gone for good, and the operator makes no new one. The command in its message brings it back.
 func loseMeta(e *env) {
-	e.create(nil)
+	e.installChart("--set=proxy.service.type=NodePort")
+	e.awaitReady("my", recovery)
 	t := e.startTraffic()
 	id := e.kdb("my").Status.ClusterID
 	if id == "" {
@@ -145,17 +146,45 @@ func loseMeta(e *env) {
 		"status"); err == nil {
 		e.Errorf("there is a new catalog: %s", out)
 	}
+	e.recoverMeta(id)
+	t.boundGap("all of meta lost", at, lostLeaderGap)
+	t.finish()
+	t.noErrors()
+
+	e.reinstallWithoutMeta()
+	e.recoverMeta(id)
+	t.Proxies = []string{e.address()}
+	t.judge() // reads all back
+}
+
+// reinstallWithoutMeta leaves only the claims to say which shard groups there are. It returns when their servers run.
+func (e *env) reinstallWithoutMeta() {
+	e.Helper()
+	e.uninstallChart()
+	e.until(deletionLimit, "no pod is left", func() string { return e.left("pods") })
+	e.kubectl("delete", "persistentvolumeclaims", "--selector="+component("meta"))
+	e.installChart("--set=proxy.service.type=NodePort")
+	e.until(recovery, "the kv servers run", func() string {
+		phases := e.kubectl("get", "pods", "--selector="+component("shard"), "--output=jsonpath={.items[*].status.phase}")
+		if strings.Count(phases, "Running") != 3 {
+			return fmt.Sprintf("their pods are %q; %s", phases, e.kdb("my").Trouble())
+		}
+		return ""
+	})
+}
+
+// recoverMeta runs the command of MetaLost once, as it is printed. The cluster must then be Ready, with this id.
+func (e *env) recoverMeta(id string) {
+	e.Helper()
+	e.awaitMessage("my", "Ready", "MetaLost", "`")
 	message := kind.ConditionOf(e.kdb("my").Status.Conditions, "Ready").Message
 	parts := strings.Split(message, "`")
 	if len(parts) != 3 {
-		e.Fatalf("the message has no command: %s", message)
+		e.Fatalf("the message does not have one command: %s", message)
 	}
-	e.Log(e.run(strings.Fields(parts[1])...))
+	e.Log(e.run("bash", "-c", parts[1]))
 	e.awaitReady("my", recovery)
 	if got := e.kdb("my").Status.ClusterID; got != id {
 		e.Errorf("after the recovery the cluster id is %s, not %s", got, id)
 	}
-	t.boundGap("all of meta lost", at, lostLeaderGap)
-	t.finish()
-	t.noErrors()
 }

@@ -36,12 +36,18 @@ func (e *env) beginNight(changes ...string) *night {
 // obey waits for a reason, reads the condition as the page says, and runs the command in it.
 func (n *night) obey(reason string, parts ...string) {
 	n.e.Helper()
+	n.run(n.advice(reason, parts...))
+}
+
+// advice waits for a reason, and returns the command in its message.
+func (n *night) advice(reason string, parts ...string) string {
+	n.e.Helper()
 	n.e.awaitMessage("my", "Ready", reason, parts...)
 	pieces := strings.Split(n.follow(rescueSection, 1), "`")
 	if len(pieces) != 3 {
 		n.e.Fatal("the message does not have one command")
 	}
-	n.run(pieces[1])
+	return pieces[1]
 }
 
 func (e *env) timeAt(path string) time.Time {
@@ -53,8 +59,26 @@ func (e *env) timeAt(path string) time.Time {
 	return at
 }
 
-// rescue applies the patch, kills the operator, and checks the data against the times that were offered and reported.
-func (n *night) rescue(survivor string) {
+// acceptWhileAway applies the patch after the survivor has gone, as in a drain. The rescue must wait for it.
+func (n *night) acceptWhileAway(survivor, patch string) {
+	e := n.e
+	e.Helper()
+	var pod kind.Pod
+	e.get(&pod, "pod", survivor)
+	defer e.atEnd([]string{"kubectl", "uncordon", pod.Spec.NodeName})
+	e.run("kubectl", "cordon", pod.Spec.NodeName)
+	e.kubectl("delete", "pod", survivor)
+	n.run(patch)
+	e.awaitMessage("my", "Ready", "CopyAway", "the rescue waits", survivor)
+	e.sleep(aftermath)
+	if job := e.kubectl("get", "job", "my-rescue", "--ignore-not-found", "--output=name"); job != "" {
+		e.Fatalf("the rescue has started without the accepted copy: %s", e.kdb("my").Trouble())
+	}
+	e.awaitMessage("my", "Stalled", "CopyAway", "the rescue waits")
+}
+
+// rescue has accept apply the patch, kills the operator, and checks the data against the times that were offered and reported.
+func (n *night) rescue(survivor string, accept func(patch string)) {
 	e := n.e
 	e.Helper()
 	e.awaitMessage("my", "Stalled", "NoMajority", "at "+survivor+".", "acceptDataLoss")
@@ -64,7 +88,7 @@ func (n *night) rescue(survivor string) {
 	if pod := e.pods("statefulset.kubernetes.io/pod-name=" + survivor); len(pod) != 1 || pod[0].Ready() {
 		e.Errorf("the survivor should have a pod that is not ready: %v", pod)
 	}
-	n.obey("NoMajority", "acceptDataLoss")
+	accept(n.advice("NoMajority", "acceptDataLoss"))
 	accepted := time.Now()
 	e.awaitField("kdb/my", ".status.rescue.groups")
 	e.killOperatorPod()
@@ -100,21 +124,26 @@ func (n *night) cleanUp(survivor string) {
 	}
 }
 
-// rescueFromLostClaims deletes two of the second group's three claims under load. The cluster has a backup store.
+// rescueFromLostClaims deletes two of the second group's three claims under load. The backup store lacks all of that load,
+// and the survivor is away when the patch is applied.
 func rescueFromLostClaims(e *env) {
 	r := e.read("kubernetes-backup.md", "https://s3.example.com", e.startS3(), "--timeout=1h", "--timeout="+recovery.String())
 	r.variables = []string{"AWS_ACCESS_KEY_ID=" + s3Key, "AWS_SECRET_ACCESS_KEY=" + s3Secret}
 	r.run("helm install my charts/eraftkdb --set shards.count=2,proxy.service.type=NodePort")
 	e.awaitReady("my", recovery)
 	r.follow("Turn backups on", 0)
+	r.run("helm upgrade my charts/eraftkdb --reuse-values --set backup.archive=false")
+	e.awaitWhole(allPods + 3)
 	n := e.beginNight()
 	e.kubectl("delete", "pvc", "data-my-shard-2-0", "data-my-shard-2-1", "--wait=false")
 	e.kubectl("delete", "pod", "my-shard-2-0", "my-shard-2-1")
 	e.awaitMessage("my", "Stalled", "NoMajority", "data-my-shard-2-0 is empty", "data-my-shard-2-1 is empty", "backup store may have")
-	n.rescue("my-shard-2-2")
+	const survivor = "my-shard-2-2"
+	n.rescue(survivor, func(patch string) { n.acceptWhileAway(survivor, patch) })
 }
 
-// rescueFromLostNodes stops two of the three workers for good. Meta and group 2 lose their majority, and group 1 loses one member.
+// rescueFromLostNodes stops two of the three workers. Meta and group 2 lose their majority, and group 1 loses one member.
+// After the rescue the nodes return, and the members spread again.
 func rescueFromLostNodes(e *env) {
 	e.create(spec{"shards": spec{"count": 2}, "replacementDelay": "30s"})
 	var doomed []string
@@ -122,9 +151,10 @@ func rescueFromLostNodes(e *env) {
 		doomed = append(doomed, pod.Spec.NodeName)
 	}
 	e.doomed = strings.Join(doomed, " ")
-	defer e.atEnd(append([]string{"docker", "start"}, doomed...),
+	bringBack := [][]string{append([]string{"docker", "start"}, doomed...),
 		append(append([]string{"kubectl", "wait", "node"}, doomed...), "--for=condition=Ready", "--timeout=3m"),
-		[]string{"kubectl", "patch", "node", doomed[0], doomed[1], "--patch", `{"spec": {"taints": null, "unschedulable": null}}`})
+		{"kubectl", "patch", "node", doomed[0], doomed[1], "--patch", `{"spec": {"taints": null, "unschedulable": null}}`}}
+	defer e.atEnd(bringBack...)
 	e.run(append([]string{"kubectl", "cordon"}, doomed...)...)
 	moved, _ := e.splitByNode(1)
 	e.kubectl("delete", "pvc", "data-"+moved[0].Metadata.Name)
@@ -141,7 +171,28 @@ func rescueFromLostNodes(e *env) {
 	n.follow(rescueSection, 0)
 	n.obey("NoMajority", "the meta group has no majority", "group 2", "delete pvc")
 	n.obey("MetaLost", "--lost 2 ")
-	n.rescue(second[0].Metadata.Name)
+	n.rescue(second[0].Metadata.Name, func(patch string) { n.run(patch) })
+
+	keys := e.readKeys("my")
+	for _, argv := range bringBack {
+		e.run(argv...)
+	}
+	e.spreadAgain()
+	e.expectKeys("my", keys)
+}
+
+// spreadAgain makes the cluster fault tolerant by the one patch that its condition names.
+func (e *env) spreadAgain() {
+	e.Helper()
+	e.awaitMessage("my", "FaultTolerant", "TooFewNodes", "moveMembers")
+	e.patch(spec{"moveMembers": true})
+	e.until(2*recovery, "the cluster is fault tolerant", func() string {
+		kdb := e.kdb("my")
+		if tolerant := kind.ConditionOf(kdb.Status.Conditions, "FaultTolerant"); tolerant.Status != "True" {
+			return fmt.Sprintf("%s; %s", tolerant, kdb.Unfinished())
+		}
+		return kdb.Unfinished()
+	})
 }
 
 // splitByNode returns the group's pods on the doomed nodes, and its other pods.

@@ -15,6 +15,8 @@ var (
 	badImage   = mistake{"--set=image=eraftkdb/eraftkdb:none,imagePullPolicy=Never", "ImagePullFailed"}
 	badSetting = mistake{"--set=config.kv.block-cache=128MB", "ServersFail"}
 	unreadyPod = mistake{"--set=config.kv.disk-warn=1,config.kv.disk-full=2", "DiskFull"}
+	hangingPod = mistake{`--set-json=shards.podTemplate.spec={"volumes": [{"name": "x", "secret": {"secretName": "typo"}}],` +
+		`"containers": [{"name": "kv", "volumeMounts": [{"name": "x", "mountPath": "/x"}]}]}`, "PodNotStarted"}
 )
 
 func (e *env) awaitStalled(reason string) {
@@ -41,10 +43,14 @@ func rollBadChangesBack(e *env) {
 	e.installChart("--set=proxy.service.type=NodePort")
 	e.awaitWhole(allPods)
 	t := e.startTraffic()
-	for _, m := range []mistake{badImage, badSetting, unreadyPod} {
+	for _, m := range []mistake{badImage, badSetting, unreadyPod, hangingPod} {
 		before := e.podUIDs(ofMy)
 		e.upgradeChart("--reuse-values", m.option)
-		e.awaitStalled(m.reason)
+		if m == hangingPod { // Stalled comes only after minutes, because a volume may still be on its way
+			e.awaitMessage("my", "Ready", m.reason, `secret "typo" not found`)
+		} else {
+			e.awaitStalled(m.reason)
+		}
 		e.rollBack()
 		e.awaitWhole(allPods)
 		var replaced []string

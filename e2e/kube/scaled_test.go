@@ -98,16 +98,17 @@ func (s *scaled) scale(count int) {
 	s.awaitGroups(count)
 }
 
-// awaitMoves returns while slots are on their way.
-func (s *scaled) awaitMoves() {
+// awaitMoves returns true while slots are on their way. On a busy machine, scaling may end between two looks.
+func (s *scaled) awaitMoves() (moving bool) {
 	s.e.Helper()
-	s.e.until(recovery, "slots move", func() string {
+	s.e.until(recovery, "slots move, or have moved", func() string {
 		out := s.e.kubectl("exec", "my-meta-0", "--", "kdbctl", "--output=json", "moves")
-		if strings.Contains(out, `"from"`) {
+		if moving = strings.Contains(out, `"from"`); moving {
 			return ""
 		}
-		return out
+		return s.e.kdb("my").Unfinished()
 	})
+	return moving
 }
 
 // awaitGroups waits for the end of scaling. Then this many groups must have even shares, and no other may have an object.

@@ -3,6 +3,7 @@ package kube
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -14,6 +15,8 @@ const (
 	manyKeys = 60000 // their moves take long enough to be disturbed
 
 	heldCommand = "exec with dbsize"
+	// Meta drops the report of a proxy that has been silent for 30 s.
+	proxyMemory = 35 * time.Second
 )
 
 // growOnce is the shortest scale-out under load.
@@ -41,14 +44,21 @@ func scaleOutAndIn(e *env) {
 func disturbScaling(e *env) {
 	s := e.startScaling(manyKeys)
 	s.disturbed = true
+	kills := 0
 	for _, step := range []struct{ count, source int }{{3, 1}, {2, 3}} {
 		s.setCount(step.count)
-		s.awaitMoves()
+		if !s.awaitMoves() {
+			continue
+		}
+		kills++
 		if err := e.cluster.Kill(e.ctx, e.leader(step.source)); err != nil {
 			e.Fatal(err)
 		}
 		e.killOperatorPod()
 		s.awaitGroups(step.count)
+	}
+	if kills == 0 {
+		e.Error("all moves ended before a kill, which proves nothing")
 	}
 	s.setCount(1)
 	s.awaitMoves()
@@ -96,10 +106,13 @@ func repairWhileScalingWaits(e *env) {
 	t.noErrors()
 }
 
-// holdScaleOut while a client depends on DBSIZE inside a transaction, which fails with several groups.
+// holdScaleOut while a client depends on DBSIZE inside a transaction, which fails with several groups. The client runs while the
+// cluster is paused, and its proxy is gone before the operator looks again.
 func holdScaleOut(e *env) {
 	defer e.useOperator(e.root)
 	s := e.startScaling(fewKeys)
+	e.upgradeChart("--set", "paused=true")
+	e.awaitScalingReason("Paused")
 	if _, err := s.client.TxPipelined(e.ctx, func(p redis.Pipeliner) error {
 		p.Incr(e.ctx, "account:bob")
 		p.DBSize(e.ctx)
@@ -114,7 +127,11 @@ func holdScaleOut(e *env) {
 		}
 		return out
 	})
-	s.setCount(2)
+	proxies := e.podUIDs(component("proxy"))
+	e.kubectl("rollout", "restart", "deployment/my-proxy")
+	e.awaitReplaced(proxies)
+	e.sleep(proxyMemory)
+	e.upgradeChart("--set", "paused=false,shards.count=2")
 	e.awaitScalingReason("CrossGroupCommands")
 	s.forgetCounts()
 	e.sleep(aftermath)

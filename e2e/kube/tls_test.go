@@ -40,9 +40,7 @@ func switchTLSOn(e *env) {
 			e.useOperator(e.root)
 		}
 	}()
-	e.useOperator(e.oldCheckout(), "--set=image.tag="+oldTag)
-	e.run(e.helm, "install", "my", filepath.Join(e.oldCheckout(), "charts", "eraftkdb"), "--namespace="+e.namespace,
-		"--set=proxy.service.type=NodePort,image="+oldImage)
+	e.installRelease(oldRelease)
 	e.feed(fmt.Sprintf(strangerPod, e.image), "kubectl", "--namespace="+e.namespace, "apply", "-f", "-")
 	e.awaitWhole(allPods)
 	e.useOperator(e.root)

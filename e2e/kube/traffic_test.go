@@ -133,7 +133,7 @@ func (e *env) startTrafficOn(groups []group) *traffic {
 	e.Helper()
 	t := &traffic{e: e, groups: groups}
 	t.Load = workload.New(workload.Options{Proxies: []string{e.address()}, Password: e.password(), Seed: time.Now().UnixNano(),
-		Groups: len(t.groups), GroupOf: func(slot int) int { return ownerOf(t.groups, slot) }})
+		Groups: len(t.groups), GroupOf: func(slot int) int { return ownerOf(t.groups, slot) }, Think: cluster.Scaled(workload.DefaultThink)})
 	t.Start()
 	e.traffic = t
 	t.awaitWrites(t.Now())

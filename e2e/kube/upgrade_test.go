@@ -12,23 +12,33 @@ import (
 )
 
 const (
-	oldCommit  = "57686c5"
-	oldTag     = "0.1.0-" + oldCommit
-	oldImage   = "eraftkdb/eraftkdb:" + oldTag
 	buildLimit = time.Hour
 
 	// OpenShift gives a namespace ids of this kind.
 	randomID = 1000680000
 )
 
-func (s *suite) oldCheckout() string { return filepath.Join(s.root, "build", "release-"+oldCommit) }
+// release is an earlier commit that the cases upgrade from.
+type release struct{ version, commit string }
 
-func (s *suite) buildOldRelease(t *testing.T) {
+var (
+	oldRelease      = release{"0.1.0", "57686c5"}
+	previousRelease = release{"0.7.0", "80f65eba"}
+)
+
+func (r release) tag() string   { return r.version + "-" + r.commit }
+func (r release) image() string { return "eraftkdb/eraftkdb:" + r.tag() }
+
+func (s *suite) checkout(r release) string {
+	return filepath.Join(s.root, "build", "release-"+r.commit)
+}
+
+func (s *suite) buildRelease(t *testing.T, r release) {
 	ctx, cancel := context.WithTimeout(context.Background(), buildLimit)
 	defer cancel()
 	for _, argv := range [][]string{
-		{"./old_release.sh", oldCommit, s.oldCheckout(), oldImage},
-		{"kind", "load", "docker-image", oldImage, "--name", s.cluster.Name},
+		{"./old_release.sh", r.commit, s.checkout(r), r.image()},
+		{"kind", "load", "docker-image", r.image(), "--name", s.cluster.Name},
 	} {
 		if _, err := s.cluster.Run(ctx, "", argv...); err != nil {
 			t.Fatal(err)
@@ -45,12 +55,44 @@ func (e *env) useOperator(checkout string, options ...string) {
 	}
 }
 
+// installRelease replaces the operator with that of an earlier release, and installs `my` from that release's chart and image.
+func (e *env) installRelease(r release, options ...string) {
+	e.Helper()
+	e.useOperator(e.checkout(r), "--set=image.tag="+r.tag())
+	e.run(append([]string{e.helm, "install", "my", filepath.Join(e.checkout(r), "charts", "eraftkdb"), "--namespace=" + e.namespace,
+		"--set=proxy.service.type=NodePort,image=" + r.image()}, options...)...)
+}
+
+// expectSamePods gives a new operator time to act. It must keep these pods, and have nothing left to do.
+func (e *env) expectSamePods(old map[string]string) {
+	e.Helper()
+	e.sleep(aftermath)
+	if now := e.podUIDs(ofMy); !reflect.DeepEqual(now, old) || e.kdb("my").Unfinished() != "" {
+		e.Fatalf("the new operator restarts pods: %v were %v; %s", now, old, e.kdb("my").Unfinished())
+	}
+}
+
+// upgradePreviousOperator upgrades only the operator. Its cluster has TLS, a NetworkPolicy and an archive.
+func upgradePreviousOperator(e *env) {
+	defer e.useOperator(e.root)
+	e.makeStore("backups")
+	e.installRelease(previousRelease, "--set=backup.store.claimName=backups,backup.schedule=")
+	e.awaitWhole(allPods + 1)
+	t := e.startTraffic()
+	old := e.podUIDs(ofMy)
+
+	e.useOperator(e.root)
+	e.awaitField("kdb/my", ".status.operator") // the previous one does not write this
+	e.until(recovery, "the new operator has finished", func() string { return e.kdb("my").Unfinished() })
+	e.expectSamePods(old)
+	t.finish()
+	t.noErrors()
+}
+
 // upgradeFromOldRelease follows the manual. The new operator runs under a random user id.
 func upgradeFromOldRelease(e *env) {
 	defer e.useOperator(e.root)
-	e.useOperator(e.oldCheckout(), "--set=image.tag="+oldTag)
-	e.run(e.helm, "install", "my", filepath.Join(e.oldCheckout(), "charts", "eraftkdb"), "--namespace="+e.namespace,
-		"--set=proxy.service.type=NodePort,image="+oldImage)
+	e.installRelease(oldRelease)
 	e.awaitWhole(allPods)
 	t := e.startTraffic()
 	old := e.podUIDs(ofMy)
@@ -62,10 +104,7 @@ func upgradeFromOldRelease(e *env) {
 		}
 		return e.kdb("my").Unfinished()
 	})
-	e.sleep(aftermath)
-	if now := e.podUIDs(ofMy); !reflect.DeepEqual(now, old) || e.kdb("my").Unfinished() != "" {
-		e.Fatalf("the new operator restarts pods: %v were %v; %s", now, old, e.kdb("my").Unfinished())
-	}
+	e.expectSamePods(old)
 
 	e.upgradeChart("--set=proxy.service.type=NodePort")
 	e.awaitReplaced(old)

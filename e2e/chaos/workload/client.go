@@ -32,7 +32,6 @@ const (
 	dialLimit    = time.Second
 	patience     = 15 * time.Second // longer than the proxies' deadline, so that they have the last word
 	impatience   = 2 * time.Second
-	longestThink = 30 * time.Millisecond
 	afterRefusal = 50 * time.Millisecond
 	leastWait    = 5 * time.Second // of a proxy, before it gives a command up: its deadline, less what clocks may err
 
@@ -87,7 +86,7 @@ func (c *client) reads() bool { return c.readsOnly || c.load.Quiet() }
 func (c *client) run(ctx context.Context, pool *subjects) {
 	defer c.redis.Close()
 	for ctx.Err() == nil {
-		pause := time.Duration(c.random.Int63n(int64(longestThink)))
+		pause := time.Duration(c.random.Int63n(int64(c.load.think)))
 		if s := pool.pick(c.random, c.reads()); s != nil && c.operate(s) == Refused {
 			pause = afterRefusal
 		}

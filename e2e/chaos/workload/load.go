@@ -31,6 +31,9 @@ const (
 // TransferLevel is the first apply level with transactions across groups.
 const TransferLevel = 10
 
+// DefaultThink is the longest pause of a client between two operations.
+const DefaultThink = 30 * time.Millisecond
+
 // Options of a load.
 type Options struct {
 	Proxies  []string // their addresses
@@ -39,6 +42,7 @@ type Options struct {
 	Prefix   string             // of all keys: loads of one cluster must differ in it
 	Groups   int                // shard groups, 1 to Groups; 0: one
 	GroupOf  func(slot int) int // that owns a slot; nil: group 1 owns all
+	Think    time.Duration      // the longest pause of a client between operations; 0: DefaultThink
 }
 
 // Load is the clients. Thread-safe, but for Start, StartTransfers, Stop, End and ReadAll.
@@ -48,6 +52,7 @@ type Load struct {
 	Proxies []string // their addresses; may change only while no clients run
 
 	password string
+	think    time.Duration
 	begin    time.Time
 	end      time.Duration // in the run, of the load; 0: not yet
 	random   *rand.Rand
@@ -75,13 +80,16 @@ type Failure struct {
 
 // New makes a load on the proxies. The run begins now: all times count from here.
 func New(o Options) *Load {
+	if o.Think == 0 {
+		o.Think = DefaultThink
+	}
 	if o.Groups == 0 {
 		o.Groups = 1
 	}
 	if o.GroupOf == nil {
 		o.GroupOf = func(int) int { return 1 }
 	}
-	return &Load{Acks: &Acks{}, Stalls: &Stalls{}, Proxies: o.Proxies, password: o.Password, begin: time.Now(),
+	return &Load{Acks: &Acks{}, Stalls: &Stalls{}, Proxies: o.Proxies, password: o.Password, think: o.Think, begin: time.Now(),
 		random: rand.New(rand.NewSource(o.Seed)), subjects: newSubjects(o), counts: map[string]int{}}
 }
 
