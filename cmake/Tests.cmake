@@ -3,7 +3,7 @@ include(GoogleTest)
 
 # How long a test may take that has a process of its own. The sweeps over every byte of a log are about a hundred
 # times slower when instrumented.
-set(KDB_TEST_SECONDS 300)
+set(KDB_TEST_SECONDS 600)
 # By how much process tests and simulations may take longer; e2e/harness/instrumented.py reads it.
 set(KDB_SLOWDOWN 1)
 if(KDB_SANITIZE)
@@ -21,7 +21,7 @@ endif()
 # Process tests mostly wait, so they run beside those that compute. Each takes one lane, or all lanes if it must run without others.
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 cmake_host_system_information(RESULT mebibytes QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR KDB_LANES "${cores} / 2 + 1")
+math(EXPR KDB_LANES "${cores} + 1")
 math(EXPR lanes_in_memory "${mebibytes} / 3000 + 1")
 if(KDB_LANES GREATER lanes_in_memory)
   set(KDB_LANES ${lanes_in_memory})

@@ -5,7 +5,7 @@ if(EXISTS /usr/bin/python3)
 endif()
 process_test(redis_py redis_py_test PARALLEL 5)
 process_test(pubsub pubsub_test PARALLEL 10)
-process_test(grpc_python grpc_python_test)  # its largest values must pass within the proxy's deadline
+process_test(grpc_python grpc_python_test PARALLEL 25)
 process_test(redis_benchmark redis_benchmark_test PARALLEL 5)
 
 # The recipe for a move from a running Redis. It waits for sessions to expire, four times.

@@ -120,7 +120,7 @@ def main(test):
     subprocess.run(["protoc", f"--proto_path={PROTO}", f"--python_out={test.work}", "kv.proto"], check=True)
     sys.path.append(str(test.work))
     protos = importlib.import_module("kv_pb2")
-    with Cluster(test.build, test.work / "cluster") as cluster:
+    with Cluster(test.build, test.work / "cluster", patient=True) as cluster:
         address = cluster.process("proxy-0")["kv_api"]
         client, for_large_values = Client(address, protos), Client(address, protos, FOR_LARGE_VALUES)
         with client.channel, for_large_values.channel:

@@ -8,8 +8,7 @@ import time
 
 from e2e import harness
 from e2e.harness import instrumented
-from e2e.harness.cluster import Cluster, Failure, wait_for
-from e2e.harness.pod import PATIENT_KV
+from e2e.harness.cluster import PATIENT_KV, Cluster, Failure, wait_for
 from e2e.harness.redis_client import Client, command
 
 try:

@@ -148,7 +148,7 @@ def proxy_argv(state):
 
 
 def main(test):
-    with Cluster(test.build, test.work / "cluster") as cluster, RedisServer(redis_7_0(), test.work / "redis", REFERENCE) as redis:
+    with Cluster(test.build, test.work / "cluster", patient=True) as cluster, RedisServer(redis_7_0(), test.work / "redis", REFERENCE) as redis:
         ours = cluster.port
         compare(test, CASES, ours, redis.port)
         compare(test, UNENDED_CASES, ours, redis.port, tail=b"")

@@ -4,9 +4,10 @@ process_test(power_off kill_test PARALLEL 70 --rounds 10 --power-off)
 process_test(power_off_lost_syncs kill_test PARALLEL 15 --rounds 5 --power-off --lose-syncs all)
 process_test(power_off_lost_fdatasync kill_test PARALLEL 15 --rounds 5 --power-off --lose-syncs fdatasync)
 process_test(power_off_lost_appends kill_test PARALLEL 10 --rounds 5 --power-off --lose-syncs appends)
-process_test(power_off_lost_early kill_test --rounds 5 --power-off --lose-syncs early)  # the kill must come within 100 ms of a write
+process_test(power_off_lost_early kill_test PARALLEL 15 --rounds 5 --power-off --lose-syncs early)
 process_test(leader_gap leader_gap_test PARALLEL 25 --rounds 10)
 process_test(dns_failover dns_failover_test PARALLEL 20 --rounds 1)
+process_test(dns_load dns_load_test PARALLEL 30)
 process_test(transfer transfer_test PARALLEL 25 --rounds 10)
 process_test(rolling rolling_test PARALLEL 10)
 process_test(upgrade upgrade_test PARALLEL 15)
@@ -17,7 +18,7 @@ process_test(snapshot snapshot_test PARALLEL 80 --rounds 3)
 process_test(catch_up catch_up_test PARALLEL 30)
 process_test(abuse abuse_test --limit-ms 8000)
 process_test(membership membership_test PARALLEL 30)
-process_test(scaling scaling_test)  # the kill must come before the move ends
+process_test(scaling scaling_test PARALLEL 45)
 process_test(catalog catalog_test PARALLEL 15)
 process_test(loans loans_test PARALLEL 25)
 process_test(loan_limits loan_limits_test PARALLEL 25)
@@ -30,9 +31,9 @@ process_test(rescue_meta rescue_meta_test PARALLEL 60)
 process_test(returning returning_test PARALLEL 40)
 process_test(rescue_loans rescue_loans_test PARALLEL 45)
 process_test(rescue_damage rescue_damage_test PARALLEL 30)
-process_test(rescue_halves rescue_halves_test)  # the kill must come before the fill ends
-process_test(rescue_moves rescue_moves_test)  # the kill must come before the move ends
-process_test(rescue_resume rescue_resume_test)  # the kill must come before the rescue ends
+process_test(rescue_halves rescue_halves_test PARALLEL 30)
+process_test(rescue_moves rescue_moves_test PARALLEL 30)
+process_test(rescue_resume rescue_resume_test PARALLEL 40)
 process_test(budget budget_test)  # expiry must keep up with the writes
 process_test(crowd crowd_test)
 process_test(crowd_groups crowd_test PARALLEL 25 --groups 3)

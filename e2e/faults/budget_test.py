@@ -7,8 +7,8 @@ import subprocess
 import time
 
 from e2e.harness import instrumented, play_all, run
-from e2e.harness.cluster import Cluster, Failure, die_with_parent
-from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure, die_with_parent
+from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
 from e2e.harness.redis_client import Client, ErrorReply, command
 
 LARGEST = 16 * MIB

@@ -10,8 +10,8 @@ import subprocess
 import time
 
 from e2e.harness import instrumented, kv_api_abuse as h2, run
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
-from e2e.harness.pod import MIB, PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
+from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure, die_with_parent, wait_for
+from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
 from e2e.harness.redis_client import Client, command
 
 VALUE = os.urandom(16_000_000)

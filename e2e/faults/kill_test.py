@@ -6,7 +6,7 @@ are gone, or a server that refuses to start because its data is. Any other failu
 
 import time
 
-from e2e.harness import MIN_WRITES, Load, percentiles, run
+from e2e.harness import MIN_WRITES, SHORT_PAUSE_MS, Load, percentiles, run
 from e2e.harness.cluster import Cluster, DataLost, Failure, wait_for
 
 MOST_ROUNDS_TO_LOSE = 5
@@ -68,7 +68,7 @@ def play(test, cluster, loads):
     """Appends the load of each round to `loads`."""
     recoveries = []
     for number in range(test.args.rounds):
-        load = Load(test, cluster, f"r{number}")
+        load = Load(test, cluster, f"r{number}", pause_ms=SHORT_PAUSE_MS)  # so that the kill meets writes under way
         loads.append(load)
         try:
             recoveries.append(play_round(test, cluster, number, load))

@@ -12,8 +12,8 @@ import struct
 import time
 
 from e2e.harness import instrumented, namespaces, play_all, run
-from e2e.harness.cluster import Failure, wait_for
-from e2e.harness.pod import PATIENCE_S, PATIENT_KV, POD, POD_MIB, PatientProxy, PeakMemory
+from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Failure, wait_for
+from e2e.harness.pod import POD, POD_MIB, PatientProxy, PeakMemory
 from e2e.harness.redis_client import Client, ErrorReply, command
 from e2e.harness.three_groups import SLOTS, await_no_loans, interleave, key_in, key_in_each, new_cluster
 from e2e.harness.two_groups import OK, CheckingClient, await_rounds, expect, slot_of

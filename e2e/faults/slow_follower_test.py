@@ -7,7 +7,7 @@ the same process applies as many one by one, without ever being told that it nee
 import signal
 import time
 
-from e2e.harness import Load, run
+from e2e.harness import SHORT_PAUSE_MS, Load, run
 from e2e.harness.cluster import Cluster, Failure, wait_for
 
 CAUGHT_UP = 1000  # entries behind the leader, under load
@@ -19,7 +19,7 @@ def snapshots_needed(cluster):
 
 def slow_follower(test):
     with Cluster(test.build, test.work / "cluster", proxies=2) as cluster:
-        load = Load(test, cluster, "load").start()
+        load = Load(test, cluster, "load", pause_ms=SHORT_PAUSE_MS).start()
         try:
             leader = cluster.leader()["name"]
             follower = test.random.choice([n for n in cluster.names("kv") if n != leader])

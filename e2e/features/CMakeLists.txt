@@ -1,6 +1,6 @@
 # One feature a test, on real processes.
 process_test(tls tls_test PARALLEL 30)
-process_test(client_tls client_tls_test)  # its largest values must pass within the proxy's deadline
+process_test(client_tls client_tls_test PARALLEL 15)
 process_test(messages messages_test PARALLEL 20)
 process_test(blocking blocking_test PARALLEL 20)
 process_test(streams streams_test PARALLEL 5)
@@ -12,13 +12,13 @@ process_test(cross_group_signals cross_group_signals_test PARALLEL 5)
 process_test(large_keys large_keys_test PARALLEL 25)
 process_test(import import_test PARALLEL 5)
 process_test(replay replay_test PARALLEL 25)
-process_test(compare compare_test)  # its largest values must pass within the proxy's deadline
+process_test(compare compare_test PARALLEL 90)
 process_test(backup backup_test PARALLEL 45)
 process_test(archive archive_test PARALLEL 35)
 process_test(standby_region standby_region_test PARALLEL 15)
 process_test(backup_rounds backup_rounds_test PARALLEL 25)
 process_test(s3 s3_test CLIENTS)
-process_test(export export_test)  # its largest values must pass within the proxy's deadline
+process_test(export export_test PARALLEL 50)
 process_test(expiry_hold expiry_hold_test PARALLEL 20)
 process_test(functions functions_test PARALLEL 5)
 process_test(script_cost script_cost_test PARALLEL 20)

@@ -137,7 +137,7 @@ class Scenes:
 
 
 def main(test):
-    with SecureCluster(test, client_tls="required", proxies=2, groups=2) as cluster:
+    with SecureCluster(test, client_tls="required", proxies=2, groups=2, patient=True) as cluster:
         cluster.ctl_until_done("shard", "move", "2", str(slot_of("far")))
         scenes = Scenes(test, cluster)
         play_all(test, [

@@ -250,7 +250,7 @@ class Scenes:
 def compare(test):
     for find in (redis_7_4, redis_8, valkey_9):
         find()  # a missing one skips the test before anything starts
-    with SecureCluster(test, tls="off", proxies=2) as cluster:
+    with SecureCluster(test, tls="off", proxies=2, patient=True) as cluster:
         scenes = Scenes(test, cluster)
         play_all(test, [scenes.measure] if test.args.keys else [
             scenes.finds_each_planted_difference, scenes.works_while_both_take_writes, scenes.needs_little_memory_for_huge_keys,

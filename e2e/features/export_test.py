@@ -148,7 +148,7 @@ def export(test):
         expect(f"the header of {name}", (test.work / name).read_bytes()[:9], b"REDIS%04d" % version)
         return test.work / name
 
-    with two_groups(test, set(range(512, 1024)) - {slot_of("near")}) as cluster, CheckingClient(cluster) as source:
+    with two_groups(test, set(range(512, 1024)) - {slot_of("near")}, patient=True) as cluster, CheckingClient(cluster) as source:
         fill(source, ELEMENTS)
         add_edge_cases(test, source)
         keys, functions = keys_of(source), libraries(source)

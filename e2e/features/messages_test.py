@@ -7,8 +7,7 @@ import subprocess
 import time
 
 from e2e.harness import instrumented, play_all, run
-from e2e.harness.cluster import Cluster, Failure
-from e2e.harness.pod import PATIENT_KV
+from e2e.harness.cluster import PATIENT_KV, Cluster, Failure
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import await_groups, await_rounds
 

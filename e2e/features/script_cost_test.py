@@ -3,8 +3,8 @@
 import time
 
 from e2e.harness import instrumented, run
-from e2e.harness.cluster import Cluster, Failure
-from e2e.harness.pod import PATIENCE_S, PATIENT_KV, PatientProxy
+from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure
+from e2e.harness.pod import PatientProxy
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import expect
 

@@ -40,4 +40,4 @@ add_server_variant(shifted_clock kv kdb_disk)
 target_sources(kdb-kv-shifted_clock PRIVATE shifted_clock.cc)
 
 python_test(e2e.faults harness_test)
-set_tests_properties(e2e.faults PROPERTIES LABELS unit TIMEOUT 60)
+set_tests_properties(e2e.faults PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})

@@ -19,6 +19,9 @@ from e2e.harness.cluster import DataLost, Failure, die_with_parent
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE
 MIN_WRITES = 100  # acknowledged ones, that a history must have to prove anything
 CHECK_LOST = 3  # check_history's exit code when acknowledged writes are missing
+# The longest pause of a connection of kdb-load. The short one takes all the CPU that it can get, which other tests then lack.
+SHORT_PAUSE_MS = 2
+PAUSE_MS = SHORT_PAUSE_MS if instrumented.TIMED else 60
 
 
 class Skip(Exception):
@@ -127,11 +130,12 @@ def replay(args):
 class Load:
     """kdb-load in the background; its history is a file."""
 
-    def __init__(self, test, cluster, name, connections=8):
+    def __init__(self, test, cluster, name, connections=8, pause_ms=PAUSE_MS):
         self.test = test
         self.cluster = cluster
         self.history = test.work / f"{name}.history"
-        self.argv = ["run", "--prefix", name, "--seed", str(test.random.randrange(1 << 32)), "--connections", str(connections)]
+        self.argv = ["run", "--prefix", name, "--seed", str(test.random.randrange(1 << 32)), "--connections", str(connections),
+                     "--pause-ms", str(pause_ms)]
         self.process = None
 
     def start(self):

@@ -24,6 +24,10 @@ FIRST_PORT, LAST_PORT = 13_590, 32_000  # of tests: above those that a standalon
 # Another test's writes can hold up a sync for seconds. That must not end a leadership.
 PATIENT_SYNCS = "--fsync-stall=60s"
 SHARED_DISK = [] if instrumented.TIMED else [PATIENT_SYNCS]
+# On a busy machine, copying a value of 16 MiB can outlast an election timeout, and a few such values the proxy's deadline.
+PATIENCE_S = 120
+PATIENT_KV = [PATIENT_SYNCS, "--tick=200ms"]
+POLL_S, LONGEST_POLL_S = 0.02, 0.5
 PR_SET_PDEATHSIG = 1
 
 
@@ -41,17 +45,22 @@ class DataLost(Failure):
     """Acknowledged writes are gone, or a server refuses to start because its data is."""
 
 
-def wait_for(what, condition, timeout, step=0.02):
-    """Returns condition()'s first true value; fails after `timeout` seconds (more when instrumented)."""
+def wait_for(what, condition, timeout, step=POLL_S):
+    """Returns condition()'s first true value; fails after `timeout` seconds (more when instrumented).
+
+    A costly condition is checked less often, because polling slows down the servers. To catch a short moment, give a step below POLL_S.
+    """
     timeout = instrumented.seconds(timeout)
     deadline = time.monotonic() + timeout
     while True:
+        began = time.monotonic()
         value = condition()
         if value:
             return value
         if time.monotonic() > deadline:
             raise Failure(f"{what}: not within {timeout} s")
-        time.sleep(step)
+        spare = 0 if step < POLL_S or instrumented.TIMED else min(3 * (time.monotonic() - began), LONGEST_POLL_S)
+        time.sleep(max(step, spare))
 
 
 def free_ports(count=PORTS):
@@ -101,16 +110,17 @@ class Cluster:
     """Not thread-safe. Use as a context manager: leaving it ends every process."""
 
     def __init__(self, build, directory, binaries="bin", proxies=1, kv_flags=(), env=None, groups=1, group_ids=1, port=None,
-                 own_session=False):
+                 own_session=False, patient=False):
         """Group 1 gets all slots. Without `port`, ports are reserved for `group_ids` groups, or for `groups` if that is more.
         Such a cluster shares the machine, so it gets SHARED_DISK unless `kv_flags` has that setting.
-        With `own_session`, Ctrl-C does not reach the servers.
+        With `own_session`, Ctrl-C does not reach the servers. A `patient` cluster has long timeouts, for tests of the largest values.
         """
         self.build = pathlib.Path(build)
         self.dir = pathlib.Path(directory)
         self.binaries = self.build / binaries
         self.proxies = proxies
-        self.kv_flags = list(kv_flags)
+        self.kv_flags = [*kv_flags, *(PATIENT_KV if patient else [])]
+        self.proxy_flags = [f"--deadline={PATIENCE_S}s"] if patient else []
         if port is None and not any(flag.startswith("--fsync-stall") for flag in self.kv_flags):
             self.kv_flags += SHARED_DISK
         self.env = dict(os.environ, **(env or {}))
@@ -137,8 +147,7 @@ class Cluster:
                 str(self.proxies), "--binaries", self.binaries]
         if self.groups > 1:  # the kdbctl of an earlier release lacks the option
             argv += ["--groups", str(self.groups)]
-        for flag in self.kv_flags:
-            argv += [f"--kv-flag={flag}"]
+        argv += [f"--kv-flag={flag}" for flag in self.kv_flags] + [f"--proxy-flag={flag}" for flag in self.proxy_flags]
         argv += self.demo_flags
         with open(self.log, "ab") as log:
             self.demo = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,

@@ -1,6 +1,7 @@
 // kdb-load: mixed load on the Redis ports of proxies, recorded for check_history.
 //
 //   kdb-load run --ports P,... --history FILE [--prefix KEYS] [--connections N] [--seed S]
+//                [--pause-ms LONGEST]
 //
 //   kdb-load read --ports P,... --history FILE
 //
@@ -40,6 +41,7 @@ struct Flags {
   std::string prefix = "k";
   size_t connections = 8;
   uint64_t seed = 1;
+  uint64_t pause_ms = 2;
 };
 
 // One connection, made again when it breaks.
@@ -47,6 +49,7 @@ class Worker {
  public:
   Worker(const Flags& flags, size_t number, KeySpace& keys, const std::atomic<bool>& stop)
       : port_(flags.ports[number % flags.ports.size()]),
+        pause_ms_(flags.pause_ms),
         stop_(stop),
         keys_(keys),
         workload_(keys, fmt::format("{}c{}", flags.prefix, number), flags.seed * 1000 + number) {}
@@ -60,7 +63,7 @@ class Worker {
       }
       recorder_.CountReconnect();
       while (!stop_ && RunBatch(**client)) {
-        std::this_thread::sleep_for(milliseconds(workload_.Pause()));
+        std::this_thread::sleep_for(milliseconds(workload_.Pause(pause_ms_)));
       }
     }
   }
@@ -93,6 +96,7 @@ class Worker {
   }
 
   const uint16_t port_;
+  const uint64_t pause_ms_;
   const std::atomic<bool>& stop_;
   KeySpace& keys_;
   Workload workload_;
@@ -185,6 +189,7 @@ int main(int argc, char** argv) {
   run->add_option("--prefix", flags.prefix, "Of all keys");
   run->add_option("--connections", flags.connections);
   run->add_option("--seed", flags.seed);
+  run->add_option("--pause-ms", flags.pause_ms, "The longest pause between a connection's batches");
   CLI11_PARSE(app, argc, argv);
   absl::Status status = *run ? kdb::e2e::RunLoad(flags) : kdb::e2e::ReadKeys(flags);
   if (status.ok()) return 0;

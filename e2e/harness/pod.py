@@ -6,14 +6,11 @@ import os
 import subprocess
 import threading
 
-from e2e.harness.cluster import PATIENT_SYNCS, Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import PATIENCE_S, Failure, die_with_parent, http, wait_for
 
 MIB = 1 << 20
 POD_MIB = 512
 POD = {"KDB_MEMORY_LIMIT": f"{POD_MIB}MiB"}
-PATIENCE_S = 120
-# A busy disk or processor must not end a leadership.
-PATIENT_KV = [PATIENT_SYNCS, "--tick=200ms"]
 
 
 class PatientProxy:

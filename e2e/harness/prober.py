@@ -6,6 +6,8 @@ import socket
 import threading
 import time
 
+from e2e.harness import instrumented
+
 
 class Probe:
     """One write. `done` and `outcome` ("ok", an error, "broken") are None while it is under way."""
@@ -76,8 +78,9 @@ class Prober(threading.Thread):
 
     LANES = 16
     KEYS = 64
+    RATE = 200 if instrumented.TIMED else 40  # writes a second; only a timed run judges gaps of milliseconds
 
-    def __init__(self, port, rate=200):
+    def __init__(self, port, rate=RATE):
         super().__init__(daemon=True)
         self._period = 1 / rate
         self._lanes = [_Lane(port) for _ in range(self.LANES)]

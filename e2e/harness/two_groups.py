@@ -62,9 +62,9 @@ def await_rounds(cluster: Cluster, keys: Sequence[str]) -> None:
 
 
 @contextlib.contextmanager
-def two_groups(test, slots=(), kv_flags=()):
+def two_groups(test, slots=(), kv_flags=(), patient=False):
     """Group 2 owns `slots` and the key `far`. Group 1 owns the rest, with the key `near`."""
-    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=2, groups=2, kv_flags=kv_flags, patient=patient) as cluster:
         cluster.ctl_until_done("shard", "move", "2", ",".join(map(str, [slot_of("far"), *slots])))
         await_groups(cluster)
         await_rounds(cluster, ["near", "far"])

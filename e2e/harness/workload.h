@@ -54,7 +54,7 @@ class Workload {
   // One command, or a pipeline of up to 64.
   std::vector<Call> Next();
   // Milliseconds to wait before the next batch.
-  uint64_t Pause() { return random_.Uniform(3); }
+  uint64_t Pause(uint64_t longest) { return random_.Uniform(longest + 1); }
 
  private:
   Call NextCall();
