@@ -285,7 +285,7 @@ class Verbs {
     rescue
         .add_option("--whole-until", flags_.whole_until,
                     "Refuse a copy that lacks a write from before the group's time, as "
-                    "ID=TIME,...; the plan prints it. ID=TERM/INDEX names a log entry instead")
+                    "ID=TIME,...; the plan prints it. With ID=TERM/INDEX, that log entry decides")
         ->envname("KDB_WHOLE_UNTIL");
     rescue.add_flag("--empty", flags_.accept_empty, "Let slots that no copy has become empty");
     rescue.add_flag("--choose-again", flags_.choose_again,

@@ -65,13 +65,17 @@ absl::Status ParseWholeUntil(const std::string& list, backup::RescueOptions& opt
 
 // Returns the option that holds a later run to this plan, or an empty string.
 std::string ConsentTo(const catalog::Rescue& plan) {
-  std::vector<std::string> times;
+  std::vector<std::string> limits;
   for (const catalog::LostGroup& lost : plan.groups()) {
-    const int64_t time_ms = rescue::WholeUntil(plan, lost);
-    if (time_ms != 0)
-      times.push_back(fmt::format("{}={}", lost.gid(), rescue::FormatTime(time_ms)));
+    const catalog::Copy& copy = lost.copy();
+    if (const int64_t time_ms = rescue::WholeUntil(plan, lost); time_ms != 0) {
+      limits.push_back(fmt::format("{}={}", lost.gid(), rescue::FormatTime(time_ms)));
+    }
+    if (copy.kind() == catalog::Copy::MEMBER) {
+      limits.push_back(fmt::format("{}={}/{}", lost.gid(), copy.term(), copy.index()));
+    }
   }
-  return times.empty() ? "" : fmt::format("--whole-until={} ", fmt::join(times, ","));
+  return limits.empty() ? "" : fmt::format("--whole-until={} ", fmt::join(limits, ","));
 }
 
 absl::StatusOr<backup::RescueOptions> ParseRescue(const BackupFlags& flags) {

@@ -2,6 +2,7 @@
 write that was acknowledged before the reported time is there, and the other group's client sees no error."""
 
 import json
+import re
 import time
 
 from e2e.harness import run
@@ -35,8 +36,11 @@ def two_of_three(test, cluster, gid):
             target = cluster.empty_group(1)
             cluster.groups[target] += lost
             await_no_leader(cluster, gid)
-            transcript = [("status",), rescue_args(cluster, [gid], target), [*rescue_args(cluster, [gid], target), ACCEPT], ("status",)]
-            status, plan, printed, later = (shown(test, cluster, args) for args in transcript)
+            command = rescue_args(cluster, [gid], target)
+            status, plan = shown(test, cluster, ["status"]), shown(test, cluster, command)
+            check_consent(cluster, gid, command)
+            consent = re.search(r"--whole-until=\S+", plan)[0]
+            printed, later = shown(test, cluster, [*command, consent, ACCEPT]), shown(test, cluster, ["status"])
             ledger.await_writes()
         report = check_end(cluster, [gid])
         check_time(report, began, lost_at)
@@ -57,6 +61,14 @@ def two_of_three(test, cluster, gid):
     expect("the catalog after a repeated command", cluster.ask("status")["catalog_version"], version)
     kill([survivor])
     return target
+
+
+def check_consent(cluster, gid, command):
+    """A rescue that would lose more than was accepted does not begin."""
+    for until, words in (("2100-01-01T00:00:00Z", "asks for 2100-01-01"), ("1000000/1", "asks for 1000000/1"), ("now", "write --whole-until like")):
+        result = cluster.try_ctl(*command, f"--whole-until={gid}={until}", ACCEPT)
+        expect(f"a refusal in {result.stderr}", (result.returncode != 0, words in result.stderr), (True, True))
+    expect("the rescue after refusals", cluster.ask("status")["rescue"], None)
 
 
 def shown(test, cluster, args):

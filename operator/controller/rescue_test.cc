@@ -193,7 +193,7 @@ TEST_F(RescueTest, TheJobIsHeldToTheLogOfASurvivorThatNoLongerShowsItsTime) {
   LoseTwoVolumes(2);
   servers_.log_time_ms = 0;
   AcceptAndRunJob();
-  EXPECT_THAT(Get(kube::kJob, kJob).dump(), HasSubstr(R"("KDB_WHOLE_UNTIL","value":"2=5/1200")"));
+  EXPECT_THAT(Get(kube::kJob, kJob).dump(), HasSubstr(R"(Z,2=5/1200")"));
 }
 
 TEST_F(RescueTest, ScalingRestartsAndReplacementsLeaveItAlone) {

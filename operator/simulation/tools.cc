@@ -24,6 +24,7 @@ struct RescueRequest {
   tasks::Gids lost;
   std::map<uint64_t, Words> targets;
   std::map<uint64_t, int64_t> whole_until_ms;
+  std::map<uint64_t, std::pair<uint64_t, uint64_t>> log_until;  // term and index
   bool accept_empty = false;
   bool choose_again = false;
   bool has_store = false;
@@ -42,9 +43,14 @@ RescueRequest ParseRescue(const kube::Json& container) {
     request.has_store |= variable["name"] == "KDB_STORE";
     if (variable["name"] != "KDB_WHOLE_UNTIL") continue;
     for (const std::string& item : ListOf(variable["value"])) {
+      const std::string until = item.substr(item.find('=') + 1);
+      if (const size_t slash = until.find('/'); slash != std::string::npos) {
+        request.log_until[std::stoull(item)] = {std::stoull(until),
+                                                std::stoull(until.substr(slash + 1))};
+        continue;
+      }
       absl::Time time;
-      KDB_CHECK(
-          absl::ParseTime(absl::RFC3339_full, item.substr(item.find('=') + 1), &time, nullptr));
+      KDB_CHECK(absl::ParseTime(absl::RFC3339_full, until, &time, nullptr));
       request.whole_until_ms[std::stoull(item)] = absl::ToUnixMillis(time);
     }
   }
@@ -84,6 +90,13 @@ catalog::LostGroup& Abandon(Servers& servers, uint64_t gid) {
   return lost;
 }
 
+bool IsAccepted(const RescueRequest& request, uint64_t gid, const catalog::Copy& copy) {
+  if (request.log_until.contains(gid)) {
+    return std::pair(copy.term(), copy.index()) >= request.log_until.at(gid);
+  }
+  return !request.whole_until_ms.contains(gid) || copy.time_ms() >= request.whole_until_ms.at(gid);
+}
+
 absl::StatusOr<catalog::Copy> ChooseCopy(const Servers& servers, const RescueRequest& request,
                                          uint64_t gid) {
   if (servers.Find(gid) == nullptr) return absl::NotFoundError("there is no such group");
@@ -93,8 +106,7 @@ absl::StatusOr<catalog::Copy> ChooseCopy(const Servers& servers, const RescueReq
   if (chosen != nullptr && !request.choose_again && best.time_ms() < chosen->copy().time_ms()) {
     return absl::FailedPreconditionError("the chosen copy is gone; --choose-again takes another");
   }
-  const auto accepted = request.whole_until_ms.find(gid);
-  if (accepted != request.whole_until_ms.end() && best.time_ms() < accepted->second) {
+  if (!IsAccepted(request, gid, best)) {
     return absl::FailedPreconditionError("the best copy is older than --whole-until");
   }
   if (best.kind() == catalog::Copy::NONE && servers.moves.SlotsOf(gid) > 0 &&

@@ -143,7 +143,6 @@ uint64_t NoteBestCopy(const Scope& scope, uint64_t gid, LostGroup* lost) {
   if (best.kind() == catalog::Copy::NONE) return 0;
   lost->copy = rescue::Describe(best);
   lost->bytes = best.bytes();
-  lost->shown_until_ms = best.time_ms();
   lost->log_end = fmt::format("{}/{}", best.term(), best.index());
   if (best.time_ms() != 0) lost->whole_until = rescue::FormatTime(best.time_ms());
   return best.term();

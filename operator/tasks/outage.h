@@ -24,8 +24,7 @@ struct LostGroup {
   std::string best_seen_until = {};
 
   // The status does not keep these.
-  int64_t shown_until_ms = 0;  // the time that the members show now
-  std::string log_end = {};    // of the best copy, as TERM/INDEX
+  std::string log_end = {};  // of the best copy, as TERM/INDEX
   uint64_t bytes = 0;
   std::vector<std::string> silent = {};  // pods that may have a copy, but report none
 };

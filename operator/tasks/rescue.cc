@@ -62,18 +62,15 @@ Outcome CheckConsent(const Scope& scope) {
   return Done();
 }
 
-// The Job checks the consent again. A member that has restarted shows an earlier time than the
-// accepted one, so the end of its log stands in for that.
+// The Job checks the consent again. It judges the copy by the end of its log, which a restart or a
+// wrong clock does not change. The time holds for what the store gives in place of damaged slots.
 std::string WholeUntilFlag(const Scope& scope) {
   std::vector<std::string> limits;
   for (const auto& [gid, until_s] : OpenConsent(scope)) {
+    if (until_s == 0) continue;
     const LostGroup& lost = scope.outage.groups.at(gid);
-    const int64_t shown_s = std::min(until_s, lost.shown_until_ms / 1000);
-    if (shown_s > 0)
-      limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(shown_s * 1000)));
-    if (shown_s < until_s && !lost.log_end.empty()) {
-      limits.push_back(fmt::format("{}={}", gid, lost.log_end));
-    }
+    limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(until_s * 1000)));
+    if (!lost.log_end.empty()) limits.push_back(fmt::format("{}={}", gid, lost.log_end));
   }
   return fmt::format("{}", fmt::join(limits, ","));
 }
@@ -174,7 +171,7 @@ Outcome RescueRefused(const Scope& scope, const std::string& job, const std::str
   }
   if (trouble.find("--whole-until") != std::string::npos) {
     message += fmt::format(
-        ", or accept an older copy: `{}`",
+        ", or accept any copy, however old: `{}`",
         RescuePatch(cluster, {{"acceptDataLoss", api::WithoutTimes(cluster.rescue.token)}}));
   }
   return Fail("RescueFailed", message);

@@ -427,7 +427,10 @@ class RescueCheck {
     };
     for (const auto& [gid, accepted_ms] : options_.whole_until_ms) {
       KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
-      const int64_t time_ms = lost == nullptr ? accepted_ms : rescue::WholeUntil(plan(), *lost);
+      if (lost == nullptr) continue;
+      catalog::LostGroup judged = *lost;
+      if (options_.log_until.contains(gid)) judged.mutable_copy()->set_time_ms(accepted_ms);
+      const int64_t time_ms = rescue::WholeUntil(plan(), judged);
       if (time_ms >= accepted_ms) continue;
       return refusal(gid, rescue::FormatTime(time_ms), rescue::FormatTime(accepted_ms));
     }

@@ -50,9 +50,9 @@ bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) 
 bool IsAccepted(const RescueOptions& options, uint64_t gid, const catalog::Copy& copy) {
   const auto time = options.whole_until_ms.find(gid);
   const auto entry = options.log_until.find(gid);
-  return (time == options.whole_until_ms.end() || copy.time_ms() >= time->second) &&
-         (entry == options.log_until.end() ||
-          std::pair(copy.term(), copy.index()) >= entry->second);
+  if (entry != options.log_until.end())
+    return std::pair(copy.term(), copy.index()) >= entry->second;
+  return time == options.whole_until_ms.end() || copy.time_ms() >= time->second;
 }
 
 }  // namespace

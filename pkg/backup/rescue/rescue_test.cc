@@ -352,6 +352,7 @@ TEST_F(RescueTest, ConsentCanNameTheEndOfTheLog) {
   RescueOptions options = two_to_three_;
   const catalog::Copy copy = PlanRescue(Parts(), options).value().groups(0).copy();
   options.log_until[2] = {copy.term(), copy.index()};
+  options.whole_until_ms[2] = copy.time_ms() + 600'000;  // as a clock that was ahead has shown it
   EXPECT_EQ(PlanRescue(Parts(), options).status(), absl::OkStatus());
   Lose(2, /*all=*/true);
   EXPECT_THAT(std::string(Rescue(options).status().message()), HasSubstr("only until entry"));
