@@ -210,6 +210,19 @@ TEST_F(ReplacementTest, ThePodThatKeepsTheOnlyCopyOfADeletedClaimStays) {
   EXPECT_EQ(Condition("Stalled"), "True ClaimDeleted");
 }
 
+TEST_F(ReplacementTest, ARollSparesAPodWhoseClaimWasDeletedAMomentAgo) {
+  Start(R"({"shards": {"replicas": 1}})");
+  Patch(kube::kVolumeClaim, "data-my-shard-1-0",
+        {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+  PatchSpec(kNewSettings);
+  Rounds(1);
+  api_.Sync(store_);
+  Delete(kube::kVolumeClaim, "data-my-shard-1-0");
+  reconciler_->Run({"shop", "my"});
+  EXPECT_THAT(api_.deletions, IsEmpty());
+  EXPECT_THAT(Message("Progressing"), HasSubstr("stays, because its claim is being deleted"));
+}
+
 TEST_F(ReplacementTest, AQuarantinedMemberIsReplacedAtOnce) {
   Start();
   ServerIn("my-shard-1-2").set_role("quarantined");
@@ -248,6 +261,32 @@ TEST_F(ReplacementTest, TheOnlyCopyOfLostWritesStaysUntilAPersonDeletesItsClaim)
   Delete(kube::kVolumeClaim, "data-my-shard-1-2");
   Pass();
   EXPECT_THAT(api_.deletions, ElementsAre("pods/my-shard-1-2"));
+}
+
+TEST_F(ReplacementTest, TheOnlyCopyOfLostWritesStaysWhenItsNodeIsLost) {
+  Start();
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  ServerIn("my-shard-1-2").set_trouble(std::string(kHasLostWrites));
+  Pass();
+  LoseNode("node-2");
+  Restart();
+  for (int i = 0; i < 2; ++i) PassAfter(seconds(3600));
+  EXPECT_THAT(DeletedClaims(), Not(::testing::Contains("my-shard-1-2")));
+  EXPECT_EQ(Condition("Stalled"), "True WritesLost");
+}
+
+TEST_F(ReplacementTest, AMemberWithLostWritesThatWorksAgainIsLikeAnyOther) {
+  Start();
+  const shardpb::StatusReply working = ServerIn("my-shard-1-2");
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  ServerIn("my-shard-1-2").set_trouble(std::string(kHasLostWrites));
+  Pass();
+  ServerIn("my-shard-1-2") = working;
+  Pass();
+  EXPECT_EQ(Condition("Ready"), "True Healthy");
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  Pass();
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-2"));
 }
 
 TEST_F(ReplacementTest, AMemberThatMakesNoProgressIsNoPartOfAMajority) {

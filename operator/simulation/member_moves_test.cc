@@ -4,6 +4,8 @@
 namespace kdb::simulation {
 namespace {
 
+using ::testing::ElementsAre;
+
 constexpr char kClass[] = "/spec/storageClassName";
 constexpr char kGivenUp[] = "the operator deletes PersistentVolumeClaim";
 
@@ -111,6 +113,17 @@ TEST_F(MemberMovesTest, ARepairUsesTheOldClassUntilTheTrialHasSucceeded) {
   EXPECT_EQ(kube::TextAt(*world_.Find(kube::kVolumeClaim, "data-my-shard-2-1"), kClass), "local");
 }
 
+TEST_F(MemberMovesTest, ARepairKeepsItsClaimOfTheOldClassWhileThatWaitsForAVolume) {
+  Install(R"({"shards": {"storage": {"className": "local"}}})");
+  Change(R"({"moveMembers": true, "shards": {"storage": {"className": "typo"}}})");
+  Settle();
+  world_.full_nodes = {"node-0", "node-1", "node-2"};
+  LoseVolume("my-shard-1-1");
+  Ticks(10);
+  EXPECT_EQ(Lines(kGivenUp), 0);
+  EXPECT_THAT(OfClaims(kClass), ElementsAre("local", "local", "local"));
+}
+
 TEST_F(MemberMovesTest, WithoutTheFieldNothingMovesAndTheConditionNamesIt) {
   Install("{}", 1);
   for (int i = 0; i < 2; ++i) world_.AddNode();
@@ -139,6 +152,16 @@ TEST_F(MemberMovesTest, VolumesThatNothingProvisionsStay) {
   world_.AddNode();
   Settle();
   EXPECT_EQ(Lines(kGivenUp), 0);
+}
+
+TEST_F(MemberMovesTest, AMemberThatMustStayDoesNotHoldUpTheOthers) {
+  Install(R"({"moveMembers": true})", 1);
+  world_.Patch(kube::kVolumeClaim, "data-my-shard-1-2", {{"spec", {{"storageClassName", ""}}}});
+  world_.AddNode();
+  world_.AddNode();
+  Ticks(100);
+  EXPECT_EQ(Tolerance(), "Spread");
+  EXPECT_EQ(NodeOf("my-shard-1-2"), "node-0");
 }
 
 TEST_F(MemberMovesTest, NetworkVolumesAndProxiesNeedOnlyAnEviction) {

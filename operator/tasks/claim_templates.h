@@ -14,6 +14,8 @@ namespace kdb::tasks {
 // On a claim: the size that the operator asked for. A policy or a person may have raised the
 // request.
 inline constexpr char kSizeAnnotation[] = "kdb.eraft.io/size";
+// On a claim: its volume has acknowledged writes that its group has lost. Only a person deletes it.
+inline constexpr char kLostWritesAnnotation[] = "kdb.eraft.io/has-lost-writes";
 
 bool IsBound(const kube::Json& claim);
 uint64_t RequestOf(const kube::Json& claim);
@@ -30,7 +32,7 @@ std::optional<resources::Storage> StorageBeforeTrial(const Scope& scope, uint64_
 
 // The objects of a group's servers, as they should be now.
 std::vector<resources::Desired> ServerObjects(const Scope& scope, uint64_t gid);
-// The StatefulSet makes claims with this storage, or with nothing that of the spec.
+// The StatefulSet makes claims with this storage, or with the spec's if `storage` is empty.
 bool MakesClaimsWith(const Scope& scope, uint64_t gid,
                      const std::optional<resources::Storage>& storage);
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 
@@ -23,14 +23,12 @@ kube::Object AnyThatRuns(const Scope& scope, const std::vector<kube::Object>& po
   return found == pods.end() ? nullptr : *found;
 }
 
-// The store lacks a claim without our labels, and may not have heard of a deletion yet.
 Outcome CheckClaimStays(const Scope& scope, const Server& server) {
   const kube::Object pod = scope.PodOf(server);
   if (pod == nullptr || kube::IsDeleting(*pod)) return Done();
-  const auto claim =
-      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server.pod));
-  if (!claim.ok()) return absl::IsNotFound(claim.status()) ? Done() : ApiError(claim.status());
-  if (!kube::IsDeleting(*claim)) return Done();
+  const absl::StatusOr<bool> deleted = ClaimIsBeingDeleted(scope, server);
+  if (!deleted.ok()) return ApiError(deleted.status());
+  if (!*deleted) return Done();
   return Fail("ClaimDeleted",
               fmt::format("the claim of {} is being deleted, and its data would go with the pod: "
                           "set spec.hibernate back until the member is replaced",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/majority.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
@@ -99,6 +100,7 @@ Outcome DeleteSurplusClaims(Scope& scope) {
     const std::optional<int> ordinal = resources::OrdinalOf(cluster, gid, pod);
     if (!ordinal || name != resources::ClaimName(pod) || *ordinal < scope.Replicas(gid)) continue;
     if (!scope.IsCore(gid) || !scope.MembersAreCertain(gid)) continue;
+    if (!kube::AnnotationOf(*claim, kLostWritesAnnotation).empty()) continue;
     KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod),
                    {kube::kVolumeClaim, name}),
               &worst);

@@ -188,6 +188,14 @@ absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const Json& obje
   return absl::IsNotFound(status) || absl::IsAborted(status) ? absl::OkStatus() : status;
 }
 
+absl::StatusOr<bool> ClaimIsBeingDeleted(const Scope& scope, const Server& server) {
+  const auto claim =
+      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server.pod));
+  if (absl::IsNotFound(claim.status())) return false;
+  if (!claim.ok()) return claim.status();
+  return kube::IsDeleting(*claim);
+}
+
 // A pod that is not ready has used up the budget already, and may be refused eviction for good.
 absl::Status TakePod(Scope& scope, const Json& pod) {
   if (!IsReady(pod)) return DeleteObject(scope, kube::kPod, pod);

@@ -31,6 +31,10 @@ bool IsOwned(const api::Cluster& cluster, const kube::Json& object);
 absl::Status DeleteObject(Scope& scope, const kube::Kind& kind, const kube::Json& object,
                           kube::Deletion how = {});
 
+// Whether the server's volume would go with its pod. Asks the API server, because the store lacks a
+// claim without our labels, and may not have heard of a deletion yet.
+absl::StatusOr<bool> ClaimIsBeingDeleted(const Scope& scope, const Server& server);
+
 // Evicts a ready pod, so that its disruption budget keeps a drain from taking a second member, and
 // deletes any other. RESOURCE_EXHAUSTED: the budget does not allow it now.
 absl::Status TakePod(Scope& scope, const kube::Json& pod);

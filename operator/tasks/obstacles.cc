@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "operator/resources/names.h"
 #include "operator/tasks/diagnosis.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
 
 namespace kdb::tasks {
@@ -57,17 +57,15 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
   return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
 }
 
-// A corrected spec does not reach a pod that keeps a deleted claim's volume alive.
+// No pod restarts while its claim is being deleted, so a corrected spec does not reach it.
 std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
                                   std::optional<Problem> problem) {
   const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
   if (!problem || server == scope.servers.end() || !RunsOldTemplate(scope, server->gid, pod)) {
     return problem;
   }
-  // The store lacks a claim without our labels. After an error, the next pass asks again.
-  const auto claim =
-      scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server->pod));
-  if (claim.ok() && kube::IsDeleting(*claim)) {
+  // After an error, the next pass asks again.
+  if (ClaimIsBeingDeleted(scope, *server).value_or(false)) {
     problem->message +=
         ". Its claim is being deleted, so correct the pod itself, or delete it and lose its data";
   }

@@ -18,8 +18,9 @@ std::vector<Team> TeamsOf(const Scope& scope) {
     Team& group = groups[server.gid];
     group.gid = server.gid;
     group.needed = ++group.size / 2 + 1;
-    if (scope.Votes(server)) {
-      group.pods.push_back(scope.PodOf(server));
+    // The store changes during a pass.
+    if (kube::Object pod = scope.PodOf(server); pod != nullptr && scope.Votes(server)) {
+      group.pods.push_back(std::move(pod));
     } else {
       group.missing = server.pod;
     }

@@ -11,6 +11,7 @@
 
 #include "absl/time/time.h"
 #include "operator/resources/names.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/tasks.h"
@@ -50,6 +51,31 @@ absl::StatusOr<std::optional<Loss>> FindLoss(const Scope& scope, const Server& s
   }
   if (!absence) return std::nullopt;
   return Loss{&server, absence->what, DueAt(scope, *absence), true};
+}
+
+// Only a person may give up such a volume. The claim gets a mark, because the server may stop.
+Outcome CheckHasNoLostWrites(const Scope& scope, const Server& server) {
+  const kube::Object claim = scope.ClaimOf(server);
+  if (claim != nullptr && kube::IsDeleting(*claim)) return Done();
+  const std::string name = resources::ClaimName(server.pod);
+  const bool marked =
+      claim != nullptr && !kube::AnnotationOf(*claim, kLostWritesAnnotation).empty();
+  const bool has_them =
+      (server.IsQuarantined() && NamesTrouble(server.status->trouble(), kHasLostWrites)) ||
+      (marked && !scope.KeepsUp(server));
+  if (claim != nullptr && has_them != marked) {
+    kube::Json patch;
+    patch["metadata"]["annotations"][kLostWritesAnnotation] =
+        has_them ? kube::Json("true") : kube::Json();
+    const absl::Status status =
+        scope.api.Patch(kube::kVolumeClaim, scope.cluster.ns, name, patch).status();
+    if (!status.ok()) return ApiError(status);
+  }
+  if (!has_them) return Done();
+  return Fail("WritesLost",
+              fmt::format("{} has acknowledged writes that the rest of {} has lost. Copy its "
+                          "volume, then delete the claim {} to have it replaced",
+                          server.pod, shard::GroupName(server.gid), name));
 }
 
 // The claim goes first. It stays until the pod is gone, so the next pod cannot use it. A server
@@ -130,6 +156,7 @@ bool WasRemoved(const Scope& scope, const Server& server) {
 
 // A server that has yet to become a member has no data, so it needs no majority.
 Outcome RepairNewcomer(Scope& scope, const Server& server) {
+  if (Outcome kept = CheckHasNoLostWrites(scope, server); !kept.done()) return kept;
   if (WasRemoved(scope, server))
     return DiscardVolume(scope, {&server, "it was removed from its group"});
   const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr;
@@ -140,24 +167,11 @@ Outcome RepairNewcomer(Scope& scope, const Server& server) {
   return DiscardVolume(scope, **loss);
 }
 
-// Only a person may give up such a volume. While it waits, no other volume of the group goes.
-Outcome CheckNoneHasLostWrites(const Scope& scope, const catalog::Group& group) {
-  for (const Server* server : scope.Group(group.gid())) {
-    if (!server->IsQuarantined() || !NamesTrouble(server->status->trouble(), kHasLostWrites))
-      continue;
-    const kube::Object claim = scope.ClaimOf(*server);
-    if (claim != nullptr && kube::IsDeleting(*claim)) continue;
-    return Fail(
-        "WritesLost",
-        fmt::format("{} has acknowledged writes that the rest of {} has lost. Copy its "
-                    "volume, then delete the claim {} to have it replaced",
-                    server->pod, shard::GroupName(group.gid()), resources::ClaimName(server->pod)));
-  }
-  return Done();
-}
-
 Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
-  if (Outcome kept = CheckNoneHasLostWrites(scope, group); !kept.done()) return kept;
+  // While a person decides about one volume, no other volume of the group goes.
+  for (const Server* server : scope.Group(group.gid())) {
+    if (Outcome kept = CheckHasNoLostWrites(scope, *server); !kept.done()) return kept;
+  }
   std::vector<Loss> losses;
   for (const Server* server : scope.Group(group.gid())) {
     if (!scope.IsMember(*server)) continue;

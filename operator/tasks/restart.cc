@@ -32,13 +32,11 @@ kube::Object OldPodOf(const Scope& scope, const Server& server) {
 }
 
 Outcome RestartNow(Scope& scope, const Server& server, const kube::Json& pod) {
-  // The store lacks a claim without our labels. If that is being deleted, it would go with the pod.
-  if (server.gid != 0 && scope.ClaimOf(server) == nullptr) {
-    const auto claim =
-        scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, resources::ClaimName(server.pod));
-    if (!claim.ok() && !absl::IsNotFound(claim.status()))
-      return Retry("Restarting", claim.status());
-    if (claim.ok() && kube::IsDeleting(*claim)) {
+  // Meta's data can be recovered from the shard groups.
+  if (server.gid != 0) {
+    const absl::StatusOr<bool> deleted = ClaimIsBeingDeleted(scope, server);
+    if (!deleted.ok()) return Retry("Restarting", deleted.status());
+    if (*deleted) {
       return Wait("Restarting", server.pod + " stays, because its claim is being deleted",
                   OnPod(server.pod));
     }
@@ -101,7 +99,7 @@ bool NewTemplateIsInDoubt(const Scope& scope, const std::string& component) {
 }
 
 // The server has never run in this pod, or Kubernetes cannot start it again. Deleting the pod then
-// loses nothing, whatever state it is in.
+// loses nothing, unless its claim is being deleted.
 bool NeverStarts(const Server& server, const kube::Json& pod) {
   const std::string container = resources::ContainerName(server.gid);
   if (!ContainerHasRun(pod, container)) return true;

@@ -95,7 +95,9 @@ bool HasOutgrownSpec(const Scope& scope, const Server& server, const kube::Json&
 absl::StatusOr<bool> CanGetVolume(const Scope& scope, const Server& server,
                                   const kube::Json& claim) {
   if (HasOutgrownSpec(scope, server, claim)) return false;
-  const std::string name = kube::TextAt(claim, "/spec/storageClassName");
+  // The new claim gets the spec's class. If that is the default, the old claim has shown it.
+  std::string name = scope.cluster.ServersOf(server.gid).storage_class;
+  if (name.empty()) name = kube::TextAt(claim, "/spec/storageClassName");
   if (name.empty()) return false;
   const absl::StatusOr<kube::Json> found = scope.api.Get(kube::kStorageClass, "", name);
   if (absl::IsNotFound(found.status())) return false;
@@ -135,7 +137,8 @@ Outcome SpreadCrowd(Scope& scope, const Team& team, const Crowd& crowd) {
   };
   for (const kube::Object& pod : team.pods) {
     if (std::find(attempts.begin(), attempts.end(), attempt_of(pod)) == attempts.end()) continue;
-    return MovePod(scope, *pod, crowd);
+    // A pod that must stay does not hold up the others.
+    if (Outcome outcome = MovePod(scope, *pod, crowd); !outcome.done()) return outcome;
   }
   for (size_t i = crowd.pods.size(); i-- > 0;) {
     const kube::Object& pod = crowd.pods[i];

@@ -101,10 +101,12 @@ Outcome DeleteStaleClaims(Scope& scope, uint64_t gid, const kube::Json& claim_te
       continue;
     }
     const std::string asked = kube::AnnotationOf(*claim, resources::kClassAnnotation);
+    // Until a trial has succeeded, the template has the old class, and repairs need that.
     const bool stale =
         (IsOversize(spec, *claim) && RequestOf(*claim) > RequestOf(claim_template)) ||
         (asked.empty() ? HasOtherClass(spec, *claim) && !HasOtherClass(spec, claim_template)
-                       : asked != spec.storage_class);
+                       : asked != spec.storage_class &&
+                             asked != kube::TextAt(claim_template, "/spec/storageClassName"));
     if (!stale) continue;
     // The store may not have heard of its binding yet.
     const auto live = scope.api.Get(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(*claim));
