@@ -83,6 +83,18 @@ TEST_F(CertificatesTest, EachStepOfARotationWaitsForEveryPod) {
   EXPECT_EQ(OwnCa(), last);
 }
 
+TEST_F(CertificatesTest, ARotationThatWaitsForGoodIsStalled) {
+  Install();
+  PatchSpec(R"({"tls": {"caGeneration": 1}})");
+  slow_kubelets_ = {"my-proxy-1"};
+  for (int i = 0; i < 3; ++i) Round();
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  clock_.now += std::chrono::minutes(10);
+  Round();
+  EXPECT_EQ(Condition("Stalled"), "True Rotating");
+  EXPECT_THAT(Message("Stalled"), HasSubstr("waiting for my-proxy-1"));
+}
+
 TEST_F(CertificatesTest, ARotationSurvivesAnEndAfterEveryWrite) {
   Install(R"({"tls": {"clientOverlap": "0s"}})");
   const std::string old = OwnCa();

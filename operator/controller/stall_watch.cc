@@ -23,14 +23,30 @@ constexpr seconds kOutageLimit{100};
 constexpr seconds kStartLimit{35 * 60};
 constexpr size_t kRememberedStates = 64;
 
-// A member catches up, which takes hours with much data. It reports by itself if it gets stuck.
+bool LeaderHears(const Scope& scope, const tasks::Server& server) {
+  const auto is_heard = [&](const shardpb::MemberStatus& member) {
+    return member.id() == server.status->member_id() && member.active();
+  };
+  return std::ranges::any_of(scope.Group(server.gid), [&](const tasks::Server* leader) {
+    return leader->Leads() && std::ranges::any_of(leader->status->progress(), is_heard);
+  });
+}
+
+// A member catches up, which takes hours with much data. As long as it has a leader, it reports by
+// itself if it gets stuck.
 bool CopiesData(const Scope& scope) {
   return std::ranges::any_of(scope.servers, [&](const tasks::Server& server) {
     const kube::Object pod = scope.PodOf(server);
     return scope.Lag(server) && !scope.KeepsUp(server) && !server.IsQuarantined() &&
            !NamesTrouble(server.status->trouble(), kNoProgress) && pod != nullptr &&
-           !kube::IsDeleting(*pod);
+           !kube::IsDeleting(*pod) && LeaderHears(scope, server);
   });
+}
+
+Condition AsWait(const tasks::Outcome& outcome) {
+  Condition wait{"True", outcome.reason, outcome.message};
+  if (!outcome.done()) wait.awaited = outcome.awaited;
+  return wait;
 }
 
 }  // namespace
@@ -103,18 +119,19 @@ std::optional<Condition> StallWatch::Judge(const Scope& scope, const Condition& 
 }
 
 Condition StallWatch::Check(const Scope& scope, const Condition& ready, const Condition& available,
-                            const tasks::Outcome& scaling) {
+                            const tasks::Outcome& scaling, const tasks::Outcome& rotation) {
   inherits_ = generation_ == 0;
   if (std::exchange(generation_, scope.cluster.generation) != scope.cluster.generation) {
-    health_ = scaling_ = {};
+    health_ = scaling_ = rotation_ = {};
   }
   FollowService(scope, available);
-  Condition progressing{"True", scaling.reason, scaling.message};
-  if (!scaling.done()) progressing.awaited = scaling.awaited;
-  const std::optional<Condition> of_health = Judge(scope, ready, health_);
-  const std::optional<Condition> of_scaling = Judge(scope, progressing, scaling_);
-  return of_health.value_or(
-      of_scaling.value_or(Condition{"False", "NoFailure", "the operator needs no help"}));
+  // Every clock must see every pass.
+  for (const std::optional<Condition>& stalled :
+       {Judge(scope, ready, health_), Judge(scope, AsWait(scaling), scaling_),
+        Judge(scope, AsWait(rotation), rotation_)}) {
+    if (stalled) return *stalled;
+  }
+  return {"False", "NoFailure", "the operator needs no help"};
 }
 
 }  // namespace kdb::controller

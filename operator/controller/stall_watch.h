@@ -41,7 +41,7 @@ class ProgressClock {
 class StallWatch {
  public:
   Condition Check(const tasks::Scope& scope, const Condition& ready, const Condition& available,
-                  const tasks::Outcome& scaling);
+                  const tasks::Outcome& scaling, const tasks::Outcome& rotation);
 
  private:
   void FollowService(const tasks::Scope& scope, const Condition& available);
@@ -54,6 +54,7 @@ class StallWatch {
   bool inherits_ = false;   // this is the first pass
   ProgressClock health_;
   ProgressClock scaling_;
+  ProgressClock rotation_;   // of the CA
   bool has_served_ = false;  // since the last planned stop
   std::optional<std::chrono::nanoseconds> outage_since_;
 };

@@ -63,6 +63,19 @@ TEST_F(StallWatchTest, TheReplayOfALogHasALongerLimit) {
   EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
 }
 
+TEST_F(StallWatchTest, AMemberThatCatchesUpHasNoLimitWhileItsLeaderHearsIt) {
+  Start();
+  ChangePod("my-shard-1-2", FailProbe);
+  shardpb::MemberStatus& learner = *ServerIn("my-shard-1-0").mutable_progress(2);
+  learner.set_learner(true);
+  learner.set_active(true);
+  for (int i = 0; i < 3; ++i) PassAfter(minutes(60));
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  learner.set_active(false);
+  PassAfter(minutes(10));
+  EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
+}
+
 TEST_F(StallWatchTest, AMoveOfSlotsStallsOnlyWhenItSendsNothing) {
   Start();
   SetCount(2);

@@ -191,6 +191,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
   if (!scope.outage.ignored.empty()) ready.message += "; " + scope.outage.ignored;
   if (scope.cluster.paused) ready.message += " (paused: the operator changes nothing)";
   const Condition available = Available(scope, outcome);
+  const Condition stalled = stall.Check(scope, ready, available, scaling, pass.Of("rotation"));
   const auto healthy =
       std::count_if(scope.servers.begin(), scope.servers.end(),
                     [&](const Server& server) { return IsHealthy(scope, server); });
@@ -207,7 +208,7 @@ Json StatusOf(const Scope& scope, const tasks::Pass& pass, const std::string& no
         ConditionJson(scope, "Progressing", Progressing(scope, outcome, scaling, ready), now),
         ConditionJson(scope, "FaultTolerant", FaultTolerant(scope), now),
         ConditionJson(scope, "Secure", Secure(scope, pass), now),
-        ConditionJson(scope, "Stalled", stall.Check(scope, ready, available, scaling), now)}},
+        ConditionJson(scope, "Stalled", stalled, now)}},
       {"storage", {{"meta", GrantedSize(scope, "meta")}, {"shards", GrantedSize(scope, "shard")}}}};
   // A new KDBCluster takes a recorded id only if it finds that cluster's volumes.
   if (!scope.cluster_id.empty() && (scope.IsFounded() || !scope.cluster.cluster_id.empty())) {

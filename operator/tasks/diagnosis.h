@@ -1,4 +1,4 @@
-// Quotes what Kubernetes knows about an object that does not get on. These list Events, so call
+// Quotes what Kubernetes knows about an object that makes no progress. These list Events, so call
 // them only for objects that are late.
 #pragma once
 

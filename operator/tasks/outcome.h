@@ -19,7 +19,7 @@ inline constexpr char kMovingSlots[] = "MovingSlots";
 struct Awaited {
   kube::Kind kind = kube::kCluster;  // the cluster stands for its servers
   std::string name = {};
-  std::string progress = {};  // takes new values while the wait gets on
+  std::string progress = {};  // takes new values while there is progress
   // A task that knows the cause of its wait sets one of these two.
   std::optional<std::chrono::seconds> limit = {};  // for a time without progress
   int64_t due_millis = 0;                          // the wait is planned until this wall time

@@ -174,9 +174,10 @@ Outcome RotateAuthority(Scope& scope) {
   Memory& memory = scope.memory;
   const Certificates& certificates = memory.certificates;
   const auto wait = [&](const std::string& whom) {
+    // An error may follow the pod's name. A new text of it is no progress.
     return Wait("Rotating",
                 fmt::format("the CA changes ({}): waiting for {}", certificates.rotation, whom),
-                OnServers(certificates.rotation + whom));
+                OnServers(certificates.rotation + whom.substr(0, whom.find(':'))));
   };
   // The kubelets must hear of the Secret before they hear of their pods.
   if (memory.files_changed && scope.now - *memory.files_changed < std::chrono::seconds(1)) {
