@@ -418,6 +418,16 @@ TEST_F(BackupRequestTest, AppliedAgainItKeepsItsBackupUnlessItHasAnotherName) {
   EXPECT_THAT(StateOf("copy"), HasSubstr("Running"));
 }
 
+TEST_F(BackupRequestTest, AResultThatOnlyTheStatusHasIsRecorded) {
+  StartWith(kNoArchive);
+  Request("old");
+  Succeed(JobOf("old"));
+  const Json recorded = Get(kube::kBackup, "old")["metadata"].at("annotations");
+  Patch(kube::kBackup, "old", {{"metadata", {{"annotations", nullptr}}}});
+  Pass();
+  EXPECT_EQ(Get(kube::kBackup, "old")["metadata"]["annotations"], recorded);
+}
+
 TEST_F(BackupRequestTest, TheResultWaitsForTheReportOfThePod) {
   StartWith(kNoArchive);
   Request("now");

@@ -118,6 +118,16 @@ RequestState StateOfRequest(const Scope& scope, const kube::Json& job) {
           fmt::format("the Job {} has taken a new backup, which is in the store", name), fields};
 }
 
+RequestState StateInStatus(const kube::Json& request) {
+  RequestState state{kube::TextAt(kube::ConditionOf(request, "Ready"), "/reason"), ""};
+  for (const auto& field : kube::PartAt(request, "/status").items()) {
+    if (field.key() != "conditions" && field.key() != "observedGeneration") {
+      state.fields[field.key()] = field.value();
+    }
+  }
+  return state;
+}
+
 // Velero and `kubectl apply` bring an object back without its status. A copy under another name is
 // a new request.
 std::optional<RequestState> RecordedResult(const kube::Json& request) {
@@ -204,7 +214,11 @@ Outcome RunRequestedBackups(Scope& scope) {
   Outcome worst;
   std::optional<std::string> unfinished;
   for (const kube::Object& request : scope.ObjectsNamingCluster(kube::kBackup)) {
-    if (IsFinalReason(kube::TextAt(kube::ConditionOf(*request, "Ready"), "/reason"))) continue;
+    // An earlier release, or a call that failed, may have left the result unrecorded.
+    if (const RequestState before = StateInStatus(*request); IsFinalReason(before.reason)) {
+      KeepWorse(RecordResult(scope, *request, before), &worst);
+      continue;
+    }
     if (const auto recorded = RecordedResult(*request)) {
       KeepWorse(WriteRequestStatus(scope, *request, *recorded), &worst);
       continue;
@@ -213,7 +227,6 @@ Outcome RunRequestedBackups(Scope& scope) {
         unfinished ? RequestState{"Pending", "waiting for the KDBBackup " + *unfinished}
                    : AdvanceRequest(scope, *request);
     if (!unfinished && !IsFinalReason(state.reason)) unfinished = kube::NameOf(*request);
-    // A request with a final status gets no further pass.
     KeepWorse(RecordResult(scope, *request, state), &worst);
     KeepWorse(WriteRequestStatus(scope, *request, state), &worst);
   }
