@@ -82,7 +82,10 @@ void CheckDeletion(World& world, const kube::Kind& kind, const Json& object) {
   const Json* claim = kind == kube::kVolumeClaim ? &object : nullptr;
   if (kind == kube::kPod) {
     claim = world.Find(kube::kVolumeClaim, ClaimOfPod(object));
-    if (claim != nullptr && !kube::IsDeleting(*claim)) claim = nullptr;
+    // A StatefulSet stops pods a step after the operator has lowered their number. The operator
+    // cannot know of a claim that is deleted in between.
+    if (claim == nullptr || !kube::IsDeleting(*claim)) return;
+    if (world.unseen_claims.contains(NameOf(*claim))) return;
   }
   if (claim == nullptr || !IsLastCopy(world, *claim)) return;
   world.Violate(fmt::format("deleting {} destroys the last copy of a write", NameOf(object)));

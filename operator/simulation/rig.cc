@@ -37,6 +37,10 @@ Rig::Rig() {
     if (world_.actor == Actor::kOperator) {
       world_.Note(fmt::format("the operator deletes {} {}", kind.name, kube::NameOf(object)));
     }
+    if (world_.actor == Actor::kDisturbance && kind == kube::kVolumeClaim &&
+        !kube::IsDeleting(object)) {
+      world_.unseen_claims.insert(kube::NameOf(object));
+    }
     CheckDeletion(world_, kind, object);
     controllers_.OnDelete(kind, object, how);
     kubelets_.OnDelete(kind, object, how);
@@ -111,6 +115,7 @@ bool Rig::RunKubernetes() {
 // Returns true if the operator has changed anything but its status and its Events.
 bool Rig::RunOperator() {
   world_.api.SyncChanges(store_);
+  world_.unseen_claims.clear();
   const int writes = world_.api.writes, calls = calls_;
   const std::string version = kube::TextAt(world_.Cluster(), "/metadata/resourceVersion");
   world_.actor = Actor::kOperator;

@@ -63,6 +63,7 @@ struct World final : Clock {
   std::set<std::string> hanging_pods;     // by uid; their containers never start or go on
   std::set<std::string> destroyed_nodes;  // these never return
   std::set<std::string> full_nodes;       // they have no room for a pod, and do not show that
+  std::set<std::string> unseen_claims;    // they were deleted after the operator's last pass
   // An accepted rescue must keep each group's writes from before this time.
   std::map<uint64_t, int64_t> promised_ms;
 
