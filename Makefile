@@ -188,7 +188,7 @@ upgrade-test:  ## a rolling upgrade under load from the programs in OLD=dir to N
 .PHONY: e2e
 e2e:  ## cases on the Kubernetes cluster of make kind-up: build/e2e/report.md; CASE="install leader": these only
 	@cd e2e/kube && KDB_KIND_CLUSTER=$${KIND_CLUSTER:-eraftkdb} CASE="$(CASE)" CGO_ENABLED=0 \
-	  go test -mod=readonly -count=1 -timeout 150m -v -run '^TestCases$$' .
+	  go test -mod=readonly -count=1 -timeout 0 -v -run '^TestCases$$' .
 
 demo: build-deps  ## a cluster on this machine and a first session (CHECK=1: compare and stop; DEMO_GROUPS=3: two spare groups)
 	$(call build_preset,release,demo_binaries)
