@@ -27,9 +27,9 @@ class NameClient {
   virtual void LookUp(const std::string& host, Done done) = 0;
 };
 
-// Asks as /etc/hosts, /etc/resolv.conf and /etc/nsswitch.conf say; a query that is lost is repeated
-// after half a second. `servers`, if not empty, replaces those of /etc/resolv.conf:
-// "address:port,...". `io` outlives the client.
+// Reads /etc/hosts, and then asks DNS as /etc/resolv.conf says. A lost query is repeated after half
+// a second. `servers`, if not empty, replaces those of /etc/resolv.conf: "address:port,...". `io`
+// outlives the client.
 std::unique_ptr<NameClient> NewDnsClient(asio::io_context& io, std::string servers = {});
 
 }  // namespace kdb::net
