@@ -125,13 +125,14 @@ void CheckBackupHealthy(World& world) {
   if (TextAt(kube::ConditionOf(world.Cluster(), "BackupHealthy"), "/status") != "True") return;
   for (const Json* job : world.All(kube::kJob)) {
     if (!NameOf(*job).starts_with("my-backup") || job->contains("status")) continue;
-    const auto runs = [&](const Json* pod) {
+    const auto has_started = [&](const Json* pod) {
+      const std::string phase = TextAt(*pod, "/status/phase");
       return NameOf(*pod).starts_with(NameOf(*job) + "-") &&
-             TextAt(*pod, "/status/phase") == "Running";
+             (phase == "Running" || phase == "Succeeded");
     };
     const int64_t age_s =
         world.WallMillis() / 1000 - tasks::SecondsAt(*job, "/metadata/creationTimestamp");
-    if (age_s > kJobStartSeconds && std::ranges::none_of(world.All(kube::kPod), runs)) {
+    if (age_s > kJobStartSeconds && std::ranges::none_of(world.All(kube::kPod), has_started)) {
       world.Violate("BackupHealthy, although a Job does not start");
     }
   }

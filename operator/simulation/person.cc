@@ -90,6 +90,7 @@ bool Person::RemoveCause() {
     world_.Create(kube::kSecret, password_);
     return true;
   }
+  if (Says("there is no StorageClass")) return TakeStorageBack().ok();
   if (Says("correct the pod itself")) {
     for (const Json* pod : Named(kube::kPod)) {
       if (TextAt(*pod, "/status/phase") != "Pending") continue;

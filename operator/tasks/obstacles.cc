@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/tasks/diagnosis.h"
+#include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
 #include "operator/tasks/rollouts.h"
 
@@ -96,7 +97,10 @@ std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& ow
 std::optional<Problem> FindObstacle(const Scope& scope, const Gids& gids) {
   if (auto problem = FindMissingClass(scope, gids)) return problem;
   std::optional<Problem> surest = FindRefusal(scope, gids);
-  const std::vector<kube::Object> pods = scope.ObjectsOf(kube::kPod, gids);
+  std::vector<kube::Object> pods = scope.ObjectsOf(kube::kPod, gids);
+  // A pod on a lost node keeps the state that its kubelet reported last.
+  std::erase_if(pods,
+                [&](const kube::Object& pod) { return AbsenceOfNode(scope, *pod).has_value(); });
   // The problem with the shortest limit wins, because it is least likely to pass by itself.
   for (const kube::Object& pod : pods) {
     std::optional<Problem> problem = WithWayOut(scope, *pod, ProblemOf(*pod));

@@ -66,8 +66,10 @@ GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& st
   for (const kube::Object& pod : store.Of(kube::kPod, cluster.ns, cluster.name)) {
     const auto claim =
         store.Get(kube::kVolumeClaim, cluster.ns, resources::ClaimName(kube::NameOf(*pod)));
-    if (kube::IsDeleting(*pod) || claim == nullptr || kube::IsDeleting(*claim)) continue;
-    objects.in_use.insert(GroupOfObject(*pod));
+    // The store lacks a claim without our labels, but a pod gets no node without its claim.
+    const bool has_claim = claim != nullptr ? !kube::IsDeleting(*claim)
+                                            : !kube::TextAt(*pod, "/spec/nodeName").empty();
+    if (has_claim && !kube::IsDeleting(*pod)) objects.in_use.insert(GroupOfObject(*pod));
   }
   objects.in_use.erase(0);
   objects.others.insert(objects.in_use.begin(), objects.in_use.end());
