@@ -243,7 +243,8 @@ absl::Status Person::TakeStorageBack() {
     for (const Json* claim : world_.All(kube::kVolumeClaim)) {
       const Json& size = kube::PartAt(*claim, "/status/capacity/storage");
       const bool of_meta = NameOf(*claim).starts_with("data-my-meta-");
-      if (size.is_null() || of_meta != (part == std::string("meta"))) continue;
+      if (size.is_null() || kube::IsDeleting(*claim)) continue;
+      if (of_meta != (part == std::string("meta"))) continue;
       const uint64_t gid = tasks::GroupOfObject(*claim);
       if (world_.servers.moves.IsRetired(gid) || *resources::BytesOf(size) >= least) continue;
       least = *resources::BytesOf(size);

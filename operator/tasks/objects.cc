@@ -217,11 +217,15 @@ kube::Object Observed(const Scope& scope, const kube::Kind& kind, const std::str
 }
 
 Outcome ApplyServers(Scope& scope) {
-  if (scope.cluster.hibernate) {
-    if (Outcome outcome = MayStopServers(scope); !outcome.done()) return outcome;
-  }
   Gids gids = scope.roster.core;
   gids.insert(0);
+  if (scope.cluster.hibernate) {
+    if (Outcome outcome = MayStopServers(scope); !outcome.done()) return outcome;
+    // Groups that have not joined stop too.
+    for (const uint64_t gid : scope.roster.waiting) {
+      if (scope.SetOf(gid) != nullptr) gids.insert(gid);
+    }
+  }
   Outcome worst;
   for (uint64_t gid : gids) {
     KeepWorse(ApplyAll(scope, ServerObjects(scope, gid)), &worst);

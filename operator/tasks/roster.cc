@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <charconv>
 #include <string>
+#include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "operator/resources/names.h"
 #include "operator/tasks/objects.h"
 #include "pkg/shard/group_state.h"
@@ -18,6 +21,11 @@ void CollectGroups(const api::Cluster& cluster, const kube::Store& store, const 
   for (const kube::Object& object : store.Of(kind, cluster.ns, cluster.name)) {
     if (const uint64_t gid = GroupOfObject(*object); gid != 0) gids->insert(gid);
   }
+}
+
+bool IsKept(const api::Cluster& cluster, const kube::Json& claim) {
+  return kube::TextAt(claim, "/metadata/creationTimestamp") < cluster.created &&
+         !kube::IsDeleting(claim) && kube::TextAt(claim, "/status/phase") == "Bound";
 }
 
 // False for a group that somebody joined by hand from servers elsewhere.
@@ -74,13 +82,27 @@ GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& st
   objects.in_use.erase(0);
   objects.others.insert(objects.in_use.begin(), objects.in_use.end());
   for (const kube::Object& claim : store.Of(kube::kVolumeClaim, cluster.ns, cluster.name)) {
-    const bool older = kube::TextAt(*claim, "/metadata/creationTimestamp") < cluster.created;
-    if (older && !kube::IsDeleting(*claim) && kube::TextAt(*claim, "/status/phase") == "Bound") {
-      objects.kept.insert(GroupOfObject(*claim));
-    }
+    if (IsKept(cluster, *claim)) objects.kept.insert(GroupOfObject(*claim));
   }
   objects.kept.erase(0);
   return objects;
+}
+
+Gids KeptGroupsByName(const api::Cluster& cluster, const kube::Json& claims) {
+  Gids gids;
+  for (const kube::Json& claim : claims) {
+    // The name ends with the group's id and the pod's ordinal.
+    const std::string name = kube::NameOf(claim);
+    const std::vector<absl::string_view> words = absl::StrSplit(name, '-');
+    uint32_t gid = 0;
+    int ordinal = 0;
+    if (words.size() >= 2 && absl::SimpleAtoi(words.end()[-2], &gid) &&
+        absl::SimpleAtoi(words.back(), &ordinal) && IsKept(cluster, claim) &&
+        name == resources::ClaimName(resources::PodName(cluster, gid, ordinal))) {
+      gids.insert(gid);
+    }
+  }
+  return gids;
 }
 
 Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& objects) {

@@ -39,6 +39,8 @@ struct Roster {
 // The shard group in the object's labels; 0: none.
 uint64_t GroupOfObject(const kube::Json& object);
 GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& store);
+// Finds the same as GroupObjects::kept in a list of claims that need not have our labels.
+Gids KeptGroupsByName(const api::Cluster& cluster, const kube::Json& claims);
 
 Roster RosterBeforeFounding(const api::Cluster& cluster, const GroupObjects& objects);
 Roster RosterWithoutCatalog(const GroupObjects& objects);

@@ -7,6 +7,7 @@
 #include "operator/resources/names.h"
 #include "operator/tasks/scaling_checks.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/base/status.h"
 
 namespace kdb::tasks {
 namespace {
@@ -107,19 +108,28 @@ std::string RecordedId(const Scope& scope) {
   return id.empty() ? scope.cluster.cluster_id : id;
 }
 
-Roster DecideRoster(const Scope& scope) {
+// Sets the roster also if a call fails.
+absl::Status DecideRoster(Scope& scope) {
   const GroupObjects objects = FindGroupObjects(scope.cluster, scope.store);
-  if (scope.catalog) return RosterOf(scope.cluster, *scope.catalog, objects);
-  Roster roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
-                                           : RosterWithoutCatalog(objects);
+  Roster& roster = scope.roster;
+  if (scope.catalog) {
+    roster = RosterOf(scope.cluster, *scope.catalog, objects);
+    return absl::OkStatus();
+  }
+  roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
+                                    : RosterWithoutCatalog(objects);
   // If meta is lost, only the servers on the kept volumes know the cluster.
   const auto is_empty = [](const Server* s) {
     return s->status && s->status->cluster_id().empty();
   };
-  if (std::ranges::all_of(scope.Group(0), is_empty)) {
-    roster.core.insert(objects.kept.begin(), objects.kept.end());
-  }
-  return roster;
+  if (!std::ranges::all_of(scope.Group(0), is_empty)) return absl::OkStatus();
+  roster.core.insert(objects.kept.begin(), objects.kept.end());
+  if (scope.cluster_id.empty()) return absl::OkStatus();
+  // The store lacks the claims that people have made by hand for kept volumes.
+  KDB_ASSIGN_OR_RETURN(const kube::Json claims,
+                       scope.api.List(kube::kVolumeClaim, {.ns = scope.cluster.ns}));
+  roster.core.merge(KeptGroupsByName(scope.cluster, kube::PartAt(claims, "/items")));
+  return absl::OkStatus();
 }
 
 // Members know each other by names that have their namespace.
@@ -149,13 +159,13 @@ Outcome AskServers(Scope& scope) {
   scope.cluster_id = RecordedId(scope);
   AskGroups(scope, {0});
   AskMeta(scope);
-  scope.roster = DecideRoster(scope);
+  const absl::Status decided = DecideRoster(scope);
   Gids gids = scope.roster.core;
   gids.insert(scope.roster.waiting.begin(), scope.roster.waiting.end());
   gids.insert(0);
   AskGroups(scope, gids);
   DropSurplus(scope, gids);
-  return Done();
+  return decided.ok() ? Done() : ApiError(decided);
 }
 
 Outcome RequireCatalog(Scope& scope) {
