@@ -98,9 +98,7 @@ int64_t WholeUntil(const catalog::Rescue& rescue, const catalog::LostGroup& lost
   int64_t earliest = lost.copy().time_ms();
   if (lost.copy().kind() == catalog::Copy::STORE) return earliest;
   for (const Slots& part : rescue.parts()) {
-    if (part.source() == Slots::STORE && part.from() == lost.gid()) {
-      earliest = std::min(earliest, part.time_ms());
-    }
+    if (part.from() == lost.gid()) earliest = std::min(earliest, part.time_ms());
   }
   return earliest;
 }

@@ -18,7 +18,7 @@ std::string FormatTime(int64_t time_ms);
 // be lost. 0: a part has no known time.
 int64_t WholeUntil(const catalog::Rescue& rescue);
 
-// The same for the copy of one group, and for what the store gives in place of its damaged slots.
+// The same for the copy of one group, and for the parts that replace its damaged slots.
 int64_t WholeUntil(const catalog::Rescue& rescue, const catalog::LostGroup& lost);
 
 // Several lines, each with a line break: the groups and their copies, where each slot comes from,

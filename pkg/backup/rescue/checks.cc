@@ -47,8 +47,8 @@ class RescueCheck {
     // This comes last, because it takes as long as the copies are large.
     for (catalog::LostGroup& lost : *plan().mutable_groups()) KDB_RETURN_IF_ERROR(CheckCopy(lost));
     KDB_RETURN_IF_ERROR(CheckTargetRoom());
-    KDB_RETURN_IF_ERROR(PredictParts(live));
     KDB_RETURN_IF_ERROR(CheckConsent());
+    KDB_RETURN_IF_ERROR(PredictParts(live));
     return CheckedRescue{now(), plan()};
   }
 
@@ -386,6 +386,8 @@ class RescueCheck {
       KDB_RETURN_IF_ERROR(sources_.AddCopy(after_, lost, std::move(claims), candidates));
     }
     Supply supply = ChooseSuppliers(after_, candidates);
+    // Once slots are planned, the passes judge this with the copies at hand.
+    if (plan().parts().empty()) KDB_RETURN_IF_ERROR(CheckStandIns(plan(), supply, options_));
     sources_.NoteStandIns(supply);
     for (const catalog::RescueStep::Owned& owned : supply.kept) {
       catalog::RescuedSlots& part = supply.parts.emplace_back();
@@ -427,10 +429,8 @@ class RescueCheck {
     };
     for (const auto& [gid, accepted_ms] : options_.whole_until_ms) {
       KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
-      if (lost == nullptr) continue;
-      catalog::LostGroup judged = *lost;
-      if (options_.log_until.contains(gid)) judged.mutable_copy()->set_time_ms(accepted_ms);
-      const int64_t time_ms = rescue::WholeUntil(plan(), judged);
+      if (lost == nullptr || options_.log_until.contains(gid)) continue;
+      const int64_t time_ms = lost->copy().time_ms();
       if (time_ms >= accepted_ms) continue;
       return refusal(gid, rescue::FormatTime(time_ms), rescue::FormatTime(accepted_ms));
     }
@@ -480,6 +480,26 @@ bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& los
                     const catalog::Copy& best, const RescueOptions& options) {
   if (!lost.has_copy() || options.choose_again) return true;
   return MayChoose(rescue, lost, options) && IsNewer(best, lost.copy());
+}
+
+absl::Status CheckStandIns(const catalog::Rescue& rescue, const Supply& supply,
+                           const RescueOptions& options) {
+  for (const catalog::RescuedSlots& part : supply.parts) {
+    const catalog::LostGroup* lost = shard::FindLost(rescue, part.from());
+    const auto accepted = options.whole_until_ms.find(part.from());
+    if (lost == nullptr || accepted == options.whole_until_ms.end()) continue;
+    const bool stands_in = part.source() == catalog::RescuedSlots::STORE
+                               ? lost->copy().kind() != catalog::Copy::STORE
+                               : supply.StandInFor(part) != 0;
+    if (!stands_in || part.time_ms() >= accepted->second) continue;
+    const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
+    return absl::FailedPreconditionError(fmt::format(
+        "slots {} of group {} have all writes only until {}, but --whole-until asks for {}: bring "
+        "back a member that has them, or accept the larger loss",
+        shard::FormatSlots(slots), part.from(), rescue::FormatTime(part.time_ms()),
+        rescue::FormatTime(accepted->second)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,

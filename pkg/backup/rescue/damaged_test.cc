@@ -157,6 +157,48 @@ TEST_F(DamagedCopyTest, AStoppedMemberSuppliesDamagedSlotsWithItsOwnTime) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(DamagedCopyTest, ConsentHoldsForAMemberThatSuppliesDamagedSlots) {
+  Write(2, "older");
+  StopFirstMember();
+  clock_.Advance(std::chrono::seconds(9));
+  Write(2, "newer");
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  options_.directories = {"/stopped"};
+  const catalog::Rescue plan = PlanRescue(Parts(), options_).value();
+  options_.whole_until_ms[2] = plan.groups(0).copy().time_ms();
+  EXPECT_THAT(Refused(), HasSubstr(fmt::format("slots {} of group 2 have all writes", slot_)));
+  EXPECT_FALSE(cluster_.catalog.has_rescue());
+  options_.whole_until_ms[2] = rescue::WholeUntil(plan, plan.groups(0));
+  EXPECT_EQ(Rescue(options_).status(), absl::OkStatus());
+}
+
+TEST_F(DamagedCopyTest, ConsentHoldsWhenAResumedRunWouldTakeSlotsFromTheStore) {
+  Begin();
+  with_store_ = true;
+  clock_.Advance(std::chrono::minutes(1));
+  Write(2, "newer");
+  StopFirstMember();
+  cluster_.Run("SET " + OtherKey() + " newest");
+  const Records before = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_));
+  Lose(2);
+  options_.directories = {"/stopped"};
+  const catalog::Rescue plan = PlanRescue(Parts(), options_).value();
+  options_.whole_until_ms[2] = rescue::WholeUntil(plan, plan.groups(0));
+  const auto rot = cluster_.before;
+  cluster_.before = [&](std::string_view method) {
+    return cluster_.catalog.rescue().move() != 0 ? absl::CancelledError("killed") : rot(method);
+  };
+  ASSERT_THAT(Refused(), HasSubstr("killed"));
+  cluster_.before = rot;
+  options_.directories.clear();
+  EXPECT_THAT(Refused(), HasSubstr("--whole-until asks for"));
+  options_.directories = {"/stopped"};
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
 TEST_F(DamagedCopyTest, TheLogIsAppliedUpToTheFirstEntryThatMeetsTheDamage) {
   Rot(kv::RecordsOfSlot(slot_));
   cluster_.Run("SET " + OtherKey() + " applied");

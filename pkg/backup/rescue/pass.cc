@@ -74,6 +74,7 @@ absl::Status RescuePass::Run() {
     KDB_RETURN_IF_ERROR(RecordOwned(kept.gid(), kept.epoch(), slots));
   }
   KDB_RETURN_IF_ERROR(CheckEmptySlots(supply.parts, parts_.options));
+  KDB_RETURN_IF_ERROR(CheckStandIns(catalog_.rescue(), supply, parts_.options));
   for (catalog::RescuedSlots& part : supply.parts) KDB_RETURN_IF_ERROR(Prepare(live, supply, part));
   parts_.sources.NoteStandIns(supply);
   if (!supply.parts.empty()) {

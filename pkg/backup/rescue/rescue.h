@@ -33,7 +33,7 @@ struct RescueOptions {
   // time.
   std::map<uint64_t, int64_t> whole_until_ms = {};
   // The same by term and index: no copy is chosen whose log ends before this entry. The time then
-  // holds only for what the store gives in place of damaged slots, because a member that has
+  // holds only for slots that come from the store or another member, because a member that has
   // restarted shows an earlier one.
   std::map<uint64_t, std::pair<uint64_t, uint64_t>> log_until = {};
 };
