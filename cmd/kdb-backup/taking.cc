@@ -114,6 +114,11 @@ class ArchiveThreads {
     uploads_.reset();
     absl::Status uploaded = archiver_.HasWaitingMarks() ? archiver_.Upload() : absl::OkStatus();
     if (uploaded.ok() && has_marks) uploaded = FollowLastWrites(deadline);
+    if (marked_until_ < writes_end_) {
+      run_.logger()->warn(
+          "the archive stops, but may lack the last writes: {}",
+          archiver_.saw_all_groups() ? "clients still wrote" : "its last mark lacks a group");
+    }
     repository_.Cancel();
     patient_.Cancel();
     servers_.Cancel();
@@ -140,7 +145,9 @@ class ArchiveThreads {
     run_.logger()->warn("cannot {}: {}", step, std::string(status.message()));
   }
   void MarkStep() {
+    const Clock::Duration began = run_.clock().Monotonic();
     Complain("take a mark", archiver_.TakeMark(), marks_quiet_until_);
+    if (archiver_.saw_all_groups()) marked_until_ = began;
     if (archiver_.saw_writes()) writes_end_ = run_.clock().Monotonic() + kQuietAfterWrite;
   }
   void LastMarkStep() {
@@ -149,11 +156,7 @@ class ArchiveThreads {
   }
   // The servers may be stopping too, so each mark is uploaded at once.
   absl::Status FollowLastWrites(Clock::Duration deadline) {
-    while (run_.clock().Monotonic() < writes_end_) {
-      if (run_.clock().Monotonic() >= deadline) {
-        run_.logger()->warn("the archive stops, but may lack the last writes: clients still wrote");
-        break;
-      }
+    while (marked_until_ < writes_end_ && run_.clock().Monotonic() < deadline) {
       KDB_RETURN_IF_ERROR(servers_.Pause(std::chrono::milliseconds(250)));
       LastMarkStep();
       KDB_RETURN_IF_ERROR(archiver_.Upload());
@@ -201,7 +204,8 @@ class ArchiveThreads {
   backup::Repository patient_{patient_store_, repository_.cluster_id()};
   const seconds interval_;
   const std::optional<backup::PruneOptions> retention_;
-  Clock::Duration writes_end_{0};  // from then on, clients are taken to have stopped
+  Clock::Duration writes_end_{0};    // from then on, clients are taken to have stopped
+  Clock::Duration marked_until_{0};  // the marks have every write from before this time
   backup::ArchiveMetrics metrics_{run_.metrics()};
   backup::Archiver archiver_{{servers_, repository_, run_.clock(), metrics_, run_.logger()},
                              Random(SystemSeed())};

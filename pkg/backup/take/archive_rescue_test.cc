@@ -57,6 +57,13 @@ class ArchiveRescueTest : public HistoryTest {
   int64_t last_whole_ms_ = 0;
 };
 
+TEST_F(ArchiveRescueTest, KnowsWhenItsLastMarkLacksAGroup) {
+  Lose();
+  EXPECT_TRUE(archiver_->saw_all_groups());
+  Pass(1);
+  EXPECT_FALSE(archiver_->saw_all_groups());
+}
+
 TEST_F(ArchiveRescueTest, GoesOnThroughARescueAndThenTakesABackup) {
   Lose();
   Pass(3);

@@ -51,6 +51,8 @@ class Archiver {
   bool missed_mark() const { return missed_marks_ > 0; }
   // Whether the last TakeMark found that a log had grown. Only for the thread of TakeMark.
   bool saw_writes() const { return saw_writes_; }
+  // Whether the last TakeMark marked the end of every log. Only for the thread of TakeMark.
+  bool saw_all_groups() const { return saw_all_groups_; }
   // Every few seconds. Has the members keep the log that is not uploaded yet.
   void KeepLog();
   // Every few seconds. Uploads the log up to the marks that wait, and then those marks.
@@ -106,6 +108,7 @@ class Archiver {
   int missed_marks_ = 0;              // in a row
   std::optional<std::string> users_;  // encoded
   bool saw_writes_ = false;
+  bool saw_all_groups_ = false;
   bool own_clock_wrong_ = false;
   bool untimed_ = false;
   bool told_of_silence_ = false;

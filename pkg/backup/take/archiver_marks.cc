@@ -68,7 +68,7 @@ absl::StatusOr<bool> Archiver::MakeWhole(const catalog::Catalog& catalog, backup
 }
 
 absl::Status Archiver::TakeMark() {
-  saw_writes_ = false;
+  saw_writes_ = saw_all_groups_ = false;
   const catalog::Catalog catalog = parts_.servers.Catalog();
   KDB_ASSIGN_OR_RETURN(backuppb::Mark mark, marker_.Take(catalog));
   KDB_ASSIGN_OR_RETURN(const bool complete, Complete(catalog, mark));
@@ -80,6 +80,7 @@ absl::Status Archiver::TakeMark() {
     const backuppb::GroupMark* before = FindMark(previous_, group.gid());
     return before != nullptr && before->index() != group.index();
   });
+  saw_all_groups_ = !IsStale(mark);
   previous_ = mark;
   Waiting waiting{std::move(mark), backuppb::Users()};
   *waiting.users->mutable_users() = catalog.users();
