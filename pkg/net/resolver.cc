@@ -142,8 +142,11 @@ void Resolver::Spend(const Name& name, int queries) {
   if (!name.repeat) return;
   const Clock::Duration share =
       Clock::Duration(kLongestTurn) / std::max<int64_t>(std::ssize(queue_), 1);
-  spent_until_ = std::max(spent_until_, clock_.Monotonic()) +
-                 queries * std::min<Clock::Duration>(kQueryEvery, share);
+  const Clock::Duration now = clock_.Monotonic();
+  spent_until_ =
+      std::max(spent_until_, now) + queries * std::min<Clock::Duration>(kQueryEvery, share);
+  // Time-outs are charged late. The debt of a whole burst would hide a name server that is back.
+  spent_until_ = std::min(spent_until_, now + (kBurst + 2 * NameServers::kTries) * kQueryEvery);
 }
 
 Clock::Duration Resolver::WaitForBudget() const {

@@ -203,6 +203,18 @@ TEST_F(ResolverTest, ALargeClusterIsFoundSoonAfterItReturns) {
   EXPECT_THAT(told_, ::testing::Each(::testing::Pair(::testing::_, "10.0.0.1")));
 }
 
+TEST_F(ResolverTest, AsksAgainSoonAfterABurstHasTimedOut) {
+  AddNames(16);
+  for (int i = 0; i < 16; ++i) {
+    for (const char* type : {".a A", ".a AAAA"}) silent_.insert("kv-" + std::to_string(i) + type);
+  }
+  KeepAsking(16, 8);
+  ASSERT_EQ(told_["kv-0"], "no answer");
+  silent_.clear();
+  KeepAsking(16, 3);
+  EXPECT_EQ(told_["kv-0"], "10.0.0.1");
+}
+
 TEST_F(ResolverTest, TheSearchGoesOnAlthoughIpv6IsNeverAnswered) {
   silent_ = {"kv.a AAAA", "kv.b AAAA"};
   Begin("kv");
