@@ -108,6 +108,9 @@ func (s *scaled) awaitMoves() (moving bool) {
 		}
 		return s.e.kdb("my").Unfinished()
 	})
+	if !moving && cluster.Scaled(1) == 1 {
+		s.e.Error("the moves ended before they could be disturbed")
+	}
 	return moving
 }
 
