@@ -21,6 +21,8 @@ constexpr seconds kUsualLimit{600};
 constexpr seconds kOutageLimit{100};
 // Kubernetes itself ends a server that takes half an hour to start.
 constexpr seconds kStartLimit{35 * 60};
+// After a pull or a replay, a server needs a moment to answer and to find its leader.
+constexpr seconds kAfterStart{30};
 constexpr size_t kRememberedStates = 64;
 
 bool LeaderHears(const Scope& scope, const tasks::Server& server) {
@@ -79,7 +81,7 @@ void StallWatch::FollowService(const Scope& scope, const Condition& available) {
 }
 
 bool StallWatch::IsOverdue(const Scope& scope, const tasks::Awaited& awaited,
-                           const ProgressClock& clock) const {
+                           const ProgressClock& clock) {
   const nanoseconds still = clock.WithoutProgress(scope.now);
   if (awaited.limit) {
     if (clock.InState(scope.now) >= *awaited.limit) return true;
@@ -90,11 +92,13 @@ bool StallWatch::IsOverdue(const Scope& scope, const tasks::Awaited& awaited,
   const bool planned =
       std::chrono::milliseconds(scope.wall_millis - awaited.due_millis) < kUsualLimit;
   if (!in_outage && (planned || still < kUsualLimit)) return false;
-  return still >= kStartLimit || !tasks::AnyPodIsStarting(scope);
+  if (still >= kStartLimit) return true;
+  if (tasks::AnyPodIsStarting(scope)) starting_until_ = scope.now + kAfterStart;
+  return scope.now >= starting_until_;
 }
 
 std::optional<Condition> StallWatch::Judge(const Scope& scope, const Condition& wait,
-                                           ProgressClock& clock) const {
+                                           ProgressClock& clock) {
   if (!wait.awaited) {
     clock = {};
     return std::nullopt;
@@ -111,8 +115,9 @@ std::optional<Condition> StallWatch::Judge(const Scope& scope, const Condition& 
     clock.Expire();
   }
   if (!awaited.limit && !outage_since_ && CopiesData(scope)) clock.Renew(scope.now);
-  // A long wait that is within its limit does not count against the next one.
-  if (awaited.limit && !has_cause) clock.Pause(scope.now);
+  // A planned wait, or a long one within its limit, does not count against the next one.
+  const bool planned = awaited.due_millis > scope.wall_millis && !outage_since_;
+  if (planned || (awaited.limit && !has_cause)) clock.Pause(scope.now);
   if (!IsOverdue(scope, awaited, clock)) return std::nullopt;
   const std::string causes = has_cause ? "" : tasks::Diagnose(scope, awaited);
   return Condition{"True", reason, causes.empty() ? wait.message : wait.message + "; " + causes};

@@ -46,9 +46,9 @@ class StallWatch {
  private:
   void FollowService(const tasks::Scope& scope, const Condition& available);
   std::optional<Condition> Judge(const tasks::Scope& scope, const Condition& wait,
-                                 ProgressClock& clock) const;
+                                 ProgressClock& clock);
   bool IsOverdue(const tasks::Scope& scope, const tasks::Awaited& awaited,
-                 const ProgressClock& clock) const;
+                 const ProgressClock& clock);
 
   int64_t generation_ = 0;  // 0 before the first pass
   bool inherits_ = false;   // this is the first pass
@@ -57,6 +57,7 @@ class StallWatch {
   ProgressClock rotation_;   // of the CA
   bool has_served_ = false;  // since the last planned stop
   std::optional<std::chrono::nanoseconds> outage_since_;
+  std::chrono::nanoseconds starting_until_{0};  // a pod that was starting may need until then
 };
 
 }  // namespace kdb::controller

@@ -63,6 +63,19 @@ TEST_F(StallWatchTest, TheReplayOfALogHasALongerLimit) {
   EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
 }
 
+TEST_F(StallWatchTest, AServerGetsAMomentAfterALongReplay) {
+  SilenceGroup(FailProbe);
+  ChangePod("my-shard-1-0",
+            [](Json& pod) { pod["status"]["containerStatuses"][0]["started"] = false; });
+  PassAfter(minutes(5));
+  ChangePod("my-shard-1-0",
+            [](Json& pod) { pod["status"]["containerStatuses"][0]["started"] = true; });
+  Pass();
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  PassAfter(minutes(1));
+  EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
+}
+
 TEST_F(StallWatchTest, AMemberThatCatchesUpHasNoLimitWhileItsLeaderHearsIt) {
   Start();
   ChangePod("my-shard-1-2", FailProbe);

@@ -100,10 +100,13 @@ class SimulatedDatabase final : public tasks::Database {
     KDB_RETURN_IF_ERROR(AskLeader());
     metapb::ListCrossSlotReply reply;
     reply.set_complete(true);
+    for (const std::string& name : servers_.remembered_commands) reply.add_remembered(name);
     return reply;
   }
-  absl::Status ForgetCommands(const std::vector<std::string>&) override {
-    return absl::UnimplementedError("the simulation has no commands across groups");
+  absl::Status ForgetCommands(const std::vector<std::string>& names) override {
+    KDB_RETURN_IF_ERROR(BeginChange());
+    for (const std::string& name : names) servers_.remembered_commands.erase(name);
+    return absl::OkStatus();
   }
   absl::StatusOr<metapb::UsersReply> ListUsers() override { return metapb::UsersReply(); }
   absl::Status ChangeUsers(const std::vector<catalog::UserChange>&) override {

@@ -21,6 +21,22 @@ class SecondEventTest : public ScriptedTest {
     EXPECT_EQ(Settle(), "NoMajority");
     return rig_.Condition("Stalled");
   }
+  // Afterwards group 2 has the data, and group 1 only its claims.
+  void InstallAndRescue() {
+    Install();
+    LoseTwoMembers();
+    Obey();
+    ASSERT_EQ(Settle(), "Healthy");
+    Change(R"({"rescue": null})");
+  }
+  void ReinstallWithoutMeta() {
+    const Json spec = world_.Cluster()["spec"];
+    world_.Delete(kube::kCluster, kName);
+    for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) LoseVolume(pod);
+    rig_.controllers().Step();
+    world_.now += std::chrono::seconds(1);
+    world_.Create(kube::kCluster, {{"metadata", {{"name", kName}}}, {"spec", spec}});
+  }
   void RemoveLabels() {
     for (const std::string& claim : world_.api.NamesOf(kube::kVolumeClaim)) {
       world_.Patch(kube::kVolumeClaim, claim, {{"metadata", {{"labels", nullptr}}}});
@@ -93,14 +109,102 @@ TEST_F(SecondEventTest, HibernationSeesTheDeletionOfClaimsWithoutLabels) {
 
 TEST_F(SecondEventTest, MetaIsRecoveredAfterAReinstallation) {
   Install(R"({"shards": {"count": 2}})");
-  const Json spec = world_.Cluster()["spec"];
-  world_.Delete(kube::kCluster, kName);
-  for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) LoseVolume(pod);
-  rig_.controllers().Step();
-  world_.now += std::chrono::seconds(1);
-  world_.Create(kube::kCluster, {{"metadata", {{"name", kName}}}, {"spec", spec}});
+  ReinstallWithoutMeta();
   EXPECT_EQ(Settle(), "MetaLost");
   Obey();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, AReinstallationWithoutMetaStartsNoMemberOfARescuedGroup) {
+  InstallAndRescue();
+  ReinstallWithoutMeta();
+  EXPECT_EQ(Settle(), "MetaLost");
+  EXPECT_EQ(world_.Find(kube::kStatefulSet, "my-shard-1"), nullptr);
+  Obey();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ClaimsWithoutLabelsKeepTheIdentityWhileMetaIsLost) {
+  InstallAndRescue();
+  RemoveLabels();
+  ReinstallWithoutMeta();
+  EXPECT_EQ(Settle(), "MetaLost");
+  Obey();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, NoClusterIsFoundedBesideClaimsWithoutLabels) {
+  InstallAndRescue();
+  for (const char* pod : {"my-shard-1-0", "my-shard-1-1", "my-shard-1-2"}) LoseVolume(pod);
+  RemoveLabels();
+  world_.Delete(kube::kConfigMap, "my-identity");
+  ReinstallWithoutMeta();
+  EXPECT_EQ(Settle(), "ForeignVolumes");
+  EXPECT_THAT(message_, AllOf(HasSubstr("my-shard-2-0"), HasSubstr("recover")));
+}
+
+TEST_F(SecondEventTest, AScaleInKeepsAClaimWithLostWrites) {
+  Install(R"({"shards": {"count": 2}})");
+  const std::string claim = "data-my-shard-2-2";
+  world_.hanging_pods.insert(kube::UidOf(*world_.Find(kube::kPod, "my-shard-2-2")));
+  Json mark;
+  mark["metadata"]["annotations"]["kdb.eraft.io/has-lost-writes"] = "true";
+  world_.Patch(kube::kVolumeClaim, claim, mark);
+  Change(R"({"shards": {"count": 1}})");
+  EXPECT_EQ(Settle(), "WritesLost");
+  EXPECT_THAT(message_, HasSubstr(claim));
+  EXPECT_EQ(OfClaims("/metadata/name").size(), 4);
+  world_.Delete(kube::kVolumeClaim, claim);
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, AScaleOutThatWaitsForASlowRollIsNotStalled) {
+  Install();
+  Change(
+      R"({"shards": {"count": 2}, "config": {"kv": {"log-level": "debug"}, "meta": {"log-level": "debug"}}})");
+  for (int i = 0; i < 40; ++i) {
+    world_.now += std::chrono::minutes(1);
+    Ticks(1);
+    ASSERT_TRUE(rig_.Is("Stalled", "False")) << rig_.Condition("Stalled");
+  }
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ARememberedCommandHoldsTheScaleOutWheneverTheOperatorIsKilled) {
+  Install();
+  world_.servers.remembered_commands = {"swapdb"};
+  Change(R"({"shards": {"count": 2}})");
+  for (int writes = 0; writes < 20; ++writes) {
+    rig_.KillOperatorAfter(writes);
+    Ticks(1);
+  }
+  rig_.KillOperatorAfter(std::nullopt);
+  EXPECT_EQ(Settle(), "CrossGroupCommands");
+  EXPECT_TRUE(world_.servers.remembered_commands.empty());
+  EXPECT_EQ(world_.servers.moves.SlotsOf(2), 0);
+}
+
+TEST_F(SecondEventTest, ARescueGivesTheSchedulerTime) {
+  Install();
+  LoseTwoMembers();
+  for (const std::string& node : world_.api.NamesOf(kube::kNode)) world_.full_nodes.insert(node);
+  Obey();
+  Ticks(10);
+  EXPECT_TRUE(rig_.Is("Stalled", "False"));
+  EXPECT_EQ(Settle(), "Unschedulable");
+}
+
+TEST_F(SecondEventTest, AJobThatResumesARescueGetsTheAcceptedTime) {
+  Install();
+  LoseTwoMembers();
+  Obey();
+  for (int i = 0; i < 50 && !world_.servers.catalog.has_rescue(); ++i) Ticks(1);
+  ASSERT_TRUE(world_.servers.catalog.has_rescue());
+  world_.Delete(kube::kJob, "my-rescue");
+  Ticks(2);
+  const Json* job = world_.Find(kube::kJob, "my-rescue");
+  ASSERT_NE(job, nullptr);
+  EXPECT_THAT(job->dump(), HasSubstr(R"("KDB_WHOLE_UNTIL","value":"1=20)"));
   EXPECT_EQ(Settle(), "Healthy");
 }
 

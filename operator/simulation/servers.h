@@ -66,7 +66,8 @@ class Servers {
   catalog::Catalog catalog;
   tasks::FakeMoves moves{catalog};
   std::map<uint64_t, Leadership> groups;
-  std::map<uint64_t, Volume> stored;  // the newest backup of each group
+  std::map<uint64_t, Volume> stored;          // the newest backup of each group
+  std::set<std::string> remembered_commands;  // in meta's state
 
  private:
   bool Elect(const catalog::Group& group);

@@ -106,7 +106,8 @@ absl::StatusOr<catalog::Copy> ChooseCopy(const Servers& servers, const RescueReq
   if (chosen != nullptr && !request.choose_again && best.time_ms() < chosen->copy().time_ms()) {
     return absl::FailedPreconditionError("the chosen copy is gone; --choose-again takes another");
   }
-  if (!IsAccepted(request, gid, best)) {
+  const bool chooses = chosen == nullptr || !chosen->has_copy() || request.choose_again;
+  if (chooses && !IsAccepted(request, gid, best)) {
     return absl::FailedPreconditionError("the best copy is older than --whole-until");
   }
   if (best.kind() == catalog::Copy::NONE && servers.moves.SlotsOf(gid) > 0 &&

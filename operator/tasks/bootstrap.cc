@@ -98,8 +98,13 @@ Outcome OnEmptyMeta(Scope& scope) {
   const auto shard_claims = std::count_if(claims.begin(), claims.end(), [](const kube::Object& c) {
     return GroupOfObject(*c) != 0 && !kube::IsDeleting(*c);
   });
+  // The store lacks claims that were made by hand, but their groups are in the roster.
+  const bool may_have_data = std::ranges::any_of(scope.servers, [](const Server& server) {
+    return !server.status || !server.status->cluster_id().empty();
+  });
   const kube::Object identity = IdentityOf(scope);
-  if (shard_claims == 0 && identity != nullptr && scope.cluster.cluster_id.empty()) {
+  if (shard_claims == 0 && !may_have_data && identity != nullptr &&
+      scope.cluster.cluster_id.empty()) {
     const absl::Status status = DeleteObject(scope, kube::kConfigMap, *identity);
     if (!status.ok()) return ApiError(status);
     return Wait(

@@ -63,10 +63,13 @@ Outcome CheckConsent(const Scope& scope) {
 }
 
 // The Job checks the consent again. It judges the copy by the end of its log, which a restart or a
-// wrong clock does not change. The time holds for what the store gives in place of damaged slots.
+// wrong clock does not change. The time holds for slots that the copy lacks, also in a resumed run.
 std::string WholeUntilFlag(const Scope& scope) {
+  // With chooseAgain, the person has given up the copies that were chosen.
+  const std::map<uint64_t, int64_t> times =
+      scope.cluster.rescue.choose_again ? OpenConsent(scope) : scope.outage.accepted_until_s;
   std::vector<std::string> limits;
-  for (const auto& [gid, until_s] : OpenConsent(scope)) {
+  for (const auto& [gid, until_s] : times) {
     if (until_s == 0) continue;
     const LostGroup& lost = scope.outage.groups.at(gid);
     limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(until_s * 1000)));
@@ -133,7 +136,8 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     const auto answers = [](const Server* server) { return server->status.has_value(); };
     if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
     if (const auto cause = FindObstacle(scope, targets)) {
-      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message);
+      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message,
+                  cause->limit);
     }
     return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid),
                 {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
@@ -292,6 +296,14 @@ Outcome RestartOldProxies(Scope& scope) {
 Outcome RemoveRescuedGroups(Scope& scope) {
   const Gids gids = RescuedGroups(*scope.catalog);
   if (gids.empty()) return Done();
+  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
+    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) continue;
+    kube::Json patch;
+    patch["metadata"]["annotations"][kAbandonedAnnotation] = "true";
+    const absl::Status status =
+        scope.api.Patch(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(*claim), patch).status();
+    if (!status.ok() && !absl::IsNotFound(status)) return ApiError(status);
+  }
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kService, kube::kDisruptionBudget}) {
     for (const kube::Object& object : scope.ObjectsOf(kind, gids)) {
       if (absl::Status s = DeleteObject(scope, kind, *object); !s.ok()) return ApiError(s);

@@ -120,4 +120,11 @@ std::optional<std::string> PendingRestart(const Scope& scope) {
   return std::nullopt;
 }
 
+std::string ProgressOfRoll(const Scope& scope) {
+  return std::to_string(std::ranges::count_if(scope.servers, [&](const Server& server) {
+    const kube::Object pod = scope.PodOf(server);
+    return pod != nullptr && RunsOldTemplate(scope, server.gid, *pod);
+  }));
+}
+
 }  // namespace kdb::tasks

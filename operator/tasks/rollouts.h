@@ -24,5 +24,7 @@ std::optional<std::string> OutdatedPod(const Scope& scope, const Gids& gids);
 // The name of a core server's pod, a StatefulSet or the proxies' Deployment whose restart is not
 // over; nothing: all run the newest template.
 std::optional<std::string> PendingRestart(const Scope& scope);
+// Returns a value that changes with each server that gets the newest template.
+std::string ProgressOfRoll(const Scope& scope);
 
 }  // namespace kdb::tasks

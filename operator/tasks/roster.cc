@@ -25,7 +25,8 @@ void CollectGroups(const api::Cluster& cluster, const kube::Store& store, const 
 
 bool IsKept(const api::Cluster& cluster, const kube::Json& claim) {
   return kube::TextAt(claim, "/metadata/creationTimestamp") < cluster.created &&
-         !kube::IsDeleting(claim) && kube::TextAt(claim, "/status/phase") == "Bound";
+         !kube::IsDeleting(claim) && kube::TextAt(claim, "/status/phase") == "Bound" &&
+         kube::AnnotationOf(claim, kAbandonedAnnotation).empty();
 }
 
 // False for a group that somebody joined by hand from servers elsewhere.

@@ -13,6 +13,10 @@ namespace kdb::tasks {
 
 using Gids = std::set<uint64_t>;
 
+// On a claim: a rescue has replaced its group. No server may start on it, even while meta is lost,
+// because old members that never heard of the rescue could serve again.
+inline constexpr char kAbandonedAnnotation[] = "kdb.eraft.io/abandoned";
+
 // The shard groups that have objects in Kubernetes.
 struct GroupObjects {
   Gids sets = {};    // a StatefulSet

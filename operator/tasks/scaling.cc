@@ -124,15 +124,24 @@ Outcome DeleteRetired(Scope& scope, uint64_t gid) {
   if (scope.ObjectsOf(kinds[0], group).empty()) {
     kinds = {kube::kVolumeClaim, kube::kService, kube::kDisruptionBudget};
   }
+  Outcome outcome =
+      Wait("ScalingIn", fmt::format("group {} has left; its pods and claims are deleted", gid),
+           {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
   for (const kube::Kind& kind : kinds) {
     for (const kube::Object& object : scope.ObjectsOf(kind, group)) {
-      if (absl::Status s = DeleteObject(scope, kind, *object); !s.ok()) {
+      if (!kube::AnnotationOf(*object, kLostWritesAnnotation).empty() &&
+          !kube::IsDeleting(*object)) {
+        outcome = Fail(
+            "WritesLost",
+            fmt::format("the claim {} has acknowledged writes that the rest of "
+                        "group {} had lost before it left. Copy its volume, then delete the claim",
+                        kube::NameOf(*object), gid));
+      } else if (absl::Status s = DeleteObject(scope, kind, *object); !s.ok()) {
         return Retry("ScalingIn", s);
       }
     }
   }
-  return Wait("ScalingIn", fmt::format("group {} has left; its pods and claims are deleted", gid),
-              {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
+  return outcome;
 }
 
 }  // namespace

@@ -74,7 +74,7 @@ Outcome CheckScaling(Scope& scope) {
   if (Outcome outcome = CheckRecordedCommands(scope); !outcome.done()) return outcome;
   if (const auto pending = PendingRestart(scope)) {
     return Wait(ScalingReason(scope), fmt::format("waiting for {} to restart", *pending),
-                OnPod(*pending));
+                OnPod(*pending, ProgressOfRoll(scope)));
   }
   if (Outcome outcome = CheckMeta(scope); !outcome.done()) return outcome;
   return CheckCountedCommands(scope);

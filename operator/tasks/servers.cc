@@ -124,7 +124,6 @@ absl::Status DecideRoster(Scope& scope) {
   };
   if (!std::ranges::all_of(scope.Group(0), is_empty)) return absl::OkStatus();
   roster.core.insert(objects.kept.begin(), objects.kept.end());
-  if (scope.cluster_id.empty()) return absl::OkStatus();
   // The store lacks the claims that people have made by hand for kept volumes.
   KDB_ASSIGN_OR_RETURN(const kube::Json claims,
                        scope.api.List(kube::kVolumeClaim, {.ns = scope.cluster.ns}));

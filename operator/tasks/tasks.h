@@ -129,7 +129,7 @@ inline constexpr Task kTasks[] = {
     {"hibernate", Hibernate, {"finalizer"}},
     {"stuck", RenewStuckPods, {"finalizer", "claims"}, Concern::kHealth, true},
     {"lost", DeleteLostPods, {"finalizer"}},
-    {"bootstrap", Bootstrap, {"finalizer", "restore"}, Concern::kHealth, true},
+    {"bootstrap", Bootstrap, {"finalizer", "servers", "restore"}, Concern::kHealth, true},
     {.name = "majority", .run = ReportOutage, .looks = true},
     {"catalog", RequireCatalog, {"bootstrap"}},
     {"rescue", RescueGroups, {"finalizer", "outage"}},
