@@ -2,6 +2,8 @@ package kube
 
 import (
 	"fmt"
+	"net/netip"
+	"sort"
 	"strings"
 	"time"
 
@@ -150,6 +152,8 @@ func rescueFromLostNodes(e *env) {
 	for _, pod := range e.pods(component("meta"))[:2] {
 		doomed = append(doomed, pod.Spec.NodeName)
 	}
+	// Docker gives out the lowest free address, and each node must get its own back.
+	sort.Slice(doomed, func(i, j int) bool { return e.addressOfNode(doomed[i]).Less(e.addressOfNode(doomed[j])) })
 	e.doomed = strings.Join(doomed, " ")
 	bringBack := [][]string{append([]string{"docker", "start"}, doomed...),
 		append(append([]string{"kubectl", "wait", "node"}, doomed...), "--for=condition=Ready", "--timeout=3m"),
@@ -179,6 +183,16 @@ func rescueFromLostNodes(e *env) {
 	}
 	e.spreadAgain()
 	e.expectKeys("my", keys)
+}
+
+func (e *env) addressOfNode(node string) netip.Addr {
+	e.Helper()
+	text := e.run("kubectl", "get", "node", node, `--output=jsonpath={.status.addresses[?(@.type=="InternalIP")].address}`)
+	address, err := netip.ParseAddr(text)
+	if err != nil {
+		e.Fatal(err)
+	}
+	return address
 }
 
 // spreadAgain makes the cluster fault tolerant by the one patch that its condition names.
