@@ -495,7 +495,7 @@ absl::Status CheckStandIns(const catalog::Rescue& rescue, const Supply& supply,
     const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
     return absl::FailedPreconditionError(fmt::format(
         "slots {} of group {} have all writes only until {}, but --whole-until asks for {}: bring "
-        "back a member that has them, or accept the larger loss",
+        "back a member that has them, or accept the larger loss by leaving the option out",
         shard::FormatSlots(slots), part.from(), rescue::FormatTime(part.time_ms()),
         rescue::FormatTime(accepted->second)));
   }

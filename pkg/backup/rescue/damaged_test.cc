@@ -51,8 +51,8 @@ class RottenEngine final : public storage::Engine {
 class DamagedCopyTest : public RescueFixture {
  protected:
   // From now on, group 2's checkpoint is its present state with this range damaged, and its log
-  // begins after that state.
-  void Rot(const kv::KeyRange& bad) {
+  // begins after that state. `only` limits the damage to the copy of that name.
+  void Rot(const kv::KeyRange& bad, const std::string& only = "") {
     Records records;
     const auto it = cluster_.group(2).engine->NewIterator({}, {});
     for (it->SeekToFirst(); it->Valid(); it->Next()) records.emplace(it->key(), it->value());
@@ -60,12 +60,13 @@ class DamagedCopyTest : public RescueFixture {
     cluster_.before = [](std::string_view method) {
       return method == "ReadCheckpoint" ? absl::DataLossError("flip") : absl::OkStatus();
     };
-    open_damaged_ = [this, records, bad](const std::string& dir) {
+    open_damaged_ = [this, records, bad, only](const std::string& dir) {
       std::unique_ptr<storage::Engine> engine = storage::NewMemoryEngine();
       if (scratch_.List(dir)->empty()) return engine;  // a stopped member
       const auto batch = engine->NewBatch();
       for (const auto& [key, value] : records) batch->Put(key, value);
       EXPECT_TRUE(engine->Write(*batch).ok());
+      if (dir.find(only) == dir.npos) return engine;
       return std::unique_ptr<storage::Engine>(
           std::make_unique<RottenEngine>(std::move(engine), bad));
     };
@@ -171,6 +172,23 @@ TEST_F(DamagedCopyTest, ConsentHoldsForAMemberThatSuppliesDamagedSlots) {
   EXPECT_FALSE(cluster_.catalog.has_rescue());
   options_.whole_until_ms[2] = rescue::WholeUntil(plan, plan.groups(0));
   EXPECT_EQ(Rescue(options_).status(), absl::OkStatus());
+}
+
+TEST_F(DamagedCopyTest, AStandInKeepsItsTimeWhenTheFenceRestartsIt) {
+  const Records before = cluster_.Served();
+  Rot(kv::RecordsOfSlot(slot_), "member-2-2");
+  Lose(2);
+  cluster_.down.erase("2.1");
+  edit_ = [](const std::string&, rescuepb::ServerState& state) {
+    for (const uint64_t id : {4, 5}) state.add_voters(id);
+    if (state.fenced()) state.set_whole_until_ms(state.whole_until_ms() - 5000);
+    return absl::OkStatus();
+  };
+  const catalog::Rescue plan = PlanRescue(Parts(), options_).value();
+  ASSERT_THAT(findings_.stand_ins["member 3 of group 2 at 2.2"], ElementsAre(slot_));
+  options_.whole_until_ms[2] = rescue::WholeUntil(plan, plan.groups(0));
+  ASSERT_EQ(Rescue(options_).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
 }
 
 TEST_F(DamagedCopyTest, ConsentHoldsWhenAResumedRunWouldTakeSlotsFromTheStore) {

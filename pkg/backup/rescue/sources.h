@@ -87,6 +87,7 @@ class Sources {
   RescueSurvey& survey_;
   std::map<std::string, State> states_;              // by the name of the directory
   std::map<std::string, std::string> descriptions_;  // of members, by the same name
+  std::map<std::string, catalog::Copy> stand_ins_;   // as they were last seen, by uuid
 };
 
 }  // namespace kdb::backup

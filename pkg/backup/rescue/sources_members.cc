@@ -188,7 +188,11 @@ absl::Status Sources::AddStandIns(const catalog::Catalog& catalog, const catalog
     KDB_RETURN_IF_ERROR(Examine(catalog, member).status());
     const State& state = states_.at(NameOf(lost.gid(), member.state.member_id()));
     if (state.group == nullptr) continue;
-    const catalog::Copy copy = rescue::BestCopy({&member, 1}, {});
+    catalog::Copy copy = rescue::BestCopy({&member, 1}, {});
+    // A member that has restarted for the fence may not have applied its log again yet.
+    catalog::Copy& seen = stand_ins_[member.state.uuid()];
+    if (!IsNewer(seen, copy)) copy.set_time_ms(std::max(copy.time_ms(), seen.time_ms()));
+    seen = copy;
     KDB_ASSIGN_OR_RETURN(const SlotClaims has, ReadClaims(state.group->engine()));
     Candidate candidate{catalog::RescuedSlots::COPY, lost.gid(), copy.time_ms(),
                         SlotClaims(shard::kSlots), member.state.member_id()};
