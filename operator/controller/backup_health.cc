@@ -25,11 +25,15 @@ int64_t VerifyLimit(const tasks::Scope& scope, const api::Backup& backup) {
   return scope.wall_millis / 1000 - since_s > limit_s ? limit_s : 0;
 }
 
+std::string NoteOnJob(const tasks::BackupRecord& record) {
+  return record.job_trouble.empty() ? "" : "; " + record.job_trouble;
+}
+
 // A message has times and no ages, so that it stays the same from pass to pass.
 Condition Overdue(const tasks::Scope& scope, const BackupAge& age) {
   const tasks::BackupRecord& record = scope.backups;
   const std::string time = Timestamp(age.time_s * 1000);
-  const std::string cause = record.job_trouble.empty() ? "" : "; " + record.job_trouble;
+  const std::string cause = NoteOnJob(record);
   if (std::string_view(age.of) == "archive") {
     return {"False", "ArchiveBehind",
             fmt::format("the archive {}: {}", age.time_s == 0 ? "is empty" : "ends at " + time,
@@ -72,7 +76,7 @@ Condition BackupHealthy(const tasks::Scope& scope, const tasks::Outcome& outcome
     return {"False", "VerificationFailed", record.verify_failure.message};
   }
   if (record.backup_failure.time_s != 0) {
-    return {"False", "BackupFailed", record.backup_failure.message};
+    return {"False", "BackupFailed", record.backup_failure.message + NoteOnJob(record)};
   }
   for (const BackupAge& age : BackupAges(scope)) {
     const bool overdue = age.time_s == 0 || scope.wall_millis / 1000 - age.time_s > age.limit_s;

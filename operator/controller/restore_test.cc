@@ -421,6 +421,13 @@ TEST_F(RestoreTest, ARefusalFirstSaysHowToKeepTheData) {
   EXPECT_LT(message.find("again without spec.restore"), message.find("and these claims"));
 }
 
+TEST_F(RestoreTest, AClusterThatIsInstalledHibernatingIsNotReady) {
+  CreateCluster(RestoreSpec());
+  PatchSpec(R"({"hibernate": true})");
+  Rounds(3);
+  EXPECT_EQ(Condition("Ready"), "False RestoreHibernated");
+}
+
 TEST_F(RestoreTest, HibernationStopsTheJobAndWakingStartsIt) {
   Begin();
   StartJobPod(kJob);

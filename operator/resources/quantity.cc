@@ -19,7 +19,9 @@ std::optional<uint64_t> ParseQuantity(const std::string& text) {
   if (unit == kUnits.end()) return std::nullopt;
   const double bytes = number * unit->second;
   if (!(bytes >= 0 && bytes < 0x1p63)) return std::nullopt;
-  return static_cast<uint64_t>(std::ceil(bytes));
+  // 16.1G must equal 16100M, although its product is a little larger.
+  const bool whole = bytes - std::floor(bytes) <= bytes * 0x1p-51;
+  return static_cast<uint64_t>(whole ? std::round(bytes) : std::ceil(bytes));
 }
 
 std::optional<uint64_t> BytesOf(const kube::Json& quantity) {

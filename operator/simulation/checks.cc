@@ -54,6 +54,38 @@ bool IsLastCopy(const World& world, const Json& claim) {
   return others_ms < volume->whole_until_ms;
 }
 
+bool CostsMajority(const World& world, const Json& claim) {
+  const Volume* volume = VolumeOf(world, claim);
+  if (volume == nullptr || volume->member == 0 || kube::IsDeleting(claim)) return false;
+  const catalog::Group* group = world.servers.Find(volume->gid);
+  if (group == nullptr || !world.servers.HasLeader(volume->gid)) return false;
+  int voters = 0, others = 0;
+  bool votes = false;
+  for (const catalog::Member& member : group->members()) {
+    if (member.role() == catalog::Member::LEARNER) continue;
+    ++voters;
+    const std::string pod = member.address().substr(0, member.address().find('.'));
+    const Json* its = world.Find(kube::kVolumeClaim, resources::ClaimName(pod));
+    if (!world.servers.Runs(member) || its == nullptr || kube::IsDeleting(*its)) continue;
+    votes |= member.id() == volume->member;
+    others += member.id() != volume->member;
+  }
+  return votes && 2 * others <= voters;
+}
+
+// Returns an empty string if the pod and its volume are as the spec says.
+std::string FaultOfPod(const World& world, const Json& pod) {
+  const Json& spec = world.Cluster()["spec"];
+  if (pod["spec"]["containers"][0]["image"] != spec["image"]) return "image";
+  const Json* claim = world.Find(kube::kVolumeClaim, ClaimOfPod(pod));
+  if (claim == nullptr || !kube::At<bool>(spec, "/moveMembers", false)) return "";
+  const Json& storage = spec[tasks::GroupOfObject(pod) == 0 ? "meta" : "shards"]["storage"];
+  const std::string wanted = TextAt(storage, "/className");
+  if (!wanted.empty() && TextAt(*claim, "/spec/storageClassName") != wanted) return "class";
+  const auto size = resources::BytesOf(kube::PartAt(*claim, "/status/capacity/storage"));
+  return size == resources::BytesOf(storage["size"]) ? "" : "size";
+}
+
 // Returns an empty string if the group is as the spec says.
 std::string FaultOfGroup(const World& world, uint64_t gid) {
   const Json& spec = world.Cluster()["spec"][gid == 0 ? "meta" : "shards"];
@@ -80,6 +112,9 @@ std::string FaultOfGroup(const World& world, uint64_t gid) {
 void CheckDeletion(World& world, const kube::Kind& kind, const Json& object) {
   if (world.actor != Actor::kOperator && world.actor != Actor::kPerson) return;
   const Json* claim = kind == kube::kVolumeClaim ? &object : nullptr;
+  if (world.actor == Actor::kOperator && claim != nullptr && CostsMajority(world, *claim)) {
+    world.Violate(fmt::format("deleting {} costs a group its majority", NameOf(object)));
+  }
   if (kind == kube::kPod) {
     claim = world.Find(kube::kVolumeClaim, ClaimOfPod(object));
     // A StatefulSet stops pods a step after the operator has lowered their number. The operator
@@ -138,9 +173,29 @@ void CheckBackupHealthy(World& world) {
   }
 }
 
+void CheckSpecIsReached(World& world) {
+  const Json& spec = world.Cluster()["spec"];
+  if (kube::At<bool>(spec, "/hibernate", false)) return;
+  if (std::ssize(tasks::SlotOwners(world.servers.catalog)) !=
+      kube::At<int>(spec, "/shards/count", 1)) {
+    world.Violate("at rest, with another number of groups");
+  }
+  int proxies = 0;
+  for (const Json* pod : world.All(kube::kPod)) {
+    if (resources::IsOfBackups(*pod) || !tasks::IsReady(*pod)) continue;
+    proxies += NameOf(*pod).starts_with("my-proxy");
+    const std::string fault = FaultOfPod(world, *pod);
+    if (!fault.empty())
+      world.Violate(fmt::format("at rest, but {} has another {}", NameOf(*pod), fault));
+  }
+  if (proxies != kube::At<int>(spec, "/proxy/replicas", 2)) {
+    world.Violate("at rest, with another number of proxies");
+  }
+}
+
 bool NoCopyIsLeft(const World& world) {
   return std::ranges::none_of(world.All(kube::kVolumeClaim), [&](const Json* claim) {
-    const Volume* volume = VolumeOf(world, *claim);
+    const Volume* volume = IsDoomed(world, *claim) ? nullptr : VolumeOf(world, *claim);
     return volume != nullptr && world.servers.moves.SlotsOf(volume->gid) > 0 && volume->gid != 0;
   });
 }

@@ -42,6 +42,7 @@ Person::Person(World& world, Controllers& controllers)
 }
 
 absl::Status Person::Act(const Json& condition) {
+  world_.actor = Actor::kPerson;
   message_ = TextAt(condition, "/message");
   return Dispatch(TextAt(condition, "/reason"));
 }
@@ -60,6 +61,9 @@ absl::Status Person::Dispatch(const std::string& reason) {
     return FollowAdvice();
   }
   if (is({"BackupFailed", "BackupTooOld", "NoBackup"})) {
+    for (const Json* job : Named(kube::kJob)) {
+      if (Says(NameOf(*job) + " still runs")) world_.Delete(kube::kJob, NameOf(*job));
+    }
     controllers_.Fire("my-backup");
     return absl::OkStatus();
   }

@@ -163,7 +163,7 @@ bool Rig::HasOutage() const {
            kube::TextAt(*pod, "/status/phase") == "Running" &&
            world_.IsUp(kube::TextAt(*pod, "/spec/nodeName"));
   };
-  return served_ && Is("Available", "False") &&
+  return served_ && (Is("Available", "False") || !world_.servers.AllSlotsAreServed()) &&
          std::ranges::none_of(world_.All(kube::kPod), rescues) &&
          !kube::At<bool>(spec, "/paused", false);
 }

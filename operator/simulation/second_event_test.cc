@@ -29,8 +29,9 @@ class SecondEventTest : public ScriptedTest {
     ASSERT_EQ(Settle(), "Healthy");
     Change(R"({"rescue": null})");
   }
-  void ReinstallWithoutMeta() {
-    const Json spec = world_.Cluster()["spec"];
+  void ReinstallWithoutMeta(const std::string& settings = "{}") {
+    Json spec = world_.Cluster()["spec"];
+    spec.merge_patch(Json::parse(settings));
     world_.Delete(kube::kCluster, kName);
     for (const char* pod : {"my-meta-0", "my-meta-1", "my-meta-2"}) LoseVolume(pod);
     rig_.controllers().Step();
@@ -122,6 +123,24 @@ TEST_F(SecondEventTest, AReinstallationWithoutMetaStartsNoMemberOfARescuedGroup)
   EXPECT_EQ(world_.Find(kube::kStatefulSet, "my-shard-1"), nullptr);
   Obey();
   EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, NoMemberOfARescuedGroupStartsIfTheIdentityIsLostToo) {
+  InstallAndRescue();
+  world_.Delete(kube::kConfigMap, "my-identity");
+  ReinstallWithoutMeta();
+  EXPECT_EQ(Settle(), "ForeignVolumes");
+  EXPECT_EQ(world_.Find(kube::kStatefulSet, "my-shard-1"), nullptr);
+  Obey();
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ARestoreRefusesTheClaimsOfARescuedGroup) {
+  InstallAndRescue();
+  world_.Delete(kube::kConfigMap, "my-identity");
+  for (const char* pod : {"my-shard-2-0", "my-shard-2-1", "my-shard-2-2"}) LoseVolume(pod);
+  ReinstallWithoutMeta(R"({"restore": {"store": {"url": "s3://b/p"}}})");
+  EXPECT_EQ(Settle(), "RestoreRefused");
 }
 
 TEST_F(SecondEventTest, ClaimsWithoutLabelsKeepTheIdentityWhileMetaIsLost) {

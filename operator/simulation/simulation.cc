@@ -49,7 +49,6 @@ bool Help(Rig& rig, Person& person, const char* type, bool may_wait = true) {
       NoCopyIsLeft(world)) {
     return false;
   }
-  world.actor = Actor::kPerson;
   const absl::Status status = person.Act(condition);
   if (!status.ok() && may_wait) {
     for (int tick = 0; tick < kPatience; ++tick) rig.BusyTick();
@@ -68,6 +67,7 @@ void Recover(Rig& rig, Person& person) {
   for (int actions = 0; actions < kMostActions; ++actions) {
     const Rig::State state = rig.Settle();
     if (state == Rig::State::kBusy) return;
+    if (state == Rig::State::kAtRest) CheckSpecIsReached(rig.world());
     if (state == Rig::State::kAtRest && !rig.Is("BackupHealthy", "False")) return rig.CheckQuiet();
     if (!Help(rig, person, state == Rig::State::kStalled ? "Stalled" : "BackupHealthy")) return;
   }

@@ -68,6 +68,11 @@ void NoteJob(const Scope& scope, const kube::Json& job, BackupRecord* record) {
           state.trouble.empty() ? Diagnose(scope, {kube::kJob, name}) : state.trouble;
       record->blocked_job =
           fmt::format("the Job {} has no running pod{}", name, cause.empty() ? "" : "; " + cause);
+    } else if (age_s >= kJobStartSeconds && !verifies) {
+      // No other backup begins until it has ended, and its deadline may be a day away.
+      record->job_trouble =
+          fmt::format("{}{}the Job {} still runs: if it hangs, delete it", state.trouble,
+                      state.trouble.empty() ? "" : "; ", kube::NameOf(job));
     }
   } else if (verifies) {
     record->verified_s = std::max(record->verified_s, state.finished_s);

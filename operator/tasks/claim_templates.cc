@@ -56,7 +56,9 @@ std::optional<resources::Storage> StorageBeforeTrial(const Scope& scope, uint64_
     if (HasOtherClass(spec, *claim) || IsOversize(spec, *claim) ||
         CapacityOf(*claim) < resources::ParseQuantity(spec.storage_size)) {
       old = {kube::TextAt(*claim, "/spec/storageClassName"), GrantedSize(*claim)};
-    } else if (scope.Votes(server)) {
+    } else if (scope.Votes(server) &&
+               RequestOf(*claim) >= resources::ParseQuantity(spec.storage_size)) {
+      // A volume that is merely larger than its claim does not show that the size can be had.
       return std::nullopt;
     }
   }

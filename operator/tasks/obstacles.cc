@@ -6,6 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "operator/resources/names.h"
+#include "operator/resources/objects.h"
+#include "operator/tasks/claim_templates.h"
 #include "operator/tasks/diagnosis.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
@@ -58,13 +61,32 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
   return Problem{message.find("quota") != message.npos ? "QuotaExceeded" : "PodsRefused", message};
 }
 
+// The server's volume has a class that is no longer wanted, and its group can do without it.
+bool HasUnwantedVolume(const Scope& scope, const Server& server) {
+  const kube::Object claim = scope.ClaimOf(server);
+  if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) ||
+      !kube::AnnotationOf(*claim, kLostWritesAnnotation).empty()) {
+    return false;
+  }
+  const api::Servers& spec = scope.cluster.ServersOf(server.gid);
+  const std::string asked = kube::AnnotationOf(*claim, resources::kClassAnnotation);
+  const auto is_fine = [&](const Server* peer) {
+    return peer == &server || (scope.IsWell(*peer) && !scope.LosesVolume(*peer));
+  };
+  return (asked.empty() ? HasOtherClass(spec, *claim) : asked != spec.storage_class) &&
+         spec.replicas >= 3 && std::ranges::all_of(scope.Group(server.gid), is_fine);
+}
+
 // No pod restarts while its claim is being deleted, so a corrected spec does not reach it.
 std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
                                   std::optional<Problem> problem) {
   const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
-  if (!problem || server == scope.servers.end() || !RunsOldTemplate(scope, server->gid, pod)) {
-    return problem;
+  if (!problem || server == scope.servers.end()) return problem;
+  if (problem->reason != "ImagePullFailed" && HasUnwantedVolume(scope, *server)) {
+    problem->message += fmt::format(". If its volume is the cause, delete the claim {}",
+                                    resources::ClaimName(server->pod));
   }
+  if (!RunsOldTemplate(scope, server->gid, pod)) return problem;
   // After an error, the next pass asks again.
   if (ClaimIsBeingDeleted(scope, *server).value_or(false)) {
     problem->message +=

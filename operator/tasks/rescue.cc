@@ -297,7 +297,7 @@ Outcome RemoveRescuedGroups(Scope& scope) {
   const Gids gids = RescuedGroups(*scope.catalog);
   if (gids.empty()) return Done();
   for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
-    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) continue;
+    if (!IsBound(*claim) || !kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) continue;
     kube::Json patch;
     patch["metadata"]["annotations"][kAbandonedAnnotation] = "true";
     const absl::Status status =

@@ -56,6 +56,12 @@ Outcome VolumesInUse(const Scope& scope, const std::string& content, const std::
 // Is done if no server belongs to a cluster, and all of them say so.
 Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content,
                              const std::string& keeping = "") {
+  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, scope.roster.chosen)) {
+    // No server starts on such a claim, so none can say that it has data.
+    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) {
+      return VolumesInUse(scope, content, keeping);
+    }
+  }
   Outcome worst;
   for (const Server& server : scope.servers) {
     if (server.status && !server.status->cluster_id().empty())

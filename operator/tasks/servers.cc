@@ -32,14 +32,25 @@ int PodsInUse(const Scope& scope, uint64_t gid) {
   return pods;
 }
 
+// Returns the StatefulSet's size. The claims show it while the set is missing or hibernates.
+int PodsPresent(const Scope& scope, uint64_t gid) {
+  const kube::Object set = scope.SetOf(gid);
+  const int size = set == nullptr ? 0 : kube::At<int>(*set, "/spec/replicas", 0);
+  if (size > 0) return std::min(size, kMostReplicas);
+  for (int pods = kMostReplicas; pods > 0; --pods) {
+    const std::string name = resources::ClaimName(resources::PodName(scope.cluster, gid, pods - 1));
+    const kube::Object claim = scope.store.Get(kube::kVolumeClaim, scope.cluster.ns, name);
+    if (claim != nullptr && !kube::IsDeleting(*claim)) return pods;
+  }
+  return 0;
+}
+
 // Returns the servers of these groups that the scope lacks. The StatefulSet's size counts too: the
 // catalog may be unknown or old.
 std::vector<Server> MoreServers(const Scope& scope, const Gids& gids) {
   std::vector<Server> servers;
   for (uint64_t gid : gids) {
-    const kube::Object set = scope.SetOf(gid);
-    const int present = set == nullptr ? 0 : kube::At<int>(*set, "/spec/replicas", 0);
-    const int pods = std::max(PodsInUse(scope, gid), std::min(present, kMostReplicas));
+    const int pods = std::max(PodsInUse(scope, gid), PodsPresent(scope, gid));
     for (int i = static_cast<int>(scope.Group(gid).size()); i < pods; ++i) {
       servers.push_back({.gid = gid,
                          .ordinal = i,
@@ -118,6 +129,10 @@ absl::Status DecideRoster(Scope& scope) {
   }
   roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
                                     : RosterWithoutCatalog(objects);
+  for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, roster.core)) {
+    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty())
+      roster.core.erase(GroupOfObject(*claim));
+  }
   // If meta is lost, only the servers on the kept volumes know the cluster.
   const auto is_empty = [](const Server* s) {
     return s->status && s->status->cluster_id().empty();

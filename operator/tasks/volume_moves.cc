@@ -10,6 +10,7 @@
 #include "operator/resources/names.h"
 #include "operator/resources/quantity.h"
 #include "operator/tasks/claim_templates.h"
+#include "operator/tasks/jobs.h"
 #include "operator/tasks/member_moves.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/pods.h"
@@ -106,7 +107,23 @@ Outcome CheckSizeIsGranted(const Scope& scope) {
   return Done();
 }
 
-// Returns a server that waits for a volume of an old class that is gone, or null.
+// The old class has given the claim no volume for two minutes, and the new class exists. No other
+// group may have tried that class, because its trial may be failing.
+bool WaitsInVain(const Scope& scope, const Server& server, const kube::Json& claim) {
+  constexpr int64_t kPatienceSeconds = 120;
+  const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(claim, "/metadata/creationTimestamp");
+  const std::string& wanted = scope.cluster.ServersOf(server.gid).storage_class;
+  const auto has_tried = [&](const Server& other) {
+    const kube::Object its = scope.ClaimOf(other);
+    return other.gid != server.gid && (other.gid == 0) == (server.gid == 0) && its != nullptr &&
+           kube::TextAt(*its, "/spec/storageClassName") == wanted;
+  };
+  return age_s >= kPatienceSeconds && scope.PodOf(server) != nullptr &&
+         std::ranges::none_of(scope.servers, has_tried) &&
+         scope.api.Get(kube::kStorageClass, "", wanted).ok();
+}
+
+// Returns a server that waits for a volume of an old class that gives none, or null.
 const Server* FindStranded(const Scope& scope) {
   for (const Server& server : scope.servers) {
     const kube::Object claim = scope.ClaimOf(server);
@@ -115,6 +132,7 @@ const Server* FindStranded(const Scope& scope) {
         !StorageBeforeTrial(scope, server.gid)) {
       continue;
     }
+    if (WaitsInVain(scope, server, *claim)) return &server;
     const std::string name = kube::TextAt(*claim, "/spec/storageClassName");
     if (name.empty() || absl::IsNotFound(scope.api.Get(kube::kStorageClass, "", name).status())) {
       return &server;
@@ -178,7 +196,7 @@ Outcome MoveToNewVolumes(Scope& scope) {
   if (const Server* stranded = FindStranded(scope)) {
     scope.memory.trial_group = stranded->gid;
     return Wait("MovingMembers",
-                stranded->pod + " tries the new class, because its old one is gone",
+                stranded->pod + " tries the new class, because its old one gives no volume",
                 OnPod(stranded->pod));
   }
   const std::map<uint64_t, const Server*> next = NextMembers(scope);
