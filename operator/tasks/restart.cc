@@ -18,11 +18,6 @@
 namespace kdb::tasks {
 namespace {
 
-// Switching TLS takes several rolls.
-std::string ProgressOfRoll(const Scope& scope, size_t outdated) {
-  return fmt::format("{} {}", static_cast<int>(scope.pod_tls.step), outdated);
-}
-
 // The server's pod if it runs an old template and nobody has deleted it yet; else null.
 kube::Object OldPodOf(const Scope& scope, const Server& server) {
   kube::Object pod = scope.PodOf(server);
@@ -187,7 +182,7 @@ Outcome RestartServers(Scope& scope) {
     return Wait("Restarting",
                 fmt::format("{} servers run an older template; the next one restarts when {} {}",
                             outdated.size(), server.pod, awaited),
-                OnPod(server.pod, ProgressOfRoll(scope, outdated.size())));
+                OnPod(server.pod, ProgressOfRoll(scope)));
   }
   // Meta goes last, and in each group the leader.
   const auto& [server, pod] =

@@ -1,5 +1,7 @@
 #include "operator/tasks/rollouts.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "operator/resources/names.h"
@@ -121,10 +123,12 @@ std::optional<std::string> PendingRestart(const Scope& scope) {
 }
 
 std::string ProgressOfRoll(const Scope& scope) {
-  return std::to_string(std::ranges::count_if(scope.servers, [&](const Server& server) {
+  const auto outdated = std::ranges::count_if(scope.servers, [&](const Server& server) {
     const kube::Object pod = scope.PodOf(server);
-    return pod != nullptr && RunsOldTemplate(scope, server.gid, *pod);
-  }));
+    return pod != nullptr && !kube::IsDeleting(*pod) && RunsOldTemplate(scope, server.gid, *pod);
+  });
+  // Switching TLS takes several rolls.
+  return fmt::format("{} {}", static_cast<int>(scope.pod_tls.step), outdated);
 }
 
 }  // namespace kdb::tasks
