@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "pkg/backup/marks.h"
+#include "pkg/backup/rescue/consent.h"
 #include "pkg/base/status.h"
 #include "pkg/rescue/report.h"
 #include "pkg/shard/group_state.h"
@@ -421,25 +422,9 @@ class RescueCheck {
   }
 
   absl::Status CheckConsent() {
-    const auto refusal = [](uint64_t gid, const std::string& has, const std::string& accepted) {
-      return absl::FailedPreconditionError(fmt::format(
-          "the best copy of group {} has all writes only until {}, but --whole-until asks for {}: "
-          "bring back the member that has them",
-          gid, has, accepted));
-    };
-    for (const auto& [gid, accepted_ms] : options_.whole_until_ms) {
+    for (const uint64_t gid : GroupsWithAcceptedLoss(options_)) {
       KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
-      if (lost == nullptr || options_.log_until.contains(gid)) continue;
-      const int64_t time_ms = lost->copy().time_ms();
-      if (time_ms >= accepted_ms) continue;
-      return refusal(gid, rescue::FormatTime(time_ms), rescue::FormatTime(accepted_ms));
-    }
-    for (const auto& [gid, entry] : options_.log_until) {
-      KDB_ASSIGN_OR_RETURN(const catalog::LostGroup* lost, UnchosenGroup(gid));
-      if (lost == nullptr || std::pair(lost->copy().term(), lost->copy().index()) >= entry)
-        continue;
-      return refusal(gid, fmt::format("entry {}/{}", lost->copy().term(), lost->copy().index()),
-                     fmt::format("{}/{}", entry.first, entry.second));
+      if (lost != nullptr) KDB_RETURN_IF_ERROR(CheckCopyIsAccepted(gid, lost->copy(), options_));
     }
     return absl::OkStatus();
   }
@@ -480,41 +465,6 @@ bool ReplacesChoice(const catalog::Rescue& rescue, const catalog::LostGroup& los
                     const catalog::Copy& best, const RescueOptions& options) {
   if (!lost.has_copy() || options.choose_again) return true;
   return MayChoose(rescue, lost, options) && IsNewer(best, lost.copy());
-}
-
-absl::Status CheckStandIns(const catalog::Rescue& rescue, const Supply& supply,
-                           const RescueOptions& options) {
-  for (const catalog::RescuedSlots& part : supply.parts) {
-    const catalog::LostGroup* lost = shard::FindLost(rescue, part.from());
-    const auto accepted = options.whole_until_ms.find(part.from());
-    if (lost == nullptr || accepted == options.whole_until_ms.end()) continue;
-    const bool stands_in = part.source() == catalog::RescuedSlots::STORE
-                               ? lost->copy().kind() != catalog::Copy::STORE
-                               : supply.StandInFor(part) != 0;
-    if (!stands_in || part.time_ms() >= accepted->second) continue;
-    const std::vector<shard::Slot> slots(part.slots().begin(), part.slots().end());
-    return absl::FailedPreconditionError(fmt::format(
-        "slots {} of group {} have all writes only until {}, but --whole-until asks for {}: bring "
-        "back a member that has them, or accept the larger loss by leaving the option out",
-        shard::FormatSlots(slots), part.from(), rescue::FormatTime(part.time_ms()),
-        rescue::FormatTime(accepted->second)));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
-                             const RescueOptions& options) {
-  std::vector<shard::Slot> slots;
-  for (const catalog::RescuedSlots& part : parts) {
-    if (part.source() != catalog::RescuedSlots::EMPTY) continue;
-    slots.insert(slots.end(), part.slots().begin(), part.slots().end());
-  }
-  if (slots.empty() || options.accept_empty) return absl::OkStatus();
-  std::ranges::sort(slots);
-  return absl::FailedPreconditionError(
-      fmt::format("no copy has slots {}: start a member that has them, name its directory with "
-                  "--from, or give a --store that has them. --empty gives up their keys",
-                  shard::FormatSlots(slots)));
 }
 
 }  // namespace kdb::backup

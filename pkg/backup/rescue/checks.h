@@ -19,15 +19,6 @@ struct CheckedRescue {
 absl::StatusOr<CheckedRescue> CheckRescue(const RescueParts& parts, const RescueOptions& options,
                                           RescueSurvey& survey, Sources& sources);
 
-// FAILED_PRECONDITION: the parts have slots that nobody has, and the options do not accept that.
-absl::Status CheckEmptySlots(std::span<const catalog::RescuedSlots> parts,
-                             const RescueOptions& options);
-
-// FAILED_PRECONDITION: the store or another member gives slots in place of a chosen copy, and
-// lacks writes from before the accepted time.
-absl::Status CheckStandIns(const catalog::Rescue& rescue, const Supply& supply,
-                           const RescueOptions& options);
-
 // Whether any copy could replace the group's recorded one. Once slots are planned, the choice
 // stays, so that they all come from one moment.
 bool MayChoose(const catalog::Rescue& rescue, const catalog::LostGroup& lost,

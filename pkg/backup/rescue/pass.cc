@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "pkg/backup/marks.h"
 #include "pkg/backup/rescue/checks.h"
+#include "pkg/backup/rescue/consent.h"
 #include "pkg/backup/rescue/half_transactions.h"
 #include "pkg/backup/restore/fill.h"
 #include "pkg/base/damage.h"
@@ -45,14 +46,6 @@ std::string LaggingProxies(const rescuepb::SurveyReply& meta, uint64_t version) 
 bool HasSameCopies(const catalog::Rescue& rescue, const catalog::Rescue& other) {
   auto copy_of = [](const catalog::LostGroup& lost) { return lost.copy().SerializeAsString(); };
   return std::ranges::equal(rescue.groups(), other.groups(), {}, copy_of, copy_of);
-}
-
-bool IsAccepted(const RescueOptions& options, uint64_t gid, const catalog::Copy& copy) {
-  const auto time = options.whole_until_ms.find(gid);
-  const auto entry = options.log_until.find(gid);
-  if (entry != options.log_until.end())
-    return std::pair(copy.term(), copy.index()) >= entry->second;
-  return time == options.whole_until_ms.end() || copy.time_ms() >= time->second;
 }
 
 }  // namespace
@@ -160,7 +153,7 @@ absl::Status RescuePass::FenceAndChoose(const catalog::LostGroup& lost) {
   if (const catalog::LostGroup* shown = shard::FindLost(parts_.shown, lost.gid())) {
     const catalog::Copy& promised = shown->copy();
     auto is_promised = [&](const auto& m) { return m.state.uuid() == promised.member().uuid(); };
-    const bool accepted = IsAccepted(parts_.options, lost.gid(), copy);
+    const bool accepted = CheckCopyIsAccepted(lost.gid(), copy, parts_.options).ok();
     if (!IsNewer(promised, copy)) {
       // A member that has restarted for the fence may not have applied its log again yet.
       copy.set_time_ms(std::max(copy.time_ms(), promised.time_ms()));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pkg/backup/rescue/checks.h"
+#include "pkg/backup/rescue/consent.h"
 #include "pkg/backup/rescue/pass.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
