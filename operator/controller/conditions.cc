@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "operator/resources/names.h"
 #include "operator/tasks/claim_templates.h"
@@ -101,14 +102,19 @@ Condition Failed(const Scope& scope, const Outcome& outcome) {
 }
 
 std::string NoteOnOtherClasses(const Scope& scope) {
-  const auto differs = [&](const Server* server) {
+  std::set<std::string> of_meta;
+  std::set<std::string> of_shards;
+  for (const Server* server : VitalServers(scope)) {
     const kube::Object claim = scope.ClaimOf(*server);
-    return claim != nullptr && tasks::HasOtherClass(scope.cluster.ServersOf(server->gid), *claim);
-  };
-  return std::ranges::any_of(VitalServers(scope), differs)
-             ? "; some volumes have another class than the spec: spec.moveMembers would replace "
-               "them"
-             : "";
+    if (claim == nullptr) continue;
+    if (tasks::HasOtherClass(scope.cluster.ServersOf(server->gid), *claim)) {
+      return "; some volumes have another class than the spec: spec.moveMembers would replace them";
+    }
+    (server->gid == 0 ? of_meta : of_shards).insert(kube::TextAt(*claim, "/spec/storageClassName"));
+  }
+  if (of_meta.size() <= 1 && of_shards.size() <= 1) return "";
+  return "; the volumes have different classes: a className and spec.moveMembers would make them "
+         "equal";
 }
 
 bool HasLeader(const Scope& scope, uint64_t gid) {

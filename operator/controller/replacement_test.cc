@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/controller/bad_days_fixture_test.h"
+#include "operator/tasks/claim_templates.h"
 #include "pkg/base/log_trouble.h"
 
 namespace kdb::controller {
@@ -143,6 +144,17 @@ TEST_F(ReplacementTest, SoIsTheEmptyVolumeOfAnOnlyMember) {
   ExpectNoMajority("data-my-shard-1-0 is empty");
 }
 
+TEST_F(ReplacementTest, ALearnerDoesNotCountAgainstTheMajority) {
+  Start();
+  catalog::Member& learner = *servers_.catalog.mutable_groups(0)->add_members();
+  learner.set_id(99);
+  learner.set_role(catalog::Member::LEARNER);
+  learner.set_address(AddressOf("my-shard-1-2"));
+  ServerIn("my-shard-1-2").set_role("quarantined");
+  Pass();
+  EXPECT_THAT(DeletedClaims(), ElementsAre("my-shard-1-2"));
+}
+
 TEST_F(ReplacementTest, MetaWithoutAMajorityIsSentToItsRecovery) {
   Start();
   for (const char* pod : {"my-meta-0", "my-meta-1"}) LoseVolume(AddressOf(pod));
@@ -273,6 +285,19 @@ TEST_F(ReplacementTest, TheOnlyCopyOfLostWritesStaysWhenItsNodeIsLost) {
   for (int i = 0; i < 2; ++i) PassAfter(seconds(3600));
   EXPECT_THAT(DeletedClaims(), Not(::testing::Contains("my-shard-1-2")));
   EXPECT_EQ(Condition("Stalled"), "True WritesLost");
+}
+
+TEST_F(ReplacementTest, EveryClaimWithLostWritesIsMarked) {
+  Start();
+  const std::vector<std::string> pods{"my-shard-1-1", "my-shard-1-2"};
+  for (const std::string& pod : pods) {
+    ServerIn(pod).set_role("quarantined");
+    ServerIn(pod).set_trouble(std::string(kHasLostWrites));
+  }
+  Pass();
+  for (const std::string& pod : pods) {
+    EXPECT_TRUE(tasks::HasLostWrites(*api_.Get(kube::kVolumeClaim, "shop", "data-" + pod))) << pod;
+  }
 }
 
 TEST_F(ReplacementTest, AMemberWithLostWritesThatWorksAgainIsLikeAnyOther) {

@@ -87,14 +87,15 @@ bool StallWatch::IsOverdue(const Scope& scope, const tasks::Awaited& awaited,
     if (clock.InState(scope.now) >= *awaited.limit) return true;
     if (*awaited.limit > kUsualLimit) return false;
   }
-  const bool in_outage =
-      outage_since_ && std::min(still, scope.now - *outage_since_) >= kOutageLimit;
   const bool planned =
       std::chrono::milliseconds(scope.wall_millis - awaited.due_millis) < kUsualLimit;
-  if (!in_outage && (planned || still < kUsualLimit)) return false;
-  if (still >= kStartLimit) return true;
+  nanoseconds left = planned ? nanoseconds::max() : kUsualLimit - still;
+  if (outage_since_) {
+    left = std::min(left, kOutageLimit - std::min(still, scope.now - *outage_since_));
+  }
+  if (left > kAfterStart) return false;
   if (tasks::AnyPodIsStarting(scope)) starting_until_ = scope.now + kAfterStart;
-  return scope.now >= starting_until_;
+  return left <= nanoseconds::zero() && (still >= kStartLimit || scope.now >= starting_until_);
 }
 
 std::optional<Condition> StallWatch::Judge(const Scope& scope, const Condition& wait,

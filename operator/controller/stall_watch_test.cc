@@ -76,6 +76,19 @@ TEST_F(StallWatchTest, AServerGetsAMomentAfterALongReplay) {
   EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
 }
 
+TEST_F(StallWatchTest, AServerGetsAMomentAfterAReplayThatEndsJustBeforeTheLimit) {
+  SilenceGroup(FailProbe);
+  ChangePod("my-shard-1-0",
+            [](Json& pod) { pod["status"]["containerStatuses"][0]["started"] = false; });
+  PassAfter(seconds(95));
+  ChangePod("my-shard-1-0",
+            [](Json& pod) { pod["status"]["containerStatuses"][0]["started"] = true; });
+  PassAfter(seconds(10));
+  EXPECT_EQ(Condition("Stalled"), "False NoFailure");
+  PassAfter(minutes(1));
+  EXPECT_EQ(Condition("Stalled"), "True MembersUnavailable");
+}
+
 TEST_F(StallWatchTest, AMemberThatCatchesUpHasNoLimitWhileItsLeaderHearsIt) {
   Start();
   ChangePod("my-shard-1-2", FailProbe);

@@ -123,6 +123,15 @@ TEST_F(HinderedChangesTest, AMemberWhoseClassGivesNoMoreVolumesTriesTheNewOne) {
   EXPECT_THAT(OfClaims(kClassField), Each("network"));
 }
 
+TEST_F(HinderedChangesTest, MixedClassesAreNamedIfTheSpecNamesNone) {
+  InstallOn(kLocalClass);
+  Change(kToNetwork);
+  AwaitLines(kClaimGoes, 2);
+  Change(R"({"shards": {"storage": {"className": null}}})");
+  EXPECT_EQ(Settle(), "Healthy");
+  EXPECT_THAT(message_, HasSubstr("the volumes have different classes"));
+}
+
 TEST_F(HinderedChangesTest, ASlowRepairKeepsTheOldClassWhileTheTrialFails) {
   InstallOn(kLocalClass);
   SetNodesFull(true);

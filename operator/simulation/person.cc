@@ -216,8 +216,6 @@ absl::Status Person::RunPatch(const std::string& command) {
          ++it) {
       world_.promised_ms[std::stoull((*it)[1])] = tasks::SecondsAt((*it)[2].str(), "") * 1000;
     }
-  } else if (spec["rescue"].contains("chooseAgain")) {
-    world_.promised_ms.clear();
   }
   return world_.PatchSpec(spec);
 }

@@ -2,6 +2,7 @@
 #include <chrono>
 
 #include "operator/simulation/fixture_test.h"
+#include "operator/tasks/roster.h"
 
 namespace kdb::simulation {
 namespace {
@@ -225,6 +226,48 @@ TEST_F(SecondEventTest, AJobThatResumesARescueGetsTheAcceptedTime) {
   ASSERT_NE(job, nullptr);
   EXPECT_THAT(job->dump(), HasSubstr(R"("KDB_WHOLE_UNTIL","value":"1=20)"));
   EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ChoosingAgainKeepsTheAcceptedTime) {
+  Install();
+  LoseTwoMembers();
+  Obey();
+  for (int i = 0; i < 50 && !world_.servers.catalog.has_rescue(); ++i) Ticks(1);
+  Json spec;
+  spec["rescue"]["chooseAgain"] = kube::TextAt(world_.Cluster(), "/spec/rescue/acceptDataLoss");
+  Change(spec.dump());
+  world_.Delete(kube::kJob, "my-rescue");
+  Ticks(2);
+  const Json* job = world_.Find(kube::kJob, "my-rescue");
+  ASSERT_NE(job, nullptr);
+  EXPECT_THAT(job->dump(),
+              AllOf(HasSubstr("--choose-again"), HasSubstr(R"("KDB_WHOLE_UNTIL","value":"1=20)")));
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ARescuedGroupStopsAlthoughItsClaimsCannotBeMarked) {
+  Install();
+  LoseTwoMembers();
+  const auto admit = world_.api.admit;
+  world_.api.admit = [admit](const kube::Kind& kind, const Json& before, Json& after) {
+    return tasks::IsAbandoned(after) ? absl::PermissionDeniedError("a webhook denies it")
+                                     : admit(kind, before, after);
+  };
+  Obey();
+  Ticks(60);
+  EXPECT_EQ(world_.Find(kube::kStatefulSet, "my-shard-1"), nullptr);
+  world_.api.admit = admit;
+  EXPECT_EQ(Settle(), "Healthy");
+}
+
+TEST_F(SecondEventTest, ARescueThatWaitsForANodeTriesNoNewClass) {
+  Install(R"({"shards": {"storage": {"className": "local"}}})");
+  LoseTwoMembers();
+  for (const std::string& node : world_.api.NamesOf(kube::kNode)) world_.full_nodes.insert(node);
+  Obey();
+  Change(R"({"moveMembers": true, "shards": {"storage": {"className": "network"}}})");
+  Ticks(80);
+  EXPECT_THAT(OfClaims("/spec/storageClassName"), Each("local"));
 }
 
 TEST_F(SecondEventTest, APodThatHangsIsQuotedAndARollbackReplacesIt) {

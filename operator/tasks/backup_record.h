@@ -28,7 +28,7 @@ struct BackupRecord {
   // The status does not keep these.
   std::string archive_trouble = {};  // why the archive gave no answer
   std::optional<int64_t> archive_gaps = {};
-  std::string job_trouble = {};    // why a Job that has not finished does not run
+  std::string job_trouble = {};    // why a Job has not finished
   std::string blocked_job = {};    // why a Job has had no running pod for minutes
   std::string prune_trouble = {};  // of the Job that took the newest backup
 };

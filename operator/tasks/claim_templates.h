@@ -16,6 +16,9 @@ namespace kdb::tasks {
 inline constexpr char kSizeAnnotation[] = "kdb.eraft.io/size";
 // On a claim: its volume has acknowledged writes that its group has lost. Only a person deletes it.
 inline constexpr char kLostWritesAnnotation[] = "kdb.eraft.io/has-lost-writes";
+inline bool HasLostWrites(const kube::Json& claim) {
+  return !kube::AnnotationOf(claim, kLostWritesAnnotation).empty();
+}
 
 bool IsBound(const kube::Json& claim);
 uint64_t RequestOf(const kube::Json& claim);

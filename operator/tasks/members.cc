@@ -100,7 +100,7 @@ Outcome DeleteSurplusClaims(Scope& scope) {
     const std::optional<int> ordinal = resources::OrdinalOf(cluster, gid, pod);
     if (!ordinal || name != resources::ClaimName(pod) || *ordinal < scope.Replicas(gid)) continue;
     if (!scope.IsCore(gid) || !scope.MembersAreCertain(gid)) continue;
-    if (!kube::AnnotationOf(*claim, kLostWritesAnnotation).empty()) continue;
+    if (HasLostWrites(*claim)) continue;
     KeepWorse(Wait("ChangingMembers", fmt::format("the pod and claim of {} are deleted", pod),
                    {kube::kVolumeClaim, name}),
               &worst);

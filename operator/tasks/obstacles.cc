@@ -64,8 +64,7 @@ std::optional<Problem> FindRefusal(const Scope& scope, const Gids& gids) {
 // The server's volume has a class that is no longer wanted, and its group can do without it.
 bool HasUnwantedVolume(const Scope& scope, const Server& server) {
   const kube::Object claim = scope.ClaimOf(server);
-  if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) ||
-      !kube::AnnotationOf(*claim, kLostWritesAnnotation).empty()) {
+  if (claim == nullptr || !IsBound(*claim) || kube::IsDeleting(*claim) || HasLostWrites(*claim)) {
     return false;
   }
   const api::Servers& spec = scope.cluster.ServersOf(server.gid);

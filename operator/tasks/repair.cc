@@ -58,8 +58,7 @@ Outcome CheckHasNoLostWrites(const Scope& scope, const Server& server) {
   const kube::Object claim = scope.ClaimOf(server);
   if (claim != nullptr && kube::IsDeleting(*claim)) return Done();
   const std::string name = resources::ClaimName(server.pod);
-  const bool marked =
-      claim != nullptr && !kube::AnnotationOf(*claim, kLostWritesAnnotation).empty();
+  const bool marked = claim != nullptr && HasLostWrites(*claim);
   const bool has_them =
       (server.IsQuarantined() && NamesTrouble(server.status->trouble(), kHasLostWrites)) ||
       (marked && !scope.KeepsUp(server));
@@ -120,7 +119,7 @@ bool OnlyVotes(const Scope& scope, const Server& server) {
 Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                     const std::vector<Loss>& losses) {
   const Loss& first = losses.front();
-  int well = 0;
+  int64_t well = 0;
   const Server* unwell = nullptr;
   std::string also_lost;
   for (const Server* server : scope.Group(group.gid())) {
@@ -140,7 +139,9 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                 fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod),
                 OnPod(unwell->pod));
   }
-  if (2 * well > group.members_size()) return Done();
+  const int64_t learners =
+      std::ranges::count(group.members(), catalog::Member::LEARNER, &catalog::Member::role);
+  if (2 * well > group.members_size() - learners) return Done();
   return Fail("NoMajority",
               fmt::format("{} cannot be replaced, although {}: {} has no majority without it{}. "
                           "Bring members back, or restore a backup",
@@ -169,9 +170,11 @@ Outcome RepairNewcomer(Scope& scope, const Server& server) {
 
 Outcome RepairGroup(Scope& scope, const catalog::Group& group) {
   // While a person decides about one volume, no other volume of the group goes.
+  Outcome kept;
   for (const Server* server : scope.Group(group.gid())) {
-    if (Outcome kept = CheckHasNoLostWrites(scope, *server); !kept.done()) return kept;
+    KeepWorse(CheckHasNoLostWrites(scope, *server), &kept);
   }
+  if (!kept.done()) return kept;
   std::vector<Loss> losses;
   for (const Server* server : scope.Group(group.gid())) {
     if (!scope.IsMember(*server)) continue;

@@ -65,14 +65,14 @@ Outcome CheckConsent(const Scope& scope) {
 // The Job checks the consent again. It judges the copy by the end of its log, which a restart or a
 // wrong clock does not change. The time holds for slots that the copy lacks, also in a resumed run.
 std::string WholeUntilFlag(const Scope& scope) {
-  // With chooseAgain, the person has given up the copies that were chosen.
-  const std::map<uint64_t, int64_t> times =
-      scope.cluster.rescue.choose_again ? OpenConsent(scope) : scope.outage.accepted_until_s;
+  const std::map<uint64_t, int64_t> open = OpenConsent(scope);
   std::vector<std::string> limits;
-  for (const auto& [gid, until_s] : times) {
+  for (const auto& [gid, until_s] : scope.outage.accepted_until_s) {
     if (until_s == 0) continue;
     const LostGroup& lost = scope.outage.groups.at(gid);
     limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(until_s * 1000)));
+    // chooseAgain gives up the chosen copy, but accepts no larger loss.
+    if (scope.cluster.rescue.choose_again && !open.contains(gid)) continue;
     if (!lost.log_end.empty()) limits.push_back(fmt::format("{}={}", gid, lost.log_end));
   }
   return fmt::format("{}", fmt::join(limits, ","));
@@ -296,13 +296,15 @@ Outcome RestartOldProxies(Scope& scope) {
 Outcome RemoveRescuedGroups(Scope& scope) {
   const Gids gids = RescuedGroups(*scope.catalog);
   if (gids.empty()) return Done();
+  // The servers must stop even if a claim cannot be marked.
+  Outcome marking;
   for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, gids)) {
-    if (!IsBound(*claim) || !kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) continue;
+    if (!IsBound(*claim) || IsAbandoned(*claim)) continue;
     kube::Json patch;
     patch["metadata"]["annotations"][kAbandonedAnnotation] = "true";
     const absl::Status status =
         scope.api.Patch(kube::kVolumeClaim, scope.cluster.ns, kube::NameOf(*claim), patch).status();
-    if (!status.ok() && !absl::IsNotFound(status)) return ApiError(status);
+    if (!status.ok() && !absl::IsNotFound(status)) marking = ApiError(status);
   }
   for (const kube::Kind& kind : {kube::kStatefulSet, kube::kService, kube::kDisruptionBudget}) {
     for (const kube::Object& object : scope.ObjectsOf(kind, gids)) {
@@ -316,7 +318,7 @@ Outcome RemoveRescuedGroups(Scope& scope) {
         DeleteObject(scope, kube::kPod, *pod, {.force = AbsenceOfNode(scope, *pod).has_value()});
     if (!status.ok()) return ApiError(status);
   }
-  return Done();
+  return marking;
 }
 
 }  // namespace kdb::tasks

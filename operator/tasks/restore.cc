@@ -58,7 +58,7 @@ Outcome CheckServersAreEmpty(const Scope& scope, const std::string& content,
                              const std::string& keeping = "") {
   for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, scope.roster.chosen)) {
     // No server starts on such a claim, so none can say that it has data.
-    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty()) {
+    if (IsAbandoned(*claim)) {
       return VolumesInUse(scope, content, keeping);
     }
   }

@@ -26,7 +26,7 @@ void CollectGroups(const api::Cluster& cluster, const kube::Store& store, const 
 bool IsKept(const api::Cluster& cluster, const kube::Json& claim) {
   return kube::TextAt(claim, "/metadata/creationTimestamp") < cluster.created &&
          !kube::IsDeleting(claim) && kube::TextAt(claim, "/status/phase") == "Bound" &&
-         kube::AnnotationOf(claim, kAbandonedAnnotation).empty();
+         !IsAbandoned(claim);
 }
 
 // False for a group that somebody joined by hand from servers elsewhere.

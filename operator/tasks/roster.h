@@ -16,6 +16,9 @@ using Gids = std::set<uint64_t>;
 // On a claim: a rescue has replaced its group. No server may start on it, even while meta is lost,
 // because old members that never heard of the rescue could serve again.
 inline constexpr char kAbandonedAnnotation[] = "kdb.eraft.io/abandoned";
+inline bool IsAbandoned(const kube::Json& claim) {
+  return !kube::AnnotationOf(claim, kAbandonedAnnotation).empty();
+}
 
 // The shard groups that have objects in Kubernetes.
 struct GroupObjects {

@@ -129,8 +129,7 @@ Outcome DeleteRetired(Scope& scope, uint64_t gid) {
            {kube::kStatefulSet, resources::ServersName(scope.cluster, gid)});
   for (const kube::Kind& kind : kinds) {
     for (const kube::Object& object : scope.ObjectsOf(kind, group)) {
-      if (!kube::AnnotationOf(*object, kLostWritesAnnotation).empty() &&
-          !kube::IsDeleting(*object)) {
+      if (HasLostWrites(*object) && !kube::IsDeleting(*object)) {
         outcome = Fail(
             "WritesLost",
             fmt::format("the claim {} has acknowledged writes that the rest of "

@@ -130,8 +130,7 @@ absl::Status DecideRoster(Scope& scope) {
   roster = scope.cluster_id.empty() ? RosterBeforeFounding(scope.cluster, objects)
                                     : RosterWithoutCatalog(objects);
   for (const kube::Object& claim : scope.ObjectsOf(kube::kVolumeClaim, roster.core)) {
-    if (!kube::AnnotationOf(*claim, kAbandonedAnnotation).empty())
-      roster.core.erase(GroupOfObject(*claim));
+    if (IsAbandoned(*claim)) roster.core.erase(GroupOfObject(*claim));
   }
   // If meta is lost, only the servers on the kept volumes know the cluster.
   const auto is_empty = [](const Server* s) {

@@ -16,6 +16,7 @@
 #include "operator/tasks/pods.h"
 #include "operator/tasks/rollouts.h"
 #include "operator/tasks/tasks.h"
+#include "pkg/base/status.h"
 #include "pkg/shard/group_name.h"
 
 namespace kdb::tasks {
@@ -107,8 +108,16 @@ Outcome CheckSizeIsGranted(const Scope& scope) {
   return Done();
 }
 
-// The old class has given the claim no volume for two minutes, and the new class exists. No other
-// group may have tried that class, because its trial may be failing.
+absl::StatusOr<bool> ClassExists(const Scope& scope, const std::string& name) {
+  if (name.empty()) return false;
+  const absl::Status found = scope.api.Get(kube::kStorageClass, "", name).status();
+  if (found.ok() || absl::IsNotFound(found)) return found.ok();
+  return found;
+}
+
+// The old class has given the claim no volume for two minutes. No other group may have tried the
+// new class, because its trial may be failing. A new group is no trial: all its claims would
+// change.
 bool WaitsInVain(const Scope& scope, const Server& server, const kube::Json& claim) {
   constexpr int64_t kPatienceSeconds = 120;
   const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(claim, "/metadata/creationTimestamp");
@@ -118,13 +127,12 @@ bool WaitsInVain(const Scope& scope, const Server& server, const kube::Json& cla
     return other.gid != server.gid && (other.gid == 0) == (server.gid == 0) && its != nullptr &&
            kube::TextAt(*its, "/spec/storageClassName") == wanted;
   };
-  return age_s >= kPatienceSeconds && scope.PodOf(server) != nullptr &&
-         std::ranges::none_of(scope.servers, has_tried) &&
-         scope.api.Get(kube::kStorageClass, "", wanted).ok();
+  return age_s >= kPatienceSeconds && scope.IsCore(server.gid) && scope.PodOf(server) != nullptr &&
+         std::ranges::none_of(scope.servers, has_tried);
 }
 
 // Returns a server that waits for a volume of an old class that gives none, or null.
-const Server* FindStranded(const Scope& scope) {
+absl::StatusOr<const Server*> FindStranded(const Scope& scope) {
   for (const Server& server : scope.servers) {
     const kube::Object claim = scope.ClaimOf(server);
     if (claim == nullptr || IsBound(*claim) || scope.outage.IsGivenUp(server.gid) ||
@@ -132,11 +140,13 @@ const Server* FindStranded(const Scope& scope) {
         !StorageBeforeTrial(scope, server.gid)) {
       continue;
     }
-    if (WaitsInVain(scope, server, *claim)) return &server;
-    const std::string name = kube::TextAt(*claim, "/spec/storageClassName");
-    if (name.empty() || absl::IsNotFound(scope.api.Get(kube::kStorageClass, "", name).status())) {
-      return &server;
-    }
+    KDB_ASSIGN_OR_RETURN(const bool has_old,
+                         ClassExists(scope, kube::TextAt(*claim, "/spec/storageClassName")));
+    if (!has_old) return &server;
+    if (!WaitsInVain(scope, server, *claim)) continue;
+    KDB_ASSIGN_OR_RETURN(const bool has_new,
+                         ClassExists(scope, scope.cluster.ServersOf(server.gid).storage_class));
+    if (has_new) return &server;
   }
   return nullptr;
 }
@@ -162,8 +172,9 @@ Outcome CheckNewVolume(const Scope& scope, const Server& server) {
                                       spec.storage_size, shard::GroupName(server.gid), field));
   }
   if (spec.storage_class.empty()) return Done();
-  const absl::Status found = scope.api.Get(kube::kStorageClass, "", spec.storage_class).status();
-  if (!absl::IsNotFound(found)) return found.ok() ? Done() : ApiError(found);
+  const absl::StatusOr<bool> exists = ClassExists(scope, spec.storage_class);
+  if (!exists.ok()) return ApiError(exists.status());
+  if (*exists) return Done();
   return Fail("StorageClassMissing",
               fmt::format("there is no StorageClass {}: create it, or set {}.className back",
                           spec.storage_class, field));
@@ -192,8 +203,10 @@ Outcome RunTrial(Scope& scope, const Server& server) {
 Outcome MoveToNewVolumes(Scope& scope) {
   if (!scope.cluster.move_members) return Done();
   scope.members_move = SomeMemberReturns(scope);
+  const absl::StatusOr<const Server*> found = FindStranded(scope);
+  if (!found.ok()) return ApiError(found.status());
   // It has no volume to lose, and its group cannot become whole first.
-  if (const Server* stranded = FindStranded(scope)) {
+  if (const Server* stranded = *found) {
     scope.memory.trial_group = stranded->gid;
     return Wait("MovingMembers",
                 stranded->pod + " tries the new class, because its old one gives no volume",
