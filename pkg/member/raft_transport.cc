@@ -71,9 +71,8 @@ class RaftTransport::Lane : public std::enable_shared_from_this<RaftTransport::L
     MutexLock lock(mu_);
     if (closed_ || (connection_ == nullptr && !OpenLocked())) return false;
     size_t bytes = MessageBytes(message);
-    // A queue with no more than a hello takes any message: one entry may be larger than the bound.
-    size_t queued = batch_bytes_ + connection_->queued_bytes();
-    if (queued > net::kMaxHelloBytes && queued + bytes > shared_->options.max_queued_bytes)
+    // A queue that is not full takes any message, because one entry may be larger than the bound.
+    if (batch_bytes_ + connection_->queued_bytes() >= shared_->options.max_queued_bytes)
       return false;
     if (batch_bytes_ > 0 && batch_bytes_ + bytes > shared_->options.max_request_bytes)
       FlushLocked();

@@ -88,8 +88,7 @@ class RaftService {
 absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self);
 
 struct TransportOptions {
-  size_t max_queued_bytes =
-      16 << 20;  // per peer and lane, or one message; beyond, messages are dropped
+  size_t max_queued_bytes = 16 << 20;  // a lane that holds this much drops further messages
   size_t max_request_bytes = 4 << 20;  // of messages in one frame, or one message
 };
 

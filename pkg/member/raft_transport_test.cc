@@ -276,6 +276,17 @@ TEST_F(RaftTransportTest, AFullQueueDropsAndSaysSo) {
   EXPECT_EQ(peer_.got.size(), 2u);
 }
 
+TEST_F(RaftTransportTest, ALargeEntryMayFollowSmallOnes) {
+  Start({.max_queued_bytes = 100'000, .max_request_bytes = 20'000});
+  peer_.Serve();
+  loop_.RunAndWait([&] {
+    transport_->SetPeers({peer_.peer()}, 0);
+    transport_->Send({Append(0, 10'000), Append(1, 150'000)});
+    EXPECT_TRUE(unreachable_.empty());
+  });
+  EXPECT_TRUE(AwaitMessages(2));
+}
+
 TEST_F(RaftTransportTest, RefusesWithoutASinkAndAfterDetach) {
   Start();
   peer_.Serve();

@@ -16,7 +16,8 @@ bool Progress::WindowFull() const {
 }
 
 bool Progress::MaySendEntries(Index last) const {
-  return next_ <= last && (state_ == ProgressState::kProbe || !WindowFull());
+  if (next_ > last) return false;
+  return state_ == ProgressState::kProbe ? probe_bytes_ < max_bytes_ : !WindowFull();
 }
 
 bool Progress::WantsAppend(Index last) const {
@@ -37,6 +38,7 @@ void Progress::SentAppend(size_t entries, size_t bytes) {
   Index end = next_ + entries;
   if (state_ == ProgressState::kProbe) {
     paused_ = true;
+    probe_bytes_ += bytes;
     return;
   }
   next_ = end;
@@ -123,6 +125,7 @@ void Progress::BecomeSnapshot(Index next) {
 void Progress::Enter(ProgressState state) {
   state_ = state;
   paused_ = poke_ = blocked_ = false;
+  probe_bytes_ = 0;
   window_.Clear();
 }
 

@@ -41,6 +41,19 @@ TEST_F(ProgressTest, ProbesOneAppendAtATime) {
   EXPECT_TRUE(progress_.WantsAppend(9));
 }
 
+TEST_F(ProgressTest, RepeatsALargeProbeWithoutItsEntries) {
+  progress_.SentAppend(1, 500);
+  progress_.AllowRetry();
+  progress_.HeartbeatAcked(0);
+  EXPECT_TRUE(progress_.WantsAppend(9));
+  EXPECT_FALSE(progress_.MaySendEntries(9));
+  // The first probe was lost, and the member answers the empty one.
+  Replicate(4);
+  EXPECT_TRUE(progress_.MaySendEntries(9));
+  progress_.Unreachable();
+  EXPECT_TRUE(progress_.MaySendEntries(9));
+}
+
 TEST_F(ProgressTest, IsStuckWhileItAnswersAndTakesNothing) {
   progress_.active_before = true;
   Replicate(8);
