@@ -172,11 +172,14 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
   if (name == "bind") return SetBind(values, options);
   const absl::StatusOr<bool> applied = ApplyValue(name, values.empty() ? "" : values[0], options);
   if (applied.ok() && !*applied) {
-    KDB_ASSIGN_OR_RETURN(const std::string_view reason, WhyNeedless(directive));
+    KDB_ASSIGN_OR_RETURN(const std::string_view reason, WhyNeedless(directive, options->password));
     (*needless)[reason].insert(name);
     return absl::OkStatus();
   }
   if (values.size() == 1) return applied.status();
+  if (values.size() > 1 && values[1].starts_with('#')) {
+    return absl::InvalidArgumentError("a comment needs a line of its own");
+  }
   return absl::InvalidArgumentError(
       fmt::format("--{} needs one value, but has {}: {}", name, values.size(),
                   values.empty() ? "is a variable empty?" : "put a value with spaces in quotes"));
@@ -235,7 +238,8 @@ absl::StatusOr<StandaloneOptions> ParseStandaloneArguments(const StandaloneComma
     const bool has_file = !directives.empty() && directives.front().name == "include";
     directives.insert(directives.begin() + (has_file ? 1 : 0), of_image.begin(), of_image.end());
   }
-  KDB_ASSIGN_OR_RETURN(directives, ExpandIncludes(std::move(directives), &options.notes));
+  KDB_ASSIGN_OR_RETURN(directives,
+                       ExpandIncludes(std::move(directives), options.dir, &options.notes));
   KDB_RETURN_IF_ERROR(ApplyDirectives(directives, &options));
   if (command.in_image) ApplyImagePassword(variables, &options);
   if (options.dir.empty() && !options.help && !options.version) {

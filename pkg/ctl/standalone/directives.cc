@@ -96,10 +96,12 @@ absl::StatusOr<std::vector<std::string>> MatchingPaths(const std::string& patter
 
 class IncludeExpander {
  public:
-  explicit IncludeExpander(std::vector<std::string>* notes) : notes_(notes) {}
+  IncludeExpander(const std::string& dir, std::vector<std::string>* notes)
+      : dir_(dir), notes_(notes) {}
 
   absl::Status Expand(std::vector<Directive> directives, std::vector<Directive>* out) {
     for (Directive& directive : directives) {
+      if (directive.name == "dir" && directive.values.size() == 1) dir_ /= directive.values[0];
       if (directive.name != "include") {
         out->push_back(std::move(directive));
         continue;
@@ -115,9 +117,17 @@ class IncludeExpander {
   }
 
  private:
+  // Redis changes to a `dir` as soon as it reads that setting, so relative paths begin there.
+  absl::StatusOr<std::vector<std::string>> Find(const std::string& pattern) const {
+    KDB_ASSIGN_OR_RETURN(std::vector<std::string> paths, MatchingPaths(dir_ / pattern));
+    if (std::error_code unknown; !paths.empty() && std::filesystem::exists(paths[0], unknown))
+      return paths;
+    return MatchingPaths(pattern);
+  }
+
   absl::StatusOr<std::vector<Directive>> Read(const Directive& include) {
     if (include.values.size() != 1) return absl::InvalidArgumentError("include needs one path");
-    KDB_ASSIGN_OR_RETURN(const std::vector<std::string> paths, MatchingPaths(include.values[0]));
+    KDB_ASSIGN_OR_RETURN(const std::vector<std::string> paths, Find(include.values[0]));
     std::vector<Directive> all;
     for (const std::string& path : paths) {
       if (++files_ > kMaxConfigFiles) {
@@ -138,6 +148,7 @@ class IncludeExpander {
     return all;
   }
 
+  std::filesystem::path dir_;
   std::vector<std::string>* const notes_;
   int files_ = 0;
 };
@@ -178,9 +189,10 @@ absl::StatusOr<std::vector<std::string>> WordsOfLine(std::string_view line) {
 }
 
 absl::StatusOr<std::vector<Directive>> ExpandIncludes(std::vector<Directive> directives,
+                                                      const std::string& dir,
                                                       std::vector<std::string>* notes) {
   std::vector<Directive> expanded;
-  KDB_RETURN_IF_ERROR(IncludeExpander(notes).Expand(std::move(directives), &expanded));
+  KDB_RETURN_IF_ERROR(IncludeExpander(dir, notes).Expand(std::move(directives), &expanded));
   return expanded;
 }
 

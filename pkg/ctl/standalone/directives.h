@@ -28,7 +28,10 @@ absl::StatusOr<std::vector<std::string>> WordsOfLine(std::string_view line);
 
 // Replaces each `include` by the directives of its files. A path may have wildcards, and "-" is
 // standard input. Appends warnings to `notes`. Errors name the file and line, but no value.
+// A relative path is tried in `dir`, which a directive may change, and then in the working
+// directory.
 absl::StatusOr<std::vector<Directive>> ExpandIncludes(std::vector<Directive> directives,
+                                                      const std::string& dir,
                                                       std::vector<std::string>* notes);
 
 }  // namespace kdb::ctl

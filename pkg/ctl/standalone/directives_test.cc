@@ -66,6 +66,21 @@ TEST_F(RedisConfTest, IncludesCountWhereTheyStand) {
   EXPECT_EQ(Parse("include " + dir_ + "/*.none")->port, 6379);
 }
 
+TEST_F(RedisConfTest, ARelativeIncludeBeginsAtTheDirectoryBeforeIt) {
+  Write("secret.part", "requirepass x");
+  EXPECT_EQ(Parse("dir " + dir_ + "\ninclude *.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + dir_ + "\ndir ./\ninclude secret.part")->password, "x");
+}
+
+TEST_F(RedisConfTest, TakesTheUserThatConfigRewriteMakesOfThePassword) {
+  const std::string user =
+      "user default on #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 ~* &* "
+      "+@all";
+  EXPECT_EQ(Parse("requirepass x\n" + user).status(), absl::OkStatus());
+  EXPECT_FALSE(Parse("requirepass y\n" + user).ok());
+  EXPECT_FALSE(Parse(user).ok());
+}
+
 TEST_F(RedisConfTest, ADirectoryInItsPlaceIsNamed) {
   EXPECT_THAT(Parse("include " + dir_)->notes, Contains(HasSubstr("is a directory")));
 }
@@ -79,6 +94,7 @@ TEST_F(RedisConfTest, FaultsNameTheLineButNoPassword) {
       {"secret", "needs a setting and its value"},
       {"user default on >secret", "user is not supported"},
       {"replicaof other 6379", "run a cluster"},
+      {"port 6379 # usual", "redis.conf:1: a comment needs a line of its own"},
       {"colour blue", "redis.conf:1: colour is not an option"},
       {"include " + dir_ + "/none.conf", "redis.conf:1: " + dir_ + "/none.conf: No such file"},
       {"include " + dir_ + "/loop/*.conf", "cannot list"},

@@ -104,9 +104,12 @@ absl::Status CheckRedisFiles(FileSystem& fs, const std::string& dir, const Redis
                                   usual.append_only_dir, usual.append_only_file}) {
     KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(fmt::format("{}/{}", dir, name)));
     if (!exists || name.empty()) continue;
-    return Unusable(dir, fmt::format("has {0} of Redis, which is not read and may be newer than "
-                                     "{1}: start Redis on it, run SAVE, stop it, and move {0} away",
-                                     Printable(name), Printable(redis.dump)));
+    return Unusable(
+        dir,
+        fmt::format(
+            "has {0} of Redis, which is not read and may be newer than "
+            "{1}: start Redis on it with --appendonly yes, run SAVE, stop it, and move {0} away",
+            Printable(name), Printable(redis.dump)));
   }
   const std::string dump = dir + "/" + redis.dump;
   absl::Status opened = fs.Open(dump, OpenMode::kReadOnly).status();
@@ -222,6 +225,15 @@ absl::Status StandaloneDir::Begin(uint16_t internal_port) {
   KDB_RETURN_IF_ERROR(may_have_keys ? SetAside() : RemoveServerDirs());
   state_.importing = !dump_.empty();
   return Save();
+}
+
+absl::StatusOr<std::vector<std::string>> StandaloneDir::UnreadSnapshots() const {
+  KDB_ASSIGN_OR_RETURN(std::vector<std::string> names, fs_->List(dir_));
+  std::erase_if(names, [this](const std::string& name) {
+    if (dir_ + "/" + name == dump_) return !state_.formed;
+    return !name.ends_with(".rdb") && !name.ends_with("summary.dfs");  // the latter is Dragonfly's
+  });
+  return names;
 }
 
 absl::Status StandaloneDir::AbandonImport() {

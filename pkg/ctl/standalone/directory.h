@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -52,6 +53,8 @@ class StandaloneDir {
   const std::string& set_aside() const { return set_aside_; }
   // The path of Redis's dump; empty if there is none. Import it if the state is not formed.
   const std::string& dump() const { return dump_; }
+  // Returns the names of files that look like snapshots, but that this start does not import.
+  absl::StatusOr<std::vector<std::string>> UnreadSnapshots() const;
   // Deletes what a failed import has written. Call it after the servers have ended.
   absl::Status AbandonImport();
   // Call it before the proxy starts for clients.

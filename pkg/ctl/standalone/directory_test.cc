@@ -90,7 +90,7 @@ TEST_F(StandaloneDirTest, LeavesOtherDataAlone) {
       {"member/identity", "a cluster's server"},
       {"debian/kv/identity", "a cluster's server"},
       {"demo/demo.json", "kdbctl demo"},
-      {"redis6/appendonly.aof", "run SAVE"},
+      {"redis6/appendonly.aof", "--appendonly yes, run SAVE"},
       {"redis7/appendonlydir/appendonly.aof.manifest", "move appendonlydir away"},
       {"home/meta/thesis", "already has a folder"}};
   for (const auto& [path, words] : cases) {
@@ -105,6 +105,16 @@ TEST_F(StandaloneDirTest, FindsTheDumpByItsConfiguredName) {
   Put("d/other.rdb");
   EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.8.0")->dump(), "");
   EXPECT_EQ(StandaloneDir::Claim(fs_, "d", "0.8.0", {.dump = "other.rdb"})->dump(), "d/other.rdb");
+}
+
+TEST_F(StandaloneDirTest, NamesTheSnapshotsThatItDoesNotImport) {
+  for (const char* path : {"d/dump.rdb", "d/dump-2024.rdb", "d/notes.txt"}) Put(path);
+  const auto unread = [this] {
+    return *StandaloneDir::Claim(fs_, "d", "0.4.0")->UnreadSnapshots();
+  };
+  EXPECT_THAT(unread(), ::testing::ElementsAre("dump-2024.rdb"));
+  RunOnce("0.4.0");
+  EXPECT_THAT(unread(), ::testing::UnorderedElementsAre("dump-2024.rdb", "dump.rdb"));
 }
 
 TEST_F(StandaloneDirTest, RefusesADumpBesideAnAppendOnlyFileOnlyBeforeItIsFormed) {

@@ -80,9 +80,12 @@ absl::StatusOr<std::vector<std::string>> ChoosePasswords(const StandaloneOptions
 
 std::string UnreadPasswordVariable(const Variables& variables) {
   for (const auto& [name, value] : variables) {
-    if (!name.starts_with("REDIS") && !name.starts_with("VALKEY")) continue;
+    if (!name.starts_with("REDIS") && !name.starts_with("VALKEY") && !name.starts_with("KEYDB") &&
+        !name.starts_with("DFLY"))
+      continue;
     const bool secret = name.ends_with("PASSWORD") || name.ends_with("PASSWORD_FILE") ||
-                        name.ends_with("PASS") || value.find("requirepass") != value.npos;
+                        name.ends_with("PASS") || name.ends_with("requirepass") ||
+                        value.find("requirepass") != value.npos;
     if (secret && !value.empty()) return Printable(name);
   }
   return "";

@@ -47,6 +47,9 @@ TEST(StandalonePassword, OfOtherImagesIsNamedInTheWarning) {
               AllOf(HasSubstr("REDIS_PASSWORD is not read"), Not(HasSubstr("secret"))));
   EXPECT_THAT(NoPasswordWarning({{"REDIS_ARGS", "--requirepass x"}}, false),
               HasSubstr("REDIS_ARGS is not read"));
+  for (const char* name : {"KEYDB_PASSWORD", "DFLY_requirepass"}) {
+    EXPECT_EQ(UnreadPasswordVariable({{name, "secret"}}), name);
+  }
 }
 
 TEST(StandalonePassword, IsNotTakenForASwitchOfAnotherImage) {

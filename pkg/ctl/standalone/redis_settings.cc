@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "pkg/acl/user.h"
 
 namespace kdb::ctl {
 namespace {
@@ -60,11 +61,14 @@ bool NamesSetting(const RedisSettings& settings, std::string_view name) {
 }
 
 // CONFIG REWRITE and templates also write settings that change nothing.
-bool IsDefault(const Directive& directive) {
+bool IsDefault(const Directive& directive, std::string_view password) {
   if (directive.name == "user") {
     std::vector<std::string> rules = directive.values;
     std::erase(rules, "sanitize-payload");
     std::erase(rules, "&*");
+    // CONFIG REWRITE repeats requirepass here.
+    if (!password.empty())
+      std::ranges::replace(rules, "#" + acl::HashPassword(password), std::string("nopass"));
     return rules == std::vector<std::string>{"default", "on", "nopass", "~*", "+@all"};
   }
   if (directive.values.size() != 1) return false;
@@ -75,10 +79,11 @@ bool IsDefault(const Directive& directive) {
 
 }  // namespace
 
-absl::StatusOr<std::string_view> WhyNeedless(const Directive& directive) {
+absl::StatusOr<std::string_view> WhyNeedless(const Directive& directive,
+                                             std::string_view password) {
   const std::string& name = directive.name;
   const std::string_view dashes = directive.origin.empty() ? "--" : "";
-  if (IsDefault(directive)) return "that is the default";
+  if (IsDefault(directive, password)) return "that is the default";
   for (const RedisSettings& settings : kRefusedSettings) {
     if (!NamesSetting(settings, name)) continue;
     return absl::InvalidArgumentError(

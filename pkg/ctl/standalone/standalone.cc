@@ -148,11 +148,15 @@ class Standalone {
       logger_->warn("the first start did not finish, so it begins again; its files are in {}",
                     dir_->set_aside());
     }
-    if (!dir_->dump().empty() && !MustImport()) {
-      logger_->warn(
-          "{} is not read, because only a first start imports it: remove it, or use kdb-backup "
-          "import",
-          Printable(dir_->dump()));
+    if (const auto unread = dir_->UnreadSnapshots(); !unread.ok()) {
+      logger_->warn("cannot look for snapshots of Redis: {}", unread.status().ToString());
+    } else {
+      for (const std::string& name : *unread) {
+        logger_->warn(
+            "{} is not read, because only a first start imports, and only {}: if it has data that "
+            "you miss, use kdb-backup import",
+            Printable(options.dir + "/" + name), Printable(options.redis_files.dump));
+      }
     }
     for (const std::string& note : options.notes) logger_->info("{}", note);
     if (plan_.memory.max_value != 0) {

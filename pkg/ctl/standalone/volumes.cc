@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/printable.h"
 #include "pkg/ctl/standalone/arguments.h"
@@ -23,6 +24,12 @@ constexpr const char* kOtherDataDirs[] = {
 // Volumes below these hold settings, sockets, logs or scratch files.
 constexpr const char* kSystemDirs[] = {"/dev", "/etc", "/proc",    "/run",     "/sys",
                                        "/tmp", "/usr", "/var/log", "/var/run", "/var/tmp"};
+
+std::vector<std::string> DataDirsOfImages() {
+  std::vector<std::string> dirs = {kImageDataDir};
+  dirs.insert(dirs.end(), std::begin(kOtherDataDirs), std::end(kOtherDataDirs));
+  return dirs;
+}
 
 bool IsWithin(std::string_view path, std::string_view dir) {
   return dir == "/" || path == dir || (path.starts_with(dir) && path[dir.size()] == '/');
@@ -43,7 +50,8 @@ bool IsAnonymousVolume(const std::string& source) {
 // CI runners also mount empty volumes, such as /builds, into their services.
 bool IsNamedLikeData(const std::string& path) {
   const std::string lower = absl::AsciiStrToLower(path);
-  const std::initializer_list<const char*> words = {"redis", "valkey", "data", "db"};
+  const std::initializer_list<const char*> words = {"redis", "valkey",  "data",
+                                                    "db",    "kvrocks", "dragonfly"};
   return !lower.ends_with(".conf") &&
          std::any_of(words.begin(), words.end(),
                      [&](const char* word) { return lower.find(word) != lower.npos; });
@@ -58,12 +66,24 @@ class Volumes {
 
   // Returns the best directory of any image that is on a volume of the user.
   std::optional<std::string> KnownDir() const {
-    std::vector<std::string> dirs = {kImageDataDir};
-    dirs.insert(dirs.end(), std::begin(kOtherDataDirs), std::end(kOtherDataDirs));
+    std::vector<std::string> dirs = DataDirsOfImages();
     std::erase_if(dirs, [this](const std::string& dir) { return !Keeps(dir); });
     if (dirs.empty()) return std::nullopt;
     return *std::min_element(dirs.begin(), dirs.end(),
                              [this](const auto& a, const auto& b) { return Rank(a) < Rank(b); });
+  }
+
+  // Fails if `dir` would start empty while Redis has left its files at another image's path.
+  absl::Status CheckMissesNoRedis(const std::string& dir) const {
+    if (HasStandalone(dir) || HasRedis(dir)) return absl::OkStatus();
+    for (const std::string& other : DataDirsOfImages()) {
+      if (!HasRedis(other)) continue;
+      return absl::FailedPreconditionError(
+          fmt::format("{0} would start empty, but {1} has files of Redis: copy them to {0}, or "
+                      "unmount one of the two",
+                      dir, other));
+    }
+    return absl::OkStatus();
   }
 
   // Returns a volume at another path that has a database's files, or seems to wait for them.
@@ -78,7 +98,9 @@ class Volumes {
       if (absl::IsPermissionDenied(names.status()) && IsNamedLikeData(mount.path))
         return mount.path;
       if (!names.ok()) continue;  // a mounted file, for example
-      std::erase(*names, "lost+found");
+      std::erase_if(*names, [](const std::string& name) {
+        return name == "lost+found" || name.starts_with('.');
+      });
       if (names->empty() ? IsNamedLikeData(mount.path)
                          : HasStandalone(mount.path) || HasRedis(mount.path))
         return mount.path;
@@ -106,6 +128,7 @@ class Volumes {
   // Lower is better.
   int Rank(const std::string& dir) const {
     if (HasStandalone(dir)) return 0;
+    if (MountOf(dir).in_memory) return 5;
     if (dir == kImageDataDir) return 1;
     if (HasRedis(dir)) return 2;
     return MountOf(dir).path == dir ? 3 : 4;
@@ -127,7 +150,8 @@ std::vector<Mount> ParseMounts(std::string_view mountinfo) {
         fields[4], {{"\\040", " "}, {"\\011", "\t"}, {"\\012", "\n"}, {"\\134", "\\"}});
     mounts.push_back({.path = path,
                       .writable = fields[5].starts_with("rw"),
-                      .given_by_user = path != "/" && !IsAnonymousVolume(fields[3])});
+                      .given_by_user = path != "/" && !IsAnonymousVolume(fields[3]),
+                      .in_memory = line.find(" - tmpfs ") != line.npos});
   }
   return mounts;
 }
@@ -138,6 +162,7 @@ absl::StatusOr<std::string> ChooseDataDir(FileSystem& fs, const std::vector<Moun
   const std::optional<std::string> known = volumes.KnownDir();
   if (known && dir == kImageDataDir &&
       (volumes.HasStandalone(*known) || !volumes.HasStandalone(dir))) {
+    KDB_RETURN_IF_ERROR(volumes.CheckMissesNoRedis(*known));
     return *known;
   }
   for (const std::string& usual : {known.value_or(kImageDataDir), std::string(kImageDataDir)}) {

@@ -50,10 +50,12 @@ TEST(ParseMountsTest, TellsTheVolumesOfUsersFromThoseOfOneContainer) {
       std::string(64, 'a') +
       "/_data /own-disk rw - ext4 /dev/a rw\n"
       "6 1 8:1 /home/app/conf /conf ro,relatime - ext4 /dev/a rw\n";
-  EXPECT_THAT(ParseMounts(text),
-              ElementsAre(FieldsAre("/", true, false), FieldsAre("/data", true, false),
-                          FieldsAre("/my data", true, true), FieldsAre("/inner", true, true),
-                          FieldsAre("/own-disk", true, false), FieldsAre("/conf", false, true)));
+  EXPECT_THAT(
+      ParseMounts(text),
+      ElementsAre(FieldsAre("/", true, false, false), FieldsAre("/data", true, false, false),
+                  FieldsAre("/my data", true, true, false), FieldsAre("/inner", true, true, false),
+                  FieldsAre("/own-disk", true, false, false),
+                  FieldsAre("/conf", false, true, false)));
 }
 
 TEST_F(VolumesTest, WithoutAVolumeTheLogSaysSo) {
@@ -64,10 +66,26 @@ TEST_F(VolumesTest, WithoutAVolumeTheLogSaysSo) {
 TEST_F(VolumesTest, TakesTheVolumeOfAnotherImageUnlessItsOwnIsMounted) {
   Attach("/var/lib/redis/data");
   EXPECT_EQ(Choose(), "/var/lib/redis/data");
-  Put("/var/lib/redis/data/dump.rdb");
   Attach("/data");
   EXPECT_EQ(Choose(), "/data");
   EXPECT_THAT(notes_, ElementsAre());
+  Put("/var/lib/redis/data/dump.rdb");
+  EXPECT_THAT(Choose(), HasSubstr("/var/lib/redis/data has files of Redis"));
+}
+
+TEST_F(VolumesTest, RefusesToMissADumpInTheAnonymousVolume) {
+  Put("/data/dump.rdb");
+  Attach("/var/lib/redis");
+  EXPECT_THAT(Choose(), HasSubstr("/data has files of Redis: copy them to /var/lib/redis"));
+  Put("/var/lib/redis/dump.rdb");
+  EXPECT_EQ(Choose(), "/var/lib/redis");
+}
+
+TEST_F(VolumesTest, PrefersADiskToATmpfs) {
+  mounts_.push_back(ParseMounts("2 1 0:5 / /data rw shared:1 - tmpfs tmpfs rw").at(0));
+  EXPECT_EQ(Choose(), "/data");
+  Attach("/bitnami/redis/data");
+  EXPECT_EQ(Choose(), "/bitnami/redis/data");
 }
 
 TEST_F(VolumesTest, FollowsTheDataInAVolumeAboveSeveralPaths) {
@@ -104,6 +122,7 @@ TEST_F(VolumesTest, RefusesADirectoryBesideTheVolume) {
 TEST_F(VolumesTest, RefusesToMissAVolumeAtAnUnknownPath) {
   Attach("/redis");
   Put("/redis/lost+found/1");
+  Put("/redis/.gitkeep");
   EXPECT_THAT(Choose(), HasSubstr("pass --dir /redis;"));
   Put("/redis/dump.rdb");
   EXPECT_THAT(Choose(), HasSubstr("pass --dir /redis;"));
