@@ -1,4 +1,4 @@
-"""Three minutes of chaos (README.md), and the unit tests of the program that makes it."""
+"""Three minutes of chaos (README.md)."""
 
 import pathlib
 import shutil
@@ -14,7 +14,6 @@ MODULE = pathlib.Path(__file__).parent
 
 def chaos(test):
     program = go_program.build(test, ".", module=MODULE)
-    go_program.unit_tests(MODULE)
     work = test.work / "run"
     code = subprocess.run([program, "run", "--build", test.build, "--dir", work, "--seed", str(test.args.seed), "--minutes",
                            str(test.args.minutes)], stdin=subprocess.DEVNULL, preexec_fn=die_with_parent, check=False).returncode

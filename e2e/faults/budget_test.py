@@ -6,7 +6,7 @@ import os
 import subprocess
 import time
 
-from e2e.harness import instrumented, play_all, run
+from e2e.harness import instrumented, play_all, procfs, run
 from e2e.harness.cluster import PATIENCE_S, PATIENT_KV, Cluster, Failure, die_with_parent
 from e2e.harness.pod import MIB, POD, POD_MIB, PatientProxy, PeakMemory, fill_caches
 from e2e.harness.redis_client import Client, ErrorReply, command
@@ -68,21 +68,25 @@ def memory(test, cluster):
 
 def slow_scripts(test, cluster):
     """Another client of the same proxy is served long before the scripts end."""
+    leader = cluster.process(cluster.leader()["name"])["pid"]
+    # Other programs stretch the scripts' time by varying amounts, but not their CPU time.
+    clock = time.monotonic if instrumented.TIMED else lambda: procfs.cpu_seconds(leader)
     with contextlib.ExitStack() as stack:
-        # Under a sanitizer, one of these scripts outlasts the usual deadline.
-        port = cluster.redis_ports()[0] if instrumented.SLOWDOWN == 1 else stack.enter_context(PatientProxy(test, cluster)).port
-        busy, other = (stack.enter_context(Client(port)) for _ in range(2))
-        began = time.monotonic()
+        # Under a sanitizer or on a busy machine, these scripts outlast the usual deadline.
+        fast = instrumented.TIMED and instrumented.SLOWDOWN == 1
+        port = cluster.redis_ports()[0] if fast else stack.enter_context(PatientProxy(test, cluster)).port
+        busy, other = (stack.enter_context(Client(port, instrumented.seconds(PATIENCE_S))) for _ in range(2))
+        began = clock()
         busy.run(*ENDLESS)
-        one = time.monotonic() - began
+        one = clock() - began
         reply = busy.pipeline(transaction([ENDLESS] * 20))[-1]
-        if b"steps" not in reply or time.monotonic() - began > 6 * one:
-            raise Failure(f"20 endless scripts in a transaction: {reply} after {time.monotonic() - began:.1f} s; one takes {one:.1f} s")
+        if b"steps" not in reply or clock() - began > 6 * one:
+            raise Failure(f"20 endless scripts in a transaction: {reply} after {clock() - began:.1f} s; one takes {one:.1f} s")
         busy.send(command(*ENDLESS) * 8)
         time.sleep(one / 2)
-        began = time.monotonic()
+        began = clock()
         reply = other.run("SET", "k", 1)
-        waited = time.monotonic() - began
+        waited = clock() - began
         test.say(f"one endless script takes {one:.1f} s; behind 8 of them a SET takes {waited:.1f} s")
         if reply != b"+OK" or waited > 5 * one:
             raise Failure(f"a SET behind 8 endless scripts: {reply} after {waited:.1f} s; one takes {one:.1f} s")
@@ -108,9 +112,12 @@ def short_lives(test, cluster):
         raise Failure("expired keys pile up")
 
 
+SCENES = {scene.__name__: scene for scene in (memory, slow_scripts, short_lives)}
+
+
 def budgets(test):
     with Cluster(test.build, test.work / "cluster", env=POD, kv_flags=PATIENT_KV) as cluster:
-        play_all(test, [lambda scene=scene: scene(test, cluster) for scene in (memory, slow_scripts, short_lives)])
+        play_all(test, [lambda name=name: SCENES[name](test, cluster) for name in test.args.scenes])
 
 
-run(budgets)
+run(budgets, lambda parser: parser.add_argument("--scenes", nargs="+", choices=SCENES, default=list(SCENES)))

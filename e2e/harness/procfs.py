@@ -26,6 +26,11 @@ def uptime_s(pid):
     return since_boot - int(_stat(pid)[19]) / _TICKS
 
 
+def cpu_seconds(pid):
+    stat = _stat(pid)
+    return (int(stat[11]) + int(stat[12])) / _TICKS
+
+
 def _keyed(path):
     fields = {}
     for line in pathlib.Path(path).read_text().splitlines():
@@ -60,7 +65,7 @@ def written_by_thread(pid):
 
 def sample(pid):
     """Counters since the process started. Context switches leave out threads that have ended."""
-    stat, io = _stat(pid), _keyed(f"/proc/{pid}/io")
+    cpu_s, io = cpu_seconds(pid), _keyed(f"/proc/{pid}/io")
     switches = 0
     for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
         try:
@@ -69,7 +74,7 @@ def sample(pid):
             continue
         switches += int(status["voluntary_ctxt_switches"]) + int(status["nonvoluntary_ctxt_switches"])
     return {
-        "cpu_s": (int(stat[11]) + int(stat[12])) / _TICKS,
+        "cpu_s": cpu_s,
         "context_switches": switches,
         "write_calls": int(io["syscw"]),
         "read_calls": int(io["syscr"]),
