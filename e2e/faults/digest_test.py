@@ -77,7 +77,7 @@ def is_found(test, cluster, client, name):
     client.run("GETSET", "key:0", "new")
     began = time.monotonic()
     after = before + 2 if instrumented.TIMED else cluster.leader()["applied"]
-    wait_for(f"{name} leaves service", lambda: cluster.metric(name, "kdb_quarantined") == 1, instrumented.limit(FOUND_WITHIN_S))
+    wait_for(f"{name} leaves service", lambda: cluster.metric(name, "kdb_quarantined") == 1, FOUND_WITHIN_S)
     test.say(f"{name} left service {time.monotonic() - began:.1f} s after its wrong result")
     says_why(test, cluster, name, "digest check")
     said = http(cluster.process(name)["admin"], "/readyz")[1]

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from e2e.harness import instrumented, run
+from e2e.harness import run
 from e2e.harness.bystanders import Bystanders
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, metric, wait_for
 from e2e.harness.redis_client import Client, command
@@ -59,7 +59,7 @@ def shares(cluster):
 
 def await_shares(cluster, wanted):
     try:
-        wait_for("shares", lambda: shares(cluster) == wanted, instrumented.limit(5), step=0.1)
+        wait_for("shares", lambda: shares(cluster) == wanted, 5, step=0.1)
     except Failure:
         expect("slots by group", shares(cluster), wanted)
 

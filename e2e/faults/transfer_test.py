@@ -5,7 +5,7 @@ leader is cordoned: another leads until the cordon lapses, whatever is killed me
 import signal
 import time
 
-from e2e.harness import instrumented, percentiles, run
+from e2e.harness import percentiles, run
 from e2e.harness.bystanders import Bystanders, gap_arguments
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.members import members
@@ -16,7 +16,7 @@ def transfer_leader(test, cluster, clients, number):
     target = test.random.choice([m for m in cluster.members() if m["id"] != leader["id"]])
     begin = time.monotonic()
     cluster.ctl_until_done("transfer-leader", "1", str(target["id"]))  # on a busy machine it may lag for a moment
-    wait_for("the new leader", lambda: cluster.leader()["id"] == target["id"], instrumented.limit(5))
+    wait_for("the new leader", lambda: cluster.leader()["id"] == target["id"], 5)
     time.sleep(0.5)
     gap = clients.gap_since(begin)
     test.say(f"transfer {number}: {leader['name']} -> {target['name']}, longest gap {gap:.0f} ms")
@@ -62,7 +62,7 @@ def leader_knows(cluster, member, cordoned):
 
 
 def another_leads(cluster, gid, member):
-    wait_for(f"member {member} of group {gid} handing over", lambda: cluster.leader(gid)["id"] != member, instrumented.limit(10))
+    wait_for(f"member {member} of group {gid} handing over", lambda: cluster.leader(gid)["id"] != member, 10)
 
 
 def cordons(test, cluster):
@@ -78,7 +78,7 @@ def cordons(test, cluster):
     cordon(cluster, 0, meta, "10m")
     another_leads(cluster, 0, meta)
     cluster.ctl_until_done("uncordon", "0", str(meta))
-    wait_for("meta without a cordon", lambda: not any(m["cordoned"] for m in cluster.members(0)), instrumented.limit(10))
+    wait_for("meta without a cordon", lambda: not any(m["cordoned"] for m in cluster.members(0)), 10)
     test.say("cordons hold, and end")
 
 
@@ -100,7 +100,7 @@ def survives_restarts(cluster, member):
     try:
         cluster.wait_restarted(cluster.kill([member["name"]]))
         wait_for(f"{member['name']} ready", lambda: cluster.ready(member["name"]), 30)
-        wait_for("its cordon without meta", lambda: cluster.metric(member["name"], "kdb_raft_cordoned") == 1, instrumented.limit(10))
+        wait_for("its cordon without meta", lambda: cluster.metric(member["name"], "kdb_raft_cordoned") == 1, 10)
     finally:
         cluster.signal(metas, signal.SIGCONT)
     cluster.wait_restarted(cluster.kill(metas))

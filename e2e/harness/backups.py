@@ -9,7 +9,7 @@ import time
 from typing import Any, Iterable, Optional
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, metric, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
 
 READS: dict[bytes, tuple[Any, ...]] = {
@@ -109,7 +109,7 @@ class EmptyServers:
         argv = [str(self.test.build / f"bin/kdb-{kind}"), "--listen", address, "--admin-listen", admin]
         argv += ["--kv-listen", self.kv_api] if kind == "proxy" else ["--data-dir", str(self.dir / name)]
         argv += ["--meta", self.meta] if kind != "meta" else []
-        argv += ["--disk-warn", "100", "--disk-full", "100"] if kind == "kv" else []
+        argv += ["--disk-warn", "100", "--disk-full", "100", *SHARED_DISK, *SMALL_SEGMENTS] if kind == "kv" else []
         argv += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         with open(self.dir / f"{name}.log", "ab") as log:
             self.processes[name] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)

@@ -24,6 +24,8 @@ FIRST_PORT, LAST_PORT = 13_590, 32_000  # of tests: above those that a standalon
 # Another test's writes can hold up a sync for seconds. That must not end a leadership.
 PATIENT_SYNCS = "--fsync-stall=60s"
 SHARED_DISK = [] if instrumented.TIMED else [PATIENT_SYNCS]
+# A new kv server fills log segments with zeros. With the default of 32 MiB, that is more than most tests write.
+SMALL_SEGMENTS = [] if instrumented.TIMED or instrumented.BENCHMARK else ["--segment-size=4MiB"]
 # On a busy machine, copying a value of 16 MiB can outlast an election timeout, and a few such values the proxy's deadline.
 PATIENCE_S = 120
 PATIENT_KV = [PATIENT_SYNCS, "--tick=200ms"]
@@ -46,11 +48,11 @@ class DataLost(Failure):
 
 
 def wait_for(what, condition, timeout, step=POLL_S):
-    """Returns condition()'s first true value; fails after `timeout` seconds (more when instrumented).
+    """Returns condition()'s first true value; fails after `timeout` seconds (more when instrumented, or if the machine may be busy).
 
     A costly condition is checked less often, because polling slows down the servers. To catch a short moment, give a step below POLL_S.
     """
-    timeout = instrumented.seconds(timeout)
+    timeout = instrumented.seconds(instrumented.limit(timeout))
     deadline = time.monotonic() + timeout
     while True:
         began = time.monotonic()
@@ -102,8 +104,18 @@ def metric(address, family):
     return sum(float(line.split()[-1]) for line in text.splitlines() if line.startswith((f"{family} ", f"{family}{{")))
 
 
+def with_defaults(flags, defaults):
+    """Adds each default whose setting is not in `flags`."""
+    names = {flag.partition("=")[0] for flag in flags}
+    return [*flags, *(flag for flag in defaults if flag.partition("=")[0] not in names)]
+
+
 def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+
+
+def _leader_among(members):
+    return max((m for m in members if m["role"] == "leader"), key=lambda m: m["term"], default=None)
 
 
 class Cluster:
@@ -113,6 +125,7 @@ class Cluster:
                  own_session=False, patient=False):
         """Group 1 gets all slots. Without `port`, ports are reserved for `group_ids` groups, or for `groups` if that is more.
         Such a cluster shares the machine, so it gets SHARED_DISK unless `kv_flags` has that setting.
+        With SHARED_DISK and the usual `binaries`, SMALL_SEGMENTS is a default too.
         With `own_session`, Ctrl-C does not reach the servers. A `patient` cluster has long timeouts, for tests of the largest values.
         """
         self.build = pathlib.Path(build)
@@ -122,7 +135,8 @@ class Cluster:
         self.kv_flags = [*kv_flags, *(PATIENT_KV if patient else [])]
         self.proxy_flags = [f"--deadline={PATIENCE_S}s"] if patient else []
         if port is None and not any(flag.startswith("--fsync-stall") for flag in self.kv_flags):
-            self.kv_flags += SHARED_DISK
+            self.kv_flags = with_defaults(self.kv_flags, SHARED_DISK + (SMALL_SEGMENTS if binaries == "bin" else []))
+        self.reply_s = instrumented.seconds(30 + (PATIENCE_S if patient else 0))  # a client must outwait the proxy's deadline
         self.env = dict(os.environ, **(env or {}))
         self.groups = groups
         self.demo_flags = []
@@ -314,7 +328,8 @@ class Cluster:
 
     def ctl_until_done(self, *args, timeout=20):
         """Repeats kdbctl until it succeeds; fails with what it said last."""
-        deadline = time.monotonic() + instrumented.seconds(timeout)
+        timeout = instrumented.seconds(instrumented.limit(timeout))
+        deadline = time.monotonic() + timeout
         while (reply := self.ctl(*args)).returncode != 0:
             if time.monotonic() > deadline:
                 raise Failure(f"kdbctl {' '.join(args)}: after {timeout} s still {reply.stderr.strip()}")
@@ -336,8 +351,8 @@ class Cluster:
     def lag_of(self, name):
         """How many entries the follower of group 1 is behind its leader; None when one of them does not say."""
         members = {m["name"]: m for m in self.members()}
-        leader = self.leader()
-        if "applied" not in members.get(name, {}):
+        leader = _leader_among(members.values())
+        if leader is None or "applied" not in members.get(name, {}):
             return None
         return leader["applied"] - members[name]["applied"]
 
@@ -349,9 +364,4 @@ class Cluster:
 
     def leader(self, gid=1, timeout=30):
         """The status of the leader of the highest term."""
-
-        def find():
-            leaders = [m for m in self.members(gid) if m["role"] == "leader"]
-            return max(leaders, key=lambda m: m["term"], default=None)
-
-        return wait_for(f"leader of group {gid}", find, timeout, step=0.1)
+        return wait_for(f"leader of group {gid}", lambda: _leader_among(self.members(gid)), timeout, step=0.1)

@@ -14,10 +14,7 @@ SHORT_LOG = ["--memtable=1MiB", "--flush-log=1MiB", "--log-keep=0", "--segment-s
 
 
 class ShortLogs(Deployment):
-    def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
-        server = super().server(kind, name, disk_limit)
-        server.flags += SHORT_LOG if kind == "kv" else []
-        return server
+    LOG_FLAGS = SHORT_LOG
 
 
 def write_values(client: Client, rng: random.Random, count: int = 1000, size: int = 4000) -> dict[str, bytes]:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Optional
 
 from e2e.harness import Test, instrumented
-from e2e.harness.cluster import PORTS, SHARED_DISK, Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.cluster import PORTS, SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, metric, wait_for
 from e2e.harness.redis_client import Client
 
 SLOTS = 1024
@@ -98,6 +98,8 @@ def wipe(servers: Sequence[Server]) -> None:
 class Deployment:
     """Starts with meta and proxies, but without shard groups. Use as a context manager: leaving it ends every process."""
 
+    LOG_FLAGS: Sequence[str] = SMALL_SEGMENTS  # of kv servers
+
     def __init__(self, test: Test, name: str = "cluster", metas: int = 1, proxies: int = 1, tls: bool = False) -> None:
         self.test, self.dir = test, test.work / name
         self.certs = self.dir / "certs" if tls else None
@@ -130,7 +132,7 @@ class Deployment:
     def server(self, kind: str, name: str, disk_limit: int = 100) -> Server:
         """It is not started yet. A kv server counts its disk as full from `disk_limit` percent on."""
         flags = [] if kind == "meta" else ["--meta", addresses(self.meta)]
-        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), *SHARED_DISK] if kind == "kv" else []
+        flags += ["--disk-warn", str(disk_limit), "--disk-full", str(disk_limit), *SHARED_DISK, *self.LOG_FLAGS] if kind == "kv" else []
         flags += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         self.servers.append(Server(self.programs / f"kdb-{kind}", self.dir / name, self._ports, flags))
         return self.servers[-1]

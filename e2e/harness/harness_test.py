@@ -128,6 +128,11 @@ class ClusterTest(InTemporaryDirectory):
         self.demo_says(pid=9, restarts=3)
         self.assertEqual(self.cluster.ended_by_themselves(), {"kv-0": 1})
 
+    def test_a_tests_own_setting_is_not_repeated(self):
+        for flag in ("--segment-size=1MiB", "--fsync-stall=1s"):
+            flags = Cluster(self.dir, self.dir, kv_flags=[flag]).kv_flags
+            self.assertEqual([each for each in flags if each.startswith(flag.partition("=")[0])], [flag])
+
     def test_last_words(self):
         started = "2026-01-01T00:00:00.000Z I kdb-kv kv-0 starts\n"
         for said in ("kdb-kv: no room", "2026-01-01T00:00:00.000Z C kdb-kv kv-0 no room"):

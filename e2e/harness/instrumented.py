@@ -2,10 +2,13 @@
 
 import math
 import os
+import pathlib
 import re
+import sys
 
 SLOWDOWN = float(os.environ.get("KDB_SLOWDOWN", "1"))  # ctest sets it; 1: the build that limits are meant for
 TIMED = bool(os.environ.get("KDB_TIMED"))  # e2e/faults/run sets it: the test has the machine to itself
+BENCHMARK = pathlib.Path(sys.argv[0]).parent.name == "bench"
 HANG_S = 60  # a step of a few seconds takes this long only if it hangs
 _SANITIZER = r"ERROR: \w+Sanitizer|WARNING: ThreadSanitizer|: runtime error: "
 _ABORT = r"check failed: |terminate called"

@@ -7,12 +7,13 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from e2e.harness import instrumented
 from e2e.harness.cluster import Failure, wait_for
 from e2e.harness.deployment import Deployment
 from e2e.harness.redis_client import ErrorReply
 from e2e.harness.two_groups import slot_of
 
-PAUSE_S = 0.01  # between two writes of a client
+PAUSE_S = 0.01 if instrumented.TIMED else 0.03  # between two writes of a client
 REPLY_DELAY_S = 1.5  # a client may read a reply this long after its group was lost
 NOT_EXECUTED = (b"-TIMEOUT", b"-CLUSTERDOWN")
 

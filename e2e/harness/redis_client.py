@@ -15,7 +15,7 @@ MAP = ord("%")
 def command(*args):
     """As a client sends it. What is not bytes is written as str() does."""
     words = [a if isinstance(a, bytes) else str(a).encode() for a in args]
-    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+    return b"".join([b"*%d\r\n" % len(words)] + [b"$%d\r\n%s\r\n" % (len(w), w) for w in words])
 
 
 def inline_command(args):

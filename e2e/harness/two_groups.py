@@ -5,7 +5,6 @@ import contextlib
 import shlex
 from collections.abc import Sequence
 
-from e2e.harness import instrumented
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.redis_client import Client, ErrorReply
 
@@ -27,7 +26,7 @@ class CheckingClient(Client):
     """Takes commands as lines, which it splits as a shell does."""
 
     def __init__(self, cluster, proxy=0, database=0):
-        super().__init__(cluster.redis_ports()[proxy], instrumented.seconds(30))
+        super().__init__(cluster.redis_ports()[proxy], cluster.reply_s)
         self.check(f"SELECT {database}", OK)
 
     def check(self, line, wanted):

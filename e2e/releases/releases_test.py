@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 
 from e2e.harness import instrumented, play_all, run
-from e2e.harness.cluster import Failure, die_with_parent, free_ports, http, wait_for
+from e2e.harness.cluster import SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, wait_for
 from e2e.harness.redis_client import Client
 from e2e.releases.stored import HALVES, check_stored, compare, slots_by_group
 
@@ -40,7 +40,8 @@ class Servers:
         return self
 
     def start_kv(self, name):
-        self._start(name, "--listen", self.addresses[name], "--data-dir", self.dir / name, "--meta", self.addresses["meta"])
+        self._start(name, "--listen", self.addresses[name], "--data-dir", self.dir / name, "--meta", self.addresses["meta"],
+                    *SHARED_DISK, *SMALL_SEGMENTS)
 
     def _start(self, name, *flags):
         kind = name.partition("-")[0]
@@ -103,10 +104,10 @@ def check_slots(servers, expected):
             [[g["gid"], g["state"], g["slots"]] for g in expected["groups"]])
 
 
-def check_data(servers, expected):
+def check_data(servers, expected, sample=False):
     # The server may still be applying its log, which has the filler keys.
     wait_for("the kv server is ready", lambda: http(servers.admins["kv"], "/readyz")[0] == 200, 60, step=0.1)
-    check_stored(servers.redis_port, expected)
+    check_stored(servers.redis_port, expected, sample=sample)
     if "cannot read the look-up journal" in (servers.dir / "kv.log").read_text(errors="replace"):
         raise Failure(f"the look-up journal was not read, see {servers.dir / 'kv.log'}")
 
@@ -129,15 +130,16 @@ def open_release(test, archive):
     with tarfile.open(archive) as tar:
         tar.extractall(directory)
     expected = json.loads((directory / "expected.json").read_text())
+    sample = not instrumented.TIMED  # a filler key that is lost or changed early still fails the last check
     with Servers(test.build, directory) as servers:
         check_members(servers, expected)
         check_slots(servers, expected)
-        check_data(servers, expected)
+        check_data(servers, expected, sample)
         check_writes(servers)
     with Servers(test.build, directory) as servers:  # what today's programs wrote beside it
         for kind, gid in GROUPS.items():
             tell_address(servers, kind, expected["members"][str(gid)][0]["id"])
-        check_data(servers, expected)
+        check_data(servers, expected, sample)
         move_half(servers)
         check_data(servers, expected)
         check_writes(servers)

@@ -101,8 +101,9 @@ def filler_exchange(first, end):
     return b"*%d\r\n$4\r\nMGET\r\n%b" % (len(numbers) + 1, request), b"*%d\r\n%b" % (len(numbers), reply)
 
 
-def check_filler(client, keys, step=2000):
-    for first in range(0, keys, step):
+def check_filler(client, keys, sample, step=2000):
+    """A sample is every tenth block. It includes the first, whose keys are in the look-up journal."""
+    for first in range(0, keys, 10 * step if sample else step):
         request, rest = filler_exchange(first, min(first + step, keys))
         client.send(request)
         while rest:
@@ -128,11 +129,11 @@ def check_events(port, client, setting):
             raise Failure(f"no event says that these keys expired: {sorted(missing)}") from None
 
 
-def check_stored(port, expected, others=0):
+def check_stored(port, expected, others=0, sample=False):
     """`expected` is from read_stored; the first release had only keys. The cluster has `others` more keys."""
     with connect(port) as client:
         check_keys(client, expected["keys"], expected.get("filler", 0) + others)
-        check_filler(client, expected.get("filler", 0))
+        check_filler(client, expected.get("filler", 0), sample)
         for sha, reply in expected.get("scripts", {}).items():
             for key in PROBES:
                 compare(f"EVALSHA {sha} 1 {key}", run_script(client, sha, key), reply)
