@@ -27,12 +27,20 @@ def fall_behind(cluster, follower):
     return fetched
 
 
+def start_fetching(cluster, follower):
+    """Returns in the middle of a transfer. On a busy machine, the test may miss one."""
+    for _ in range(3):
+        fetched = fall_behind(cluster, follower)
+        wait_for(f"{follower} fetching", lambda: fetched.megabytes() > 1, 60)
+        if not fetched.installed():
+            return fetched
+        catch_up(cluster, follower, fetched)
+    raise Failure("the snapshot was fetched too fast to be disturbed: nothing is proved")
+
+
 def kill_while_it_fetches(test, cluster, follower):
     """The one who fetches, or the one who serves."""
-    fetched = fall_behind(cluster, follower)
-    wait_for(f"{follower} fetching", lambda: fetched.megabytes() > 1, 60)
-    if fetched.installed():
-        raise Failure("the snapshot was fetched too fast to be disturbed: nothing is proved")
+    fetched = start_fetching(cluster, follower)
     victim = test.random.choice([follower, cluster.leader()["name"]])
     megabytes = fetched.megabytes()
     killed = cluster.kill([victim])
@@ -46,7 +54,8 @@ def snapshot(test):
         load = Load(test, cluster, "load").start()
         try:
             fill(cluster.redis_ports()[0], "base", 48)
-            follower = test.random.choice([n for n in cluster.names("kv") if n != cluster.leader()["name"]])
+            leader = cluster.leader()["name"]
+            follower = test.random.choice([n for n in cluster.names("kv") if n != leader])
             seconds = catch_up(cluster, follower, fall_behind(cluster, follower))
             test.say(f"{follower} caught up by a snapshot in {seconds:.1f} s")
             for _ in range(test.args.rounds):

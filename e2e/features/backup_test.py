@@ -10,7 +10,7 @@ import signal
 import threading
 import time
 
-from e2e.harness import run
+from e2e.harness import instrumented, run
 from e2e.harness.backups import EmptyServers, Tool, expect_keys, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import Cluster, Failure, http, wait_for
 from e2e.harness.two_groups import CheckingClient, expect, slot_of
@@ -19,6 +19,7 @@ BANKS, ACCOUNTS, BALANCE = 8, 4, 1000
 CHAIN = [f"link{n}" for n in range(8)]
 FILLER = 100  # values of 40 kB, so that the files take a second at the rate below
 RATE = "--snapshot-rate=4MiB"
+TRANSFER_PAUSE_S = 0.002 if instrumented.TIMED else 0.02
 
 
 def accounts(bank):
@@ -38,7 +39,7 @@ class Work:
     def transfer(self):
         rng = random.Random(self.seed)
         with CheckingClient(self.cluster) as client:
-            while not self.ending.wait(0.002):
+            while not self.ending.wait(TRANSFER_PAUSE_S):
                 (one, other), amount = rng.sample(accounts(rng.randrange(BANKS)), 2), rng.randrange(100)
                 run_all(client, [("MULTI",), ("DECRBY", one, amount), ("INCRBY", other, amount), ("EXEC",),
                                  ("EVAL", "redis.call('decr', KEYS[1]) redis.call('incr', KEYS[2])", 2, one, other)])
@@ -89,6 +90,10 @@ def phases(cluster, tool):
     yield lambda: wait_for("a piece", lambda: len(tool.objects("pieces")) > pieces, 30, step=0.002)
 
 
+def member_in_role(cluster, gid, role):
+    return wait_for(f"a {role} of group {gid}", lambda: [m["name"] for m in cluster.members(gid) if m["role"] == role], 30, step=0.1)[0]
+
+
 def take_backups(test, cluster, tool):
     """Returns each backup's id, with the bounds of its chain."""
     taken = []
@@ -100,7 +105,7 @@ def take_backups(test, cluster, tool):
         taken.append((json.loads((test.work / "report.json").read_text())["backup"], least, work.links + 1))
 
     def kill_in_both_groups(reached, role):
-        names = [next(m["name"] for m in cluster.members(gid) if m["role"] == role) for gid in (1, 2)]
+        names = [member_in_role(cluster, gid, role) for gid in (1, 2)]
         create(lambda: (reached(), cluster.wait_restarted(cluster.kill(names))))
         cluster.wait_ready()
 

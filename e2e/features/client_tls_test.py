@@ -19,7 +19,7 @@ class Scenes:
         self.cluster = cluster
 
     def connect(self, proxy=0, context=None):
-        return Client(self.cluster.port + proxy, instrumented.seconds(30), context or self.cluster.client_context())
+        return Client(self.cluster.port + proxy, self.cluster.reply_s, context or self.cluster.client_context())
 
     def tool(self, *argv):
         result = subprocess.run(argv, capture_output=True, text=True, timeout=instrumented.seconds(60), check=False)

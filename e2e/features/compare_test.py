@@ -17,7 +17,7 @@ from e2e.features.redis_cluster import redis_cluster, run_on_owner
 from e2e.features.replication import apply, finish_tool, info, start_compare, start_tool
 from e2e.harness import instrumented, play_all, run
 from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
-from e2e.harness.redis_client import Client
+from e2e.harness.redis_client import Client, ErrorReply, command
 from e2e.harness.redis_server import RedisServer, redis_7_0, redis_7_4, redis_8, valkey_9
 from e2e.harness.secure_cluster import SecureCluster
 from e2e.harness.two_groups import expect
@@ -89,7 +89,7 @@ class Scenes:
     def __init__(self, test, cluster):
         self.test, self.cluster = test, cluster
         self.port = cluster.redis_ports()[0]
-        self.ours = Client(self.port)
+        self.ours = Client(self.port, cluster.reply_s)
 
     @contextlib.contextmanager
     def source(self, program, **settings):
@@ -130,7 +130,7 @@ class Scenes:
         stop = threading.Event()
 
         def write(port):
-            with Client(port) as theirs, Client(self.port) as ours:
+            with Client(port) as theirs, Client(self.port, self.cluster.reply_s) as ours:
                 while not stop.is_set():
                     key = self.test.random.randrange(500)
                     writes = [("INCR", f"n{key}"), ("HINCRBY", f"h{key}", key % 7, 1), ("DEL", f"s{key}"), ("SADD", f"s{key + 1}", key)]
@@ -155,8 +155,11 @@ class Scenes:
                   ("XADD", "stream", "1-0", "f", huge), ("EVAL", "for n = 1, 150000 do redis.call('zadd', 'zset', n, n) end", 0)]
         with self.source(redis_8()) as (first, a), self.source(valkey_9()) as (second, b):
             for args in writes:
-                apply(a, [args])
-                apply(b, [args])
+                request = command(*args)
+                for client in (a, b):
+                    client.send(request)
+                    if isinstance(reply := client.reply(), ErrorReply):
+                        raise Failure(f"{args[0]}: {reply!r}")
             self.test.summary["huge_keys_mib"] = peak_mib(start_compare(self.test, first.port, second.port), "compared 6 keys")
 
     def counts_keys_that_the_source_has_expired(self):
@@ -227,14 +230,19 @@ class Scenes:
     def draws_a_bar_on_a_terminal(self):
         with self.source(redis_7_4()) as (redis, theirs):
             self.on_both(theirs, [("SET", "k", "v")])
-            terminal, side = pty.openpty()
+            half = b"\r[" + b"#" * 15 + b" " * 15 + b"] 50%"
             argv = [self.test.build / "bin/kdb-backup", "compare", "--from", f"127.0.0.1:{redis.port}", "--to", f"127.0.0.1:{self.port}"]
-            theirs.run("CLIENT", "PAUSE", 1500)  # a quick comparison draws nothing
-            code = subprocess.run(argv, stdout=side, stderr=side, preexec_fn=die_with_parent, check=False).returncode
-            drawn = os.read(terminal, 4096)
-            os.close(side)
-            os.close(terminal)
-            expect(f"the bar in {drawn!r}", (code, b"\r[" + b"#" * 15 + b" " * 15 + b"] 50%" in drawn), (0, True))
+            # A quick comparison draws nothing. On a busy machine, the short pause may end before the comparison starts.
+            for pause_ms in (1500, 15_000):
+                terminal, side = pty.openpty()
+                theirs.run("CLIENT", "PAUSE", pause_ms)
+                code = subprocess.run(argv, stdout=side, stderr=side, preexec_fn=die_with_parent, check=False).returncode
+                drawn = os.read(terminal, 4096)
+                os.close(side)
+                os.close(terminal)
+                if code != 0 or half in drawn:
+                    break
+            expect(f"the bar in {drawn!r}", (code, half in drawn), (0, True))
 
     def measure(self):
         for kind, write in (("strings", "'set', 'key:' .. n, string.rep('v', 60)"),
@@ -248,7 +256,7 @@ class Scenes:
 
 
 def compare(test):
-    for find in (redis_7_4, redis_8, valkey_9):
+    for find in (redis_7_0, redis_7_4, redis_8, valkey_9):
         find()  # a missing one skips the test before anything starts
     with SecureCluster(test, tls="off", proxies=2, patient=True) as cluster:
         scenes = Scenes(test, cluster)
