@@ -81,7 +81,8 @@ def events(ports):
 
 def fail_over(test, cluster, ports):
     """The subscriber learns of the gap from the end of its connection, and redis-py subscribes again."""
-    subscriber, publisher = (redis.Redis(port=port) for port in ports)
+    # From version 6 on, redis-py retries by default, which hides the end. With an explicit pool, it does not.
+    subscriber, publisher = (redis.Redis(connection_pool=redis.ConnectionPool(port=port)) for port in ports)
     pubsub = subscriber.pubsub(ignore_subscribe_messages=True)
     pubsub.subscribe("c")
     wait_for("the subscription", lambda: publisher.publish("c", "before") == 1, 20)
