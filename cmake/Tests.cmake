@@ -1,6 +1,12 @@
 # Decides how long tests may take, and which of them ctest runs at once.
 include(GoogleTest)
 
+# The system's Python has the packaged redis-py and PyYAML. It is also faster than one that pyenv has compiled.
+if(NOT Python3_EXECUTABLE AND EXISTS /usr/bin/python3)
+  set(Python3_EXECUTABLE /usr/bin/python3)
+endif()
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
 # How long a test may take that has a process of its own. The sweeps over every byte of a log are about a hundred
 # times slower when instrumented.
 set(KDB_TEST_SECONDS 600)

@@ -1,5 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 # python_test(NAME MODULE arguments...) runs a module of the current folder from the repository's root.
 function(python_test name module)
   get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)

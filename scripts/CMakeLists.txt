@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME scripts.layering
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/layering.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(scripts.layering PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})

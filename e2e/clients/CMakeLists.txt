@@ -1,8 +1,4 @@
 # Tests of real client libraries and frameworks. Exit code 77: the package registry cannot be reached, and the test says so.
-# Debian's redis-py belongs to Debian's Python.
-if(EXISTS /usr/bin/python3)
-  set(Python3_EXECUTABLE /usr/bin/python3)
-endif()
 process_test(redis_py redis_py_test PARALLEL 5)
 process_test(pubsub pubsub_test PARALLEL 10)
 process_test(grpc_python grpc_python_test PARALLEL 25)
