@@ -171,8 +171,12 @@ JobState StateOfJob(const Scope& scope, const kube::Json& job) {
   const kube::Json& end = has_failed ? failed : kube::ConditionOf(job, "Complete");
   if (kube::TextAt(end, "/status") != "True") {
     const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(job, "/metadata/creationTimestamp");
-    if (pods.empty() && age_s >= kPodPatienceSeconds) {
-      state.trouble = RefusalOfPods(scope, {kube::NameOf(job)});
+    const auto has_ended = [](const kube::Object& pod) { return HasEnded(*pod); };
+    if (state.phase == JobState::Phase::kPending && std::ranges::all_of(pods, has_ended) &&
+        age_s >= kPodPatienceSeconds) {
+      // The error of an earlier pod does not say why no new one comes.
+      const std::string refusal = RefusalOfPods(scope, {kube::NameOf(job)});
+      state.trouble += (state.trouble.empty() || refusal.empty() ? "" : "; ") + refusal;
     }
     return state;
   }
