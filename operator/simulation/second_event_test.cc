@@ -268,6 +268,16 @@ TEST_F(SecondEventTest, ARescueThatWaitsForANodeTriesNoNewClass) {
   Change(R"({"moveMembers": true, "shards": {"storage": {"className": "network"}}})");
   Ticks(80);
   EXPECT_THAT(OfClaims("/spec/storageClassName"), Each("local"));
+  EXPECT_EQ(Settle(), "Unschedulable");
+  EXPECT_THAT(message_, HasSubstr("without spec.moveMembers"));
+  Change(R"({"moveMembers": null})");
+  Ticks(20);
+  world_.full_nodes.clear();
+  Ticks(20);
+  EXPECT_EQ(Settle(), "Healthy");
+  EXPECT_EQ(
+      kube::TextAt(*world_.Find(kube::kVolumeClaim, "data-my-shard-2-0"), "/spec/storageClassName"),
+      "network");
 }
 
 TEST_F(SecondEventTest, APodThatHangsIsQuotedAndARollbackReplacesIt) {

@@ -64,6 +64,10 @@ absl::StatusOr<std::optional<Absence>> WhyAway(const Scope& scope, const Server&
   }
   std::optional<Absence> absence = AbsenceOfNode(scope, *pod);
   if (absence || claim == nullptr) return absence;
+  if (kube::IsDeleting(*claim) && ProblemOf(*pod)) {
+    return Absence{"its pod cannot start, and a new pod would lose the deleted claim",
+                   scope.wall_millis};
+  }
   return AbsenceOfVolume(scope, *pod, *claim);
 }
 

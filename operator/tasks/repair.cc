@@ -115,6 +115,19 @@ bool OnlyVotes(const Scope& scope, const Server& server) {
   return false;
 }
 
+// The catalog may not show a promotion yet.
+int64_t MostVoters(const Scope& scope, const catalog::Group& group) {
+  int64_t voters =
+      group.members_size() -
+      std::ranges::count(group.members(), catalog::Member::LEARNER, &catalog::Member::role);
+  for (const Server* leader : scope.Group(group.gid())) {
+    if (!leader->Leads()) continue;
+    voters = std::max<int64_t>(voters, std::ranges::count(leader->status->progress(), false,
+                                                          &shardpb::MemberStatus::learner));
+  }
+  return voters;
+}
+
 // A member that is neither well nor lost may be the last replacement, which must end first.
 Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                     const std::vector<Loss>& losses) {
@@ -139,9 +152,7 @@ Outcome CheckOthers(const Scope& scope, const catalog::Group& group,
                 fmt::format("{} is replaced when {} works again", first.server->pod, unwell->pod),
                 OnPod(unwell->pod));
   }
-  const int64_t learners =
-      std::ranges::count(group.members(), catalog::Member::LEARNER, &catalog::Member::role);
-  if (2 * well > group.members_size() - learners) return Done();
+  if (2 * well > MostVoters(scope, group)) return Done();
   return Fail("NoMajority",
               fmt::format("{} cannot be replaced, although {}: {} has no majority without it{}. "
                           "Bring members back, or restore a backup",

@@ -136,7 +136,11 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     const auto answers = [](const Server* server) { return server->status.has_value(); };
     if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
     if (const auto cause = FindObstacle(scope, targets)) {
-      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message,
+      const char* storage = StorageBeforeTrial(scope, gid)
+                                ? ". It has the old storage, because the new one is untried; "
+                                  "without spec.moveMembers it gets the new one"
+                                : "";
+      return Fail(cause->reason, "the rescue needs a new group, but " + cause->message + storage,
                   cause->limit);
     }
     return Wait("Rescuing", fmt::format("the servers of the new group {} start", gid),
