@@ -418,7 +418,11 @@ class RescueCheck {
       return absl::InvalidArgumentError(fmt::format("--whole-until: group {} is not lost", gid));
     }
     const catalog::LostGroup* recorded = shard::FindLost(now().rescue(), gid);
-    return recorded != nullptr && recorded->has_copy() && !options_.choose_again ? nullptr : lost;
+    if (recorded == nullptr || !recorded->has_copy()) return lost;
+    // A member that has restarted shows an earlier time, but its log still ends at the same entry.
+    const bool loses_no_more =
+        recorded->copy().index() != 0 && !IsNewer(recorded->copy(), lost->copy());
+    return options_.choose_again && !loses_no_more ? lost : nullptr;
   }
 
   absl::Status CheckConsent() {

@@ -325,6 +325,23 @@ TEST_F(RescueTest, AResumedRunKeepsItsCopyUnlessItMayChooseAgain) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(RescueTest, ChoosingAgainTakesTheSameCopyWhateverTimeItShows) {
+  Begin();
+  const Records before = cluster_.Served();
+  Lose(2);
+  KillOnceTheCopyIsChosen();
+  ASSERT_FALSE(Rescue(2).ok());
+  Revive();
+  RescueOptions options{.lost = {2}, .choose_again = true};
+  options.whole_until_ms[2] = cluster_.catalog.rescue().groups(0).copy().time_ms();
+  edit_ = [](const std::string&, rescuepb::ServerState& state) {
+    state.set_whole_until_ms(state.whole_until_ms() - 5000);
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(Rescue(options).status(), absl::OkStatus());
+  EXPECT_TRUE(Live() == before);
+}
+
 TEST_F(RescueTest, ConsentCoversALossAndNoLargerOne) {
   Begin();
   with_store_ = true;
