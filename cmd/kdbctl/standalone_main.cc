@@ -44,9 +44,9 @@ absl::Status PlaceOnVolume(ctl::StandaloneOptions* options) {
   constexpr char kMounts[] = "/proc/self/mountinfo";
   const absl::StatusOr<std::string> mounts = ctl::ReadSmallFile(kMounts, /*max_kib=*/16 << 10);
   if (!mounts.ok()) return WithContext(kMounts, mounts.status());
-  KDB_ASSIGN_OR_RETURN(
-      options->dir,
-      ctl::ChooseDataDir(*NewPosixFileSystem(), ctl::ParseMounts(*mounts), dir, &options->notes));
+  KDB_ASSIGN_OR_RETURN(options->dir,
+                       ctl::ChooseDataDir(*NewPosixFileSystem(), ctl::ParseMounts(*mounts), dir,
+                                          options->redis_files, &options->notes));
   return absl::OkStatus();
 }
 

@@ -185,7 +185,10 @@ absl::Status ApplyDirective(const Directive& directive, StandaloneOptions* optio
                   values.empty() ? "is a variable empty?" : "put a value with spaces in quotes"));
 }
 
-absl::Status ApplyDirectives(const std::vector<Directive>& directives, StandaloneOptions* options) {
+absl::Status ApplyDirectives(std::vector<Directive> directives, StandaloneOptions* options) {
+  // A user's password must match the last requirepass.
+  std::stable_partition(directives.begin(), directives.end(),
+                        [](const Directive& each) { return each.name != "user"; });
   NeedlessSettings needless;
   for (const Directive& directive : directives) {
     const absl::Status status = ApplyDirective(directive, options, &needless);
@@ -240,7 +243,7 @@ absl::StatusOr<StandaloneOptions> ParseStandaloneArguments(const StandaloneComma
   }
   KDB_ASSIGN_OR_RETURN(directives,
                        ExpandIncludes(std::move(directives), options.dir, &options.notes));
-  KDB_RETURN_IF_ERROR(ApplyDirectives(directives, &options));
+  KDB_RETURN_IF_ERROR(ApplyDirectives(std::move(directives), &options));
   if (command.in_image) ApplyImagePassword(variables, &options);
   if (options.dir.empty() && !options.help && !options.version) {
     return absl::InvalidArgumentError("--dir is required: name a directory for the data");

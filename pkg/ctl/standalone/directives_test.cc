@@ -79,6 +79,8 @@ TEST_F(RedisConfTest, TakesTheUserThatConfigRewriteMakesOfThePassword) {
   EXPECT_EQ(Parse("requirepass x\n" + user).status(), absl::OkStatus());
   EXPECT_FALSE(Parse("requirepass y\n" + user).ok());
   EXPECT_FALSE(Parse(user).ok());
+  EXPECT_TRUE(Parse(user + "\nrequirepass x").ok());
+  EXPECT_FALSE(Parse("requirepass x\n" + user + "\nrequirepass ''").ok());
 }
 
 TEST_F(RedisConfTest, ADirectoryInItsPlaceIsNamed) {

@@ -11,7 +11,6 @@
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
 #include "pkg/ctl/printable.h"
-#include "pkg/ctl/standalone/arguments.h"
 
 namespace kdb::ctl {
 namespace {
@@ -59,7 +58,8 @@ bool IsNamedLikeData(const std::string& path) {
 
 class Volumes {
  public:
-  Volumes(FileSystem& fs, const std::vector<Mount>& mounts) : fs_(fs), mounts_(mounts) {}
+  Volumes(FileSystem& fs, const std::vector<Mount>& mounts, const RedisFiles& redis)
+      : fs_(fs), mounts_(mounts), redis_(redis) {}
 
   bool Keeps(const std::string& dir) const { return MountOf(dir).given_by_user; }
   bool HasStandalone(const std::string& dir) const { return Has(dir, "standalone.json"); }
@@ -118,11 +118,12 @@ class Volumes {
   }
 
   // A directory that cannot be read may have the file. Its start then fails with the cause.
-  bool Has(const std::string& dir, const char* name) const {
-    return fs_.Exists(dir + "/" + name).value_or(true);
+  bool Has(const std::string& dir, const std::string& name) const {
+    return !name.empty() && fs_.Exists(dir + "/" + name).value_or(true);
   }
   bool HasRedis(const std::string& dir) const {
-    return Has(dir, "dump.rdb") || Has(dir, "appendonlydir") || Has(dir, "appendonly.aof");
+    return Has(dir, redis_.dump) || Has(dir, redis_.append_only_dir) ||
+           Has(dir, redis_.append_only_file);
   }
 
   // Lower is better.
@@ -136,6 +137,7 @@ class Volumes {
 
   FileSystem& fs_;
   const std::vector<Mount>& mounts_;
+  const RedisFiles& redis_;
 };
 
 }  // namespace
@@ -157,8 +159,9 @@ std::vector<Mount> ParseMounts(std::string_view mountinfo) {
 }
 
 absl::StatusOr<std::string> ChooseDataDir(FileSystem& fs, const std::vector<Mount>& mounts,
-                                          const std::string& dir, std::vector<std::string>* notes) {
-  const Volumes volumes(fs, mounts);
+                                          const std::string& dir, const RedisFiles& redis,
+                                          std::vector<std::string>* notes) {
+  const Volumes volumes(fs, mounts, redis);
   const std::optional<std::string> known = volumes.KnownDir();
   if (known && dir == kImageDataDir &&
       (volumes.HasStandalone(*known) || !volumes.HasStandalone(dir))) {
@@ -171,6 +174,7 @@ absl::StatusOr<std::string> ChooseDataDir(FileSystem& fs, const std::vector<Moun
         fmt::format("{} would start empty, but {} has data: pass --dir {}, or move that data",
                     Printable(dir), usual, usual));
   }
+  if (dir == known) KDB_RETURN_IF_ERROR(volumes.CheckMissesNoRedis(dir));
   if (volumes.Keeps(dir)) return dir;
   const std::string risk =
       fmt::format("{} is not on a named volume or a bind mount, so a new container starts empty",

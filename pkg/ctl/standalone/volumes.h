@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "pkg/ctl/standalone/arguments.h"
 #include "pkg/env/file_system.h"
 
 namespace kdb::ctl {
@@ -27,6 +28,7 @@ std::vector<Mount> ParseMounts(std::string_view mountinfo);
 // there. A directory that already has a standalone is never refused. Appends to `notes` what the
 // user should know.
 absl::StatusOr<std::string> ChooseDataDir(FileSystem& fs, const std::vector<Mount>& mounts,
-                                          const std::string& dir, std::vector<std::string>* notes);
+                                          const std::string& dir, const RedisFiles& redis,
+                                          std::vector<std::string>* notes);
 
 }  // namespace kdb::ctl

@@ -26,11 +26,12 @@ class VolumesTest : public ::testing::Test {
   // Returns the directory, or the refusal.
   std::string Choose(const std::string& dir = "/data") {
     notes_.clear();
-    const absl::StatusOr<std::string> chosen = ChooseDataDir(fs_, mounts_, dir, &notes_);
+    const absl::StatusOr<std::string> chosen = ChooseDataDir(fs_, mounts_, dir, redis_, &notes_);
     return chosen.ok() ? *chosen : chosen.status().ToString();
   }
 
   MemoryFileSystem fs_;
+  RedisFiles redis_;
   std::vector<Mount> mounts_ = {{.path = "/", .given_by_user = false},
                                 {.path = "/data", .given_by_user = false}};
   std::vector<std::string> notes_;
@@ -77,8 +78,12 @@ TEST_F(VolumesTest, RefusesToMissADumpInTheAnonymousVolume) {
   Put("/data/dump.rdb");
   Attach("/var/lib/redis");
   EXPECT_THAT(Choose(), HasSubstr("/data has files of Redis: copy them to /var/lib/redis"));
+  EXPECT_THAT(Choose("/var/lib/redis"), HasSubstr("/data has files of Redis"));
   Put("/var/lib/redis/dump.rdb");
   EXPECT_EQ(Choose(), "/var/lib/redis");
+  redis_.dump = "app.rdb";
+  Put("/data/app.rdb");
+  EXPECT_THAT(Choose(), HasSubstr("/data has files of Redis"));
 }
 
 TEST_F(VolumesTest, PrefersADiskToATmpfs) {
