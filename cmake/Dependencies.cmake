@@ -1,4 +1,4 @@
-# Debian 12 packages only; scripts/packages.txt lists what to install.
+# Debian packages only; scripts/packages.txt lists what to install.
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 find_package(Protobuf REQUIRED)

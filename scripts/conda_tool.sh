@@ -17,4 +17,5 @@ for _ in 1 2 3; do # a download may break off
   micromamba create --yes --quiet --prefix "$(realpath "$folder")" --channel conda-forge "$package" && exit 0
   rm -rf "$folder"
 done
+echo "micromamba cannot install $package; to see why, run: micromamba create --prefix $folder --channel conda-forge $package" >&2
 exit 1
