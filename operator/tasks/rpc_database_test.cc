@@ -10,15 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "pkg/base/allocated_bytes.h"
 #include "pkg/rpc/server.h"
 #include "pkg/tls/authority.h"
 #include "pkg/tls/credentials.h"
 
 namespace kdb::tasks {
 namespace {
-
-size_t HeapBytes() { return AllocatedBytes().value_or(mallinfo2().uordblks); }
 
 TEST(LoadedCertificatesTest, ReadsTheFingerprintsOfAProxyFromItsMetrics) {
   const LoadedCertificates loaded = ParseLoadedCertificates(R"(# TYPE kdb_tls_certificate_info gauge
@@ -93,9 +90,9 @@ TEST_F(RpcDatabaseTest, AConnectionTakesLittleMemory) {
     auto& database = databases.emplace_back(std::make_unique<RpcDatabase>(clock_, address_, ""));
     ASSERT_TRUE(database->UseTls(admin).ok());
     ASSERT_TRUE(GetsIn(*database, 20));
-    if (i == 0) before = HeapBytes();
+    if (i == 0) before = mallinfo2().uordblks;
   }
-  const size_t each = (std::max(before, HeapBytes()) - before) / kConnections;
+  const size_t each = (std::max(before, mallinfo2().uordblks) - before) / kConnections;
   RecordProperty("bytes_per_connection", std::to_string(each));
   fmt::print("a TLS connection takes {} KiB at both ends\n", each >> 10);
   EXPECT_LT(each, size_t{1} << 20);
