@@ -93,7 +93,7 @@ class Progress {
   Index due_ = 0;         // the leader's last index when this period began
   int idle_periods_ = 0;  // in a row: it answered, lacked due_, and its match stayed
   uint64_t read_round_ = 0;
-  // Counts the entries in unanswered probes. A probe repeats at every tick, so without a limit a
+  // Counts the bytes in unanswered probes. A probe repeats at every tick, so without a limit a
   // slow member would get a large entry faster than it can store it.
   size_t probe_bytes_ = 0;
   Window window_;
