@@ -100,6 +100,12 @@ def transaction(client):
     expect("the balance after a transaction that was not disturbed", client.get("py:balance"), b"6")
 
 
+def meta_roles(client):
+    """INFO has no roles if meta answers late."""
+    info = client.info()
+    return sorted(info[f"meta{i}"]["role"] for i in range(3) if f"meta{i}" in info)
+
+
 def server(client, port):
     expect("ping", client.ping(), True)
     expect("info", client.info("server")["tcp_port"], port)
@@ -111,8 +117,7 @@ def server(client, port):
     expect("role", client.role()[0], b"master")
     expect("command count", client.command_count() > 50, True)
     expect("wait", (client.wait(1, 1000), client.wait(0, 10)), (1, 0))
-    servers = [client.info()[f"meta{i}"] for i in range(3)]
-    expect("meta servers", sorted(s["role"] for s in servers), ["Follower", "Follower", "Leader"])
+    wait_for("a leader and two followers of meta", lambda: meta_roles(client) == ["Follower", "Follower", "Leader"], 20)
 
 
 def cluster_client(port):

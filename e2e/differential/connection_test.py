@@ -19,7 +19,7 @@ PIPELINE = 100_000
 
 def converse(port, data):
     """What comes back for `data`, and whether the server closed; client ids and the version are blanked."""
-    with Client(port, instrumented.seconds(10)) as connection:
+    with Client(port, instrumented.seconds(instrumented.limit(10))) as connection:
         # The sender must not wait for a reader that waits for it.
         threading.Thread(target=send, args=(connection, data), daemon=True).start()
         answer, end = connection.read_until(END)

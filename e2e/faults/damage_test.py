@@ -153,7 +153,8 @@ def rots_unread(test, cluster, client, values):
 
 
 def damage(test):
-    with Cluster(test.build, test.work / "cluster", kv_flags=FLAGS) as cluster:
+    # Only a leader reads its damaged files, so a busy machine must not cause an election.
+    with Cluster(test.build, test.work / "cluster", kv_flags=FLAGS, patient=True) as cluster:
         with Client(cluster.port) as client:
             leader, values = rotting_leader(test, cluster, client)
             stays_in_quarantine(test, cluster, client, leader, values)

@@ -2,10 +2,16 @@
 voting: the replacement ends, and no acknowledged write is lost."""
 
 from e2e.harness import run
-from e2e.harness.cluster import wait_for
-from e2e.harness.damage import ShortLogs, await_cut_log, await_quarantine, flip_in_table, write_values
+from e2e.harness.cluster import SLOW_TICKS, wait_for
+from e2e.harness.damage import SHORT_LOG, ShortLogs, await_cut_log, await_quarantine, flip_in_table, write_values
 from e2e.harness.deployment import kill, start
 from e2e.harness.two_groups import OK, expect
+
+
+class SteadyLeaders(ShortLogs):
+    """The damaged member must still lead when the new one fetches its tables, also on a busy machine."""
+
+    LOG_FLAGS = [*SHORT_LOG, SLOW_TICKS]
 
 
 def write(client, key):
@@ -17,7 +23,7 @@ def all_healthy(cluster, gid):
 
 
 def damaged_leader(test):
-    with ShortLogs(test) as cluster:
+    with SteadyLeaders(test) as cluster:
         gid = cluster.add_group(3, "0-1023")
         with cluster.client() as client:
             values = write_values(client, test.random)

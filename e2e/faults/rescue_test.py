@@ -8,7 +8,7 @@ import time
 from e2e.harness import run
 from e2e.harness.backups import expect_keys, fill, keys_of, rest_of, run_all
 from e2e.harness.cluster import wait_for
-from e2e.harness.deployment import Deployment, kill, start, wipe
+from e2e.harness.deployment import Deployment, await_replicas, kill, start, wipe
 from e2e.harness.ledger import Ledger, key_in_slot
 from e2e.harness.rescues import ACCEPT, await_fenced, await_load, await_no_leader, check_end, check_time, check_writes, rescue, rescue_args
 from e2e.harness.two_groups import OK, expect
@@ -30,6 +30,7 @@ def two_of_three(test, cluster, gid):
             run_all(client, [("SET", WATCHED, "old"), ("SET", BRIEF, "v", "PX", 1000), ("SET", LASTING, "v", "EX", 3600)])
             expiry = client.run("PEXPIRETIME", LASTING)
             watcher.run("WATCH", WATCHED)
+            await_replicas(cluster.groups[gid])  # the survivor must have these keys
             *lost, survivor = cluster.leader_first(gid)
             wipe(lost)
             lost_at = time.time()

@@ -5,10 +5,12 @@ leader is cordoned: another leads until the cordon lapses, whatever is killed me
 import signal
 import time
 
-from e2e.harness import percentiles, run
+from e2e.harness import instrumented, percentiles, run
 from e2e.harness.bystanders import Bystanders, gap_arguments
 from e2e.harness.cluster import Cluster, Failure, wait_for
 from e2e.harness.members import members
+
+SHORT_CORDON_S = 3 if instrumented.TIMED else 10  # the test must see the cordon before it lapses
 
 
 def transfer_leader(test, cluster, clients, number):
@@ -114,12 +116,12 @@ def lapses(test, cluster, member):
     cluster.ctl_until_done("uncordon", "1", str(member))  # a repeated call shortens nothing
     leader_knows(cluster, member, cordoned=False)
     begin = time.monotonic()
-    cordon(cluster, 1, member, "3s")
+    cordon(cluster, 1, member, f"{SHORT_CORDON_S}s")
     leader_knows(cluster, member, cordoned=True)
     cluster.ctl_until_done("transfer-leader", "1", str(member))
-    test.summary["cordon_of_3_s"] = round(time.monotonic() - begin, 1)
-    if time.monotonic() - begin < 3:
-        raise Failure(f"a cordon of 3 s ended after {test.summary['cordon_of_3_s']} s")
+    test.summary["short_cordon_s"] = round(time.monotonic() - begin, 1)
+    if time.monotonic() - begin < SHORT_CORDON_S:
+        raise Failure(f"a cordon of {SHORT_CORDON_S} s ended after {test.summary['short_cordon_s']} s")
     if cluster.leader()["id"] != member:
         raise Failure("the member whose cordon has lapsed does not lead")
 

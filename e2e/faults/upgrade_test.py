@@ -73,13 +73,14 @@ def check_refused(cluster, when):
 
 
 def check_works(cluster):
-    def works():
-        return [transaction(port, f"t{port}") for port in cluster.redis_ports()]
+    """Waits for each proxy in turn, because a transaction that has run must not be repeated."""
+    def accepted(port):
+        reply = transaction(port, f"t{port}")
+        return None if NOT_YET in str(reply).encode() else reply
 
-    expected = [[b":1", b":2"]] * len(cluster.redis_ports())
-    last = wait_for("transactions", lambda: (r := works()) and not any(NOT_YET in str(x).encode() for x in r) and r, 10)
-    if last != expected:
-        raise Failure(f"after the upgrade transactions got {last}")
+    for port in cluster.redis_ports():
+        if (reply := wait_for("a transaction", lambda port=port: accepted(port), 10)) != [b":1", b":2"]:
+            raise Failure(f"after the upgrade a transaction got {reply!r}")
 
 
 def check_hashes(cluster):

@@ -98,6 +98,7 @@ def backup_rounds(test):
             with transfers(test, cluster):
                 backup = tool.run("create").split("backup ")[-1].split()[0]
                 for _ in range(4):
+                    run_all(client, [("EVAL", TRANSFER, 2, *ACCOUNTS[:2], 1)])  # so the marks differ even if the other clients stall
                     after = max([time.time(), *marks])
                     wait_for("a later mark", lambda after=after: window_end() > after, 60, step=0.1)
                     marks.append(window_end())

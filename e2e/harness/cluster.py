@@ -28,7 +28,8 @@ SHARED_DISK = [] if instrumented.TIMED else [PATIENT_SYNCS]
 SMALL_SEGMENTS = [] if instrumented.TIMED or instrumented.BENCHMARK else ["--segment-size=4MiB"]
 # On a busy machine, copying a value of 16 MiB can outlast an election timeout, and a few such values the proxy's deadline.
 PATIENCE_S = 120
-PATIENT_KV = [PATIENT_SYNCS, "--tick=200ms"]
+SLOW_TICKS = "--tick=200ms"
+PATIENT_KV = [PATIENT_SYNCS, SLOW_TICKS]
 POLL_S, LONGEST_POLL_S = 0.02, 0.5
 PR_SET_PDEATHSIG = 1
 
