@@ -44,14 +44,19 @@ class Program:
     def output(self) -> str:
         return self.log.read_text(errors="replace")
 
+    def _excerpt(self) -> str:
+        """Keeps both ends of the output: Ruby names an error before its backtrace, and Python after it."""
+        text = self.output()
+        return text if len(text) <= 4000 else f"{text[:1500]}\n...\n{text[-2500:]}"
+
     def check_running(self) -> None:
         if self.process.poll() is not None:
-            raise Failure(f"the {self.name} ended early with {self.process.returncode}: {self.output()[-3000:]}")
+            raise Failure(f"the {self.name} ended early with {self.process.returncode}: {self._excerpt()}")
 
     def await_success(self) -> None:
         wait_for(f"the end of the {self.name} (see {self.log})", lambda: self.process.poll() is not None, WAIT_S)
         if self.process.returncode != 0:
-            raise Failure(f"the {self.name} ended with {self.process.returncode}: {self.output()[-3000:]}")
+            raise Failure(f"the {self.name} ended with {self.process.returncode}: {self._excerpt()}")
 
 
 class Journal:

@@ -7,7 +7,8 @@ PRODUCER = Sidekiq::RedisConnection.create(url: ENV.fetch("PRODUCER_URL"), netwo
 
 def send_job(number)
   Sidekiq::Client.via(PRODUCER) { enqueue(number) }
-rescue Redis::CannotConnectError, Redis::ConnectionError
+rescue Redis::CannotConnectError, Redis::ConnectionError, Errno::ECONNRESET
+  # redis-rb does not wrap the reset of a connection that a dying server has yet to accept.
   sleep 0.1
   retry
 end
