@@ -59,6 +59,8 @@ def is_known_difference(product, user, call, allowed_here):
         return False
     if call[0] in ("wait", "waitaof"):  # they joined @blocking after Redis 7.0
         return user in (("without-blocking", "order") if product == "redis 7.0" else ("only-blocking",))
+    if call[0] == "sort_ro":  # Redis checks its key since 7.0.13, and conda-forge has 7.0.12
+        return product == "redis 7.0" and user == "writer"
     if call[0] == "pfmerge" and len(call) == 2:  # only Redis 8 checks the key of a merge without sources
         return product != "redis 8"
     if call[0] == "cluster" and call[1] in ("getkeysinslot", "countkeysinslot"):  # here they always read database 0

@@ -34,6 +34,8 @@ std::vector<std::string> ReadScripts(const std::string& path) {
 
 class ScriptDifferentialTest : public resp::ReferenceTest {
  protected:
+  using ReferenceTest::ReferenceTest;
+
   void Compare(const ScriptCommand& command) {
     const std::string theirs = redis_->Pipeline({command}).front();
     EXPECT_EQ(shard_.Run(command), theirs) << command[1];
@@ -53,6 +55,17 @@ TEST_F(ScriptDifferentialTest, LuaIsThatOfRedis) {
   const std::vector<std::string> scripts = ReadScripts("testdata/lua.txt");
   ASSERT_GT(scripts.size(), 300u);
   for (const std::string& script : scripts) Eval(script);
+}
+
+// Only some builds of Redis 7.0 have the security fixes of later releases.
+class ScriptSandboxDifferentialTest : public ScriptDifferentialTest {
+ protected:
+  ScriptSandboxDifferentialTest() : ScriptDifferentialTest("redis-7.4") {}
+};
+
+TEST_F(ScriptSandboxDifferentialTest, TheMetatableOfStringsIsReadOnly) {
+  Eval("getmetatable('').__index = 1");
+  Eval("return ('x'):rep(2)");
 }
 
 TEST_F(ScriptDifferentialTest, CommandsInScriptsReplyTheSame) {
