@@ -21,7 +21,7 @@ constexpr size_t kTransferMarkBytes = 40;
 absl::Status AppendOnlyFile() {
   return absl::InvalidArgumentError(
       "this is an append-only file (AOF), or a part of one; start Redis on it with "
-      "--appendonly yes, run SAVE, and use the dump.rdb that it writes");
+      "the settings that wrote it, run SAVE, and use the dump.rdb that it writes");
 }
 
 // Names the files that people give by mistake.

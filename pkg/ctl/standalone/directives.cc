@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/status.h"
 #include "pkg/base/text.h"
@@ -79,9 +80,13 @@ absl::StatusOr<std::vector<Directive>> ReadConfigFile(const std::string& path) {
   return directives;
 }
 
-// As in Redis, wildcards may match no file, and matches come in sorted order.
-absl::StatusOr<std::vector<std::string>> MatchingPaths(const std::string& pattern) {
-  if (pattern.find_first_of("*?[") == pattern.npos) return std::vector{pattern};
+// As in Redis, wildcards in `name` may match no file, and matches come in sorted order.
+absl::StatusOr<std::vector<std::string>> MatchingPaths(const std::filesystem::path& dir,
+                                                       const std::string& name) {
+  if (name.find_first_of("*?[") == name.npos) return std::vector{(dir / name).string()};
+  const std::filesystem::path escaped =
+      absl::StrReplaceAll(dir.string(), {{"\\", "\\\\"}, {"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}});
+  const std::string pattern = escaped / name;
   glob_t found = {};
   // A directory that cannot be read may have the file with the password.
   const auto stops = [](const char*, int error) { return error == ENOENT ? 0 : 1; };
@@ -91,7 +96,7 @@ absl::StatusOr<std::vector<std::string>> MatchingPaths(const std::string& patter
   ::globfree(&found);
   if (result == 0 || result == GLOB_NOMATCH) return paths;
   return absl::InvalidArgumentError(
-      fmt::format("cannot list {}: make its directory readable", ConfigFileName(pattern)));
+      fmt::format("cannot list {}: make its directory readable", ConfigFileName(dir / name)));
 }
 
 class IncludeExpander {
@@ -119,10 +124,10 @@ class IncludeExpander {
  private:
   // Redis changes to a `dir` as soon as it reads that setting, so relative paths begin there.
   absl::StatusOr<std::vector<std::string>> Find(const std::string& pattern) const {
-    KDB_ASSIGN_OR_RETURN(std::vector<std::string> paths, MatchingPaths(dir_ / pattern));
+    KDB_ASSIGN_OR_RETURN(std::vector<std::string> paths, MatchingPaths(dir_, pattern));
     if (std::error_code unknown; !paths.empty() && std::filesystem::exists(paths[0], unknown))
       return paths;
-    return MatchingPaths(pattern);
+    return MatchingPaths("", pattern);
   }
 
   absl::StatusOr<std::vector<Directive>> Read(const Directive& include) {

@@ -72,6 +72,13 @@ TEST_F(RedisConfTest, ARelativeIncludeBeginsAtTheDirectoryBeforeIt) {
   EXPECT_EQ(Parse("dir " + dir_ + "\ndir ./\ninclude secret.part")->password, "x");
 }
 
+TEST_F(RedisConfTest, TheDirectoryOfAnIncludeIsNoPattern) {
+  std::filesystem::create_directory(dir_ + "/app[1]");
+  Write("app[1]/secret.part", "requirepass x");
+  EXPECT_EQ(Parse("dir " + dir_ + "/app[1]\ninclude *.part")->password, "x");
+  EXPECT_EQ(Parse("dir " + dir_ + "/app[1]\ninclude secret.part")->password, "x");
+}
+
 TEST_F(RedisConfTest, TakesTheUserThatConfigRewriteMakesOfThePassword) {
   const std::string user =
       "user default on #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 ~* &* "

@@ -105,11 +105,10 @@ absl::Status CheckRedisFiles(FileSystem& fs, const std::string& dir, const Redis
     KDB_ASSIGN_OR_RETURN(const bool exists, fs.Exists(fmt::format("{}/{}", dir, name)));
     if (!exists || name.empty()) continue;
     return Unusable(
-        dir,
-        fmt::format(
-            "has {0} of Redis, which is not read and may be newer than "
-            "{1}: start Redis on it with --appendonly yes, run SAVE, stop it, and move {0} away",
-            Printable(name), Printable(redis.dump)));
+        dir, fmt::format("has {0} of Redis, which is not read and may be newer than "
+                         "{1}: back up both; if Redis last ran with appendonly yes, start it with "
+                         "the same settings, run SAVE and stop it; then move {0} away",
+                         Printable(name), Printable(redis.dump)));
   }
   const std::string dump = dir + "/" + redis.dump;
   absl::Status opened = fs.Open(dump, OpenMode::kReadOnly).status();

@@ -90,7 +90,7 @@ TEST_F(StandaloneDirTest, LeavesOtherDataAlone) {
       {"member/identity", "a cluster's server"},
       {"debian/kv/identity", "a cluster's server"},
       {"demo/demo.json", "kdbctl demo"},
-      {"redis6/appendonly.aof", "--appendonly yes, run SAVE"},
+      {"redis6/appendonly.aof", "with the same settings, run SAVE"},
       {"redis7/appendonlydir/appendonly.aof.manifest", "move appendonlydir away"},
       {"home/meta/thesis", "already has a folder"}};
   for (const auto& [path, words] : cases) {

@@ -78,6 +78,12 @@ class Volumes {
     if (HasStandalone(dir) || HasRedis(dir)) return absl::OkStatus();
     for (const std::string& other : DataDirsOfImages()) {
       if (!HasRedis(other)) continue;
+      if (!fs_.Exists(other + "/" + redis_.dump).ok()) {
+        return absl::FailedPreconditionError(
+            fmt::format("{} would start empty, but {} cannot be read and may have data: let this "
+                        "user read it, or unmount it",
+                        dir, other));
+      }
       return absl::FailedPreconditionError(
           fmt::format("{0} would start empty, but {1} has files of Redis: copy them to {0}, or "
                       "unmount one of the two",
@@ -102,7 +108,8 @@ class Volumes {
         return name == "lost+found" || name.starts_with('.');
       });
       if (names->empty() ? IsNamedLikeData(mount.path)
-                         : HasStandalone(mount.path) || HasRedis(mount.path))
+                         : HasStandalone(mount.path) || HasRedis(mount.path) ||
+                               HasAny(mount.path, RedisFiles()))
         return mount.path;
     }
     return std::nullopt;
@@ -121,10 +128,11 @@ class Volumes {
   bool Has(const std::string& dir, const std::string& name) const {
     return !name.empty() && fs_.Exists(dir + "/" + name).value_or(true);
   }
-  bool HasRedis(const std::string& dir) const {
-    return Has(dir, redis_.dump) || Has(dir, redis_.append_only_dir) ||
-           Has(dir, redis_.append_only_file);
+  bool HasAny(const std::string& dir, const RedisFiles& files) const {
+    return Has(dir, files.dump) || Has(dir, files.append_only_dir) ||
+           Has(dir, files.append_only_file);
   }
+  bool HasRedis(const std::string& dir) const { return HasAny(dir, redis_); }
 
   // Lower is better.
   int Rank(const std::string& dir) const {

@@ -86,6 +86,20 @@ TEST_F(VolumesTest, RefusesToMissADumpInTheAnonymousVolume) {
   EXPECT_THAT(Choose(), HasSubstr("/data has files of Redis"));
 }
 
+TEST_F(VolumesTest, NamesAnAnonymousVolumeThatItCannotRead) {
+  Attach("/data");
+  Put("/var/lib/redis/dump.rdb");
+  fs_.faults().Fail(FsOp::kStat, "/var/lib/redis/", 0, absl::PermissionDeniedError("stat"), 100);
+  EXPECT_THAT(Choose(), HasSubstr("/var/lib/redis cannot be read"));
+}
+
+TEST_F(VolumesTest, TheUsualDumpMarksAVolumeWhateverNameIsSet) {
+  Attach("/redis");
+  Put("/redis/dump.rdb");
+  redis_.dump = "app.rdb";
+  EXPECT_THAT(Choose(), HasSubstr("pass --dir /redis"));
+}
+
 TEST_F(VolumesTest, PrefersADiskToATmpfs) {
   mounts_.push_back(ParseMounts("2 1 0:5 / /data rw shared:1 - tmpfs tmpfs rw").at(0));
   EXPECT_EQ(Choose(), "/data");
