@@ -1,6 +1,8 @@
 #include <absl/strings/escaping.h>
 #include <fmt/format.h>
 
+#include "absl/strings/escaping.h"
+#include "pkg/base/architecture.h"
 #include "pkg/member/raft_convert.h"
 #include "pkg/member/raft_transport.h"
 #include "pkg/shard/group_name.h"
@@ -20,6 +22,18 @@ absl::Status Misdirected(const raftpb::Hello& hello, const std::string& here) {
       fmt::format("expected {}, found {}: put that member's directory back at its address, or "
                   "correct the addresses; a new or emptied directory counts as a new member",
                   NameOf(hello.cluster_id(), hello.gid(), hello.to_id(), hello.to_uuid()), here));
+}
+
+// Replicas on different processors would diverge (pkg/exec/FORMAT.md). Meta, group 0, runs no
+// commands.
+absl::Status CheckArchitecture(const raftpb::Hello& hello) {
+  static const std::string kOwn = Architecture();
+  if (hello.gid() == 0 || hello.architecture().empty() || hello.architecture() == kOwn)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("member {} runs on {}, but member {} on {}: all members of a shard group need "
+                  "the same architecture; to change it, move the slots to a new group",
+                  hello.from_id(), absl::CHexEscape(hello.architecture()), hello.to_id(), kOwn));
 }
 
 }  // namespace
@@ -135,7 +149,7 @@ absl::Status RaftService::Deliver(std::vector<raft::Message> messages) {
 absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self) {
   if (hello.cluster_id() == self.cluster_id && hello.gid() == self.gid &&
       hello.to_id() == self.id && hello.to_uuid() == self.uuid) {
-    return absl::OkStatus();
+    return CheckArchitecture(hello);
   }
   return Misdirected(hello, NameOf(self.cluster_id, self.gid, self.id, self.uuid));
 }

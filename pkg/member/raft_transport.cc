@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "pkg/base/architecture.h"
 #include "pkg/member/raft_convert.h"
 #include "pkg/net/asio_executor.h"
 
@@ -28,6 +29,7 @@ raftpb::Hello HelloTo(const MemberIdentity& self, const raftnode::Peer& peer) {
   hello.set_to_id(peer.id);
   hello.set_to_uuid(peer.uuid);
   hello.set_apply_level(self.apply_level);
+  hello.set_architecture(Architecture());
   return hello;
 }
 

@@ -83,8 +83,8 @@ class RaftService {
   int delivering_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
-// The identity check that every sink wants: same cluster and group, meant for this member. The
-// error names both members and what to do.
+// The identity check that every sink wants: same cluster and group, meant for this member, and in a
+// shard group the same architecture. The error names both members and what to do.
 absl::Status CheckHello(const raftpb::Hello& hello, const MemberIdentity& self);
 
 struct TransportOptions {

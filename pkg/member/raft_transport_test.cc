@@ -200,6 +200,24 @@ TEST_F(RaftTransportTest, AStreamForSomeoneElseIsRefused) {
   EXPECT_TRUE(peer_.got.empty());
 }
 
+TEST(CheckHelloTest, OnlyMetaMayMixArchitectures) {
+  MemberIdentity self = MemberWithId(2);
+  raftnode::Peer peer;
+  peer.id = self.id;
+  peer.uuid = self.uuid;
+  raftpb::Hello hello = HelloTo(MemberWithId(1), peer);
+  EXPECT_NE(hello.architecture(), "");
+  EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
+  hello.clear_architecture();  // as from an older release
+  EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
+  hello.set_architecture("other");
+  EXPECT_THAT(CheckHello(hello, self).ToString(),
+              ::testing::StartsWith("FAILED_PRECONDITION: member 1 runs on other"));
+  self.gid = 0;
+  hello.set_gid(0);
+  EXPECT_EQ(CheckHello(hello, self), absl::OkStatus());
+}
+
 TEST_F(RaftTransportTest, NamesWhatDoesNotMatch) {
   raftpb::Hello hello;
   hello.set_cluster_id("c1");
