@@ -87,6 +87,17 @@ struct Value {
     return v;
   }
 
+  // These are faster than an assignment, for which clang also copies the padding.
+  void SetNumber(double n) {
+    type = Type::kNumber;
+    number = n;
+  }
+  void SetBoolean(bool b) {
+    type = Type::kBoolean;
+    number = 0;
+    boolean = b;
+  }
+
   bool is_nil() const { return type == Type::kNil; }
   bool is_number() const { return type == Type::kNumber; }
   bool is_string() const { return type == Type::kString; }

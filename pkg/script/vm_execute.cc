@@ -1,5 +1,7 @@
 // The loop over instructions. One function, because what it keeps in registers is its speed; all
 // that is not done in a line or two is elsewhere.
+#include <functional>
+
 #include "pkg/script/number.h"
 #include "pkg/script/vm.h"
 
@@ -33,18 +35,34 @@ bool Vm::Execute() {
   auto operand = [&](int32_t x) -> const Value& {
     return x < kFirstConstant ? base[x] : constants[x - kFirstConstant];
   };
-  auto both_numbers = [&](const Instruction& i) {
-    return operand(i.b).is_number() && operand(i.c).is_number();
-  };
   auto arithmetic = [&](const Instruction& i) {
     const Value result = ArithmeticOf(i.op, operand(i.b), operand(i.c), i.b, i.c);
     reload();
     base[i.a] = result;
   };
+  auto calculate = [&](const Instruction& i, auto of_numbers) {
+    const Value &left = operand(i.b), &right = operand(i.c);
+    if (left.is_number() && right.is_number()) [[likely]] {
+      base[i.a].SetNumber(of_numbers(left.number, right.number));
+    } else {
+      arithmetic(i);
+    }
+  };
+  auto compare = [&](const Instruction& i, auto of_numbers, auto of_values) {
+    const Value &left = operand(i.b), &right = operand(i.c);
+    bool result;
+    if (left.is_number() && right.is_number()) [[likely]] {
+      result = of_numbers(left.number, right.number);
+    } else {
+      result = (this->*of_values)(left, right);
+      reload();
+    }
+    base[i.a].SetBoolean(result);
+  };
   auto jump_to = [&](const Instruction& i) { next += i.c; };
   enter();
   while (true) {
-    const Instruction i = *next++;
+    const Instruction& i = *next++;
     frame->next = next;
     meter.Pay(i.op);
     switch (i.op) {
@@ -119,39 +137,19 @@ bool Vm::Execute() {
         break;
       }
       case Op::kAdd:
-        if (!both_numbers(i)) {
-          arithmetic(i);
-        } else {
-          base[i.a] = operand(i.b).number + operand(i.c).number;
-        }
+        calculate(i, std::plus());
         break;
       case Op::kSubtract:
-        if (!both_numbers(i)) {
-          arithmetic(i);
-        } else {
-          base[i.a] = operand(i.b).number - operand(i.c).number;
-        }
+        calculate(i, std::minus());
         break;
       case Op::kMultiply:
-        if (!both_numbers(i)) {
-          arithmetic(i);
-        } else {
-          base[i.a] = operand(i.b).number * operand(i.c).number;
-        }
+        calculate(i, std::multiplies());
         break;
       case Op::kDivide:
-        if (!both_numbers(i)) {
-          arithmetic(i);
-        } else {
-          base[i.a] = operand(i.b).number / operand(i.c).number;
-        }
+        calculate(i, std::divides());
         break;
       case Op::kModulo:
-        if (!both_numbers(i)) {
-          arithmetic(i);
-        } else {
-          base[i.a] = MathOf(apply_level).modulo(operand(i.b).number, operand(i.c).number);
-        }
+        calculate(i, MathOf(apply_level).modulo);
         break;
       case Op::kPower:
         arithmetic(i);
@@ -179,23 +177,15 @@ bool Vm::Execute() {
       case Op::kNotEqual: {
         const bool equal = Equal(operand(i.b), operand(i.c));
         reload();
-        base[i.a] = Value::Boolean(equal == (i.op == Op::kEqual));
+        base[i.a].SetBoolean(equal == (i.op == Op::kEqual));
         break;
       }
-      case Op::kLess: {
-        const bool less = both_numbers(i) ? operand(i.b).number < operand(i.c).number
-                                          : Less(operand(i.b), operand(i.c));
-        reload();
-        base[i.a] = Value::Boolean(less);
+      case Op::kLess:
+        compare(i, std::less(), &Vm::Less);
         break;
-      }
-      case Op::kLessEqual: {
-        const bool less = both_numbers(i) ? operand(i.b).number <= operand(i.c).number
-                                          : LessOrEqual(operand(i.b), operand(i.c));
-        reload();
-        base[i.a] = Value::Boolean(less);
+      case Op::kLessEqual:
+        compare(i, std::less_equal(), &Vm::LessOrEqual);
         break;
-      }
       case Op::kJump:
         jump_to(i);
         break;
@@ -253,7 +243,7 @@ bool Vm::Execute() {
         const double step = loop[2].number, index = loop[0].number + step;
         if (step > 0 ? index <= loop[1].number : loop[1].number <= index) {
           loop[0].number = index;
-          loop[3] = index;
+          loop[3].SetNumber(index);
           jump_to(i);
         }
         break;
