@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <cstdlib>
 #include <string>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/library.h"
 
@@ -14,7 +16,9 @@ namespace {
 
 // The lower 32 bits of the nearest integer: adding 1.5 * 2^52 leaves it in the last digits.
 uint32_t Bits(Vm& vm, int n) {
-  return static_cast<uint32_t>(std::bit_cast<uint64_t>(NumberArgument(vm, n) + 0x1.8p52));
+  const double number = NumberArgument(vm, n);
+  if (std::isnan(number) && vm.apply_level >= kGuardLevel) return 0;  // as for 0/0
+  return static_cast<uint32_t>(std::bit_cast<uint64_t>(number + 0x1.8p52));
 }
 
 int Return(Vm& vm, uint32_t bits) {

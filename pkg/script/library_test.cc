@@ -125,6 +125,13 @@ TEST(LibraryTest, ArithmeticIsFusedOnlyWhereEarlierReleasesFusedIt) {
 #endif
 }
 
+// The compiler decides which payload a sum of two NaNs has.
+TEST(LibraryTest, NanShowsNoPayload) {
+  const char* calls = "bit.tobit(tonumber('nan(5)')), cmsgpack.pack(tonumber('nan(5)')):byte(9)";
+  EXPECT_EQ(Evaluate(calls).result, "0|0");
+  EXPECT_EQ(Evaluate(calls, kGuardLevel - 1).result, "5|5");
+}
+
 // Processors disagree on the sign of 0/0, and replicas must not.
 TEST(LibraryTest, NanShowsNoSignOfItsOwn) {
   for (const char* nan : {"0/0", "-(0/0)", "tonumber('nan')"}) {

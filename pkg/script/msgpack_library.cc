@@ -2,12 +2,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <climits>
 #include <cmath>
 #include <cstring>
 #include <optional>
 #include <string>
 
+#include "pkg/base/apply_levels.h"
 #include "pkg/base/coding.h"
 #include "pkg/script/arguments.h"
 #include "pkg/script/index_keys.h"
@@ -70,7 +72,10 @@ class Packer {
     if (number >= -0x1p63 && number < 0x1p63 && std::floor(number) == number) {
       return Integer(static_cast<int64_t>(number));
     }
-    if (std::isnan(number)) number = -std::abs(number);
+    if (std::isnan(number)) {
+      number =
+          vm_.apply_level >= kGuardLevel ? std::bit_cast<double>(kPackedNan) : -std::abs(number);
+    }
     const auto small = static_cast<float>(number);
     if (small == number) {
       uint32_t word;

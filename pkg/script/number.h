@@ -11,6 +11,10 @@
 
 namespace kdb::script {
 
+// The bits of 0/0 on x86. They stand in for any NaN, whose own depend on the processor and
+// compiler.
+inline constexpr uint64_t kPackedNan = 0xFFF8'0000'0000'0000;
+
 // What tonumber() accepts: decimal, hexadecimal, "inf", "nan", with spaces around. `text` ends with
 // a NUL, and only what comes before its first one counts.
 bool ParseNumber(const char* text, double* number);

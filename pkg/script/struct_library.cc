@@ -20,9 +20,6 @@ namespace {
 
 constexpr size_t kMaxIntegerBytes = 32;
 constexpr int kMaxResults = 8000;
-// From kBudgetLevel on, every NaN is packed as the one that 0/0 gives on x86. Below it, the
-// sign depends on the processor.
-constexpr uint64_t kPackedNan = 0xFFF8'0000'0000'0000;
 
 enum class Content : uint8_t {
   kSigned,
