@@ -223,6 +223,10 @@ class RescueCheck {
     KDB_ASSIGN_OR_RETURN(const catalog::Copy best, ReadBestCopy(lost.gid()));
     *lost.mutable_copy() =
         ReplacesChoice(plan(), recorded, best, options_) ? best : recorded.copy();
+    // A member that has restarted shows an earlier time, but its log still ends at the same entry.
+    if (recorded.copy().index() != 0 && !IsNewer(recorded.copy(), lost.copy())) {
+      lost.mutable_copy()->set_time_ms(std::max(lost.copy().time_ms(), recorded.copy().time_ms()));
+    }
     return absl::OkStatus();
   }
 
@@ -418,11 +422,7 @@ class RescueCheck {
       return absl::InvalidArgumentError(fmt::format("--whole-until: group {} is not lost", gid));
     }
     const catalog::LostGroup* recorded = shard::FindLost(now().rescue(), gid);
-    if (recorded == nullptr || !recorded->has_copy()) return lost;
-    // A member that has restarted shows an earlier time, but its log still ends at the same entry.
-    const bool loses_no_more =
-        recorded->copy().index() != 0 && !IsNewer(recorded->copy(), lost->copy());
-    return options_.choose_again && !loses_no_more ? lost : nullptr;
+    return recorded != nullptr && recorded->has_copy() && !options_.choose_again ? nullptr : lost;
   }
 
   absl::Status CheckConsent() {

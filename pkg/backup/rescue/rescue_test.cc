@@ -342,6 +342,21 @@ TEST_F(RescueTest, ChoosingAgainTakesTheSameCopyWhateverTimeItShows) {
   EXPECT_TRUE(Live() == before);
 }
 
+TEST_F(RescueTest, ChoosingAgainObeysAStricterLimit) {
+  Begin();
+  Lose(2);
+  KillOnceTheCopyIsChosen();
+  ASSERT_FALSE(Rescue(2).ok());
+  Revive();
+  const catalog::Copy chosen = cluster_.catalog.rescue().groups(0).copy();
+  RescueOptions options{.lost = {2}, .choose_again = true};
+  options.whole_until_ms[2] = chosen.time_ms() + 60'000;
+  EXPECT_THAT(Rescue(options).status().ToString(), HasSubstr("--whole-until asks for"));
+  options.whole_until_ms.clear();
+  options.log_until[2] = {chosen.term(), chosen.index() + 100};
+  EXPECT_THAT(Rescue(options).status().ToString(), HasSubstr("--whole-until asks for"));
+}
+
 TEST_F(RescueTest, ConsentCoversALossAndNoLargerOne) {
   Begin();
   with_store_ = true;
