@@ -61,7 +61,7 @@ void Controllers::Step() {
 }
 
 void Controllers::OnDelete(const kube::Kind&, const Json& object, const kube::Deletion& how) {
-  if (!how.orphan) deleted_owners_.insert(kube::UidOf(object));
+  (how.orphan ? orphaning_owners_ : deleted_owners_).insert(kube::UidOf(object));
 }
 
 bool Controllers::MayEvict(const std::string& pod) const {
@@ -89,6 +89,12 @@ void Controllers::Fire(const std::string& cron_job) {
 }
 
 void Controllers::CollectGarbage() {
+  for (const std::string& owner : std::exchange(orphaning_owners_, {})) {
+    for (const Json* pod : world_.All(kube::kPod)) {
+      if (TextAt(*pod, kOwnerUid) != owner) continue;
+      world_.Patch(kube::kPod, NameOf(*pod), {{"metadata", {{"ownerReferences", nullptr}}}});
+    }
+  }
   while (!deleted_owners_.empty()) {
     const std::set<std::string> owners = std::exchange(deleted_owners_, {});
     for (const kube::Kind& kind : kube::kWatchedKinds) {

@@ -31,7 +31,8 @@ class Controllers {
   void MakeClaim(const Json& set, const std::string& pod);
 
   World& world_;
-  std::set<std::string> deleted_owners_;  // by uid, unless their objects were orphaned
+  std::set<std::string> deleted_owners_;    // by uid, unless their objects were orphaned
+  std::set<std::string> orphaning_owners_;  // their pods still name them
   int made_ = 0;
 };
 

@@ -29,8 +29,9 @@ TEST(OperatorSimulation, SeedsPass) {
 // Each of these has shown a fault of the operator.
 TEST(OperatorSimulation, SeedsThatOnceFailedPass) {
   for (const uint64_t seed :
-       {7000122, 7000139, 7000607, 7001280, 7001336, 7011084, 7013117, 7022812, 7030024, 7030512,
-        8001523, 8001736, 8002872, 8200884, 8202228, 9100356, 9201875, 9203509, 9303295, 9304756}) {
+       {123,     137,     7000122, 7000139, 7000607, 7001280, 7001336, 7011084,
+        7013117, 7022812, 7030024, 7030512, 8001523, 8001736, 8002872, 8200884,
+        8202228, 9100356, 9201875, 9203509, 9303295, 9304756}) {
     EXPECT_EQ(simulation::Run(seed).violation, "") << seed;
   }
 }

@@ -78,7 +78,11 @@ GroupObjects FindGroupObjects(const api::Cluster& cluster, const kube::Store& st
     // The store lacks a claim without our labels, but a pod gets no node without its claim.
     const bool has_claim = claim != nullptr ? !kube::IsDeleting(*claim)
                                             : !kube::TextAt(*pod, "/spec/nodeName").empty();
-    if (has_claim && !kube::IsDeleting(*pod)) objects.in_use.insert(GroupOfObject(*pod));
+    // Nothing would stop a pod without a StatefulSet, and it keeps a deleted claim's data.
+    const bool runs_alone = kube::PartAt(*pod, "/metadata/ownerReferences").empty() &&
+                            kube::TextAt(*pod, "/status/phase") == "Running";
+    if ((has_claim || runs_alone) && !kube::IsDeleting(*pod))
+      objects.in_use.insert(GroupOfObject(*pod));
   }
   objects.in_use.erase(0);
   objects.others.insert(objects.in_use.begin(), objects.in_use.end());
