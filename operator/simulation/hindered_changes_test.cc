@@ -53,6 +53,16 @@ class HinderedChangesTest : public ScriptedTest {
     }
     return away;
   }
+  void FailToMountNetworkVolumes() {
+    OnWrites(kube::kPod, [this](const Json& before, Json& pod) {
+      const Json* claim = world_.Find(kube::kVolumeClaim, ClaimOfPod(pod));
+      if (before.is_null() || claim == nullptr ||
+          kube::TextAt(*claim, kClassField) != kNetworkClass)
+        return;
+      world_.hanging_pods.insert(kube::UidOf(pod));
+      Warn(world_, pod, "FailedMount", "the node lacks the driver");
+    });
+  }
 };
 
 TEST_F(HinderedChangesTest, ASizeThatKubernetesWritesInAnotherUnitIsReached) {
@@ -144,13 +154,7 @@ TEST_F(HinderedChangesTest, ASlowRepairKeepsTheOldClassWhileTheTrialFails) {
 
 TEST_F(HinderedChangesTest, ATrialWhoseVolumeCannotBeMountedIsTakenBack) {
   InstallOn(kLocalClass);
-  OnWrites(kube::kPod, [this](const Json& before, Json& pod) {
-    const Json* claim = world_.Find(kube::kVolumeClaim, ClaimOfPod(pod));
-    if (before.is_null() || claim == nullptr || kube::TextAt(*claim, kClassField) != kNetworkClass)
-      return;
-    world_.hanging_pods.insert(kube::UidOf(pod));
-    Warn(world_, pod, "FailedMount", "the node lacks the driver");
-  });
+  FailToMountNetworkVolumes();
   Change(kToNetwork);
   EXPECT_EQ(Settle(), "PodNotStarted");
   EXPECT_EQ(MembersAway(), 1);
@@ -161,6 +165,22 @@ TEST_F(HinderedChangesTest, ATrialWhoseVolumeCannotBeMountedIsTakenBack) {
   world_.Delete(kube::kVolumeClaim, "data-my-shard-1-1");
   EXPECT_EQ(Settle(), "Healthy");
   EXPECT_THAT(OfClaims(kClassField), Each("local"));
+}
+
+TEST_F(HinderedChangesTest, ANewGroupWhoseVolumesCannotBeMountedHasAWayOut) {
+  InstallOn(kLocalClass);
+  FailToMountNetworkVolumes();
+  ASSERT_TRUE(world_.PatchSpec(Json::parse(kToNetwork)).ok());
+  Change(R"({"moveMembers": null, "shards": {"count": 3}})");
+  EXPECT_EQ(Settle(), "PodNotStarted");
+  Change(R"({"moveMembers": true, "shards": {"storage": {"className": "local"}}})");
+  for (int ordinal = 0; ordinal < 3; ++ordinal) {
+    const std::string claim = fmt::format("data-my-shard-3-{}", ordinal);
+    EXPECT_EQ(Settle(), "PodNotStarted");
+    ASSERT_THAT(message_, HasSubstr("delete the claim " + claim));
+    world_.Delete(kube::kVolumeClaim, claim);
+  }
+  EXPECT_EQ(Settle(), "Healthy");
 }
 
 TEST_F(HinderedChangesTest, ATrialThatFindsNoNodeIsTakenBack) {

@@ -175,7 +175,9 @@ JobState StateOfJob(const Scope& scope, const kube::Json& job) {
     if (state.phase == JobState::Phase::kPending && std::ranges::all_of(pods, has_ended) &&
         age_s >= kPodPatienceSeconds) {
       // The error of an earlier pod does not say why no new one comes.
-      const std::string refusal = RefusalOfPods(scope, {kube::NameOf(job)});
+      const std::string since =
+          pods.empty() ? "" : kube::TextAt(*pods.back(), "/metadata/creationTimestamp");
+      const std::string refusal = RefusalOfPods(scope, {kube::NameOf(job)}, since);
       state.trouble += (state.trouble.empty() || refusal.empty() ? "" : "; ") + refusal;
     }
     return state;

@@ -72,8 +72,10 @@ bool HasUnwantedVolume(const Scope& scope, const Server& server) {
   const auto is_fine = [&](const Server* peer) {
     return peer == &server || (scope.IsWell(*peer) && !scope.LosesVolume(*peer));
   };
+  const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr;
   return (asked.empty() ? HasOtherClass(spec, *claim) : asked != spec.storage_class) &&
-         spec.replicas >= 3 && std::ranges::all_of(scope.Group(server.gid), is_fine);
+         (unjoined ||
+          (spec.replicas >= 3 && std::ranges::all_of(scope.Group(server.gid), is_fine)));
 }
 
 // No pod restarts while its claim is being deleted, so a corrected spec does not reach it.
@@ -96,11 +98,12 @@ std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
 
 }  // namespace
 
-std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners) {
+std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners,
+                          const std::string& since) {
   const auto events = scope.api.List(
       kube::kEvent, {.ns = scope.cluster.ns, .fields = "reason=FailedCreate,type=Warning"});
   if (!events.ok()) return "";
-  std::string message, newest;
+  std::string message, newest = since;
   for (const std::string& owner : owners) {
     for (const kube::Json& event : kube::PartAt(*events, "/items")) {
       const std::string time = kube::TextAt(event, "/lastTimestamp");

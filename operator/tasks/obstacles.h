@@ -15,7 +15,9 @@ namespace kdb::tasks {
 std::optional<Problem> FindObstacle(const Scope& scope, const Gids& gids);
 
 // Returns why Kubernetes last refused to make a pod for one of these owners, or an empty string.
-// It lists Events, so call it only for owners that lack pods.
-std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners);
+// It lists Events, so call it only for owners that lack pods. Refusals before the timestamp `since`
+// do not count.
+std::string RefusalOfPods(const Scope& scope, const std::vector<std::string>& owners,
+                          const std::string& since = "");
 
 }  // namespace kdb::tasks

@@ -72,7 +72,10 @@ std::string WholeUntilFlag(const Scope& scope) {
     const LostGroup& lost = scope.outage.groups.at(gid);
     limits.push_back(fmt::format("{}={}", gid, rescue::FormatTime(until_s * 1000)));
     // chooseAgain gives up the chosen copy, but accepts no larger loss.
-    if (scope.cluster.rescue.choose_again && !open.contains(gid)) continue;
+    if (scope.cluster.rescue.choose_again && !open.contains(gid) &&
+        SecondsIn(lost.whole_until) < until_s) {
+      continue;
+    }
     if (!lost.log_end.empty()) limits.push_back(fmt::format("{}={}", gid, lost.log_end));
   }
   return fmt::format("{}", fmt::join(limits, ","));
@@ -127,6 +130,16 @@ Outcome ApplyTargets(Scope& scope, const Gids& targets) {
   return Done();
 }
 
+bool WaitsForOldStorage(const Scope& scope, uint64_t gid) {
+  const api::Servers& spec = scope.cluster.ServersOf(gid);
+  const auto waits = [&](const Server* server) {
+    const kube::Object claim = scope.ClaimOf(*server);
+    return claim != nullptr && !IsBound(*claim) &&
+           (HasOtherClass(spec, *claim) || IsOversize(spec, *claim));
+  };
+  return StorageBeforeTrial(scope, gid) && std::ranges::any_of(scope.Group(gid), waits);
+}
+
 // The Job joins the new groups, which takes all of their servers.
 Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
   for (const uint64_t gid : targets) {
@@ -136,7 +149,7 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     const auto answers = [](const Server* server) { return server->status.has_value(); };
     if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
     if (const auto cause = FindObstacle(scope, targets)) {
-      const char* storage = StorageBeforeTrial(scope, gid)
+      const char* storage = WaitsForOldStorage(scope, gid)
                                 ? ". It has the old storage, because the new one is untried; "
                                   "without spec.moveMembers it gets the new one"
                                 : "";

@@ -116,8 +116,8 @@ absl::StatusOr<bool> ClassExists(const Scope& scope, const std::string& name) {
 }
 
 // The old class has given the claim no volume for two minutes. No other group may have tried the
-// new class, because its trial may be failing. A new group is no trial: all its claims would
-// change.
+// new class, because its trial may be failing. A new group waits for as long as the old class
+// exists, because all its claims would change.
 bool WaitsInVain(const Scope& scope, const Server& server, const kube::Json& claim) {
   constexpr int64_t kPatienceSeconds = 120;
   const int64_t age_s = scope.wall_millis / 1000 - SecondsAt(claim, "/metadata/creationTimestamp");
