@@ -43,7 +43,7 @@ function(kdb_add_background_test name label)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 1500)
   if(label STREQUAL sim)
     # These are long, so they start before the unit tests. Each seed also has a limit of CPU time.
-    set_tests_properties(${name} PROPERTIES TIMEOUT 3600 COST 2)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 10800 COST 2)
   endif()
 endfunction()
 

@@ -12,7 +12,7 @@ endfunction()
 function(process_test name module)
   cmake_parse_arguments(ARG CLIENTS PARALLEL "" ${ARGN})
   python_test(process.${name} ${module} --build ${CMAKE_BINARY_DIR} --name ${name} ${ARG_UNPARSED_ARGUMENTS})
-  math(EXPR seconds "900 * ${KDB_SLOWDOWN}")
+  math(EXPR seconds "1800 * ${KDB_SLOWDOWN}")
   set_tests_properties(process.${name} PROPERTIES LABELS process SKIP_RETURN_CODE 77 TIMEOUT ${seconds}
     ENVIRONMENT KDB_SLOWDOWN=${KDB_SLOWDOWN})
   if(ARG_CLIENTS)

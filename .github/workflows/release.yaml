@@ -53,6 +53,7 @@ jobs:
       - run: .github/in-debian make kube-tools TOOLS=helm release IMAGE="$IMAGE"
       - name: Run a cluster of these programs
         run: .github/in-debian make demo CHECK=1
+      - run: .github/in-debian make unit
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.architecture }}

@@ -34,13 +34,15 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
       - run: docker build --tag eraftkdb .
       - run: scripts/image_test.sh eraftkdb
+      - run: docker build --target test --tag eraftkdb-test .
+      - run: docker run --rm --init eraftkdb-test
 
   archive:
     runs-on: ubuntu-24.04
@@ -52,3 +54,5 @@ jobs:
       - run: .github/in-debian make archive
       - name: Run it on Ubuntu
         run: scripts/archive_test.sh build/release/eraftkdb_*.tar.gz
+      - name: Run it on Debian 13
+        run: DEBIAN=trixie .github/in-debian scripts/archive_test.sh build/release/eraftkdb_*.tar.gz

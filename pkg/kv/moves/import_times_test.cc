@@ -38,7 +38,7 @@ class OneAheadMoveTest : public TimedMoveTest, public ::testing::WithParamInterf
 };
 INSTANTIATE_TEST_SUITE_P(SourceOrTarget, OneAheadMoveTest, ::testing::Bool());
 
-TEST_P(OneAheadMoveTest, KeysAndFieldsKeepTheirTimeThroughAllRounds) {
+TEST_P(OneAheadMoveTest, KeysAndFieldsKeepTheirTimeThroughAllPasses) {
   for (const char* line : {"SET {m}same v EX 100", "SET {m}later v EX 10", "SET {m}kept v EX 10",
                            "SET {m}deleted v EX 10", "SET {m}gone v PX 500", "HSET {m}h f v g v",
                            "HEXPIRE {m}h 30 FIELDS 2 f g"}) {
