@@ -8,7 +8,9 @@
 #include "operator/resources/names.h"
 #include "operator/tasks/jobs.h"
 #include "operator/tasks/nodes.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/obstacles.h"
+#include "operator/tasks/rollouts.h"
 
 namespace kdb::tasks {
 namespace {
@@ -57,7 +59,9 @@ std::string DescribePod(const Scope& scope, const kube::Json& pod) {
   if (const auto absence = AbsenceOfNode(scope, pod)) {
     return fmt::format("pod {} is away, because {}", name, absence->what);
   }
-  if (const auto problem = ProblemOf(pod)) return problem->message;
+  if (const auto problem = DiagnosePod(scope, pod)) {
+    return problem->message + AdviceForHeldPod(scope, pod);
+  }
   const char* state = kube::IsDeleting(pod)                             ? "has not stopped"
                       : kube::TextAt(pod, "/status/phase") == "Pending" ? "has not started"
                                                                         : "runs, but does not work";
@@ -108,6 +112,14 @@ std::optional<Problem> DiagnosePod(const Scope& scope, const kube::Json& pod) {
   return Problem{"PodNotStarted",
                  fmt::format("pod {} has not started: {}", kube::NameOf(pod), warning),
                  std::chrono::minutes(6)};
+}
+
+std::string AdviceForHeldPod(const Scope& scope, const kube::Json& pod) {
+  const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
+  if (server == scope.servers.end() || !RunsOldTemplate(scope, server->gid, pod)) return "";
+  // After an error, the next pass asks again.
+  if (!ClaimIsBeingDeleted(scope, *server).value_or(false)) return "";
+  return ". Its claim is being deleted, so correct the pod itself, or delete it and lose its data";
 }
 
 std::string Diagnose(const Scope& scope, const Awaited& awaited) {

@@ -13,6 +13,10 @@ namespace kdb::tasks {
 // Returns ProblemOf, or else the newest Warning of a pod that has had a minute to start.
 std::optional<Problem> DiagnosePod(const Scope& scope, const kube::Json& pod);
 
+// No pod restarts while its claim is being deleted, so a corrected spec does not reach it. Returns
+// what to append to such a pod's problem, or an empty string.
+std::string AdviceForHeldPod(const Scope& scope, const kube::Json& pod);
+
 // Names the pods that hold up the wait, each with its reason. Empty: none does.
 std::string Diagnose(const Scope& scope, const Awaited& awaited);
 

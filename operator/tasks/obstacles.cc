@@ -12,7 +12,6 @@
 #include "operator/tasks/diagnosis.h"
 #include "operator/tasks/nodes.h"
 #include "operator/tasks/objects.h"
-#include "operator/tasks/rollouts.h"
 
 namespace kdb::tasks {
 namespace {
@@ -72,13 +71,14 @@ bool HasUnwantedVolume(const Scope& scope, const Server& server) {
   const auto is_fine = [&](const Server* peer) {
     return peer == &server || (scope.IsWell(*peer) && !scope.LosesVolume(*peer));
   };
-  const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr;
+  // Before the trial, a new claim would get the same class.
+  const bool unjoined = scope.moves && scope.FindGroup(server.gid) == nullptr &&
+                        !StorageBeforeTrial(scope, server.gid);
   return (asked.empty() ? HasOtherClass(spec, *claim) : asked != spec.storage_class) &&
          (unjoined ||
           (spec.replicas >= 3 && std::ranges::all_of(scope.Group(server.gid), is_fine)));
 }
 
-// No pod restarts while its claim is being deleted, so a corrected spec does not reach it.
 std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
                                   std::optional<Problem> problem) {
   const auto server = std::ranges::find(scope.servers, kube::NameOf(pod), &Server::pod);
@@ -87,12 +87,7 @@ std::optional<Problem> WithWayOut(const Scope& scope, const kube::Json& pod,
     problem->message += fmt::format(". If its volume is the cause, delete the claim {}",
                                     resources::ClaimName(server->pod));
   }
-  if (!RunsOldTemplate(scope, server->gid, pod)) return problem;
-  // After an error, the next pass asks again.
-  if (ClaimIsBeingDeleted(scope, *server).value_or(false)) {
-    problem->message +=
-        ". Its claim is being deleted, so correct the pod itself, or delete it and lose its data";
-  }
+  problem->message += AdviceForHeldPod(scope, pod);
   return problem;
 }
 

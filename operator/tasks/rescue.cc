@@ -130,11 +130,11 @@ Outcome ApplyTargets(Scope& scope, const Gids& targets) {
   return Done();
 }
 
-bool WaitsForOldStorage(const Scope& scope, uint64_t gid) {
+bool WaitsForOldStorage(const Scope& scope, uint64_t gid, const Problem& cause) {
   const api::Servers& spec = scope.cluster.ServersOf(gid);
   const auto waits = [&](const Server* server) {
     const kube::Object claim = scope.ClaimOf(*server);
-    return claim != nullptr && !IsBound(*claim) &&
+    return claim != nullptr && (!IsBound(*claim) || cause.reason == "PodNotStarted") &&
            (HasOtherClass(spec, *claim) || IsOversize(spec, *claim));
   };
   return StorageBeforeTrial(scope, gid) && std::ranges::any_of(scope.Group(gid), waits);
@@ -149,7 +149,7 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     const auto answers = [](const Server* server) { return server->status.has_value(); };
     if (!servers.empty() && std::ranges::all_of(servers, answers)) continue;
     if (const auto cause = FindObstacle(scope, targets)) {
-      const char* storage = WaitsForOldStorage(scope, gid)
+      const char* storage = WaitsForOldStorage(scope, gid, *cause)
                                 ? ". It has the old storage, because the new one is untried; "
                                   "without spec.moveMembers it gets the new one"
                                 : "";
