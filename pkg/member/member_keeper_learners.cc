@@ -61,7 +61,8 @@ void MemberKeeper::LookAt(const Situation& now, const catalog::Member& member) {
                               std::min(progress->match, last), last);
       if (!progress->recent_active) {
         waits_for += fmt::format(
-            ", but has not responded recently: start its server on its directory {}, or remove it",
+            ", but has not responded recently: start its server on its directory {}, or remove it; "
+            "if it runs, see its log",
             member.uuid());
       }
     }

@@ -1,7 +1,6 @@
 #include <absl/strings/escaping.h>
 #include <fmt/format.h>
 
-#include "absl/strings/escaping.h"
 #include "pkg/base/architecture.h"
 #include "pkg/member/raft_convert.h"
 #include "pkg/member/raft_transport.h"
