@@ -43,7 +43,7 @@ jobs:
           - {architecture: amd64, runner: ubuntu-24.04}
           - {architecture: arm64, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 120
     env:
       IMAGE: ${{ needs.name.outputs.image }}
     steps:
@@ -53,7 +53,7 @@ jobs:
       - run: .github/in-debian make kube-tools TOOLS=helm release IMAGE="$IMAGE"
       - name: Run a cluster of these programs
         run: .github/in-debian make demo CHECK=1
-      - run: .github/in-debian make unit
+      - run: .github/in-debian make core-test-deps unit
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.architecture }}
