@@ -47,6 +47,11 @@ raft::NodeId CatalogLog::self() const {
   return replica == nullptr ? raft::kNoNode : replica->group().self();
 }
 
+absl::Status CatalogLog::CheckReplayed() const {
+  const auto replica = replica_.Use();
+  return replica == nullptr ? Passive() : replica->Started();
+}
+
 absl::Status CatalogLog::CheckLeader() const {
   const auto replica = replica_.Use();
   if (replica == nullptr) return Passive();

@@ -32,6 +32,8 @@ class CatalogLog {
   raft::NodeId self() const;
   // OK on the leader, else rpc::NotLeader.
   absl::Status CheckLeader() const;
+  // UNAVAILABLE until this member has applied what it knew to be committed at its start.
+  absl::Status CheckReplayed() const;
 
   // The highest apply level that this member supports, and all others that it has heard from.
   uint32_t ReachableLevel() const;

@@ -9,7 +9,9 @@
 
 #include "absl/strings/match.h"
 #include "pkg/meta/test_cluster_test.h"
+#include "pkg/rpc/admin_client.h"
 #include "pkg/rpc/catalog_watcher.h"
+#include "pkg/rpc/channel.h"
 
 namespace kdb::meta {
 namespace {
@@ -140,6 +142,32 @@ TEST_F(MetaOfOneTest, AMetaServerIsAddedAndReplacesTheFirst) {
   third.Stop();
   third.Start();
   Eventually("the third to be ready", [&] { return third.server().Ready().ok(); });
+}
+
+TEST_F(MetaOfOneTest, ANewMemberDoesNotShowTheEmptyCatalog) {
+  cluster_.Bootstrap();
+  const catalog::Catalog catalog = cluster_.Catalog();
+  MetaProcess second(dir_ / "second");
+  rpc::AdminClient admin;
+  // The leader has not added it, so it gets no entries.
+  catalog::BirthCertificate birth;
+  birth.set_cluster_id(catalog.cluster_id());
+  *birth.mutable_hash_seed() = catalog.hash_seed();
+  *birth.mutable_members() = catalog.meta().members();
+  catalog::Member& learner = *birth.add_members();
+  learner.set_id(2);
+  learner.set_role(catalog::Member::LEARNER);
+  learner.set_address(second.address());
+  learner.set_uuid(admin.Identify({second.address()}, kPatience)[0]->uuid());
+  ASSERT_EQ(admin.AcceptBirth({second.address()}, birth, kPatience)[0].status(), absl::OkStatus());
+  const auto stub = metapb::Meta::NewStub(rpc::NewChannel(second.address(), "test"));
+  Eventually("the refusal of a query", [&] {
+    grpc::ClientContext context;
+    metapb::QueryReply reply;
+    const grpc::Status status = stub->Query(&context, {}, &reply);
+    EXPECT_FALSE(status.ok());
+    return status.ok() || absl::StrContains(status.error_message(), "catching up");
+  });
 }
 
 TEST_F(MetaOfOneTest, ListsItsOwnMembers) {

@@ -232,10 +232,17 @@ absl::Status MetaService::FillQuery(const metapb::QueryRequest& request, SteadyT
                                     metapb::QueryReply* reply) {
   KDB_RETURN_IF_ERROR(parts_.hub.stopped());
   if (parts_.log.IsLeader()) KDB_RETURN_IF_ERROR(parts_.log.Barrier(deadline));
+  const absl::Status replayed = parts_.log.CheckReplayed();  // the state below is no older
   StatePtr state = parts_.hub.Latest();
   if (state == nullptr) return absl::UnavailableError("this meta server is not bootstrapped");
   KDB_RETURN_IF_ERROR(rpc::CheckCluster(state->catalog().cluster_id(), request.cluster_id()));
   KDB_RETURN_IF_ERROR(CheckHasCatalog(*state));
+  // A restarted or new member goes through old catalogs first, perhaps from the empty one on.
+  KDB_RETURN_IF_ERROR(replayed);
+  const auto& members = state->catalog().meta().members();
+  if (std::ranges::count(members, parts_.log.self(), &catalog::Member::id) == 0) {
+    return absl::UnavailableError("this meta server is new, and is still catching up");
+  }
   const CatalogLog::Leadership leadership = parts_.log.leadership();
   *reply->mutable_catalog() = state->catalog();
   catalog::Group* meta = reply->mutable_catalog()->mutable_meta();
