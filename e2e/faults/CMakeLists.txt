@@ -34,7 +34,7 @@ process_test(rescue_damage rescue_damage_test PARALLEL 30)
 process_test(rescue_halves rescue_halves_test PARALLEL 30)
 process_test(rescue_moves rescue_moves_test PARALLEL 30)
 process_test(rescue_resume rescue_resume_test PARALLEL 40)
-process_test(budget budget_test PARALLEL 90 --scenes memory)
+process_test(budget budget_test --scenes memory)  # starved of CPU, a leader with such values misses its heartbeats
 process_test(budget_time budget_test --scenes slow_scripts short_lives)  # expiry must keep up with the writes
 process_test(crowd crowd_test)
 process_test(crowd_groups crowd_test PARALLEL 25 --groups 3)

@@ -81,13 +81,25 @@ def logs_in(cluster, user, password):
             wait_for(f"the login of {user}", lambda c=client: c.run("AUTH", user, password) == OK, 30)
 
 
+def rebalance_while_stopped(cluster, stopped):
+    """Meta needs a recent report of each group. If it has none, the servers go on until the next try."""
+    cluster.leader(3)
+    time.sleep(2)  # a leader reports once a second
+    cluster.signal(stopped, signal.SIGSTOP)
+    result = cluster.ctl("--timeout=20", "rebalance", "--groups", "1,2,3", "--no-wait", timeout=120)
+    if "has not reported to meta lately" in result.stderr:
+        cluster.signal(stopped, signal.SIGCONT)
+        return False
+    expect(f"the exit code after {result.stderr}", result.returncode, 0)
+    return True
+
+
 def lose_meta_in_a_rebalance(cluster, stopped):
     """Group 3 is stopped, so the rebalance cannot end. Slots go on moving to group 2, and meta never hears of it."""
     sender = cluster.process(cluster.leader(1)["name"])["admin"]
     sent = metric(sender, "kdb_move_bytes_total")
     first, *others = cluster.names("meta")
-    cluster.signal(stopped, signal.SIGSTOP)
-    accepted(cluster, "rebalance", "--groups", "1,2,3", "--no-wait")
+    wait_for("the start of the rebalance", lambda: rebalance_while_stopped(cluster, stopped), 120)
     wait_for("data from group 1", lambda: metric(sender, "kdb_move_bytes_total") > sent, 60, step=0.01)
     wipe(cluster, others)
     refused(cluster, f"still run at {cluster.process(first)['address']}", recover_args(cluster, "--accept-data-loss"))
