@@ -31,6 +31,15 @@ bool HasLabels(const Json& object, const std::string& selector) {
   });
 }
 
+// Has the effect of retaining a deleted claim's volume, and binding a new claim to it.
+void RenewClaim(World& world, Json claim) {
+  world.Patch(kube::kVolumeClaim, NameOf(claim), {{"metadata", {{"finalizers", nullptr}}}});
+  for (const char* field : {"uid", "deletionTimestamp", "resourceVersion"}) {
+    claim["metadata"].erase(field);
+  }
+  world.Create(kube::kVolumeClaim, std::move(claim));
+}
+
 }  // namespace
 
 Person::Person(World& world, Controllers& controllers)
@@ -134,8 +143,12 @@ bool Person::BringBack(const Json& pod) {
   const bool has_local_data =
       claim != nullptr && !NodeOfVolume(world_, TextAt(*claim, "/spec/volumeName")).empty();
   if (world_.destroyed_nodes.contains(node)) {
-    // The volume of a deleted claim would go with the pod.
-    if (has_local_data || (claim != nullptr && kube::IsDeleting(*claim))) return false;
+    if (has_local_data) return false;
+    if (claim != nullptr && kube::IsDeleting(*claim)) {
+      // The volume of a deleted claim would go with the pod.
+      if (!Says("reclaim policy to Retain")) return false;
+      RenewClaim(world_, *claim);
+    }
     world_.Delete(kube::kPod, NameOf(pod), {.force = true});
   } else if (!node.empty() && !world_.IsUp(node)) {
     world_.SetNodeReady(node, true);

@@ -9,6 +9,7 @@
 #include "operator/resources/names.h"
 #include "operator/tasks/diagnosis.h"
 #include "operator/tasks/nodes.h"
+#include "operator/tasks/objects.h"
 #include "operator/tasks/pods.h"
 #include "operator/tasks/tasks.h"
 
@@ -80,6 +81,22 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
                   resources::kComponentLabel));
 }
 
+// People delete a pod to get it off a lost node, and the volume of a deleted claim goes with it.
+std::string WarnOfDeletedClaims(const Scope& scope) {
+  std::vector<std::string> pods;
+  for (const Server& server : scope.servers) {
+    const kube::Object pod = scope.PodOf(server);
+    if (server.gid == 0 || server.status || pod == nullptr || !AbsenceOfNode(scope, *pod)) continue;
+    // After an error, the next pass asks again.
+    if (ClaimIsBeingDeleted(scope, server).value_or(false)) pods.push_back(server.pod);
+  }
+  if (pods.empty()) return "";
+  return fmt::format(
+      ". Before you delete the pod {}, set its volume's reclaim policy to Retain, because its "
+      "claim is being deleted; then bind a new claim to that volume",
+      fmt::join(pods, " or "));
+}
+
 }  // namespace
 
 std::string WhyMetaCannotRecover(const Scope& scope) {
@@ -91,9 +108,9 @@ std::string WhyMetaCannotRecover(const Scope& scope) {
   }
   if (silent.empty()) return "The shard groups have no data either: restore a backup";
   return fmt::format(
-      "Meta cannot be recovered while no kv server answers. Bring {} back. If their data is gone "
+      "Meta cannot be recovered while no kv server answers. Bring {} back{}. If their data is gone "
       "too, restore a backup",
-      fmt::join(silent, " or "));
+      fmt::join(silent, " or "), WarnOfDeletedClaims(scope));
 }
 
 std::string ShardsWayOut(const Scope& scope) {
@@ -103,7 +120,8 @@ std::string ShardsWayOut(const Scope& scope) {
   });
   return fmt::format("{} accept the loss, and rescue the slots into new groups: `{}`",
                      for_good ? "Waiting does not help. Keep the claims,"
-                              : fmt::format("{}. If they are lost for good,", kBringThemBack),
+                              : fmt::format("{}{}. If they are lost for good,", kBringThemBack,
+                                            WarnOfDeletedClaims(scope)),
                      AcceptCommand(scope));
 }
 
