@@ -107,6 +107,7 @@ bool Person::RemoveCause() {
   if (Says("correct the pod itself")) {
     for (const Json* pod : Named(kube::kPod)) {
       if (TextAt(*pod, "/status/phase") != "Pending") continue;
+      world_.hanging_pods.erase(kube::UidOf(*pod));  // as for any pod that a message names
       Json containers = (*pod)["spec"]["containers"];
       containers[0]["image"] = kGoodImage;
       // Without the volumes, it starts as it would with the missing Secret.
@@ -250,6 +251,9 @@ absl::Status Person::RunDeletion(const Words& words) {
 absl::Status Person::TakeStorageBack() {
   Json patch;
   for (const char* part : {"meta", "shards"}) {
+    const bool is_meta = part == std::string("meta");
+    // That message asks only for the size of the volume that it names.
+    if (Says("cannot grow") && Says("volume data-my-meta-") != is_meta) continue;
     const Json& now = world_.Cluster()["spec"][part]["storage"];
     Json old = first_spec_[part]["storage"];
     old["className"] =
@@ -259,7 +263,7 @@ absl::Status Person::TakeStorageBack() {
       const Json& size = kube::PartAt(*claim, "/status/capacity/storage");
       const bool of_meta = NameOf(*claim).starts_with("data-my-meta-");
       if (size.is_null() || kube::IsDeleting(*claim)) continue;
-      if (of_meta != (part == std::string("meta"))) continue;
+      if (of_meta != is_meta) continue;
       const uint64_t gid = tasks::GroupOfObject(*claim);
       if (world_.servers.moves.IsRetired(gid) || *resources::BytesOf(size) >= least) continue;
       least = *resources::BytesOf(size);
