@@ -87,9 +87,9 @@ Outcome MetaLost(const Scope& scope) {
                   resources::ServersName(scope.cluster, 0), resources::IdentityName(scope.cluster),
                   scope.cluster_id);
   return Fail("MetaLost",
-              fmt::format("{}. {}. To start over with an empty database, delete this KDBCluster "
+              fmt::format("{}. {}{}. To start over with an empty database, delete this KDBCluster "
                           "and all its claims, and create it again",
-                          lost, RecoverAdvice(scope)));
+                          lost, WarnOfDeletedClaims(scope), RecoverAdvice(scope)));
 }
 
 // A new KDBCluster that finds the identity of an earlier one, but none of its volumes, starts over.

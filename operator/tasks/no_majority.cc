@@ -81,7 +81,8 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
                   resources::kComponentLabel));
 }
 
-// People delete a pod to get it off a lost node, and the volume of a deleted claim goes with it.
+}  // namespace
+
 std::string WarnOfDeletedClaims(const Scope& scope) {
   std::vector<std::string> pods;
   for (const Server& server : scope.servers) {
@@ -92,12 +93,10 @@ std::string WarnOfDeletedClaims(const Scope& scope) {
   }
   if (pods.empty()) return "";
   return fmt::format(
-      ". Before you delete the pod {}, set its volume's reclaim policy to Retain, because its "
-      "claim is being deleted; then bind a new claim to that volume",
+      "A deleted claim's volume goes with the pod {}: first set the volume's reclaim policy to "
+      "Retain (docs/kubernetes-care.md#lost-nodes). ",
       fmt::join(pods, " or "));
 }
-
-}  // namespace
 
 std::string WhyMetaCannotRecover(const Scope& scope) {
   std::vector<std::string> silent;
@@ -108,9 +107,9 @@ std::string WhyMetaCannotRecover(const Scope& scope) {
   }
   if (silent.empty()) return "The shard groups have no data either: restore a backup";
   return fmt::format(
-      "Meta cannot be recovered while no kv server answers. Bring {} back{}. If their data is gone "
+      "Meta cannot be recovered while no kv server answers. Bring {} back. If their data is gone "
       "too, restore a backup",
-      fmt::join(silent, " or "), WarnOfDeletedClaims(scope));
+      fmt::join(silent, " or "));
 }
 
 std::string ShardsWayOut(const Scope& scope) {
@@ -118,10 +117,10 @@ std::string ShardsWayOut(const Scope& scope) {
   const bool for_good = std::ranges::all_of(scope.outage.groups, [](const auto& lost) {
     return lost.second.for_good && lost.second.silent.empty();
   });
-  return fmt::format("{} accept the loss, and rescue the slots into new groups: `{}`",
+  return fmt::format("{}{} accept the loss, and rescue the slots into new groups: `{}`",
+                     WarnOfDeletedClaims(scope),
                      for_good ? "Waiting does not help. Keep the claims,"
-                              : fmt::format("{}{}. If they are lost for good,", kBringThemBack,
-                                            WarnOfDeletedClaims(scope)),
+                              : fmt::format("{}. If they are lost for good,", kBringThemBack),
                      AcceptCommand(scope));
 }
 
@@ -156,10 +155,11 @@ Outcome ReportOutage(Scope& scope) {
   if (!outage.known) return Done();
   const Gids shards = outage.Shards();
   if (const auto meta = outage.groups.find(0); meta != outage.groups.end()) {
-    return Fail("NoMajority",
-                fmt::format("the meta group has no majority{}: {}. {}",
-                            shards.empty() ? "" : ", like shard " + GroupsText(shards),
-                            meta->second.causes, MetaWayOut(scope, meta->second)));
+    return Fail(
+        "NoMajority",
+        fmt::format("the meta group has no majority{}: {}. {}{}",
+                    shards.empty() ? "" : ", like shard " + GroupsText(shards), meta->second.causes,
+                    WarnOfDeletedClaims(scope), MetaWayOut(scope, meta->second)));
   }
   if (shards == outage.accepted) return Done();
   return Fail("NoMajority", fmt::format("{}. {}", DescribeLostShards(scope), ShardsWayOut(scope)));

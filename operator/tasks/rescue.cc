@@ -151,7 +151,7 @@ Outcome AwaitTargets(const Scope& scope, const Gids& targets) {
     if (const auto cause = FindObstacle(scope, targets)) {
       const char* storage = WaitsForOldStorage(scope, gid, *cause)
                                 ? ". It has the old storage, because the new one is untried; "
-                                  "without spec.moveMembers it gets the new one"
+                                  "without spec.moveMembers its new claims get the new one"
                                 : "";
       return Fail(cause->reason, "the rescue needs a new group, but " + cause->message + storage,
                   cause->limit);
