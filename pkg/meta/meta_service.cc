@@ -241,7 +241,8 @@ absl::Status MetaService::FillQuery(const metapb::QueryRequest& request, SteadyT
   KDB_RETURN_IF_ERROR(replayed);
   const auto& members = state->catalog().meta().members();
   if (std::ranges::count(members, parts_.log.self(), &catalog::Member::id) == 0) {
-    return absl::UnavailableError("this meta server is new, and is still catching up");
+    return absl::UnavailableError(
+        "this meta server is still catching up, or was removed: ask another one");
   }
   const CatalogLog::Leadership leadership = parts_.log.leadership();
   *reply->mutable_catalog() = state->catalog();
