@@ -40,27 +40,26 @@ def bytes_of(paths):
 
 
 class Rot:
-    """Flips a bit in every `step` bytes of a server's files, each file once, under the eyes of the process that has them open."""
+    """Flips a bit in every `step` bytes of a server's files, each bit once, under the eyes of the process that has them open."""
 
     def __init__(self, directory, suffix, step=4000):
         self.directory = directory
         self.suffix = suffix
         self.step = step
-        self.rotten = set()
+        self.next_flip = {}  # offsets by path: a file may still be growing
         self.flips = 0
 
     def spread(self):
         for path in data_files(self.directory, self.suffix):
-            if path not in self.rotten:
-                self.rotten.add(path)
-                with contextlib.suppress(FileNotFoundError):  # a compaction was faster
-                    self._flip(path)
+            with contextlib.suppress(FileNotFoundError):  # a compaction was faster
+                self._flip(path)
 
     def _flip(self, path):
         with open(path, "r+b") as f:
-            for at in range(self.step // 2, os.fstat(f.fileno()).st_size, self.step):
+            for at in range(self.next_flip.get(path, self.step // 2), os.fstat(f.fileno()).st_size, self.step):
                 byte = os.pread(f.fileno(), 1, at)
                 os.pwrite(f.fileno(), bytes([byte[0] ^ 4]), at)
+                self.next_flip[path] = at + self.step
                 self.flips += 1
 
 

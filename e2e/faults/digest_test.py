@@ -22,7 +22,8 @@ def write(test, client, prefix, count):
 
 
 def a_follower(cluster, but=None):
-    return next(m["name"] for m in cluster.members() if m["role"] == "follower" and m["name"] != but)
+    """During an election there may be none."""
+    return wait_for("a follower", lambda: [m["name"] for m in cluster.members() if m["role"] == "follower" and m["name"] != but], 30)[0]
 
 
 def no_alarm(cluster, after):
@@ -76,7 +77,8 @@ def is_found(test, cluster, client, name):
     before = cluster.leader()["applied"]
     client.run("GETSET", "key:0", "new")
     began = time.monotonic()
-    after = before + 2 if instrumented.TIMED else cluster.leader()["applied"]
+    # A member updates its status once a tick, so the status may not include this write yet.
+    after = before + 2 if instrumented.TIMED else max(before + 2, cluster.leader()["applied"])
     wait_for(f"{name} leaves service", lambda: cluster.metric(name, "kdb_quarantined") == 1, FOUND_WITHIN_S)
     test.say(f"{name} left service {time.monotonic() - began:.1f} s after its wrong result")
     says_why(test, cluster, name, "digest check")

@@ -216,8 +216,10 @@ def survives_restart_full(test, cluster):
     with full_disks(cluster):
         with Client(cluster.port) as client:
             acknowledged |= write_until_refused(client)[0]
+        restarts = {p["name"]: p["restarts"] for p in cluster.processes("kv")}
         killed = cluster.kill(cluster.names("kv"))
-        cluster.wait_restarted(killed)
+        # Servers that cannot start run only for a moment, and may never all run at once.
+        wait_for("a restart of every kv", lambda: all(p["restarts"] > restarts[p["name"]] for p in cluster.processes("kv")), 30)
         time.sleep(1)
         for name in cluster.ended_by_themselves():
             if "No space left" not in cluster.last_words(name):

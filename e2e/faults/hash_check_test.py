@@ -1,5 +1,6 @@
 """One value of one replica changes behind everybody's back, with all checksums right: the group's hash check finds the replica, and it alone."""
 
+import fcntl
 import subprocess
 
 from e2e.harness import run
@@ -10,16 +11,25 @@ from e2e.harness.redis_client import Client
 KEYS = 300
 
 
+def try_lock(file):
+    """Locks it as the engine does, until the file is closed."""
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
 def change_value(test, cluster, name, key):
-    """Changes it while the server is down. The killed process may hold the engine's lock for a moment."""
+    """Changes it while the server is down. The killed process holds the engine's lock until its last sync has ended."""
     db = cluster.dir / name / "state"
     with cluster.down(name):
-        for _ in range(100):
-            done = subprocess.run([test.build / "bin" / "change_value", db, key], stdin=subprocess.DEVNULL,
-                                  capture_output=True, text=True, check=False, timeout=30)
-            if done.returncode == 0:
-                return
-    raise Failure(f"the value could not be changed: {done.stderr}")
+        with open(db / "LOCK", "r+b") as lock:
+            wait_for(f"{name} to release its engine", lambda: try_lock(lock), 30)
+        done = subprocess.run([test.build / "bin" / "change_value", db, key], stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, check=False, timeout=30)
+    if done.returncode != 0:
+        raise Failure(f"the value could not be changed: {done.stderr}")
 
 
 def hash_check(test):

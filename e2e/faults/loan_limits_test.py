@@ -99,10 +99,13 @@ def long_list(test, _, client):
 
 def vanishing_clients(_, cluster, client):
     """Half of them leave while group 1 has lent its slot, and the round waits for the stopped home."""
+    keys = key_in_each("vanished")  # no other scene uses them: these transactions may run after this scene ends
+    increments = [("INCR", key) for key in keys]
+
     def vanish(after):
         with Client(cluster.port) as gone:
             gone.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            gone.send(b"".join(command(*args) for args in (["MULTI"], ["INCR", A], ["INCR", B], ["INCR", C], ["EXEC"])))
+            gone.send(b"".join(command(*args) for args in (["MULTI"], *increments, ["EXEC"])))
             time.sleep(after)
 
     for n in range(20):
@@ -113,7 +116,8 @@ def vanishing_clients(_, cluster, client):
             vanish(0.01)
     finally:
         cluster.signal([SERVERS[3]], signal.SIGCONT)
-    counts = transaction(client, ("INCR", A), ("INCR", B), ("INCR", C))
+    wait_for("a transaction of a vanished client", lambda: client.run("EXISTS", keys[0]) == b":1", 20)
+    counts = transaction(client, *increments)
     expect("the counters", counts, [counts[0]] * 3)
     expect("some transactions of vanished clients ran", counts[0] != b":1", True)
 
