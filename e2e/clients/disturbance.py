@@ -207,6 +207,7 @@ def _check_rounds(test, cluster):
     test.add(crossed=int(crossed))
     if not crossed:
         raise Failure("no command has used keys of several groups")
+    cluster.wait_ready(names=cluster.names("kv"))  # the last one that was killed may not serve metrics yet
     for gauge in ("kdb_loans_open", "kdb_loans_decisions"):
         wait_for(f"{gauge} to reach 0", lambda g=gauge: not any(cluster.metric(name, g) for name in cluster.names("kv")), WAIT_S, step=0.1)
 

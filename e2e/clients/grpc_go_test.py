@@ -1,16 +1,16 @@
 """A session of grpc-go with the KV API, and a rolling restart of the proxies that costs its calls nothing: go/kvapi."""
 
 import pathlib
-import re
 import signal
 import subprocess
 
 from e2e import harness
 from e2e.clients import go_program
 from e2e.harness import instrumented
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, http, wait_for
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
 
 PROXIES = 2
+HANDSHAKE_BYTES = 4096  # more than a client sends before its first call
 PROTO = pathlib.Path(__file__).resolve().parents[2] / "proto"
 
 
@@ -27,9 +27,9 @@ def play_session(client, protos, address):
         raise Failure(f"session: {result.stderr.strip()}")
 
 
-def has_clients(process):
-    _, metrics = http(process["admin"], "/metrics")
-    return re.search(r"^kdb_proxy_connections [1-9]", metrics, re.MULTILINE)
+def gets_calls(cluster, name):
+    """An open connection is not enough: the client uses it only after the handshake."""
+    return cluster.metric(name, "kdb_proxy_received_bytes_total") > HANDSHAKE_BYTES
 
 
 def restart_all(test, cluster):
@@ -37,7 +37,7 @@ def restart_all(test, cluster):
     for name in cluster.names("proxy"):
         cluster.wait_restarted(cluster.signal([name], signal.SIGTERM))
         cluster.wait_ready(names=[name])
-        wait_for(f"{name} has clients again", lambda name=name: has_clients(cluster.process(name)), 30)
+        wait_for(f"{name} gets calls again", lambda name=name: gets_calls(cluster, name), 30)
         test.add(restarts=1)
 
 
@@ -61,7 +61,7 @@ def restart_under_load(test, cluster, client, protos, addresses):
 def main(test):
     client = go_program.build(test, "./kvapi")
     protos = descriptors(test)
-    with Cluster(test.build, test.work / "cluster", proxies=PROXIES) as cluster:
+    with Cluster(test.build, test.work / "cluster", proxies=PROXIES, patient=True) as cluster:
         addresses = [process["kv_api"] for process in cluster.processes("proxy")]
         play_session(client, protos, addresses[0])
         restart_under_load(test, cluster, client, protos, addresses)

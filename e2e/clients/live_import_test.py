@@ -5,6 +5,7 @@ It takes the shell commands from the page, and prints a transcript. It does not 
 
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import pathlib
 import random
@@ -56,6 +57,7 @@ class Writers:
     def __init__(self, primaries, seed):
         self.primaries, self.random = primaries, random.Random(seed)
         self.count = 0
+        self.turns = itertools.cycle(range(5))  # a random choice could skip some sessions until they expire
         for n in range(SESSIONS):
             self.run("SET", f"session:{n}", n, "PX", SESSION_MS)
         self.run("XGROUP", "CREATE", "events", "workers", "$", "MKSTREAM")
@@ -68,7 +70,7 @@ class Writers:
 
     def step(self):
         n = self.random.randrange(1000)
-        for session in range(n % 5, SESSIONS, 5):
+        for session in range(next(self.turns), SESSIONS, 5):
             self.run("PEXPIRE", f"session:{session}", SESSION_MS)
         self.run("HINCRBYFLOAT", f"cart:{n}", "total", 0.1)
         self.run("HPEXPIRE", f"cart:{n}", 60_000, "FIELDS", 1, "total")

@@ -9,7 +9,7 @@ import contextlib
 import re
 
 from e2e import harness
-from e2e.harness.cluster import Cluster, Failure
+from e2e.harness.cluster import SLOW_TICKS, Cluster, Failure
 from e2e.harness.redis_client import Client, command, decode
 from e2e.harness.redis_server import REFERENCE, RedisServer, redis_8, valkey_9
 from e2e.harness.three_groups import key_in_each, three_groups
@@ -111,7 +111,9 @@ class Comparison:
 
 def main(test):
     servers = (("redis", redis_8(), SHARED + OF_REDIS), ("valkey", valkey_9(), SHARED + OF_VALKEY))
-    with three_groups(test) if test.args.groups == 3 else Cluster(test.build, test.work / "cluster", proxies=2) as cluster:
+    # An election would disconnect the subscriber. The three groups have one member each, so their leaders stay.
+    with (three_groups(test) if test.args.groups == 3
+          else Cluster(test.build, test.work / "cluster", proxies=2, kv_flags=[SLOW_TICKS])) as cluster:
         for name, program, forms in servers:
             with RedisServer(program, test.work / name, REFERENCE | ONE_NODE) as server, contextlib.ExitStack() as stack:
                 ours, theirs = Side(stack, *cluster.redis_ports()), Side(stack, server.port, server.port)

@@ -87,11 +87,27 @@ func (n *Nemesis) Round(ctx context.Context, deadline time.Time) error {
 		if ctx.Err() != nil || i >= len(everyRound) && time.Now().After(deadline) {
 			return ctx.Err()
 		}
+		if i < len(everyRound) {
+			maker = awaitingLeader(ctx, maker)
+		}
 		if err := n.alone(ctx, maker); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// awaitingLeader calls the maker until it finds a leader. A maker returns nil during an election, or if the leader answers a probe late.
+func awaitingLeader(ctx context.Context, maker faults.Maker) faults.Maker {
+	return func(env *faults.Env) faults.Fault {
+		patience := cluster.NewPatience(progressLimit)
+		for {
+			if fault := maker(env); fault != nil || ctx.Err() != nil || patience.Over() {
+				return fault
+			}
+			cluster.Sleep(ctx, settle)
+		}
+	}
 }
 
 // measured are the faults that have a round's calm for themselves: some in every round, and the next few of a rotation.

@@ -9,7 +9,7 @@ import (
 // clusterSession uses the cluster client against a proxy with redis-mode=cluster.
 func clusterSession(ctx context.Context, address string, protocol int) {
 	// ReadOnly makes it send READONLY on every connection.
-	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, Protocol: protocol, ReadOnly: true})
+	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, Protocol: protocol, ReadOnly: true, ReadTimeout: readTimeout})
 	defer c.Close()
 	expect := session{}.expect
 	expect("cluster flushall", c.FlushAll(ctx).Err(), nil)

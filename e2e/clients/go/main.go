@@ -12,6 +12,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// readTimeout outlasts the proxy's deadline. After a timeout, go-redis sends its commands again.
+const readTimeout = 20 * time.Second
+
 // session fails at the first answer that is not the one expected.
 type session struct {
 	client *redis.Client
@@ -119,7 +122,7 @@ func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	for _, protocol := range []int{2, 3} {
-		client := redis.NewClient(&redis.Options{Addr: os.Args[1], Protocol: protocol})
+		client := redis.NewClient(&redis.Options{Addr: os.Args[1], Protocol: protocol, ReadTimeout: readTimeout})
 		s := session{client, ctx}
 		s.strings()
 		s.pipelines()
