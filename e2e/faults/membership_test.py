@@ -77,11 +77,13 @@ def is_found_out(cluster, name):
     cluster.signal([name], signal.SIGSTOP)
     shutil.copytree(process["data"], copy)
     cluster.signal([name], signal.SIGCONT)
-    has = {m["address"]: m["match"] for m in members(cluster)}
-    term = cluster.leader()["term"]
+    leader = cluster.leader()
+    term = leader["term"]
+    # The copy may hold entries that the follower has not acknowledged yet, but none beyond the leader's log.
+    copied = cluster.metric(leader["name"], "kdb_raft_last_index")
 
     def acknowledged_more():
-        return any(m["address"] == process["address"] and m["match"] > has[m["address"]] for m in members(cluster))
+        return any(m["address"] == process["address"] and m["match"] > copied for m in members(cluster))
 
     wait_for(f"{name} acknowledging", acknowledged_more, 20)
     restart_on(cluster, name, copy)

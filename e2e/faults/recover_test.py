@@ -9,7 +9,7 @@ import time
 
 from e2e.harness import run
 from e2e.harness.bystanders import Bystanders
-from e2e.harness.cluster import Failure, die_with_parent, http, metric, wait_for
+from e2e.harness.cluster import Failure, die_with_parent, http, wait_for
 from e2e.harness.members import member, voters
 from e2e.harness.redis_client import command
 from e2e.harness.secure_cluster import SecureCluster
@@ -94,13 +94,17 @@ def rebalance_while_stopped(cluster, stopped):
     return True
 
 
+def bytes_sent(cluster, gid):
+    """Counts all members, because the leader may change."""
+    return sum(cluster.metric(p["name"], "kdb_move_bytes_total") for p in cluster.processes("kv") if p["group"] == gid)
+
+
 def lose_meta_in_a_rebalance(cluster, stopped):
     """Group 3 is stopped, so the rebalance cannot end. Slots go on moving to group 2, and meta never hears of it."""
-    sender = cluster.process(cluster.leader(1)["name"])["admin"]
-    sent = metric(sender, "kdb_move_bytes_total")
+    sent = bytes_sent(cluster, 1)
     first, *others = cluster.names("meta")
     wait_for("the start of the rebalance", lambda: rebalance_while_stopped(cluster, stopped), 120)
-    wait_for("data from group 1", lambda: metric(sender, "kdb_move_bytes_total") > sent, 60, step=0.01)
+    wait_for("data from group 1", lambda: bytes_sent(cluster, 1) > sent, 60, step=0.01)
     wipe(cluster, others)
     refused(cluster, f"still run at {cluster.process(first)['address']}", recover_args(cluster, "--accept-data-loss"))
     wipe(cluster, [first])

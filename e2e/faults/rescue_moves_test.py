@@ -8,7 +8,7 @@ from e2e.harness.backups import run_all
 from e2e.harness.cluster import wait_for
 from e2e.harness.deployment import Deployment, kill, slots_in, start
 from e2e.harness.ledger import Ledger
-from e2e.harness.rescues import LOAD_S, Background, check_writes, rescue
+from e2e.harness.rescues import Background, await_load, check_writes, rescue
 from e2e.harness.two_groups import expect
 
 KEYS = 6000
@@ -29,7 +29,7 @@ def check_keys(cluster):
 def lose_in_a_move(cluster, source, target, lost):
     """Returns the new group, and the report's slots by their source."""
     with Ledger(cluster, WRITTEN) as ledger:
-        ledger.await_writes(LOAD_S)
+        await_load(ledger, cluster.groups[lost])
         *majority, survivor = cluster.leader_first(lost)
         kill([survivor])
         receiver = cluster.leader_first(target)[0]

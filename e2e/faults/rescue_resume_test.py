@@ -67,9 +67,10 @@ def kill_at_each_step(cluster, gid, target):
         check_commands(cluster, gid, lost[0])
         cluster.proxies[1].signal(signal.SIGCONT)
 
+        receiver = cluster.leader_first(target)[0]  # a follower may lag until the fill has ended
         Background(cluster, *args).says("filling slots").end()
         filling = Background(cluster, *args)
-        wait_for("the first slots", lambda: cluster.groups[target][0].metric("kdb_apply_owned_slots"), 60, step=0.002)
+        wait_for("the first slots", lambda: receiver.metric("kdb_apply_owned_slots"), 60, step=0.002)
         filling.end()
         under_way = cluster.ask("status")["rescue"]
         expect("a rescue after the last kill", under_way is not None, True)
@@ -93,6 +94,7 @@ def two_at_once(cluster, gid, target):
         lost_at = time.time()
         for one in [Background(cluster, *rescue_args(cluster, [gid], target), ACCEPT) for _ in range(2)]:
             one.succeeds()
+        ledger.await_writes()  # the proxy needs meta to learn the new owner
         kill(cluster.meta)
         start(lost)
         ledger.await_writes(LOAD_S)

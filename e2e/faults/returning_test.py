@@ -26,8 +26,23 @@ def await_value(cluster, value):
         wait_for(f"the value {value}", served, 30, step=0.1)
 
 
+def stored_version(server):
+    """Returns the version of the catalog on its disk, or 0. The file has a header of 5 bytes, then a Catalog (proto/catalog.proto)."""
+    path = server.data / "catalog"
+    if not path.exists():
+        return 0
+    body = path.read_bytes()[5:]
+    for _ in ("cluster_id", "hash_seed"):  # each begins with a tag and a length
+        body = body[2 + body[1]:]
+    expect("the tag of the catalog's version", body[0], 3 << 3)
+    end = next(at for at in range(1, len(body)) if body[at] < 0x80)
+    return sum((byte & 0x7f) << 7 * at for at, byte in enumerate(body[1:end + 1]))
+
+
 def recover(cluster, name, live, *more):
     """Meta gets a new address. The servers in `live` also keep the old ones."""
+    version = cluster.ask("status")["catalog_version"]
+    wait_for(f"catalog {version} on disk", lambda: all(stored_version(server) >= version for server in live), 30)
     kill(cluster.meta)
     cluster.meta = [cluster.server("meta", name)]
     start(cluster.meta)

@@ -10,7 +10,7 @@ import time
 
 from e2e.harness import run
 from e2e.harness.bystanders import Bystanders
-from e2e.harness.cluster import Cluster, Failure, die_with_parent, metric, wait_for
+from e2e.harness.cluster import Cluster, Failure, die_with_parent, wait_for
 from e2e.harness.redis_client import Client, command
 
 BATCH = 500
@@ -145,12 +145,13 @@ def cancel(cluster):
 
 def rebalance_and_kill(test, cluster, groups, source, victim, wanted):
     """Kills the leader of group `victim` (0: meta) as soon as group `source` has sent data."""
-    sender = cluster.process(cluster.leader(source)["name"])["admin"]
+    senders = [p["name"] for p in cluster.processes("kv") if p["group"] == source]  # any of them may become the leader
+    cluster.wait_ready(names=senders)
+    sent = {sender: cluster.metric(sender, "kdb_move_bytes_total") for sender in senders}
     name = cluster.leader(victim)["name"]
-    sent = metric(sender, "kdb_move_bytes_total")
     begin = time.monotonic()
     rebalance = Waiting(cluster, "rebalance", "--groups", groups)
-    wait_for(f"data from group {source}", lambda: metric(sender, "kdb_move_bytes_total") > sent, 30, step=0.01)
+    wait_for(f"data from group {source}", lambda: any(cluster.metric(s, "kdb_move_bytes_total") > sent[s] for s in senders), 30, step=0.01)
     killed = cluster.kill([name])
     # Without meta's leader nobody lists the moves, but kdbctl must still be waiting for them.
     if rebalance.process.poll() is not None or (victim != 0 and not moves(cluster)):

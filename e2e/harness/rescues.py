@@ -90,8 +90,8 @@ def check_owners(cluster: Deployment) -> None:
 
 def check_end(cluster: Deployment, lost: Iterable[int]) -> dict[str, Any]:
     """Returns the report."""
-    wait_for("the end of the rescue at all meta servers", lambda: cluster.ask("status")["rescue"] is None, 10, step=0.1)
-    status = cluster.ask("status")
+    # Any meta server may answer, so a second call could return an older catalog.
+    status = wait_for("the end of the rescue", lambda: (now := cluster.ask("status"))["rescue"] is None and now, 10, step=0.1)
     report: dict[str, Any] = status["last_rescue"]
     expect("the rescued groups", [group["gid"] for group in report["groups"]], sorted(lost))
     expect("they are retired", set(lost) <= set(status["retired"]) & set(status["abandoned"]), True)
