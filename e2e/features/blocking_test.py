@@ -136,6 +136,7 @@ def departures(scene):
         alone.send(later)
         alone.close()
         scene.await_blocked(1, 0)
+        scene.await_tries(1)  # a try that was already sent outlives its client
         scene.client.check("RPUSH left b", b":1")
         scene.client.check("LPOP left", b"b")
 
@@ -145,15 +146,15 @@ def put_back_expiry(scene):
     scene.client.transaction("RPUSH {far}expiring a", "EXPIRE {far}expiring 1000")
     scene.await_tries(1)
     waiter = scene.connect(1)
-    leader = [scene.cluster.leader(2)["name"]]
-    scene.cluster.signal(leader, signal.SIGSTOP)
+    members = [member["name"] for member in scene.cluster.members(2)]
+    scene.cluster.signal(members, signal.SIGSTOP)
     try:
         waiter.send(command("BLPOP", "{far}expiring", 0))
         scene.await_blocked(1, 1)
         waiter.close()
         scene.await_blocked(1, 0)
     finally:
-        scene.cluster.signal(leader, signal.SIGCONT)
+        scene.cluster.signal(members, signal.SIGCONT)
     scene.await_tries(1)
     wait_for("the element", lambda: scene.client.run("LLEN", "{far}expiring") == b":1", 30)
     expect("it has a time to live", int(scene.client.run("TTL", "{far}expiring")[1:]) > 0, True)

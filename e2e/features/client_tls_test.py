@@ -54,6 +54,7 @@ class Scenes:
                 waiter.send(command("BLPOP", "left", 0))
                 wait_for("a blocked client", lambda: b"blocked_clients:1" in other.run("INFO", "clients"), 30)
             wait_for("its end", lambda: b"blocked_clients:0" in other.run("INFO", "clients"), 30)
+            other.run("BLPOP", "{left}none", 0.001)  # this try follows the waiter's, which may still be under way
             expect("the element", other.pipeline([("RPUSH", "left", "x"), ("LLEN", "left")]), [b":1", b":1"])
 
     def messages_reach_a_late_reader(self):

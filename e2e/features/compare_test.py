@@ -134,12 +134,19 @@ class Scenes:
                 while not stop.is_set():
                     key = self.test.random.randrange(500)
                     writes = [("INCR", f"n{key}"), ("HINCRBY", f"h{key}", key % 7, 1), ("DEL", f"s{key}"), ("SADD", f"s{key + 1}", key)]
-                    apply(theirs, [*writes, ("INCR", "restless")])
+                    apply(theirs, writes)
                     apply(ours, writes)
+
+        def count(port):
+            """It does not wait for the target, so the key also changes during a slow sync."""
+            with Client(port) as theirs:
+                while not stop.wait(0.01):
+                    apply(theirs, [("INCR", "restless")])
 
         with self.source(redis_7_0()) as (redis, theirs), concurrent.futures.ThreadPoolExecutor() as pool:
             self.ours.run("SET", "restless", -1)
-            writer = pool.submit(write, redis.port)
+            theirs.run("SET", "restless", 0)
+            writer, counter = pool.submit(write, redis.port), pool.submit(count, redis.port)
             try:
                 wait_for("some keys", lambda: writer.done() or int(theirs.run("DBSIZE")[1:]) > 100, 30)
                 finish_tool(start_compare(self.test, redis.port, self.port), 3, 'changing: database 0, key "restless"',
@@ -147,6 +154,7 @@ class Scenes:
             finally:
                 stop.set()
             writer.result()
+            counter.result()
 
     def needs_little_memory_for_huge_keys(self):
         """Between two Redis servers, because we take no element of this size."""

@@ -119,6 +119,8 @@ def departures(scene):
         waiter.close()
     elements = sum(scene.client.transaction(f"LRANGE {A} 0 -1", f"LRANGE {C} 0 -1"), [])
     expect("the elements", sorted(map(int, elements)), list(range(20)))
+    # FLUSHALL is not atomic across groups, so a move that is still under way could leave a list for the next scene.
+    scene.client.transaction(f"DEL {A} {C}")
 
 
 def rules(scene):

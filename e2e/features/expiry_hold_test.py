@@ -64,8 +64,8 @@ def expect_held(client):
 
 def expect_shown(cluster):
     with CheckingClient(cluster, 1) as other:
-        # INFO waits only half a second for the groups.
-        stats = wait_for("the hold in INFO", lambda: "expiry_hold_seconds" in (info := other.info("stats")) and info, 20)
+        # INFO waits only half a second for the groups. It shows 0 until this proxy has learned their new level.
+        stats = wait_for("the hold in INFO", lambda: (info := other.info("stats")).get("expiry_hold_seconds", "0") != "0" and info, 20)
         expect("INFO", (400 < int(stats["expiry_hold_seconds"]) <= 600, stats["expiry_hold_uneven"]), (True, "0"))
     status = cluster.ctl("status").stdout
     expect(status, "expiry is held in groups 1,2 for " in status, True)

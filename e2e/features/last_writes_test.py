@@ -14,21 +14,22 @@ TRIES = 5
 
 
 def count_through_stop(tool, client):
-    """Returns the archive's output, and the counter a second after SIGTERM. Returns None if a busy machine made the client pause."""
+    """Returns the archive's output, and the counter a second after SIGTERM. Returns None if a pause of the client ended the archive."""
     with Archive(tool) as archive:
         archive.catch_up()
         began = last = time.monotonic()
         counted = client.run("INCR", "counter")
         archive.process.terminate()
+        paused = False
         while archive.process.poll() is None and last < began + instrumented.seconds(60):
             time.sleep(0.05)
             reply = client.run("INCR", "counter")
             before, last = last, time.monotonic()
-            if last - before > LONGEST_PAUSE_S:
-                return None
+            paused |= last - before > LONGEST_PAUSE_S
             if last < began + 1:
                 counted = reply
-        return tool.finish(archive.process), int(counted[1:])
+        output = tool.finish(archive.process)
+        return None if paused and "clients still wrote" not in output else (output, int(counted[1:]))
 
 
 def last_writes(test):

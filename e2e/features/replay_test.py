@@ -67,7 +67,7 @@ class Capture:
         # The keys with a short life come last, so that it lasts until they are renewed.
         for seed, number in sorted(seeds, key=lambda pair: "brief" in pair[0]):
             apply(self.source, parse(SEEDS[seed], number))
-        self.link = ReplicaLink(port, self.snapshot)
+        self.link = ReplicaLink(port)
         self.cases = {number for number, _ in cases}
         used = {"flushall"}  # finish() sends it
         for number, line in cases:
@@ -78,6 +78,8 @@ class Capture:
             expect(f"{name} has replicated something for {line}", offset_of(self.source) > before, True)
         expect(f"write commands of {name} without a case", sorted(shared.intersection(known) - used), [])
         self.due = time.monotonic() + SHORT_MS / 1000 + 0.1
+        # The source syncs the snapshot before it sends it. That can take longer than SHORT_MS, so the renewals come first.
+        self.link.save_snapshot(self.snapshot)
         self.stream = self.read()
         test.summary[name] = {"shared_commands": len(shared.intersection(known)), "replicated": len(self.stream)}
 

@@ -26,14 +26,18 @@ def offset_of(primary: Client) -> int:
 
 
 class ReplicaLink(Client):
-    """Asks for a full synchronization, and writes the snapshot to `path`."""
+    """Asks for a full synchronization, and writes the snapshot to `path`. Without one, call save_snapshot() before read_to()."""
 
-    def __init__(self, port: int, path: pathlib.Path) -> None:
+    def __init__(self, port: int, path: pathlib.Path | None = None) -> None:
         super().__init__(port)
         # Valkey sends expiring fields only to a replica of version 9. Redis refuses the option.
         self.run("REPLCONF", "version", "9.0.0")
         self.send(command("PSYNC", "?", -1))
         self.offset = int(self._line().split()[2])
+        if path is not None:
+            self.save_snapshot(path)
+
+    def save_snapshot(self, path: pathlib.Path) -> None:
         path.write_bytes(self.reader.read(int(self._line()[1:])))
 
     def _line(self) -> bytes:

@@ -151,6 +151,7 @@ def killed_leader(scene):
     scene.await_fresh("the fail-over")
     expect("expired_keys after the fail-over", wait_for("INFO", lambda: scene.client.info("stats").get("expired_keys"), 30), "3")
     scene.cluster.wait_restarted(killed)
+    scene.cluster.wait_ready()  # a server that is still starting would die of the final SIGTERM
 
 
 def key_reports(scene):
