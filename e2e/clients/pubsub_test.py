@@ -59,6 +59,18 @@ def application(ports):
     pubsub.close()
 
 
+def ended_subscriber(port):
+    """A subscriber stops counting when the proxy ends its connection, although its own side stays open."""
+    publisher = redis.Redis(port=port)
+    for last_words in (command("QUIT"), b"*x\r\n"):
+        with socket.create_connection(("127.0.0.1", port), instrumented.HANG_S) as subscriber, subscriber.makefile("rb") as replies:
+            subscriber.sendall(command("SUBSCRIBE", "ended"))
+            expect("confirmation", replies.readline(), b"*3\r\n")
+            subscriber.sendall(last_words)
+            replies.read()
+            expect(f"receivers after {last_words!r}", publisher.publish("ended", "x"), 0)
+
+
 def events(ports):
     """What happens to keys, as Spring's sessions and others need it."""
     subscriber, writer = (redis.Redis(port=port) for port in ports)
@@ -95,8 +107,10 @@ def fail_over(test, cluster, ports):
     except redis.ConnectionError:
         pubsub.ping()  # connects again
 
+    # A PUBLISH at the other proxy may overtake the end of the old subscription. Only the pong shows that the new one has begun.
+    expect("pong", message_of(pubsub), b"")
     wait_for("a message after the fail-over", lambda: publisher.publish("c", "after") == 1, 30)
-    expect("after", wait_for("the message", lambda: message_of(pubsub) == b"after", 20), True)
+    expect("after", message_of(pubsub), b"after")
     test.say(f"messages go on {time.monotonic() - began:.1f} s after the leader was killed")
     pubsub.close()
 
@@ -200,6 +214,7 @@ def main(test):
     with Cluster(test.build, test.work / "cluster", proxies=2, kv_flags=PATIENT_KV) as cluster:
         ports = cluster.redis_ports()
         application(ports)
+        ended_subscriber(ports[0])
         events(ports)
         load(test, ports, test.args.subscribers, test.args.rate, test.args.seconds)
         many_channels(test, ports)

@@ -41,6 +41,7 @@ void Connection::End(CloseReason reason) {
 void Connection::Linger() {
   if (eof_) return Close(end_reason_);
   lingering_ = true;
+  session_.Close();  // nothing reaches the client any more, so PUBLISH must not count it
   quiet_since_ = thread_.clock().Monotonic();
   linger_until_ = quiet_since_ + kMaxLinger;
   socket_.ShutdownSend();

@@ -61,6 +61,7 @@ bool Session::movable() const {
 }
 
 void Session::Close() {
+  if (closed_) return;
   closed_ = true;
   charges_.clear();
   SetPaused(nullptr);
