@@ -100,6 +100,7 @@ def run(test_function, add_arguments=lambda parser: None):
     except Skip as e:
         verdict, code = f"skipped: {e}", SKIPPED
     except Failure as e:
+        traceback.print_exc()  # several steps may fail with the same words
         verdict, code = f"FAILED: {e}", 1
     except Exception:  # the verdict is ours to print, whatever went wrong
         verdict, code = f"FAILED: {traceback.format_exc()}", 1
