@@ -222,6 +222,20 @@ TEST_F(ReplacementTest, ThePodThatKeepsTheOnlyCopyOfADeletedClaimStays) {
   EXPECT_EQ(Condition("Stalled"), "True ClaimDeleted");
 }
 
+TEST_F(ReplacementTest, TheWarningOfADeletedClaimOutlastsItsNode) {
+  Start();
+  LoseVolume(AddressOf("my-shard-1-0"));
+  LoseNode("node-1");
+  Pass();
+  EXPECT_THAT(Message("Ready"), Not(HasSubstr("goes with the pod")));
+  Patch(kube::kVolumeClaim, "data-my-shard-1-1",
+        {{"metadata", {{"finalizers", {"kubernetes.io/pvc-protection"}}}}});
+  Delete(kube::kVolumeClaim, "data-my-shard-1-1");
+  ExpectNoMajority("goes with the pod my-shard-1-1:");
+  ASSERT_TRUE(api_.Delete(kube::kNode, "", "node-1", {}).ok());
+  ExpectNoMajority("goes with the pod my-shard-1-1:");
+}
+
 TEST_F(ReplacementTest, ARollSparesAPodWhoseClaimWasDeletedAMomentAgo) {
   Start(R"({"shards": {"replicas": 1}})");
   Patch(kube::kVolumeClaim, "data-my-shard-1-0",

@@ -86,10 +86,9 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
 std::string WarnOfDeletedClaims(const Scope& scope) {
   std::vector<std::string> pods;
   for (const Server& server : scope.servers) {
-    const kube::Object pod = scope.PodOf(server);
-    if (server.gid == 0 || server.status || pod == nullptr || !AbsenceOfNode(scope, *pod)) continue;
-    // After an error, the next pass asks again.
-    if (ClaimIsBeingDeleted(scope, server).value_or(false)) pods.push_back(server.pod);
+    if (server.gid == 0 || server.status || scope.PodOf(server) == nullptr) continue;
+    // If the claim cannot be read, a needless warning is the smaller harm.
+    if (ClaimIsBeingDeleted(scope, server).value_or(true)) pods.push_back(server.pod);
   }
   if (pods.empty()) return "";
   return fmt::format(
@@ -113,7 +112,9 @@ std::string WhyMetaCannotRecover(const Scope& scope) {
 }
 
 std::string ShardsWayOut(const Scope& scope) {
-  if (scope.outage.is_provisional) return "Wait a moment: a member is about to report its copy";
+  if (scope.outage.is_provisional) {
+    return WarnOfDeletedClaims(scope) + "Wait a moment: a member is about to report its copy";
+  }
   const bool for_good = std::ranges::all_of(scope.outage.groups, [](const auto& lost) {
     return lost.second.for_good && lost.second.silent.empty();
   });

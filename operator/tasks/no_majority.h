@@ -13,8 +13,8 @@ std::string DescribeLostShards(const Scope& scope);
 // Returns the command that accepts the rescue of all lost shard groups.
 std::string AcceptCommand(const Scope& scope);
 
-// Returns a sentence to put before any advice, if pods on lost nodes hold deleted claims. People
-// would delete those pods, and so destroy their volumes.
+// Returns a sentence to put before any advice, if silent pods hold deleted claims. People would
+// delete those pods, and so destroy their volumes.
 std::string WarnOfDeletedClaims(const Scope& scope);
 
 // Says what to do about the lost shard groups, and ends with AcceptCommand.
