@@ -108,12 +108,13 @@ class ArchiveThreads {
     marks_.reset();
     const Clock::Duration deadline = run_.clock().Monotonic() + kLastWrites;
     LastMarkStep();
-    const bool has_marks = archiver_.HasWaitingMarks();
-    if (!has_marks) repository_.Cancel();
+    // The upload thread may have taken the last mark while clients still write.
+    const bool needs_store = archiver_.HasWaitingMarks() || run_.clock().Monotonic() < writes_end_;
+    if (!needs_store) repository_.Cancel();
     first_upload_.join();
     uploads_.reset();
     absl::Status uploaded = archiver_.HasWaitingMarks() ? archiver_.Upload() : absl::OkStatus();
-    if (uploaded.ok() && has_marks) uploaded = FollowLastWrites(deadline);
+    if (uploaded.ok() && needs_store) uploaded = FollowLastWrites(deadline);
     if (marked_until_ < writes_end_) {
       run_.logger()->warn(
           "the archive stops, but may lack the last writes: {}",
