@@ -2,7 +2,7 @@
 
 import socket
 
-from e2e.harness import instrumented, procfs, run
+from e2e.harness import instrumented, run
 from e2e.harness.backups import expect_keys, fill, keys_of
 from e2e.harness.cluster import Failure, free_ports, wait_for
 from e2e.harness.redis_client import Client
@@ -48,11 +48,7 @@ def killed_import(test, port, folder):
     (programs / "kdb-backup").chmod(0o755)
     node = Standalone(test, folder.name, port, "--binaries", programs)
     wait_for("the import's kv server", (folder / "kv/birth").exists, instrumented.seconds(30))
-    servers = node.servers()
-    node.process.kill()
-    node.process.wait()
-    # A killed server keeps its lock until its sync ends, and the next start waits only a second for that.
-    wait_for("the end of the servers", lambda: not any(map(procfs.running, servers.values())), 10)
+    node.kill()
     expect("the state after the kill", node.state().get("importing"), True)
 
 

@@ -16,7 +16,7 @@ import time
 import urllib.error
 import urllib.request
 
-from e2e.harness import instrumented
+from e2e.harness import instrumented, procfs
 
 PORTS = 70  # kdbctl demo takes so many from its --port on
 GROUP_PORTS = 20  # and so many more for each group id after 1
@@ -238,6 +238,8 @@ class Cluster:
                 del pids[name]
         if number in (signal.SIGKILL, signal.SIGTERM):
             self.ends.update(pids.keys())
+        if number == signal.SIGSTOP:  # the other threads run on until one of them has taken the signal
+            wait_for(f"{sorted(pids)} to stop", lambda: all(map(procfs.halted, pids.values())), 30, step=0.001)
         if not missing_ok and (missing := set(names) - set(pids)):
             raise Failure(f"{signal.Signals(number).name} did not hit {sorted(missing)}: not running")
         return pids

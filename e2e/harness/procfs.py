@@ -13,11 +13,20 @@ def _stat(pid):
 
 
 def running(pid):
-    """False when the process is gone or a zombie."""
+    """False when all its threads have ended. A thread in a sync outlives a killed main thread, and keeps the locks and ports."""
     try:
-        return _stat(pid)[0] not in "ZX"
+        stat = _stat(pid)
     except (FileNotFoundError, ProcessLookupError):
         return False
+    return stat[0] not in "ZX" or int(stat[17]) > 1
+
+
+def halted(pid: int) -> bool:
+    """Whether the process is stopped or has ended."""
+    try:
+        return _stat(pid)[0] in "TtZX"
+    except (FileNotFoundError, ProcessLookupError):
+        return True
 
 
 def uptime_s(pid):

@@ -7,7 +7,7 @@ import os
 import pathlib
 import subprocess
 
-from e2e.harness import instrumented
+from e2e.harness import instrumented, procfs
 from e2e.harness.cluster import Failure, die_with_parent, free_ports, wait_for
 from e2e.harness.redis_client import Client
 from e2e.harness.two_groups import expect
@@ -41,8 +41,16 @@ class Standalone:
         return self
 
     def __exit__(self, *_):
+        self.kill()
+
+    def kill(self) -> None:
+        """Returns when its servers have released their locks. The next start would wait only a second for that."""
+        if self.process.poll() is not None:
+            return
+        servers = self.servers()
         self.process.kill()
         self.process.wait()
+        wait_for("the end of the servers", lambda: not any(map(procfs.running, servers.values())), 10)
 
     def output(self):
         return self.log.read_text()
