@@ -86,9 +86,13 @@ std::string MetaWayOut(const Scope& scope, const LostGroup& meta) {
 std::string WarnOfDeletedClaims(const Scope& scope) {
   std::vector<std::string> pods;
   for (const Server& server : scope.servers) {
-    if (server.gid == 0 || server.status || scope.PodOf(server) == nullptr) continue;
-    // If the claim cannot be read, a needless warning is the smaller harm.
-    if (ClaimIsBeingDeleted(scope, server).value_or(true)) pods.push_back(server.pod);
+    const kube::Object pod = scope.PodOf(server);
+    if (server.gid == 0 || server.status || pod == nullptr) continue;
+    // The store may lag or lack the claim. On a lost node, that is worth a request.
+    if (scope.LosesVolume(server) ||
+        (AbsenceOfNode(scope, *pod) && ClaimIsBeingDeleted(scope, server).value_or(false))) {
+      pods.push_back(server.pod);
+    }
   }
   if (pods.empty()) return "";
   return fmt::format(
