@@ -67,6 +67,7 @@ void Session::Close() {
   SetPaused(nullptr);
   thread_.router().Forget(order_);
   if (subscriber_ != nullptr) subscriber_->Close();
+  info_.subscriptions = {};
   tracking_.Close();
   StopMonitoring();
   if (!info_.blocked) return;
