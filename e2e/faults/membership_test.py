@@ -80,7 +80,9 @@ def is_found_out(cluster, name):
     leader = cluster.leader()
     term = leader["term"]
     # The copy may hold entries that the follower has not acknowledged yet, but none beyond the leader's log.
-    copied = cluster.metric(leader["name"], "kdb_raft_last_index")
+    # The gauge may be a tick old, so only its next value counts.
+    stale = cluster.metric(leader["name"], "kdb_raft_last_index")
+    copied = wait_for("a new entry", lambda: (last := cluster.metric(leader["name"], "kdb_raft_last_index")) > stale and last, 20)
 
     def acknowledged_more():
         return any(m["address"] == process["address"] and m["match"] > copied for m in members(cluster))

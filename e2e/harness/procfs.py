@@ -22,11 +22,11 @@ def running(pid):
 
 
 def halted(pid: int) -> bool:
-    """Whether the process is stopped or has ended."""
+    """Whether each of its threads is stopped or has ended."""
     try:
-        return _stat(pid)[0] in "TtZX"
+        return all(_stat(thread)[0] in "TtZX" for thread in os.listdir(f"/proc/{pid}/task"))
     except (FileNotFoundError, ProcessLookupError):
-        return True
+        return not running(pid)
 
 
 def uptime_s(pid):
