@@ -15,7 +15,7 @@ MODULE = pathlib.Path(__file__).with_name("go")
 def build(test, package, module=MODULE):
     """The binary of a package of a module, "." or "./name"; Skip: its dependencies cannot be reached."""
     binary = test.work / "go_client"
-    _fetch(module, "build", "-o", binary, package)
+    _fetch(module, "build", "-buildvcs=false", "-o", binary, package)  # git refuses a clone of another user
     return binary
 
 
