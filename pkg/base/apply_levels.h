@@ -36,5 +36,7 @@ inline constexpr uint32_t kPriceLevel = 12;
 inline constexpr uint32_t kGuardLevel = 13;
 // Groups whose log times differ can share rounds and move slots.
 inline constexpr uint32_t kClockLevel = 13;
+// An op can follow slots, or be confined to its own. Rounds can borrow keys by their prefix.
+inline constexpr uint32_t kOrderLevel = 13;
 
 }  // namespace kdb

@@ -105,6 +105,7 @@ struct Environment {
   SlotSet lent = {};
   Borrowing* borrowing = nullptr;
   const SlotSet* declared = nullptr;  // the slots that the op names; nullptr: not known
+  bool confined = false;              // it may use no others
   KeyCounts& counts;
   Limits limits;
   // Memory for one op (budget.h). For a write it comes from the log entry. It has no default.

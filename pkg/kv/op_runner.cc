@@ -97,6 +97,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
+  env_.confined = op.confined && env_.borrowing == nullptr;
   const size_t published_before = env_.usage.published_bytes;
   if (op.resume && !holds_batch_) SetRefused(op, false);
   std::optional<exec::UsedKeys> used;
@@ -152,8 +153,19 @@ void OpRunner::HoldSession() {
   holds_batch_ = true;
 }
 
+bool OpRunner::FollowsRefusal(const wire::Op& op) const {
+  return scope_.refused != nullptr && std::ranges::any_of(op.follows, [this](uint16_t slot) {
+           return slot < shard::kSlots && (*scope_.refused)[slot];
+         });
+}
+
 absl::Status OpRunner::Judge(const wire::Op& op, size_t room) {
-  // Lateness first: it is final, while the other refusals ask for another attempt.
+  // Even a late op must pass the refusal on, because later ops may follow only its slots.
+  if (FollowsRefusal(op)) {
+    AnswerFrozen();
+    return absl::OkStatus();
+  }
+  // Lateness next: it is final, while the other refusals ask for another attempt.
   const bool late = op.not_after_ms != 0 && op.not_after_ms < env_.now_ms;
   if (late && !KDB_MUTANT(execute_late)) {
     result_.code = wire::ResultCode::kLate;

@@ -67,6 +67,7 @@ class OpRunner {
   static exec::Limits LimitsOf(const exec::Environment& env);
   // Into result_ and reply_.
   absl::Status Judge(const wire::Op& op, size_t room);
+  bool FollowsRefusal(const wire::Op& op) const;
   // False when a slot is not served, for this session, or is not a slot: the result says so.
   bool CheckSlots(const wire::Op& op);
   void RefuseSlot(shard::Slot slot);

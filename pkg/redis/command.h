@@ -72,6 +72,9 @@ enum Trait : uint32_t {
   kTrimsStream = 1u << 28,     // it is not kQuick with the option DELREF or ACKED
   // It changes a list or a stream at its ends, so scripts pay less for a key that they just used.
   kWorksAtEnds = 1u << 29,
+  // It can add an element to a list, a sorted set or a stream, and so wake a blocked client.
+  kPushes = 1u << 30,
+  kExpiresKey = 1u << 31,  // it only sets or removes the expiry of its key
 };
 
 // ACL categories, in the order in which Redis lists them.

@@ -17,6 +17,7 @@ constexpr uint8_t kVersion = 1;
 constexpr uint8_t kExtendedVersion = 2;
 constexpr uint8_t kStepVersion = 3;
 constexpr uint8_t kLoanVersion = 4;
+constexpr uint8_t kOrderVersion = 5;
 constexpr uint8_t kDatabases = 16;
 
 // Offsets in the fixed head, which Finish fills in.
@@ -39,6 +40,8 @@ constexpr uint8_t kHasScriptTexts = 0x80;
 // The second byte of an extended op has these beside the kind.
 constexpr uint8_t kHasCursor = 0x04;
 constexpr uint8_t kReportsKeys = 0x08;
+constexpr uint8_t kFollows = 0x10;
+constexpr uint8_t kConfined = 0x20;
 
 // The fewest bytes of each repeated part: bounds what a count may claim before anything is
 // allocated.
@@ -53,6 +56,7 @@ absl::Status Malformed(std::string_view what) {
 
 // Returns the first version that can encode the op. Above version 1 the op is extended.
 uint8_t LeastVersion(const Op& op) {
+  if (!op.follows.empty() || op.confined) return kOrderVersion;
   if (!op.cursor.empty() || op.reports_keys) return kStepVersion;
   bool any = !op.user.empty();
   for (const Watch& watch : op.watches) any |= watch.database != 0;
@@ -83,6 +87,21 @@ bool SetOpBits(uint8_t bits, Op* op) {
   return true;
 }
 
+void AppendSlots(std::string& out, const auto& slots) {
+  AppendVarint(out, slots.size());
+  for (const uint16_t slot : slots) AppendLittle(out, slot);
+}
+
+void ReadSlots(StrictReader& in, auto* slots) {
+  const size_t count = in.Count(sizeof(uint16_t));
+  slots->reserve(count);
+  for (size_t i = 0; i < count; ++i) slots->push_back(in.Little<uint16_t>());
+}
+
+void SkipSlots(StrictReader& in) {
+  for (size_t left = in.Count(sizeof(uint16_t)); left > 0; --left) in.Little<uint16_t>();
+}
+
 bool ReadCommand(StrictReader& in, CommandArgs* args) {
   size_t count = in.Count(kMinArgumentBytes);
   if (count == 0) return false;
@@ -99,10 +118,15 @@ bool ReadDatabase(StrictReader& in, uint8_t* database) {
 // Puts the op's real kind into `*bits`.
 bool ReadExtension(StrictReader& in, uint8_t* bits, Op* op) {
   const auto more = in.Little<uint8_t>();
-  if ((more & ~(kKindMask | kHasCursor | kReportsKeys)) != 0) return false;
+  if ((more & ~(kKindMask | kHasCursor | kReportsKeys | kFollows | kConfined)) != 0) return false;
   *bits = (*bits & ~kKindMask) | (more & kKindMask);
   op->user = in.LengthPrefixed();
   op->reports_keys = (more & kReportsKeys) != 0;
+  op->confined = (more & kConfined) != 0;
+  if ((more & kFollows) != 0) {
+    ReadSlots(in, &op->follows);
+    if (op->follows.empty()) return false;
+  }
   if ((more & kHasCursor) == 0) return true;
   op->cursor = in.LengthPrefixed();
   return !op->cursor.empty();
@@ -115,9 +139,7 @@ bool ReadOp(StrictReader& in, Op* op, uint8_t* version) {
   if (extended && !ReadExtension(in, &bits, op)) return false;
   if (!SetOpBits(bits, op)) return false;
   op->not_after_ms = in.Little<int64_t>();
-  size_t slots = in.Count(sizeof(uint16_t));
-  op->slots.reserve(slots);
-  for (size_t i = 0; i < slots; ++i) op->slots.push_back(in.Little<uint16_t>());
+  ReadSlots(in, &op->slots);
   size_t watches = in.Count(kMinWatchBytes);
   op->watches.reserve(watches);
   for (size_t i = 0; i < watches; ++i) {
@@ -142,10 +164,11 @@ bool AllCommandsOfOp(StrictReader& in, CommandTest holds, ArgumentTest holds_for
   if (extended) {
     const auto more = in.Little<uint8_t>();
     in.LengthPrefixed();
+    if ((more & kFollows) != 0) SkipSlots(in);
     if ((more & kHasCursor) != 0) in.LengthPrefixed();
   }
   in.Little<int64_t>();
-  for (size_t slots = in.Count(sizeof(uint16_t)); slots > 0; --slots) in.Little<uint16_t>();
+  SkipSlots(in);
   for (size_t watches = in.Count(kMinWatchBytes); watches > 0; --watches) {
     in.LengthPrefixed();
     in.Varint();
@@ -179,14 +202,16 @@ void BatchBuilder::AddOp(const Op& op) {
     auto more = static_cast<uint8_t>(op.kind);
     if (!op.cursor.empty()) more |= kHasCursor;
     if (op.reports_keys) more |= kReportsKeys;
+    if (!op.follows.empty()) more |= kFollows;
+    if (op.confined) more |= kConfined;
     AppendLittle(body_, more);
     AppendLengthPrefixed(body_, op.user);
+    if (!op.follows.empty()) AppendSlots(body_, op.follows);
     if (!op.cursor.empty()) AppendLengthPrefixed(body_, op.cursor);
     least_version_ = std::max(least_version_, version);
   }
   AppendLittle(body_, op.not_after_ms);
-  AppendVarint(body_, op.slots.size());
-  for (uint16_t slot : op.slots) AppendLittle(body_, slot);
+  AppendSlots(body_, op.slots);
   AppendVarint(body_, op.watches.size());
   for (const Watch& watch : op.watches) {
     AppendLengthPrefixed(body_, watch.key);
@@ -209,8 +234,9 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
   char* head = body_.data();
   KDB_CHECK(header.may_step || least_version_ < kStepVersion, "an op needs version 3");
   KDB_CHECK(header.may_step || !header.may_borrow, "version 4 includes version 3");
+  KDB_CHECK(header.may_borrow || least_version_ < kOrderVersion, "version 5 includes version 4");
   const uint8_t step_version = header.may_borrow ? kLoanVersion : kStepVersion;
-  StoreLittle(head, header.may_step ? step_version : least_version_);
+  StoreLittle(head, header.may_step ? std::max(step_version, least_version_) : least_version_);
   StoreLittle(head + kSessionAt, header.session);
   StoreLittle(head + kSeqAt, header.seq);
   StoreLittle(head + kAckBelowAt, header.ack_below);
@@ -224,7 +250,7 @@ std::string BatchBuilder::Finish(const BatchHeader& header) {
 absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
   if (bytes.size() < kHeadBytes) return Malformed("shorter than its head");
   auto version = static_cast<uint8_t>(bytes[0]);
-  if (version < kVersion || version > kLoanVersion) {
+  if (version < kVersion || version > kOrderVersion) {
     return Malformed(fmt::format("version {} is unknown", version));
   }
   BatchHeader header;
@@ -237,6 +263,7 @@ absl::StatusOr<BatchHeader> DecodeBatchHeader(std::string_view bytes) {
 }
 
 uint32_t LevelOfBatch(std::string_view bytes) {
+  if (bytes.starts_with(static_cast<char>(kOrderVersion))) return kOrderLevel;
   if (bytes.starts_with(static_cast<char>(kLoanVersion))) return kLoanLevel;
   if (bytes.starts_with(static_cast<char>(kStepVersion))) return kStepLevel;
   return bytes.starts_with(static_cast<char>(kExtendedVersion)) ? kCollectionLevel : kFirstLevel;
@@ -267,7 +294,11 @@ absl::StatusOr<Batch> DecodeBatch(std::string_view bytes) {
     if (!ReadOp(in, &batch.ops.emplace_back(), &version))
       return Malformed(fmt::format("op {} is malformed", i));
   }
-  if (!batch.header.may_step && version != static_cast<uint8_t>(bytes[0])) {
+  // Versions 3 and 4 say what the proxy knows. The others follow from the ops.
+  if (batch.header.may_step) {
+    version = std::max(version, batch.header.may_borrow ? kLoanVersion : kStepVersion);
+  }
+  if (version != static_cast<uint8_t>(bytes[0])) {
     return Malformed("its ops are not of its version");
   }
   if (!in.done()) return Malformed("bytes are left over");

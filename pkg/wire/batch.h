@@ -49,6 +49,11 @@ struct Op {
   // These two need BatchHeader::may_step.
   std::string_view cursor = {};  // from the op's last kUnfinished; empty in its first step
   bool reports_keys = false;     // the result shall name the keys that the op's scripts have used
+  // These two need BatchHeader::may_borrow, and make the batch version 5, which needs kOrderLevel.
+  // Slots of the client's earlier ops in this session. While one is refused, the op gets kFrozen.
+  absl::InlinedVector<uint16_t, 2> follows = {};
+  // Its scripts use only `slots`. One that needs more is taken back with kNeeds. Runs ignore this.
+  bool confined = false;
 
   uint8_t database(size_t command) const {
     return command < databases.size() ? databases[command] : 0;
@@ -119,7 +124,7 @@ enum class ResultCode : uint8_t {
   // After these three, the later ops of the session get kFrozen, as after kDeferred.
   kUnfinished = 9,  // one step was executed; reply: the cursor for the next
   kHeld = 10,       // not executed: it would change a key that is being copied
-  kNeeds = 11,      // not executed: a script or a SORT needs a slot of another group
+  kNeeds = 11,      // not executed: a script or a SORT needs a slot that it cannot use here
 };
 inline constexpr ResultCode kLastResultCode = ResultCode::kNeeds;
 

@@ -115,6 +115,10 @@ class Sorter {
     Environment& env = call_.env;
     const shard::Slot slot = shard::SlotOf(key, env.database);
     undeclared_ |= env.declared != nullptr && !(*env.declared)[slot];
+    if (env.confined && undeclared_) {
+      env.undo = env.met_elsewhere = true;
+      return ClientError("ERR BY or GET of SORT names a key outside the slots of its op");
+    }
     if (env.owned[slot] && !env.lent[slot]) return absl::OkStatus();
     env.undo = true;
     if (env.lent[slot]) env.met_lent = slot;

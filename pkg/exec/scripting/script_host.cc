@@ -163,6 +163,7 @@ ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
   const bool unnamed =
       whole.any() && env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
   if (whole[0] || whole.count() > 1 || unnamed) env_.scripts->CountWholeDatabase();
+  if (unnamed && env_.confined) return Reach::kElsewhere;
   if (whole.any() && env_.borrowing != nullptr) return Reach::kSpread;
   if (whole[0]) {
     undeclared_ |= env_.declared != nullptr && !env_.declared->all();
@@ -185,6 +186,7 @@ ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
   for (uint8_t database = 1; whole.any() && database < redis::kDatabases; ++database) {
     if (whole[database]) need(shard::SlotOfDatabase(database));
   }
+  if (undeclared_ && env_.confined) return Reach::kElsewhere;
   // No loan brings a whole database.
   const bool spread = whole.any() && reach == Reach::kElsewhere && env_.level >= kLoanLevel;
   return spread ? Reach::kSpread : reach;

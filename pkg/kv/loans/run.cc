@@ -400,6 +400,7 @@ absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::s
   if (!named || !ToSlotSet(header->barred) || !ops.ok() || header->id.home != parts.group.gid) {
     return RunAnswerOf(LoanCode::kMalformed);
   }
+  if (entry.level < wire::LevelOfBatch(batch)) return RunAnswerOf(LoanCode::kMalformed);
   if (!header->steps.empty() &&
       (entry.level < kGuardLevel || header->steps.size() != ops->ops.size())) {
     return RunAnswerOf(LoanCode::kMalformed);

@@ -21,13 +21,14 @@ constexpr Command kGenericCommands[] = {
     kGeneric.Write("expire", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kExpiresKey)
         .Doc("1.0.0", "key seconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in seconds from now"),
     kGeneric.Write("expireat", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
         .Time(AbsoluteTime::kSeconds)
+        .Is(kExpiresKey)
         .Doc("1.2.0", "key unix-time-seconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, as a Unix time in seconds"),
     kGeneric.Read("expiretime", 2, Key(1, kRO | kAccess))
@@ -47,18 +48,19 @@ constexpr Command kGenericCommands[] = {
     kGeneric.Write("persist", 2, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kExpiresKey)
         .Doc("2.2.0", "key", "Removes the expiry of a key"),
     kGeneric.Write("pexpire", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
-        .Is(kChangesUnlessZero)
+        .Is(kChangesUnlessZero | kExpiresKey)
         .Doc("2.6.0", "key milliseconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, in milliseconds from now"),
     kGeneric.Write("pexpireat", -3, Key(1, kRW | kUpdate))
         .Level(kFirstLevel)
         .Fast()
         .Time(AbsoluteTime::kMillis)
+        .Is(kExpiresKey)
         .Doc("2.6.0", "key unix-time-milliseconds [NX | XX | GT | LT]",
              "Sets the expiry of a key, as a Unix time in milliseconds"),
     kGeneric.Read("pexpiretime", 2, Key(1, kRO | kAccess))

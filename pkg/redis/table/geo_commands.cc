@@ -36,7 +36,7 @@ constexpr Command kGeoCommands[] = {
     kGeo.Write("geoadd", -5, Key(1, kRW | kUpdate))
         .Level(kStreamLevel)
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kPushes)
         .Doc("3.2.0",
              "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
              "Adds members with their positions to a sorted set", kGeoMemberCost),
@@ -55,6 +55,7 @@ constexpr Command kGeoCommands[] = {
     StoringGeoRadius<6>("georadius", kStreamLevel)
         .ReadForm("georadius_ro")
         .Advice(kGeoSearchAdvice)
+        .Is(kPushes)
         .Doc("3.2.0",
              "key longitude latitude radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] "
              "[COUNT count [ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -70,6 +71,7 @@ constexpr Command kGeoCommands[] = {
     StoringGeoRadius<5>("georadiusbymember", kStreamLevel)
         .ReadForm("georadiusbymember_ro")
         .Advice(kGeoSearchAdvice)
+        .Is(kPushes)
         .Doc("3.2.0",
              "key member radius <M | KM | FT | MI> [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count "
              "[ANY]] [ASC | DESC] [STORE key | STOREDIST key]",
@@ -96,6 +98,7 @@ constexpr Command kGeoCommands[] = {
         .NewerForm(kHoldLevel, IsNewerGeoStore)
         .Grows()
         .Advice(kGeoSearchAdvice)
+        .Is(kPushes)
         .Doc("6.2.0",
              "destination source <<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS "
              "radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> | BYPOLYGON count "

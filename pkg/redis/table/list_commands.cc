@@ -8,7 +8,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("blmove", 6, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Blocks(5)
         .Pops(Pop::kListMove)
         .Doc("6.2.0", "source destination LEFT | RIGHT LEFT | RIGHT timeout",
@@ -37,7 +37,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("brpoplpush", 4, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Blocks(3)
         .Pops(Pop::kListMove)
         .Deprecated("6.2.0", "`BLMOVE`")
@@ -50,6 +50,7 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Grows()
         .Advice("split the list into shorter ones")
+        .Is(kPushes)
         .Doc("2.2.0", "key BEFORE | AFTER pivot element", "Inserts an element beside another",
              "O(N) to find the pivot"),
     kLists.Read("llen", 2, Key(1, kRO))
@@ -59,7 +60,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("lmove", 5, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Doc("6.2.0", "source destination LEFT | RIGHT LEFT | RIGHT",
              "Moves an element from an end of one list to an end of another", "O(log N)"),
     kLists.Write("lmpop", -4, CountedKeys(1, kRW | kAccess | kDelete))
@@ -83,14 +84,14 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kAlwaysChanges | kWorksAtEnds)
+        .Is(kQuick | kAlwaysChanges | kWorksAtEnds | kPushes)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the head",
              "O(M log N) for M arguments"),
     kLists.Write("lpushx", -3, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Doc("2.2.0", "key element [element ...]", "LPUSH if the list exists",
              "O(M log N) for M arguments"),
     kLists.Read("lrange", 4, Key(1, kRO | kAccess))
@@ -119,7 +120,7 @@ constexpr Command kListCommands[] = {
     kLists.Write("rpoplpush", 3, Key(1, kRW | kAccess | kDelete), Key(2, kRW | kInsert))
         .Level(kCollectionLevel)
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Deprecated("6.2.0", "`LMOVE`")
         .Doc("1.2.0", "source destination", "Moves the tail of one list to the head of another",
              "O(log N)"),
@@ -127,14 +128,14 @@ constexpr Command kListCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kAlwaysChanges | kWorksAtEnds)
+        .Is(kQuick | kAlwaysChanges | kWorksAtEnds | kPushes)
         .Doc("1.0.0", "key element [element ...]", "Adds elements at the tail",
              "O(M log N) for M arguments"),
     kLists.Write("rpushx", -3, Key(1, kRW | kInsert))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kWorksAtEnds)
+        .Is(kQuick | kWorksAtEnds | kPushes)
         .Doc("2.2.0", "key element [element ...]", "RPUSH if the list exists",
              "O(M log N) for M arguments"),
 };

@@ -26,7 +26,7 @@ constexpr Command kSortCommands[] = {
         .Level(kStreamLevel)
         .Grows()
         .FindsKeys(FindSortStore)
-        .Is(kNeedsSavepoint)
+        .Is(kNeedsSavepoint | kPushes)
         .Advice(kSortAdvice)
         .Doc("1.0.0",
              "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] "

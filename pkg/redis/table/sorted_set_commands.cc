@@ -36,7 +36,7 @@ constexpr Command kSortedSetCommands[] = {
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick | kChangesUnlessZero)
+        .Is(kQuick | kChangesUnlessZero | kPushes)
         .Doc("1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
              "Adds members, or changes their scores", "O(M log N) for M arguments"),
     kSortedSets.Read("zcard", 2, Key(1, kRO))
@@ -57,13 +57,14 @@ constexpr Command kSortedSetCommands[] = {
         .Level(kCollectionLevel)
         .Grows()
         .Advice(kScoredStoreAdvice)
+        .Is(kPushes)
         .Doc("6.2.0", "destination numkeys key [key ...]", "Stores the result of ZDIFF",
              "O(N log N) with N the elements of all keys"),
     kSortedSets.Write("zincrby", 4, Key(1, kRW | kAccess | kUpdate))
         .Level(kCollectionLevel)
         .Fast()
         .Grows()
-        .Is(kQuick)
+        .Is(kQuick | kPushes)
         .Doc("1.2.0", "key increment member", "Adds to a member's score", "O(log N)"),
     kSortedSets.Read("zinter", -3, CountedKeys(1, kRO | kAccess))
         .Level(kCollectionLevel)
@@ -84,6 +85,7 @@ constexpr Command kSortedSetCommands[] = {
         .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
+        .Is(kPushes)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
              "| MAX | COUNT]",
@@ -138,6 +140,7 @@ constexpr Command kSortedSetCommands[] = {
         .Level(kCollectionLevel)
         .Grows()
         .Advice("copy the range in parts with ZRANGE and ZADD")
+        .Is(kPushes)
         .Doc("6.2.0", "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
              "Stores the result of ZRANGE", "O(M log N) for M elements"),
     kSortedSets.Read("zrank", -3, Key(1, kRO | kAccess))
@@ -209,6 +212,7 @@ constexpr Command kSortedSetCommands[] = {
         .NewerForm(kHoldLevel, IsNewerStoredAggregate)
         .Grows()
         .Advice(kScoredStoreAdvice)
+        .Is(kPushes)
         .Doc("2.0.0",
              "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN "
              "| MAX | COUNT]",

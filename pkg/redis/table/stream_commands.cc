@@ -80,7 +80,7 @@ constexpr Command kStreamCommands[] = {
         .NewerForm(kHoldLevel, IsNewerTrim)
         .Fast()
         .Grows()
-        .Is(kQuick | kTrimsStream | kWorksAtEnds)
+        .Is(kQuick | kTrimsStream | kWorksAtEnds | kPushes)
         .Tips(kReplyVaries)
         .KeyNotes("UPDATE instead of INSERT because of the optional trimming feature")
         .Doc("5.0.0",

@@ -9,7 +9,7 @@ constexpr Command kTransferCommands[] = {
         .Level(kTransactionLevel)
         .Grows()
         .Event("copy_to")
-        .Is(kReplacesAsNew | kNeedsSavepoint | kCopiesInSteps)
+        .Is(kReplacesAsNew | kNeedsSavepoint | kCopiesInSteps | kPushes)
         .Reaches(Reach::kCopy)
         .Doc("6.2.0", "source destination [DB destination-db] [REPLACE]",
              "Copies a value and its expiry to another key", "O(N) with N the length of the value"),
@@ -23,18 +23,18 @@ constexpr Command kTransferCommands[] = {
         .Level(kTransactionLevel)
         .Fast()
         .Reaches(Reach::kMove)
-        .Is(kNeedsSavepoint | kCopiesInSteps)
+        .Is(kNeedsSavepoint | kCopiesInSteps | kPushes)
         .Doc("1.0.0", "key db", "Moves a key to another database",
              "O(N) with N the length of the value"),
     kGeneric.Write("rename", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kUpdate))
         .Level(kTransactionLevel)
-        .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps)
+        .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps | kPushes)
         .Doc("1.0.0", "key newkey", "Renames a key; replaces the new name's value",
              "O(N) with N the length of the value"),
     kGeneric.Write("renamenx", 3, Key(1, kRW | kAccess | kDelete), Key(2, kOW | kInsert))
         .Level(kTransactionLevel)
         .Fast()
-        .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps)
+        .Is(kCreatesKey | kNeedsSavepoint | kCopiesInSteps | kPushes)
         .Doc("1.0.0", "key newkey", "Renames a key if the new name does not exist",
              "O(N) with N the length of the value"),
     kGeneric.Write("restore", -4, Key(1, kOW | kUpdate))
