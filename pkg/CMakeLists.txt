@@ -4,6 +4,6 @@ foreach(folder base env obs config raft wal datadir raftnode storage hashcheck s
 endforeach()
 
 # These packages execute log entries. A fused multiply-add rounds differently, and every replica must compute the same numbers.
-foreach(package acl base exec kv meta rdb redis resp script shard storage wire)
+foreach(package acl base exec kv meta rdb redis resp script script_text shard storage wire)
   target_compile_options(kdb_${package} PRIVATE -ffp-contract=off)
 endforeach()

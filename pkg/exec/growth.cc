@@ -6,7 +6,7 @@
 #include "pkg/exec/scripting/function_store.h"
 #include "pkg/exec/scripting/script_store.h"
 #include "pkg/redis/runs_script.h"
-#include "pkg/script/called_commands.h"
+#include "pkg/script/text/called_commands.h"
 
 namespace kdb::exec {
 namespace {

@@ -15,10 +15,6 @@ namespace kdb::script {
 // compiler.
 inline constexpr uint64_t kPackedNan = 0xFFF8'0000'0000'0000;
 
-// What tonumber() accepts: decimal, hexadecimal, "inf", "nan", with spaces around. `text` ends with
-// a NUL, and only what comes before its first one counts.
-bool ParseNumber(const char* text, double* number);
-
 // As tostring() shows it: 14 digits. More digits for what Redis stores: 17.
 std::string FormatNumber(double number, int digits = 14);
 // Appends the same.

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "pkg/script/assembler.h"
-#include "pkg/script/lexer.h"
 #include "pkg/script/program.h"
+#include "pkg/script/text/lexer.h"
 
 namespace kdb::script {
 

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "pkg/script/assembler.h"
-#include "pkg/script/lexer.h"
 #include "pkg/script/operand_stack.h"
 #include "pkg/script/program.h"
+#include "pkg/script/text/lexer.h"
 #include "pkg/script/variables.h"
 
 namespace kdb::script {

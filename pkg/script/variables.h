@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "pkg/script/lexer.h"
 #include "pkg/script/program.h"
+#include "pkg/script/text/lexer.h"
 
 namespace kdb::script {
 

@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "pkg/script/number.h"
+#include "pkg/script/text/parse_number.h"
 #include "pkg/script/vm.h"
 
 namespace kdb::script {

@@ -1,11 +1,11 @@
-#include "pkg/script/lexer.h"
+#include "pkg/script/text/lexer.h"
 
 #include <fmt/format.h>
 
 #include <array>
 #include <utility>
 
-#include "pkg/script/number.h"
+#include "pkg/script/text/parse_number.h"
 
 namespace kdb::script {
 namespace {

@@ -1,4 +1,4 @@
-#include "pkg/script/called_commands.h"
+#include "pkg/script/text/called_commands.h"
 
 #include <gmock/gmock.h>
 

@@ -1,19 +1,10 @@
-#include "pkg/script/called_commands.h"
+#include "pkg/script/text/called_commands.h"
 
-#include <algorithm>
-#include <iterator>
-
-#include "pkg/script/lexer.h"
+#include "pkg/script/text/lexer.h"
+#include "pkg/script/text/tokens.h"
 
 namespace kdb::script {
 namespace {
-
-// By these a script gets at `redis` without its name, or runs text that it made.
-constexpr std::string_view kWaysAround[] = {"_G", "getfenv", "setfenv", "load", "loadstring"};
-
-bool IsWayAround(std::string_view name) {
-  return std::find(std::begin(kWaysAround), std::end(kWaysAround), name) != std::end(kWaysAround);
-}
 
 // Starts at the name `redis` or `server`, and reads on as long as its use is clear.
 bool FollowUse(Lexer& lexer, std::vector<std::string>* commands) {
@@ -34,16 +25,14 @@ bool FollowUse(Lexer& lexer, std::vector<std::string>* commands) {
 }  // namespace
 
 std::optional<std::vector<std::string>> CalledCommands(std::string_view source) {
-  if (source.starts_with("#!")) source.remove_prefix(std::min(source.find('\n'), source.size()));
   std::vector<std::string> commands;
-  Lexer lexer(source, "script");
+  Lexer lexer(WithoutShebang(source), "script");
   try {
     for (lexer.Next(); lexer.token() != kEndOfText; lexer.Next()) {
       if (lexer.token() != kName) continue;
       const std::string_view name = lexer.current().name;
       if (IsWayAround(name)) return std::nullopt;
-      const bool is_redis = name == "redis" || name == "server";
-      if (is_redis && !FollowUse(lexer, &commands)) return std::nullopt;
+      if (IsRedis(name) && !FollowUse(lexer, &commands)) return std::nullopt;
     }
   } catch (const SyntaxError&) {
     return std::nullopt;
