@@ -20,6 +20,7 @@ struct Call {
   Keyspace& keys;
   resp::ReplyWriter& reply;
   size_t reply_begin = reply.size();
+  Stop stop = {};  // Execute returns it
 
   redis::Arguments ArgumentsFrom(size_t first) const {
     return redis::Arguments(args.subspan(first));

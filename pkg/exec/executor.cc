@@ -63,7 +63,7 @@ Executors AllExecutors() {
 
 // Takes the command's op back, with an error that names the limit.
 absl::Status ReplyOverLimit(Call& call, Interruption::Cause cause, std::string_view limit) {
-  call.env.undo = true;
+  call.stop.cause = Stop::Cause::kError;
   return ReplyError(
       call, fmt::format("ERR nothing was written: '{}' needs more than {}; {}", call.command.name,
                         limit, LimitAdvice(call.env, call.command, cause)));
@@ -84,10 +84,10 @@ absl::Status ReplyInterrupted(Call& call, const Interruption& interruption) {
           call, fmt::format("the limit is {} MiB; {}", call.env.limits.max_reply_bytes >> 20,
                             LimitAdvice(call.env, call.command, interruption.cause)));
     case Interruption::Cause::kLate:
-      call.env.gave_up = true;
+      call.stop.cause = Stop::Cause::kLate;
       return ReplyError(call, "ERR the command took too long");
     case Interruption::Cause::kCopy:
-      call.env.undo = call.env.met_copy = true;
+      call.stop.cause = Stop::Cause::kCopied;
       return ReplyError(call, "ERR the key is being copied");
     case Interruption::Cause::kEngine:
       break;
@@ -106,6 +106,22 @@ absl::Status Run(Executor executor, Call& call) {
   }
 }
 
+absl::Status Dispatch(Call& call) {
+  Environment& env = call.env;
+  Executor run = FindExecutor(call.command.name);
+  if (run == nullptr) return ReplyError(call, "ERR this command does not run on a shard");
+  const bool tried = env.try_steps && call.command.is(redis::kEvaluates);
+  if (redis::Writes(call.command) && env.writer == nullptr && !tried) {
+    return ReplyError(call, "ERR a write command was sent as a read");
+  }
+  absl::Status status = Run(run, call);
+  env.usage.work = call.keys.work().steps();
+  status.Update(call.keys.status());
+  if (env.borrowing == nullptr || status != MissedRecord()) return status;
+  call.reply.Rewind(call.reply_begin);
+  return call.ReplyNull();
+}
+
 }  // namespace
 
 Executor FindExecutor(std::string_view name) {
@@ -115,28 +131,17 @@ Executor FindExecutor(std::string_view name) {
 }
 
 absl::Status ReplyTooLarge(Call& call, std::string_view advice) {
-  call.env.reply_too_large = true;
+  call.stop.reply_too_large = true;
   call.reply.Rewind(call.reply_begin);
   return ReplyError(call, fmt::format("ERR the reply would be too large: {}", advice));
 }
 
-absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
-                     Environment& env, resp::ReplyWriter& reply) {
+absl::StatusOr<Stop> Execute(const redis::Command& command, std::span<const std::string_view> args,
+                             Environment& env, resp::ReplyWriter& reply) {
   Keyspace keys(env, &command);
   Call call{command, args, env, keys, reply};
-  Executor run = FindExecutor(command.name);
-  if (run == nullptr) return ReplyError(call, "ERR this command does not run on a shard");
-  // Who mixes these up sent a write as a read; nothing was executed.
-  const bool tried = env.try_steps && command.is(redis::kEvaluates);
-  if (redis::Writes(command) && env.writer == nullptr && !tried) {
-    return ReplyError(call, "ERR a write command was sent as a read");
-  }
-  absl::Status status = Run(run, call);
-  env.usage.work = keys.work().steps();
-  status.Update(keys.status());
-  if (env.borrowing == nullptr || status != MissedRecord()) return status;
-  reply.Rewind(call.reply_begin);
-  return call.ReplyNull();
+  KDB_RETURN_IF_ERROR(Dispatch(call));
+  return call.stop;
 }
 
 }  // namespace kdb::exec

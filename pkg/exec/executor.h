@@ -12,10 +12,12 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "pkg/base/siphash.h"
 #include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
 #include "pkg/exec/log_calendar.h"
+#include "pkg/exec/stop.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
 #include "pkg/shard/slot.h"
@@ -141,39 +143,22 @@ struct Environment {
   bool has_script_texts = false;
   // A script pays for what its commands read, and so they read all that they ever did.
   bool metered = false;
-  // Set while a script that may write is tried as a read: the steps that it may take. It ends with
-  // `undo` as soon as it needs more, or anything that only the log can do.
+  // Set while a script that may write is tried as a read: the steps that it may take. It stops
+  // as soon as it needs more, or anything that only the log can do.
   std::optional<int64_t> try_steps = {};
   // A background step runs. No limit interrupts it; it stops between items.
   bool background = false;
   // Others wait for this read: what takes long is OUT_OF_RANGE.
   bool quick = false;
-  // Set by a command whose reply would have been larger than the limit.
-  bool reply_too_large = false;
-  // Set by a command that went beyond a limit. The caller takes back the op's changes, and keeps
-  // the command's reply, an error.
-  bool undo = false;
-  // Set together with `undo` by a script that needed a frozen slot; its reply means nothing.
-  bool met_frozen = false;
-  // Set together with `met_frozen` if the slot is lent.
-  std::optional<shard::Slot> met_lent = {};
-  // Set together with `undo` by a command that would change a key that is being copied.
-  bool met_copy = false;
-  // Set together with `undo` by a script or a SORT that needed a key of another group.
-  bool met_elsewhere = false;
-  // Set together with `undo` by a script that lacks its text or the subscribers; the same holds.
-  bool defers = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
   std::optional<absl::FunctionRef<bool()>> is_late = {};
-  // Set by a command that ended for that; its reply means nothing.
-  bool gave_up = false;
 };
 
 // Runs one resolved command (redis::Resolve) and appends exactly one reply to `reply`. Errors of
 // the command are RESP errors in the reply; a non-OK status is the engine's, and nothing may be
 // kept then. A command that sets Step::next has no reply yet.
-absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
-                     Environment& env, resp::ReplyWriter& reply);
+absl::StatusOr<Stop> Execute(const redis::Command& command, std::span<const std::string_view> args,
+                             Environment& env, resp::ReplyWriter& reply);
 
 // Deletes up to `limit` keys whose time has come, by the expiry index of the owned slots, starting
 // at *slot and leaving there where to go on. Then deletes up to as many fields of hashes.

@@ -81,9 +81,10 @@ TEST_F(ReplyLimitTest, NothingIsReadBeyondTheLimit) {
   ASSERT_TRUE(redis::Resolve(args, &command).ok());
   std::string reply = "+what was before\r\n";
   resp::ReplyWriter writer(resp::Version::kResp2, reply);
-  ASSERT_TRUE(Execute(*command, args, env, writer).ok());
+  const absl::StatusOr<Stop> stop = Execute(*command, args, env, writer);
+  ASSERT_TRUE(stop.ok());
   EXPECT_THAT(reply, StartsWith(std::string("+what was before\r\n") + kTooLarge));
-  EXPECT_TRUE(env.reply_too_large);
+  EXPECT_TRUE(stop->reply_too_large);
   EXPECT_EQ(reader.gets, 4u);
   EXPECT_LT(reply.capacity(), 4000u);
 }

@@ -81,7 +81,7 @@ std::string TestShard::Execute(const std::vector<std::string>& args, const stora
   }
   Environment env = Env(reader, writer);
   BeginOp(env);
-  status = exec::Execute(*command, views, env, writer_of_reply);
+  status = exec::Execute(*command, views, env, writer_of_reply).status();
   hold_ = env.hold;
   return status.ok() ? reply : "STATUS " + status.ToString();
 }

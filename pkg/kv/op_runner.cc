@@ -93,7 +93,7 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   reply_.clear();
   exec::BeginOp(env_);
   env_.usage.steps = used_steps;
-  env_.met_lent.reset();
+  stop_ = {};
   env_.user = env_.level >= kUserLevel ? op.user : std::string_view();
   env_.may_defer = op.may_defer && scope_.refused != nullptr;
   env_.has_script_texts = env_.may_defer && op.has_script_texts;
@@ -107,9 +107,9 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
   KDB_RETURN_IF_ERROR(judged);
   const std::string report = used ? used->Report() : std::string();
   result_.script_keys = report;
-  if (result_.code != wire::ResultCode::kFrozen) env_.met_lent.reset();
-  if (may_borrow_) result_.lent = env_.met_lent;
-  if (scope_.ledger != nullptr && (env_.met_lent || scope_.ledger->any_claim())) KeepClaims(op);
+  if (result_.code != wire::ResultCode::kFrozen) result_.lent.reset();
+  if (scope_.ledger != nullptr && (result_.lent || scope_.ledger->any_claim())) KeepClaims(op);
+  if (!may_borrow_) result_.lent.reset();
   // Later ops of the session are on their way already, and must not overtake this one.
   if (IsRefusal(result_.code)) SetRefused(op, true);
   // A script or a SORT may use any key, so no later op may pass it.
@@ -129,10 +129,10 @@ absl::Status OpRunner::Run(const wire::Op& op, size_t room, wire::BatchReplyBuil
 // An op that only waits behind its session's earlier ops neither claims nor releases.
 void OpRunner::KeepClaims(const wire::Op& op) {
   exec::SlotSet slots = ToSlotSet(op.slots).value_or(exec::SlotSet());
-  if (env_.met_lent) {
+  if (result_.lent) {
     if (op.bounded_reply) return;  // its next try may be outside the log, and end no claim
     const int64_t deadline_ms = op.not_after_ms > 0 ? op.not_after_ms : INT64_MAX;
-    scope_.ledger->Claim({scope_.session, deadline_ms}, slots.set(*env_.met_lent), env_.now_ms,
+    scope_.ledger->Claim({scope_.session, deadline_ms}, slots.set(*result_.lent), env_.now_ms,
                          *env_.writer);
   } else if (result_.code != wire::ResultCode::kFrozen && !IgnoresLoans(op, env_.level)) {
     if (HasScript(op)) slots.set();
@@ -203,14 +203,14 @@ bool OpRunner::CheckSlots(const wire::Op& op) {
       return false;
     }
     waits |= ownership_.frozen[slot] || (scope_.refused != nullptr && (*scope_.refused)[slot]);
-    if (env_.lent[slot]) env_.met_lent = slot;
+    if (env_.lent[slot]) result_.lent = slot;
     claimed_.set(slot);
   }
-  if (env_.met_lent) {
-    if (env_.writer == nullptr && KDB_MUTANT(read_ignores_loan)) env_.met_lent.reset();
-    if (env_.writer != nullptr && KDB_MUTANT(write_ignores_loan)) env_.met_lent.reset();
-    if (IgnoresLoans(op, env_.level)) env_.met_lent.reset();
-    waits |= env_.met_lent.has_value();
+  if (result_.lent) {
+    if (env_.writer == nullptr && KDB_MUTANT(read_ignores_loan)) result_.lent.reset();
+    if (env_.writer != nullptr && KDB_MUTANT(write_ignores_loan)) result_.lent.reset();
+    if (IgnoresLoans(op, env_.level)) result_.lent.reset();
+    waits |= result_.lent.has_value();
   }
   if (waits) AnswerFrozen();
   return !waits;
@@ -236,11 +236,34 @@ void OpRunner::AnswerFrozen() {
   reply_.clear();
 }
 
-void OpRunner::AnswerStopped() {
-  AnswerFrozen();
-  if (env_.defers) result_.code = wire::ResultCode::kDeferred;
-  if (Needs()) result_.code = wire::ResultCode::kNeeds;
-  if (env_.met_copy && env_.may_defer && scope_.may_step) result_.code = wire::ResultCode::kHeld;
+wire::ResultCode OpRunner::ResultOf(const exec::Stop& stop) const {
+  using Cause = exec::Stop::Cause;
+  using wire::ResultCode;
+  switch (stop.cause) {
+    case Cause::kNone:
+    case Cause::kError:
+      break;
+    case Cause::kElsewhere:
+      return may_borrow_ ? ResultCode::kNeeds : ResultCode::kReply;
+    case Cause::kFrozen:
+      return ResultCode::kFrozen;
+    case Cause::kCopied:
+      return env_.may_defer && scope_.may_step ? ResultCode::kHeld : ResultCode::kFrozen;
+    case Cause::kDeferred:
+      return ResultCode::kDeferred;
+    case Cause::kLate:
+      return ResultCode::kLate;
+  }
+  return ResultCode::kReply;
+}
+
+bool OpRunner::AnswerStopped() {
+  const wire::ResultCode code = ResultOf(stop_);
+  if (code == wire::ResultCode::kReply) return false;
+  result_.code = code;
+  result_.lent = stop_.slot;
+  reply_.clear();
+  return true;
 }
 
 // It follows CheckKeys. A short new key takes about 900 bytes until it is written, and an op may
@@ -319,7 +342,7 @@ absl::Status OpRunner::TryScript(const wire::Op& op, const redis::Command* comma
     env_.try_steps.reset();
     env_.level = level;
     KDB_RETURN_IF_ERROR(ran);
-    const bool met_limit = env_.undo || env_.reply_too_large || env_.usage.steps >= steps;
+    const bool met_limit = stop_.undoes() || stop_.reply_too_large || env_.usage.steps >= steps;
     if (!met_limit && result_.code == wire::ResultCode::kReply) return absl::OkStatus();
   }
   result_.code = wire::ResultCode::kByIndex;
@@ -349,16 +372,12 @@ absl::Status OpRunner::RunAdmitted(const wire::Op& op, const redis::Command* com
   rides_ = false;
   if (narrowed) env_.owned = ownership_.owned;
   KDB_RETURN_IF_ERROR(executed);
-  const bool too_much = !env_.undo && redis::RunsScript(*command) && TakesTooMuchMemory();
-  if ((env_.undo || too_much) && before.has_value()) before->RollBack();
+  const bool too_much = !stop_.undoes() && redis::RunsScript(*command) && TakesTooMuchMemory();
+  if ((stop_.undoes() || too_much) && before.has_value()) before->RollBack();
   if (too_much) FailForMemory(op.resp_version);
-  if (Stopped()) AnswerStopped();
-  if (env_.gave_up) {
-    result_.code = wire::ResultCode::kLate;
-    reply_.clear();
-  }
+  AnswerStopped();
   const bool too_slow = env_.usage.work > kStepsOfShortRead;
-  if (bounded && (env_.reply_too_large || too_slow || reply_.size() > kBoundedReplyBytes)) {
+  if (bounded && (stop_.reply_too_large || too_slow || reply_.size() > kBoundedReplyBytes)) {
     result_.code = wire::ResultCode::kByIndex;
   }
   return absl::OkStatus();
@@ -380,16 +399,9 @@ absl::Status OpRunner::ExecuteStep(const wire::Op& op, const redis::Command& com
 absl::Status OpRunner::Execute(const redis::Command& command, const wire::CommandArgs& args,
                                size_t reply_limit, resp::ReplyWriter& reply) {
   env_.limits.max_reply_bytes = std::min(limits_.max_reply_bytes, reply_limit);
-  env_.reply_too_large = false;
-  env_.undo = false;
-  env_.met_frozen = false;
-  env_.met_copy = false;
-  env_.met_elsewhere = false;
-  env_.defers = false;
-  env_.gave_up = false;
   env_.max_work = MaxWork();
   const uint64_t read_before = env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read();
-  KDB_RETURN_IF_ERROR(exec::Execute(command, args, env_, reply));
+  KDB_ASSIGN_OR_RETURN(stop_, exec::Execute(command, args, env_, reply));
   if (redis::IsEval(command)) return absl::OkStatus();  // it has counted its steps itself
   const uint64_t read =
       env_.writer == nullptr ? 0 : env_.writer->meter().bytes_read() - read_before;

@@ -61,6 +61,8 @@ class OpRunner {
   void AllowBorrowing() { may_borrow_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
   void AllowTries(uint32_t level) { try_level_ = level; }
+  // Of the last command of the last op.
+  const exec::Stop& stop() const { return stop_; }
 
  private:
   // From kGuardLevel on, the limit of replies follows the memory of an op.
@@ -74,13 +76,12 @@ class OpRunner {
   // Marks the op's slots as refused for its session, or lifts that.
   void SetRefused(const wire::Op& op, bool refused);
   void AnswerFrozen();
-  // Whether the last command has asked for its op to be sent again.
-  bool Stopped() const { return env_.met_frozen || env_.met_copy || env_.defers || Needs(); }
-  bool Needs() const { return env_.met_elsewhere && may_borrow_; }
   // Claims the slots of an op that has met a loan, or ends its claims once it is served.
   void KeepClaims(const wire::Op& op);
-  // Sets the result of such an op.
-  void AnswerStopped();
+  // Returns kReply if the command's own reply stands.
+  wire::ResultCode ResultOf(const exec::Stop& stop) const;
+  // Sets the result from stop_. False: the reply stands.
+  bool AnswerStopped();
   // Refuses all later ops of the session until they resume, in a later batch.
   void HoldSession();
   // Whether the command would write more keys than one op has memory for.
@@ -118,7 +119,6 @@ class OpRunner {
     kWritesTooMuch,
     kNoMemory,
     kNoSteps,
-    kLate,
     kUndone
   };
   // Their replies as an array; kUndone: the error of the command that asked for it.
@@ -141,6 +141,7 @@ class OpRunner {
   exec::SlotSet claimed_;
   std::vector<int> positions_;
   std::string reply_;
+  exec::Stop stop_;
   wire::Result result_;
 };
 

@@ -25,11 +25,11 @@ bool EvaluatesScript(const wire::Op& op) {
 
 // Stops building a reply that outgrows `room`, and returns false then. A script could catch that
 // error, so only op-memory bounds it while it runs.
-absl::StatusOr<bool> RunWithin(const wire::Op& op, size_t room, const exec::Environment& env,
-                               OpRunner& runner, wire::BatchReplyBuilder& results) {
+absl::StatusOr<bool> RunWithin(const wire::Op& op, size_t room, OpRunner& runner,
+                               wire::BatchReplyBuilder& results) {
   const bool bounded = room != SIZE_MAX && !EvaluatesScript(op);
   KDB_RETURN_IF_ERROR(runner.Run(op, bounded ? room : SIZE_MAX, results));
-  return results.bytes() <= room && !(bounded && env.reply_too_large);
+  return results.bytes() <= room && !(bounded && runner.stop().reply_too_large);
 }
 
 // Ops after the first `max_steps` are left for another batch, too. False: the replies need more
@@ -52,7 +52,7 @@ absl::StatusOr<bool> RunAll(uint64_t gid, const wire::Batch& batch, int64_t max_
       results.AddResult({}, &answer);
       fits = results.bytes() <= room;
     } else {
-      KDB_ASSIGN_OR_RETURN(fits, RunWithin(op, room, env, runner, results));
+      KDB_ASSIGN_OR_RETURN(fits, RunWithin(op, room, runner, results));
       steps += env.usage.steps;
     }
   }

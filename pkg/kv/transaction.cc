@@ -58,7 +58,7 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
     case QueueEnd::kDone:
       return;
     case QueueEnd::kRepliesTooLarge:
-      env_.reply_too_large = true;
+      stop_.reply_too_large = true;
       if (!bounded) return Fail(op.resp_version, kRepliesTooLarge);
       result_.code = wire::ResultCode::kByIndex;
       return;
@@ -71,12 +71,8 @@ void OpRunner::TellEnd(const wire::Op& op, QueueEnd end, bool bounded) {
                   fmt::format("ERR the transaction was not executed: its commands need more than "
                               "{} million steps together; send fewer at once",
                               env_.scripts->max_steps() / 1'000'000));
-    case QueueEnd::kLate:
-      result_.code = wire::ResultCode::kLate;
-      return;
     case QueueEnd::kUndone:
-      if (Stopped()) return AnswerStopped();
-      result_.code = wire::ResultCode::kFailed;
+      if (!AnswerStopped()) result_.code = wire::ResultCode::kFailed;
       return;
   }
 }
@@ -113,9 +109,9 @@ absl::StatusOr<OpRunner::QueueEnd> OpRunner::RunQueued(
     const size_t begin = reply_.size();
     env_.database = op.database(i);
     KDB_RETURN_IF_ERROR(Execute(*commands[i], op.commands[i], reply_limit - begin, reply));
-    if (env_.gave_up) return QueueEnd::kLate;
-    if (env_.reply_too_large) return QueueEnd::kRepliesTooLarge;
-    if (env_.undo) {
+    if (stop_.cause == exec::Stop::Cause::kLate) return QueueEnd::kUndone;
+    if (stop_.reply_too_large) return QueueEnd::kRepliesTooLarge;
+    if (stop_.undoes()) {
       reply_.erase(0, begin);
       return QueueEnd::kUndone;
     }

@@ -49,7 +49,7 @@ class ExportedGroup final : public exec::KeyCounts {
                           .database = database};
     std::string reply;
     resp::ReplyWriter writer(resp::Version::kResp2, reply);
-    EXPECT_EQ(exec::Execute(*command, args, env, writer), absl::OkStatus());
+    EXPECT_EQ(exec::Execute(*command, args, env, writer).status(), absl::OkStatus());
     EXPECT_FALSE(reply.starts_with('-')) << reply;
     return reply;
   }

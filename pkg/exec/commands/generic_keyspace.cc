@@ -72,13 +72,12 @@ absl::Status FlushDatabase(Environment& env, uint8_t database) {
 }
 
 // A flush also reaches slots that its op does not name. If one is lent, the op is sent again later.
-bool MeetsLoan(Environment& env, const SlotSet& slots) {
-  const SlotSet lent = slots & env.owned & env.lent;
+bool MeetsLoan(Call& call, const SlotSet& slots) {
+  const SlotSet lent = slots & call.env.owned & call.env.lent;
   if (lent.none()) return false;
   shard::Slot slot = 0;
   while (!lent[slot]) ++slot;
-  env.met_lent = slot;
-  env.undo = env.met_frozen = true;
+  call.stop = {Stop::Cause::kFrozen, slot};
   return true;
 }
 
@@ -89,7 +88,7 @@ absl::Status Flush(Call& call) {
   KDB_RETURN_IF_ERROR(args.End());
   const redis::DatabaseSet databases =
       redis::WholeDatabases(call.command, call.args, call.env.database);
-  if (MeetsLoan(call.env, SlotsOf(databases))) return ClientError("ERR a slot is lent");
+  if (MeetsLoan(call, SlotsOf(databases))) return ClientError("ERR a slot is lent");
   ++*call.env.rev;
   if (call.env.outbox != nullptr) call.env.outbox->NoteAllChanged();
   for (uint8_t database = 0; database < redis::kDatabases; ++database) {
@@ -128,7 +127,7 @@ absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_v
   for (it.Seek(record); it.Valid() && it.key().starts_with(record); it.Next()) {
     const std::string_view key = it.key().substr(kKeyPrefixBytes);
     if (++keys.looked_at % kAskEvery == 0 && call.env.is_late && (*call.env.is_late)()) {
-      call.env.gave_up = true;
+      call.stop.cause = Stop::Cause::kLate;
       return false;
     }
     if (!PricedGlobMatch(call.keys.work(), call.args[1], key)) continue;
@@ -155,7 +154,7 @@ absl::Status Keys(Call& call) {
   for (const PartitionCounts& counts : filled) {
     if (one_slot && counts.partition.slot != only) continue;
     KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, counts.partition, prefix, *it, keys));
-    if (call.env.gave_up) return ClientError("ERR the command took too long");
+    if (call.stop.undoes()) return ClientError("ERR the command took too long");
     if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
   }
   Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));

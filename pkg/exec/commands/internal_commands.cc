@@ -100,10 +100,11 @@ absl::Status KdbExpireTime(Call& call) {
   args.insert(args.end(), call.args.begin() + 4, call.args.end());
   const LogCalendar before =
       std::exchange(call.env.calendar, LogCalendar::RightFrom(right_from_ms));
-  absl::Status status = Execute(*command, args, call.env, call.reply);
+  const absl::StatusOr<Stop> stop = Execute(*command, args, call.env, call.reply);
   call.env.calendar = before;
+  call.stop = stop.value_or(Stop());
   call.keys.work().Spend(call.env.usage.work);
-  return status;
+  return stop.status();
 }
 
 constexpr ExecutorRow kInternalRows[] = {{redis::kKdbKeyspace.name, KdbKeyspace},

@@ -116,13 +116,13 @@ class Sorter {
     const shard::Slot slot = shard::SlotOf(key, env.database);
     undeclared_ |= env.declared != nullptr && !(*env.declared)[slot];
     if (env.confined && undeclared_) {
-      env.undo = env.met_elsewhere = true;
+      call_.stop.cause = Stop::Cause::kElsewhere;
       return ClientError("ERR BY or GET of SORT names a key outside the slots of its op");
     }
     if (env.owned[slot] && !env.lent[slot]) return absl::OkStatus();
-    env.undo = true;
-    if (env.lent[slot]) env.met_lent = slot;
-    (env.frozen[slot] || env.lent[slot] ? env.met_frozen : env.met_elsewhere) = true;
+    if (env.lent[slot]) call_.stop.slot = slot;
+    const bool waits = env.frozen[slot] || env.lent[slot];
+    call_.stop.cause = waits ? Stop::Cause::kFrozen : Stop::Cause::kElsewhere;
     return ClientError(
         "ERR BY or GET of SORT names a key of another shard group; nothing was written. Give the "
         "keys a common {tag}, or use a database other than 0");

@@ -110,8 +110,9 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
   env.limits.max_reply_bytes = outer_limit;
   // A script that writes by chance would have to draw that twice: in its try, and in the log.
   const bool drew = interpreter->used_random() || env.usage.random_draws != draws;
-  env.undo = interpreter->stopped() || (env.try_steps && drew);
-  host.Finish(call.reply_begin, call.reply);
+  call.stop = host.Finish(call.reply_begin, call.reply);
+  const bool failed = interpreter->stopped() || (env.try_steps && drew);
+  if (failed && !call.stop.undoes()) call.stop.cause = Stop::Cause::kError;
   return absl::OkStatus();
 }
 
@@ -130,6 +131,11 @@ absl::Status RunEvaluated(Call& call, const ScriptRunner::Script& script, const 
   return RunScript(call, script, hex, key_count, std::move(prepared));
 }
 
+absl::Status DeferScript(Call& call) {
+  call.stop.cause = Stop::Cause::kDeferred;
+  return call.ReplyNull();
+}
+
 absl::Status Eval(Call& call) {
   if (call.env.scripts == nullptr) return ReplyError(call, kNoRunner);
   KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
@@ -138,8 +144,9 @@ absl::Status Eval(Call& call) {
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        call.env.scripts->Compile(hex, text, call.env.level));
   if (call.env.writer != nullptr || call.env.try_steps) {
-    KDB_RETURN_IF_ERROR(ScriptStore(call.env).AddEvaluated(digest, text));
-    if (call.env.try_steps && call.env.undo) return call.ReplyNull();
+    ScriptStore store(call.env);
+    KDB_RETURN_IF_ERROR(store.AddEvaluated(digest, text));
+    if (store.needs_log()) return DeferScript(call);
   }
   return RunEvaluated(call, script, hex, key_count);
 }
@@ -150,12 +157,13 @@ absl::Status EvalSha(Call& call) {
   if (call.args[1].size() != kSha1Digits) return ReplyError(call, kNoScript);
   KDB_ASSIGN_OR_RETURN(const size_t key_count, ScriptKeyCount(call.args));
   std::string text;
-  KDB_ASSIGN_OR_RETURN(const bool found, ScriptStore(call.env).Use(digest, &text));
+  ScriptStore store(call.env);
+  KDB_ASSIGN_OR_RETURN(const bool found, store.Use(digest, &text));
   if (!found) {
-    call.env.undo = call.env.defers = call.env.has_script_texts || call.env.try_steps;
+    if (call.env.has_script_texts || call.env.try_steps) call.stop.cause = Stop::Cause::kDeferred;
     return ReplyError(call, kNoScript);
   }
-  if (call.env.try_steps && call.env.undo) return call.ReplyNull();
+  if (store.needs_log()) return DeferScript(call);
   const std::string hex = ToHex(digest);
   KDB_ASSIGN_OR_RETURN(const ScriptRunner::Script script,
                        call.env.scripts->Compile(hex, text, call.env.level));

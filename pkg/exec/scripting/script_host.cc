@@ -93,7 +93,7 @@ int64_t ScriptHost::StepsLeft(const script::Meter& meter) const {
   return env_.try_steps.value_or(env_.scripts->max_steps()) - meter.used();
 }
 
-void ScriptHost::Stop(script::Meter& meter, std::string_view error) {
+void ScriptHost::Halt(script::Meter& meter, std::string_view error) {
   if (!steps_at_stop_) steps_at_stop_ = meter.used();
   meter.Exhaust(error);
 }
@@ -156,61 +156,65 @@ bool ScriptHost::Permits(std::span<const std::string_view> args, script::Meter& 
          });
 }
 
-ScriptHost::Reach ScriptHost::Locate(const redis::Command& command,
-                                     std::span<const std::string_view> args) {
+Stop::Cause ScriptHost::Locate(const redis::Command& command,
+                               std::span<const std::string_view> args) {
   positions_.clear();
   const redis::DatabaseSet whole = redis::WholeDatabases(command, args, env_.database);
-  const bool unnamed =
-      whole.any() && env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
-  if (whole[0] || whole.count() > 1 || unnamed) env_.scripts->CountWholeDatabase();
-  if (unnamed && env_.confined) return Reach::kElsewhere;
-  if (whole.any() && env_.borrowing != nullptr) return Reach::kSpread;
-  if (whole[0]) {
-    undeclared_ |= env_.declared != nullptr && !env_.declared->all();
-    if (env_.frozen.any()) return Reach::kFrozen;
-    return HasBudgets(env_) && !env_.owned.all() ? Reach::kSpread : Reach::kHere;
-  }
+  if (whole.any()) return LocateWalk(command, whole);
   if (RunsInProxies(command) && (command.flags & redis::kPubSub) != 0) {
     env_.scripts->NoteSubscribersAsked(env_.now_ms);
-    return env_.subscribers.has_value() ? Reach::kHere : Reach::kNextEntry;
+    return env_.subscribers.has_value() ? Cause::kNone : Cause::kDeferred;
   }
-  Reach reach = Reach::kHere;
-  auto need = [&](shard::Slot slot) {
-    undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
-    if (env_.owned[slot] && !env_.lent[slot]) return;
-    if (env_.lent[slot]) env_.met_lent = slot;
-    const bool waits = env_.frozen[slot] || env_.lent[slot];
-    reach = std::max(reach, waits ? Reach::kFrozen : Reach::kElsewhere);
-  };
-  ForEachSlot(env_, command, args, &positions_, need);
-  for (uint8_t database = 1; whole.any() && database < redis::kDatabases; ++database) {
-    if (whole[database]) need(shard::SlotOfDatabase(database));
-  }
-  if (undeclared_ && env_.confined) return Reach::kElsewhere;
-  // No loan brings a whole database.
-  const bool spread = whole.any() && reach == Reach::kElsewhere && env_.level >= kLoanLevel;
-  return spread ? Reach::kSpread : reach;
+  Cause cause = Cause::kNone;
+  ForEachSlot(env_, command, args, &positions_, [&](shard::Slot slot) { NeedSlot(slot, &cause); });
+  return undeclared_ && env_.confined ? Cause::kElsewhere : cause;
 }
 
-void ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
+void ScriptHost::NeedSlot(shard::Slot slot, Cause* cause) {
+  undeclared_ |= env_.declared != nullptr && !(*env_.declared)[slot];
+  if (env_.owned[slot] && !env_.lent[slot]) return;
+  if (env_.lent[slot]) stop_.slot = slot;
+  const bool waits = env_.frozen[slot] || env_.lent[slot];
+  if (*cause != Cause::kElsewhere) *cause = waits ? Cause::kFrozen : Cause::kElsewhere;
+}
+
+Stop::Cause ScriptHost::LocateWalk(const redis::Command& command, redis::DatabaseSet whole) {
+  auto spread = [&](Cause cause) {
+    if (!stop_.undoes()) stopped_walk_ = command.name;
+    return cause;
+  };
+  const bool unnamed = env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
+  if (whole[0] || whole.count() > 1 || unnamed) env_.scripts->CountWholeDatabase();
+  if (unnamed && env_.confined) return Cause::kElsewhere;
+  if (env_.borrowing != nullptr) return spread(Cause::kError);
+  undeclared_ |= unnamed;
+  if (whole[0]) {
+    if (env_.frozen.any()) return Cause::kFrozen;
+    return HasBudgets(env_) && !env_.owned.all() ? spread(Cause::kError) : Cause::kNone;
+  }
+  Cause cause = Cause::kNone;
+  for (uint8_t database = 1; database < redis::kDatabases; ++database) {
+    if (whole[database]) NeedSlot(shard::SlotOfDatabase(database), &cause);
+  }
+  return cause == Cause::kElsewhere && env_.level >= kLoanLevel ? spread(Cause::kError) : cause;
+}
+
+Stop ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {
   if (undeclared_) env_.scripts->CountUndeclared();
-  if (stopped_by_ == Reach::kHere) return;
-  env_.undo = true;
-  env_.met_frozen = stopped_by_ == Reach::kFrozen;
-  env_.met_copy = stopped_by_ == Reach::kCopied;
-  env_.met_elsewhere = stopped_by_ == Reach::kElsewhere;
-  env_.defers = stopped_by_ == Reach::kNextEntry;
+  if (!stop_.undoes() || stop_.cause == Cause::kLate) return stop_;
   reply.Rewind(reply_begin);
-  if (stopped_by_ == Reach::kSpread) {
-    return reply.Error(
+  if (!stopped_walk_.empty()) {
+    reply.Error(
         fmt::format("CROSSSLOT '{}' in a script needs all slots in one shard group; nothing was "
                     "written. Call it outside the script",
-                    stopped_at_));
+                    stopped_walk_));
+    return stop_;
   }
   const std::string_view remedy =
       ". Give the keys the same {hash tag}, or use one of the databases 1 to 15";
   reply.Error(fmt::format("{}: it belongs to another shard group; nothing was written{}", kNotHere,
                           env_.level >= kStepLevel ? remedy : ""));
+  return stop_;
 }
 
 std::string_view ScriptHost::Judge(std::span<const std::string_view> args, script::Meter& meter,
@@ -223,13 +227,10 @@ std::string_view ScriptHost::Judge(std::span<const std::string_view> args, scrip
   if (RunsInProxies(row) && !AnswersProxyCommand(env_, row)) return kNotAllowed;
   if (const std::string_view error = JudgeUser(row, args, meter); !error.empty()) return error;
   if (read_only_ && redis::Writes(row)) return kReadOnly;
-  const Reach reach = env_.try_steps && NeedsLog(row) ? Reach::kNextEntry : Locate(row, args);
+  const Cause cause = env_.try_steps && NeedsLog(row) ? Cause::kDeferred : Locate(row, args);
   // Below that level the script goes on, and keeps what it wrote.
-  if (env_.level >= kMoveLevel && stopped_by_ == Reach::kHere) {
-    stopped_by_ = reach;
-    stopped_at_ = row.name;
-  }
-  return reach == Reach::kHere ? std::string_view() : kNotHere;
+  if (env_.level >= kMoveLevel && !stop_.undoes()) stop_.cause = cause;
+  return cause == Cause::kNone ? std::string_view() : kNotHere;
 }
 
 bool ScriptHost::Knows(std::span<const std::string_view> args) const {
@@ -244,7 +245,7 @@ absl::Status ScriptHost::Call(std::span<const std::string_view> args, resp::Vers
   if (const std::string_view error = Judge(args, meter, &command); !error.empty()) {
     writer.Error(error);
     PayForArguments(args, meter);
-    if (stopped_by_ != Reach::kHere) Stop(meter, kNotHere);
+    if (stop_.undoes()) Halt(meter, kNotHere);
     return absl::OkStatus();
   }
   if (RunsInProxies(*command)) {
@@ -290,6 +291,14 @@ uint64_t ScriptHost::StepsSince(const CommandCounts& before) const {
        .found_something = read > 0 || env_.writer == nullptr});
 }
 
+void ScriptHost::TakeStop(const Stop& inner, script::Meter& meter) {
+  stop_.reply_too_large |= inner.reply_too_large;
+  if (!inner.undoes() || inner.cause == Cause::kError || inner.cause == Cause::kLate) return;
+  stop_.cause = inner.cause;
+  stop_.slot = inner.slot;
+  Halt(meter, kNotHere);
+}
+
 absl::Status ScriptHost::Execute(const redis::Command& command,
                                  std::span<const std::string_view> args, script::Meter& meter,
                                  resp::ReplyWriter& reply) {
@@ -301,39 +310,36 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
     return nobody_waits || !meter.TrySpend(kStepsOfKeys);
   };
   env_.is_late.emplace(stop);
-  absl::Status status;
+  absl::StatusOr<Stop> executed = Stop();
   env_.metered = true;
-  env_.met_elsewhere = false;
   const int64_t outer_work = std::exchange(env_.max_work, StepsLeft(meter));
-  if (!nobody_waits) status = exec::Execute(command, args, env_, reply);
+  if (!nobody_waits) executed = exec::Execute(command, args, env_, reply);
   const bool out_of_steps = env_.usage.work > std::exchange(env_.max_work, outer_work);
   env_.metered = false;
-  if (env_.met_copy || env_.met_lent ||
-      (command.is(redis::kDerivesKeys) && (env_.met_frozen || env_.met_elsewhere))) {
-    stopped_by_ = env_.met_frozen ? Reach::kFrozen : Reach::kElsewhere;
-    if (env_.met_copy) stopped_by_ = Reach::kCopied;
-    env_.undo = false;  // Finish sets it
-    Stop(meter, kNotHere);
-  }
+  const Stop inner = executed.value_or(Stop());
+  TakeStop(inner, meter);
   // Out of steps, the meter stops the script with its own error.
   const auto work = static_cast<uint64_t>(std::exchange(env_.usage.work, 0));
-  if (meter.TrySpend(out_of_steps ? work : prices_.StepsOfWork(work)) && env_.undo) {
+  if (meter.TrySpend(out_of_steps ? work : prices_.StepsOfWork(work)) &&
+      inner.cause == Cause::kError) {
     const std::string error =
         fmt::format("ERR the script was stopped: '{}' needs more than {} MiB (op-memory)",
                     command.name, env_.max_op_bytes >> 20);
-    Stop(meter, WithAdvice(env_, error, LimitAdvice(env_, command, Interruption::Cause::kMemory)));
+    Halt(meter, WithAdvice(env_, error, LimitAdvice(env_, command, Interruption::Cause::kMemory)));
   }
   env_.is_late.reset();
   if (outer) env_.is_late.emplace(*outer);
-  env_.gave_up = nobody_waits;
-  if (nobody_waits) Stop(meter, "ERR the command took too long");
+  if (nobody_waits) {
+    stop_.cause = Cause::kLate;
+    Halt(meter, "ERR the command took too long");
+  }
   meter.TrySpend(StepsSince(before));
   if (env_.level >= kGuardLevel) {
     meter.TrySpend(StepsOfListPages(command, Counts().bytes_read - before.bytes_read, work));
   }
   if (env_.writer != nullptr) {
     if (env_.writer->meter().value_bytes() > written_before_ + kMaxWrittenBytes) {
-      Stop(meter, WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
+      Halt(meter, WithAdvice(env_, "ERR the script was stopped: it writes more than 128 MiB",
                              "split its work over several calls"));
     }
     if (OpBytes(env_) > env_.max_op_bytes) {
@@ -343,12 +349,12 @@ absl::Status ScriptHost::Execute(const redis::Command& command,
       const std::string advice = redis::RunsInSteps(command)
                                      ? LimitAdvice(env_, command, Interruption::Cause::kMemory)
                                      : "split its work over several calls, or raise op-memory";
-      Stop(meter, WithAdvice(env_, error, advice));
+      Halt(meter, WithAdvice(env_, error, advice));
     }
   }
   SpendWork(command, args, meter);
   if (env_.level >= kStepLevel && env_.level < kPriceLevel) meter.TrySpend(StepsOfArguments(args));
-  return status;
+  return executed.status();
 }
 
 }  // namespace kdb::exec

@@ -11,6 +11,7 @@
 #include "pkg/acl/user.h"
 #include "pkg/exec/executor.h"
 #include "pkg/exec/scripting/command_prices.h"
+#include "pkg/redis/databases.h"
 #include "pkg/script/session.h"
 
 namespace kdb::exec {
@@ -28,16 +29,13 @@ class ScriptHost final : public script::Host {
   void Log(int, std::string_view) override {}
 
   // Call it when the script has ended. If it needed something that is not here, this replaces
-  // its reply, which starts at `reply_begin`, and asks the caller to take its changes back.
-  void Finish(size_t reply_begin, resp::ReplyWriter& reply);
+  // its reply, which starts at `reply_begin`.
+  Stop Finish(size_t reply_begin, resp::ReplyWriter& reply);
   // If the host has stopped the script: the steps until then. The meter says that all are used.
   std::optional<int64_t> steps_at_stop() const { return steps_at_stop_; }
 
  private:
-  // Where the things are that a command needs. kSpread: it looks at all keys, and other groups have
-  // some. kNextEntry: it needs the subscribers, or the log. kCopied: it writes a key that is being
-  // copied.
-  enum class Reach : uint8_t { kHere, kFrozen, kElsewhere, kSpread, kNextEntry, kCopied };
+  using Cause = Stop::Cause;
 
   // The error of a command that a script may not call; empty: it may.
   std::string_view Judge(std::span<const std::string_view> args, script::Meter& meter,
@@ -54,14 +52,20 @@ class ScriptHost final : public script::Host {
   void PayForArguments(std::span<const std::string_view> args, script::Meter& meter) const;
   int64_t StepsLeft(const script::Meter& meter) const;
   // Ends the script at its next step. pcall cannot catch that.
-  void Stop(script::Meter& meter, std::string_view error);
-  Reach Locate(const redis::Command& command, std::span<const std::string_view> args);
+  void Halt(script::Meter& meter, std::string_view error);
+  // Says what keeps the command from running here. kError: it needs all its slots in one group.
+  Cause Locate(const redis::Command& command, std::span<const std::string_view> args);
+  Cause LocateWalk(const redis::Command& command, redis::DatabaseSet whole);
+  // Updates `*cause` for one more slot. Another group's slot outweighs one that is frozen.
+  void NeedSlot(shard::Slot slot, Cause* cause);
   // Executes it with its absolute expiry time, if it has one, in log time.
   absl::Status ExecuteInLogTime(const redis::Command& command,
                                 std::span<const std::string_view> args, script::Meter& meter,
                                 resp::ReplyWriter& reply);
   absl::Status Execute(const redis::Command& command, std::span<const std::string_view> args,
                        script::Meter& meter, resp::ReplyWriter& reply);
+  // Ends the script if one of its commands has to wait, or needs another group.
+  void TakeStop(const Stop& inner, script::Meter& meter);
   // The totals of the batch so far.
   CommandCounts Counts() const;
   uint64_t StepsSince(const CommandCounts& before) const;
@@ -74,9 +78,9 @@ class ScriptHost final : public script::Host {
   std::string denial_;
   std::vector<int> positions_;  // of the keys of the newest command
   CommandPrices prices_;
-  Reach stopped_by_ = Reach::kHere;
-  std::string_view stopped_at_;  // the command's name
-  bool undeclared_ = false;      // it used a slot that its op does not name
+  Stop stop_;
+  std::string_view stopped_walk_;  // the name of a command on a whole database that Locate refused
+  bool undeclared_ = false;        // it used a slot that its op does not name
   std::optional<int64_t> steps_at_stop_;
 };
 

@@ -31,11 +31,6 @@ std::string OrderKey(uint64_t order) {
   return key;
 }
 
-absl::Status EndTry(Environment& env) {
-  env.undo = true;
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 std::string ParseDigest(std::string_view hex) {
@@ -116,7 +111,7 @@ absl::Status ScriptStore::Refresh(std::string_view digest, const Record& record)
   const bool filling = totals.evaluated >= kMaxEvaluatedScripts / 2 ||
                        totals.evaluated_bytes >= kMaxEvaluatedBytes / 2;
   if (!filling || totals.next - record.order <= totals.evaluated / 2) return absl::OkStatus();
-  if (env_.try_steps) return EndTry(env_);
+  if (env_.try_steps) return EndTry();
   env_.writer->Delete(OrderKey(record.order));
   env_.writer->Put(OrderKey(totals.next), digest);
   Write(digest, totals.next++, record.text);
@@ -125,6 +120,11 @@ absl::Status ScriptStore::Refresh(std::string_view digest, const Record& record)
     KDB_RETURN_IF_ERROR(ForgetOldest(&totals));
   }
   WriteTotals(totals);
+  return absl::OkStatus();
+}
+
+absl::Status ScriptStore::EndTry() {
+  needs_log_ = true;
   return absl::OkStatus();
 }
 
@@ -184,7 +184,7 @@ absl::Status ScriptStore::AddEvaluated(std::string_view digest, std::string_view
   Record known;
   KDB_ASSIGN_OR_RETURN(const bool found, Read(env_.reader, digest, &known));
   if (found) return Refresh(digest, known);
-  if (env_.try_steps) return EndTry(env_);
+  if (env_.try_steps) return EndTry();
   KDB_ASSIGN_OR_RETURN(Totals totals, ReadTotals());
   const uint64_t order = totals.next++;
   Write(digest, order, text);

@@ -24,10 +24,13 @@ inline constexpr uint64_t kMaxLoadedBytes = 64 << 20;
 std::string ParseDigest(std::string_view hex);
 
 // Digests are the 20 bytes themselves. Errors are the engine's, or DATA_LOSS. For a script that is
-// tried as a read, Use and AddEvaluated set Environment::undo where they would write.
+// tried as a read, Use and AddEvaluated write nothing.
 class ScriptStore {
  public:
   explicit ScriptStore(Environment& env) : env_(env) {}
+
+  // Whether one of them would have written, which ends the try.
+  bool needs_log() const { return needs_log_; }
 
   static absl::StatusOr<bool> Find(const storage::Reader& state, std::string_view digest,
                                    std::string* text);
@@ -71,8 +74,10 @@ class ScriptStore {
   void WriteTotals(const Totals& totals);
   absl::Status Refresh(std::string_view digest, const Record& record);
   absl::Status ForgetOldest(Totals* totals);
+  absl::Status EndTry();
 
   Environment& env_;
+  bool needs_log_ = false;
 };
 
 }  // namespace kdb::exec

@@ -285,7 +285,8 @@ absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& re
     const absl::Status status = runner.Run(op, wire::kMaxRunBytes, results, used);
     entry_.usage.steps += env.usage.steps - used;
     // A transaction's last command may pass the limit and still commit.
-    const bool stopped = env.usage.steps > max_steps && (env.undo || reader_.missed());
+    const bool stopped =
+        env.usage.steps > max_steps && (runner.stop().undoes() || reader_.missed());
     if (!steps_.empty()) steps_[i] = stopped ? wire::kOutOfSteps : env.usage.steps;
     hid_held_key_ |= HidesHeldKey(newest_hidden_ms, env.now_ms);
     KDB_RETURN_IF_ERROR(status);
