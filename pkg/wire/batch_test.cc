@@ -191,7 +191,7 @@ TEST(BatchTest, BorrowingNeedsVersionFour) {
 
 TEST(BatchTest, UnknownVersionIsRefused) {
   std::string bytes = RichBatch();
-  bytes[0] = 5;
+  bytes[0] = 6;
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatchHeader(bytes).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(DecodeBatch(bytes).status()));
 }
