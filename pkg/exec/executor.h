@@ -28,6 +28,7 @@ namespace kdb::exec {
 
 using SlotSet = std::bitset<shard::kSlots>;
 
+class Lenders;       // lenders.h
 class Outbox;        // outbox.h
 class ScriptRunner;  // script_runner.h
 class UsedKeys;      // used_keys.h
@@ -85,7 +86,8 @@ struct Usage {
 // Set while a group runs ops on slots that other groups have lent (pkg/kv/loans). Then all slots
 // count as owned, except for the group's frozen ones.
 struct Borrowing {
-  uint64_t random_seed = 0;  // the same in every run of an op, unlike rev
+  uint64_t random_seed = 0;    // the same in every run of an op, unlike rev
+  Lenders* lenders = nullptr;  // null if the group or the proxy is below kOrderLevel
 };
 
 // A reader of borrowed records returns this for one that it lacks. The command then replies null,

@@ -12,12 +12,14 @@
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
 #include "pkg/exec/keyspace/watch.h"
+#include "pkg/exec/lenders.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
 #include "pkg/exec/steps.h"
 #include "pkg/kv/moves/importer.h"
 #include "pkg/kv/savepoint.h"
 #include "pkg/redis/command.h"
+#include "pkg/redis/one_group.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/table/cluster_rows.h"
 #include "pkg/redis/table/hold_rows.h"
@@ -61,11 +63,13 @@ bool IgnoresLoans(const wire::Op& op, uint32_t level) {
          (command->categories & redis::acl::kKeyspace) == 0;
 }
 
-// A run has only the records of keys, so no command of it may walk over a database.
-bool MayBorrow(const redis::Command& command, const wire::CommandArgs& args, uint8_t database) {
+// A run has only the records of keys, and from kOrderLevel on their names and counts.
+bool MayBorrow(const redis::Command& command, const wire::CommandArgs& args,
+               const exec::Environment& env) {
   if (command.is(redis::kAnyGroup)) return true;
-  return redis::WholeDatabases(command, args, database).none() && !IsImport(command) &&
-         !command.is(redis::kChangesFunctions) && &command != &redis::kKdbSlotKeys &&
+  if (redis::ReadsOnlyNames(command)) return exec::LendersOf(env) != nullptr;
+  return !redis::NeedsOneGroup(command, args, env.database) && !IsImport(command) &&
+         &command != &redis::kKdbSlotKeys &&
          (command.has_keys() || !command.is(redis::kProxiesOnly));
 }
 
@@ -306,7 +310,7 @@ const redis::Command* OpRunner::Admit(const wire::Op& op, const wire::CommandArg
     Fail(op.resp_version, fmt::format("ERR '{}' cannot run here", command->name));
     return nullptr;
   }
-  if (env_.borrowing != nullptr && !MayBorrow(*command, args, env_.database)) {
+  if (env_.borrowing != nullptr && !MayBorrow(*command, args, env_)) {
     Fail(op.resp_version, fmt::format("CROSSSLOT '{}' cannot run in one step with keys of other "
                                       "shard groups; nothing was executed",
                                       command->name));

@@ -9,6 +9,9 @@
 
 namespace kdb::redis {
 
+// Whether it is KEYS, SCAN, DBSIZE or RANDOMKEY. Rounds can run these from kOrderLevel on.
+bool ReadsOnlyNames(const Command& command);
+
 // Whether no round can run this call, even at kOrderLevel. A transaction or a script with it needs
 // all of its slots in one group. `args` has the command's arity, and `database` is the selected
 // one.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "pkg/base/clock.h"
+#include "pkg/rounds/prefix_guess.h"
 #include "pkg/routing/shard_op.h"
 #include "pkg/wire/loan.h"
 
@@ -18,12 +19,12 @@ using SlotSet = std::bitset<shard::kSlots>;
 // A wire::Want that owns its key.
 struct OwnedWant {
   explicit OwnedWant(const wire::Want& want)
-      : slot(want.slot), database(want.database), is_record(want.is_record), key(want.key) {}
-  wire::Want view() const { return {slot, database, is_record, key}; }
+      : slot(want.slot), database(want.database), kind(want.kind), key(want.key) {}
+  wire::Want view() const { return {slot, database, kind, key}; }
 
   shard::Slot slot;
   uint8_t database;
-  bool is_record;
+  wire::WantKind kind;
   std::string key;
 };
 
@@ -38,6 +39,8 @@ struct Member {
   size_t max_company = SIZE_MAX;  // the most ops that its next round may have
   Clock::Duration patience = std::chrono::seconds(1);  // of its next round
   Clock::Duration not_before{};
+  PrefixGuess guess;
+  SlotSet guessed_slots;  // those of `slots` that a guess has added
 };
 
 }  // namespace kdb::rounds

@@ -29,6 +29,13 @@ constexpr auto kLongestPatience = std::chrono::seconds(8);
 constexpr size_t kSmallParcelBytes = 256 << 10;
 constexpr size_t kMaxWantBytes = 128 << 10;  // in one op
 
+// MSET, DEL and UNLINK never read the values that they replace.
+wire::WantKind WantOfNamedKeys(const routing::ShardOp& op) {
+  const bool replaces = op.transaction == nullptr &&
+                        op.command->route == redis::Route::kSplitKeys && redis::Writes(*op.command);
+  return replaces ? wire::WantKind::kName : wire::WantKind::kKey;
+}
+
 }  // namespace
 
 wire::Claimant ClaimantAt(routing::Router& router, uint64_t gid, uint64_t id,
@@ -62,8 +69,9 @@ void Round::Start(Random& random, uint64_t claimant_base) {
   for (const Member& member : members_) {
     patience_ = std::max(patience_, member.patience);
     slots |= member.slots;
-    routing::ForEachKey(*member.op, [this](std::string_view key, uint8_t database) {
-      AddWant({.slot = shard::SlotOf(key, database), .database = database, .key = key});
+    const wire::WantKind kind = WantOfNamedKeys(*member.op);
+    routing::ForEachKey(*member.op, [this, kind](std::string_view key, uint8_t database) {
+      AddWant({shard::SlotOf(key, database), database, kind, key});
     });
     for (const OwnedWant& want : member.missed) AddWant(want.view());
   }
@@ -92,6 +100,7 @@ void Round::AddWant(const wire::Want& want) {
 // never waits, and so it may ask all groups at once.
 void Round::Gather() {
   if (parts_.clock.Monotonic() - began_ >= patience_) return RestartLate();
+  if (WantsPrefixOfOldGroup()) return DropGuessesOrFail(kNoNamesYetReply);
   for (auto& [gid, lender] : lenders_) {
     if (lender.lent == lender.slots && lender.wants.empty()) continue;
     Ask(gid, lender);
@@ -115,8 +124,13 @@ void Round::Ask(uint64_t gid, Lender& lender) {
     }
     lender.asked = true;
   }
+  if (!lends && !lender.next.empty()) op.from = lender.next;
+  const bool lists = ListsAt(gid);
   for (size_t bytes = 0; op.wants.size() < lender.wants.size() && bytes < kMaxWantBytes;) {
-    op.wants.push_back(lender.wants[op.wants.size()].view());
+    wire::Want want = lender.wants[op.wants.size()].view();
+    if (lends && wire::IsPrefix(want.kind)) break;
+    if (!lists && want.kind == wire::WantKind::kName) want.kind = wire::WantKind::kKey;
+    op.wants.push_back(want);
     bytes += op.wants.back().key.size() + sizeof(wire::Want);
   }
   ++pending_;
@@ -140,7 +154,9 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
   const size_t served = std::min<size_t>(answer->served, lender.wants.size());
   lender.wants.erase(lender.wants.begin(), lender.wants.begin() + static_cast<ptrdiff_t>(served));
   parcel_bytes_ += parcels_.emplace_back(answer->body).size();
-  if (parcel_bytes_ > wire::kMaxRunBytes) return FailOrHalve(kTooLargeReply);
+  if ((!lends && !NoteProgress(lender, *answer)) || parcel_bytes_ > wire::kMaxRunBytes) {
+    return DropGuessesOrFail(answer->progress ? kTooManyNamesReply : kTooLargeReply);
+  }
   if (!HasRoomFor(answer->body.size())) return Restart(kPauseAfterLongLoan);
   if (pending_ == 0) Gather();
 }

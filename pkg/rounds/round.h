@@ -32,6 +32,9 @@ uint64_t FindAbandoned(const routing::Router& router, std::span<const uint64_t> 
 class Round : public std::enable_shared_from_this<Round> {
  public:
   static constexpr uint32_t kMaxRuns = 100;  // for one op
+  // A round fetches at most this many keys by their prefix, or fewer if it only guesses.
+  static constexpr uint64_t kMaxListedKeys = 200'000;
+  static constexpr uint64_t kMaxGuessedKeys = 50'000;
 
   // All outlive the round.
   struct Parts {
@@ -66,6 +69,7 @@ class Round : public std::enable_shared_from_this<Round> {
     SlotSet slots;                // that the round needs
     SlotSet lent;                 // that it has
     std::deque<OwnedWant> wants;  // not served yet
+    std::string next;             // where the first of them goes on, if it is a prefix
     bool asked = false;           // a lend is under way, or has had no definite answer
     std::string outcome;          // until its return is answered
   };
@@ -102,6 +106,17 @@ class Round : public std::enable_shared_from_this<Round> {
   void Fail(const Member& member, std::string_view reply);
   void End();
 
+  // --- Names and prefixes, in round_prefixes.cc.
+  // Whether this lender and the home know all kinds of wants.
+  bool ListsAt(uint64_t gid) const;
+  bool WantsPrefixOfOldGroup() const;
+  // Follows a fetch. False: the round's prefixes have too many keys.
+  bool NoteProgress(Lender& lender, const wire::LoanAnswer& answer);
+  // Takes the first key that the member has missed in a run, and may want its relatives.
+  void Guess(Member& member, const wire::Want& missed);
+  // As FailOrHalve, but a round with a guess starts again without it.
+  void DropGuessesOrFail(std::string_view reply);
+
   // --- Running and returning, in round_commit.cc.
   void SendRun();
   void OnRun(const absl::StatusOr<wire::RunAnswer>& answer);
@@ -130,6 +145,7 @@ class Round : public std::enable_shared_from_this<Round> {
   SlotSet home_slots_;
   std::deque<std::string> parcels_;
   size_t parcel_bytes_ = 0;
+  uint64_t listed_keys_ = 0;
   routing::ReplyRoom::Claim room_;      // for large parcels
   size_t pending_ = 0;                  // lends, fetches or returns without an answer
   uint32_t waits_ = 0;                  // in a row

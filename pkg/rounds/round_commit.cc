@@ -67,13 +67,14 @@ void Round::SendRun() {
     encoder.Add(*member.op, view.log_time_ms, now, /*resume=*/false, view.level);
   }
   const std::string batch = encoder.Finish({.may_step = true, .may_borrow = true});
-  if (batch.size() + parcel_bytes_ > wire::kMaxRunBytes) return FailOrHalve(kTooLargeReply);
+  if (batch.size() + parcel_bytes_ > wire::kMaxRunBytes) return DropGuessesOrFail(kTooLargeReply);
   wire::Run run{
       .id = id_,
       .claimant = ClaimantAt(home()),
       .patience_ms = std::chrono::duration_cast<std::chrono::milliseconds>(patience_).count(),
       .parcels = {parcels_.begin(), parcels_.end()}};
   if (missed_) run.claimant.id = 0;
+  if (view.level >= kOrderLevel) run.proxy_level = kOrderLevel;
   if (view.level >= kGuardLevel) {
     for (const Member& member : members_) run.steps.push_back(member.steps);
   }
@@ -110,8 +111,9 @@ void Round::OnNeeds(const wire::RunAnswer& answer) {
   bool extends = true;
   for (const auto& [place, want] : answer.misses) {
     if (place >= sent.size() || want.slot >= shard::kSlots) return FailOrHalve(kDamagedReply);
-    has_missed[place] = true;
     extends &= Learn(*sent[place], want);
+    if (!has_missed[place] && want.kind == wire::WantKind::kKey) Guess(*sent[place], want);
+    has_missed[place] = true;
   }
   for (size_t place = 0; place < sent.size(); ++place) {
     Member& member = *sent[place];

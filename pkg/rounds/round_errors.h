@@ -13,7 +13,15 @@ inline constexpr std::string_view kTooLargeReply =
     "in the other groups; do less at once, or give the keys the same {hash tag}\r\n";
 inline constexpr std::string_view kTooManyRunsReply =
     "-ERR nothing was executed: the command still named new keys of other shard groups after 100 "
-    "tries; declare them as keys, or give them the same {hash tag}\r\n";
+    "tries; declare them as keys, call EXISTS on all of them before using their values, or give "
+    "them a prefix of their own or the same {hash tag}\r\n";
+inline constexpr std::string_view kTooManyNamesReply =
+    "-ERR nothing was executed: KEYS, SCAN and RANDOMKEY in a script or transaction may list at "
+    "most 200,000 keys or 32 MiB of other shard groups; begin the pattern with a longer prefix, "
+    "or call SCAN by itself\r\n";
+inline constexpr std::string_view kNoNamesYetReply =
+    "-CROSSSLOT KEYS, SCAN and RANDOMKEY in a script or transaction need all shard groups, and "
+    "the upgrade of one is not finished; nothing was executed\r\n";
 inline constexpr std::string_view kTooManyStepsReply =
     "-ERR nothing was executed: the command ran again for keys of other shard groups, and its "
     "runs need more than the 200 million steps of one script or transaction; declare its keys, "

@@ -19,24 +19,29 @@ concept Is = std::same_as<std::remove_const_t<T>, Message>;
 
 void Fields(auto& io, Is<LoanId> auto& m) { io(m.home, m.deadline_ms, m.high, m.low); }
 void Fields(auto& io, Is<Claimant> auto& m) { io(m.id, m.deadline_ms); }
-void Fields(auto& io, Is<Want> auto& m) { io(m.slot, m.database, m.is_record, m.key); }
+void Fields(auto& io, Is<Want> auto& m) { io(m.slot, m.database, m.kind, m.key); }
+void Fields(auto& io, Is<Listing> auto& m) { io(m.stubs, m.prefixes); }
+void Fields(auto& io, Is<Progress> auto& m) { io(m.keys, m.next); }
 void Fields(auto& io, Is<SlotTotals> auto& m) { io(m.slot, m.keys, m.expires, m.deletion); }
 void Fields(auto& io, Is<MovedSlot> auto& m) { io(m.slot, m.gid, m.epoch); }
 void Fields(auto& io, Is<Miss> auto& m) { io(m.op, m.want); }
 void Fields(auto& io, Is<LenderOutcome> auto& m) { io(m.lender, m.outcome); }
 void Fields(auto& io, Is<Parcel> auto& m) {
   io(m.id, m.lender, m.level, m.rev, m.log_time_ms, m.no_room, m.slots, m.records);
-  io.Trailing(m.right_from_ms);
+  io.Trailing(m.right_from_ms, m.listing);
 }
 void Fields(auto& io, Is<Outcome> auto& m) { io(m.id, m.rev, m.log_time_ms, m.slots, m.changes); }
 void Fields(auto& io, Is<LoanOp> auto& m) {
   io(m.kind, m.id, m.claimant, m.no_room, m.lender, m.slots, m.wants, m.outcome, m.settled);
-  io.Trailing(m.home_level);
+  io.Trailing(m.home_level, m.from);
 }
-void Fields(auto& io, Is<LoanAnswer> auto& m) { io(m.code, m.moved, m.served, m.body, m.busy); }
+void Fields(auto& io, Is<LoanAnswer> auto& m) {
+  io(m.code, m.moved, m.served, m.body, m.busy);
+  io.Trailing(m.progress);
+}
 void Fields(auto& io, Is<Run> auto& m) {
   io(m.id, m.claimant, m.patience_ms, m.no_room, m.slots, m.parcels, m.barred);
-  io.Trailing(m.steps);
+  io.Trailing(m.steps, m.proxy_level);
 }
 void Fields(auto& io, Is<RunAnswer> auto& m) {
   io(m.code, m.moved, m.misses, m.results, m.outcomes, m.busy);
@@ -51,6 +56,8 @@ template <Number T>
 constexpr uint64_t Largest() {
   if constexpr (std::is_same_v<T, LoanKind>) {
     return static_cast<uint64_t>(LoanKind::kRelease);
+  } else if constexpr (std::is_same_v<T, WantKind>) {
+    return static_cast<uint64_t>(WantKind::kKeys);
   } else if constexpr (std::is_same_v<T, LoanCode>) {
     return static_cast<uint64_t>(LoanCode::kSkew);
   } else {
@@ -58,20 +65,32 @@ constexpr uint64_t Largest() {
   }
 }
 
+template <typename T>
+bool IsEmpty(const std::vector<T>& items) {
+  return items.empty();
+}
+template <typename T>
+bool IsEmpty(const std::optional<T>& item) {
+  return !item.has_value();
+}
+
 class FieldWriter {
  public:
   explicit FieldWriter(std::string& out) : out_(out) {}
   void operator()(const auto&... fields) { (Write(fields), ...); }
-  // Leaves an empty list out, so that earlier releases can read the message.
-  void Trailing(const auto& items) {
-    if (!items.empty()) Write(items);
-  }
-  template <typename T>
-  void Trailing(const std::optional<T>& item) {
-    if (item) Write(std::vector<T>{*item});
+  // Leaves out empty lists at the end, so that earlier releases can read the message.
+  void Trailing(const auto& first, const auto&... rest) {
+    if ((IsEmpty(first) && ... && IsEmpty(rest))) return;
+    Write(first);
+    if constexpr (sizeof...(rest) > 0) Trailing(rest...);
   }
 
  private:
+  template <typename T>
+  void Write(const std::optional<T>& item) {
+    Write(item.has_value());
+    if (item) Write(*item);
+  }
   template <typename T>
   void Write(const std::vector<T>& items) {
     AppendVarint(out_, items.size());
@@ -97,21 +116,21 @@ class FieldReader {
  public:
   explicit FieldReader(std::string_view bytes) : in_(bytes) {}
   void operator()(auto&... fields) { (Read(fields), ...); }
-  void Trailing(auto& items) {
+  void Trailing(auto& first, auto&... rest) {
     if (in_.rest().empty()) return;
-    Read(items);
-    fits_ &= !items.empty();
-  }
-  template <typename T>
-  void Trailing(std::optional<T>& item) {
-    std::vector<T> items;
-    Trailing(items);
-    fits_ &= items.size() <= 1;
-    if (!items.empty()) item = items.front();
+    Read(first);
+    if constexpr (sizeof...(rest) > 0) Trailing(rest...);
+    fits_ &= !(IsEmpty(first) && ... && IsEmpty(rest));
   }
   bool done() const { return fits_ && in_.done(); }
 
  private:
+  template <typename T>
+  void Read(std::optional<T>& item) {
+    bool present = false;
+    Read(present);
+    if (present) Read(item.emplace());
+  }
   template <typename T>
   void Read(std::vector<T>& items) {
     for (size_t left = in_.Count(1); left > 0 && in_.ok(); --left) Read(items.emplace_back());

@@ -39,11 +39,26 @@ struct Claimant {
   int64_t deadline_ms = 0;  // of its oldest client, in the log time of the group that gets it
 };
 
+enum class WantKind : uint8_t {
+  kKey = 0,     // a user's key, with the parts of its value that most commands read
+  kRecord = 1,  // an engine's key, which comes from a Miss
+  // The following need kOrderLevel at the lender and at the home.
+  kName = 2,   // a user's key, with only enough to list, delete or replace it
+  kNames = 3,  // the same for all keys of the slot and database that begin with Want::key
+  kKeys = 4,   // as kKey, for all those keys
+};
+
+// Only a fetch serves such a want, so no log entry walks over a lender's keys.
+inline bool IsPrefix(WantKind kind) { return kind >= WantKind::kNames; }
+
+// A prefix is cut to this length, because each slot has a want of its own.
+inline constexpr size_t kMaxPrefixBytes = 256;
+
 // Something that the home needs from a lender.
 struct Want {
   uint16_t slot = 0;
   uint8_t database = 0;
-  bool is_record = false;  // `key` is the engine's, and comes from a Miss; else it is a user's key
+  WantKind kind = WantKind::kKey;
   std::string_view key = {};
 };
 
@@ -54,6 +69,12 @@ struct SlotTotals {
   uint64_t deletion = 0;  // the newest rev of a deletion
 
   friend bool operator==(const SlotTotals&, const SlotTotals&) = default;
+};
+
+// The part of a parcel that needs kOrderLevel.
+struct Listing {
+  std::string_view stubs = {};      // as Parcel::records: heads without their values
+  std::vector<Want> prefixes = {};  // this parcel and the earlier ones have all of their keys
 };
 
 // Records on their way from a lender to the home. Proxies pass it on as bytes.
@@ -68,6 +89,7 @@ struct Parcel {
   std::string_view records = {};  // as ChangesBuilder encodes them; a deletion means "absent"
   // Of the lender's calendar; 0: its log time is right. With it, the home may convert times.
   std::optional<int64_t> right_from_ms = std::nullopt;
+  std::optional<Listing> listing = std::nullopt;
 };
 
 // Holds a committed run's changes to one lender's slots. Proxies pass it on as bytes.
@@ -101,6 +123,8 @@ struct LoanOp {
   std::vector<LoanId> settled = {};
   // For kLend from kClockLevel on. If the home has that level too, the parcel gets a calendar.
   std::optional<uint32_t> home_level = std::nullopt;
+  // For kFetch: the first want is a prefix, and goes on at this Progress::next.
+  std::optional<std::string_view> from = std::nullopt;
 };
 
 // Any code but kDone and kNeeds means that nothing has changed, except for claims.
@@ -122,12 +146,19 @@ struct MovedSlot {
   uint64_t epoch = 0;
 };
 
+// How far a fetch has come with its prefixes.
+struct Progress {
+  uint64_t keys = 0;           // that it has found
+  std::string_view next = {};  // where the first unserved want goes on; empty: at its start
+};
+
 struct LoanAnswer {
   LoanCode code = LoanCode::kDone;
   std::vector<MovedSlot> moved = {};
   uint64_t served = 0;              // the parcel answers this many wants from the front
   std::string_view body = {};       // an encoded Parcel; for kAsk an encoded Outcome
   std::vector<uint16_t> busy = {};  // kBusy: the slots that are frozen or lent
+  std::optional<Progress> progress = std::nullopt;
 };
 
 struct Run {
@@ -141,6 +172,8 @@ struct Run {
   // For each op, the steps of its earlier runs, which count towards its limit. It needs
   // kGuardLevel. Empty: each op has all of its steps.
   std::vector<int64_t> steps = {};
+  // It needs kOrderLevel. If the proxy knows that level too, misses may be of any kind.
+  std::optional<uint32_t> proxy_level = std::nullopt;
 };
 
 struct Miss {

@@ -47,7 +47,7 @@ TEST(LoanMessageTest, OpsAndTheirAnswersKeepTheirBytes) {
                      .no_room = true,
                      .lender = 2,
                      .slots = {1, 1023},
-                     .wants = {{64, 1, true, "k"}},
+                     .wants = {{64, 1, WantKind::kRecord, "k"}},
                      .outcome = "o",
                      .settled = {{1, 2, 3, 4}}},
               WithAttempt("\x01\x03",
@@ -70,7 +70,7 @@ TEST(LoanMessageTest, RunsAndTheirAnswersKeepTheirBytes) {
               WithAttempt("\x01", "\x06\x07\x64\x01\x01\x09\x02\x01p\x02qq\x01\x07"));
   ExpectBytes(RunAnswer{.code = LoanCode::kNeeds,
                         .moved = {{9, 2, 8}},
-                        .misses = {{4, {64, 1, true, "k"}}},
+                        .misses = {{4, {64, 1, WantKind::kRecord, "k"}}},
                         .results = "r",
                         .outcomes = {{2, "o"}},
                         .busy = {7}},

@@ -4,6 +4,7 @@
 #include "pkg/base/random.h"
 #include "pkg/exec/budget.h"
 #include "pkg/exec/call.h"
+#include "pkg/exec/commands/key_walk.h"
 #include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/watch.h"
@@ -21,8 +22,22 @@ uint64_t SumOfKeys(const std::vector<PartitionCounts>& partitions) {
   return keys;
 }
 
+// Returns at least those of `slots` that have keys, or none if a run lacks something. Outside a
+// run it reads the counts of all slots, because scripts pay for those reads.
+absl::StatusOr<std::vector<PartitionCounts>> PartitionsToWalk(
+    Call& call, shard::SlotSpan slots, std::optional<std::string_view> prefix) {
+  KDB_ASSIGN_OR_RETURN(const bool known, CanWalk(call, slots, prefix));
+  if (!known) return std::vector<PartitionCounts>();
+  return FilledPartitions(call.env, call.env.database,
+                          call.env.borrowing == nullptr ? shard::SlotSpan() : slots);
+}
+
+absl::StatusOr<std::vector<PartitionCounts>> CountedPartitions(Call& call) {
+  return PartitionsToWalk(call, shard::SlotsOfPrefix({}, call.env.database), std::nullopt);
+}
+
 absl::Status DbSize(Call& call) {
-  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  KDB_ASSIGN_OR_RETURN(const auto filled, CountedPartitions(call));
   return call.ReplyCount(SumOfKeys(filled));
 }
 
@@ -100,16 +115,6 @@ absl::Status Flush(Call& call) {
   return call.ReplyOk();
 }
 
-// The only slot whose keys can begin with `prefix`, if there is one: its hash tag is complete.
-bool SlotOfPrefix(std::string_view prefix, shard::Slot* slot) {
-  const size_t open = prefix.find('{');
-  if (open == std::string_view::npos) return false;
-  const size_t close = prefix.find('}', open + 1);
-  if (close == std::string_view::npos || close == open + 1) return false;
-  *slot = shard::SlotOf(prefix);
-  return true;
-}
-
 // Counts while KEYS writes its elements.
 struct Elements {
   size_t count = 0;
@@ -144,16 +149,16 @@ absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_v
 absl::Status Keys(Call& call) {
   bool exact = false;
   const std::string prefix = redis::GlobPrefix(call.args[1], &exact);
-  shard::Slot only = shard::SlotOf(prefix);
-  const bool one_slot = call.env.database == 0 && (exact || SlotOfPrefix(prefix, &only));
-  std::string end;
-  SlotPrefix(shard::kSlots, &end);
-  const auto it = call.env.reader.NewScan({}, end);
+  const uint8_t database = call.env.database;
+  const shard::SlotSpan slots = exact ? shard::SlotSpan::Only(shard::SlotOf(prefix, database))
+                                      : shard::SlotsOfPrefix(prefix, database);
+  KeyWalk walk(call.env, RecordKind::kHead);
   Elements keys;
-  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  KDB_ASSIGN_OR_RETURN(const auto filled, PartitionsToWalk(call, slots, prefix));
   for (const PartitionCounts& counts : filled) {
-    if (one_slot && counts.partition.slot != only) continue;
-    KDB_ASSIGN_OR_RETURN(bool fit, MatchingKeys(call, counts.partition, prefix, *it, keys));
+    if (!slots.contains(counts.partition.slot)) continue;
+    KDB_ASSIGN_OR_RETURN(
+        bool fit, MatchingKeys(call, counts.partition, prefix, walk.In(counts.partition), keys));
     if (call.stop.undoes()) return ClientError("ERR the command took too long");
     if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
   }
@@ -168,6 +173,7 @@ absl::StatusOr<bool> FirstLive(Call& call, Partition partition, const std::strin
   std::string end;
   RecordEnd(partition, RecordKind::kScan, &end);
   const auto it = call.env.reader.NewIterator(from, end);
+  const WithoutValues names_only(call.env);
   Entry entry;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     *key = it->key().substr(kScanPrefixBytes);
@@ -181,7 +187,7 @@ absl::StatusOr<bool> FirstLive(Call& call, Partition partition, const std::strin
 // Slots by their numbers of keys, then a random hash; expired keys that are still there are passed
 // over, to the next slots if need be.
 absl::Status RandomKey(Call& call) {
-  KDB_ASSIGN_OR_RETURN(const auto filled, FilledPartitions(call.env, call.env.database));
+  KDB_ASSIGN_OR_RETURN(const auto filled, CountedPartitions(call));
   if (filled.empty()) return call.ReplyNull();
   Random random(NextRandomSeed(call.env));
   size_t at = 0;
@@ -191,6 +197,9 @@ absl::Status RandomKey(Call& call) {
   std::string from, key;
   ScanKey(filled[at].partition, random.Next() & kHash48Max, {}, &from);
   for (size_t round = 0; round <= filled.size(); ++round) {
+    KDB_ASSIGN_OR_RETURN(const bool known,
+                         CanWalk(call, shard::SlotSpan::Only(filled[at].partition.slot), ""));
+    if (!known) break;
     KDB_ASSIGN_OR_RETURN(bool found, FirstLive(call, filled[at].partition, from, &key));
     if (found) {
       call.reply.Bulk(key);

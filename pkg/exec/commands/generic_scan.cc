@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "pkg/exec/call.h"
+#include "pkg/exec/commands/key_walk.h"
 #include "pkg/exec/commands/priced_glob.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/scan_cursor.h"
@@ -35,9 +36,8 @@ class Scanner {
  public:
   Scanner(Call& call, const redis::ScanOptions& options)
       : call_(call), options_(options), visits_left_(std::min(options.count, kMaxVisits)) {
-    std::string end;
-    SlotPrefix(shard::kSlots, &end);
-    it_ = call.env.reader.NewIterator({}, end);
+    bool exact = false;
+    if (LendersOf(call.env) != nullptr) prefix_ = redis::GlobPrefix(options.match, &exact);
   }
 
   // Visits keys from the long cursor on and moves it.
@@ -46,12 +46,21 @@ class Scanner {
     uint64_t hash = *cursor & kHash48Max;
     const uint8_t database = call_.env.database;
     const uint64_t end = database == 0 ? shard::kSlots : shard::SlotOfDatabase(database) + 1;
+    const shard::SlotSpan matching = shard::SlotsOfPrefix(prefix_, database);
     for (uint64_t slot = *cursor >> kHashBits; slot < end; ++slot, hash = 0) {
       *cursor = slot << kHashBits | hash;
+      const Partition partition(static_cast<shard::Slot>(slot), database);
+      if (!matching.contains(partition.slot)) continue;
+      KDB_ASSIGN_OR_RETURN(const bool known,
+                           CanWalk(call_, shard::SlotSpan::Only(partition.slot), prefix_));
+      if (!known) {
+        LendersOf(call_.env)->ScanAhead(partition, prefix_);
+        break;
+      }
       if (!call_.env.owned[slot] && SkipsOtherGroups(call_.env)) continue;
       if (!call_.env.owned[slot]) return absl::OkStatus();  // another group goes on there
       if (call_.env.counts.Keys(slot) == 0) continue;
-      KDB_ASSIGN_OR_RETURN(bool whole, Visit({static_cast<shard::Slot>(slot), database}, &hash));
+      KDB_ASSIGN_OR_RETURN(bool whole, Visit(partition, &hash));
       if (!whole) {
         *cursor = slot << kHashBits | hash;
         return absl::OkStatus();
@@ -76,17 +85,18 @@ class Scanner {
     const std::string prefix = record;
     ScanKey(partition, *hash, {}, &record);
     uint64_t last = PlaceOf(*hash);
-    for (it_->Seek(record); it_->Valid() && it_->key().starts_with(prefix); it_->Next()) {
-      const uint64_t next = PlaceOf(HashOfScanKey(it_->key()));
+    storage::Iterator& it = walk_.In(partition);
+    for (it.Seek(record); it.Valid() && it.key().starts_with(prefix); it.Next()) {
+      const uint64_t next = PlaceOf(HashOfScanKey(it.key()));
       if (visits_left_ <= 0 && next != last) {
         *hash = next;
         return false;
       }
       last = next;
       --visits_left_;
-      KDB_RETURN_IF_ERROR(Visit(it_->key().substr(kScanPrefixBytes)));
+      KDB_RETURN_IF_ERROR(Visit(it.key().substr(kScanPrefixBytes)));
     }
-    KDB_RETURN_IF_ERROR(it_->status());
+    KDB_RETURN_IF_ERROR(it.status());
     return true;
   }
 
@@ -106,7 +116,8 @@ class Scanner {
   Call& call_;
   const redis::ScanOptions& options_;
   int64_t visits_left_;
-  std::unique_ptr<storage::Iterator> it_;
+  std::string prefix_;  // of the keys that a run borrows; empty outside a run
+  KeyWalk walk_{call_.env, RecordKind::kScan};
   Entry entry_;
   std::vector<std::string> keys_;
   size_t bytes_ = 0;  // of keys_
@@ -124,6 +135,7 @@ absl::Status Scan(Call& call) {
       !SkipsOtherGroups(call.env)) {
     return ReplyError(call, "TRYAGAIN the slot of this cursor is not served here");
   }
+  const WithoutValues names_only(call.env);
   Scanner scanner(call, options);
   KDB_RETURN_IF_ERROR(scanner.Run(&cursor));
   if (GivesShortCursor(call.env)) cursor = redis::ShortCursor(cursor);

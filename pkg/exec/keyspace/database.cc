@@ -96,12 +96,13 @@ absl::StatusOr<PartitionCounts> CountsOf(const Environment& env, Partition parti
 }
 
 absl::StatusOr<std::vector<PartitionCounts>> FilledPartitions(const Environment& env,
-                                                              uint8_t database) {
+                                                              uint8_t database,
+                                                              shard::SlotSpan among) {
   std::vector<PartitionCounts> filled;
   const shard::Slot first = shard::SlotOfDatabase(database);
   const shard::Slot end = database == 0 ? shard::kSlots : first + 1;
   for (shard::Slot slot = first; slot < end; ++slot) {
-    if (!env.owned[slot]) continue;
+    if (!env.owned[slot] || !among.contains(slot)) continue;
     KDB_ASSIGN_OR_RETURN(const PartitionCounts counts, CountsOf(env, {slot, database}));
     if (counts.keys > 0) filled.push_back(counts);
   }

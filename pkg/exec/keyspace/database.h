@@ -12,6 +12,7 @@
 #include "pkg/exec/executor.h"
 #include "pkg/exec/keyspace/encoding.h"
 #include "pkg/redis/databases.h"
+#include "pkg/shard/prefix.h"
 
 namespace kdb::exec {
 
@@ -45,7 +46,8 @@ struct PartitionCounts {
 absl::StatusOr<PartitionCounts> CountsOf(const Environment& env, Partition partition);
 // The owned partitions of a database that have keys, by slot.
 absl::StatusOr<std::vector<PartitionCounts>> FilledPartitions(const Environment& env,
-                                                              uint8_t database);
+                                                              uint8_t database,
+                                                              shard::SlotSpan among = {});
 absl::Status AddCounts(Environment& env, Partition partition, int64_t keys, int64_t expires);
 
 // Notes that a key was deleted at `rev`. Databases 1 to 15 spread their notes over 4,096 records.

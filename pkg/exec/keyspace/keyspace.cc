@@ -5,6 +5,7 @@
 #include "pkg/exec/keyspace/expired_count.h"
 #include "pkg/exec/keyspace/garbage.h"
 #include "pkg/exec/keyspace/string_chunks.h"
+#include "pkg/exec/lenders.h"
 #include "pkg/exec/outbox.h"
 #include "pkg/redis/parse.h"
 
@@ -59,6 +60,7 @@ absl::Status Keyspace::FindForWrite(std::string_view key, uint8_t database, Entr
 }
 
 absl::Status Keyspace::FindToReplace(std::string_view key, Entry* entry) {
+  const WithoutValues names_only(env_);
   if (env_.metered) return FindForWrite(key, entry);
   entry->user_key_ = key;
   entry->partition_ = PartitionOf(key, env_.database);

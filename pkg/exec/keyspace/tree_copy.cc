@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "pkg/exec/keyspace/tree.h"
+#include "pkg/exec/lenders.h"
 #include "pkg/exec/steps.h"
 
 namespace kdb::exec {
@@ -31,6 +32,22 @@ int64_t StepsInFirstCopy(const Limits& limits) {
   constexpr int64_t kWorkPerElement = 100;
   const int64_t work = static_cast<int64_t>(limits.elements_at_once) * kWorkPerElement;
   return std::max(kLeastSteps, work / std::max<int64_t>(limits.work_per_step, 1));
+}
+
+// Returns whether a run has all pages below `page`. It goes on after a miss, so a copy takes one
+// run for each level of the tree, and only the last run carries the leaves.
+bool HasBorrowedPages(Work& work, Partition partition, uint64_t generation, std::string_view page) {
+  bool all = true;
+  std::string child;
+  PageReader reader(page);
+  for (PageEntry entry; reader.height() > 0 && reader.Next(&entry);) {
+    const Subtree subtree{static_cast<uint8_t>(reader.height() - 1), entry.child, entry.count};
+    const absl::Status read = ReadPage(work.env().reader, partition, generation, subtree, &child);
+    if (!read.ok() && read != MissedRecord()) Work::Fail(read);
+    work.SpendOnPage(0);
+    all &= read.ok() && HasBorrowedPages(work, partition, generation, child);
+  }
+  return all;
 }
 
 struct TreeCopy {
@@ -95,6 +112,11 @@ std::string CopyTree(Work& work, Partition from, Partition to, std::string_view 
                      Garbage* done) {
   TreeRoot root;
   if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
+  const Lenders* lenders = LendersOf(work.env());
+  if (lenders != nullptr && lenders->Own(from.slot) &&
+      !HasBorrowedPages(work, from, root.generation, root.page)) {
+    Work::Fail(MissedRecord());
+  }
   if (work.env().step == nullptr) work.Expect(LeastBytes(work, from, payload));
   if (done->generation == 0) done->generation = ++*work.env().rev;
   TreeCopy copy{work, from, to, root.generation, done->generation, done->subtrees.empty()};

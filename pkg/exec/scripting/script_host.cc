@@ -9,10 +9,12 @@
 #include "pkg/exec/commands/priced_glob.h"
 #include "pkg/exec/keyspace/database.h"
 #include "pkg/exec/keyspace/ordered_scan.h"
+#include "pkg/exec/lenders.h"
 #include "pkg/exec/limit_advice.h"
 #include "pkg/exec/scripting/proxy_commands.h"
 #include "pkg/exec/scripting/script_runner.h"
 #include "pkg/exec/scripting/used_keys.h"
+#include "pkg/redis/one_group.h"
 #include "pkg/redis/parse.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_writer.h"
@@ -179,24 +181,25 @@ void ScriptHost::NeedSlot(shard::Slot slot, Cause* cause) {
 }
 
 Stop::Cause ScriptHost::LocateWalk(const redis::Command& command, redis::DatabaseSet whole) {
-  auto spread = [&](Cause cause) {
+  const bool in_rounds = env_.level >= kOrderLevel && redis::ReadsOnlyNames(command);
+  auto spread = [&] {
     if (!stop_.undoes()) stopped_walk_ = command.name;
-    return cause;
+    return in_rounds && env_.borrowing == nullptr ? Cause::kElsewhere : Cause::kError;
   };
   const bool unnamed = env_.declared != nullptr && (SlotsOf(whole) & ~*env_.declared).any();
-  if (whole[0] || whole.count() > 1 || unnamed) env_.scripts->CountWholeDatabase();
+  if (!in_rounds && (whole[0] || whole.count() > 1 || unnamed)) env_.scripts->CountWholeDatabase();
   if (unnamed && env_.confined) return Cause::kElsewhere;
-  if (env_.borrowing != nullptr) return spread(Cause::kError);
+  if (env_.borrowing != nullptr && (!in_rounds || LendersOf(env_) == nullptr)) return spread();
   undeclared_ |= unnamed;
   if (whole[0]) {
     if (env_.frozen.any()) return Cause::kFrozen;
-    return HasBudgets(env_) && !env_.owned.all() ? spread(Cause::kError) : Cause::kNone;
+    return HasBudgets(env_) && !env_.owned.all() ? spread() : Cause::kNone;
   }
   Cause cause = Cause::kNone;
   for (uint8_t database = 1; database < redis::kDatabases; ++database) {
     if (whole[database]) NeedSlot(shard::SlotOfDatabase(database), &cause);
   }
-  return cause == Cause::kElsewhere && env_.level >= kLoanLevel ? spread(Cause::kError) : cause;
+  return cause == Cause::kElsewhere && env_.level >= kLoanLevel ? spread() : cause;
 }
 
 Stop ScriptHost::Finish(size_t reply_begin, resp::ReplyWriter& reply) {

@@ -54,7 +54,7 @@ class ScriptRunner {
   // Counts scripts that used a slot which their op did not name.
   void CountUndeclared() { undeclared_.fetch_add(1, std::memory_order_relaxed); }
   uint64_t undeclared() const { return undeclared_.load(std::memory_order_relaxed); }
-  // Counts scripts' calls of KEYS, FLUSHDB and the like that would fail with several groups.
+  // Counts scripts' calls of FLUSHDB and the like that would fail with several groups.
   void CountWholeDatabase() { whole_database_.fetch_add(1, std::memory_order_relaxed); }
   uint64_t whole_database() const { return whole_database_.load(std::memory_order_relaxed); }
 

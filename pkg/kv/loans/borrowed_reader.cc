@@ -7,6 +7,7 @@
 #include "pkg/base/coding.h"
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
+#include "pkg/base/status.h"
 #include "pkg/exec/keyspace/page.h"
 #include "pkg/kv/loans/records.h"
 
@@ -25,20 +26,6 @@ bool IsPartOfValue(std::string_view key) {
   return IsPage(key) || exec::KindOfRecord(key) == exec::RecordKind::kElement;
 }
 
-class RefusedIterator final : public storage::Iterator {
- public:
-  bool Valid() const override { return false; }
-  void SeekToFirst() override {}
-  void SeekToLast() override {}
-  void Seek(std::string_view /*key*/) override {}
-  void SeekForPrev(std::string_view /*key*/) override {}
-  void Next() override {}
-  void Prev() override {}
-  std::string_view key() const override { return {}; }
-  std::string_view value() const override { return {}; }
-  absl::Status status() const override { return absl::InternalError("a run cannot iterate"); }
-};
-
 }  // namespace
 
 void BorrowedReader::Add(const wire::Change& record) {
@@ -55,12 +42,21 @@ bool BorrowedReader::IsHomes(std::string_view key) const {
 
 absl::StatusOr<bool> BorrowedReader::Get(std::string_view key, std::string* value) const {
   if (IsHomes(key)) return GetHomes(key, value);
-  const auto record = borrowed_.find(key);
-  if (record == borrowed_.end()) {
-    return KDB_MUTANT(reads_leftovers) ? home_.Get(key, value) : Miss(key);
-  }
-  if (record->second) *value = *record->second;
-  return record->second.has_value();
+  if (KDB_MUTANT(reads_leftovers) && !borrowed_.contains(key)) return home_.Get(key, value);
+  KDB_ASSIGN_OR_RETURN(const std::optional<std::string_view> bytes, GetBorrowed(key));
+  if (bytes) *value = *bytes;
+  return bytes.has_value();
+}
+
+absl::StatusOr<std::optional<std::string_view>> BorrowedReader::GetBorrowed(
+    std::string_view key) const {
+  if (const auto record = borrowed_.find(key); record != borrowed_.end()) return record->second;
+  const auto stub = stubs_.find(key);
+  if (stub != stubs_.end() && allows_stubs_) return std::optional(stub->second);
+  if (stub == stubs_.end() && IsListed(key)) return std::nullopt;
+  KDB_RETURN_IF_ERROR(Miss(key));
+  if (exec::KindOfRecord(key) == exec::RecordKind::kHead) return std::nullopt;
+  return exec::MissedRecord();
 }
 
 absl::StatusOr<std::optional<char>> BorrowedReader::FirstByte(std::string_view key) const {
@@ -86,25 +82,21 @@ absl::StatusOr<bool> BorrowedReader::GetHomes(std::string_view key, std::string*
   return found;
 }
 
-std::unique_ptr<storage::Iterator> BorrowedReader::NewIterator(std::string_view /*lower*/,
-                                                               std::string_view /*upper*/) const {
-  return std::make_unique<RefusedIterator>();
-}
-
 // A script may loop on the made-up reply, so repeats count, too.
-absl::StatusOr<bool> BorrowedReader::Miss(std::string_view key) const {
+absl::Status BorrowedReader::Miss(std::string_view key, bool is_prefix) const {
   if (missed_bytes_ > kMaxMissedBytes || repeated_misses_ > kMaxRepeatedMisses) {
     return absl::ResourceExhaustedError("the run has missed enough");
   }
-  if (!NoteMiss(op_, key)) ++repeated_misses_;
-  if (exec::KindOfRecord(key) == exec::RecordKind::kHead) return false;
-  return exec::MissedRecord();
+  if (!NoteMiss(op_, key, is_prefix)) ++repeated_misses_;
+  return absl::OkStatus();
 }
 
-bool BorrowedReader::NoteMiss(size_t op, std::string_view key) const {
-  if (missed_keys_.contains(key)) return false;
-  missed_keys_.insert(misses_.emplace_back(Missed{op, std::string(key)}).key);
-  missed_bytes_ += key.size();
+bool BorrowedReader::NoteMiss(size_t op, std::string_view key, bool is_prefix) const {
+  constexpr size_t kExtraBytesOfPrefix = 16;  // it costs the lender a seek
+  auto& noted = is_prefix ? missed_prefixes_ : missed_keys_;
+  if (noted.contains(key)) return false;
+  noted.insert(misses_.emplace_back(Missed{op, std::string(key), is_prefix}).key);
+  missed_bytes_ += key.size() + (is_prefix ? kExtraBytesOfPrefix : 0);
   return true;
 }
 
@@ -112,9 +104,14 @@ std::vector<wire::Miss> BorrowedReader::TakeMisses() {
   ReadAhead();
   std::vector<wire::Miss> misses;
   misses.reserve(misses_.size());
-  for (const auto& [op, key] : misses_) {
+  for (const auto& [op, key, is_prefix] : misses_) {
     const exec::Partition partition = PartitionOfRecord(key);
-    misses.push_back({op, {partition.slot, partition.database, /*is_record=*/true, key}});
+    wire::Want want{partition.slot, partition.database, wire::WantKind::kRecord, key};
+    if (walks() && exec::KindOfRecord(key) == exec::RecordKind::kHead) {
+      want.kind = is_prefix ? wire::WantKind::kNames : wire::WantKind::kKey;
+      want.key.remove_prefix(exec::kKeyPrefixBytes);
+    }
+    misses.push_back({op, want});
   }
   return misses;
 }

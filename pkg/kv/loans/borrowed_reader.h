@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "pkg/exec/executor.h"
+#include "pkg/exec/lenders.h"
+#include "pkg/kv/loans/run_iterators.h"
 #include "pkg/storage/engine.h"
 #include "pkg/wire/import.h"
 #include "pkg/wire/loan.h"
@@ -19,8 +22,8 @@ namespace kdb::kv {
 
 // It never reads another group's slot from the engine, where a move may have left records. A record
 // that it lacks is a miss: a head then counts as absent, and any other gives exec::MissedRecord.
-// Not thread-safe.
-class BorrowedReader final : public storage::Reader {
+// Prefixes and iterators are in borrowed_names.cc. Not thread-safe.
+class BorrowedReader final : public storage::Reader, public exec::Lenders {
  public:
   // After this much it fails every miss, which ends the run.
   static constexpr size_t kMaxMissedBytes = 1 << 20;
@@ -32,14 +35,32 @@ class BorrowedReader final : public storage::Reader {
 
   // The record is sound, and its bytes outlive the reader. A deletion means "absent".
   void Add(const wire::Change& record);
+  // The same for a head without its value. A whole head goes before it.
+  void AddStub(const wire::Change& stub) { stubs_[stub.key] = stub.value; }
+  // All keys with the want's prefix are added before the first read, so others are absent.
+  void AddPrefix(const wire::Want& want);
+  // Makes room for this many more records.
+  void Reserve(size_t records) { borrowed_.reserve(borrowed_.size() + records); }
+  // For a run at kOrderLevel. Other rounds have the home's slots in `lent`.
+  void AllowWalks(const SipKey& hash_seed, const exec::SlotSet& lent) {
+    hash_seed_ = hash_seed;
+    lent_ = lent;
+  }
   // Later misses belong to the op at this place.
   void BeginOp(size_t place) { op_ = place; }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override;
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override;
-  // No command of a run may ask for one: it is empty, and has an error.
+  // It has an error unless walks are allowed, and it keeps the rule of NeedNames.
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override;
+
+  bool Own(shard::Slot slot) const override { return !held_[slot]; }
+  absl::StatusOr<bool> NeedCounts(shard::SlotSpan slots) override;
+  absl::StatusOr<bool> NeedNames(shard::SlotSpan slots, uint8_t database,
+                                 std::string_view prefix) override;
+  void ScanAhead(exec::Partition partition, std::string_view prefix) override;
+  void AllowStubs(bool allowed) override { allows_stubs_ = allowed; }
 
   bool missed() const { return !misses_.empty(); }
   // Returns the misses, and guesses of what the next run would miss. They point into the reader.
@@ -53,22 +74,45 @@ class BorrowedReader final : public storage::Reader {
   struct Missed {
     size_t op;
     std::string key;
+    bool is_prefix = false;  // of heads
   };
 
   bool IsHomes(std::string_view key) const;
   absl::StatusOr<bool> GetHomes(std::string_view key, std::string* value) const;
-  absl::StatusOr<bool> Miss(std::string_view key) const;
-  bool NoteMiss(size_t op, std::string_view key) const;
+  // nullopt: the record is absent.
+  absl::StatusOr<std::optional<std::string_view>> GetBorrowed(std::string_view key) const;
+  // An error: the run has missed enough.
+  absl::Status Miss(std::string_view key, bool is_prefix = false) const;
+  bool NoteMiss(size_t op, std::string_view key, bool is_prefix = false) const;
   void ReadAhead();
   void AddNeighbors(const Missed& missed, size_t count);
+
+  bool walks() const { return hash_seed_.has_value(); }
+  // Whether the record's key begins with a prefix that was added.
+  bool IsListed(std::string_view key) const;
+  // Ends NeedCounts and NeedNames. `known`: the lenders' part is there.
+  absl::StatusOr<bool> NeedHomes(shard::SlotSpan slots, bool known);
+  const std::vector<RecordView>& SortedHeads() const;
+  const std::vector<RecordView>& ScanIndex() const;
 
   const storage::Reader& home_;
   const exec::SlotSet held_;
   absl::flat_hash_map<std::string_view, std::optional<std::string_view>> borrowed_;
+  absl::flat_hash_map<std::string_view, std::string_view> stubs_;
+  std::set<std::string, std::less<>> prefixes_;  // of heads; none begins with another
+  std::optional<SipKey> hash_seed_;
+  exec::SlotSet lent_;
+  bool allows_stubs_ = false;
   size_t op_ = 0;
 
-  mutable std::deque<Missed> misses_;  // a deque does not move them: the set points into it
+  // The first iterator that needs them builds these.
+  mutable std::optional<std::vector<RecordView>> sorted_heads_;
+  mutable std::optional<std::vector<RecordView>> scan_index_;
+  mutable std::string scan_keys_;  // the index points into it
+
+  mutable std::deque<Missed> misses_;  // a deque does not move them: the sets point into it
   mutable absl::flat_hash_set<std::string_view> missed_keys_;
+  mutable absl::flat_hash_set<std::string_view> missed_prefixes_;
   mutable size_t missed_bytes_ = 0;
   mutable size_t repeated_misses_ = 0;
   mutable exec::SlotSet touched_;

@@ -26,16 +26,26 @@ bool WantsOnly(const wire::LoanOp& op, const exec::SlotSet& slots) {
 // Adds the wanted records to those that `parcel` has.
 absl::StatusOr<std::string> AnswerWithRecords(const storage::Reader& reader, const wire::LoanOp& op,
                                               wire::Parcel parcel, size_t max_bytes) {
-  Packer packer(reader);
+  Packer packer(reader, max_bytes);
   size_t served = 0;
-  for (; served < op.wants.size() && packer.bytes() < max_bytes; ++served) {
-    KDB_RETURN_IF_ERROR(packer.Add(op.wants[served]));
+  for (; served < op.wants.size() && !packer.full(); ++served) {
+    const wire::Want& want = op.wants[served];
+    if (!wire::IsPrefix(want.kind)) {
+      KDB_RETURN_IF_ERROR(packer.Add(want));
+      continue;
+    }
+    if (op.kind != wire::LoanKind::kFetch) break;
+    KDB_ASSIGN_OR_RETURN(const bool whole,
+                         packer.AddPrefix(want, served == 0 ? op.from.value_or("") : ""));
+    if (!whole) break;
   }
-  std::string records = packer.Finish();
-  records.append(parcel.records);
-  parcel.records = records;
-  const std::string body = wire::EncodeLoanMessage(parcel);
-  return wire::EncodeLoanMessage(wire::LoanAnswer{.served = served, .body = body});
+  return packer.Finish(std::move(parcel), served);
+}
+
+bool NeedsOrderLevel(const wire::LoanOp& op) {
+  return op.from || std::ranges::any_of(op.wants, [](const wire::Want& want) {
+           return want.kind > wire::WantKind::kRecord;
+         });
 }
 
 }  // namespace
@@ -62,6 +72,9 @@ absl::StatusOr<std::string> Lender::Execute(std::string_view bytes, bool spent) 
   const auto op = wire::DecodeLoanMessage<wire::LoanOp>(bytes);
   const std::optional<exec::SlotSet> slots = op.ok() ? ToSlotSet(op->slots) : std::nullopt;
   if (!slots || (op->home_level && !converts_times())) return LoanAnswerOf(LoanCode::kMalformed);
+  if (state_.system.apply_level < kOrderLevel && NeedsOrderLevel(*op)) {
+    return LoanAnswerOf(LoanCode::kMalformed);
+  }
   Ledger& ledger = state_.ledger;
   switch (op->kind) {
     case wire::LoanKind::kLend:

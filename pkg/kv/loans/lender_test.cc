@@ -95,14 +95,15 @@ TEST_F(LenderTest, MalformedOpsChangeNothing) {
     return a_.Loan({.kind = LoanKind::kLend, .id = id_, .slots = {slot_a_}, .wants = {want}}).code;
   };
   const std::string other_head = HeadOf("{c}k");
-  for (const wire::Want& want : std::vector<wire::Want>{{slot_c_, 0, false, "{c}k"},
-                                                        {slot_a_, 0, false, "{c}k"},
-                                                        {slot_a_, 5, false, "{a}k"},
-                                                        {slot_a_, 200, false, "{a}k"},
-                                                        {60'000, 0, false, "{a}k"},
-                                                        {slot_a_, 0, true, other_head},
-                                                        {slot_a_, 0, true, "\xff\xff\x01"},
-                                                        {slot_a_, 0, true, ""}}) {
+  for (const wire::Want& want :
+       std::vector<wire::Want>{{slot_c_, 0, wire::WantKind::kKey, "{c}k"},
+                               {slot_a_, 0, wire::WantKind::kKey, "{c}k"},
+                               {slot_a_, 5, wire::WantKind::kKey, "{a}k"},
+                               {slot_a_, 200, wire::WantKind::kKey, "{a}k"},
+                               {60'000, 0, wire::WantKind::kKey, "{a}k"},
+                               {slot_a_, 0, wire::WantKind::kRecord, other_head},
+                               {slot_a_, 0, wire::WantKind::kRecord, "\xff\xff\x01"},
+                               {slot_a_, 0, wire::WantKind::kRecord, ""}}) {
     EXPECT_EQ(lend(want), LoanCode::kMalformed) << want.key;
   }
   for (const wire::LoanOp& op :
@@ -146,8 +147,11 @@ TEST_F(LenderTest, ALendEndsAtItsLimitAndAFetchBringsTheRest) {
 // Replies are stored, so those of one entry must stay small.
 TEST_F(LenderTest, AnEntryWithoutBudgetLendsButSendsNoRecords) {
   LoanGroup tight(1, {.rules = {.batch_budget_bytes = 1}}, Owner);
-  const std::string lend = wire::EncodeLoanMessage(wire::LoanOp{
-      .kind = LoanKind::kLend, .id = id_, .slots = {slot_a_}, .wants = {{slot_a_, 0, false, "a"}}});
+  const std::string lend =
+      wire::EncodeLoanMessage(wire::LoanOp{.kind = LoanKind::kLend,
+                                           .id = id_,
+                                           .slots = {slot_a_},
+                                           .wants = {{slot_a_, 0, wire::WantKind::kKey, "a"}}});
   const std::string ask =
       wire::EncodeLoanMessage(wire::LoanOp{.kind = LoanKind::kAsk, .id = {.home = 1}});
   const wire::BatchReply reply =
@@ -167,13 +171,14 @@ TEST_F(LenderTest, ItSendsNoDamagedRecord) {
   batch->Put(HeadOf("{a}k"), "");
   ASSERT_TRUE(a_.replica.engine().Write(*batch).ok());
   Lend(id_, "{a}other");
-  const std::string fetch = wire::EncodeLoanMessage(
-      wire::LoanOp{.kind = LoanKind::kFetch, .id = id_, .wants = {{slot_a_, 0, false, "{a}k"}}});
+  const std::string fetch = wire::EncodeLoanMessage(wire::LoanOp{
+      .kind = LoanKind::kFetch, .id = id_, .wants = {{slot_a_, 0, wire::WantKind::kKey, "{a}k"}}});
   EXPECT_TRUE(IsDamage(Fetch(1, a_.replica.engine(), fetch).status()));
 }
 
 TEST_F(LenderTest, AFetchNeedsTheLoanOfItsSlot) {
-  wire::LoanOp fetch{.kind = LoanKind::kFetch, .id = id_, .wants = {{slot_a_, 0, false, "{a}k"}}};
+  wire::LoanOp fetch{
+      .kind = LoanKind::kFetch, .id = id_, .wants = {{slot_a_, 0, wire::WantKind::kKey, "{a}k"}}};
   EXPECT_EQ(a_.Loan(fetch).code, LoanCode::kGone);
   Lend(id_, "{c}k");
   EXPECT_EQ(a_.Loan(fetch).code, LoanCode::kGone);
@@ -261,7 +266,7 @@ TEST_F(LenderTest, OnlyAProxyThatBorrowsHearsNeeds) {
   EXPECT_EQ(a_.Run(kSort), "needs");
   EXPECT_EQ(a_.Read(kSort), "needs");
   EXPECT_EQ(a_.Run(TransactionOp({"SET {a}k v", kSort})), "needs");
-  EXPECT_THAT(a_.Run(Eval("redis.call('select', 2) redis.call('dbsize')")),
+  EXPECT_THAT(a_.Run(Eval("redis.call('select', 2) redis.call('flushdb')")),
               StartsWith("-CROSSSLOT"));
   a_.header.may_borrow = false;
   EXPECT_THAT(a_.Run(script), HasSubstr("belongs to another shard group"));

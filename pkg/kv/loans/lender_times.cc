@@ -70,6 +70,13 @@ void LenderTimes::Join(int64_t at_ms, const exec::ExpiryHold& hold,
       converted_.push_back(lender->second.inward.Convert(key, value));
       reader.Add({.key = key, .value = converted_.back()});
     }
+    if (!parcel.listing) continue;
+    const std::vector<wire::Change> stubs = wire::DecodeChanges(parcel.listing->stubs).value();
+    for (const auto& [kind, key, value] : stubs) {
+      heads_.try_emplace(key, value);
+      converted_.push_back(lender->second.inward.Convert(key, value));
+      reader.AddStub({.key = key, .value = converted_.back()});
+    }
   }
 }
 

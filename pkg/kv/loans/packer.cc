@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "pkg/base/damage.h"
@@ -13,6 +15,14 @@ namespace {
 
 constexpr size_t kLeavesOfSmallTree = 16;
 constexpr size_t kBytesOfSmallTree = 16 << 10;
+constexpr size_t kBytesOfTinyValue = 32;
+
+// Reading a head counts like packing this much.
+size_t WalkedBytes(std::string_view head) { return 64 + head.size() / 16; }
+
+absl::Status DamagedRecord(std::string_view key) {
+  return DamageError(fmt::format("a record of slot {} is damaged", exec::SlotOfRecord(key)));
+}
 
 std::vector<uint64_t> ChildrenOf(std::string_view page) {
   std::vector<uint64_t> children;
@@ -27,10 +37,89 @@ std::vector<uint64_t> ChildrenOf(std::string_view page) {
 
 absl::Status Packer::Add(const wire::Want& want) {
   std::string key(want.key), value;
-  if (!want.is_record) exec::HeadKey({want.slot, want.database}, want.key, &key);
+  if (want.kind != wire::WantKind::kRecord)
+    exec::HeadKey({want.slot, want.database}, want.key, &key);
   if (packed_.contains(key)) return absl::OkStatus();
+  if (want.kind == wire::WantKind::kName) return AddName(key);
   if (exec::KindOfRecord(key) == exec::RecordKind::kHead) return AddHead(key);
   return AddRecord(key, &value).status();
+}
+
+absl::StatusOr<bool> Packer::AddPrefix(const wire::Want& want, std::string_view from) {
+  // The home needs the counts of both partitions to know those of one.
+  for (const exec::Partition each : exec::PartitionsOf(want.slot)) {
+    KDB_RETURN_IF_ERROR(AddPartition(each));
+  }
+  const exec::Partition partition(want.slot, want.database);
+  std::string begin, end;
+  exec::HeadKey(partition, std::max(want.key, from), &begin);
+  exec::HeadKey(partition, want.key, &end);
+  while (end.back() == '\xff') end.pop_back();  // the byte of the kind stops this
+  ++end.back();
+  const auto it = reader_.NewScan(std::min(begin, end), end);
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    if (full()) {
+      next_ = it->key().substr(exec::kKeyPrefixBytes);
+      return false;
+    }
+    ++listed_keys_;
+    KDB_RETURN_IF_ERROR(want.kind == wire::WantKind::kNames ? AddName(it->key(), it->value())
+                                                            : AddHead(std::string(it->key())));
+    walked_bytes_ += WalkedBytes(it->value());
+  }
+  KDB_RETURN_IF_ERROR(it->status());
+  prefixes_.push_back(want);
+  return true;
+}
+
+std::string Packer::Finish(wire::Parcel parcel, size_t served) {
+  std::string records = records_.Finish();
+  parcel.records = records.append(parcel.records);
+  const std::string stubs = stubs_.Finish();
+  if (!stubs.empty() || !prefixes_.empty()) parcel.listing = {stubs, std::move(prefixes_)};
+  const std::string body = wire::EncodeLoanMessage(parcel);
+  wire::LoanAnswer answer{.served = served, .body = body};
+  if (listed_keys_ > 0) answer.progress = {listed_keys_, next_};
+  return wire::EncodeLoanMessage(answer);
+}
+
+// As for a plain SET, the engine often knows the first byte without reading the value.
+absl::Status Packer::AddName(const std::string& key) {
+  const exec::Partition partition = PartitionOfRecord(key);
+  if (partition.database != 0) KDB_RETURN_IF_ERROR(AddPartition(partition));
+  KDB_ASSIGN_OR_RETURN(const std::optional<char> tag, reader_.FirstByte(key));
+  if (tag && !exec::IsPlainString(*tag)) {
+    std::string bytes;
+    KDB_RETURN_IF_ERROR(reader_.Get(key, &bytes).status());
+    walked_bytes_ += WalkedBytes(bytes);
+    return AddName(key, bytes);
+  }
+  tag ? AddStub(key, {}) : records_.Add({.kind = wire::Change::Kind::kDelete, .key = key});
+  return absl::OkStatus();
+}
+
+// A tree with pages keeps its root, because a deletion hands the root's children to the garbage.
+absl::Status Packer::AddName(std::string_view key, std::string_view bytes) {
+  const wire::Change record{.key = key, .value = bytes};
+  exec::Head head;
+  if (!IsSound(record) || !exec::DecodeHead(bytes, &head)) return DamagedRecord(key);
+  exec::TreeRoot root;
+  const bool has_pages = head.type != exec::Type::kString &&
+                         exec::DecodeRoot(head.payload, &root) &&
+                         exec::PageReader(root.page).height() > 0;
+  if (has_pages || head.payload.size() <= kBytesOfTinyValue) {
+    records_.Add(record);
+  } else {
+    AddStub(key, head);
+  }
+  return has_pages ? AddPartition(PartitionOfRecord(key)) : absl::OkStatus();
+}
+
+void Packer::AddStub(std::string_view key, exec::Head head) {
+  head.payload = {};
+  std::string bytes;
+  exec::EncodeHead(head, &bytes);
+  stubs_.Add({.key = key, .value = bytes});
 }
 
 absl::StatusOr<bool> Packer::AddRecord(const std::string& key, std::string* value) {
@@ -38,9 +127,7 @@ absl::StatusOr<bool> Packer::AddRecord(const std::string& key, std::string* valu
   if (!packed_.insert(key).second) return found;
   wire::Change record{.kind = wire::Change::Kind::kDelete, .key = key};
   if (found) record = {.key = key, .value = *value};
-  if (!IsSound(record)) {
-    return DamageError(fmt::format("a record of slot {} is damaged", exec::SlotOfRecord(key)));
-  }
+  if (!IsSound(record)) return DamagedRecord(key);
   records_.Add(record);
   return found;
 }

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/statusor.h"
@@ -19,21 +20,30 @@ namespace kdb::kv {
 // Not thread-safe.
 class Packer {
  public:
-  // `reader` outlives it.
-  explicit Packer(const storage::Reader& reader) : reader_(reader) {}
+  // `reader` outlives it. It is full at about `max_bytes`, or after as much work.
+  Packer(const storage::Reader& reader, size_t max_bytes)
+      : reader_(reader), max_bytes_(max_bytes) {}
 
-  // The want is valid. An error is the engine's, or damage.
+  // The want is valid, and no prefix. An error is the engine's, or damage.
   absl::Status Add(const wire::Want& want);
-  size_t bytes() const { return records_.bytes(); }
-  // Returns wire::Parcel::records.
-  std::string Finish() { return records_.Finish(); }
+  // The same for a prefix, from the user's key `from` on. False: it has become full before the end.
+  // The want's key outlives the packer.
+  absl::StatusOr<bool> AddPrefix(const wire::Want& want, std::string_view from);
+  bool full() const { return bytes() + walked_bytes_ >= max_bytes_; }
+  // Adds the records to those that `parcel` has, and returns an encoded wire::LoanAnswer.
+  std::string Finish(wire::Parcel parcel, size_t served);
 
  private:
   enum class Edge : uint8_t { kFirst, kLast };
 
+  size_t bytes() const { return records_.bytes() + stubs_.bytes(); }
   // Returns whether the record exists. A record is packed only once.
   absl::StatusOr<bool> AddRecord(const std::string& key, std::string* value);
   absl::Status AddHead(const std::string& key);
+  absl::Status AddName(const std::string& key);
+  // Adds the head, or a stub if the head holds a value that is not tiny.
+  absl::Status AddName(std::string_view key, std::string_view bytes);
+  void AddStub(std::string_view key, exec::Head head);
   absl::Status AddPartition(exec::Partition partition);
   absl::Status AddTree(exec::Partition partition, const exec::TreeRoot& root);
   absl::Status AddEdge(exec::Partition partition, const exec::TreeRoot& root, Edge edge);
@@ -41,8 +51,14 @@ class Packer {
                        std::string* page);
 
   const storage::Reader& reader_;
+  const size_t max_bytes_;
   wire::ChangesBuilder records_;
-  absl::flat_hash_set<std::string> packed_;
+  wire::ChangesBuilder stubs_;
+  absl::flat_hash_set<std::string> packed_;  // without names: a later want may need their values
+  std::vector<wire::Want> prefixes_;         // that are complete
+  uint64_t listed_keys_ = 0;
+  size_t walked_bytes_ = 0;  // stands for the work on values that were left out
+  std::string next_;         // the first key of a prefix that did not fit
 };
 
 }  // namespace kdb::kv

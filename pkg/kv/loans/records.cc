@@ -64,10 +64,19 @@ bool IsSound(const wire::Change& change) {
   return kind != exec::RecordKind::kDatabase || exec::DecodeDatabase(change.value, &database);
 }
 
+bool IsSoundStub(const wire::Change& stub) {
+  exec::Head head;
+  return stub.kind == wire::Change::Kind::kPut && IsRecordKey(stub.key) &&
+         exec::KindOfRecord(stub.key) == exec::RecordKind::kHead &&
+         exec::DecodeHead(stub.value, &head) && head.payload.empty();
+}
+
 bool IsValid(const wire::Want& want) {
   const exec::Partition partition(want.slot, want.database);
   if (!IsPartition(partition)) return false;
-  if (!want.is_record) return exec::PartitionOf(want.key, want.database) == partition;
+  if (wire::IsPrefix(want.kind)) return true;
+  if (want.kind != wire::WantKind::kRecord)
+    return exec::PartitionOf(want.key, want.database) == partition;
   return IsRecordKey(want.key) && PartitionOfRecord(want.key) == partition;
 }
 

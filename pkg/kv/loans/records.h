@@ -22,6 +22,8 @@ constexpr uint32_t RecordLevel(uint32_t apply_level) {
 bool IsRecordKey(std::string_view key);
 // Whether it is the put or the deletion of such a key, and a put's value can be decoded.
 bool IsSound(const wire::Change& change);
+// Whether it is the put of a head without a value.
+bool IsSoundStub(const wire::Change& stub);
 // Whether the want's key lies in the slot and the database that it names.
 bool IsValid(const wire::Want& want);
 

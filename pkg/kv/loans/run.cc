@@ -1,8 +1,10 @@
 #include "pkg/kv/loans/run.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -82,6 +84,10 @@ class RunExecutor {
   LoanCode Admit(const exec::SlotSet& named);
   LoanCode Unpack(std::string_view bytes);
   LoanCode TakeLoan(const wire::Parcel& parcel);
+  bool TakeListing(uint64_t lender, const wire::Listing& listing);
+  bool IsLentBy(uint64_t lender, shard::Slot slot) const {
+    return borrowed_[slot] && borrowed_[slot]->lender == lender;
+  }
   exec::ExpiryHold SharedHoldAt(int64_t now_ms) const;
   bool HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const;
   absl::Status RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results);
@@ -116,7 +122,7 @@ class RunExecutor {
   bool hid_held_key_ = false;
   std::vector<int64_t> steps_ = run_.steps;  // for the answer
 
-  std::map<shard::Slot, Borrowed> borrowed_;
+  std::array<std::optional<Borrowed>, shard::kSlots> borrowed_;
   exec::SlotSet full_;                        // slots of lenders without room
   std::map<uint64_t, std::string> outcomes_;  // by lender
 };
@@ -173,11 +179,13 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
   }
   const bool converts = entry_.level >= kClockLevel;
   if (parcel->right_from_ms && !converts) return LoanCode::kMalformed;
+  if (parcel->listing && entry_.level < kOrderLevel) return LoanCode::kMalformed;
   if (!parcel->slots.empty()) {
     if (const LoanCode code = TakeLoan(*parcel); code != LoanCode::kDone) return code;
   }
   const auto records = wire::DecodeChanges(parcel->records);
   if (!records.ok()) return LoanCode::kMalformed;
+  reader_.Reserve(records->size());
   for (const wire::Change& record : *records) {
     if (!converts && NeedsClockLevel(record)) return LoanCode::kMalformed;
     if (parcel->level == kHoldLevel && !parcel->slots.empty() && record.key == exec::HoldKey()) {
@@ -186,14 +194,27 @@ LoanCode RunExecutor::Unpack(std::string_view bytes) {
       times_.AddHold(*hold);
       continue;
     }
-    if (!IsSound(record)) return LoanCode::kMalformed;
-    const auto slot = borrowed_.find(exec::SlotOfRecord(record.key));
-    if (slot == borrowed_.end() || slot->second.lender != parcel->lender) {
+    if (!IsSound(record) || !IsLentBy(parcel->lender, exec::SlotOfRecord(record.key))) {
       return LoanCode::kMalformed;
     }
     reader_.Add(record);
   }
-  return LoanCode::kDone;
+  const bool sound = !parcel->listing || TakeListing(parcel->lender, *parcel->listing);
+  return sound ? LoanCode::kDone : LoanCode::kMalformed;
+}
+
+bool RunExecutor::TakeListing(uint64_t lender, const wire::Listing& listing) {
+  const auto stubs = wire::DecodeChanges(listing.stubs);
+  if (!stubs.ok()) return false;
+  for (const wire::Change& stub : *stubs) {
+    if (!IsSoundStub(stub) || !IsLentBy(lender, exec::SlotOfRecord(stub.key))) return false;
+    reader_.AddStub(stub);
+  }
+  for (const wire::Want& want : listing.prefixes) {
+    if (!wire::IsPrefix(want.kind) || !IsValid(want) || !IsLentBy(lender, want.slot)) return false;
+    reader_.AddPrefix(want);
+  }
+  return true;
 }
 
 LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
@@ -208,7 +229,7 @@ LoanCode RunExecutor::TakeLoan(const wire::Parcel& parcel) {
   }
   for (const wire::SlotTotals& totals : parcel.slots) {
     if (totals.slot >= shard::kSlots || held_[totals.slot]) return LoanCode::kMalformed;
-    borrowed_[totals.slot] = {parcel.lender, totals};
+    borrowed_[totals.slot] = Borrowed{parcel.lender, totals};
     SetTotals(totals, slots_);
     full_[totals.slot] = parcel.no_room;
   }
@@ -238,6 +259,10 @@ bool RunExecutor::HidesHeldKey(int64_t newest_hidden_ms, int64_t now_ms) const {
 absl::Status RunExecutor::RunOps(wire::Batch& batch, wire::BatchReplyBuilder& results) {
   const storage::Overlay::Meter meter(overlay_);
   exec::Borrowing borrowing;
+  if (run_.proxy_level >= kOrderLevel) {
+    reader_.AllowWalks(entry_.hash_seed, state_.ledger.lent() & ~on_hold_);
+    borrowing.lenders = &reader_;
+  }
   int64_t newest_hidden_ms = 0;
   exec::Environment env{.reader = overlay_,
                         .writer = &overlay_,
@@ -332,12 +357,11 @@ LoanCode RunExecutor::SortChanges() {
     const shard::Slot slot = exec::SlotOfRecord(change.key);
     allowed &= change.kind != wire::Change::Kind::kDeleteRange;
     if (slot >= shard::kSlots || held_[slot]) return;
-    const auto borrowed = borrowed_.find(slot);
     // The lender would refuse any other change, and its loan would never end.
-    allowed &= borrowed != borrowed_.end() && IsSound(change);
+    allowed &= borrowed_[slot] && IsSound(change);
     bytes += change.key.size() + change.value.size();
     if (!allowed || bytes > wire::kMaxRunBytes) return;
-    const uint64_t lender = borrowed->second.lender;
+    const uint64_t lender = borrowed_[slot]->lender;
     readable &= times_.Takes(lender, change);
     times_.AddChange(lender, change, changes[lender]);
   });
@@ -350,9 +374,10 @@ LoanCode RunExecutor::SortChanges() {
                           .rev = rev_,
                           .log_time_ms = times_.TimeOfOutcome(lender, now_ms_),
                           .changes = records};
-    for (const auto& [slot, borrowed] : borrowed_) {
+    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+      if (!IsLentBy(lender, slot)) continue;
       const wire::SlotTotals totals = TotalsOf(slots_, slot);
-      if (borrowed.lender == lender && totals != borrowed.totals) outcome.slots.push_back(totals);
+      if (totals != borrowed_[slot]->totals) outcome.slots.push_back(totals);
     }
     encoded = wire::EncodeLoanMessage(outcome);
   }
@@ -402,6 +427,7 @@ absl::StatusOr<std::string> ExecuteRun(const EntryExecutor::Parts& parts, std::s
     return RunAnswerOf(LoanCode::kMalformed);
   }
   if (entry.level < wire::LevelOfBatch(batch)) return RunAnswerOf(LoanCode::kMalformed);
+  if (header->proxy_level && entry.level < kOrderLevel) return RunAnswerOf(LoanCode::kMalformed);
   if (!header->steps.empty() &&
       (entry.level < kGuardLevel || header->steps.size() != ops->ops.size())) {
     return RunAnswerOf(LoanCode::kMalformed);

@@ -122,7 +122,7 @@ class TestRound {
 
   void WantKeysOf(const wire::Op& op) {
     auto want = [this](std::string_view key, uint8_t database) {
-      Want({shard::SlotOf(key, database), database, false, kept_.emplace_back(key)});
+      Want({shard::SlotOf(key, database), database, wire::WantKind::kKey, kept_.emplace_back(key)});
     };
     for (const wire::Watch& watch : op.watches) want(watch.key, watch.database);
     for (size_t i = 0; i < op.commands.size(); ++i) {

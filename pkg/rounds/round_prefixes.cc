@@ -1,0 +1,77 @@
+// A round fetches keys by their prefix: for KEYS and SCAN, or as a guess.
+#include <algorithm>
+
+#include "pkg/base/apply_levels.h"
+#include "pkg/rounds/round.h"
+#include "pkg/shard/prefix.h"
+
+namespace kdb::rounds {
+namespace {
+
+bool IsGuess(const OwnedWant& want) { return want.kind == wire::WantKind::kKeys; }
+
+// Returns whether it had one.
+bool DropGuess(Member& member) {
+  if (std::erase_if(member.missed, IsGuess) == 0) return false;
+  member.guess.GiveUp();
+  member.slots &= ~member.guessed_slots;
+  for (const OwnedWant& want : member.missed) member.slots.set(want.slot);
+  return true;
+}
+
+}  // namespace
+
+bool Round::ListsAt(uint64_t gid) const {
+  return std::min(parts_.router.ViewOf(gid).level, parts_.router.ViewOf(home()).level) >=
+         kOrderLevel;
+}
+
+// It is asked after the lends, whose answers have brought the groups' levels up to date.
+bool Round::WantsPrefixOfOldGroup() const {
+  return std::ranges::any_of(lenders_, [this](const auto& each) {
+    const auto& [gid, lender] = each;
+    return lender.lent == lender.slots && !ListsAt(gid) &&
+           std::ranges::any_of(lender.wants, wire::IsPrefix, &OwnedWant::kind);
+  });
+}
+
+bool Round::NoteProgress(Lender& lender, const wire::LoanAnswer& answer) {
+  constexpr size_t kFetchesOfLargestRound = 16;
+  const wire::Progress progress = answer.progress.value_or(wire::Progress());
+  lender.next = progress.next;
+  listed_keys_ += progress.keys;
+  if (lender.next.empty() || lender.wants.empty() || !IsGuess(lender.wants.front())) {
+    return listed_keys_ <= kMaxListedKeys;
+  }
+  // Keys spread evenly over the slots, so the first fetch shows a hopeless guess.
+  return listed_keys_ <= kMaxGuessedKeys &&
+         lender.wants.size() <= (answer.served + 1) * kFetchesOfLargestRound;
+}
+
+// A guess leaves out the groups that would make the round wait or fail.
+void Round::Guess(Member& member, const wire::Want& missed) {
+  const std::optional<std::string> prefix = member.guess.Note(missed.key);
+  if (!prefix) return;
+  const shard::SlotSpan slots = shard::SlotsOfPrefix(*prefix, missed.database);
+  SlotSet wanted;
+  for (const OwnedWant& want : member.missed) {
+    if (IsGuess(want) && want.database == missed.database && prefix->starts_with(want.key)) {
+      wanted.set(want.slot);
+    }
+  }
+  for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
+    const uint64_t owner = parts_.router.OwnerOf(slot);
+    if (wanted[slot] || owner == 0 || owner >= home() || parts_.router.IsAbandoned(owner)) continue;
+    if (!parts_.router.ViewOf(owner).lends() || !ListsAt(owner)) continue;
+    if (!member.slots[slot]) member.guessed_slots.set(slot);
+    Learn(member, {slot, missed.database, wire::WantKind::kKeys, *prefix});
+  }
+}
+
+void Round::DropGuessesOrFail(std::string_view reply) {
+  bool dropped = false;
+  for (Member& member : members_) dropped |= DropGuess(member);
+  dropped ? Restart() : FailOrHalve(reply);
+}
+
+}  // namespace kdb::rounds
