@@ -2,3 +2,4 @@ kdb_package(sim PRECOMPILED network LABEL sim DEPS kdb_testing kdb_backup kdb_me
 add_subdirectory(runner)
 add_subdirectory(kdb-sim)
 add_subdirectory(mutants)
+add_subdirectory(order)

@@ -1,0 +1,1 @@
+kdb_package(rounds_random PRECOMPILED network TEST_DEPS kdb_rounds kdb_kv kdb_testing kdb_testing_engine kdb_testing_order)

@@ -1,0 +1,71 @@
+// For the random test: the settings that a seed draws.
+#pragma once
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <chrono>
+#include <string>
+
+#include "pkg/base/apply_levels.h"
+#include "pkg/rounds/random/cluster_test.h"
+#include "pkg/rounds/random/link_test.h"
+#include "pkg/routing/router.h"
+#include "pkg/testing/sim/order/workload.h"
+
+namespace kdb::rounds::random_test {
+
+struct Trouble {
+  size_t groups = 3;
+  bool outages = false;  // broken links, busy groups, elections and expired sessions
+  bool moves = false;
+};
+
+struct RunSetup {
+  RunSetup(uint64_t seed, Trouble trouble) : seed(seed), trouble(trouble) {
+    Random random(~seed);
+    DrawCluster(random);
+    router.strict_order = random.OneIn(4);
+    router.atomic_multi_key = !random.OneIn(8);
+    router.try_pauses = {.first = 1, .longest = 2};  // a run has few calls of a script
+    if (random.OneIn(3)) sizes.wide_entry = 600;
+    if (random.OneIn(20)) sizes.shared_family = 1000;
+    if (random.OneIn(2)) reply_room = 40 << 10;
+    if (random.OneIn(2)) links.stalls = 30;
+    if (random.OneIn(2)) links.full_read = 2 + random.Uniform(10);
+    if (!trouble.outages) return;
+    links.breaks = 20 + random.Uniform(400);
+    links.busy = 5 + random.Uniform(100);
+    router.max_batch_ops = 1 + random.Uniform(20);
+    router.deadline = std::chrono::milliseconds(random.OneIn(4) ? 3000 : 400);
+  }
+
+  std::string ToText() const {
+    return fmt::format("KDB_SEED={} (levels {}, {} owners, strict_order={}, atomic_multi_key={})",
+                       seed, fmt::join(cluster.levels, " "), cluster.owners, router.strict_order,
+                       router.atomic_multi_key);
+  }
+
+  uint64_t seed;
+  Trouble trouble;
+  ClusterShape cluster;
+  LinkFaults links;
+  routing::RouterOptions router;
+  size_t reply_room = 64 << 20;
+  order::KeySizes sizes;
+  order::WorkloadOptions workload{.digests = true};
+
+ private:
+  void DrawCluster(Random& random) {
+    const uint64_t age = random.Uniform(8);
+    cluster.levels.assign(trouble.groups, age == 0 ? kPriceLevel : kv::kApplyLevel);
+    if (age == 1) cluster.levels[random.Uniform(trouble.groups)] = kPriceLevel;
+    workload.walks = age > 1;
+    const bool grows = trouble.moves && random.OneIn(2);
+    cluster.owners = grows ? 1 + random.Uniform(trouble.groups - 1) : trouble.groups;
+    cluster.late_catalogs = random.OneIn(2);
+    if (random.OneIn(3)) cluster.rules.batch_budget_bytes = 2000;  // groups defer many ops
+  }
+};
+
+}  // namespace kdb::rounds::random_test

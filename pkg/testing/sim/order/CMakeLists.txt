@@ -1,0 +1,1 @@
+kdb_package(testing_order PRECOMPILED network DEPS kdb_routing)
