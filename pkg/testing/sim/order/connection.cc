@@ -29,6 +29,8 @@ void Connection::SendPipeline() {
   if (!workload.prepared()) {
     Send(workload.Prepare(), [&workload](const auto&, const auto&) { workload.NotePrepared(); });
   }
+  if (random_.OneIn(12)) return WriteBesideReader();
+  if (random_.OneIn(10)) return WriteBesideLoan();
   // A script is tried as a read only while its connection has no write under way.
   const bool polls = undelivered_.empty() && random_.OneIn(3);
   for (uint64_t left = polls ? 1 + random_.Uniform(6) : 0; left > 0; --left) {
@@ -74,6 +76,39 @@ void Connection::SendWatched() {
          Send(parts_.workload.Plain(Access::kLength, log),
               [=](const Call& read, const resp::Reply&) { commit(watch, read); });
        });
+}
+
+void Connection::WriteBesideReader() {
+  Send(parts_.workload.Plain(random_.OneIn(3) ? Access::kRemove : Access::kSet, family_));
+  Consumer().PollFamily(family_, /*times=*/8);
+}
+
+void Connection::PollFamily(size_t family, int times) {
+  if (times == 0) return;
+  Send(parts_.workload.Plain(random_.OneIn(4) ? Access::kCount : Access::kValues, family),
+       [=, this](const auto&, const auto&) { PollFamily(family, times - 1); });
+}
+
+// The write probably finds its slot lent. The next call names another slot of the same group.
+void Connection::WriteBesideLoan() {
+  Workload& workload = parts_.workload;
+  const size_t lent = random_.Uniform(kPlaces - 2);
+  const size_t beside = lent ^ 1;
+  Consumer().Send(workload.Transaction({{Access::kAppend, lent}, {Access::kAppend, kPlaces - 1}}));
+  Send(workload.Plain(Access::kLength, beside), [=, this, &workload](const auto&, const auto&) {
+    Send(workload.Plain(Access::kAppend, lent));
+    if (random_.OneIn(2)) return Send(workload.Plain(Access::kAppend, kPlaces + beside));
+    // The pause lets the loan end between the write and the script.
+    Consumer().Send(workload.Plain(Access::kLength, beside), [=, this, &workload](const auto&,
+                                                                                  const auto&) {
+      Send(workload.Unproven("next slot", {{Access::kAppend, beside}, {Access::kAppend, lent}}));
+    });
+  });
+}
+
+Connection& Connection::Consumer() {
+  if (consumer_ == nullptr) consumer_ = std::make_unique<Connection>(parts_, random_);
+  return *consumer_;
 }
 
 void Connection::ReadAllLogs() {
@@ -152,10 +187,7 @@ void Connection::LookForDataBefore(size_t number) {
       if (access.kind == Access::kAppend) logs.insert(access.object);
     }
   }
-  for (const size_t log : logs) {
-    if (consumer_ == nullptr) consumer_ = std::make_unique<Connection>(parts_, random_);
-    consumer_->Send(parts_.workload.Plain(Access::kLength, log));
-  }
+  for (const size_t log : logs) Consumer().Send(parts_.workload.Plain(Access::kLength, log));
 }
 
 void Connection::Later(std::function<void()> task) {

@@ -42,6 +42,11 @@ class Connection {
 
   void SendScriptBurst();
   void SendWatched();
+  void WriteBesideReader();
+  void WriteBesideLoan();
+  void PollFamily(size_t family, int times);
+  // A second connection to the same router.
+  Connection& Consumer();
   // `then` runs in a task of its own, and only if the call succeeds.
   void Send(Call call, Then then = {}, std::vector<routing::WatchedKey> watches = {});
   void Submit(const Call& call, std::vector<routing::WatchedKey> watches, routing::ReplyDone done);

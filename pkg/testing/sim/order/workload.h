@@ -34,6 +34,8 @@ class Workload {
   Call UsualScript(size_t place, bool proven);
   Call Plain(Access::Kind kind, size_t object) const;
   Call Transaction(std::vector<Access> accesses) const;
+  // The script names only the first access's key, or none in a database other than 0.
+  Call Unproven(const std::string& label, std::vector<Access> accesses, uint8_t database = 0) const;
   // Once this has succeeded, call NotePrepared. SORT is drawn from then on.
   Call Prepare() const;
   void NotePrepared() { prepared_ = true; }
@@ -57,8 +59,6 @@ class Workload {
   Call StrayScript();
   Call Walk();
 
-  // The script names only the first access's key, or none in a database other than 0.
-  Call Unproven(const std::string& label, std::vector<Access> accesses, uint8_t database = 0) const;
   Call Proven(std::vector<Access> accesses) const;
   Words CommandFor(const Access& access) const;
   std::vector<Access> TwoAccesses();
