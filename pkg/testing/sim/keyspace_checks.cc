@@ -11,6 +11,7 @@
 #include "pkg/testing/sim/copies/copies.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 #include "pkg/testing/sim/loans/bank.h"
+#include "pkg/testing/sim/loans/pipelines.h"
 #include "pkg/testing/sim/queues.h"
 
 namespace kdb::sim {
@@ -22,7 +23,7 @@ class KeyspaceJudge {
       : world_(world),
         other_keys_(Client::Keys(world.scenario).size() + Queues::MostKeys(world.scenario) +
                     TableClients::MostKeys(world.scenario) + Copies::MostKeys(world.scenario) +
-                    Bank::MostKeys(world.scenario)) {
+                    Bank::MostKeys(world.scenario) + Pipelines::MostKeys(world.scenario)) {
     for (const Call& call : calls) {
       if (call.outcome == Outcome::kNothing) continue;
       if (call.args[0] == "flushall") flushes_.push_back(&call);

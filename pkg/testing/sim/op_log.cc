@@ -40,7 +40,9 @@ std::optional<std::string> Value(const resp::Reply& reply) {
 // Faults delay the apply level that rounds need, and set the groups' log times apart.
 bool IsRefusedRound(const Scenario& scenario, std::string_view error) {
   auto has = [error](std::string_view text) { return error.find(text) != error.npos; };
-  return has("CROSSSLOT ") || has("belongs to another shard group") ||
+  const bool below_loan_level = has("the upgrade of one is not finished") ||
+                                has("belongs to another shard group; nothing was written");
+  return below_loan_level || (!scenario.rounds && has("CROSSSLOT ")) ||
          (scenario.Has(Fault::kClock) && has("clocks"));
 }
 

@@ -87,6 +87,12 @@ void DrawCopies(Random& random, Scenario& s) {
   if (random.OneIn(2)) s.old_level = kDigestLevel;
 }
 
+// In strict order a pipeline takes many round trips, which must fit into the deadline.
+void DrawOrder(Random& random, Scenario& s) {
+  s.order = s.bank && (!s.has_tiny_batches() || random.OneIn(2));
+  s.router.strict_order = s.order && s.router.deadline >= seconds(3) && random.OneIn(2);
+}
+
 }  // namespace
 
 server::KvReplicaOptions ReplicaDefaults() {
@@ -135,6 +141,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.rounds = true;
   s.bank = random.OneIn(2) && s.shards > 1 && !s.quiet && !s.flushes;
   s.leases = random.OneIn(3) && seed > 1500;  // the mutants depend on the runs of the first seeds
+  if (seed > 1500) DrawOrder(random, s);
   return s;
 }
 
@@ -143,6 +150,7 @@ Scenario Scenario::WithRescue() const {
   Scenario s = *this;
   s.rescue = s.rounds = true;
   s.quiet = s.upgrades = s.flushes = s.queues = s.drawn = s.lulls = s.copies = s.bank = false;
+  s.order = s.router.strict_order = false;
   std::erase(s.faults, Fault::kClock);
   if (s.faults.empty()) s.faults.push_back(Fault::kKill);
   s.fault_gap = OneOf(random, {milliseconds(500), milliseconds(1500)});

@@ -77,6 +77,8 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("lease-ms", s.replica.shard.rules.limits.copy_lease_ms);
   visit("rounds", s.rounds);
   visit("bank", s.bank);
+  visit("order", s.order);
+  visit("strict-order", s.router.strict_order);
   visit("leases", s.leases);
   visit("clocks-return", s.clocks_return);
   visit("rescue", s.rescue);

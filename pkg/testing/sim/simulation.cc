@@ -25,6 +25,7 @@
 #include "pkg/testing/sim/keyspace_checks.h"
 #include "pkg/testing/sim/late_writes.h"
 #include "pkg/testing/sim/loans/bank.h"
+#include "pkg/testing/sim/loans/pipelines.h"
 #include "pkg/testing/sim/member_changes.h"
 #include "pkg/testing/sim/messages.h"
 #include "pkg/testing/sim/queues.h"
@@ -103,6 +104,7 @@ class Simulation {
   Copies copies_;
   Bank bank_;
   TableClients table_clients_;
+  Pipelines pipelines_;
   std::optional<Backups> backups_;
   size_t done_in_faults_ = 0;
   uint64_t moved_in_faults_ = 0;
@@ -119,7 +121,8 @@ Simulation::Simulation(const Scenario& scenario, bool print_trace)
       queues_(world_, cluster_),
       copies_(world_, cluster_),
       bank_(world_, cluster_),
-      table_clients_(world_, cluster_) {
+      table_clients_(world_, cluster_),
+      pipelines_(world_, cluster_) {
   for (const auto& group : cluster_.groups()) {
     members_.push_back(std::make_unique<MemberChanges>(world_, *group));
   }
@@ -147,7 +150,7 @@ Report Simulation::Run() {
       Require(LevelIsRaised(), "the apply level was not raised") && bank_.AwaitSettled() &&
       Require(!backups_ || backups_->Finish(), "no backup of a healthy cluster") &&
       queues_.Finish(log_.calls()) && copies_.Finish() && UseAll() && ScaleWithoutFaults() &&
-      bank_.Finish()) {
+      pipelines_.Finish() && bank_.Finish()) {
     if (!world_.scenario.flushes) CheckAccounts(log_.calls(), world_);
     queues_.CheckPages();
     CheckGroups();
@@ -171,6 +174,7 @@ void Simulation::RunFaults() {
   copies_.Start();
   bank_.Start();
   table_clients_.Start();
+  pipelines_.Start();
   const Scenario& scenario = world_.scenario;
   if (scenario.moves) {
     scaler_.Start();
@@ -185,6 +189,7 @@ void Simulation::RunFaults() {
   moved_in_faults_ = world_.slots.moved();
   scaler_.Stop();
   queues_.Stop();
+  pipelines_.Stop();
   Lull();
 }
 

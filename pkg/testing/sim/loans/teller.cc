@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "pkg/redis/table/internal_commands.h"
-#include "pkg/rounds/script_history.h"
 
 namespace kdb::sim {
 namespace {
@@ -14,7 +13,8 @@ namespace {
 using Sight = AccountHistory::Sight;
 
 constexpr std::chrono::nanoseconds kCalmLatency = std::chrono::seconds(1);
-constexpr uint64_t kActsPerTrustedScript = 50;
+constexpr uint64_t kActsPerFamiliarScript = 50;
+constexpr uint32_t kCallsInItsSlot = 100;
 
 // The first script declares both keys. The second hides errors, which must not hide a missed key.
 constexpr char kDeclaredTransfer[] =
@@ -49,8 +49,8 @@ void Teller::Act() {
   const size_t from = random_.Uniform(Accounts::kCount);
   const size_t distance = 1 + random_.Uniform(Accounts::kCount - 1);
   const size_t to = (from + distance) % Accounts::kCount;
-  if (!calm() && !world_.scenario.has_tiny_batches() && random_.OneIn(kActsPerTrustedScript)) {
-    return TransferByTrustedScript(from, to);
+  if (!calm() && !world_.scenario.has_tiny_batches() && random_.OneIn(kActsPerFamiliarScript)) {
+    return TransferByFamiliarScript(from, to);
   }
   const uint64_t kind = random_.Uniform(16);
   if (kind < 3) return Append(from);
@@ -77,17 +77,16 @@ void Teller::Get(size_t account) {
 
 void Teller::ReadAll() {
   const bool by_script = random_.OneIn(3);
-  const Then then =
-      Record(by_script ? BeginUndeclared(0) : Begin(0), [this](const resp::Reply& reply) {
-        Sights sights;
-        int64_t sum = 0;
-        for (size_t i = 0; i < Accounts::kCount; ++i) {
-          sights.push_back(WholeAccount(i, reply.elements.at(i)));
-          sum += AccountHistory::BalanceOf(reply.elements[i].text);
-        }
-        if (sum != 0) world_.Problem(fmt::format("{} saw accounts with the sum {}", name_, sum));
-        return sights;
-      });
+  const Then then = Record(Begin(0), [this](const resp::Reply& reply) {
+    Sights sights;
+    int64_t sum = 0;
+    for (size_t i = 0; i < Accounts::kCount; ++i) {
+      sights.push_back(WholeAccount(i, reply.elements.at(i)));
+      sum += AccountHistory::BalanceOf(reply.elements[i].text);
+    }
+    if (sum != 0) world_.Problem(fmt::format("{} saw accounts with the sum {}", name_, sum));
+    return sights;
+  });
   if (by_script) {
     Words args{random_.OneIn(2) ? "eval" : "eval_ro", kReadAccounts, "1", Key(0)};
     args.insert(args.end(), accounts_.keys.begin(), accounts_.keys.end());
@@ -106,14 +105,14 @@ void Teller::TransferByMulti(size_t from, size_t to) {
 
 void Teller::TransferByScript(size_t from, size_t to) {
   const bool declares = random_.OneIn(2);
-  const size_t id = declares ? Begin(2) : BeginUndeclared(2);
+  const size_t id = Begin(2);
   Command({"eval", declares ? kDeclaredTransfer : kUndeclaredTransfer, declares ? "2" : "1",
            Key(from), Key(to), Debit(id), Credit(id)},
           RecordTransfer(id, from, to));
 }
 
 void Teller::TransferToComputedKey(size_t from) {
-  const size_t id = BeginUndeclared(2);
+  const size_t id = Begin(2);
   Words args{"eval", kComputedTransfer, "1", Key(from), Debit(id), Credit(id)};
   for (size_t i = 1; i < Accounts::kCount; ++i) args.push_back(Key((from + i) % Accounts::kCount));
   Command(args, Record(id, [this, from](const resp::Reply& reply) {
@@ -124,16 +123,15 @@ void Teller::TransferToComputedKey(size_t from) {
           }));
 }
 
-void Teller::TransferByTrustedScript(size_t from, size_t to) {
+void Teller::TransferByFamiliarScript(size_t from, size_t to) {
   const std::string script =
       fmt::format("if #ARGV == 0 then return {} end {}", random_.Next(), kUndeclaredTransfer);
   const Words stay{"eval", script, "1", Key(from)};
-  for (uint32_t i = 1; i < rounds::ScriptHistory::kCallsForTrust; ++i) {
+  for (uint32_t i = 1; i < kCallsInItsSlot; ++i) {
     Command(stay, [](const resp::Reply& /*reply*/) {});
   }
   Command(stay, [=, this](const resp::Reply& /*reply*/) {
-    // A trusted script may overtake earlier commands on undeclared keys of its own group.
-    if (stopped() || !idle()) return;
+    if (stopped()) return;
     const size_t id = Begin(2);
     Command({"eval", script, "1", Key(from), Key(to), Debit(id), Credit(id)},
             RecordTransfer(id, from, to));
@@ -141,7 +139,7 @@ void Teller::TransferByTrustedScript(size_t from, size_t to) {
   });
 }
 
-// WATCH and MGET are cut by group, so only the transaction makes one moment of the two values.
+// WATCH is cut by group. The two values count as seen at the moment of the transaction.
 void Teller::Watch(size_t from, size_t to, size_t third) {
   const Words question{std::string(redis::kKdbWatch.name), Key(from), Key(third)};
   Command(question, [=, this](const resp::Reply& versions) {
@@ -170,12 +168,6 @@ void Teller::TransferIfUnchanged(const Sights& seen, size_t to,
   Transaction({{"set", Key(seen[0].account), seen[0].text.value_or("") + Debit(id)},
                {"append", Key(to), Credit(id)}},
               std::move(watches), record);
-}
-
-// Moves can bring all accounts to one group, where a script is not guarded. It may then overtake a
-// refused command of its connection on an undeclared key, so that order is not judged.
-size_t Teller::BeginUndeclared(size_t entries) {
-  return accounts_.history.Begin(world_.scenario.moves ? 0 : connection(), entries, Now());
 }
 
 QueueUser::Then Teller::Record(size_t transaction, SightsOf sights_of) {

@@ -42,14 +42,13 @@ class Teller final : public BankClient {
   void TransferByMulti(size_t from, size_t to);
   void TransferByScript(size_t from, size_t to);
   void TransferToComputedKey(size_t from);
-  // Calls a new script until its proxy trusts it. Then the script strays, inside a pipeline.
-  void TransferByTrustedScript(size_t from, size_t to);
+  // Calls a new script many times within its slot. Then the script strays, inside a pipeline.
+  void TransferByFamiliarScript(size_t from, size_t to);
   // These two make one transfer, which also depends on a third account.
   void Watch(size_t from, size_t to, size_t third);
   void TransferIfUnchanged(const Sights& seen, size_t to, std::vector<routing::WatchedKey> watches);
 
   size_t Begin(size_t entries) { return accounts_.history.Begin(connection(), entries, Now()); }
-  size_t BeginUndeclared(size_t entries);
   // Returns the callback that notes the transaction's outcome.
   Then Record(size_t transaction, SightsOf sights_of);
   // The reply has the new lengths of both accounts.

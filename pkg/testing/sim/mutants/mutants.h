@@ -52,6 +52,14 @@ inline constexpr std::string_view kTroubledBank =
 inline constexpr std::string_view kBankBackups =
     "backups=1 bank=1 shards=2 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
     "quiet=0 proxies=2 think=20ms log-hold=1073741824 time=6s calls=500 faults=transfer";
+inline constexpr std::string_view kPipelines =
+    "order=1 bank=1 shards=3 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
+    "quiet=0 proxies=2 think=10ms batch-ops=512 deadline=10s delay=500us apply-delay=200us "
+    "own-settings=0 time=4s calls=500 faults=transfer";
+inline constexpr std::string_view kStrictPipelines =
+    "order=1 bank=1 shards=3 moves=0 flushes=0 queues=0 drawn=0 lulls=0 copies=0 upgrades=0 "
+    "quiet=0 proxies=2 think=10ms batch-ops=512 deadline=10s delay=500us apply-delay=200us "
+    "own-settings=0 time=4s calls=500 faults=transfer strict-order=1";
 inline constexpr std::string_view kCalmRescue = "rescue=1 lost-groups=1 backups=0 faults=transfer";
 inline constexpr std::string_view kReturns = "rescue=1 returns=1 moves=0 backups=0 servers=3";
 inline constexpr std::string_view kRescueAtHandOver =
@@ -341,6 +349,19 @@ inline constexpr Mutant kMutants[] = {
      Finder::kCluster, 100, "not linearizable"},
     {"write_overtakes_read", "a client's write takes effect before its earlier read",
      Finder::kCluster, 100, "not linearizable"},
+    {"script_has_named_slots", "a command passes a script on a key that it does not name",
+     Finder::kCluster, 20, "rule 1 |not strictly serializable", kPipelines},
+    {"push_passes_data", "a consumer gets a job before its data is written", Finder::kCluster, 20,
+     "rule 2 ", kPipelines},
+    {"op_follows_nothing", "a script or a push passes a command that its group has refused",
+     Finder::kCluster, 50, "rule [12] |not strictly serializable", kPipelines},
+    {"strict_order_overlaps", "commands at different groups overlap in spite of the setting",
+     Finder::kCluster, 20, "rule 3 ", kStrictPipelines},
+    {"mset_is_cut", "a reader sees half of an MSET", Finder::kCluster, 20, "rule 4 ", kPipelines},
+    {"mget_is_not_validated", "an MGET has values that never existed together", Finder::kCluster,
+     20, "rule 4 ", kPipelines},
+    {"prefix_skips_lender", "KEYS in a script lacks the keys of other groups", Finder::kCluster, 20,
+     "rule 5 ", kPipelines},
 };
 
 }  // namespace kdb::sim

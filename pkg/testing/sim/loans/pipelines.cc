@@ -1,0 +1,138 @@
+#include "pkg/testing/sim/loans/pipelines.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "absl/strings/str_replace.h"
+#include "pkg/base/apply_levels.h"
+#include "pkg/testing/sim/order/connection.h"
+#include "pkg/testing/sim/order/judge.h"
+#include "pkg/testing/sim/queue_user.h"
+
+namespace kdb::sim {
+namespace {
+
+constexpr int kSendersPerProxy = 2;
+constexpr size_t kPipelinedCallsInFaults = 3000;
+constexpr size_t kPipelinedCallsAfterFaults = 300;
+constexpr size_t kFullPipeline = 12;
+constexpr std::chrono::seconds kPipelinesLimit{60};
+
+}  // namespace
+
+class Pipelines::Sender final : public QueueUser {
+ public:
+  Sender(Pipelines& all, SimProxy& proxy, int number)
+      : QueueUser(all.world_, proxy, fmt::format("{}pipe{}", proxy.name(), number)), all_(all) {}
+
+  // The router may still have the writes of a connection that has vanished.
+  bool idle() const {
+    return proxy_.router().idle() && (!connected() || connection_->under_way() == 0);
+  }
+  void ReadAllLogs() { Connect().ReadAllLogs(); }
+
+ private:
+  bool connected() const { return connection_ != nullptr && life_ == proxy_.life(); }
+
+  void Step() override {
+    if (!random_.OneIn(3)) return;
+    proxy_.executor().Post([this] {
+      if (stopped() || all_.history_->calls().size() >= all_.call_limit_ || !LevelsSuffice())
+        return;
+      if (connected() && world_.scenario.Has(Fault::kProxy) && random_.OneIn(30)) {
+        connection_->Close();
+        connection_.reset();
+      }
+      if (Connect().under_way() < kFullPipeline) connection_->SendPipeline();
+    });
+  }
+
+  // Groups are born at a lower level, where MSET is cut and KEYS fails in scripts.
+  bool LevelsSuffice() const {
+    const routing::Router& router = proxy_.router();
+    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+      const uint64_t gid = router.OwnerOf(slot);
+      if (gid == 0 || router.ViewOf(gid).level < kGuardLevel) return false;
+    }
+    return true;
+  }
+
+  order::Connection& Connect() {
+    if (connected()) return *connection_;
+    life_ = proxy_.life();
+    const auto trace = [this](size_t number) {
+      world_.trace.Note(name_, "{}", all_.history_->Describe(number));
+    };
+    connection_ = std::make_unique<order::Connection>(
+        order::Connection::Parts{proxy_.router(), proxy_.executor(), *all_.history_,
+                                 *all_.workload_, trace},
+        Random(random_.Next()));
+    return *connection_;
+  }
+
+  Pipelines& all_;
+  std::unique_ptr<order::Connection> connection_;
+  uint64_t life_ = 0;  // of the proxy
+};
+
+Pipelines::Pipelines(World& world, Cluster& cluster)
+    : world_(world), call_limit_(kPipelinedCallsInFaults) {
+  if (!world.scenario.has_order()) return;
+  history_ = std::make_unique<order::History>(
+      order::Keys(), order::Promises{.strict_order = world.scenario.router.strict_order},
+      [this](std::string_view error) { return IsExcused(error); });
+  workload_ = std::make_unique<order::Workload>(*history_, order::WorkloadOptions(),
+                                                Random(world.loop.random().Next()));
+  for (const auto& proxy : cluster.proxies()) {
+    for (int i = 0; i < kSendersPerProxy; ++i) {
+      senders_.push_back(std::make_unique<Sender>(*this, *proxy, i));
+    }
+  }
+}
+
+Pipelines::~Pipelines() = default;
+
+void Pipelines::Start() {
+  for (const auto& sender : senders_) sender->Start();
+}
+
+void Pipelines::Stop() {
+  for (const auto& sender : senders_) sender->Stop();
+}
+
+// In a slow cluster, a long pipeline can outlast its deadline without any fault.
+bool Pipelines::IsExcused(std::string_view error) const {
+  const bool skew = world_.scenario.Has(Fault::kClock) && error.find("clocks") != error.npos;
+  return !last_reads_ && (skew || error.starts_with("TIMEOUT ") || error.starts_with("UNKNOWN "));
+}
+
+bool Pipelines::AwaitIdle() {
+  const auto idle = [this] { return std::ranges::all_of(senders_, &Sender::idle); };
+  if (world_.loop.RunUntil(idle, kPipelinesLimit)) return true;
+  history_->Blame(order::Rule::kLiveness, "a pipeline has no answer, or a router is never idle");
+  return false;
+}
+
+bool Pipelines::Finish() {
+  if (senders_.empty()) return true;
+  call_limit_ = history_->calls().size() + kPipelinedCallsAfterFaults;
+  Start();
+  const auto sent = [this] { return history_->calls().size() >= call_limit_; };
+  if (!world_.loop.RunUntil(sent, kPipelinesLimit)) {
+    history_->Blame(order::Rule::kLiveness, "without faults, too few pipelines are sent");
+  }
+  Stop();
+  if (AwaitIdle()) {
+    last_reads_ = true;
+    senders_.front()->ReadAllLogs();
+    if (AwaitIdle()) order::Judge(*history_);
+  }
+  for (const auto& [rule, text] : history_->violations()) {
+    world_.Problem(absl::StrReplaceAll(text, {{"\n ", " |"}}));
+  }
+  return history_->violations().empty();
+}
+
+}  // namespace kdb::sim
