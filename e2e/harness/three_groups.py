@@ -22,6 +22,11 @@ def key_in(gid: int, name: str) -> str:
     return next(key for number in itertools.count() if group_of(slot_of(key := f"{name}:{number}")) == gid)
 
 
+def tag_in(gid: int, name: str) -> str:
+    """Returns a hash tag of the group, with its braces. It has no colon, which BullMQ refuses in a queue's name."""
+    return next(f"{{{name}{number}}}" for number in itertools.count() if group_of(slot_of(f"{name}{number}")) == gid)
+
+
 def key_in_each(name: str) -> list[str]:
     return [key_in(gid, name) for gid in GROUPS]
 
