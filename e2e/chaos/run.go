@@ -167,6 +167,7 @@ func (r *run) harm(ctx context.Context) {
 	finishMoves := r.startMoves(ctx)
 	if r.old == "" {
 		r.load.StartTransfers()
+		r.load.SpreadPairs()
 		r.rounds(ctx)
 	} else if err := r.nemesis.Upgrade(ctx, r.old, r.binaries, &r.upgraded); err != nil {
 		r.fail("%v", err)

@@ -16,7 +16,7 @@ const (
 	Register Family = "register" // Set, Get, Delete
 	Counter  Family = "counter"  // Increment, Get
 	Log      Family = "log"      // Append, Get
-	Pair     Family = "pair"     // SetBoth, GetBoth, SetFirst, SetSecond
+	Pair     Family = "pair"     // SetBoth, GetBoth, DeleteBoth, SetFirst, SetSecond
 	Bank     Family = "bank"     // BankVerbs
 )
 
@@ -25,15 +25,16 @@ type Verb string
 
 // The verbs.
 const (
-	Get       Verb = "GET"
-	Set       Verb = "SET"
-	Delete    Verb = "DEL"
-	Increment Verb = "INCR"
-	Append    Verb = "APPEND"
-	SetBoth   Verb = "MSET"
-	GetBoth   Verb = "MGET"
-	SetFirst  Verb = "SET first"
-	SetSecond Verb = "SET second"
+	Get        Verb = "GET"
+	Set        Verb = "SET"
+	Delete     Verb = "DEL"
+	Increment  Verb = "INCR"
+	Append     Verb = "APPEND"
+	SetBoth    Verb = "MSET"
+	GetBoth    Verb = "MGET"
+	DeleteBoth Verb = "DEL both"
+	SetFirst   Verb = "SET first"
+	SetSecond  Verb = "SET second"
 
 	TransferByMulti      Verb = "transfer by MULTI"
 	TransferByWatch      Verb = "transfer by WATCH"
@@ -101,6 +102,8 @@ func apply(state string, verb Verb, argument string) (next, result string) {
 	switch verb {
 	case SetBoth:
 		return Both(argument, argument), "OK"
+	case DeleteBoth:
+		return Both(None, None), strconv.Itoa(2 - strings.Count(state, None))
 	case SetFirst:
 		return Both(argument, second), "OK"
 	case SetSecond:

@@ -22,6 +22,21 @@ func TestAccountsHaveNoTagsAndLieInAllGroups(t *testing.T) {
 	}
 }
 
+func TestSpreadPairsLieInTwoGroupsAndHaveNamesOfTheirOwn(t *testing.T) {
+	load := New(Options{Groups: cluster.Moving, GroupOf: cluster.GroupOfSlot})
+	load.banks = load.subjects.banks()
+	for i := 0; i < 10; i++ {
+		load.SpreadPairs()
+	}
+	names := map[string]bool{}
+	for _, s := range load.allSubjects() {
+		if names[s.name] || s.group == allGroups && cluster.GroupOfSlot(slotOf(s.keys[0])) == cluster.GroupOfSlot(slotOf(s.keys[1])) {
+			t.Errorf("%s has the keys %v", s.name, s.keys)
+		}
+		names[s.name] = true
+	}
+}
+
 // Older releases answer -CROSSSLOT to transfers.
 func TestThereAreNoBanksUnlessTransfersStart(t *testing.T) {
 	for _, s := range New(Options{Groups: cluster.Moving, GroupOf: cluster.GroupOfSlot}).allSubjects() {

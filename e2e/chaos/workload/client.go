@@ -114,7 +114,7 @@ func (c *client) perform(s *subject, op history.Operation) Outcome {
 	if untimely := c.load.untimely(op, reason); untimely != "" {
 		outcome, reason = Wrong, untimely
 	}
-	if outcome == Done && !op.Verb.Reads() && op.Verb != history.Delete { // a full disk permits deletions
+	if outcome == Done && !op.Verb.Reads() && op.Verb != history.Delete && op.Verb != history.DeleteBoth { // a full disk permits deletions
 		c.load.Acks.Add(c.proxy.Load().(string), s.group, time.Duration(op.Return))
 	}
 	c.load.count(op, outcome, reason, err)
@@ -136,7 +136,7 @@ var verbs = map[history.Family][]history.Verb{
 	history.Register: {history.Get, history.Get, history.Set, history.Set, history.Set, history.Delete},
 	history.Counter:  {history.Get, history.Increment, history.Increment},
 	history.Log:      {history.Get, history.Append, history.Append},
-	history.Pair:     {history.GetBoth, history.GetBoth, history.SetBoth, history.SetBoth, history.SetFirst, history.SetSecond},
+	history.Pair:     {history.GetBoth, history.GetBoth, history.SetBoth, history.SetBoth, history.SetFirst, history.SetSecond, history.DeleteBoth},
 	history.Bank:     history.BankVerbs,
 }
 
@@ -173,8 +173,8 @@ func (c *client) send(s *subject, op history.Operation) (string, error) {
 		return c.redis.Set(ctx, key, op.Argument, 0).Result()
 	case history.SetSecond:
 		return c.redis.Set(ctx, s.keys[1], op.Argument, 0).Result()
-	case history.Delete:
-		return number(c.redis.Del(ctx, key).Result())
+	case history.Delete, history.DeleteBoth:
+		return number(c.redis.Del(ctx, s.keys...).Result())
 	case history.Increment:
 		return number(c.redis.Incr(ctx, key).Result())
 	case history.Append:

@@ -125,6 +125,10 @@ func (l *Load) StartTransfers() {
 	}
 }
 
+// SpreadPairs lets the clients of StartTransfers also use pairs of keys in different groups. Call it after StartTransfers, and only if
+// every proxy keeps MSET, DEL and MGET atomic across groups.
+func (l *Load) SpreadPairs() { l.banks.add(history.Pair, allGroups) }
+
 // Transfers reports whether StartTransfers was called.
 func (l *Load) Transfers() bool { return l.banks != nil }
 

@@ -18,7 +18,7 @@ const (
 	longestLife    = 15 * time.Second
 )
 
-// allGroups is the group of a bank.
+// allGroups is the group of a bank, and of a pair whose keys lie apart.
 const allGroups = 0
 
 // subject is what a checker judges by itself: a key, a pair of keys, or the accounts of a bank.
@@ -114,11 +114,18 @@ func newSubjects(o Options) *subjects {
 
 // banks returns a pool of its own, with few banks so that transfers meet.
 func (s *subjects) banks() *subjects {
-	banks := &subjects{prefix: s.prefix, groups: s.groups, groupOf: s.groupOf}
+	banks := &subjects{prefix: s.prefix + "spread-", groups: s.groups, groupOf: s.groupOf}
 	for i := 0; i < liveBanks; i++ {
 		banks.live = append(banks.live, banks.create(history.Bank, allGroups))
 	}
 	return banks
+}
+
+// add keeps one more subject in use.
+func (s *subjects) add(family history.Family, group int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.live = append(s.live, s.create(family, group))
 }
 
 func (s *subjects) create(family history.Family, group int) *subject {
@@ -126,6 +133,10 @@ func (s *subjects) create(family history.Family, group int) *subject {
 	var fresh *subject
 	if family == history.Bank {
 		fresh = &subject{name: name, family: family, group: group, keys: accountKeys(name, s.groups, s.groupOf), born: time.Now()}
+	} else if group == allGroups {
+		first := len(s.all) % (history.AccountsPerBank - 1) // so pairs differ in their groups
+		keys := accountKeys(name, s.groups, s.groupOf)[first : first+2]
+		fresh = &subject{name: name, family: family, group: group, keys: keys, born: time.Now()}
 	} else {
 		fresh = newSubject(name, family, group, s.groupOf)
 	}
