@@ -23,6 +23,7 @@ SERVERS = {1: "kv-0", 2: "kv-2-0", 3: "kv-3-0"}
 BYSTANDER = key_in(2, "bystander")  # this group is never full or stopped
 LEVEL_WITHOUT_LOANS = 9
 ELEMENTS = 1_000_000
+CROWD = 120_000  # more keys than a round fetches for a prefix that it has guessed
 DISK_BYTES = 4 << 30
 
 
@@ -45,6 +46,9 @@ def levels(cluster, settings):
             hidden = client.run("EVAL", "redis.call('set', KEYS[1], 1) redis.call('set', ARGV[1], 1)", 1, C, B)
             expect(f"an undeclared key got {hidden}", hidden.startswith(b"-CROSSSLOT") or b"non local key" in hidden, True)
             client.check(f"EXISTS {A} {B} {C}", b":0")
+            client.check(f"MSET {A} 1 {B} 2 {C} 3", OK)
+            client.check(f"MGET {A} {B} {C}", [b"1", b"2", b"3"])
+            client.check(f"DEL {A} {B} {C}", b":3")
             client.check(f"RPUSH {B} x", b":1")
             client.check(f"LMPOP 3 {A} {B} {C} LEFT", [B.encode(), [b"x"]])
             cluster.wait_restarted(cluster.signal([SERVERS[gid]], signal.SIGTERM))
@@ -77,8 +81,11 @@ def new_keys(test, _, client):
     chase = "local key, n = ARGV[1], 0 while key do redis.call('incr', KEYS[1]) key, n = redis.call('get', key), n + 1 end return n"
     client.run("MSET", *(word for n in range(1000) for word in (f"link:{n}", f"link:{n + 1}")))
     expect("a short chain", client.run("EVAL", chase, 1, A, "link:980"), b":21")
-    expect_error(test, "a long chain", client.run("EVAL", chase, 1, A, "link:0"), b"nothing was")
-    expect("its counter", client.run("GET", A), b"21")
+    expect("a long chain", client.run("EVAL", chase, 1, A, "link:0"), b":1001")
+    for first in range(0, CROWD, 5000):
+        expect("more keys", client.run("MSET", *(word for n in range(first, first + 5000) for word in (f"link:{n}:other", 1))), OK)
+    expect_error(test, "a long chain among many keys", client.run("EVAL", chase, 1, A, "link:0"), b"nothing was")
+    expect("its counter", client.run("GET", A), b"1022")
     endless = "local n = 0 while true do n = n + 1 redis.call('set', 'new:' .. n, n) end"
     expect_error(test, "an endless script", client.run("EVAL", endless, 0), b"the script was stopped")
     expect("its keys", client.run("KEYS", "new:*"), [])

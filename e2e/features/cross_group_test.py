@@ -99,9 +99,12 @@ def transactions(_, one, other):
     replies = one.transaction(f"SET {A} x", f"INCR {A}", f"MSET {B} 1 {C} 2", "PING", f"MGET {A} {B} {C}", f"DEL {A} {B}")
     expect("an error does not end a transaction", replies,
            [OK, b"-ERR value is not an integer or out of range", OK, b"+PONG", [b"x", b"1", b"2"], b":2"])
-    for line in ("KEYS *", "SCAN 0", "RANDOMKEY", "DBSIZE", "FLUSHDB", "FLUSHALL", "FUNCTION FLUSH", "SWAPDB 0 1"):
+    expect("the names of all keys", one.transaction("KEYS *", "SCAN 0 COUNT 1000", "RANDOMKEY", "DBSIZE"),
+           [[C.encode()], [b"0", [C.encode()]], C.encode(), b":1"])
+    one.check("""EVAL "return redis.call('dbsize')" 0""", b":1")
+    for line in ("FLUSHDB", "FLUSHALL", "FUNCTION FLUSH", "SWAPDB 0 1"):
         expect(f"{line} in a transaction", one.transaction(f"SET {A} 1", line)[:10], b"-CROSSSLOT")
-    one.refused(f"""EVAL "redis.call('set', KEYS[1], 1) return redis.call('dbsize')" 2 {A} {B}""", b"-CROSSSLOT")
+    one.refused(f"""EVAL "redis.call('set', KEYS[1], 1) return redis.call('flushdb')" 2 {A} {B}""", b"-CROSSSLOT")
     other.check(f"MGET {A} {B} {C}", [None, None, b"2"])
     one.check("CONFIG RESETSTAT", OK)
     one.check(f"RENAME {C} {A}", OK)

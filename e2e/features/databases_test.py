@@ -36,7 +36,7 @@ def untagged_keys(one, _):
     script = """EVAL "redis.call('rpush', 'far', ARGV[1]) return redis.call('lmove', 'far', KEYS[1], 'LEFT', 'RIGHT')" 1 near c"""
     expect("in database 0", one.transaction("RPUSH near a", "RPUSH far b"), [b":1", b":1"])
     one.check(script, b"b")
-    expect("DBSIZE in database 0", one.transaction("DEL near", "DBSIZE")[:10], b"-CROSSSLOT")
+    expect("SWAPDB of database 0", one.transaction("DEL near", "SWAPDB 0 1")[:10], b"-CROSSSLOT")
     one.check("LRANGE near 0 -1", [b"a", b"b"])
     for database in (1, FAR):
         one.check(f"SELECT {database}", OK)

@@ -50,7 +50,7 @@ def await_groups(cluster: Cluster) -> None:
     """Returns when every proxy knows that several groups have slots."""
     for proxy in range(cluster.proxies):
         with CheckingClient(cluster, proxy) as client:
-            wait_for("several groups", lambda: client.transaction("DBSIZE")[:10] == b"-CROSSSLOT", 20)
+            wait_for("several groups", lambda: client.transaction("FUNCTION DELETE no_such_library")[:10] == b"-CROSSSLOT", 20)
 
 
 def await_rounds(cluster: Cluster, keys: Sequence[str]) -> None:

@@ -14,7 +14,7 @@ const (
 	fewKeys  = 2000
 	manyKeys = 60000 // their moves take long enough to be disturbed
 
-	heldCommand = "exec with dbsize"
+	heldCommand = "exec with swapdb"
 	// Meta drops the report of a proxy that has been silent for 30 s.
 	proxyMemory = 35 * time.Second
 )
@@ -106,7 +106,7 @@ func repairWhileScalingWaits(e *env) {
 	t.noErrors()
 }
 
-// holdScaleOut while a client depends on DBSIZE inside a transaction, which fails with several groups. The client runs while the
+// holdScaleOut while a client depends on SWAPDB inside a transaction, which fails with several groups. The client runs while the
 // cluster is paused, and its proxy is gone before the operator looks again.
 func holdScaleOut(e *env) {
 	defer e.useOperator(e.root)
@@ -115,7 +115,7 @@ func holdScaleOut(e *env) {
 	e.awaitScalingReason("Paused")
 	if _, err := s.client.TxPipelined(e.ctx, func(p redis.Pipeliner) error {
 		p.Incr(e.ctx, "account:bob")
-		p.DBSize(e.ctx)
+		p.Do(e.ctx, "SWAPDB", 14, 15)
 		return nil
 	}); err != nil {
 		e.Fatal(err)
