@@ -18,7 +18,7 @@ class Lenders {
   virtual ~Lenders() = default;
 
   // Whether the slot is another group's.
-  virtual bool Own(shard::Slot slot) const = 0;
+  virtual bool IsBorrowed(shard::Slot slot) const = 0;
   // Whether the counts of these slots are known.
   virtual absl::StatusOr<bool> NeedCounts(shard::SlotSpan slots) = 0;
   // The same, and whether iterators show all keys there that begin with `prefix`. An iterator of a

@@ -123,6 +123,9 @@ struct Elements {
 
 constexpr size_t kAskEvery = 64;  // keys: matching one may take long, too
 
+// In a run, no deadline ends a transaction's walk, so its steps must. A script has its own meter.
+bool PaysAsItWalks(const Environment& env) { return env.borrowing != nullptr && !env.metered; }
+
 // Adds the live keys of a partition that begin with `prefix` and match. False when they do not fit,
 // or when nobody waits for them.
 absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_view prefix,
@@ -135,6 +138,7 @@ absl::StatusOr<bool> MatchingKeys(Call& call, Partition partition, std::string_v
       call.stop.cause = Stop::Cause::kLate;
       return false;
     }
+    if (PaysAsItWalks(call.env)) call.keys.work().Spend(kStepsPerKeyMatched);
     if (!PricedGlobMatch(call.keys.work(), call.args[1], key)) continue;
     KDB_ASSIGN_OR_RETURN(bool live, call.keys.IsLive(it.value()));
     if (!live) continue;
@@ -162,7 +166,9 @@ absl::Status Keys(Call& call) {
     if (call.stop.undoes()) return ClientError("ERR the command took too long");
     if (!fit) return ReplyTooLarge(call, "narrow the pattern, or use SCAN");
   }
-  Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));
+  if (!PaysAsItWalks(call.env)) {
+    Spend(call.env, kStepsPerKeyMatched * static_cast<int64_t>(keys.looked_at));
+  }
   call.reply.InsertArray(call.reply_begin, keys.count);
   return absl::OkStatus();
 }

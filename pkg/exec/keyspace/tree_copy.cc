@@ -113,7 +113,7 @@ std::string CopyTree(Work& work, Partition from, Partition to, std::string_view 
   TreeRoot root;
   if (!DecodeRoot(payload, &root)) Work::Fail(BadPage(from, 0, 0));
   const Lenders* lenders = LendersOf(work.env());
-  if (lenders != nullptr && lenders->Own(from.slot) &&
+  if (lenders != nullptr && lenders->IsBorrowed(from.slot) &&
       !HasBorrowedPages(work, from, root.generation, root.page)) {
     Work::Fail(MissedRecord());
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "pkg/base/mutant.h"
 #include "pkg/base/status.h"
 #include "pkg/kv/loans/borrowed_reader.h"
 #include "pkg/kv/loans/records.h"
@@ -24,6 +25,17 @@ std::string RecordForCounts(shard::Slot slot) {
     exec::GarbageKey(slot, 0, &key);
   }
   return key;
+}
+
+// Returns how many slots a scan reads ahead, once `listed` slots have brought `names`. Beyond a few
+// thousand, the names should at most double, and take at most half of the room that is left.
+size_t SlotsAhead(size_t listed, size_t names) {
+  constexpr size_t kGrowth = 8;
+  constexpr size_t kFewNames = 4096;
+  constexpr size_t kNamesOfRound = 200'000;  // the proxy's limit; here it belongs to the level
+  const size_t room = kNamesOfRound - std::min(names, kNamesOfRound);
+  const size_t more = std::min(std::max(names, kFewNames), room / 2);
+  return std::min(kGrowth * listed, more * listed / std::max<size_t>(names, 1));
 }
 
 }  // namespace
@@ -57,7 +69,7 @@ absl::StatusOr<bool> BorrowedReader::NeedNames(shard::SlotSpan slots, uint8_t da
   bool known = true;
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
     const std::string key = WantedPrefix({slot, database}, prefix);
-    if (held_[slot] || IsListed(key)) continue;
+    if (held_[slot] || IsListed(key) || KDB_MUTANT(prefix_skips_lender)) continue;
     known = false;
     KDB_RETURN_IF_ERROR(Miss(key, /*is_prefix=*/true));
   }
@@ -77,20 +89,20 @@ absl::StatusOr<bool> BorrowedReader::NeedHomes(shard::SlotSpan slots, bool known
   return known && !busy;
 }
 
-// One page of a large database needs few slots, and a whole scan needs at most four more runs.
+// One page of a large database needs one slot. A whole scan of a small one misses in five runs.
 void BorrowedReader::ScanAhead(exec::Partition partition, std::string_view prefix) {
-  constexpr size_t kGrowth = 8;
   const shard::SlotSpan slots = shard::SlotsOfPrefix(prefix, partition.database);
   if (lent_[partition.slot]) return NeedHomes(slots, /*known=*/false).IgnoreError();
-  size_t left = kGrowth;
-  for (shard::Slot slot = slots.first; slot < slots.end && left > 0; ++slot) {
+  size_t listed = 0;
+  for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {
+    if (IsListed(WantedPrefix({slot, partition.database}, prefix))) ++listed;
+  }
+  size_t left = SlotsAhead(listed, SortedHeads().size());
+  for (shard::Slot slot = partition.slot; slot < slots.end && left > 0; ++slot) {
     const std::string key = WantedPrefix({slot, partition.database}, prefix);
-    if (IsListed(key)) {
-      left += kGrowth;
-    } else if (slot > partition.slot && !held_[slot]) {
-      NoteMiss(op_, key, /*is_prefix=*/true);
-      --left;
-    }
+    if (slot == partition.slot || held_[slot] || IsListed(key)) continue;
+    NoteMiss(op_, key, /*is_prefix=*/true);
+    --left;
   }
 }
 

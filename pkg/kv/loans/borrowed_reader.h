@@ -35,7 +35,7 @@ class BorrowedReader final : public storage::Reader, public exec::Lenders {
 
   // The record is sound, and its bytes outlive the reader. A deletion means "absent".
   void Add(const wire::Change& record);
-  // The same for a head without its value. A whole head goes before it.
+  // The same for a head without its value. A whole head takes precedence.
   void AddStub(const wire::Change& stub) { stubs_[stub.key] = stub.value; }
   // All keys with the want's prefix are added before the first read, so others are absent.
   void AddPrefix(const wire::Want& want);
@@ -55,7 +55,7 @@ class BorrowedReader final : public storage::Reader, public exec::Lenders {
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override;
 
-  bool Own(shard::Slot slot) const override { return !held_[slot]; }
+  bool IsBorrowed(shard::Slot slot) const override { return !held_[slot]; }
   absl::StatusOr<bool> NeedCounts(shard::SlotSpan slots) override;
   absl::StatusOr<bool> NeedNames(shard::SlotSpan slots, uint8_t database,
                                  std::string_view prefix) override;

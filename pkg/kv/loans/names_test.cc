@@ -58,6 +58,26 @@ TEST_F(BorrowedNamesTest, ATransactionSeesItsOwnChanges) {
   ExpectSettled();
 }
 
+TEST_F(BorrowedNamesTest, KeysInATransactionStopsAtTheLimitOfSteps) {
+  std::string mset = "MSET";
+  for (int i = 0; i < 1000; ++i) mset += " {h}" + std::to_string(i) + " v";
+  ASSERT_EQ(home_.Run(mset), "+OK\r\n");
+  TestRound round = Walk(TransactionOp({"GET {a}k", "KEYS {h}*"}));
+  round.run.steps.push_back(200'000'000 - 20'000);
+  ASSERT_EQ(round.Commit(), wire::LoanCode::kDone);
+  round.Finish();
+  EXPECT_THAT(Results(round).at(0), ::testing::HasSubstr("steps"));
+}
+
+TEST_F(BorrowedNamesTest, AScanAsksForOneSlotAndThenReadsAhead) {
+  TestRound round = Walk(Eval("return redis.call('scan', 0)", {"{h}"}));
+  ASSERT_EQ(round.Run(), wire::LoanCode::kNeeds);
+  EXPECT_EQ(round.answer.misses.size(), 1U);
+  EXPECT_EQ(round.Commit(), wire::LoanCode::kDone);
+  EXPECT_EQ(round.runs, 3);
+  round.Finish();
+}
+
 TEST_F(BorrowedNamesTest, StubsAreDeletedSoundlyAtAnotherLogTime) {
   b_.PutAhead(60'000);
   b_.Run("SET {b}string " + value_ + " EX 10");

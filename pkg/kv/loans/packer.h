@@ -24,7 +24,7 @@ class Packer {
   Packer(const storage::Reader& reader, size_t max_bytes)
       : reader_(reader), max_bytes_(max_bytes) {}
 
-  // The want is valid, and no prefix. An error is the engine's, or damage.
+  // The want is valid, and is not a prefix. An error is the engine's, or damage.
   absl::Status Add(const wire::Want& want);
   // The same for a prefix, from the user's key `from` on. False: it has become full before the end.
   // The want's key outlives the packer.
