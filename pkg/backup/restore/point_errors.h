@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -12,6 +13,8 @@ namespace kdb::backup {
 // Appends the nearest times that can be restored to the error's message.
 absl::Status NameTimes(const absl::Status& error, std::optional<int64_t> earlier,
                        std::optional<int64_t> later);
+// Returns the message without those times.
+std::string MessageWithoutTimes(const absl::Status& error);
 // Returns NOT_FOUND.
 absl::Status NotRestorable(int64_t time_ms, std::string_view why);
 

@@ -26,11 +26,10 @@ absl::StatusOr<Point> PointFinder::AroundMissing(const Choice& choice, absl::Sta
     KDB_ASSIGN_OR_RETURN(const std::vector<Window> windows, complete.Windows(choice.allow_stale));
     const std::vector<Window> listed = WindowsOf(inventory_, choice.allow_stale);
     if (!windows.empty() && windows.back().to_ms < listed.back().to_ms) {
-      const std::string why(missing.message());
       return absl::DataLossError(fmt::format(
           "the store lacks objects of its newest moment: {}. The nearest time that can be restored "
           "is {}",
-          why.substr(0, why.find(". The nearest")), FormatTime(windows.back().to_ms)));
+          MessageWithoutTimes(missing), FormatTime(windows.back().to_ms)));
     }
   }
   if (!complete.incomplete().empty() && !complete.inventory().backups.empty()) {

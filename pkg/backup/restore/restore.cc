@@ -306,7 +306,7 @@ void FitPointToRestore(const RestoreOptions& options, int64_t latest_ms, Point& 
   if (point.groups.size() == 1 && options.groups.size() > 1) {
     point.warnings.push_back(fmt::format(
         "the old cluster had one group, and this one has {}: transactions and scripts with keys "
-        "of several groups get slower, and KEYS, SCAN and flushes in them fail with CROSSSLOT",
+        "of several groups get slower, and flushes in them fail with CROSSSLOT",
         options.groups.size()));
   }
   auto& users = *point.catalog.mutable_users();
