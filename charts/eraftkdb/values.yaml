@@ -23,7 +23,7 @@ meta:
 shards:
   # When it changes, slots move while clients go on. Groups that leave lose their pods and volumes.
   count: 1
-  # true: scale out from one group even if clients use commands that fail on several groups, such as KEYS in a script.
+  # true: scale out from one group even if clients use commands that fail on several groups, such as FLUSHDB in a script.
   allowCrossGroup: false
   # Spread the groups' leaders over the nodes.
   balanceLeaders: true

@@ -59,6 +59,10 @@ void AddSettings(config::Settings& s, Flags* f) {
   process::AddTlsSettings(s, &f->tls);
   s.AddDuration("deadline", &f->proxy.deadline, "Time limit for a command", milliseconds(100),
                 milliseconds(600'000));
+  s.Add("strict-order", &f->proxy.strict_order,
+        "Order all commands of a connection, also those on different slots");
+  s.Add("atomic-multi-key", &f->proxy.atomic_multi_key,
+        "Keep MSET, DEL, MGET and their like atomic across shard groups");
   s.Add("max-clients", &f->proxy.max_clients, "Maximum number of client connections", 1, 1'000'000);
   s.AddBytes("max-bulk", &f->proxy.max_bulk_bytes, "Largest argument", 1 << 10,
              wire::kMaxRequestBytes);

@@ -31,7 +31,7 @@ def main(test):
             def recovered():
                 worker.check_running()
                 expect("the worker's complaints", worker.output()[-300:], "")
-                return journal.count("ran") == JOBS and not any(client.run("ZMSCORE", HEARTBEATS, *dead))
+                return set(journal.jobs("ran")) == set(range(JOBS)) and not any(client.run("ZMSCORE", HEARTBEATS, *dead))
 
             wait_for("all jobs have run, and the dead worker is forgotten", recovered, 60, step=0.1)
 

@@ -42,7 +42,12 @@ def transaction(client, *commands):
 
 
 def await_rounds(client):
-    wait_for("commands across groups", lambda: isinstance(transaction(client, ["EXISTS", *KEYS]), list), 20)
+    """KEYS in a transaction needs apply level 13 in all groups."""
+    def lists_keys():
+        replies = transaction(client, ["EXISTS", *KEYS], ["KEYS", "absent:*"])
+        return isinstance(replies, list) and replies[1] == []
+
+    wait_for("KEYS across groups", lists_keys, 20)
 
 
 @contextlib.contextmanager
@@ -106,7 +111,7 @@ def competing_writes(_, one, other):
 
 def calm_reads(cluster, one, _):
     def rounds():
-        time.sleep(0.3)  # a proxy may publish its counters late
+        """A round counts its ops before it replies."""
         return cluster.proxies[0].metric("kdb_proxy_rounds_ops_total")
 
     one.pipeline([["SET", A, 1], ["SET", C, 3]])

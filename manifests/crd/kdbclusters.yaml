@@ -234,7 +234,7 @@ spec:
                     allowCrossGroup:
                       description: >-
                         Scale out from one group even if clients use commands that fail with CROSSSLOT on several groups: SWAPDB,
-                        and KEYS, SCAN, flushes and the like inside transactions and scripts.
+                        and flushes and the like inside transactions and scripts.
                       type: boolean
                       default: false
                     balanceLeaders:
@@ -399,13 +399,15 @@ spec:
                       additionalProperties: *setting
                       x-kubernetes-validations:
                         - rule: >-
-                            self.all(name, name in ['cluster-announce', 'deadline', 'drain', 'io-threads', 'log-format', 'log-level',
+                            self.all(name, name in ['atomic-multi-key',
+                            'cluster-announce', 'deadline', 'drain', 'io-threads', 'log-format', 'log-level',
                             'max-bulk', 'max-clients', 'max-input-total', 'max-key', 'max-output', 'max-output-total', 'max-queued',
-                            'max-request', 'redis-mode'])
+                            'max-request', 'redis-mode', 'strict-order'])
                           message: >-
-                            only these settings of kdb-proxy can be set: cluster-announce, deadline, drain, io-threads, log-format,
+                            only these settings of kdb-proxy can be set: atomic-multi-key,
+                            cluster-announce, deadline, drain, io-threads, log-format,
                             log-level, max-bulk, max-clients, max-input-total, max-key, max-output, max-output-total, max-queued,
-                            max-request, redis-mode
+                            max-request, redis-mode, strict-order
                 podTemplate:
                   description: >-
                     Additions to every pod of the cluster. Whoever may set this can run any pod in the namespace, with any of its

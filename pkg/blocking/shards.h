@@ -17,7 +17,7 @@ class Shards {
  public:
   virtual ~Shards() = default;
   virtual void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-                      routing::ClientMode mode, routing::ClientOrder& client,
+                      routing::ClientMode mode, routing::ClientHandle& client,
                       routing::ReplyDone done) = 0;
   virtual uint64_t OwnerOf(shard::Slot slot) const = 0;
 };
@@ -25,11 +25,11 @@ class Shards {
 // As Router::SubmitTransaction, without watched keys.
 using SubmitTransaction =
     std::function<void(std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
-                       routing::ClientOrder& client, routing::ReplyDone done)>;
+                       routing::ClientHandle& client, routing::ReplyDone done)>;
 
 inline SubmitTransaction TransactionsOf(routing::Router& router) {
   return [&router](std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
-                   routing::ClientOrder& client, routing::ReplyDone done) {
+                   routing::ClientHandle& client, routing::ReplyDone done) {
     router.SubmitTransaction(std::move(commands), {}, mode, client, std::move(done));
   };
 }
@@ -39,7 +39,7 @@ class RouterShards final : public Shards {
   explicit RouterShards(routing::Router& router) : router_(router) {}
 
   void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-              routing::ClientMode mode, routing::ClientOrder& client,
+              routing::ClientMode mode, routing::ClientHandle& client,
               routing::ReplyDone done) override {
     router_.Submit(command, args, mode, client, std::move(done));
   }

@@ -111,7 +111,7 @@ class Waiters final : public pubsub::Receiver {
     uint64_t client = 0;
     RequestRef request;
     Clock::Duration began{};
-    routing::ClientOrder order = {};
+    routing::ClientHandle order = {};
     size_t first = 0;  // the keys under way are [first, last)
     size_t last = 0;
     bool key_by_key = false;                             // owners or types have changed under it
@@ -155,9 +155,9 @@ class Waiters final : public pubsub::Receiver {
   void StartTry(Waiter& waiter, Queue* turn);
   void Send(Waiter& waiter);
   Waiter* WaiterOf(const TryRef& attempt);
-  void OnReply(const TryRef& attempt, std::string reply);
+  void OnReply(const TryRef& attempt, std::string reply, routing::ReplyKind kind);
   void OnEmpty(Waiter& waiter);
-  void OnTimeout(Waiter& waiter, std::string reply);
+  void OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind);
   static void EndTurn(Waiter& waiter);
 
   uint64_t OwnerOf(const Waiter& waiter, size_t key) const;

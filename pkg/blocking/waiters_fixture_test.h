@@ -11,6 +11,7 @@
 #include "pkg/redis/databases.h"
 #include "pkg/redis/stream_read.h"
 #include "pkg/redis/words.h"
+#include "pkg/routing/reply_kind_test.h"
 #include "pkg/testing/manual.h"
 
 namespace kdb::blocking {
@@ -52,7 +53,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     ASSERT_FALSE(sent_.empty());
     routing::ReplyDone done = std::move(sent_.front().second);
     sent_.pop_front();
-    done(reply);
+    done({reply, routing::KindOfText(reply)});
     executor_.RunReady();
   }
   void AnswerNewest(const std::string& reply) {
@@ -96,7 +97,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   // A transaction shows as its commands, with semicolons between them.
   SubmitTransaction Transactions() {
     return [this](const std::vector<routing::QueuedCommand>& commands, routing::ClientMode,
-                  routing::ClientOrder&, routing::ReplyDone done) {
+                  routing::ClientHandle&, routing::ReplyDone done) {
       std::string line;
       for (const routing::QueuedCommand& queued : commands) {
         for (size_t i = 0; i < queued.args.size(); ++i) {
@@ -107,7 +108,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
     };
   }
   void Submit(const redis::Command&, const std::vector<std::string_view>& args, routing::ClientMode,
-              routing::ClientOrder&, routing::ReplyDone done) override {
+              routing::ClientHandle&, routing::ReplyDone done) override {
     std::string line;
     for (const std::string_view arg : args) line.append(line.empty() ? "" : " ").append(arg);
     sent_.emplace_back(line, std::move(done));

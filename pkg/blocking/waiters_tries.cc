@@ -23,8 +23,6 @@ bool TriesAllKeysAtOnce(const redis::Command& command) {
   return redis::ReadsStreams(command) || command.timeout_at == 0;
 }
 
-bool AwaitsRescue(std::string_view reply) { return reply.starts_with("-CLUSTERDOWN"); }
-
 }  // namespace
 
 void Waiters::StartTry(Waiter& waiter, Queue* turn) {
@@ -61,9 +59,9 @@ void Waiters::Send(Waiter& waiter) {
     if (TriesAllKeysAtOnce(request.command())) last = request.keys();
     while (last < request.keys() && OwnerOf(waiter, last) == attempt->group) ++last;
   }
-  auto done = [self = self_, &executor = parts_.executor, attempt](std::string reply) {
+  auto done = [self = self_, &executor = parts_.executor, attempt](routing::Reply reply) {
     executor.Post([self, attempt, reply = std::move(reply)]() mutable {
-      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
+      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply.bytes), reply.kind);
     });
   };
   attempt->reads_expiry = parts_.submit_transaction && ReadsExpiry(request, first, last);
@@ -82,7 +80,7 @@ Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
   return found != waiters_.end() && found->second.current == attempt ? &found->second : nullptr;
 }
 
-void Waiters::OnReply(const TryRef& attempt, std::string reply) {
+void Waiters::OnReply(const TryRef& attempt, std::string reply, routing::ReplyKind kind) {
   EndStall(attempt);
   const Request& request = *attempt->request;
   const size_t keys = attempt->last - attempt->first;
@@ -106,9 +104,10 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
                           (apart || request.command().pop == redis::Pop::kStream);
   // Groups that are still being upgraded run no op together. A move can also make a round of a
   // blocking pop's try, and that fails if the groups' clocks differ.
-  const bool refused =
-      reply.starts_with("-CROSSSLOT") ||
-      (!TriesAllKeysAtOnce(request.command()) && reply.starts_with("-ERR nothing was executed"));
+  const bool round_failed =
+      kind == routing::ReplyKind::kRoundFailed || kind == routing::ReplyKind::kTooLarge;
+  const bool refused = kind == routing::ReplyKind::kNoRound ||
+                       (!TriesAllKeysAtOnce(request.command()) && round_failed);
   if (keys > 1 && (other_type || (apart && refused))) {
     attempt->key_by_key = true;
     return Send(*waiter);
@@ -117,8 +116,9 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply) {
     attempt->first = attempt->last;
     return attempt->first < request.keys() ? Send(*waiter) : OnEmpty(*waiter);
   }
-  if (reply.starts_with("-TIMEOUT") || AwaitsRescue(reply))
-    return OnTimeout(*waiter, std::move(reply));
+  if (kind == routing::ReplyKind::kTimeout || kind == routing::ReplyKind::kAbandoned) {
+    return OnTimeout(*waiter, std::move(reply), kind);
+  }
   if (waiter->turn != nullptr)
     waiter->turn->batch = std::min(waiter->turn->batch + 1, kLargestBatch);
   Remove (*waiter)(std::move(reply), attempt->began);
@@ -143,7 +143,7 @@ void Waiters::OnEmpty(Waiter& waiter) {
 }
 
 // Nothing was executed. The client keeps trying, but others need not wait for it.
-void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
+void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind) {
   if (waiter.ending != Ending::kNotYet) {
     const Clock::Duration began = waiter.current->began;
     return waiter.found_empty ? AnswerEmpty(waiter) : Remove(waiter)(std::move(reply), began);
@@ -151,7 +151,8 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
   Queue* turn = waiter.turn;
   EndTurn(waiter);
   if (turn != nullptr) Pump(*turn);
-  const auto pause = AwaitsRescue(reply) ? kPauseDuringRescue : kPauseAfterTimeout;
+  const auto pause =
+      kind == routing::ReplyKind::kAbandoned ? kPauseDuringRescue : kPauseAfterTimeout;
   parts_.executor.PostAfter(pause, [self = self_, attempt = waiter.current] {
     Waiter* still = *self == nullptr ? nullptr : (*self)->WaiterOf(attempt);
     if (still == nullptr) return;
@@ -163,8 +164,8 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply) {
 void Waiters::PutBack(const Request& request, std::string_view reply) {
   std::vector<std::string> args = request.Undo(reply);
   if (args.empty() || *self_ == nullptr) return;
-  auto order = std::make_unique<routing::ClientOrder>();
-  routing::ClientOrder& client = *order;
+  auto order = std::make_unique<routing::ClientHandle>();
+  routing::ClientHandle& client = *order;
   auto done = [self = self_, order = std::move(order)](const std::string& result) {
     if (*self == nullptr) return;
     (result.starts_with('-') ? (*self)->put_back_failures_ : (*self)->put_back_).Increment();

@@ -43,7 +43,7 @@ class EventsKeeper {
   void Tell(uint64_t gid, const std::string& letters);
 
   routing::Router& router_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   std::vector<uint64_t> groups_;  // that own slots
   std::set<uint64_t> joined_;     // had no setting, and may not have that of the others yet
   std::map<uint64_t, Answer> answers_;

@@ -35,7 +35,7 @@ std::string ReplyAfterCopying(std::string reply, std::string_view outcome) {
 }
 
 // The write names every slot, so it follows slots that move meanwhile.
-void CopyToAllSlots(routing::Router& router, routing::ClientOrder& client, std::string reply,
+void CopyToAllSlots(routing::Router& router, routing::ClientHandle& client, std::string reply,
                     routing::ReplyDone done) {
   auto write = [&router, &client, reply = std::move(reply),
                 done = std::move(done)](const std::string& read) mutable {
@@ -56,7 +56,7 @@ void CopyToAllSlots(routing::Router& router, routing::ClientOrder& client, std::
 
 void SubmitFunctionChange(routing::Router& router, const redis::Command& command,
                           const std::vector<std::string_view>& args, routing::ClientMode mode,
-                          routing::ClientOrder& client, routing::ReplyDone done) {
+                          routing::ClientHandle& client, routing::ReplyDone done) {
   router.Submit(command, args, mode, client,
                 [&router, &client, done = std::move(done)](std::string reply) mutable {
                   if (!ConfirmsLibraries(reply)) return done(std::move(reply));

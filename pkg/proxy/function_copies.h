@@ -19,7 +19,7 @@ namespace kdb::proxy {
 // Otherwise it is as Router::Submit.
 void SubmitFunctionChange(routing::Router& router, const redis::Command& command,
                           const std::vector<std::string_view>& args, routing::ClientMode mode,
-                          routing::ClientOrder& client, routing::ReplyDone done);
+                          routing::ClientHandle& client, routing::ReplyDone done);
 
 // Finishes a change whose proxy died, or that a group missed. It runs on the router's executor.
 // Several proxies may do this at once.
@@ -42,7 +42,7 @@ class FunctionKeeper {
   bool Serves(uint64_t gid) const;
 
   routing::Router& router_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   std::vector<uint64_t> groups_;            // that own slots, and are not abandoned
   std::map<uint64_t, std::string> stamps_;  // of the groups that have answered in this round
   std::string newest_;                      // the greatest of them

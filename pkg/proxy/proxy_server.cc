@@ -132,6 +132,8 @@ void ProxyServer::CreateThreads() {
   // A larger reply would close its client's connection without a word.
   options.router.max_reply_bytes =
       std::min(options_.max_output_bytes, options_.max_output_total_bytes);
+  options.router.strict_order = options_.strict_order;
+  options.router.atomic_multi_key = options_.atomic_multi_key;
   options.router.max_key_bytes = options_.max_key_bytes;
   options.connection.request.max_bulk_bytes = options_.max_bulk_bytes;
   options.connection.request.max_request_bytes = options_.max_request_bytes;

@@ -37,7 +37,8 @@ class JoinedScan {
  public:
   JoinedScan(routing::Router& router, const redis::Command& command,
              const std::vector<std::string_view>& args, resp::Version version,
-             routing::ClientOrder& client, std::function<bool()> is_newest, routing::ReplyDone done)
+             routing::ClientHandle& client, std::function<bool()> is_newest,
+             routing::ReplyDone done)
       : router_(router),
         command_(command),
         args_(args.begin(), args.end()),
@@ -114,7 +115,7 @@ class JoinedScan {
   const redis::Command& command_;
   const std::vector<std::string> args_;
   const resp::Version version_;
-  routing::ClientOrder& client_;
+  routing::ClientHandle& client_;
   const std::function<bool()> is_newest_;
   routing::ReplyDone done_;
   uint64_t cursor_ = 0;  // of the next page
@@ -128,7 +129,7 @@ class JoinedScan {
 
 void SubmitScan(routing::Router& router, const redis::Command& command,
                 const std::vector<std::string_view>& args, routing::ClientMode mode,
-                routing::ClientOrder& client, std::function<bool()> is_newest,
+                routing::ClientHandle& client, std::function<bool()> is_newest,
                 routing::ReplyDone done) {
   // Any other database is in one group, which gives short cursors itself.
   const absl::StatusOr<redis::ScanOptions> options = redis::ParseScan(args);

@@ -18,7 +18,7 @@ inline constexpr size_t kMaxJoinedBytes = 256 << 10;
 // Only then does the page go on, because that command may already have run at the next group.
 void SubmitScan(routing::Router& router, const redis::Command& command,
                 const std::vector<std::string_view>& args, routing::ClientMode mode,
-                routing::ClientOrder& client, std::function<bool()> is_newest,
+                routing::ClientHandle& client, std::function<bool()> is_newest,
                 routing::ReplyDone done);
 
 }  // namespace kdb::proxy

@@ -47,7 +47,7 @@ class ShardProbe {
   ShardWatch& watch_;
   bool asks_;
   Clock::Duration asked_at_{};
-  routing::ClientOrder order_;  // of the question under way
+  routing::ClientHandle order_;  // of the question under way
 };
 
 }  // namespace kdb::proxy

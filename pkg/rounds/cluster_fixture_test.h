@@ -151,7 +151,7 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
   }
 
   // The string gets the reply, with spaces for its line ends. It lives as long as the test.
-  std::string& Send(const Words& words, routing::ClientOrder& client, Proxy* proxy = nullptr) {
+  std::string& Send(const Words& words, routing::ClientHandle& client, Proxy* proxy = nullptr) {
     const std::vector<std::string_view> args(words.begin(), words.end());
     std::string& reply = replies_.emplace_back();
     (proxy == nullptr ? *proxy_ : *proxy)
@@ -159,7 +159,7 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
     return reply;
   }
   std::string& Send(const Words& words) { return Send(words, clients_.emplace_back()); }
-  std::string& SendTransaction(const std::vector<Words>& commands, routing::ClientOrder& client,
+  std::string& SendTransaction(const std::vector<Words>& commands, routing::ClientHandle& client,
                                Proxy* proxy = nullptr) {
     std::vector<routing::QueuedCommand> queued;
     for (const Words& words : commands) {
@@ -215,7 +215,7 @@ class RoundsTest : public ::testing::Test, private routing::ShardLinkFactory {
   std::map<uint64_t, TestGroup> groups_;
   std::list<std::string> replies_;
   std::unique_ptr<Proxy> proxy_;
-  std::list<routing::ClientOrder> clients_;
+  std::list<routing::ClientHandle> clients_;
 
  private:
   std::unique_ptr<routing::ShardLink> Connect(uint64_t gid, const std::string& /*address*/,

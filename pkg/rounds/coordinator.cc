@@ -22,15 +22,15 @@ bool IsOlder(const Member& a, const Member& b) { return a.op->number < b.op->num
 
 }  // namespace
 
-// The slots and the clients of some ops. Ops that share either keep their order.
-class Coordinator::Footprint {
+// The slots and the clients of some ops. Ops that share either share a round, or take turns.
+class Coordinator::Company {
  public:
   void Add(const Member& member) {
     slots_ |= member.slots;
     AddClient(member);
   }
-  void AddClient(const Member& member) { clients_.insert(member.op->client); }
-  bool HasClient(const Member& member) const { return clients_.contains(member.op->client); }
+  void AddClient(const Member& member) { clients_.insert(member.op->client.get()); }
+  bool HasClient(const Member& member) const { return clients_.contains(member.op->client.get()); }
   bool HasSlot(const Member& member) const { return (slots_ & member.slots).any(); }
   const SlotSet& slots() const { return slots_; }
 
@@ -43,24 +43,29 @@ class Coordinator::Footprint {
 struct Coordinator::Draft {
   std::vector<uint64_t> groups;
   std::list<Member> members;
-  Footprint footprint;
+  Company company;
   size_t bytes = 0;
   size_t max_ops = kMaxOps;
+  bool chained = false;  // the order of two of its ops needs kOrderLevel
 
   bool Meets(const Member& member) const {
-    return footprint.HasSlot(member) || footprint.HasClient(member);
+    return company.HasSlot(member) || company.HasClient(member);
+  }
+  bool IsChainedWith(const Member& member) const {
+    return chained || (company.HasClient(member) && member.op->order->NeedsChain(*member.op));
   }
   bool HasRoomFor(const Member& member) const {
-    const size_t slots = (footprint.slots() | member.slots).count();
+    const size_t slots = (company.slots() | member.slots).count();
     return members.empty() || (members.size() < std::min(max_ops, member.max_company) &&
-                               slots <= std::max(kMaxSlots, footprint.slots().count()) &&
+                               slots <= std::max(kMaxSlots, company.slots().count()) &&
                                bytes + member.op->bytes() <= kMaxBytes);
   }
   void Add(Member member, const std::vector<uint64_t>& its_groups) {
     std::vector<uint64_t> all;
     std::ranges::set_union(groups, its_groups, std::back_inserter(all));
     groups = std::move(all);
-    footprint.Add(member);
+    chained = IsChainedWith(member);
+    company.Add(member);
     bytes += member.op->bytes();
     max_ops = std::min(max_ops, member.max_company);
     members.push_back(std::move(member));
@@ -83,10 +88,8 @@ Coordinator::~Coordinator() { router_.SetCrossGroup(nullptr); }
 void Coordinator::Take(routing::ShardOp& op) {
   Member member;
   member.op = &op;
-  member.strays = op.strays;
-  if (op.overtaken != nullptr) member.max_company = 1;
+  member.strays = op.crossing == routing::Crossing::kStrays;
   for (const shard::Slot slot : op.slots) member.slots.set(slot);
-  if (op.strays) scripts_.NoteStrayed(op);
   auto at = waiting_.end();
   while (at != waiting_.begin() && IsOlder(member, *std::prev(at))) --at;
   waiting_.insert(at, std::move(member));
@@ -104,7 +107,7 @@ void Coordinator::WantSchedule() {
 // An op that waits for a slot keeps younger ops from its slots. One that waits for a leader does
 // not, or a group that is down would hold up the others.
 void Coordinator::Schedule() {
-  Footprint ahead;
+  Company ahead;
   for (const auto& round : rounds_) {
     if (round->released()) continue;
     for (const Member& member : round->members()) ahead.Add(member);
@@ -112,45 +115,33 @@ void Coordinator::Schedule() {
   const Clock::Duration now = clock_.Monotonic();
   const SlotSet resting = stuck_.Resting(now);
   std::vector<Draft> drafts;
-  std::vector<std::pair<routing::ShardOp*, std::string>> refused;  // with their replies
+  std::vector<std::pair<routing::ShardOp*, routing::Reply>> refused;
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto member = next++;
-    if (member->op->unwanted()) {
-      router_.LeaveRound(*member->op);
+    routing::ShardOp& op = *member->op;
+    if (op.unwanted()) {
+      router_.LeaveRound(op);
       waiting_.erase(member);
       continue;
     }
     if (ahead.HasClient(*member)) continue;
     const std::vector<uint64_t> groups = GroupsOf(*member);
-    if (const uint64_t lost = FindAbandoned(router_, groups); lost != 0) {
-      refused.emplace_back(member->op, routing::RescueReply(lost));
+    if (std::optional<routing::Reply> reply = Refusal(op, groups)) {
+      ahead.AddClient(*member);  // the router may still send the op another way
+      refused.emplace_back(&op, *std::move(reply));
       waiting_.erase(member);
-      continue;
-    }
-    const bool rests = member->not_before > now || (member->slots & resting).any();
-    const Readiness readiness = rests ? kWaits : Check(groups);
-    if (std::string reply = readiness == kReady ? CheckLevels(*member->op, groups) : "";
-        !reply.empty()) {
-      refused.emplace_back(member->op, std::move(reply));
-      waiting_.erase(member);
-      continue;
-    }
-    Draft* draft = nullptr;
-    if (readiness == kReady && !ahead.HasSlot(*member)) draft = DraftFor(*member, groups, drafts);
-    if (readiness == kTooOld) {
-      refused.emplace_back(member->op, kOldLevelReply);
-    } else if (draft != nullptr) {
+    } else if (member->not_before > now || !IsReady(*member, groups, resting)) {
+      ahead.AddClient(*member);
+    } else if (Draft* draft =
+                   ahead.HasSlot(*member) ? nullptr : DraftFor(*member, groups, drafts)) {
       draft->Add(std::move(*member), groups);
+      waiting_.erase(member);
     } else {
-      readiness == kReady ? ahead.Add(*member) : ahead.AddClient(*member);
-      continue;
+      ahead.Add(*member);
     }
-    waiting_.erase(member);
   }
   for (Draft& draft : drafts) Start(std::move(draft));
-  for (const auto& [op, reply] : refused) {
-    router_.EndRound(*op, 0, {.code = wire::ResultCode::kFailed, .reply = reply});
-  }
+  for (auto& [op, reply] : refused) router_.FailRound(*op, std::move(reply));
   if (waiting_.empty() || std::exchange(look_armed_, true)) return;
   messenger_.Later(kLookEvery, [this] {
     look_armed_ = false;
@@ -181,31 +172,43 @@ std::vector<uint64_t> Coordinator::GroupsOf(Member& member) const {
 }
 
 // No round starts while one of its groups has no leader: it would keep the others' slots.
-Coordinator::Readiness Coordinator::Check(const std::vector<uint64_t>& groups) {
-  Readiness readiness = kReady;
+bool Coordinator::IsReady(const Member& member, const std::vector<uint64_t>& groups,
+                          const SlotSet& resting) {
+  using routing::Awaited;
+  std::optional<Awaited> obstacle;
   for (const uint64_t gid : groups) {
-    const routing::GroupView view = router_.ViewOf(gid);
-    if (view.lends()) continue;
-    // A group of the first release answers no greeting.
-    if (view.level_known && (view.has_leader ? view.level < kLoanLevel : view.level == 0)) {
-      return kTooOld;
-    }
-    readiness = kWaits;
+    if (router_.ViewOf(gid).lends()) continue;
+    obstacle = Awaited::kRoundLeader;
     Greet(gid);
   }
-  return readiness;
+  if (!obstacle && (member.slots & resting).any()) obstacle = Awaited::kRoundSlots;
+  if (member.op->overtakes()) obstacle = Awaited::kTurn;
+  // The reasons that a round has found stay until the next round.
+  Awaited& awaits = member.op->awaits;
+  const bool is_over = awaits == Awaited::kRoundLeader || awaits == Awaited::kTurn;
+  awaits = obstacle.value_or(is_over ? Awaited::kRounds : awaits);
+  return !obstacle;
 }
 
-std::string Coordinator::CheckLevels(const routing::ShardOp& op,
-                                     const std::vector<uint64_t>& groups) {
+std::optional<routing::Reply> Coordinator::Refusal(const routing::ShardOp& op,
+                                                   const std::vector<uint64_t>& groups) {
+  using routing::Reply;
+  using routing::ReplyKind;
+  if (const uint64_t lost = FindAbandoned(router_, groups); lost != 0) {
+    return Reply(routing::RescueReply(lost), ReplyKind::kAbandoned);
+  }
   for (const uint64_t gid : groups) {
-    const uint32_t level = router_.ViewOf(gid).level;
-    const redis::Command* later = routing::CommandAbove(op, level);
+    const routing::GroupView view = router_.ViewOf(gid);
+    // A group of the first release answers no greeting.
+    if (view.level_known && (view.has_leader ? view.level < kLoanLevel : view.level == 0)) {
+      return Reply(std::string(kOldLevelReply), ReplyKind::kNoRound);
+    }
+    const redis::Command* later = view.lends() ? routing::CommandAbove(op, view.level) : nullptr;
     if (later == nullptr) continue;
     Greet(gid);  // its level may have risen
-    return routing::UpgradeReply(*later, level, gid);
+    return Reply(routing::UpgradeReply(*later, view.level, gid), ReplyKind::kNeedsUpgrade);
   }
-  return {};
+  return std::nullopt;
 }
 
 // Any answer tells the router the group's leader, level and log time.
@@ -220,6 +223,11 @@ void Coordinator::Greet(uint64_t gid) {
       });
 }
 
+bool Coordinator::AnyBelowOrderLevel(const std::vector<uint64_t>& groups) const {
+  return std::ranges::any_of(
+      groups, [this](uint64_t gid) { return router_.ViewOf(gid).level < kOrderLevel; });
+}
+
 // An op joins the round that it would otherwise have to wait for. There is only one round at a time
 // for each set of groups, so that rounds grow with the load.
 Coordinator::Draft* Coordinator::DraftFor(const Member& member, const std::vector<uint64_t>& groups,
@@ -231,7 +239,11 @@ Coordinator::Draft* Coordinator::DraftFor(const Member& member, const std::vecto
   } else if (std::any_of(std::next(draft), drafts.end(), meets)) {
     return nullptr;
   }
-  if (draft != drafts.end()) return draft->HasRoomFor(member) ? &*draft : nullptr;
+  if (draft != drafts.end()) {
+    const bool loses_order = draft->IsChainedWith(member) &&
+                             (AnyBelowOrderLevel(groups) || AnyBelowOrderLevel(draft->groups));
+    return draft->HasRoomFor(member) && !loses_order ? &*draft : nullptr;
+  }
   auto runs = [&groups](const auto& round) {
     return !round->released() && round->groups() == groups;
   };
@@ -247,8 +259,8 @@ void Coordinator::Start(Draft draft) {
     rounds_.remove_if([round](const auto& other) { return other.get() == round; });
   };
   const auto round = std::make_shared<Round>(
-      Round::Parts{router_, messenger_, clock_, metrics_, scripts_, stuck_},
-      std::move(draft.members), std::move(draft.groups), Round::Listener{released, ended});
+      Round::Parts{router_, messenger_, clock_, metrics_, stuck_}, std::move(draft.members),
+      std::move(draft.groups), Round::Listener{released, ended});
   rounds_.push_back(round);
   round->Start(random_, claimant_base_);
 }
@@ -258,13 +270,13 @@ void Coordinator::Claim(const routing::ShardOp& read, uint64_t gid,
   wire::LoanOp claim{.kind = wire::LoanKind::kClaim, .slots = {slots.begin(), slots.end()}};
   claim.claimant =
       ClaimantAt(router_, gid, claimant_base_ + read.number, read.deadline - clock_.Monotonic());
-  std::set<shard::Slot>& claimed = read_claims_[read.number][gid];
+  std::set<shard::Slot>& claimed = read_claims_[&read][gid];
   claimed.insert(slots.begin(), slots.end());
   messenger_.Send(gid, claim, nullptr);
 }
 
 void Coordinator::EndClaims(const routing::ShardOp& read) {
-  const auto claims = read_claims_.extract(read.number);
+  const auto claims = read_claims_.extract(&read);
   if (claims.empty()) return;
   for (const auto& [gid, slots] : claims.mapped()) {
     messenger_.Send(gid,

@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -17,7 +18,6 @@
 #include "pkg/rounds/messenger.h"
 #include "pkg/rounds/round.h"
 #include "pkg/rounds/round_metrics.h"
-#include "pkg/rounds/script_history.h"
 #include "pkg/routing/cross_group.h"
 #include "pkg/routing/router.h"
 
@@ -42,28 +42,26 @@ class Coordinator final : public routing::CrossGroup {
   Coordinator& operator=(const Coordinator&) = delete;
 
   void Take(routing::ShardOp& op) override;
-  routing::ScriptPlan PlanScript(routing::ShardOp& op) override { return scripts_.Plan(op); }
-  void NoteStayed(const routing::ShardOp& op, bool in_its_slots) override {
-    scripts_.NoteStayed(op, in_its_slots);
-  }
   void Claim(const routing::ShardOp& read, uint64_t gid,
              std::span<const shard::Slot> slots) override;
   void EndClaims(const routing::ShardOp& read) override;
 
  private:
   struct Draft;
-  class Footprint;
-
-  enum Readiness : uint8_t { kReady, kWaits, kTooOld };
+  class Company;
 
   void WantSchedule();
   void Schedule();
   // Returns them in ascending order. It may add slots to the member.
   std::vector<uint64_t> GroupsOf(Member& member) const;
-  Readiness Check(const std::vector<uint64_t>& groups);
-  // Returns the error if one of the groups does not know a command of the op yet.
-  std::string CheckLevels(const routing::ShardOp& op, const std::vector<uint64_t>& groups);
+  // Notes in the op what it waits for. No op should ask for the `resting` slots now.
+  bool IsReady(const Member& member, const std::vector<uint64_t>& groups, const SlotSet& resting);
+  // Returns the error if one of the groups is abandoned, or too old for the op.
+  std::optional<routing::Reply> Refusal(const routing::ShardOp& op,
+                                        const std::vector<uint64_t>& groups);
   void Greet(uint64_t gid);
+  // Whether one of the groups would let an op of a run pass a refused one.
+  bool AnyBelowOrderLevel(const std::vector<uint64_t>& groups) const;
   // Returns the draft that takes the member, perhaps a new one. Null: it has to wait.
   Draft* DraftFor(const Member& member, const std::vector<uint64_t>& groups,
                   std::vector<Draft>& drafts) const;
@@ -74,7 +72,6 @@ class Coordinator final : public routing::CrossGroup {
   Random random_;
   const uint64_t claimant_base_;  // plus an op's number
   RoundMetrics metrics_;
-  ScriptHistory scripts_;
   StuckSlots stuck_;
   Messenger messenger_;
 
@@ -82,8 +79,8 @@ class Coordinator final : public routing::CrossGroup {
   std::list<std::shared_ptr<Round>> rounds_;  // the callbacks of a round hold weak references
   // The groups with a greeting under way. Its callback holds a weak reference.
   const std::shared_ptr<std::set<uint64_t>> greetings_ = std::make_shared<std::set<uint64_t>>();
-  // The groups and slots that reads have claimed, by the reads' numbers.
-  std::map<uint64_t, std::map<uint64_t, std::set<shard::Slot>>> read_claims_;
+  // The groups and slots that reads have claimed.
+  std::map<const routing::ShardOp*, std::map<uint64_t, std::set<shard::Slot>>> read_claims_;
   bool schedule_posted_ = false;
   bool look_armed_ = false;
 };

@@ -94,7 +94,7 @@ TEST_F(RoundsTest, AStuckSlotHoldsUpOnlyItsOwnOps) {
 
 TEST_F(RoundsTest, TheWriteOfAClientThatLeavesIsExecuted) {
   WarmUp();
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   const std::string& write = SendTransaction({{"INCR", a_}, {"INCR", b_}}, client);
   const std::string& read = Send({"SINTER", KeyAt(1, 1), c_}, client);
   loop_.RunFor(kHop / 2);

@@ -22,11 +22,11 @@ constexpr redis::Command kFetchRow =
     LoanRow(wire::kFetchCommand, 2, redis::kReadonly | redis::kFast);
 
 template <typename Answer>
-absl::StatusOr<Answer> ReadAnswer(const std::string& reply) {
-  if (reply.starts_with("-UNKNOWN")) return absl::UnknownError(reply);
-  if (reply.starts_with("-OOM")) return absl::ResourceExhaustedError(reply);
-  if (reply.starts_with('-')) return absl::UnavailableError(reply);
-  absl::StatusOr<Answer> answer = wire::DecodeLoanMessage<Answer>(reply);
+absl::StatusOr<Answer> ReadAnswer(const routing::Reply& reply) {
+  if (reply.kind == routing::ReplyKind::kUnknown) return absl::UnknownError(reply.bytes);
+  if (reply.kind == routing::ReplyKind::kDiskFull) return absl::ResourceExhaustedError(reply.bytes);
+  if (reply.is_error()) return absl::UnavailableError(reply.bytes);
+  absl::StatusOr<Answer> answer = wire::DecodeLoanMessage<Answer>(reply.bytes);
   if (answer.ok()) return answer;
   return absl::UnknownError("-UNKNOWN a shard group's answer cannot be read\r\n");
 }
@@ -54,12 +54,13 @@ void Messenger::Later(Clock::Duration delay, Task task) {
 
 template <typename Answer>
 routing::ReplyDone Messenger::Receive(Done<Answer> done) {
-  return [this, alive = std::weak_ptr(alive_), done = std::move(done)](std::string reply) mutable {
-    if (alive.expired() || done == nullptr) return;
-    Later({}, [done = std::move(done), reply = std::move(reply)]() mutable {
-      done(ReadAnswer<Answer>(reply));
-    });
-  };
+  return
+      [this, alive = std::weak_ptr(alive_), done = std::move(done)](routing::Reply reply) mutable {
+        if (alive.expired() || done == nullptr) return;
+        Later({}, [done = std::move(done), reply = std::move(reply)]() mutable {
+          done(ReadAnswer<Answer>(reply));
+        });
+      };
 }
 
 }  // namespace kdb::rounds

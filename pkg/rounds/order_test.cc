@@ -9,7 +9,7 @@ namespace {
 constexpr char kReadsArgument[] = "return redis.call('get', ARGV[1])";
 
 TEST_F(RoundsTest, APipelineKeepsItsOrderOnEachSlot) {
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   Send({"SET", a_, "1"}, client);
   Send({"RENAME", a_, b_}, client);
   Send({"APPEND", b_, "2"}, client);
@@ -23,76 +23,49 @@ TEST_F(RoundsTest, APipelineKeepsItsOrderOnEachSlot) {
 
 TEST_F(RoundsTest, ACommandOnAnotherSlotDoesNotWaitForARound) {
   WarmUp();
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   const std::string& across = Send({"MSETNX", a_, "1", b_, "1"}, client);
   EXPECT_EQ(Await(Send({"INCR", KeyAt(1, 1)}, client)), ":1");
   EXPECT_EQ(across, "");
 }
 
-TEST_F(RoundsTest, ANewScriptIsABarrier) {
+TEST_F(RoundsTest, AScriptIsABarrier) {
   WarmUp();
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   Send({"SET", b_, "before"}, client);
   const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
   Send({"SET", b_, "after"}, client);
   EXPECT_EQ(Await(seen), "$6 before");
 }
 
-TEST_F(RoundsTest, ATrustedScriptThatWasOvertakenWritesNothing) {
+TEST_F(RoundsTest, NothingOvertakesAScriptThatStraysForTheFirstTime) {
   for (const std::string& key : {b_, c_}) {  // at a lender, and at the home
     const std::string script = std::string(kReadsArgument) + " --" + key;
-    for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i)
-      Call({"EVAL", script, "1", a_, a_});
-    routing::ClientOrder client;
+    for (int i = 0; i < 200; ++i) Call({"EVAL", script, "1", a_, a_});
+    routing::ClientHandle client;
     const std::string& seen = Send({"EVAL", script, "1", a_, key}, client);
     Send({"SET", key, "after"}, client);
-    EXPECT_THAT(Await(seen), ::testing::HasSubstr("non local key"));
-    const std::string& again = Send({"EVAL", script, "1", a_, key}, client);
-    Send({"SET", key, "later"}, client);
-    EXPECT_EQ(Await(again), "$5 after");
+    Send({"EVAL", "return redis.call('append', ARGV[1], '!')", "1", KeyAt(2, 1), key}, client);
+    EXPECT_EQ(Await(Send({"GET", key}, client)), "$6 after!");
+    EXPECT_EQ(seen, "$-1");
   }
 }
 
-TEST_F(RoundsTest, ANewScriptOvertakesATrustedOneOnKeysThatItDoesNotName) {
-  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i)
-    Call({"EVAL", kReadsArgument, "1", a_, a_});
-  Call({"SET", b_, "before"});
-  routing::ClientOrder client;
-  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
-  Send({"EVAL", "return redis.call('set', ARGV[1], 'after')", "1", KeyAt(2, 1), b_}, client);
-  EXPECT_THAT(Await(seen), ::testing::HasSubstr("non local key"));
-}
-
-TEST_F(RoundsTest, ATrustedScriptMayStrayWhereNoLaterCommandWent) {
-  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
-    Call({"EVAL", kReadsArgument, "1", a_, a_});
-  }
-  routing::ClientOrder client;
-  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
-  Send({"SET", c_, "after"}, client);
-  EXPECT_EQ(Await(seen), "$-1");
-}
-
-// The group might refuse the command, and still let the script reach its key.
-TEST_F(RoundsTest, ANewScriptWaitsForEarlierCommandsAtItsGroup) {
+// Below kOrderLevel the group might refuse the command, and still let the script reach its key.
+TEST_F(RoundsTest, AScriptWaitsForEarlierCommandsAtItsGroup) {
   WarmUp();
   const uint64_t before = group(1).entries;
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   Send({"SET", KeyAt(1, 1), "first"}, client);
   const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)}, client);
   EXPECT_EQ(Await(seen), "$5 first");
   EXPECT_EQ(group(1).entries - before, 2);
 }
 
-TEST_F(RoundsTest, AnUndeclaredSlotOfTheSameGroupEndsTrustForGood) {
-  Call({"EVAL", kReadsArgument, "1", a_, KeyAt(1, 1)});
-  for (uint32_t i = 0; i < ScriptHistory::kCallsForTrust; ++i) {
-    Call({"EVAL", kReadsArgument, "1", a_, a_});
-  }
-  routing::ClientOrder client;
-  const std::string& seen = Send({"EVAL", kReadsArgument, "1", a_, b_}, client);
-  Send({"SET", b_, "after"}, client);
-  EXPECT_EQ(Await(seen), "$-1");
+TEST_F(RoundsTest, OneStrayCallIsSoonForgotten) {
+  Call({"EVAL", kReadsArgument, "1", a_, b_});
+  for (int i = 0; i < 20; ++i) Call({"EVAL", kReadsArgument, "1", a_, a_});
+  EXPECT_EQ(proxy_->rounds.committed.Value(), 2);
 }
 
 TEST_F(RoundsTest, AScriptThatHasStrayedGoesStraightToRounds) {

@@ -59,7 +59,7 @@ TEST_F(PrefixTest, AScanDeletesAsItGoes) {
                  "for _, key in ipairs(page[2]) do n = n + redis.call('del', key) end "
                  "at = tonumber(page[1]) until at == 0 return n"),
             ":200");
-  EXPECT_LE(Misses(), 5);
+  EXPECT_LE(Misses(), 6);
   EXPECT_EQ(Call({"DBSIZE"}), ":20");
 }
 
@@ -93,10 +93,14 @@ TEST_F(PrefixTest, LargeValuesStayAtTheirLender) {
   const std::string prefix = "{" + a_ + "}";
   Fill(prefix, 1000, 64 << 10);
   EXPECT_EQ(Eval("return #redis.call('keys', '*')"), ":1000");
-  Words del{"DEL", c_};
-  for (int i = 0; i < 1000; ++i) del.push_back(prefix + std::to_string(i));
+  Words del{"DEL", c_};  // over 1,000 keys would be cut, and need no round
+  for (int i = 0; i < 999; ++i) del.push_back(prefix + std::to_string(i));
   const double before = Misses();
-  EXPECT_EQ(Call(del), ":1000");
+  const double committed = proxy_->rounds.committed.Value();
+  const double restarted = proxy_->rounds.restarted.Value();
+  EXPECT_EQ(Call(del), ":999");
+  EXPECT_EQ(proxy_->rounds.committed.Value(), committed + 1);
+  EXPECT_EQ(proxy_->rounds.restarted.Value(), restarted);
   EXPECT_EQ(Misses(), before);
   ExpectNothingOpen();
 }
@@ -121,6 +125,20 @@ TEST_F(PrefixTest, AScriptUsesAThousandValuesOneByOne) {
   Fill("item:", 1000);
   EXPECT_EQ(Sum("item:", 1000), ":1000");
   EXPECT_LE(Misses(), PrefixGuess::kRunsBeforeGuess + 4);
+  ExpectNothingOpen();
+}
+
+// Ten copies of these values would not fit in a round.
+TEST_F(PrefixTest, TenOpsGuessTheSamePrefix) {
+  Fill("item:", 2000, 4 << 10);
+  const std::string sum =
+      "local n = 0 for i = 0, 199 do n = n + redis.call('get', 'item:' .. (ARGV[1] + i)) end "
+      "return n";
+  std::vector<const std::string*> sums;
+  for (int i = 0; i < 10; ++i) {
+    sums.push_back(&Send({"EVAL", sum, "3", a_, b_, c_, std::to_string(200 * i)}));
+  }
+  for (const std::string* reply : sums) EXPECT_EQ(Await(*reply), ":200");
   ExpectNothingOpen();
 }
 

@@ -31,9 +31,7 @@ constexpr size_t kMaxWantBytes = 128 << 10;  // in one op
 
 // MSET, DEL and UNLINK never read the values that they replace.
 wire::WantKind WantOfNamedKeys(const routing::ShardOp& op) {
-  const bool replaces = op.transaction == nullptr &&
-                        op.command->route == redis::Route::kSplitKeys && redis::Writes(*op.command);
-  return replaces ? wire::WantKind::kName : wire::WantKind::kKey;
+  return op.splits() && op.writes() ? wire::WantKind::kName : wire::WantKind::kKey;
 }
 
 }  // namespace
@@ -93,14 +91,21 @@ void Round::AddSlot(shard::Slot slot) {
 void Round::AddWant(const wire::Want& want) {
   AddSlot(want.slot);
   const uint64_t owner = parts_.router.OwnerOf(want.slot);
-  if (owner != home()) lenders_[owner].wants.emplace_back(want);
+  if (owner == home()) return;
+  Lender& lender = lenders_[owner];
+  const bool repeated =
+      wire::IsPrefix(want.kind) &&
+      !lender.prefixes.emplace(want.slot, want.database, want.kind, std::string(want.key)).second;
+  if (!repeated) lender.wants.emplace_back(want);
 }
 
 // Rounds borrow in the order of the groups' ids, so none waits in a circle. After a miss the round
 // never waits, and so it may ask all groups at once.
 void Round::Gather() {
   if (parts_.clock.Monotonic() - began_ >= patience_) return RestartLate();
-  if (WantsPrefixOfOldGroup()) return DropGuessesOrFail(kNoNamesYetReply);
+  if (WantsPrefixOfOldGroup()) {
+    return DropGuessesOrFail(kNoNamesYetReply, routing::ReplyKind::kNoRound);
+  }
   for (auto& [gid, lender] : lenders_) {
     if (lender.lent == lender.slots && lender.wants.empty()) continue;
     Ask(gid, lender);
@@ -126,9 +131,16 @@ void Round::Ask(uint64_t gid, Lender& lender) {
   }
   if (!lends && !lender.next.empty()) op.from = lender.next;
   const bool lists = ListsAt(gid);
+  bool has_prefix = false;
   for (size_t bytes = 0; op.wants.size() < lender.wants.size() && bytes < kMaxWantBytes;) {
     wire::Want want = lender.wants[op.wants.size()].view();
-    if (lends && wire::IsPrefix(want.kind)) break;
+    if (wire::IsPrefix(want.kind)) {
+      // An answer has one count of keys, so names and guesses go in separate fetches.
+      const bool is_guess = want.kind == wire::WantKind::kKeys;
+      if (lends || (has_prefix && is_guess != lender.guessing)) break;
+      has_prefix = true;
+      lender.guessing = is_guess;
+    }
     if (!lists && want.kind == wire::WantKind::kName) want.kind = wire::WantKind::kKey;
     op.wants.push_back(want);
     bytes += op.wants.back().key.size() + sizeof(wire::Want);
@@ -164,11 +176,11 @@ void Round::OnParcel(uint64_t gid, bool lends, const absl::StatusOr<wire::LoanAn
 // Large rounds share the proxy's room for replies, so they take turns when it is short.
 bool Round::HasRoomFor(size_t bytes) {
   constexpr size_t kCopies = 3;  // here, in the run's op, and in its batch
-  routing::ReplyRoom* room = parts_.router.reply_room();
+  routing::ReplyRoom* room = parts_.router.options().reply_room;
   if (room == nullptr || parcel_bytes_ <= kSmallParcelBytes) return true;
   // Any member's client may have overdrawn the room with a reply that waits for this round.
   return std::ranges::any_of(members_, [&](const Member& member) {
-    return room->Extend(room_, kCopies * bytes, {member.op->client, member.op->number},
+    return room->Extend(room_, kCopies * bytes, {member.op->client.get(), member.op->number},
                         /*others_first=*/false);
   });
 }
@@ -187,7 +199,7 @@ void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> move
     case wire::LoanCode::kLevel:
       return Restart(kPauseAfterError);
     case wire::LoanCode::kTooLarge:
-      return FailOrHalve(kTooLargeReply);
+      return FailOrHalve(kTooLargeReply, routing::ReplyKind::kTooLarge);
     case wire::LoanCode::kSkew:
       return FailOrHalve(kSkewReply);
     case wire::LoanCode::kMalformed:
@@ -199,12 +211,15 @@ void Round::OnRefused(wire::LoanCode code, std::span<const wire::MovedSlot> move
 }
 
 void Round::OnError(const absl::Status& error) {
-  if (absl::IsResourceExhausted(error)) return FailOrHalve(std::string(error.message()));
+  if (absl::IsResourceExhausted(error)) {
+    return FailOrHalve(std::string(error.message()), routing::ReplyKind::kDiskFull);
+  }
   Restart(kPauseAfterError);
 }
 
 void Round::Wait(std::span<const uint16_t> busy) {
   parts_.metrics.waits.Increment();
+  for (const Member& member : members_) member.op->awaits = routing::Awaited::kRoundSlots;
   if (missed_) {
     for (Member& member : members_) member.restarts += member.strays ? 1 : 0;
     return Restart();
@@ -239,19 +254,19 @@ void Round::RestartLate() {
   Restart(missed_ ? kPauseAfterLongLoan : milliseconds(0));
 }
 
-void Round::FailOrHalve(std::string_view reply) {
+void Round::FailOrHalve(std::string_view reply, routing::ReplyKind kind) {
   for (Member& member : members_) {
     member.max_company = members_.size() / 2;
     member.missed.clear();
   }
-  if (members_.size() == 1) Fail(members_.front(), reply);
+  if (members_.size() == 1) Fail(members_.front(), reply, kind);
   Restart();
 }
 
-void Round::Fail(const Member& member, std::string_view reply) {
+void Round::Fail(const Member& member, std::string_view reply, routing::ReplyKind kind) {
   routing::ShardOp* op = member.op;
   members_.remove_if([op](const Member& other) { return other.op == op; });
-  parts_.router.EndRound(*op, home(), {.code = wire::ResultCode::kFailed, .reply = reply});
+  parts_.router.FailRound(*op, {std::string(reply), kind});
 }
 
 void Round::End() {

@@ -6,9 +6,11 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -16,7 +18,6 @@
 #include "pkg/rounds/member.h"
 #include "pkg/rounds/messenger.h"
 #include "pkg/rounds/round_metrics.h"
-#include "pkg/rounds/script_history.h"
 #include "pkg/rounds/stuck_slots.h"
 
 namespace kdb::rounds {
@@ -32,7 +33,7 @@ uint64_t FindAbandoned(const routing::Router& router, std::span<const uint64_t> 
 class Round : public std::enable_shared_from_this<Round> {
  public:
   static constexpr uint32_t kMaxRuns = 100;  // for one op
-  // A round fetches at most this many keys by their prefix, or fewer if it only guesses.
+  // A round fetches at most this many names by their prefix. Guessed keys count separately.
   static constexpr uint64_t kMaxListedKeys = 200'000;
   static constexpr uint64_t kMaxGuessedKeys = 50'000;
 
@@ -42,7 +43,6 @@ class Round : public std::enable_shared_from_this<Round> {
     Messenger& messenger;
     const Clock& clock;
     RoundMetrics& metrics;
-    ScriptHistory& scripts;
     StuckSlots& stuck;
   };
   struct Listener {
@@ -72,6 +72,9 @@ class Round : public std::enable_shared_from_this<Round> {
     std::string next;             // where the first of them goes on, if it is a prefix
     bool asked = false;           // a lend is under way, or has had no definite answer
     std::string outcome;          // until its return is answered
+    bool guessing = false;        // the prefixes of its last fetch are guesses
+    // All prefixes that were wanted, served or not.
+    std::set<std::tuple<shard::Slot, uint8_t, wire::WantKind, std::string>> prefixes;
   };
 
   // Wraps a member function as a callback that does nothing once the phase has changed.
@@ -102,8 +105,10 @@ class Round : public std::enable_shared_from_this<Round> {
   void Restart(Clock::Duration pause = {});
   void RestartLate();
   // Only a lone op fails. Several are tried again in smaller rounds.
-  void FailOrHalve(std::string_view reply);
-  void Fail(const Member& member, std::string_view reply);
+  void FailOrHalve(std::string_view reply,
+                   routing::ReplyKind kind = routing::ReplyKind::kRoundFailed);
+  void Fail(const Member& member, std::string_view reply,
+            routing::ReplyKind kind = routing::ReplyKind::kRoundFailed);
   void End();
 
   // --- Names and prefixes, in round_prefixes.cc.
@@ -114,8 +119,9 @@ class Round : public std::enable_shared_from_this<Round> {
   bool NoteProgress(Lender& lender, const wire::LoanAnswer& answer);
   // Takes the first key that the member has missed in a run, and may want its relatives.
   void Guess(Member& member, const wire::Want& missed);
-  // As FailOrHalve, but a round with a guess starts again without it.
-  void DropGuessesOrFail(std::string_view reply);
+  // As FailOrHalve, but a lone op with a guess starts again without it.
+  void DropGuessesOrFail(std::string_view reply,
+                         routing::ReplyKind kind = routing::ReplyKind::kTooLarge);
 
   // --- Running and returning, in round_commit.cc.
   void SendRun();
@@ -146,6 +152,7 @@ class Round : public std::enable_shared_from_this<Round> {
   std::deque<std::string> parcels_;
   size_t parcel_bytes_ = 0;
   uint64_t listed_keys_ = 0;
+  uint64_t guessed_keys_ = 0;
   routing::ReplyRoom::Claim room_;      // for large parcels
   size_t pending_ = 0;                  // lends, fetches or returns without an answer
   uint32_t waits_ = 0;                  // in a row

@@ -2,10 +2,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "pkg/base/apply_levels.h"
 #include "pkg/base/mutant.h"
 #include "pkg/rounds/round.h"
 #include "pkg/rounds/round_errors.h"
+#include "pkg/routing/scripts/op_scripts.h"
 #include "pkg/routing/write_window.h"
 
 namespace kdb::rounds {
@@ -44,9 +46,15 @@ bool IsFinal(wire::ResultCode code) {
          code == wire::ResultCode::kFailed || code == wire::ResultCode::kLate;
 }
 
-// An op with such slots has a round of its own.
-bool IsBarred(const routing::ShardOp& op, shard::Slot slot) {
-  return op.overtaken != nullptr && slot < shard::kSlots && (*op.overtaken)[slot];
+// Each op follows the one before it of the same client, so none passes a refused one.
+void ChainByClient(const std::list<Member>& members) {
+  absl::flat_hash_map<const routing::ClientState*, shard::Slot> last;
+  for (const Member& member : members) {
+    routing::ShardOp& op = *member.op;
+    op.follows.clear();
+    const auto [slot, is_first] = last.try_emplace(op.client.get(), op.slots.front());
+    if (!is_first) op.follows.push_back(std::exchange(slot->second, op.slots.front()));
+  }
 }
 
 }  // namespace
@@ -61,6 +69,7 @@ void Round::SendRun() {
   if (members_.empty() || AbandonedGroup() != 0) return Restart();
   const Clock::Duration now = parts_.clock.Monotonic();
   const routing::GroupView view = parts_.router.ViewOf(home());
+  ChainByClient(members_);
   routing::OpEncoder encoder;
   for (const Member& member : members_) {
     if (member.op->sent == Clock::Duration::zero()) member.op->sent = now;
@@ -80,7 +89,6 @@ void Round::SendRun() {
   }
   for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
     if (home_slots_[slot]) run.slots.push_back(slot);
-    if (IsBarred(*members_.front().op, slot)) run.barred.push_back(slot);
   }
   phase_ = Phase::kRunning;
   for (const Member& member : members_) member.op->in_doubt = true;
@@ -122,6 +130,7 @@ void Round::OnNeeds(const wire::RunAnswer& answer) {
     }
     if (!has_missed[place]) continue;
     ++member.runs;
+    member.op->awaits = routing::Awaited::kRuns;
     if (!LimitReached(member).empty()) failed.push_back(&member);
     if (!member.strays || member.runs != kRunsBeforeAllSlots) continue;
     AddAllSlots(member, parts_.router);
@@ -136,8 +145,7 @@ bool Round::Learn(Member& member, const wire::Want& want) {
   member.missed.emplace_back(want);
   if (!member.slots[want.slot]) {
     member.slots.set(want.slot);
-    member.strays = true;
-    parts_.scripts.NoteStrayed(*member.op);
+    if (!std::exchange(member.strays, true)) parts_.router.NoteStrayed(*member.op);
   }
   // The slot may have moved since the round began.
   const uint64_t owner = parts_.router.OwnerOf(want.slot);
@@ -182,16 +190,13 @@ std::list<Member> Round::TakeUnexecuted() {
   auto next = members_.begin();
   for (wire::Result& result : executed_) {
     const auto member = next++;
-    if (result.lent && IsBarred(*member->op, *result.lent)) {
-      result = {.code = wire::ResultCode::kFailed, .reply = kOvertakenReply};
-    }
     if (IsFinal(result.code)) continue;
     member->op->in_doubt = false;
     if (result.lent && *result.lent < shard::kSlots) {
       member->slots.set(*result.lent);
     } else if (left.empty() && result.code == wire::ResultCode::kDeferred) {
       // A missing text may be the cause.
-      if (!member->op->answered) routing::Router::AddScriptTexts(*member->op);
+      if (!member->op->answered) routing::AddScriptTexts(*member->op);
     } else if (left.empty()) {
       member->not_before = parts_.clock.Monotonic() + kPauseAfterFrozen;
     }
@@ -239,8 +244,10 @@ void Round::GiveUp() {
     listener_.released({});
   }
   const uint64_t lost = AbandonedGroup();
+  const std::string text =
+      lost != 0 ? routing::AbandonedText(lost, /*in_round=*/true) : routing::UnsettledText(home());
   for (const Member& member : std::exchange(members_, {})) {
-    parts_.router.EndRoundInDoubt(*member.op, lost != 0 ? lost : home());
+    parts_.router.FailRound(*member.op, routing::Reply::Error(routing::ReplyKind::kUnknown, text));
   }
   End();
 }

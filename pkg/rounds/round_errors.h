@@ -18,7 +18,7 @@ inline constexpr std::string_view kTooManyRunsReply =
 inline constexpr std::string_view kTooManyNamesReply =
     "-ERR nothing was executed: KEYS, SCAN and RANDOMKEY in a script or transaction may list at "
     "most 200,000 keys or 32 MiB of other shard groups; begin the pattern with a longer prefix, "
-    "or call SCAN by itself\r\n";
+    "or call it outside the script or transaction\r\n";
 inline constexpr std::string_view kNoNamesYetReply =
     "-CROSSSLOT KEYS, SCAN and RANDOMKEY in a script or transaction need all shard groups, and "
     "the upgrade of one is not finished; nothing was executed\r\n";
@@ -31,9 +31,5 @@ inline constexpr std::string_view kSkewReply =
     "the clocks of all kv servers, and finish any upgrade\r\n";
 inline constexpr std::string_view kDamagedReply =
     "-ERR nothing was executed: records that one shard group sent to another were damaged\r\n";
-inline constexpr std::string_view kOvertakenReply =
-    "-ERR Script attempted to access a non local key in a cluster node: it belongs to another "
-    "shard group, where a later command of this pipeline may have used it; nothing was written. "
-    "Send the script again\r\n";
 
 }  // namespace kdb::rounds

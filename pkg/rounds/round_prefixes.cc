@@ -10,13 +10,13 @@ namespace {
 
 bool IsGuess(const OwnedWant& want) { return want.kind == wire::WantKind::kKeys; }
 
-// Returns whether it had one.
-bool DropGuess(Member& member) {
-  if (std::erase_if(member.missed, IsGuess) == 0) return false;
+bool HasGuess(const Member& member) { return std::ranges::any_of(member.missed, IsGuess); }
+
+void DropGuess(Member& member) {
+  std::erase_if(member.missed, IsGuess);
   member.guess.GiveUp();
   member.slots &= ~member.guessed_slots;
   for (const OwnedWant& want : member.missed) member.slots.set(want.slot);
-  return true;
 }
 
 }  // namespace
@@ -39,13 +39,12 @@ bool Round::NoteProgress(Lender& lender, const wire::LoanAnswer& answer) {
   constexpr size_t kFetchesOfLargestRound = 16;
   const wire::Progress progress = answer.progress.value_or(wire::Progress());
   lender.next = progress.next;
-  listed_keys_ += progress.keys;
-  if (lender.next.empty() || lender.wants.empty() || !IsGuess(lender.wants.front())) {
-    return listed_keys_ <= kMaxListedKeys;
-  }
+  uint64_t& keys = lender.guessing ? guessed_keys_ : listed_keys_;
+  keys += progress.keys;
+  if (!lender.guessing || lender.next.empty()) return keys <= kMaxListedKeys;
   // Keys spread evenly over the slots, so the first fetch shows a hopeless guess.
-  return listed_keys_ <= kMaxGuessedKeys &&
-         lender.wants.size() <= (answer.served + 1) * kFetchesOfLargestRound;
+  const auto left = static_cast<size_t>(std::ranges::count_if(lender.wants, IsGuess));
+  return keys <= kMaxGuessedKeys && left <= (answer.served + 1) * kFetchesOfLargestRound;
 }
 
 // A guess leaves out the groups that would make the round wait or fail.
@@ -68,10 +67,15 @@ void Round::Guess(Member& member, const wire::Want& missed) {
   }
 }
 
-void Round::DropGuessesOrFail(std::string_view reply) {
-  bool dropped = false;
-  for (Member& member : members_) dropped |= DropGuess(member);
-  dropped ? Restart() : FailOrHalve(reply);
+void Round::DropGuessesOrFail(std::string_view reply, routing::ReplyKind kind) {
+  if (std::ranges::none_of(members_, HasGuess)) return FailOrHalve(reply, kind);
+  if (members_.size() == 1) {
+    DropGuess(members_.front());
+  } else {
+    // Each guess may fit alone. The ops keep their misses, because finding them again costs runs.
+    for (Member& member : members_) member.max_company = members_.size() / 2;
+  }
+  Restart();
 }
 
 }  // namespace kdb::rounds

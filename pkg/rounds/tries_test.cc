@@ -33,7 +33,7 @@ TEST_F(TriesTest, OnlyACallThatWritesTakesAnEntry) {
 }
 
 TEST_F(TriesTest, APipelineKeepsItsOrder) {
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   const std::string& first = Send({"EVAL", kMayAppend, "1", a_, a_}, client);
   Send({"EVAL", kMayAppend, "1", a_, a_, "1"}, client);
   const std::string& second = Send({"GET", a_}, client);
@@ -46,7 +46,7 @@ TEST_F(TriesTest, APipelineKeepsItsOrder) {
 
 TEST_F(TriesTest, AKeyOfAnotherGroupLeadsToARoundInOrder) {
   Call({"SET", b_, "before"});
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   const std::string& seen = Send({"EVAL", kMayAppend, "1", a_, b_}, client);
   Send({"SET", b_, "after"}, client);
   EXPECT_EQ(Await(seen), "$6 before");
@@ -67,7 +67,7 @@ TEST_F(TriesTest, EvalMakesTheScriptKnownInEachGroup) {
   Proxy other(*this, 2);
   const std::array<uint8_t, 20> bytes = Sha1(kMayAppend);
   const std::string digest = absl::BytesToHexString(std::string(bytes.begin(), bytes.end()));
-  routing::ClientOrder client;
+  routing::ClientHandle client;
   EXPECT_EQ(Await(Send({"EVALSHA", digest, "1", b_, b_}, client, &other)), "$-1");
 }
 

@@ -9,13 +9,6 @@
 
 namespace kdb::routing {
 
-// How to send an op with a script or a SORT, which may use slots that it does not name.
-enum class ScriptPlan : uint8_t {
-  kTrusted,  // as any other op
-  kGuarded,  // to its group; its client's later ops at other groups wait for its answer
-  kBorrows,  // straight to a round
-};
-
 // Holds a group's leader, level and log time, as far as the router knows them.
 struct GroupView {
   bool has_leader = false;
@@ -32,19 +25,13 @@ class CrossGroup {
  public:
   virtual ~CrossGroup() = default;
 
-  // Takes over an op whose client has no earlier op on its slots, other than those given here. The
-  // router still owns the op, and answers it at its deadline. It lives until the router's
-  // EndRound, EndRoundInDoubt or LeaveRound.
+  // Takes over an op that its ClientOrder has admitted to kRound. The router still owns the op, and
+  // answers it at its deadline. It lives until the router's EndRound, FailRound or LeaveRound.
   virtual void Take(ShardOp& op) = 0;
-
-  // The router asks only if several groups have slots.
-  virtual ScriptPlan PlanScript(ShardOp& op) = 0;
-  // A guarded op has run at its group. `in_its_slots`: it has used no slot that it does not name.
-  virtual void NoteStayed(const ShardOp& op, bool in_its_slots) = 0;
 
   // A read keeps meeting loans at group `gid`. It gets the slots next.
   virtual void Claim(const ShardOp& read, uint64_t gid, std::span<const shard::Slot> slots) = 0;
-  // That read has ended.
+  // A read has ended. It may have claimed nothing.
   virtual void EndClaims(const ShardOp& read) = 0;
 };
 

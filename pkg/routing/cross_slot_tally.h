@@ -27,7 +27,7 @@ class CrossSlotTally {
 
   struct Row {
     std::string command;           // as clients call it
-    bool atomic = false;           // it runs as one step; others are cut into parts
+    bool atomic = false;           // it needs a round; others are cut if there is none
     bool needs_one_group = false;  // no round can run it
     uint64_t count = 0;
     std::vector<std::string> examples = {};  // distinct prefixes of keys

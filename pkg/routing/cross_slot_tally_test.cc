@@ -110,7 +110,7 @@ TEST_F(RouterCrossSlots, CommandsOnWholeDatabasesCountOnlyWithSeveralSlots) {
   Exec({{"function", "flush"}});
   CrossSlotTally sum;
   sum.Add(router_->TakeCrossSlots());
-  EXPECT_THAT(TallyLines(sum), ElementsAre("swapdb fails 1 []", "exec with keys fails 1 []",
+  EXPECT_THAT(TallyLines(sum), ElementsAre("swapdb fails 1 []", "exec atomic 1 [a:]",
                                            "exec with function|flush fails 1 []"));
 }
 

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -27,14 +26,14 @@ constexpr auto kLookForRoomEvery = milliseconds(2);
 
 GroupSession::GroupSession(uint64_t gid, const GroupLimits& limits, ShardLinkFactory& links,
                            Executor& executor, const Clock& clock, uint64_t seed,
-                           RouterMetrics& metrics, Router& router)
+                           RouterMetrics& metrics, SessionListener& listener)
     : gid_(gid),
       limits_(limits),
       executor_(executor),
       clock_(clock),
       random_(seed),
       metrics_(metrics),
-      router_(router),
+      listener_(listener),
       self_(std::make_shared<GroupSession*>(this)),
       reads_{
           {{std::min(limits.max_batch_ops, kMostReadOps), limits.max_batch_bytes, /*first_id=*/2},
@@ -50,19 +49,19 @@ void GroupSession::SetMembers(std::vector<std::string> members, const std::strin
 }
 
 void GroupSession::Enqueue(OpPtr op) {
-  if (op->state == OpState::kReading) {
+  if (op->place == Place::kReading) {
     level_wanted_ |= !level_known_ && LaterCommand(*op) != nullptr;
     ReadWindow& window = reads_[op->walks()];
     window.Add(std::move(op));
   } else {
     writes_.PushBack(std::move(op));
   }
-  router_.WantFlush();
+  listener_.WantFlush();
 }
 
 void GroupSession::HoldForResume() {
   holding_ = true;
-  router_.WantFlush();
+  listener_.WantFlush();
 }
 
 bool GroupSession::idle() const {
@@ -79,16 +78,16 @@ void GroupSession::Close() {
 
 void GroupSession::CloseWhenIdle() {
   closing_ = true;
-  router_.WantFlush();
+  listener_.WantFlush();
 }
 
 void GroupSession::Retire() {
   if (std::exchange(retired_, true)) return;
-  router_.WantFlush();
+  listener_.WantFlush();
   executor_.PostAfter(kRetiredPatience, [self = self_] {
     if (*self == nullptr) return;
     (*self)->given_up_ = true;
-    (*self)->router_.WantFlush();
+    (*self)->listener_.WantFlush();
   });
 }
 
@@ -97,7 +96,7 @@ void GroupSession::Abandon() {
   if (std::exchange(abandoned_, true)) return;
   retired_ = given_up_ = true;
   Leave({});
-  router_.WantFlush();
+  listener_.WantFlush();
 }
 
 void GroupSession::EvictAll() {
@@ -105,11 +104,11 @@ void GroupSession::EvictAll() {
     window_.NoteLinkLost();
     AbandonSession();
   }
-  while (!writes_.empty()) router_.Evict(writes_.PopFront());
+  while (!writes_.empty()) listener_.Evict(writes_.PopFront());
   for (ReadWindow& window : reads_) {
-    for (OpPtr& op : window.TakeAll()) router_.Evict(std::move(op));
+    for (OpPtr& op : window.TakeAll()) listener_.Evict(std::move(op));
   }
-  for (OpPtr& op : held_.TakeAll()) router_.Evict(std::move(op));
+  for (OpPtr& op : held_.TakeAll()) listener_.Evict(std::move(op));
 }
 
 void GroupSession::Flush() {
@@ -119,7 +118,7 @@ void GroupSession::Flush() {
     // What is queued behind ops that were refused goes back to its place behind them. Then those
     // are queued, and lead: a slot must be resumed by its oldest op.
     Requeue();
-    router_.OnReadyToResume(gid_);
+    listener_.OnReadyToResume(gid_);
     Requeue();
   }
   DropUnwanted();
@@ -171,15 +170,15 @@ void GroupSession::WatchHeld() {
     if (*self == nullptr) return;
     GroupSession& session = **self;
     session.watching_held_ = false;
-    for (OpPtr& op : session.held_.TakeReady()) session.router_.ReadAgain(std::move(op));
+    for (OpPtr& op : session.held_.TakeReady()) session.listener_.ReadAgain(std::move(op));
     session.WatchHeld();
   });
 }
 
 void GroupSession::DropUnwanted() {
-  while (!writes_.empty() && writes_.front().unwanted()) router_.Drop(writes_.PopFront());
+  while (!writes_.empty() && writes_.front().unwanted()) listener_.Drop(writes_.PopFront());
   for (ReadWindow& window : reads_) {
-    for (OpPtr& op : window.TakeUnwanted()) router_.Drop(std::move(op));
+    for (OpPtr& op : window.TakeUnwanted()) listener_.Drop(std::move(op));
   }
 }
 
@@ -188,7 +187,7 @@ void GroupSession::DropUnwanted(std::vector<OpPtr>& ops) {
                                         [](const OpPtr& op) { return !op->unwanted(); });
   std::vector<OpPtr> dropped(std::make_move_iterator(unwanted), std::make_move_iterator(ops.end()));
   ops.erase(unwanted, ops.end());
-  for (OpPtr& op : dropped) router_.Drop(std::move(op));
+  for (OpPtr& op : dropped) listener_.Drop(std::move(op));
 }
 
 void GroupSession::Connect() {
@@ -208,8 +207,7 @@ void GroupSession::OnBroken(const absl::Status& why) {
   }
   Leave({});
   for (OpPtr& op : suspects) {
-    metrics_.timeouts.Increment();
-    Refuse(std::move(op), SuspectReadReply(gid_));
+    listener_.OnFailed(std::move(op), {SuspectReadReply(gid_), ReplyKind::kTimeout});
   }
 }
 
@@ -230,7 +228,7 @@ bool GroupSession::AnyOutstanding() const {
 
 void GroupSession::NoteAnswer() {
   leader_.Answered(AnyOutstanding());
-  router_.WantFlush();
+  listener_.WantFlush();
 }
 
 // What is cut off without an answer has an unknown fate; a member that does not lead answers the
@@ -271,7 +269,7 @@ void GroupSession::OnReadReply(std::string_view batch_reply) {
       log_time_.Note(reply->log_time_ms, batch.ops.front()->sent, clock_.Monotonic());
     for (size_t i = 0; i < batch.ops.size(); ++i) {
       if (held_.Holds(batch.ops[i], batch.id, reply->results[i].reply.size())) continue;
-      router_.OnResult(std::move(batch.ops[i]), reply->results[i]);
+      listener_.OnResult(std::move(batch.ops[i]), reply->results[i]);
     }
     WatchHeld();
   } else {

@@ -19,14 +19,13 @@
 #include "pkg/routing/held_reads.h"
 #include "pkg/routing/leader_link.h"
 #include "pkg/routing/log_time_estimate.h"
+#include "pkg/routing/ops/op_queue.h"
 #include "pkg/routing/read_window.h"
 #include "pkg/routing/router_metrics.h"
-#include "pkg/routing/shard_op.h"
+#include "pkg/routing/session_listener.h"
 #include "pkg/routing/write_window.h"
 
 namespace kdb::routing {
-
-class Router;
 
 struct GroupLimits {
   size_t max_batch_ops;
@@ -39,14 +38,15 @@ struct GroupLimits {
 class GroupSession final : private ShardLinkHandler {
  public:
   GroupSession(uint64_t gid, const GroupLimits& limits, ShardLinkFactory& links, Executor& executor,
-               const Clock& clock, uint64_t seed, RouterMetrics& metrics, Router& router);
+               const Clock& clock, uint64_t seed, RouterMetrics& metrics,
+               SessionListener& listener);
   ~GroupSession() override;
   GroupSession(const GroupSession&) = delete;
   GroupSession& operator=(const GroupSession&) = delete;
 
   void SetMembers(std::vector<std::string> members, const std::string& leader);
 
-  // Queues an op in kLogged or kReading; Flush sends it.
+  // Queues an op for the log or a read batch; Flush sends it.
   void Enqueue(OpPtr op);
   void Flush();
   // Queues `ops` again, too. All that is queued is in the order submitted then, and what must wait
@@ -55,7 +55,7 @@ class GroupSession final : private ShardLinkHandler {
   // Frees ops that became unwanted while they waited: all when all are.
   void DropUnwanted();
 
-  // The read batch that Enqueue would add `op` to: see client_lanes.h.
+  // The read batch that Enqueue would add `op` to.
   uint64_t forming_read_batch(const ShardOp& op) const { return reads_[op.walks()].forming(); }
   // Forms no more batches until all are answered, then calls OnReadyToResume.
   void HoldForResume();
@@ -134,9 +134,7 @@ class GroupSession final : private ShardLinkHandler {
   void OnDiskFull(WriteBatch& refused);
   void AnswerWaitingFull();
   // An op that did not go into the log and will not: a write gets `reply`, a read goes outside.
-  void KeepOut(OpPtr op, std::string_view reply);
-  // The end of an op that was not executed.
-  void Refuse(OpPtr op, std::string_view reply);
+  void KeepOut(OpPtr op, Reply reply);
   void AbandonSession();
   void EvictAll();
   void BackOff(Direction direction, size_t refused_bytes);
@@ -160,7 +158,7 @@ class GroupSession final : private ShardLinkHandler {
   const Clock& clock_;
   Random random_;
   RouterMetrics& metrics_;
-  Router& router_;  // whose session it is
+  SessionListener& listener_;
   // Shared with posted tasks, which outlive this object: null when it is gone.
   std::shared_ptr<GroupSession*> self_;
 

@@ -6,7 +6,6 @@
 
 #include "pkg/routing/group_session.h"
 #include "pkg/routing/op_keys.h"
-#include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -25,7 +24,7 @@ void GroupSession::OnApplyLevel(uint32_t level) {
   greeted_ = true;
   apply_level_ = std::max(apply_level_, level);
   level_known_ = true;
-  router_.WantFlush();  // reads may wait for it
+  listener_.WantFlush();  // reads may wait for it
 }
 
 const redis::Command* GroupSession::LaterCommand(const ShardOp& op) const {
@@ -46,7 +45,7 @@ void GroupSession::RefuseLater(std::vector<OpPtr>& reads) {
   reads.erase(later, reads.end());
   for (OpPtr& op : refused) {
     const std::string reply = UpgradeReply(*LaterCommand(*op), apply_level_, gid_);
-    Refuse(std::move(op), reply);
+    listener_.OnFailed(std::move(op), {reply, ReplyKind::kNeedsUpgrade});
   }
 }
 

@@ -5,7 +5,6 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/routing/group_session.h"
-#include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -103,7 +102,7 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
   const std::vector<shard::Slot> lifts = std::move(window_.Find(seq)->lifts);
   std::vector<OpPtr> ops = window_.Take(seq);
   if (results.size() != lifts.size() + ops.size()) {
-    for (OpPtr& op : ops) router_.OnOutcomeUnknown(std::move(op));
+    for (OpPtr& op : ops) listener_.OnOutcomeUnknown(std::move(op));
     return;
   }
   // The group refused these lifts, so an op on one of their slots is refused for a reason.
@@ -114,18 +113,18 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
   }
   for (size_t i = 1; i < ops.size(); ++i) {
     if (results[lifts.size() + i].code == wire::ResultCode::kDeferred)
-      router_.NoteTurn(*ops[i - 1]);
+      listener_.NoteTurn(*ops[i - 1]);
   }
   bool held = false;  // behind a refused script or a deferred op the group refuses everything
   for (size_t i = 0; i < ops.size(); ++i) {
     const ShardOp& op = *ops[i];
     const wire::Result& result = results[lifts.size() + i];
     const bool frozen = result.code == wire::ResultCode::kFrozen;
+    auto is_unserved = [&unserved](shard::Slot slot) -> bool { return unserved[slot]; };
+    auto is_refused = [this](shard::Slot slot) -> bool { return refused_[slot]; };
     const bool blocked =
-        frozen &&
-        (held || (!op.resumes && Blocked(op) &&
-                  std::none_of(op.slots.begin(), op.slots.end(),
-                               [&unserved](shard::Slot slot) { return unserved[slot]; })));
+        frozen && (held || std::ranges::any_of(op.follows, is_refused) ||
+                   (!op.resumes && Blocked(op) && std::ranges::none_of(op.slots, is_unserved)));
     NoteSlots(op.slots, result.code);
     const bool deferred = wire::HoldsSession(result.code);
     deferring_ |= deferred;
@@ -136,14 +135,14 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
     if (result.code == wire::ResultCode::kHeld) copied_key_ = WrittenKey(op);
     if (blocked && deferring_) {
       NoteFollower(*ops[i]);
-      router_.OnDeferred(std::move(ops[i]), /*first=*/false);
+      listener_.OnDeferred(std::move(ops[i]));
     } else if (blocked) {
-      router_.OnBlocked(std::move(ops[i]));
+      listener_.OnBlocked(std::move(ops[i]));
     } else if (early && op.rides() && result.code == wire::ResultCode::kReply) {
       // An older read in that batch may have to be done again, and would see a later moment.
-      router_.ReadAgain(std::move(ops[i]));
+      listener_.ReadAgain(std::move(ops[i]));
     } else {
-      router_.OnResult(std::move(ops[i]), result);
+      listener_.OnResult(std::move(ops[i]), result);
     }
   }
 }
@@ -151,13 +150,14 @@ void GroupSession::OnExecuted(uint64_t seq, const std::vector<wire::Result>& res
 void GroupSession::NoteFollower(ShardOp& op) {
   if (!op.cursor.empty()) {
     // It goes first next time. Otherwise a stream of held writes could keep it from its steps.
-    if (op.client != nullptr) op.client->last_turn = 0;
+    if (op.client) op.client->last_turn = 0;
     return;
   }
   // Finding out would cost all clients a trip for each such write. A client's later ops wait
   // anyway.
-  const bool leads = op.client == nullptr || op.client->first_parked > op.number;
-  if (leads && copied_key_.has_value() && copied_key_ == WrittenKey(op)) op.met_copy = true;
+  if (copied_key_.has_value() && copied_key_ == WrittenKey(op) && !op.overtakes()) {
+    op.awaits = Awaited::kCopy;
+  }
 }
 
 void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCode code) {
@@ -168,7 +168,7 @@ void GroupSession::NoteSlots(std::span<const shard::Slot> slots, wire::ResultCod
 }
 
 void GroupSession::OnTrimmed(uint64_t seq) {
-  for (OpPtr& op : window_.Take(seq)) router_.OnOutcomeUnknown(std::move(op));
+  for (OpPtr& op : window_.Take(seq)) listener_.OnOutcomeUnknown(std::move(op));
 }
 
 // Earlier numbers must go first; ResendRefused sends all from the first unresolved one. If the
@@ -185,7 +185,7 @@ void GroupSession::OnMalformed(uint64_t seq) {
   wire::Result failed;
   failed.code = wire::ResultCode::kFailed;
   failed.reply = kMalformedReply;
-  for (OpPtr& op : window_.Take(seq)) router_.OnResult(std::move(op), failed);
+  for (OpPtr& op : window_.Take(seq)) listener_.OnResult(std::move(op), failed);
 }
 
 // The numbers stay, and stand for the next ops when there is room. Answered is everything that is
@@ -195,7 +195,8 @@ void GroupSession::OnDiskFull(WriteBatch& refused) {
   WriteWindow::NoteRefused(refused);
   for (const auto& batch : window_.batches()) {
     if (!batch->bytes.empty() || batch->resumes) continue;
-    for (OpPtr& op : batch->TakeOps()) KeepOut(std::move(op), kDiskFullReply);
+    for (OpPtr& op : batch->TakeOps())
+      KeepOut(std::move(op), {kDiskFullReply, ReplyKind::kDiskFull});
   }
   AnswerWaitingFull();
   BackOff(kWrites, refused.bytes.size());
@@ -203,18 +204,12 @@ void GroupSession::OnDiskFull(WriteBatch& refused) {
 
 void GroupSession::AnswerWaitingFull() {
   for (OpQueue waiting = std::move(writes_); !waiting.empty();)
-    KeepOut(waiting.PopFront(), kDiskFullReply);
+    KeepOut(waiting.PopFront(), {kDiskFullReply, ReplyKind::kDiskFull});
 }
 
-void GroupSession::KeepOut(OpPtr op, std::string_view reply) {
-  op->writes() ? Refuse(std::move(op), reply) : router_.ReadAgain(std::move(op));
-}
-
-void GroupSession::Refuse(OpPtr op, std::string_view reply) {
-  wire::Result result;
-  result.code = wire::ResultCode::kFailed;
-  result.reply = reply;
-  router_.OnResult(std::move(op), result);
+void GroupSession::KeepOut(OpPtr op, Reply reply) {
+  if (!op->writes()) return listener_.ReadAgain(std::move(op));
+  listener_.OnFailed(std::move(op), std::move(reply));
 }
 
 // The session is gone for good: whatever was sent only after that is not executed and goes into a
@@ -231,14 +226,14 @@ void GroupSession::AbandonSession() {
   window_.Reset(0);
   refused_.reset();
   Requeue(std::move(again));
-  for (OpPtr& op : unknown) router_.OnOutcomeUnknown(std::move(op));
+  for (OpPtr& op : unknown) listener_.OnOutcomeUnknown(std::move(op));
 }
 
 void GroupSession::Requeue(std::vector<OpPtr> ops) {
   for (OpPtr& op : ops) writes_.PushBack(std::move(op));
   for (OpPtr& op : writes_.TakeInOrder()) {
-    if (router_.MustWait(*op)) {
-      router_.TakeBack(std::move(op));
+    if (listener_.MustWait(*op)) {
+      listener_.TakeBack(std::move(op));
     } else {
       writes_.PushBack(std::move(op));
     }

@@ -4,7 +4,6 @@
 
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/routing/group_session.h"
-#include "pkg/routing/router.h"
 #include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
@@ -77,15 +76,17 @@ std::vector<OpPtr> GroupSession::NextOps(bool first) {
   while (ops.size() < limits_.max_batch_ops && args < kMaxBatchArgs && !writes_.empty()) {
     if (!ops.empty() && bytes + writes_.front().bytes() > limits_.max_batch_bytes) break;
     // It would only be refused. It leads the next batch once the earlier ones are answered.
-    if (cannot_resume && Blocked(writes_.front()) && !router_.MustWait(writes_.front())) break;
+    if (cannot_resume && Blocked(writes_.front()) && !listener_.MustWait(writes_.front())) break;
     OpPtr op = writes_.PopFront();
     if (op->unwanted()) {
-      router_.Drop(std::move(op));
-    } else if (router_.MustWait(*op)) {
-      router_.TakeBack(std::move(op));
+      listener_.Drop(std::move(op));
+    } else if (listener_.MustWait(*op)) {
+      listener_.TakeBack(std::move(op));
     } else if (const redis::Command* later = LaterCommand(*op); later != nullptr) {
-      KeepOut(std::move(op), UpgradeReply(*later, apply_level_, gid_));
+      KeepOut(std::move(op), {UpgradeReply(*later, apply_level_, gid_), ReplyKind::kNeedsUpgrade});
     } else {
+      const bool chains = op->order != nullptr && apply_level_ >= kOrderLevel;
+      op->follows = chains ? op->order->Chain(*op) : Slots();
       bytes += op->bytes();
       args += op->args.size();
       ops.push_back(std::move(op));
@@ -96,7 +97,7 @@ std::vector<OpPtr> GroupSession::NextOps(bool first) {
 
 void GroupSession::TakeTurns() {
   std::vector<OpPtr> ops = writes_.TakeInOrder();
-  auto turn = [](const OpPtr& op) { return op->client == nullptr ? 0 : op->client->last_turn; };
+  auto turn = [](const OpPtr& op) { return !op->client ? 0 : op->client->last_turn; };
   std::stable_sort(ops.begin(), ops.end(),
                    [&turn](const OpPtr& a, const OpPtr& b) { return turn(a) < turn(b); });
   for (OpPtr& op : ops) writes_.PushBack(std::move(op));
@@ -143,7 +144,7 @@ void GroupSession::PlanResumes(WriteBatch& batch) {
   std::bitset<shard::kSlots> before;
   auto taken = [&before](shard::Slot slot) -> bool { return before[slot]; };
   for (const OpPtr& op : batch.ops) {
-    if (Blocked(*op) && !router_.MustWait(*op)) {
+    if (Blocked(*op) && !listener_.MustWait(*op)) {
       op->resumes = std::none_of(op->slots.begin(), op->slots.end(), taken);
       for (shard::Slot slot : op->slots) {
         if (!op->resumes && refused_[slot] && !before[slot]) batch.lifts.push_back(slot);

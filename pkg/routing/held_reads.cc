@@ -2,19 +2,21 @@
 
 #include <utility>
 
-#include "pkg/routing/split_call.h"
+#include "pkg/routing/parts/split_call.h"
 
 namespace kdb::routing {
 
 bool HeldReads::Holds(OpPtr& op, uint64_t batch, size_t reply_bytes) {
-  if (room_ == nullptr || op->client == nullptr) return false;
+  if (room_ == nullptr || !op->client) return false;
   for (auto it = clients_.rbegin(); it != clients_.rend() && it->batch == batch; ++it) {
-    if (it->ops.front()->client != op->client) continue;
+    if (op->order == nullptr || it->ops.front()->order != op->order) continue;
     it->ops.push_back(std::move(op));
     return true;
   }
   if (reply_bytes <= kSmallReplyBytes || op->unwanted()) return false;
-  if (Claim(*op, reply_bytes, /*others_first=*/!empty() && !op->was_held)) return false;
+  if (Claim(*op, reply_bytes, /*others_first=*/!empty() && op->awaits != Awaited::kRoom))
+    return false;
+  op->awaits = Awaited::kRoom;
   clients_.push_back({batch, reply_bytes, {}});
   clients_.back().ops.push_back(std::move(op));
   room_->NoteWaiting(1);
@@ -24,7 +26,8 @@ bool HeldReads::Holds(OpPtr& op, uint64_t batch, size_t reply_bytes) {
 bool HeldReads::Claim(ShardOp& op, size_t reply_bytes, bool others_first) {
   if (reply_bytes <= op.claimed_bytes) return true;
   ReplyRoom::Claim& claim = op.call == nullptr ? op.claim : op.call->claim();
-  if (!room_->Extend(claim, reply_bytes - op.claimed_bytes, {op.client, op.number}, others_first)) {
+  if (!room_->Extend(claim, reply_bytes - op.claimed_bytes, {op.client.get(), op.number},
+                     others_first)) {
     return false;
   }
   op.claimed_bytes = reply_bytes;
@@ -35,7 +38,9 @@ std::vector<OpPtr> HeldReads::TakeReady() {
   std::vector<OpPtr> ready;
   for (auto it = clients_.begin(); it != clients_.end();) {
     ShardOp& first = *it->ops.front();
-    if (first.unwanted() || Claim(first, it->reply_bytes, it != clients_.begin())) {
+    // An earlier read that has come back may hold the room, and wait for this one.
+    if (first.unwanted() || first.overtakes() ||
+        Claim(first, it->reply_bytes, it != clients_.begin())) {
       it = Take(it, &ready);
     } else {
       ++it;
@@ -53,7 +58,7 @@ std::vector<OpPtr> HeldReads::TakeAll() {
 std::list<HeldReads::OfClient>::iterator HeldReads::Take(std::list<OfClient>::iterator client,
                                                          std::vector<OpPtr>* out) {
   for (OpPtr& op : client->ops) {
-    op->was_held = true;
+    op->awaits = Awaited::kRoom;
     out->push_back(std::move(op));
   }
   room_->NoteWaiting(-1);

@@ -9,12 +9,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "pkg/redis/table/internal_commands.h"
-#include "pkg/routing/router_errors.h"
 
 namespace kdb::routing {
 namespace {
 
-absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply) {
+absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply, ReplyKind kind) {
   constexpr size_t kFrame = 3;  // the type's byte and the newline
   const std::string text(reply.size() < kFrame ? reply : reply.substr(1, reply.size() - kFrame));
   const std::vector<std::string> words = absl::StrSplit(text, ' ');
@@ -23,8 +22,8 @@ absl::StatusOr<ImportSender::Answer> ParseImportReply(std::string_view reply) {
                                    absl::SimpleAtoi(words[2], &answer.rev)) {
     return answer;
   }
-  if (text.starts_with("OOM")) return absl::ResourceExhaustedError(text);
-  if (text.starts_with(wire::kImportLevel) || IsUpgradeReply(reply)) {
+  if (kind == ReplyKind::kDiskFull) return absl::ResourceExhaustedError(text);
+  if (text.starts_with(wire::kImportLevel) || kind == ReplyKind::kNeedsUpgrade) {
     return absl::UnimplementedError(text);
   }
   if (text.starts_with(wire::kImportStale) || text.starts_with("ERR")) {
@@ -56,8 +55,8 @@ void ImportSender::Send(uint64_t gid, const wire::Import& import, Done done) {
       import.kind == wire::ImportKind::kOwn ? redis::kKdbOwn : redis::kKdbImport;
   const std::string argument = wire::EncodeImport(import);
   router_.SubmitToGroup(gid, command, {command.name, argument}, order_,
-                        [finish = std::move(finish)](const std::string& reply) mutable {
-                          finish(ParseImportReply(reply));
+                        [finish = std::move(finish)](const Reply& reply) mutable {
+                          finish(ParseImportReply(reply.bytes, reply.kind));
                         });
 }
 

@@ -43,7 +43,7 @@ class ImportSender {
   Executor& executor_;
   obs::Registry router_metrics_;  // not exported: their names are those of a proxy
   Router router_;
-  ClientOrder order_;
+  ClientHandle order_;
   std::shared_ptr<const shard::SlotTable> table_;  // shared with the router
 };
 

@@ -16,10 +16,8 @@ void ForEachKey(const ShardOp& op,
     redis::KeyPositions(command, args, &positions);
     redis::ForEachKey(command, args, positions, database, visit);
   };
-  if (op.transaction == nullptr) return visit_command(*op.command, op.args, op.database);
-  for (const QueuedCommand& queued : op.transaction->commands) {
-    visit_command(*queued.command, queued.args, queued.database);
-  }
+  op.ForEachCommand(visit_command);
+  if (op.transaction == nullptr) return;
   for (const WatchedKey& watched : op.transaction->watches) visit(watched.key, watched.database);
 }
 

@@ -12,7 +12,7 @@ constexpr int kBreaksOfSuspect = 2;
 // A lookup of one or two values needs little, and so do the proxy's own reads and a script's try.
 bool MayExhaustServer(const ShardOp& op) {
   constexpr size_t kArgumentsOfLookup = 3;
-  if (op.client == nullptr || op.probe || op.tries()) return false;
+  if (!op.client || op.tries()) return false;
   return op.transaction != nullptr || (op.command->flags & redis::kFast) == 0 ||
          op.args.size() > kArgumentsOfLookup;
 }

@@ -35,7 +35,7 @@ class RouterBacklog : public RouterFixture {
     return static_cast<size_t>(RouterMetrics(metrics_).queued_ops.Value());
   }
 
-  ClientOrder clients_[8];
+  ClientHandle clients_[8];
   int resumed_ = 0;
 };
 

@@ -30,14 +30,16 @@ class RouterDatabases : public RouterFixture {
 };
 
 TEST_F(RouterDatabases, AllKeysAndWholeDatabasesAreInOneSlot) {
-  for (const char* line : {"mset a 1 b 2 c 3", "flushdb", "eval x 0", "swapdb 9 9"})
-    SendIn(9, line);
+  SendIn(9, "set a 1");
   Open(kCollectionLevel);
-  const wire::Batch batch = wire::DecodeBatch(links_.Of(2)->writes.at(0)).value();
-  ASSERT_EQ(batch.ops.size(), 4u);
-  for (const wire::Op& op : batch.ops) {
-    EXPECT_THAT(op.slots, ElementsAre(9 * 64));
-    EXPECT_EQ(op.database(0), 9);
+  links_.Of(2)->Executed(0);
+  for (const char* line : {"mset a 1 b 2 c 3", "flushdb", "eval x 0", "swapdb 9 9"}) {
+    SendIn(9, line);
+    const wire::Batch batch = wire::DecodeBatch(links_.Of(2)->writes.back()).value();
+    EXPECT_TRUE(std::string_view(line).starts_with(batch.ops.at(0).commands[0][0]));
+    EXPECT_THAT(batch.ops[0].slots, ElementsAre(9 * 64));
+    EXPECT_EQ(batch.ops[0].database(0), 9);
+    links_.Of(2)->Executed(links_.Of(2)->writes.size() - 1);
   }
 }
 
@@ -59,7 +61,7 @@ TEST_F(RouterDatabases, AWithdrawnCommandIsAnsweredOnlyIfItWasSent) {
   client_.Withdraw();
   Open(kCollectionLevel);
   EXPECT_TRUE(router_->idle());
-  client_ = ClientOrder();
+  client_ = ClientHandle();
   SendIn(9, "blpop a 0");
   client_.Withdraw();
   links_.Of(2)->Executed(0);

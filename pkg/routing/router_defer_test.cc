@@ -37,7 +37,7 @@ class RouterDefer : public RouterFixture {
   const wire::Result frozen_ = CodeResult(wire::ResultCode::kFrozen);
   ScriptTexts texts_;
   ScriptedLink* link_ = nullptr;
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 TEST_F(RouterDefer, DeferredOpsGoAgainAtOnceAndNoReadOfTheirClientPassesThem) {
@@ -89,12 +89,12 @@ TEST_F(RouterDefer, NeitherABadScriptNorARefusedTransactionChangesTheTexts) {
 }
 
 TEST_F(RouterDefer, AScriptWaitsForEarlierReadsOfAnyKey) {
-  for (const char* text : {"set page x", "get page", "eval del 1 lock"}) Send(text);
+  for (const char* text : {"set page x", "get page", "eval load 1 lock"}) Send(text);
   EXPECT_THAT(Newest(), ElementsAre("set page", "get page"));
   Answer({ok_, CodeResult(wire::ResultCode::kByIndex)});
   EXPECT_EQ(link_->writes.size(), 1);
   link_->ReadExecuted(0, {ok_});
-  EXPECT_THAT(Newest(), ElementsAre("eval del"));
+  EXPECT_THAT(Newest(), ElementsAre("eval load"));
 }
 
 TEST_F(RouterDefer, AGroupThatLacksAScriptGetsItsText) {
@@ -147,7 +147,7 @@ TEST(ScriptTextsTest, ForgetsTheLeastRecentlyUsed) {
   EXPECT_NE(texts.Find(Sha1Hex("one")), nullptr);
   texts.Add("three");
   EXPECT_EQ(texts.Find(Sha1Hex("two")), nullptr);
-  EXPECT_EQ(*texts.Find(Sha1Hex("one")), "one");
+  EXPECT_EQ(texts.Find(Sha1Hex("one"))->source, "one");
   EXPECT_EQ(texts.count(), 2);
 }
 

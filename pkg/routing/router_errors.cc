@@ -28,11 +28,27 @@ std::string What(Awaited awaited, std::string_view where) {
       return fmt::format("a key of {} is being renamed or copied, and that did not end", where);
     case Awaited::kLoan:
       return fmt::format("{} is lent to a command across shard groups, which did not end", where);
-    case Awaited::kRound:
+    case Awaited::kRoundLeader:
+      return fmt::format("the command for {} needs several shard groups, and one had no leader",
+                         where);
+    case Awaited::kRoundSlots:
       return fmt::format(
-          "the command for {} needs several shard groups, and one had no leader or did not lend "
-          "its slots",
+          "the command for {} needs several shard groups, and one did not lend its "
+          "slots",
           where);
+    case Awaited::kRounds:
+      return fmt::format(
+          "the command for {} had to wait for other commands across shard groups, "
+          "which did not end",
+          where);
+    case Awaited::kRuns:
+      return fmt::format("the command for {} did not get all its data from other shard groups",
+                         where);
+    case Awaited::kEntry:
+      return fmt::format("the shard group of {} was busy with other commands, which did not end",
+                         where);
+    case Awaited::kRoom:
+      return fmt::format("no room for the reply from {} (setting max-output-total)", where);
     case Awaited::kTurn:
       return fmt::format(
           "the command for {} had to wait for earlier commands on this connection, which were not "
@@ -103,12 +119,11 @@ std::string RetiredReply(uint64_t gid) {
   return fmt::format("-ERR shard group {} has left the cluster; nothing was executed\r\n", gid);
 }
 
-std::string RescueText(uint64_t gid) {
+std::string RescueReply(uint64_t gid) {
   return fmt::format(
-      "CLUSTERDOWN shard group {} is being rescued; nothing was executed. Try again later", gid);
+      "-CLUSTERDOWN shard group {} is being rescued; nothing was executed. Try again later\r\n",
+      gid);
 }
-
-std::string RescueReply(uint64_t gid) { return fmt::format("-{}\r\n", RescueText(gid)); }
 
 std::string AbandonedText(uint64_t gid, bool in_round) {
   return fmt::format(
@@ -126,10 +141,6 @@ std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t
   if (command.level > level || command.form_level <= level) return UpgradeReply(command.name, gid);
   return fmt::format("-ERR this form of '{}' {} {} is not finished\r\n", command.name, kNotYet,
                      gid);
-}
-
-bool IsUpgradeReply(std::string_view reply) {
-  return reply.starts_with("-ERR ") && reply.find(kNotYet) != reply.npos;
 }
 
 std::string LongKeyReply(size_t bytes, size_t limit) {

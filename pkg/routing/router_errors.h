@@ -15,22 +15,6 @@
 
 namespace kdb::routing {
 
-// What a command still waited for when its deadline came.
-enum class Awaited : uint8_t {
-  kCatalog,      // none known yet
-  kUsers,        // no catalog has told the proxy who they are
-  kAnyOwner,     // of no slot: the command is for all groups, and none owns any
-  kOwner,        // of its slot
-  kFormerOwner,  // the slot moved; its former group has yet to answer older commands
-  kTransfer,     // the owner refuses the slot: frozen, or not its own yet
-  kLeader,       // of its group
-  kCopy,         // a RENAME, COPY or MOVE of a key that it writes
-  kLoan,         // the return of its slot
-  kRound,        // the groups of its round
-  kTurn,         // answers to older commands of its connection
-  kAnswer,       // sent, or about to be
-};
-
 // "slot 5". For a command without keys "shard group 2", or "a slot" while it is at no group.
 std::string Whereabouts(const ShardOp& op, uint64_t gid);
 
@@ -51,7 +35,6 @@ std::string NotForShardsReply(std::string_view command);
 // For a command that was meant for this group alone.
 std::string RetiredReply(uint64_t gid);
 // The command needs an abandoned group, which has not got it.
-std::string RescueText(uint64_t gid);
 std::string RescueReply(uint64_t gid);
 // The group was abandoned while it had the command, or a part of its round.
 std::string AbandonedText(uint64_t gid, bool in_round);
@@ -59,7 +42,6 @@ std::string AbandonedText(uint64_t gid, bool in_round);
 std::string UpgradeReply(std::string_view command, uint64_t gid);
 // The same, or that `level` knows the command, but not one of its options.
 std::string UpgradeReply(const redis::Command& command, uint32_t level, uint64_t gid);
-bool IsUpgradeReply(std::string_view reply);
 std::string LongKeyReply(size_t bytes, size_t limit);
 std::string LongTransactionReply(size_t bytes, size_t limit);
 
@@ -76,6 +58,8 @@ inline constexpr char kLargeReadReply[] =
     "-ERR the reply would be too large (setting max-output): ask for less at once\r\n";
 inline constexpr char kLargeWriteText[] =
     "UNKNOWN the command was executed, but its reply is too large (setting max-output)";
+inline constexpr char kLostReadText[] =
+    "TIMEOUT a shard group did not answer a read across groups; nothing was executed";
 inline constexpr char kMalformedReply[] =
     "-ERR the shard group does not understand this proxy's request\r\n";
 inline constexpr char kRefusedReply[] = "-ERR a shard group refused a command without slots\r\n";

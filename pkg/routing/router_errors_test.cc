@@ -49,8 +49,6 @@ TEST(RouterErrors, Others) {
   EXPECT_EQ(UpgradeReply("getex", 2),
             "-ERR 'getex' is not available yet: the upgrade of shard group 2 is not finished\r\n");
   EXPECT_TRUE(UpgradeReply("kdb.watch", 2).starts_with("-ERR 'watch' is not available yet"));
-  EXPECT_TRUE(IsUpgradeReply(UpgradeReply("getex", 2)));
-  EXPECT_FALSE(IsUpgradeReply("-ERR syntax error\r\n"));
   EXPECT_EQ(LongTransactionReply(50, 40),
             "-ERR a transaction of 50 bytes exceeds the limit of 40 bytes; nothing was executed. "
             "Send fewer commands at once\r\n");
@@ -62,13 +60,13 @@ TEST(RouterErrors, Others) {
 // What a command is told follows from where it waits.
 class RouterErrorTexts : public RouterFixture {
  protected:
-  void Set(ClientOrder& client) { Send("set " + key_ + " 1", client); }
+  void Set(ClientHandle& client) { Send("set " + key_ + " 1", client); }
   std::string Timeout(Awaited awaited) { return Told(TimeoutText(awaited, slot_, seconds(10))); }
   std::string Told(const std::string& text) { return "set " + key_ + " 1: -" + text; }
 
   const std::string key_ = KeyIn(0, 511);
   const std::string slot_ = "slot " + std::to_string(shard::SlotOf(key_));
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 TEST_F(RouterErrorTexts, NobodyLeads) {

@@ -21,7 +21,7 @@ class RouterFairness : public RouterFixture {
     return Commands(link.reads.back().second);
   }
 
-  ClientOrder others_[3];
+  ClientHandle others_[3];
 };
 
 TEST_F(RouterFairness, ReadsDoNotWaitForScans) {
@@ -88,8 +88,8 @@ TEST_F(RouterFairness, AWriteOfManyKeysGoesInSteps) {
   Send("set b 1", others_[0]);
   Settle();
   ASSERT_EQ(link.writes.size(), 2u);
-  EXPECT_THAT(Commands(link.writes[1]), ElementsAre("del k500", "set b"));
-  link.Executed(1, {TextResult(":500\r\n"), TextResult("+OK\r\n")});
+  EXPECT_THAT(Commands(link.writes[1]), ElementsAre("set b", "del k500"));
+  link.Executed(1, {TextResult("+OK\r\n"), TextResult(":500\r\n")});
   Settle();
   ASSERT_EQ(link.writes.size(), 3u);
   EXPECT_THAT(Commands(link.writes[2]), ElementsAre("del k1000", "set behind"));
@@ -121,7 +121,7 @@ TEST_F(RouterFairness, ReadsOfAClientThatIsGoneAreNotSent) {
 
 TEST_F(RouterFairness, WhatAClientWithADeadlineGaveUpIsNotSent) {
   ScriptedLink& link = Ready();
-  ClientOrder hasty(clock_.Monotonic() + 100 * kMs);
+  ClientHandle hasty(clock_.Monotonic() + 100 * kMs);
   Send("set a 1", hasty);
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);
@@ -138,7 +138,7 @@ TEST_F(RouterFairness, WhatAClientWithADeadlineGaveUpIsNotSent) {
 
 TEST_F(RouterFairness, AskingAllGroupsMayBeGivenUp) {
   ScriptedLink& link = Ready();
-  auto ask = [this](ClientOrder* client) {
+  auto ask = [this](ClientHandle* client) {
     router_->SubmitToAll(*redis::FindCommand("dbsize"), {"dbsize"}, resp::Version::kResp2, client,
                          [](const std::vector<std::string>&) { ADD_FAILURE() << "is gone"; });
   };

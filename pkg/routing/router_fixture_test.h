@@ -95,7 +95,7 @@ class RouterFixture : public ::testing::Test {
 
   // Replies are gathered in the order in which they come, as "<command>: <reply>" in replies_, the
   // reply without CRLFs.
-  void Send(std::string_view text, ClientOrder& client,
+  void Send(std::string_view text, ClientHandle& client,
             resp::Version version = resp::Version::kResp2) {
     std::vector<std::string> words =
         absl::StrSplit(absl::string_view(text.data(), text.size()), ' ');
@@ -142,8 +142,8 @@ class RouterFixture : public ::testing::Test {
   ScriptedLinks links_;
   std::unique_ptr<testing::SimExecutor> executor_;
   std::unique_ptr<Router> router_;
-  ClientOrder client_;
-  ClientOrder warm_;
+  ClientHandle client_;
+  ClientHandle warm_;
   Replies replies_;
 };
 

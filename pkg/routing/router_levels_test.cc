@@ -118,9 +118,9 @@ TEST_F(RouterLevels, ALaterReadIsRefusedAndDoesNotRideTheLog) {
   Send(kNewRead);
   Send("get a");
   Settle();
-  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("set a", "get a"));
+  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("set a"));
   EXPECT_THAT(link.reads, IsEmpty());
-  link.Executed(0, {TextResult("+OK\r\n"), TextResult("$1\r\n1\r\n")});
+  link.Executed(0);
   Settle();
   ASSERT_EQ(link.reads.size(), 1u);
   EXPECT_THAT(Commands(link.reads[0].second), ElementsAre("get a"));

@@ -17,7 +17,7 @@ constexpr char kRefusedHelp[] =
     "Ops that a group did not execute because it does not serve their slot";
 constexpr char kCrossSlot[] = "kdb_proxy_cross_slot_commands_total";
 constexpr char kCrossSlotHelp[] =
-    "Commands with keys in several slots: atomic ones may need rounds, split ones are cut";
+    "Commands with keys in several slots: atomic ones may need rounds, split ones can also be cut";
 constexpr char kTries[] = "kdb_proxy_script_tries_total";
 constexpr char kTriesHelp[] =
     "Scripts that were tried as reads: answered without the log, or sent through it after all";

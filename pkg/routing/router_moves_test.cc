@@ -42,7 +42,7 @@ class RouterMoves : public RouterFixture {
   const wire::Result ok_ = TextResult("+OK\r\n");
   const std::string a_ = KeyIn(0, 99);
   const std::string b_ = KeyIn(900, 1023);
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 // --- Commands for all groups.
@@ -123,7 +123,7 @@ TEST_F(RouterMoves, AScanFollowsTheSlotOfItsCursor) {
 TEST_F(RouterMoves, ScriptsAndTheEventsSettingGoToTheOwnersOfAllSlots) {
   ScriptedLink& one = Ready();
   MoveHalf();
-  Send("script flush");
+  Send("script flush", warm_);
   Send("script load x");
   router_->Submit(redis::kKdbSetEvents, {"kdb.setevents", "E"}, resp::Version::kResp2, client_,
                   [](const std::string&) {});
@@ -146,10 +146,10 @@ TEST_F(RouterMoves, ScriptFlushWaitsForItsClientsEarlierCommands) {
   Send("script flush");
   RunFor(7 * kMs);
   ASSERT_EQ(one.writes.size(), 1u);
-  EXPECT_THAT(Commands(one.writes[0]), ElementsAre("evalsha x"));
+  EXPECT_THAT(Commands(one.writes[0]), ElementsAre("evalsha x", "script flush"));
+  EXPECT_EQ(links_.Of(2), nullptr) << "the script may yet follow its slot there";
   one.Executed(0);
-  RunFor(7 * kMs);
-  EXPECT_THAT(Commands(one.writes.at(1)), ElementsAre("script flush"));
+  EXPECT_THAT(Commands(OpenSecond().writes.at(0)), ElementsAre("script flush"));
 }
 
 // --- Refusals.

@@ -40,7 +40,7 @@ TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {
 TEST_F(RouterOrder, WhatWaitedForTheFirstCatalogGoesInTheOrderSent) {
   const std::string low = KeyIn(0, 511);
   const std::string high = KeyIn(512, 1023);
-  ClientOrder other;
+  ClientHandle other;
   Send("get " + high, other);
   Send("mget " + low + " " + high);
   Send("set " + high + " 1");
@@ -56,7 +56,7 @@ TEST_F(RouterOrder, WhatWaitedForTheFirstCatalogGoesInTheOrderSent) {
 
 TEST_F(RouterOrder, AnotherClientsReadDoesNot) {
   ScriptedLink& link = Ready();
-  ClientOrder other;
+  ClientHandle other;
   Send("set a 1");
   Send("get a", other);
   Settle();

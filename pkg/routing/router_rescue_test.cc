@@ -62,7 +62,7 @@ class RouterRescue : public RouterFixture {
   const std::string first_ = KeyIn(0, 99);
   const std::string last_ = KeyIn(400, 511);
   const std::string live_ = KeyIn(512, 1023);
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 TEST_F(RouterRescue, OnlyAWriteThatWasSentIsUnknownAndTheLinkNeverReturns) {

@@ -22,7 +22,7 @@ class RouterRoom : public RouterFixture {
 
   ReplyRoom room_{kLimit};
   const std::string large_ = BulkOf(60'000);
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 TEST_F(RouterRoom, ALargeReplyIsReadAgainWhenThereIsRoomAndOthersGoOn) {

@@ -48,7 +48,7 @@ TEST_F(RouterSession, HasAtMostTwoBatchesInFlight) {
 
 TEST_F(RouterSession, ASecondBatchMustBeWorthIt) {
   ScriptedLink& link = Ready();
-  ClientOrder others[4];
+  ClientHandle others[4];
   for (int i = 0; i < 3; ++i) Send("set a" + std::to_string(i) + " v");
   Settle();
   ASSERT_EQ(link.writes.size(), 1u);
@@ -215,7 +215,7 @@ TEST_F(RouterSession, AFullDiskAnswersOomAndKeepsTheNumber) {
 
 TEST_F(RouterSession, WithoutASessionAFullDiskAnswersOomAndReadsGoOn) {
   router_->SetCatalog(TableOf(1, {{1, 0, 1023}}));
-  ClientOrder other;
+  ClientHandle other;
   Send("incr n");
   Send("get k", other);
   Settle();

@@ -177,7 +177,7 @@ TEST_F(RouterSlots, AnAtomicCommandWhoseSlotsMoveApartIsRefused) {
 }
 
 TEST_F(RouterSlots, AnAtomicCommandThatWaitsHoldsUpItsOwnClientOnly) {
-  ClientOrder other;
+  ClientHandle other;
   router_->SetCatalog(TableOf(1, {{1, 0, 511}}));
   Send("msetnx " + low_ + " 1 " + high_ + " 1");
   RunFor(5000 * kMs);
@@ -232,7 +232,7 @@ TEST_F(RouterSlots, AnAtomicCommandWithoutKeysGoesToTheOwnerOfSlot0) {
 TEST_F(RouterSlots, ScanGoesToTheOwnerOfItsCursor) {
   TwoGroups();
   Send("scan 0");
-  Send("scan " + std::to_string((600ull << 48) + 5));
+  Send("scan " + std::to_string((600ull << 48) + 5), warm_);
   Send("scan " + std::to_string(1024ull << 48));
   EXPECT_THAT(TakeReplies()[0], HasSubstr(": *2 $1 0 *0"));
   Settle();
@@ -247,7 +247,7 @@ TEST_F(RouterSlots, ScanBehindTheLastSlotJudgesItsOptions) {
 }
 
 TEST_F(RouterSlots, ScanBehindTheLastSlotMayHaveWaitedForACatalog) {
-  ClientOrder gone;
+  ClientHandle gone;
   Send("scan 18446744073709551615");
   Send("scan 18446744073709551615 count 1", gone);
   router_->Forget(gone);
@@ -395,7 +395,7 @@ TEST_F(RouterSlots, ABatchThatIsMadeAnewResumesItsSlotsAgain) {
 // op of the slot is still there.
 TEST_F(RouterSlots, ASlotThatHasLeftIsNotResumed) {
   ScriptedLink& one = Ready();
-  ClientOrder other, third;
+  ClientHandle other, third;
   Send("set " + low_ + " v", other);
   Settle();
   Send("append " + high_ + " 1");

@@ -35,8 +35,8 @@ class RouterSteps : public RouterFixture {
   const wire::Result held_ = CodeResult(wire::ResultCode::kHeld);
   const wire::Result frozen_ = CodeResult(wire::ResultCode::kFrozen);
   ScriptedLink* link_ = nullptr;
-  ClientOrder other_;
-  ClientOrder third_;
+  ClientHandle other_;
+  ClientHandle third_;
 };
 
 TEST_F(RouterSteps, EachStepHasTheLastCursorAndADeadlineOfItsOwn) {

@@ -20,7 +20,7 @@ class RouterTransaction : public RouterFixture {
  protected:
   // One reply, "exec: <reply>".
   void Exec(const std::vector<std::string>& texts, std::vector<WatchedKey> watches,
-            ClientOrder& client) {
+            ClientHandle& client) {
     std::vector<QueuedCommand> commands;
     for (const std::string& text : texts) {
       std::vector<std::string> words = absl::StrSplit(text, ' ');
@@ -40,7 +40,7 @@ class RouterTransaction : public RouterFixture {
   const std::string low_ = KeyIn(0, 511);
   const std::string low2_ = KeyIn(0, 511, 1);
   const std::string high_ = KeyIn(512, 1023);
-  ClientOrder other_;
+  ClientHandle other_;
 };
 
 TEST_F(RouterTransaction, IsOneOpWithAllItsCommandsAndWatches) {

@@ -20,26 +20,29 @@ ScriptTexts::Text ScriptTexts::UseLocked(const Index& index, std::string_view ke
   return found->second->text;
 }
 
-void ScriptTexts::Add(std::string_view text) {
-  if (text.size() > kMaxTextBytes) return;
+ScriptTexts::Text ScriptTexts::Add(std::string_view text) {
+  if (text.size() > kMaxTextBytes) return nullptr;
   {
     MutexLock lock(mu_);
-    if (UseLocked(by_text_, text) != nullptr) return;
+    if (Text known = UseLocked(by_text_, text)) return known;
   }
-  Script script{Sha1Hex(text), std::make_shared<const std::string>(text)};
+  Text source =
+      std::make_shared<const Source>(Source{std::string(text), script::FootprintOf(text)});
+  Script script{Sha1Hex(text), source};
   MutexLock lock(mu_);
-  if (by_digest_.contains(script.digest)) return;
+  if (by_digest_.contains(script.digest)) return source;
   const auto added = scripts_.insert(scripts_.end(), std::move(script));
   by_digest_.emplace(added->digest, added);
-  by_text_.emplace(*added->text, added);
+  by_text_.emplace(source->source, added);
   bytes_ += text.size() + kScriptBookkeeping;
   while (bytes_ > max_bytes_) EraseLocked(scripts_.begin());
+  return source;
 }
 
 void ScriptTexts::EraseLocked(Scripts::iterator script) {
   by_digest_.erase(script->digest);
-  by_text_.erase(*script->text);
-  bytes_ -= script->text->size() + kScriptBookkeeping;
+  by_text_.erase(script->text->source);
+  bytes_ -= script->text->source.size() + kScriptBookkeeping;
   scripts_.erase(script);
 }
 

@@ -11,21 +11,27 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "pkg/base/mutex.h"
+#include "pkg/script/text/footprint.h"
 
 namespace kdb::routing {
 
 // Thread-safe. Beyond its limit it forgets the least recently used.
 class ScriptTexts {
  public:
+  struct Source {
+    std::string source;
+    script::TextFootprint footprint;
+  };
   // Shared with the ops that may need it.
-  using Text = std::shared_ptr<const std::string>;
+  using Text = std::shared_ptr<const Source>;
 
   static constexpr size_t kMaxBytes = 16 << 20;
   static constexpr size_t kMaxTextBytes = 1 << 20;  // groups compile no longer one
 
   explicit ScriptTexts(size_t max_bytes = kMaxBytes) : max_bytes_(max_bytes) {}
 
-  void Add(std::string_view text);
+  // Returns null for a text that is too long.
+  Text Add(std::string_view text);
   // `digest` is in hexadecimal, in any case. Null: it is not known.
   Text Find(std::string_view digest);
   void Forget(std::string_view text);

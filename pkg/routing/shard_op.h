@@ -1,4 +1,4 @@
-// One op on its way to one shard group, and the queues it waits in.
+// One op on its way to one shard group.
 #pragma once
 
 #include <algorithm>
@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,7 +18,8 @@
 #include "pkg/base/free_memory.h"
 #include "pkg/redis/command.h"
 #include "pkg/redis/runs_script.h"
-#include "pkg/routing/client_order.h"
+#include "pkg/routing/client_state.h"
+#include "pkg/routing/reply.h"
 #include "pkg/routing/reply_room.h"
 #include "pkg/routing/script_texts.h"
 #include "pkg/shard/slot.h"
@@ -39,6 +41,13 @@ class OwnedArgs {
   void Add(std::string_view arg) {
     bytes_.append(arg);
     ends_.push_back(static_cast<uint32_t>(bytes_.size()));
+  }
+  // It is empty before.
+  void Assign(std::span<const std::string_view> args) {
+    size_t bytes = 0;
+    for (const std::string_view arg : args) bytes += arg.size();
+    Reserve(args.size(), bytes);
+    for (const std::string_view arg : args) Add(arg);
   }
   void Clear() {
     FreeCapacity(bytes_);
@@ -83,16 +92,60 @@ struct Transaction {
   size_t bytes = 0;  // at least what it takes when it is encoded
 };
 
-// Where an op is; README.md shows the way. Its client may have the answer before the way ends.
-enum class OpState : uint8_t {
-  kParked,   // at no group: none takes its slots now (slot_routes.h)
-  kTurn,     // at its group, behind earlier commands of its client (client_lanes.h)
-  kLogged,   // at its group, on its way through the log: writes, and reads that ride behind them
-  kReading,  // at its group, outside the log: reads, and scripts that are tried as reads
+// Says why an op waits. A -TIMEOUT names the reason.
+enum class Awaited : uint8_t {
+  kCatalog,      // none known yet
+  kUsers,        // no catalog has told the proxy who they are
+  kAnyOwner,     // of no slot: the command is for all groups, and none owns any
+  kOwner,        // of its slot
+  kFormerOwner,  // the slot moved; its former group has yet to answer older commands
+  kTransfer,     // the owner refuses the slot: frozen, or not its own yet
+  kLeader,       // of its group
+  kCopy,         // a RENAME, COPY or MOVE of a key that it writes
+  kLoan,         // the return of its slot
+  kEntry,        // room in a log entry
+  kRoom,         // for its reply in the proxy
+  kRoundLeader,  // of a group of its round
+  kRoundSlots,   // that its round has found lent or frozen
+  kRounds,       // of other ops
+  kRuns,         // of its own round
+  kTurn,         // answers to older commands of its connection
+  kAnswer,       // sent, or about to be
 };
 
-struct ShardOp {
-  using Slots = absl::InlinedVector<shard::Slot, 2>;
+// Whether a question for all groups fails while one of them is abandoned, or leaves that one out.
+enum class Coverage : uint8_t { kAllGroups, kLiveGroups };
+
+// How an op deals with several groups.
+enum class Crossing : uint8_t {
+  kAsNeeded,
+  kStrays,  // in a round at the highest group: it needs slots that it does not name
+  kBurst,   // in a round, only because that is faster (scripts/bursts.h)
+  kDirect,  // in no round that it can do without: its keys are cut by group
+  kInner,   // the same, and it serves a validated read instead of the client
+};
+
+// Limits where an op's commands may run.
+enum class Reach : uint8_t {
+  kAny,
+  kProven,    // its scripts' texts prove that they use only its slots; the group checks that
+  kOneGroup,  // no round can run it
+};
+
+// The router sends this with one slot to learn the slot's state, or to resume it. The reply does
+// not matter: it is a cheap command without keys that every release knows.
+inline constexpr redis::Command kSlotProbe{
+    .name = "dbsize", .arity = 1, .flags = redis::kReadonly, .route = redis::Route::kSingle};
+
+// Its slots are empty if it has a `target`, or has no keys while no slot has an owner.
+struct ShardOp : Ticket {
+  ShardOp() = default;
+  ShardOp(const ShardOp&) = delete;
+  ShardOp& operator=(const ShardOp&) = delete;
+  // A client may outlive its router.
+  ~ShardOp() {
+    if (order != nullptr && place != Place::kNew) order->End(*this);
+  }
 
   const redis::Command* command = nullptr;
   OwnedArgs args;
@@ -102,61 +155,45 @@ struct ShardOp {
   ScriptUser user;
   // Where the next step begins, once the group has answered `unfinished`.
   std::string cursor;
-  // Sorted. Empty for an op of SubmitToGroup, and for a keyless one while no slot has an owner.
-  Slots slots;
-  OpState state = OpState::kParked;
-  uint64_t gid = 0;  // its group; 0 exactly if it is parked
+  // For a validated read: the group reads its keys only if they have these versions.
+  std::vector<uint64_t> versions;
+  std::weak_ptr<void> served;  // Crossing::kInner: its validated read
+  Slots follows;               // from ClientOrder::Chain, when it joined its batch
+  uint64_t target = 0;         // it is for this group, whichever slots that has
   uint8_t resp_version = 2;
   uint8_t database = 0;  // a transaction's commands and watches have their own
-  // Its client has the answer, or is gone. No state: a batch that was sent keeps its ops until the
-  // group has answered, and other ops wait for that.
+  Coverage coverage = Coverage::kAllGroups;
+  Crossing crossing = Crossing::kAsNeeded;
+  Reach reach = Reach::kAny;
+  Awaited awaits = Awaited::kAnswer;  // the last reason that its place does not show
+  // Its client has the answer, or is gone. A batch or a round that has the op keeps it to its end.
   bool answered = false;
   // One of several for a command with many keys: each waits for the one before it, so that other
   // clients' commands come in between.
   bool step = false;
-  // A read that rode the log in vain: too large, or there was no room. It does not ride again.
+  // A read that was sent in vain. It does not ride the log, and is not tried again.
   bool rode = false;
-  // The group left it for a later entry. No later op of its client may pass it, on any slot.
-  bool deferred = false;
-  bool met_copy = false;  // it has waited for a key that is being copied; it rests between tries
-  bool alone = false;     // while it is in the log, its client's later ops wait in their lane
   bool resumes = false;   // it was last encoded with the resume bit
-  bool probe = false;     // no client's command: it asks whether its slot has moved
-  bool probed = false;    // probes have asked whether its slots are really apart
-  bool counted = false;   // in its group's unresolved ops
-  bool was_held = false;  // it has waited for room for its reply
-  bool met_loan = false;  // it was refused because a slot is lent
-  bool claims = false;    // a read that has claimed lent slots
-  // It is for all groups, but can do without the slots of abandoned ones.
-  bool skips_abandoned = false;
-  // These are for ops across groups (cross_group.h).
-  bool whole_database = false;  // it uses all keys of a database, which no round can borrow
-  bool guards = false;          // ScriptPlan::kGuarded
-  bool strays = false;          // it needs a slot of another group that it does not name
-  bool in_round = false;        // CrossGroup has it; it stays parked meanwhile
-  bool in_doubt = false;        // a round may have executed it
-  uint8_t refusals = 0;         // how often it had to rest; saturates
+  bool in_doubt = false;  // a round may have executed it
+  uint8_t refusals = 0;   // how often it had to rest; saturates
+  uint8_t failed_validations = 0;
   // This group refused it, and gets it again only after a pause. 0: it does not rest.
   uint64_t refused_by = 0;
-  // In the order submitted. Parts share the command's number, but its steps count up from there.
-  uint64_t number = 0;
-  uint64_t script_id = 0;  // for CrossGroup
-  uint64_t tried_as = 0;   // its script's id in ScriptTries; 0: it was never tried as a read
-  // Slots that later ops of its client may have reached before it strayed. Null: none.
-  std::unique_ptr<std::bitset<shard::kSlots>> overtaken;
-  size_t accounted = 0;  // cost() when it came
+  uint64_t script_id = 0;  // from ScriptIdOf
+  size_t accounted = 0;    // cost() when it came
   Clock::Duration submitted{};
   Clock::Duration sent{};
   Clock::Duration deadline{};
-  Clock::Duration probed_at{};
-  WriteBatch* batch = nullptr;  // while it is in one that was sent
+  Clock::Duration probes_until{};  // it waits for probes of its slots; zero: none were sent
+  WriteBatch* batch = nullptr;     // while it is in one that was sent
 
   // Where the answer goes: a client's command as a whole, or part `part` of a split one.
-  absl::AnyInvocable<void(std::string)> done;
+  ReplyDone done;
   std::shared_ptr<SplitCall> call;  // shared by the parts, the last of which ends it
   uint32_t part = 0;
-  ClientState* client = nullptr;  // nullptr: none, nothing orders the op
-  ClientRef hold;  // on `client`; none while it waits in one of the client's own lanes
+  uint32_t kept_at = 0;          // for OpPlaces
+  ClientRef client;              // may be null
+  ClientOrder* order = nullptr;  // the client's; null: nothing orders the op
 
   ReplyRoom::Claim claim;    // for a large reply; that of a part is in `call`
   size_t claimed_bytes = 0;  // this op's share of the claim
@@ -168,8 +205,12 @@ struct ShardOp {
   std::unique_ptr<ShardOp> next;
 
   bool writes() const { return redis::Writes(*command); }
-  bool tries() const { return state == OpState::kReading && tried_as != 0; }
-  bool rides() const { return state == OpState::kLogged && !writes(); }
+  bool tries() const { return place == Place::kReading && writes(); }
+  bool rides() const { return place == Place::kRiding; }
+  bool is_probe() const { return command == &kSlotProbe; }
+  bool splits() const { return command->route == redis::Route::kSplitKeys; }
+  bool overtakes() const { return order != nullptr && order->Overtakes(*this); }
+  bool answers_client() const { return client && crossing != Crossing::kInner; }
   // Earlier steps have changed its key, so no error may say that nothing was executed.
   bool partly_executed() const { return !cursor.empty() && command->is(redis::kRemovesInSteps); }
   // It may walk over all keys, or is a script that did not fit its batch: nobody else should wait
@@ -187,97 +228,57 @@ struct ShardOp {
   }
   // It runs a script that may write, or a SORT, and so may use slots that it does not name.
   bool has_script() const { return has_command(redis::WritesWithUnnamedKeys); }
-  // It keeps its place among all ops of its client, not only among those of its slots.
-  bool is_barrier() const { return deferred || has_command(redis::UsesUnnamedKeys); }
+  template <typename Visit>
+  void ForEachCommand(Visit visit) const {
+    if (transaction == nullptr) return visit(*command, args, database);
+    for (const QueuedCommand& queued : transaction->commands) {
+      visit(*queued.command, queued.args, queued.database);
+    }
+  }
   bool for_all_groups() const { return command->route == redis::Route::kAllGroups; }
   void AddSlot(shard::Slot slot) {
     if (slots.empty() || slots.back() < slot) return slots.push_back(slot);
     auto it = std::lower_bound(slots.begin(), slots.end(), slot);
     if (*it != slot) slots.insert(it, slot);
   }
+  // Many keys are sorted by a bit set first: the thread's other clients wait meanwhile.
+  template <typename KeyOf>
+  void AddSlotsOfKeys(size_t count, KeyOf key_of) {
+    constexpr size_t kFew = 100;
+    if (count <= kFew) {
+      for (size_t i = 0; i < count; ++i) AddSlot(shard::SlotOf(key_of(i)));
+      return;
+    }
+    std::bitset<shard::kSlots> found;
+    for (size_t i = 0; i < count; ++i) found.set(shard::SlotOf(key_of(i)));
+    for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+      if (found[slot]) AddSlot(slot);
+    }
+  }
   // It need not be sent: it was answered or withdrawn, or its client is gone and it is a read. A
   // write whose client is gone is executed, as Redis does, unless the client had a deadline for its
   // answer.
-  bool unwanted() const;  // client_lanes.cc
+  bool unwanted() const {
+    if (answered || !client) return answered;
+    if (crossing == Crossing::kInner) return served.expired();
+    if (client->withdrawn) return true;
+    return client->gone && (!writes() || client->deadline != ClientHandle::kNoDeadline);
+  }
   size_t bytes() const {
     const size_t rules = user == nullptr ? 0 : user->size();
     if (transaction != nullptr) return rules + transaction->bytes;
     const size_t named = for_all_groups() ? slots.size() * sizeof(shard::Slot) : 0;
     return rules + args.bytes() + named + cursor.size();
   }
-  size_t cost() const { return sizeof(ShardOp) + bytes(); }
+  size_t cost() const {
+    constexpr size_t kIndexedSlotBytes = 64;  // in a TicketSet
+    return sizeof(ShardOp) + bytes() + slots.size() * kIndexedSlotBytes;
+  }
 };
 
 using OpPtr = std::unique_ptr<ShardOp>;
 
-// The router sends this with one slot to learn the slot's state, or to resume it. The reply does
-// not matter: it is a cheap command without keys that every release knows.
-inline constexpr redis::Command kSlotProbe{
-    .name = "dbsize", .arity = 1, .flags = redis::kReadonly, .route = redis::Route::kSingle};
-
-// First in, first out, without allocating.
-class OpQueue {
- public:
-  OpQueue() = default;
-  OpQueue(OpQueue&& other) noexcept
-      : head_(std::move(other.head_)),
-        tail_(std::exchange(other.tail_, nullptr)),
-        size_(std::exchange(other.size_, 0)) {}
-  OpQueue& operator=(OpQueue&& other) noexcept {
-    Clear();
-    head_ = std::move(other.head_);
-    tail_ = std::exchange(other.tail_, nullptr);
-    size_ = std::exchange(other.size_, 0);
-    return *this;
-  }
-  ~OpQueue() { Clear(); }
-
-  bool empty() const { return head_ == nullptr; }
-  size_t size() const { return size_; }
-  ShardOp& front() { return *head_; }
-  const ShardOp& front() const { return *head_; }
-  void PushBack(OpPtr op) {
-    ShardOp* raw = op.get();
-    (tail_ == nullptr ? head_ : tail_->next) = std::move(op);
-    tail_ = raw;
-    ++size_;
-  }
-  // Behind those with smaller numbers; the queue is in the order of numbers.
-  void InsertByNumber(OpPtr op) {
-    if (empty() || tail_->number <= op->number) return PushBack(std::move(op));
-    OpPtr* at = &head_;
-    while ((*at)->number <= op->number) at = &(*at)->next;
-    op->next = std::move(*at);
-    *at = std::move(op);
-    ++size_;
-  }
-  OpPtr PopFront() {
-    OpPtr op = std::move(head_);
-    head_ = std::move(op->next);
-    if (head_ == nullptr) tail_ = nullptr;
-    --size_;
-    return op;
-  }
-  // All, in the order submitted.
-  std::vector<OpPtr> TakeInOrder() {
-    std::vector<OpPtr> ops;
-    ops.reserve(size_);
-    while (!empty()) ops.push_back(PopFront());
-    auto older = [](const OpPtr& a, const OpPtr& b) { return a->number < b->number; };
-    if (!std::is_sorted(ops.begin(), ops.end(), older)) {
-      std::stable_sort(ops.begin(), ops.end(), older);
-    }
-    return ops;
-  }
-
- private:
-  void Clear() {  // not by recursion along `next`
-    while (!empty()) PopFront();
-  }
-
-  OpPtr head_;
-  ShardOp* tail_ = nullptr;
-  size_t size_ = 0;
-};
+// All tickets of a router are ops.
+inline ShardOp& OpOf(Ticket& ticket) { return static_cast<ShardOp&>(ticket); }
 
 }  // namespace kdb::routing

@@ -3,36 +3,46 @@
 #include <algorithm>
 #include <utility>
 
-#include "pkg/routing/client_lanes.h"
+#include "pkg/shard/rescues.h"
 
 namespace kdb::routing {
-namespace {
 
-void NoteUnparked(ClientState* client) {
-  if (client == nullptr || --client->parked > 0) return;
-  client->first_parked = client->first_parked_barrier = UINT64_MAX;
-  client->first_outside = client->first_outside_barrier = UINT64_MAX;
-  client->script_parked = false;
+// It drops what `moved` has said about slots that an abandoned group gave away or received. The
+// other side of such a move may never serve the slot, and only the rescue finds that out.
+void SlotRoutes::SetTable(std::shared_ptr<const shard::SlotTable> table) {
+  table_ = std::move(table);
+  any_abandoned_ = !table_->catalog().abandoned().empty();
+  if (!any_abandoned_) return;
+  for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
+    SlotRoute& route = slots_[slot];
+    const shard::SlotOwner& listed = table_->owner(slot);
+    route.abandoned = IsAbandoned(route.owner.gid);
+    if (listed.gid != 0 && (route.abandoned || IsAbandoned(listed.gid))) route.owner.epoch = 0;
+    if (route.abandoned) route.refused = route.paused = false;
+  }
 }
 
-}  // namespace
+bool SlotRoutes::IsAbandoned(uint64_t gid) const {
+  return any_abandoned_ && shard::IsAbandoned(table_->catalog(), gid);
+}
 
 bool SlotRoutes::Learn(shard::Slot slot, const shard::SlotOwner& owner) {
   SlotRoute& route = slots_[slot];
   if (owner.epoch <= route.owner.epoch) return false;
   const bool changed = owner.gid != route.owner.gid;
   route.owner = owner;
+  route.abandoned = IsAbandoned(owner.gid);
   if (changed) route.refused = route.paused = false;
   return changed;
 }
 
-bool SlotRoutes::HaveOneOwner(const ShardOp::Slots& slots) const {
+bool SlotRoutes::HaveOneOwner(const Slots& slots) const {
   return std::all_of(slots.begin(), slots.end(), [&](shard::Slot slot) {
     return slots_[slot].owner.gid == slots_[slots.front()].owner.gid;
   });
 }
 
-bool SlotRoutes::SpanGroups(const ShardOp::Slots& slots) const {
+bool SlotRoutes::SpanGroups(const Slots& slots) const {
   uint64_t first = 0;
   for (shard::Slot slot : slots) {
     const uint64_t gid = slots_[slot].owner.gid;
@@ -42,77 +52,15 @@ bool SlotRoutes::SpanGroups(const ShardOp::Slots& slots) const {
   return false;
 }
 
-uint64_t SlotRoutes::AbandonedOwner(const ShardOp::Slots& slots) const {
+uint64_t SlotRoutes::AbandonedOwner(const Slots& slots) const {
   for (shard::Slot slot : slots) {
     if (slots_[slot].abandoned) return slots_[slot].owner.gid;
   }
   return 0;
 }
 
-bool SlotRoutes::MustWait(const ShardOp& op) const {
-  return BehindParked(op) || std::any_of(op.slots.begin(), op.slots.end(),
-                                         [this](shard::Slot slot) { return !slots_[slot].open(); });
-}
-
-bool SlotRoutes::BehindParked(const ShardOp& op) const {
-  if (op.client == nullptr || op.client->first_parked >= op.number || op.slots.empty())
-    return false;
-  if (op.client->first_parked_barrier < op.number || op.is_barrier()) return true;
-  if (op.command->route == redis::Route::kScan) {  // it walks on from the slot that it names
-    return std::any_of(slots_.begin() + op.slots.front(), slots_.end(),
-                       [&](const SlotRoute& route) {
-                         return route.owner.gid != 0 && route.first_parked < op.number;
-                       });
-  }
-  return std::any_of(op.slots.begin(), op.slots.end(),
-                     [&](shard::Slot slot) { return slots_[slot].first_parked < op.number; });
-}
-
-bool SlotRoutes::BehindOutsider(const ShardOp& op) const {
-  if (op.client == nullptr || op.client->first_outside >= op.number) return false;
-  if (op.client->first_outside_barrier < op.number || op.is_barrier()) return true;
-  return std::ranges::any_of(
-      op.slots, [&](shard::Slot slot) { return slots_[slot].first_outside < op.number; });
-}
-
-void SlotRoutes::Wake() {
-  for (SlotRoute& route : slots_) route.paused = false;
-  if (parked_.empty()) return;
-  for (ShardOp* op = &parked_.front(); op != nullptr; op = op->next.get()) op->refused_by = 0;
-}
-
-// An op that has timed out in its round holds up no other.
-void SlotRoutes::Park(OpPtr op) {
-  op->state = OpState::kParked;
-  auto mark = [&op](uint64_t& parked, uint64_t& outside) {
-    if (op->in_round && op->answered) return;
-    parked = std::min(parked, op->number);
-    if (!op->in_round) outside = std::min(outside, op->number);
-  };
-  if (ClientState* client = op->client; client != nullptr) {
-    ++client->parked;
-    client->script_parked |= !op->in_round && op->has_command(redis::UsesUnnamedKeys);
-    mark(client->first_parked, client->first_outside);
-    if (op->is_barrier()) mark(client->first_parked_barrier, client->first_outside_barrier);
-  }
-  for (shard::Slot slot : op->slots) mark(slots_[slot].first_parked, slots_[slot].first_outside);
-  parked_.PushBack(std::move(op));
-}
-
-std::vector<OpPtr> SlotRoutes::TakeParked() {
-  std::vector<OpPtr> ops = parked_.TakeInOrder();
-  for (const OpPtr& op : ops) NoteUnparked(op->client);
-  for (SlotRoute& route : slots_) route.first_parked = route.first_outside = UINT64_MAX;
-  return ops;
-}
-
-std::vector<OpPtr> SlotRoutes::TakeUnwanted() {
-  std::vector<OpPtr> ops;
-  while (!parked_.empty() && parked_.front().unwanted() && !parked_.front().in_round) {
-    ops.push_back(parked_.PopFront());
-    NoteUnparked(ops.back()->client);
-  }
-  return ops;
+bool SlotRoutes::AreOpen(const Slots& slots) const {
+  return std::ranges::all_of(slots, [this](shard::Slot slot) { return slots_[slot].open(); });
 }
 
 }  // namespace kdb::routing

@@ -4,7 +4,6 @@
 
 #include "pkg/base/check.h"
 #include "pkg/base/mutant.h"
-#include "pkg/routing/client_lanes.h"
 
 namespace kdb::routing {
 namespace {
@@ -20,20 +19,25 @@ void OpEncoder::Add(const ShardOp& op, int64_t log_now_ms, Clock::Duration now, 
   scratch_.resp_version = op.resp_version;
   scratch_.user = op.user == nullptr ? std::string_view() : *op.user;
   scratch_.resume = resume;
-  const bool logged = op.state == OpState::kLogged || op.in_round;
+  const bool logged = IsInLog(op.place) || op.place == Place::kRound;
   scratch_.may_defer = logged && level >= kBudgetLevel && !op.slots.empty();
   scratch_.has_script_texts = scratch_.may_defer && !op.script_texts.empty();
   scratch_.bounded_reply = op.rides();
   scratch_.cursor = op.cursor;
-  const bool wants_keys = op.guards || (op.client != nullptr && op.client->script_keys != nullptr);
+  const bool wants_keys = op.client && op.client->script_keys != nullptr;
   scratch_.reports_keys = level >= kStepLevel && wants_keys && op.has_command(redis::IsEval);
   scratch_.slots.assign(op.slots.begin(), op.slots.end());
+  scratch_.confined = level >= kOrderLevel && op.reach == Reach::kProven;
+  scratch_.follows.clear();
+  if (logged && level >= kOrderLevel && !op.follows.empty()) {
+    scratch_.follows.assign(op.follows.begin(), op.follows.end());
+  }
   if (KDB_MUTANT(all_groups_without_slots) && op.for_all_groups()) scratch_.slots.clear();
   AddCommands(op);
   // The estimate of log time lags behind it, so not_after is never later than the deadline. It is
   // at least 1: 0 means none.
   Clock::Duration deadline = op.deadline;
-  if (op.client != nullptr) deadline = std::min(deadline, op.client->deadline);
+  if (op.client) deadline = std::min(deadline, op.client->deadline);
   int64_t left_ms = duration_cast<milliseconds>(deadline - now).count();
   scratch_.not_after_ms = log_now_ms == 0 ? 0 : std::max<int64_t>(1, log_now_ms + left_ms);
   builder_.AddOp(scratch_);
@@ -51,8 +55,13 @@ void OpEncoder::AddLift(shard::Slot slot) {
 void OpEncoder::AddCommands(const ShardOp& op) {
   scratch_.commands.resize(op.transaction == nullptr ? 1 : op.transaction->commands.size());
   scratch_.databases.assign(scratch_.commands.size(), op.database);
+  const bool single = op.transaction == nullptr && op.versions.empty();
+  scratch_.kind = single ? wire::OpKind::kSingle : wire::OpKind::kMulti;
+  scratch_.watches.clear();
+  for (size_t i = 0; i < op.versions.size() && !KDB_MUTANT(mget_is_not_validated); ++i) {
+    scratch_.watches.push_back({op.args[1 + i], op.versions[i], op.database});
+  }
   if (op.transaction == nullptr) return op.args.Views(&scratch_.commands.front());
-  scratch_.kind = wire::OpKind::kMulti;
   for (size_t i = 0; i < scratch_.commands.size(); ++i) {
     op.transaction->commands[i].args.Views(&scratch_.commands[i]);
     scratch_.databases[i] = op.transaction->commands[i].database;

@@ -22,6 +22,7 @@
 #include "pkg/proxy/push/tracking_options.h"
 #include "pkg/redis/command.h"
 #include "pkg/resp/reply_writer.h"
+#include "pkg/routing/reply.h"
 
 namespace kdb::proxy {
 
@@ -79,7 +80,7 @@ class LocalCall {
   // Reply now or Later's: exactly one encoded reply.
   using Done = absl::AnyInvocable<void(std::string reply)>;
   // One encoded reply per shard group that owns slots, or an error alone.
-  using ShardsDone = absl::AnyInvocable<void(std::vector<std::string> replies)>;
+  using ShardsDone = routing::RepliesDone;
   // Runs a command at every shard group, in order with the client's other commands. It may be
   // called again from `done`, which is dropped with the connection.
   using ShardsRunner = std::function<void(const redis::Command& command,

@@ -19,7 +19,6 @@
 #include "pkg/redis/table/hold_rows.h"
 #include "pkg/redis/table/internal_commands.h"
 #include "pkg/resp/reply_reader.h"
-#include "pkg/routing/router_errors.h"
 
 namespace kdb::proxy {
 namespace {
@@ -144,12 +143,12 @@ void WriteValues(const Values& values, resp::ReplyWriter& reply) {
 }
 
 // All groups have the same, but for one that was away when it was set.
-absl::StatusOr<std::string> EventsOf(const std::vector<std::string>& replies) {
+absl::StatusOr<std::string> EventsOf(const routing::GroupReplies& replies) {
   std::string letters;
-  for (const std::string& bytes : replies) {
+  // A group that is being upgraded publishes none.
+  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) return letters;
+  for (const std::string& bytes : replies.parts) {
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
-    // A group that is being upgraded publishes none.
-    if (routing::IsUpgradeReply(bytes)) continue;
     if (bytes.starts_with('-') || !reply) {
       return absl::UnavailableError(bytes.substr(1, bytes.find('\r') - 1));
     }
@@ -158,7 +157,7 @@ absl::StatusOr<std::string> EventsOf(const std::vector<std::string>& replies) {
   return letters;
 }
 
-absl::StatusOr<std::string> HoldOf(const std::vector<std::string>& replies) {
+absl::StatusOr<std::string> HoldOf(const routing::GroupReplies& replies) {
   KDB_ASSIGN_OR_RETURN(const HoldSummary hold, SummarizeHolds(replies));
   return std::to_string(hold.seconds);
 }
@@ -203,7 +202,7 @@ void ConfigGet(LocalCall& call) {
   for (const std::string_view name : asked) {
     const redis::Command& question = name == kEvents ? redis::kKdbEvents : redis::kKdbHold;
     call.AskShards(question, {question.name},
-                   [pending, name](const std::vector<std::string>& replies) {
+                   [pending, name](const routing::GroupReplies& replies) {
                      pending->Take(name, name == kEvents ? EventsOf(replies) : HoldOf(replies));
                    });
   }

@@ -12,6 +12,7 @@
 
 #include "pkg/obs/log.h"
 #include "pkg/proxy/commands/local_command.h"
+#include "pkg/routing/reply_kind_test.h"
 
 namespace kdb::proxy {
 
@@ -123,9 +124,10 @@ class LocalCommandTest::Call final : public LocalCall {
   void AskShards(const redis::Command& asked, std::vector<std::string_view> with,
                  ShardsDone done) override {
     EXPECT_EQ(asked.route, redis::Route::kAllGroups);
-    if (with.back() == "fields") return done(test_.expired_field_replies_);
-    if (asked.name == "kdb.hold") return done(test_.hold_replies_);
-    done(asked.name == "kdb.expired" ? test_.expired_replies_ : test_.shard_replies_);
+    if (with.back() == "fields") return done(routing::RepliesOfTexts(test_.expired_field_replies_));
+    if (asked.name == "kdb.hold") return done(routing::RepliesOfTexts(test_.hold_replies_));
+    done(routing::RepliesOfTexts(asked.name == "kdb.expired" ? test_.expired_replies_
+                                                             : test_.shard_replies_));
   }
   void TellShards(const redis::Command&, std::vector<std::string_view> args, Done done) override {
     for (std::string_view arg : args) test_.told_.emplace_back(arg);
@@ -138,7 +140,7 @@ class LocalCommandTest::Call final : public LocalCall {
       ASSERT_FALSE(test.step_replies_.empty()) << "a step too many";
       std::vector<std::string> replies = std::move(test.step_replies_.front());
       test.step_replies_.pop_front();
-      done(std::move(replies));
+      done(routing::RepliesOfTexts(replies));
     };
   }
   void AskMeta(CatalogAdmin::QueryDone done) override { proxy.catalog.Query(std::move(done)); }

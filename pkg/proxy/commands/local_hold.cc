@@ -8,12 +8,11 @@
 
 #include "pkg/redis/table/hold_rows.h"
 #include "pkg/resp/reply_reader.h"
-#include "pkg/routing/router_errors.h"
 
 namespace kdb::proxy {
 namespace {
 
-using HoldReplies = const std::vector<std::string>&;
+using HoldReplies = const routing::GroupReplies&;
 
 // A client has this long to repeat a command that began a hold in only some groups.
 constexpr int64_t kMaxHoldRetryMs = 60'000;
@@ -30,7 +29,7 @@ bool LosesHeldKeys(const HoldSummary& before, int64_t start_ms) {
 // Errors other than UNKNOWN promise that nothing was executed.
 std::string HoldFailure(const absl::Status& error, bool changed_before) {
   const std::string text(error.message());
-  if (!changed_before && !text.starts_with("UNKNOWN")) return fmt::format("-{}\r\n", text);
+  if (!changed_before && !absl::IsUnknown(error)) return fmt::format("-{}\r\n", text);
   return fmt::format(
       "-UNKNOWN expiry-hold may have changed in only some shard groups; send the command again "
       "({})\r\n",
@@ -38,15 +37,18 @@ std::string HoldFailure(const absl::Status& error, bool changed_before) {
 }
 
 absl::StatusOr<HoldSummary> HoldsOfAllGroups(HoldReplies replies) {
+  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) {
+    return absl::UnimplementedError(
+        "ERR expiry-hold is not available until the upgrade of all shard groups is finished");
+  }
   HoldSummary summary;
   std::optional<int64_t> left_ms;
-  for (const std::string& bytes : replies) {
-    if (routing::IsUpgradeReply(bytes)) {
-      return absl::UnimplementedError(
-          "ERR expiry-hold is not available until the upgrade of all shard groups is finished");
+  for (const std::string& bytes : replies.parts) {
+    if (bytes.starts_with('-')) {
+      const std::string text = bytes.substr(1, bytes.find('\r') - 1);
+      const bool unknown = replies.kind == routing::ReplyKind::kUnknown;
+      return unknown ? absl::UnknownError(text) : absl::UnavailableError(text);
     }
-    if (bytes.starts_with('-'))
-      return absl::UnavailableError(bytes.substr(1, bytes.find('\r') - 1));
     const std::optional<resp::Reply> reply = resp::ReadReply(bytes);
     if (!reply || reply->elements.size() != 2) {
       return absl::UnavailableError("ERR a shard group's reply is malformed");
@@ -91,7 +93,7 @@ void ChangeHolds(const LocalCall::ShardsRunner& shards, int64_t seconds, const H
 
 }  // namespace
 
-absl::StatusOr<HoldSummary> SummarizeHolds(const std::vector<std::string>& replies) {
+absl::StatusOr<HoldSummary> SummarizeHolds(const routing::GroupReplies& replies) {
   absl::StatusOr<HoldSummary> holds = HoldsOfAllGroups(replies);
   return absl::IsUnimplemented(holds.status()) ? HoldSummary() : holds;
 }

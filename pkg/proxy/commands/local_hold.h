@@ -18,9 +18,9 @@ struct HoldSummary {
   int64_t first_start_ms = 0;  // the earliest start; 0: no group has a hold
 };
 
-// Takes the replies to redis::kKdbHold. UNAVAILABLE has the text of a reply that is an error.
+// Takes the replies to redis::kKdbHold. An error has the text of the reply that failed.
 // A group that is being upgraded has no hold.
-absl::StatusOr<HoldSummary> SummarizeHolds(const std::vector<std::string>& replies);
+absl::StatusOr<HoldSummary> SummarizeHolds(const routing::GroupReplies& replies);
 
 // Holds expiry for `seconds` from now on, or releases it with 0. `done` gets the client's reply.
 // It refuses to renew a hold that had a gap. `now_ms` is the wall time.

@@ -66,7 +66,7 @@ void Info(LocalCall& call) {
                      Arrive(*info);
                    });
     call.AskShards(redis::kKdbHold, {redis::kKdbHold.name},
-                   [info](const std::vector<std::string>& replies) {
+                   [info](const routing::GroupReplies& replies) {
                      const absl::StatusOr<HoldSummary> hold = SummarizeHolds(replies);
                      if (hold.ok()) info->expired.hold = *hold;
                      Arrive(*info);

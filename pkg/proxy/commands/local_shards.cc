@@ -12,11 +12,12 @@ void AskAllShards(routing::Router& router, Executor& executor, const redis::Comm
                   const std::vector<std::string_view>& args, routing::RepliesDone done) {
   // Shared by the answer and the timer; null when one of them came.
   auto waiting = std::make_shared<routing::RepliesDone>(std::move(done));
-  auto finish = [waiting](std::vector<std::string> replies) {
+  auto finish = [waiting](routing::GroupReplies replies) {
     if (routing::RepliesDone call = std::exchange(*waiting, nullptr)) call(std::move(replies));
   };
-  executor.PostAfter(kShardsPatience,
-                     [finish] { finish({"-TIMEOUT not every shard group answered in time\r\n"}); });
+  executor.PostAfter(kShardsPatience, [finish] {
+    finish({{"-TIMEOUT not every shard group answered in time\r\n"}, routing::ReplyKind::kTimeout});
+  });
   // Any group knows a setting, but a count without some groups would mislead.
   const bool is_setting = &command == &redis::kKdbEvents || &command == &redis::kKdbHold;
   const auto coverage = is_setting ? routing::Coverage::kLiveGroups : routing::Coverage::kAllGroups;

@@ -49,10 +49,10 @@ constexpr std::string_view kCallersErrors[] = {
 class RoutedCall : public http2::PendingCall {
  protected:
   explicit RoutedCall(http2::Call& call)
-      : call_(call), order_(call.deadline().value_or(routing::ClientOrder::kNoDeadline)) {}
+      : call_(call), order_(call.deadline().value_or(routing::ClientHandle::kNoDeadline)) {}
 
   http2::Call& call_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
 };
 
 class CommandCall : public RoutedCall {

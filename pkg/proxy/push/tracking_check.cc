@@ -30,16 +30,16 @@ void TrackingCheck::Ask() {
   if (stopped_ || std::exchange(asking_, true)) return;
   router_.SubmitToAll(
       redis::kKdbExpired, {redis::kKdbExpired.name}, resp::Version::kResp2, &order_,
-      [this](const std::vector<std::string>& replies) { OnReplies(replies); },
+      [this](const routing::GroupReplies& replies) { OnReplies(replies); },
       routing::Coverage::kLiveGroups);
 }
 
 // Any other error proves nothing, and Turn asks again.
-void TrackingCheck::OnReplies(const std::vector<std::string>& replies) {
+void TrackingCheck::OnReplies(const routing::GroupReplies& replies) {
   asking_ = false;
-  if (std::ranges::any_of(replies, routing::IsUpgradeReply)) return Settle(State::kUnknown);
+  if (replies.kind == routing::ReplyKind::kNeedsUpgrade) return Settle(State::kUnknown);
   auto is_error = [](const std::string& reply) { return reply.starts_with('-'); };
-  if (std::ranges::none_of(replies, is_error)) Settle(State::kProven);
+  if (std::ranges::none_of(replies.parts, is_error)) Settle(State::kProven);
 }
 
 // The router holds one group's refusal back until all groups have answered.

@@ -38,13 +38,13 @@ class TrackingCheck {
   enum class State : uint8_t { kUnknown, kTrusted, kProven };
 
   void Ask();
-  void OnReplies(const std::vector<std::string>& replies);
+  void OnReplies(const routing::GroupReplies& replies);
   bool KnowsOldGroup() const;
   void Settle(State state);
 
   routing::Router& router_;
   const std::function<void()> end_caches_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   State state_ = State::kUnknown;
   bool asking_ = false;
   bool stopped_ = false;

@@ -136,8 +136,9 @@ bool Session::MustWait(const redis::Command& command, ArgSpan args) const {
   if (command.route == redis::Route::kProxy && UsesCounts(command)) return !replies_.empty();
   if (queued_counts_ && command.name == "exec") return !replies_.empty();
   // A message from a script or a transaction must not overtake an earlier one.
-  return subscriber_ != nullptr && subscriber_->publishing() &&
-         (redis::RunsScript(command) || command.name == "exec");
+  if (subscriber_ == nullptr || !subscriber_->publishing()) return false;
+  if (thread_.router().options().strict_order) return (command.flags & redis::kPubSub) == 0;
+  return redis::RunsScript(command) || command.name == "exec";
 }
 
 bool Session::RunWaiting() {

@@ -176,7 +176,7 @@ class Session {
   Connection& connection_;
   IoThread& thread_;
   ClientInfo info_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   Transaction transaction_;
   acl::CheckBudget queued_checks_;  // EXEC checks all queued commands at once, so they share it
   std::shared_ptr<Execution> execution_;    // while the proxy runs its part; shared with RunLocals

@@ -28,7 +28,7 @@ class Tracking {
   using Started = absl::AnyInvocable<void(std::string_view error)>;
 
   // The references outlive it. It changes only `info.tracking`, which the CLIENT commands read.
-  Tracking(IoThread& thread, ClientInfo& info, routing::ClientOrder& order, Push push)
+  Tracking(IoThread& thread, ClientInfo& info, routing::ClientHandle& order, Push push)
       : thread_(thread), info_(info), order_(order), push_(std::move(push)) {}
   Tracking(const Tracking&) = delete;
   Tracking& operator=(const Tracking&) = delete;
@@ -84,7 +84,7 @@ class Tracking {
 
   IoThread& thread_;
   ClientInfo& info_;
-  routing::ClientOrder& order_;
+  routing::ClientHandle& order_;
   const Push push_;
   std::unique_ptr<ClientCache> cache_;  // while it tracks keys
   std::unique_ptr<Request> request_;    // while a Start is under way

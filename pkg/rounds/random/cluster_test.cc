@@ -133,6 +133,14 @@ bool Cluster::HasOpenRounds() {
   });
 }
 
+void Cluster::PublishSoon() {
+  if (std::exchange(publishing_, true)) return;
+  loop_.After(std::chrono::milliseconds(100), [this] {
+    publishing_ = false;
+    Publish();
+  });
+}
+
 void Cluster::Publish() {
   const auto table = Table();
   for (const Subscriber& subscriber : subscribers_) {

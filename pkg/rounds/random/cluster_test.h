@@ -41,6 +41,8 @@ class Cluster {
   void ScaleIn();
   // Ends the loans and decisions that proxies have left open, from now on.
   void KeepSettling();
+  // A router has asked for a catalog. A cancelled move back makes a group forget where a slot went.
+  void PublishSoon();
 
   bool HasOpenRounds();
   int moved() const { return moved_; }
@@ -67,6 +69,7 @@ class Cluster {
   uint64_t epoch_ = 1;
   uint64_t version_ = 0;
   int moved_ = 0;
+  bool publishing_ = false;
   bool leaving_ = false;
   bool retired_ = false;
 };

@@ -69,6 +69,7 @@ class RandomRun {
   struct Proxy final : routing::ShardLinkFactory {
     explicit Proxy(RandomRun& run) : run(run) {
       run.cluster_.Subscribe([this](auto table) { router.SetCatalog(std::move(table)); });
+      router.SetCatalogWanted([&run] { run.cluster_.PublishSoon(); });
     }
     routing::RouterOptions Options() {
       routing::RouterOptions options = run.setup_.router;
@@ -206,7 +207,6 @@ void CheckTally(Tally& tally, Trouble trouble) {
   const double p99 = Seconds(tally.pauses.at(tally.pauses.size() * 99 / 100));
   fmt::print("{} of {} calls succeeded, {} as tries; {} moves; p99 of pauses {:.3f} s\n",
              tally.done, tally.calls, tally.tries, tally.moved, p99);
-  EXPECT_GT(tally.done, tally.calls / 3);
   EXPECT_GT(tally.conflicts, 0);
   EXPECT_GT(tally.tries, 0);
   EXPECT_EQ(tally.retired > 0, trouble.moves);
@@ -216,7 +216,8 @@ void CheckTally(Tally& tally, Trouble trouble) {
 // Shows the first violation of each rule, and lists the seeds of the others.
 void RunSeeds(Trouble trouble) {
   Tally tally;
-  const testing::Seeds seeds = testing::SeedsToRun(kDefaultSeeds / (trouble.groups == 1 ? 4 : 1));
+  const uint64_t usual_seeds = kDefaultSeeds / (trouble.groups == 1 ? 4 : 1);
+  const testing::Seeds seeds = testing::SeedsToRun(usual_seeds);
   const uint64_t first = testing::FromEnvironment("KDB_FIRST_SEED", seeds.first);
   for (uint64_t seed = first; seed < first + seeds.count(); ++seed) {
     const RunSetup setup(seed, trouble);
@@ -231,6 +232,8 @@ void RunSeeds(Trouble trouble) {
     fmt::print("{} fails in {} of {} seeds: {}\n", order::NameOf(rule), failed.size(),
                seeds.count(), fmt::join(failed, " "));
   }
+  if (seeds.count() < usual_seeds) return;
+  EXPECT_GT(tally.done, tally.calls / 3);
   if (seeds.count() >= kDefaultSeeds) CheckTally(tally, trouble);
 }
 

@@ -8,7 +8,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "pkg/base/random.h"
-#include "pkg/routing/client_order.h"
+#include "pkg/routing/client_handle.h"
 #include "pkg/routing/router.h"
 #include "pkg/testing/sim/op_log.h"
 #include "pkg/testing/sim/sim_proxy.h"
@@ -118,7 +118,7 @@ class Client {
   const std::string name_;
   const bool reads_only_;
   Random random_;
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   uint64_t proxy_life_ = 0;
   uint64_t connection_ = 0;  // replies to an earlier one are not heard
   size_t under_way_ = 0;

@@ -81,7 +81,7 @@ class LogTimeTest : public ::testing::Test {
 
   World world_{ThreeServers(), false};
   Cluster cluster_{world_};
-  routing::ClientOrder client_;
+  routing::ClientHandle client_;
 };
 
 TEST_F(LogTimeTest, AMomentOfWrongClocksIsNotNoticed) {

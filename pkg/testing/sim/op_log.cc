@@ -35,6 +35,10 @@ std::optional<std::string> Value(const resp::Reply& reply) {
   }
 }
 
+bool IsSkew(const Scenario& scenario, std::string_view error) {
+  return scenario.Has(Fault::kClock) && error.find("clocks") != error.npos;
+}
+
 }  // namespace
 
 // Faults delay the apply level that rounds need, and set the groups' log times apart.
@@ -42,8 +46,7 @@ bool IsRefusedRound(const Scenario& scenario, std::string_view error) {
   auto has = [error](std::string_view text) { return error.find(text) != error.npos; };
   const bool below_loan_level = has("the upgrade of one is not finished") ||
                                 has("belongs to another shard group; nothing was written");
-  return below_loan_level || (!scenario.rounds && has("CROSSSLOT ")) ||
-         (scenario.Has(Fault::kClock) && has("clocks"));
+  return below_loan_level || (!scenario.rounds && has("CROSSSLOT ")) || IsSkew(scenario, error);
 }
 
 size_t OpLog::Begin(std::string client, std::vector<std::string> args) {
@@ -84,7 +87,9 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
       call.outcome = Outcome::kNothing;
       return CheckDeadline(call);
     }
-    if (call.args[0] == "incr" && IsRefusedRound(world_.scenario, reply.text)) {
+    // Commands with several keys are cut for old groups, so only wrong clocks may fail them.
+    const bool skewed = call.args.size() > 2 && IsSkew(world_.scenario, reply.text);
+    if (skewed || (call.args[0] == "incr" && IsRefusedRound(world_.scenario, reply.text))) {
       call.outcome = Outcome::kNothing;
       call.refused = true;
       return;
@@ -100,7 +105,7 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
     // A group's leader raises the apply level when it has heard from all members, which faults
     // delay. Simulation sees to it that this happens in the end.
     if ((world_.scenario.upgrades || !world_.scenario.faults.empty()) &&
-        reply.text.find("is not available yet") != reply.text.npos) {
+        IsUpgradeReply(reply.text)) {
       call.outcome = Outcome::kNothing;
       return;
     }

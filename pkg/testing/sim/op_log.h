@@ -35,6 +35,10 @@ struct Call {
 // Whether a command across groups may get this error while faults go on. It was not executed.
 bool IsRefusedRound(const Scenario& scenario, std::string_view error);
 
+inline bool IsUpgradeReply(std::string_view error) {
+  return error.find("is not available yet") != error.npos;
+}
+
 // Not thread-safe.
 class OpLog {
  public:

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "pkg/resp/reply_reader.h"
-#include "pkg/routing/router_errors.h"
 #include "pkg/testing/sim/drawn/table_client.h"
 
 namespace kdb::sim {
@@ -35,7 +34,7 @@ void ProxyWaiters::Release(const std::string& element) {
 
 // BLMOVE is not watched: nothing excuses the loss of its element. Drawn keys have no ledger.
 void ProxyWaiters::Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-                          routing::ClientMode mode, routing::ClientOrder& client,
+                          routing::ClientMode mode, routing::ClientHandle& client,
                           routing::ReplyDone done) {
   if (std::ranges::any_of(args, IsDrawnKey)) {
     return parts_.router.Submit(command, args, mode, client, std::move(done));
@@ -52,26 +51,28 @@ routing::ReplyDone ProxyWaiters::WatchPop(Pool pool, routing::ReplyDone done) {
   auto pop = std::make_shared<const Pool>(pool);
   std::erase_if(pops_, [](const auto& earlier) { return earlier.expired(); });
   pops_.push_back(pop);
-  return [this, pop = std::move(pop), done = std::move(done)](std::string bytes) mutable {
-    const resp::Reply reply = resp::ReadReply(bytes).value();
-    if (bytes.starts_with("-UNKNOWN")) parts_.world.elements.Doubt(*pop);
+  return [this, pop = std::move(pop), done = std::move(done)](routing::Reply answer) mutable {
+    const resp::Reply reply = resp::ReadReply(answer.bytes).value();
+    if (answer.kind == routing::ReplyKind::kUnknown) parts_.world.elements.Doubt(*pop);
     if (!reply.elements.empty()) held_.emplace(reply.elements.at(1).text);
     pop.reset();
-    done(std::move(bytes));
+    done(std::move(answer));
   };
 }
 
 routing::ReplyDone ProxyWaiters::WatchPutBack(std::string element, routing::ReplyDone done) {
-  return [this, element = std::move(element), done = std::move(done)](std::string reply) mutable {
-    World& world = parts_.world;
-    Release(element);
-    if (reply.starts_with(':')) ++world.put_backs;
-    const bool failed = reply.starts_with("-UNKNOWN") || reply.starts_with("-TIMEOUT") ||
-                        routing::IsUpgradeReply(reply);
-    world.trace.Note("waiters", "{} {:.20}", failed ? "cannot put back" : "put back", element);
-    if (failed) world.elements.Excuse(element);
-    done(std::move(reply));
-  };
+  return
+      [this, element = std::move(element), done = std::move(done)](routing::Reply reply) mutable {
+        World& world = parts_.world;
+        Release(element);
+        if (reply.bytes.starts_with(':')) ++world.put_backs;
+        const bool failed = reply.kind == routing::ReplyKind::kUnknown ||
+                            reply.kind == routing::ReplyKind::kTimeout ||
+                            reply.kind == routing::ReplyKind::kNeedsUpgrade;
+        world.trace.Note("waiters", "{} {:.20}", failed ? "cannot put back" : "put back", element);
+        if (failed) world.elements.Excuse(element);
+        done(std::move(reply));
+      };
 }
 
 // Posted, because a proxy's feed has a thread of its own. A killed proxy drops its tasks.

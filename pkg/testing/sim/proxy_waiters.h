@@ -39,7 +39,7 @@ class ProxyWaiters final : private blocking::Shards, private pubsub::Uplink {
 
  private:
   void Submit(const redis::Command& command, const std::vector<std::string_view>& args,
-              routing::ClientMode mode, routing::ClientOrder& client,
+              routing::ClientMode mode, routing::ClientHandle& client,
               routing::ReplyDone done) override;
   uint64_t OwnerOf(shard::Slot slot) const override { return parts_.router.OwnerOf(slot); }
   routing::ReplyDone WatchPop(Pool pool, routing::ReplyDone done);

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "pkg/redis/databases.h"
-#include "pkg/routing/router_errors.h"
+#include "pkg/testing/sim/op_log.h"
 
 namespace kdb::sim {
 
@@ -45,8 +45,8 @@ void QueueUser::Send(uint8_t database, Words args, Then then) {
   if (!proxy_.running()) return;
   proxy_.executor().Post([this, database, args = std::move(args), then = std::move(then)] {
     world_.trace.Note(name_, "database {}: {:.20}", database, fmt::join(args, " "));
-    auto order = std::make_unique<routing::ClientOrder>();
-    routing::ClientOrder& client = *order;
+    auto order = std::make_unique<routing::ClientHandle>();
+    routing::ClientHandle& client = *order;
     proxy_.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
                            {resp::Version::kResp2, database}, client,
                            [this, args, then, order = std::move(order)](const std::string& bytes) {
@@ -63,7 +63,7 @@ resp::Reply QueueUser::Read(const Words& args, const std::string& bytes) {
   std::ranges::replace(shown, '\n', ' ');
   world_.trace.Note(name_, "{} {} -> {}", args[0], args[1], shown);
   if (IsError(reply) && !IsUnknown(reply) && !reply.text.starts_with("TIMEOUT ") &&
-      !routing::IsUpgradeReply(bytes) && !MayFailWith(reply.text)) {
+      !IsUpgradeReply(bytes) && !MayFailWith(reply.text)) {
     world_.Problem(fmt::format("{} {} got {}", args[0], args[1], reply.text));
   }
   return reply;

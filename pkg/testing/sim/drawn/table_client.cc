@@ -104,7 +104,7 @@ void TableClients::ScheduleStep(Connection& connection) {
 
 bool TableClients::Connect(Connection& connection) {
   if (connection.life != connection.proxy.life()) {
-    connection.order = routing::ClientOrder();
+    connection.order = routing::ClientHandle();
     connection.life = connection.proxy.life();
     connection.under_way = 0;
   }

@@ -40,7 +40,7 @@ class TableClients {
   struct Connection {
     SimProxy& proxy;
     std::string name;
-    routing::ClientOrder order = {};
+    routing::ClientHandle order = {};
     uint64_t life = 0;  // of the proxy
     size_t under_way = 0;
     bool scheduled = false;

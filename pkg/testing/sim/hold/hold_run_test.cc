@@ -51,7 +51,7 @@ class HoldRun {
   uint64_t moved_slots() const { return world_.slots.moved(); }
 
  private:
-  using Submit = std::function<void(routing::Router&, routing::ClientOrder&, routing::ReplyDone)>;
+  using Submit = std::function<void(routing::Router&, routing::ClientHandle&, routing::ReplyDone)>;
 
   static std::string Key(std::string_view kind, int i) { return fmt::format("{}{}", kind, i); }
 
@@ -100,7 +100,7 @@ class HoldRun {
 
   void Hold(int64_t seconds) {
     const std::string reply = Insist(
-        [seconds](routing::Router& router, routing::ClientOrder& order, routing::ReplyDone done) {
+        [seconds](routing::Router& router, routing::ClientHandle& order, routing::ReplyDone done) {
           auto shards = [&router, &order](const redis::Command& command,
                                           const std::vector<std::string_view>& args,
                                           routing::RepliesDone replies) {
@@ -114,7 +114,7 @@ class HoldRun {
 
   std::string Ask(const Words& args) {
     return Insist(
-        [args](routing::Router& router, routing::ClientOrder& order, routing::ReplyDone done) {
+        [args](routing::Router& router, routing::ClientHandle& order, routing::ReplyDone done) {
           router.Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},
                         resp::Version::kResp2, order, std::move(done));
         });
@@ -141,8 +141,8 @@ class HoldRun {
     if (!proxy.running()) return "-the proxy is down";
     auto reply = std::make_shared<std::optional<std::string>>();  // the callback may outlive this
     proxy.executor().Post([&proxy, submit, reply] {
-      auto order = std::make_unique<routing::ClientOrder>();
-      routing::ClientOrder& client = *order;
+      auto order = std::make_unique<routing::ClientHandle>();
+      routing::ClientHandle& client = *order;
       submit(proxy.router(), client,
              [reply, order = std::move(order)](std::string bytes) { *reply = std::move(bytes); });
     });

@@ -32,6 +32,7 @@ sim_test(RocksBackupSeeds 1 2 backups=1 moves=1 shards=2 quiet=0 deadline=3s eng
 set(bank bank=1 flushes=0 quiet=0 upgrades=0 queues=0 page-bytes=48 think=20ms)
 sim_test(BankSeeds 1 6 ${bank} moves=1 shards=3)
 sim_test(BankBackupSeeds 1 3 ${bank} backups=1 shards=2 deadline=3s)
+sim_test(OrderBackupSeeds 1 3 ${bank} order=1 backups=1 shards=3 deadline=3s)
 sim_test(ClockSeeds 1 3 ${bank} moves=1 shards=3 clocks-return=1 faults=clock,transfer,kill time=16s)
 sim_test(RescueSeeds 1 21 rescue=1)
 sim_test(ReturnSeeds 1 21 rescue=1 returns=1 moves=0 backups=0)

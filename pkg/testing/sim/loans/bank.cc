@@ -103,7 +103,7 @@ bool Bank::Finish() {
 
 absl::StatusOr<std::string> Bank::ReadFromCluster(const Words& args) {
   SimProxy& proxy = *cluster_.proxies().front();
-  routing::ClientOrder order;
+  routing::ClientHandle order;
   std::optional<std::string> reply;
   proxy.executor().Post([&] {
     proxy.router().Submit(*redis::FindCommand(args[0]), {args.begin(), args.end()},

@@ -38,7 +38,7 @@ void BankClient::Step() {
 
 void BankClient::Reconnect() {
   if (life_ == proxy_.life()) proxy_.router().Forget(order_);
-  order_ = routing::ClientOrder();
+  order_ = routing::ClientHandle();
   life_ = proxy_.life();
   connection_ = random_.Next() | 1;
   under_way_ = 0;
@@ -85,7 +85,7 @@ routing::ReplyDone BankClient::Await(std::string shown, Then then) {
 bool BankClient::IsExcused(std::string_view reply) const {
   if (MayFailWith(reply.substr(1))) return true;
   return !calm_ && (reply.starts_with("-UNKNOWN ") || reply.starts_with("-TIMEOUT ") ||
-                    routing::IsUpgradeReply(reply) || IsRefusedRound(world_.scenario, reply));
+                    IsUpgradeReply(reply) || IsRefusedRound(world_.scenario, reply));
 }
 
 }  // namespace kdb::sim

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "pkg/routing/client_order.h"
+#include "pkg/routing/client_handle.h"
 #include "pkg/testing/sim/queue_user.h"
 
 namespace kdb::sim {
@@ -51,7 +51,7 @@ class BankClient : public QueueUser {
   routing::ReplyDone Await(std::string shown, Then then);
   bool IsExcused(std::string_view reply) const;
 
-  routing::ClientOrder order_;
+  routing::ClientHandle order_;
   uint64_t life_ = 0;  // of the proxy
   uint64_t connection_ = 0;
   uint64_t calls_ = 0;

@@ -54,7 +54,7 @@ class Pipelines::Sender final : public QueueUser {
     const routing::Router& router = proxy_.router();
     for (shard::Slot slot = 0; slot < shard::kSlots; ++slot) {
       const uint64_t gid = router.OwnerOf(slot);
-      if (gid == 0 || router.ViewOf(gid).level < kGuardLevel) return false;
+      if (gid == 0 || router.ViewOf(gid).level < kOrderLevel) return false;
     }
     return true;
   }

@@ -58,7 +58,7 @@ class Connection {
   Random random_;
   const size_t id_;
   size_t family_ = kSharedFamily;
-  routing::ClientOrder client_;
+  routing::ClientHandle client_;
   std::deque<size_t> undelivered_;
   std::set<std::string> known_scripts_;
   std::unique_ptr<Connection> consumer_;

@@ -67,7 +67,7 @@ class History {
   const Excuse excuse_;
   std::deque<Call> calls_;
   size_t connections_ = 0;
-  std::array<size_t, kLogs> created_;  // each log existed before this call was sent
+  std::array<size_t, kLogs> created_ = {};  // each log existed before this call was sent
   std::map<Rule, std::string> violations_;
 };
 

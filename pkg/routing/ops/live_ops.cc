@@ -1,0 +1,144 @@
+#include "pkg/routing/ops/live_ops.h"
+
+#include <utility>
+
+#include "pkg/routing/parts/split_call.h"
+#include "pkg/routing/router_errors.h"
+
+namespace kdb::routing {
+namespace {
+
+constexpr auto kPublishInterval = std::chrono::milliseconds(250);
+
+}  // namespace
+
+LiveOps::LiveOps(const Parts& parts, absl::AnyInvocable<void(ShardOp&)> expire)
+    : parts_(parts),
+      expire_(std::move(expire)),
+      queue_latency_(parts.metrics.queue_seconds),
+      network_latency_(parts.metrics.network_seconds) {}
+
+void LiveOps::Add(ShardOp& op) {
+  op.number = last_number_ + 1;
+  last_number_ = op.number + op.args.size();  // leaves numbers for its steps
+  op.submitted = parts_.clock.Monotonic();
+  op.deadline = op.submitted + parts_.options.deadline;
+  deadlines_.Append(op);
+  Load(op);
+}
+
+void LiveOps::AddPart(ShardOp& part, ShardOp& whole) {
+  part.submitted = whole.submitted;
+  part.deadline = whole.deadline;
+  deadlines_.InsertBefore(part, &whole);
+  Load(part);
+}
+
+void LiveOps::RenewDeadline(ShardOp& op) {
+  deadlines_.Remove(op);
+  op.deadline = parts_.clock.Monotonic() + parts_.options.deadline;
+  deadlines_.Append(op);
+}
+
+void LiveOps::Answer(ShardOp& op, Reply reply) {
+  if (std::exchange(op.answered, true)) return;
+  Unload(op);
+  if (op.is_probe()) return;
+  if (op.sent != Clock::Duration::zero()) {
+    queue_latency_.Observe(op.sent - op.submitted);
+    network_latency_.Observe(parts_.clock.Monotonic() - op.sent);
+  }
+  if (op.partly_executed() && reply.is_error() && reply.kind != ReplyKind::kUnknown) {
+    reply = Reply::Error(ReplyKind::kUnknown, PartlyText(reply.error_text()));
+  }
+  if (reply.kind == ReplyKind::kUnknown) parts_.metrics.unknowns.Increment();
+  if (reply.kind == ReplyKind::kTimeout && op.crossing != Crossing::kInner) {
+    parts_.metrics.timeouts.Increment();
+  }
+  // The op may live on in a batch, but its claim ends when the client has the reply.
+  const ReplyRoom::Claim claim = std::move(op.claim);
+  if (op.answers_client() && op.client->gone) {
+    if (op.call != nullptr) op.call->claim() = {};
+    return;
+  }
+  if (op.client && reply.kind == ReplyKind::kReply &&
+      reply.bytes.size() > parts_.options.max_reply_bytes) {
+    reply = op.writes() ? Reply::Error(ReplyKind::kUnknown, kLargeWriteText) : kLargeReadReply;
+  }
+  if (op.call == nullptr) return op.done(std::move(reply));
+  if (!op.call->End(op.part, std::move(reply))) return;
+  op.call->Finish(parts_.random);
+  op.call->claim() = {};
+}
+
+void LiveOps::Finish(OpPtr op, Reply reply) {
+  parts_.places.Move(*op, Place::kNew);
+  Answer(*op, std::move(reply));
+  Drop(std::move(op));
+}
+
+void LiveOps::Drop(OpPtr op) {
+  if (op->place != Place::kNew) parts_.places.Move(*op, Place::kNew);
+  if (op->refusals > 0 && !op->writes() && claims_ended_) claims_ended_(*op);
+  if (!op->answered) Unload(*op);
+  --ops_;
+}
+
+void LiveOps::Load(ShardOp& op) {
+  ++ops_;
+  op.accounted = op.cost();
+  bytes_ += op.accounted;
+  NoteLoad();
+  ArmDeadline();
+  ArmPublish();
+}
+
+void LiveOps::Unload(ShardOp& op) {
+  deadlines_.Remove(op);
+  bytes_ -= op.accounted;
+  NoteLoad();
+}
+
+void LiveOps::NoteLoad() {
+  if (!backlogged_) {
+    backlogged_ = bytes_ > parts_.options.max_queued_bytes;
+  } else if (bytes_ < parts_.options.max_queued_bytes / 2) {
+    backlogged_ = false;
+    if (resume_) resume_();
+  }
+}
+
+void LiveOps::ArmDeadline() {
+  if (deadlines_.empty() || std::exchange(deadline_armed_, true)) return;
+  parts_.wakeups.After(deadlines_.oldest()->deadline - parts_.clock.Monotonic(), [this] {
+    const Clock::Duration now = parts_.clock.Monotonic();
+    while (!deadlines_.empty() && deadlines_.oldest()->deadline <= now) {
+      expire_(*deadlines_.oldest());
+    }
+    deadline_armed_ = false;
+    ArmDeadline();
+  });
+}
+
+void LiveOps::ArmPublish() {
+  if (std::exchange(publish_armed_, true)) return;
+  parts_.wakeups.After(kPublishInterval, [this] {
+    publish_armed_ = false;
+    Publish();
+    if (!idle()) ArmPublish();
+  });
+}
+
+void LiveOps::Publish() {
+  auto step = [](obs::Gauge& gauge, size_t now, size_t& published) {
+    gauge.Increment(static_cast<double>(now) - static_cast<double>(published));
+    published = now;
+  };
+  step(parts_.metrics.queued_ops, ops_, published_ops_);
+  step(parts_.metrics.queued_bytes, bytes_, published_bytes_);
+  step(parts_.metrics.parked_ops, parts_.places.parked(), published_parked_);
+  queue_latency_.Publish();
+  network_latency_.Publish();
+}
+
+}  // namespace kdb::routing

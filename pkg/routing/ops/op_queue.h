@@ -1,0 +1,68 @@
+// The writes that wait for a batch of their session.
+#pragma once
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "pkg/routing/shard_op.h"
+
+namespace kdb::routing {
+
+// First in, first out, without allocating.
+class OpQueue {
+ public:
+  OpQueue() = default;
+  OpQueue(OpQueue&& other) noexcept
+      : head_(std::move(other.head_)),
+        tail_(std::exchange(other.tail_, nullptr)),
+        size_(std::exchange(other.size_, 0)) {}
+  OpQueue& operator=(OpQueue&& other) noexcept {
+    Clear();
+    head_ = std::move(other.head_);
+    tail_ = std::exchange(other.tail_, nullptr);
+    size_ = std::exchange(other.size_, 0);
+    return *this;
+  }
+  ~OpQueue() { Clear(); }
+
+  bool empty() const { return head_ == nullptr; }
+  size_t size() const { return size_; }
+  ShardOp& front() { return *head_; }
+  const ShardOp& front() const { return *head_; }
+  void PushBack(OpPtr op) {
+    ShardOp* raw = op.get();
+    (tail_ == nullptr ? head_ : tail_->next) = std::move(op);
+    tail_ = raw;
+    ++size_;
+  }
+  OpPtr PopFront() {
+    OpPtr op = std::move(head_);
+    head_ = std::move(op->next);
+    if (head_ == nullptr) tail_ = nullptr;
+    --size_;
+    return op;
+  }
+  // All, in the order submitted.
+  std::vector<OpPtr> TakeInOrder() {
+    std::vector<OpPtr> ops;
+    ops.reserve(size_);
+    while (!empty()) ops.push_back(PopFront());
+    auto older = [](const OpPtr& a, const OpPtr& b) { return a->number < b->number; };
+    if (!std::is_sorted(ops.begin(), ops.end(), older)) {
+      std::stable_sort(ops.begin(), ops.end(), older);
+    }
+    return ops;
+  }
+
+ private:
+  void Clear() {  // not by recursion along `next`
+    while (!empty()) PopFront();
+  }
+
+  OpPtr head_;
+  ShardOp* tail_ = nullptr;
+  size_t size_ = 0;
+};
+
+}  // namespace kdb::routing
