@@ -21,7 +21,7 @@ using Commands = std::set<std::string>;
 // The commands with keys of several slots that clients have used.
 struct UsedCommands {
   Commands atomic;     // these fail across groups if a server or proxy cannot run rounds
-  Commands one_group;  // these always fail across groups
+  Commands one_group;  // no round could run these when they were counted
 
   bool operator==(const UsedCommands&) const = default;
 };
@@ -120,7 +120,7 @@ Outcome CheckRecordedCommands(Scope& scope) {
   if (!record.ok()) return Retry(ScalingReason(scope), record.status());
   const UsedCommands used = RecordedCommands(scope, *record);
   if (used.atomic.empty()) return Done();
-  // These hold in any release, so the hold does not flap while meta is away.
+  // These hold until a person ends the record, so the hold does not flap while meta is away.
   if (!used.one_group.empty()) return HoldFor(scope, used, /*runs_rounds=*/true);
   const absl::StatusOr<metapb::ListCrossSlotReply> seen = scope.database.ListCrossSlot();
   if (!seen.ok()) return Retry(ScalingReason(scope), seen.status());

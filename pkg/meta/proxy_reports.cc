@@ -83,7 +83,7 @@ void JudgeShare(metapb::ListCrossSlotReply& reply) {
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     // The groups count undeclared keys since their own start, not since that of the proxies.
     if (count.command() == ProxyReports::kUndeclared) continue;
-    if (count.atomic() && !count.needs_one_group()) atomic += static_cast<double>(count.count());
+    if (!count.needs_one_group()) atomic += static_cast<double>(count.count());
   }
   const double percent = 100 * atomic / static_cast<double>(reply.commands());
   reply.set_atomic_percent(static_cast<uint32_t>(std::min(percent, 100.0)));

@@ -89,6 +89,14 @@ TEST_F(ProxyReportsTest, WarnsFromATenthOfEnoughCommands) {
   EXPECT_EQ(judge(UINT64_MAX, 1000), std::pair(100u, true));
 }
 
+TEST_F(ProxyReportsTest, CommandsThatCanBeCutCountAsSlower) {
+  metapb::ReportProxyRequest report = From("a", 1, 100);
+  report.mutable_counts(0)->set_atomic(false);
+  report.set_commands(1000);
+  ASSERT_TRUE(reports_.Record(report).ok());
+  EXPECT_TRUE(reports_.List(1, {}).many_atomic());
+}
+
 TEST_F(ProxyReportsTest, ListsTheMostFrequentPatternsOfAllProxies) {
   for (const std::string proxy : {"a", "b"}) {
     metapb::ReportProxyRequest report = From(proxy, 1, 1);

@@ -89,9 +89,8 @@ std::string CrossSlotTable(const metapb::ListCrossSlotReply& reply) {
   for (const metapb::CrossSlotCount& count : reply.counts()) {
     const bool fails = FailsAcrossGroups(count, reply);
     some_fail = some_fail || fails;
-    const char* works = count.atomic() ? "is slower" : "is not atomic";
-    text += fmt::format(kRow, Printable(count.command()), count.count(), fails ? "fails" : works,
-                        QuotedPrefixes(count.examples()));
+    text += fmt::format(kRow, Printable(count.command()), count.count(),
+                        fails ? "fails" : "is slower", QuotedPrefixes(count.examples()));
   }
   if (some_fail && reply.runs_rounds()) {
     text +=
