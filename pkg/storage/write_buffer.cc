@@ -177,8 +177,8 @@ class Moment final : public Reader {
   std::unique_ptr<Iterator> WithChanges(std::unique_ptr<Iterator> it, std::string_view lower,
                                         std::string_view upper) const {
     if (!view_->written) it = view_->older.Over(std::move(it), number_, lower, upper);
-    const uint64_t moment = KDB_MUTANT(scan_misses_memory) ? 0 : number_;
-    return view_->younger.Over(std::move(it), moment, lower, upper, view_);
+    if (KDB_MUTANT(scan_misses_memory)) return it;
+    return view_->younger.Over(std::move(it), number_, lower, upper, view_);
   }
 
   const std::shared_ptr<const View> view_;
