@@ -1,4 +1,4 @@
-# only these settings of kdb-proxy can be set: cluster-announce, deadline
+# only these settings of kdb-proxy can be set: atomic-multi-key, cluster-announce
 apiVersion: kdb.eraft.io/v1alpha1
 kind: KDBCluster
 metadata: {name: refused}
