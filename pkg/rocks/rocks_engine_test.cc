@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <rocksdb/table.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <filesystem>
@@ -228,6 +229,7 @@ TEST_F(RocksEngineTest, LargeValuesStayWhereTheyAreWhileNoneIsReplaced) {
   }
   const std::set<std::string> large = files(".blob");
   EXPECT_EQ(large.size(), 8u);
+  const std::set<std::string> tables = files(".sst");
   for (int i = 0; i < 20; ++i) {
     // Before and behind them, so that they are met.
     ASSERT_TRUE(Put(*engine, "a", std::to_string(i)).ok());
@@ -235,9 +237,13 @@ TEST_F(RocksEngineTest, LargeValuesStayWhereTheyAreWhileNoneIsReplaced) {
     ASSERT_TRUE(engine->Flush().ok());
   }
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-  while (files(".sst").size() >= 8 && std::chrono::steady_clock::now() < deadline) {
+  auto all_rewritten = [&] {
+    return std::ranges::none_of(files(".sst"),
+                                [&](const auto& name) { return tables.contains(name); });
+  };
+  while (!all_rewritten() && std::chrono::steady_clock::now() < deadline) {
   }
-  EXPECT_LT(files(".sst").size(), 8u);
+  EXPECT_TRUE(all_rewritten());
   EXPECT_EQ(files(".blob"), large);
 }
 
