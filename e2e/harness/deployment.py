@@ -10,6 +10,7 @@ from typing import Any, Optional
 
 from e2e.harness import Test, instrumented
 from e2e.harness.cluster import PORTS, SHARED_DISK, SMALL_SEGMENTS, Failure, die_with_parent, free_ports, http, metric, wait_for
+from e2e.harness.procfs import halted
 from e2e.harness.redis_client import Client
 
 SLOTS = 1024
@@ -52,6 +53,9 @@ class Server:
     def signal(self, number: signal.Signals) -> None:
         assert self.process is not None
         self.process.send_signal(number)
+        if number == signal.SIGSTOP:  # the other threads run on until one of them has taken the signal
+            pid = self.process.pid
+            wait_for(f"the stop of {self.name}", lambda: halted(pid), 20, step=0.002)
 
     def metric(self, family: str) -> float:
         return float(metric(self.admin, family))
