@@ -61,7 +61,7 @@ class OpRunner {
   void AllowBorrowing() { may_borrow_ = true; }
   // For a read batch: scripts that may write are tried, by the rules of the group's apply level.
   void AllowTries(uint32_t level) { try_level_ = level; }
-  // Of the last command of the last op.
+  // Says why the last command of the last op stopped.
   const exec::Stop& stop() const { return stop_; }
 
  private:

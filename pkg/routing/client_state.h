@@ -1,4 +1,4 @@
-// What a router knows about one client. It lives as long as the client's handle or one of its ops.
+// Holds a router's state for one client. It lives as long as the client's handle or one of its ops.
 #pragma once
 
 #include <cstdint>

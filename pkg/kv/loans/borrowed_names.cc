@@ -92,6 +92,7 @@ absl::StatusOr<bool> BorrowedReader::NeedHomes(shard::SlotSpan slots, bool known
 // One page of a large database needs one slot. A whole scan of a small one misses in five runs.
 void BorrowedReader::ScanAhead(exec::Partition partition, std::string_view prefix) {
   const shard::SlotSpan slots = shard::SlotsOfPrefix(prefix, partition.database);
+  // An error only says that the list of misses is full. The run has missed, and keeps nothing.
   if (lent_[partition.slot]) return NeedHomes(slots, /*known=*/false).IgnoreError();
   size_t listed = 0;
   for (shard::Slot slot = slots.first; slot < slots.end; ++slot) {

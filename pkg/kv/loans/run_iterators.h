@@ -19,7 +19,7 @@ std::unique_ptr<storage::Iterator> IterateBorrowed(std::span<const RecordView> r
 // Shows the records of `home`, and notes its errors and damaged heads in `status`.
 std::unique_ptr<storage::Iterator> IterateHome(std::unique_ptr<storage::Iterator> home,
                                                absl::Status& status);
-// Is empty, and has an error.
+// Returns an empty iterator with an error.
 std::unique_ptr<storage::Iterator> RefuseIteration();
 
 }  // namespace kdb::kv

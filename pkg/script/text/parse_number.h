@@ -3,8 +3,8 @@
 
 namespace kdb::script {
 
-// What tonumber() accepts: decimal, hexadecimal, "inf", "nan", with spaces around. `text` ends with
-// a NUL, and only what comes before its first one counts.
+// Parses as tonumber() does: decimal, hexadecimal, "inf" or "nan", with spaces around. `text` ends
+// with a NUL, and only the part before the first NUL counts.
 bool ParseNumber(const char* text, double* number);
 
 }  // namespace kdb::script
