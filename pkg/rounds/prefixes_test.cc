@@ -150,6 +150,15 @@ TEST_F(PrefixTest, SingleMissesGoOnIfThePrefixIsTooLarge) {
   ExpectNothingOpen();
 }
 
+// The limit is passed only by the lender's last fetch.
+TEST_F(PrefixTest, GuessedKeysHaveALowerLimitThanNames) {
+  Fill("item:", 300);
+  Fill("item:{" + a_ + "}", Round::kMaxGuessedKeys, 1);
+  EXPECT_THAT(Sum("item:", 300), ::testing::HasSubstr("call EXISTS"));
+  EXPECT_EQ(Eval("return #redis.call('keys', 'item:*')"), ":50300");
+  ExpectNothingOpen();
+}
+
 TEST_F(PrefixTest, ACopyTakesOneRunForEachLevelOfItsTree) {
   Words push(5000, std::string(400, 'e'));
   push[0] = "RPUSH";

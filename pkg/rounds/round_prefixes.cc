@@ -41,10 +41,11 @@ bool Round::NoteProgress(Lender& lender, const wire::LoanAnswer& answer) {
   lender.next = progress.next;
   uint64_t& keys = lender.guessing ? guessed_keys_ : listed_keys_;
   keys += progress.keys;
-  if (!lender.guessing || lender.next.empty()) return keys <= kMaxListedKeys;
+  if (keys > (lender.guessing ? kMaxGuessedKeys : kMaxListedKeys)) return false;
+  if (!lender.guessing || lender.next.empty()) return true;
   // Keys spread evenly over the slots, so the first fetch shows a hopeless guess.
   const auto left = static_cast<size_t>(std::ranges::count_if(lender.wants, IsGuess));
-  return keys <= kMaxGuessedKeys && left <= (answer.served + 1) * kFetchesOfLargestRound;
+  return left <= (answer.served + 1) * kFetchesOfLargestRound;
 }
 
 // A guess leaves out the groups that would make the round wait or fail.
