@@ -39,5 +39,12 @@ add_custom_command(TARGET kdb-kv-power_off POST_BUILD
 add_server_variant(shifted_clock kv kdb_disk)
 target_sources(kdb-kv-shifted_clock PRIVATE shifted_clock.cc)
 
+# This library is also preloaded into programs that have no sanitizer.
+add_library(slow_disk MODULE slow_disk.cc)
+target_compile_options(slow_disk PRIVATE -fno-sanitize=all -U_FORTIFY_SOURCE)
+target_link_options(slow_disk PRIVATE -fno-sanitize=all)
+target_link_libraries(slow_disk PRIVATE ${CMAKE_DL_LIBS})
+
 python_test(e2e.faults harness_test)
-set_tests_properties(e2e.faults PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
+python_test(e2e.slow_disk slow_disk_test ${CMAKE_BINARY_DIR})
+set_tests_properties(e2e.faults e2e.slow_disk PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
