@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <array>
@@ -95,9 +96,19 @@ void BeginRead(Shared& disk) {
   }
 }
 
+// A compaction reads files from start to end, so on a real disk read-ahead hides most of its waits.
+bool IsCompactionThread() {
+  thread_local const bool kIsCompaction = [] {
+    std::array<char, 16> name{};
+    return prctl(PR_GET_NAME, name.data()) == 0 &&
+           std::string_view(name.data()).starts_with("rocksdb:");
+  }();
+  return kIsCompaction;
+}
+
 ssize_t Read(int fd, void* out, size_t size, off64_t offset) {
   static const auto kOriginal = Original<ssize_t(int, void*, size_t, off64_t)>("pread64");
-  if (KindOf(fd) != Kind::kData) return kOriginal(fd, out, size, offset);
+  if (KindOf(fd) != Kind::kData || IsCompactionThread()) return kOriginal(fd, out, size, offset);
   Shared& disk = Disk();
   BeginRead(disk);
   Wait(disk.read_delay_us);

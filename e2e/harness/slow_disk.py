@@ -29,7 +29,8 @@ class Counts:
 class SlowDisk:
     """All processes that have `env` in their environment share this disk's settings and counters. It begins without delays.
 
-    Only reads of RocksDB's tables and blob files are affected, even if the page cache has them. A change applies to the next call."""
+    Only reads of RocksDB's tables and blob files are affected, even if the page cache has them. Compactions read as usual.
+    A change applies to the next call."""
 
     def __init__(self, build: pathlib.Path, file: pathlib.Path) -> None:
         """Creates `file`, which must stay while the servers run."""

@@ -47,6 +47,11 @@ class SlowDiskTest(unittest.TestCase):
         self.assertEqual(self.start(READ_ALL).communicate()[0], "EIO bc EIO\n")
         self.assertEqual(self.disk.in_flight(), 0)
 
+    def test_compactions_read_as_usual(self) -> None:
+        self.disk.fail_reads()
+        self.assertEqual(self.start(f"open('/proc/self/comm', 'w').write('rocksdb:low'); {READ_ALL}").communicate()[0], "bc bc bc\n")
+        self.assertEqual(self.disk.counts().reads, 0)
+
     def test_reads_wait_side_by_side(self) -> None:
         self.disk.delay_reads(HOUR_MS)
         self.start("for _ in range(3): threading.Thread(target=read, args=['1.sst']).start()")
