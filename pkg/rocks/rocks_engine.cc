@@ -204,9 +204,10 @@ class RocksMemorySnapshot final : public storage::Reader {
     level0_.NoteGet();
     return GetFromMemory(db_, options_, key, value);
   }
-  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
-                                                 std::string_view upper) const override {
-    return std::make_unique<RocksIterator>(db_, options_, lower, upper);
+  // An iterator might pass over a block that memory lacks, without an error (range_deletes.h).
+  std::unique_ptr<storage::Iterator> NewIterator(std::string_view,
+                                                 std::string_view) const override {
+    return std::make_unique<storage::FailedIterator>(absl::OutOfRangeError("not in memory"));
   }
 
  private:
