@@ -83,10 +83,12 @@ class SequentialFile final : public rocksdb::FSSequentialFile {
 
 class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
  public:
-  explicit RandomAccessFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  RandomAccessFile(std::unique_ptr<File> file, bool has_blobs)
+      : file_(std::move(file)), has_blobs_(has_blobs) {}
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
+    if (has_blobs_ && WithoutBlobs::active()) return IOStatus::TimedOut("a large value");
     auto count = file_->ReadAt(offset, n, scratch);
     if (!count.ok()) return ToRocks(count.status());
     *result = Slice(scratch, *count);
@@ -95,6 +97,7 @@ class RandomAccessFile final : public rocksdb::FSRandomAccessFile {
 
  private:
   const std::unique_ptr<File> file_;
+  const bool has_blobs_;
 };
 
 class WritableFile final : public rocksdb::FSWritableFile {
@@ -238,7 +241,7 @@ IOStatus EnvAdapter::NewRandomAccessFile(const std::string& path, const FileOpti
                                          IODebugContext*) {
   auto file = Open(path, OpenMode::kReadOnly);
   if (!file.ok()) return ToRocks(file.status());
-  *result = std::make_unique<RandomAccessFile>(*std::move(file));
+  *result = std::make_unique<RandomAccessFile>(*std::move(file), path.ends_with(".blob"));
   return IOStatus::OK();
 }
 

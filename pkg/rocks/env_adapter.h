@@ -23,6 +23,21 @@ rocksdb::IOStatus ToRocks(const absl::Status& status);
 // TimedOut, of a read that may not go to a disk, OUT_OF_RANGE.
 absl::Status FromRocks(const rocksdb::Status& status);
 
+// While it lives, this thread's reads of blob files fail with TimedOut. RocksDB 7.8 has no option
+// that stops a Get before a blob, and passes none of a Get's options to that read.
+class WithoutBlobs {
+ public:
+  WithoutBlobs() { active_ = true; }
+  ~WithoutBlobs() { active_ = false; }
+  WithoutBlobs(const WithoutBlobs&) = delete;
+  WithoutBlobs& operator=(const WithoutBlobs&) = delete;
+
+  static bool active() { return active_; }
+
+ private:
+  static inline constinit thread_local bool active_ = false;
+};
+
 // Thread-safe. Appends are not buffered here: RocksDB's writer hands over whole buffers.
 class EnvAdapter final : public rocksdb::FileSystem {
  public:

@@ -26,6 +26,7 @@
 #include "pkg/rocks/range_deletes.h"
 #include "pkg/rocks/reclaim.h"
 #include "pkg/rocks/rocks_options.h"
+#include "pkg/rocks/rocks_readers.h"
 #include "pkg/storage/failed_iterator.h"
 
 namespace kdb::rocks {
@@ -39,9 +40,6 @@ constexpr std::chrono::milliseconds kMaxStall{1000};
 constexpr size_t kVerifyBytes = 256 << 10;  // read at once
 constexpr int kNeverTooMany = 1 << 20;      // memtables
 constexpr uint64_t kNoFlush = UINT64_MAX;   // for CreateCheckpoint: its own may wait without end
-
-rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
-std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
 class Batch final : public storage::WriteBatch {
  public:
@@ -76,146 +74,6 @@ class Batch final : public storage::WriteBatch {
   rocksdb::Status status_;  // the first error: a record of 4 GiB or more
 };
 
-class RocksIterator final : public storage::Iterator {
- public:
-  RocksIterator(rocksdb::DB& db, rocksdb::ReadOptions options, std::string_view lower,
-                std::string_view upper)
-      : lower_(lower), upper_(upper), lower_slice_(lower_), upper_slice_(upper_) {
-    if (!lower_.empty()) options.iterate_lower_bound = &lower_slice_;
-    if (!upper_.empty()) options.iterate_upper_bound = &upper_slice_;
-    it_.reset(db.NewIterator(options));
-  }
-
-  bool Valid() const override { return it_->Valid(); }
-  void SeekToFirst() override { Move().SeekToFirst(); }
-  void SeekToLast() override { Move().SeekToLast(); }
-  // RocksDB steps one by one over records that are range-deleted or newer than the snapshot. A
-  // caller that seeks once for each slot would pass the same ones every time, so a seek that cannot
-  // move the iterator is left out.
-  void Seek(std::string_view key) override {
-    if (EndsHere(key)) return;
-    it_->Seek(ToSlice(key));
-    sought_ = key;
-    at_sought_ = true;
-  }
-  void SeekForPrev(std::string_view key) override { Move().SeekForPrev(ToSlice(key)); }
-  void Next() override { Move().Next(); }
-  void Prev() override { Move().Prev(); }
-  std::string_view key() const override { return ToView(it_->key()); }
-  std::string_view value() const override { return ToView(it_->value()); }
-  absl::Status status() const override { return FromRocks(it_->status()); }
-
- private:
-  rocksdb::Iterator& Move() {
-    at_sought_ = false;
-    return *it_;
-  }
-  // Tells whether a seek of `target` would end where the last one did.
-  bool EndsHere(std::string_view target) const {
-    if (!at_sought_ || target < sought_) return false;
-    return Valid() ? target <= key() : it_->status().ok();
-  }
-
-  const std::string lower_;
-  const std::string upper_;
-  const rocksdb::Slice lower_slice_;
-  const rocksdb::Slice upper_slice_;
-  std::unique_ptr<rocksdb::Iterator> it_;
-  std::string sought_;
-  bool at_sought_ = false;  // the last move was a seek of sought_
-};
-
-absl::StatusOr<bool> GetFrom(rocksdb::DB& db, const rocksdb::ReadOptions& options,
-                             std::string_view key, std::string* value) {
-  rocksdb::Status status = db.Get(options, ToSlice(key), value);
-  if (status.ok()) return true;
-  if (status.IsNotFound()) return false;
-  return FromRocks(status);
-}
-
-// What RocksDB 7.8 reads without a file. The tier alone does not do: partitions of an index are
-// read all the same, but for a deadline that has passed.
-rocksdb::ReadOptions FromMemory() {
-  rocksdb::ReadOptions options;
-  options.read_tier = rocksdb::kBlockCacheTier;
-  options.deadline = std::chrono::microseconds(1);
-  return options;
-}
-
-absl::StatusOr<bool> GetFromMemory(rocksdb::DB& db, const rocksdb::ReadOptions& options,
-                                   std::string_view key, std::string* value) {
-  value->clear();
-  const rocksdb::Status status = db.Get(options, ToSlice(key), value);
-  if (status.IsNotFound()) return false;
-  if (!status.ok()) return FromRocks(status);
-  // Of a key whose table is not open it says OK, and leaves the value as it was. Large values lie
-  // apart once they are flushed; until then they, too, are left to who has time.
-  if (value->empty() || value->size() >= kMinBlobBytes) {
-    return absl::OutOfRangeError("not in memory");
-  }
-  return true;
-}
-
-class RocksSnapshot final : public storage::Reader {
- public:
-  RocksSnapshot(rocksdb::DB& db, const RangeDeletes& range_deletes, Level0& level0)
-      : db_(db), range_deletes_(range_deletes), level0_(level0) {
-    options_.snapshot = db_.GetSnapshot();
-  }
-  ~RocksSnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
-
-  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    level0_.NoteGet();
-    return GetFrom(db_, options_, key, value);
-  }
-  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
-                                                 std::string_view upper) const override {
-    return NewIterator(lower, upper, /*fill_cache=*/true);
-  }
-  std::unique_ptr<storage::Iterator> NewScan(std::string_view lower,
-                                             std::string_view upper) const override {
-    return NewIterator(lower, upper, /*fill_cache=*/false);
-  }
-
- private:
-  std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower, std::string_view upper,
-                                                 bool fill_cache) const {
-    level0_.NoteIterator();
-    rocksdb::ReadOptions options = options_;
-    options.fill_cache = fill_cache;
-    options.ignore_range_deletions = !range_deletes_.MayExist();
-    return std::make_unique<RocksIterator>(db_, options, lower, upper);
-  }
-
-  rocksdb::DB& db_;
-  const RangeDeletes& range_deletes_;
-  Level0& level0_;
-  rocksdb::ReadOptions options_;
-};
-
-class RocksMemorySnapshot final : public storage::Reader {
- public:
-  RocksMemorySnapshot(rocksdb::DB& db, Level0& level0) : db_(db), level0_(level0) {
-    options_.snapshot = db_.GetSnapshot();
-  }
-  ~RocksMemorySnapshot() override { db_.ReleaseSnapshot(options_.snapshot); }
-
-  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    level0_.NoteGet();
-    return GetFromMemory(db_, options_, key, value);
-  }
-  // An iterator might pass over a block that memory lacks, without an error (range_deletes.h).
-  std::unique_ptr<storage::Iterator> NewIterator(std::string_view,
-                                                 std::string_view) const override {
-    return std::make_unique<storage::FailedIterator>(absl::OutOfRangeError("not in memory"));
-  }
-
- private:
-  rocksdb::DB& db_;
-  Level0& level0_;
-  rocksdb::ReadOptions options_ = FromMemory();
-};
-
 class RocksCopy final : public storage::Copy {
  public:
   RocksCopy(std::shared_ptr<rocksdb::Env> env, std::unique_ptr<rocksdb::DB> db)
@@ -226,7 +84,7 @@ class RocksCopy final : public storage::Copy {
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override {
-    return std::make_unique<RocksIterator>(*db_, rocksdb::ReadOptions(), lower, upper);
+    return NewRocksIterator(*db_, rocksdb::ReadOptions(), lower, upper);
   }
   // DB::VerifyFileChecksums reads all files in one call, which may take an hour and cannot be
   // interrupted.
@@ -314,17 +172,17 @@ class RocksEngine final : public storage::Engine {
       absl::Status read = ReadThrough(lower, upper);
       if (!read.ok()) return std::make_unique<storage::FailedIterator>(std::move(read));
     }
-    auto iterator = std::make_unique<RocksIterator>(*db_, options, lower, upper);
+    auto iterator = NewRocksIterator(*db_, options, lower, upper);
     if (!options.ignore_range_deletions || !range_deletes_->MayExist()) return iterator;
     // One was written meanwhile.
-    return std::make_unique<RocksIterator>(*db_, rocksdb::ReadOptions(), lower, upper);
+    return NewRocksIterator(*db_, rocksdb::ReadOptions(), lower, upper);
   }
   std::unique_ptr<storage::WriteBatch> NewBatch() override { return std::make_unique<Batch>(); }
   std::unique_ptr<storage::Snapshot> NewSnapshot() const override {
-    return std::make_unique<RocksSnapshot>(*db_, *range_deletes_, *level0_);
+    return NewRocksSnapshot(*db_, *range_deletes_, *level0_);
   }
   std::unique_ptr<storage::Snapshot> NewMemorySnapshot() const override {
-    return std::make_unique<RocksMemorySnapshot>(*db_, *level0_);
+    return NewRocksMemorySnapshot(*db_, *level0_);
   }
 
   absl::Status Write(storage::WriteBatch& batch) override {
@@ -415,9 +273,9 @@ class RocksEngine final : public storage::Engine {
   absl::Status ReadThrough(std::string_view lower, std::string_view upper) const {
     rocksdb::ReadOptions options;
     options.ignore_range_deletions = true;
-    RocksIterator it(*db_, options, lower, upper);
-    for (it.SeekToFirst(); it.Valid();) it.Next();
-    return it.status();
+    const auto it = NewRocksIterator(*db_, options, lower, upper);
+    for (it->SeekToFirst(); it->Valid();) it->Next();
+    return it->status();
   }
 
   uint64_t Property(const std::string& name) const {

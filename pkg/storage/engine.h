@@ -42,6 +42,10 @@ class Reader {
   virtual ~Reader() = default;
   // True and *value set when the key is there; false when it is not.
   virtual absl::StatusOr<bool> Get(std::string_view key, std::string* value) const = 0;
+  // As Get, but a snapshot may answer OUT_OF_RANGE instead of loading a value of 32 KiB or more.
+  virtual absl::StatusOr<bool> GetSmall(std::string_view key, std::string* value) const {
+    return Get(key, value);
+  }
   // Of the key's value, '\0' of an empty one; none: the key is not there. An engine, which may know
   // it without the value, is asked by who writes to it.
   virtual absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const {

@@ -88,6 +88,13 @@ bool EngineCaches::IsKnownAbsent(std::string_view key) const {
   return known.certain && !known.first_byte;
 }
 
+// AddChanges raises the version before it changes a key, so the version is checked afterwards.
+KeyCache::Answer EngineCaches::FindKey(std::string_view key, uint64_t version) const {
+  if (!RangeOf(ranges_, key)) return {};
+  const KeyCache::Answer known = keys_.Find(key);
+  return values_.version() <= version ? known : KeyCache::Answer();
+}
+
 void EngineCaches::KeyMissed(std::string_view key, std::optional<char> first_byte) {
   key_misses_.fetch_add(1, std::memory_order_relaxed);
   if (!first_byte) return;

@@ -33,6 +33,8 @@ class EngineCaches {
   const ValueCache& values() const { return values_; }
   // Whether the key cache is sure that the engine lacks the key.
   bool IsKnownAbsent(std::string_view key) const;
+  // The answer is not certain if the caches are newer than `version` of the engine.
+  KeyCache::Answer FindKey(std::string_view key, uint64_t version) const;
 
   // The engine had to be asked. Of a key, by who writes, so that nobody changes it meanwhile; of a
   // value, by a reader of that version of the engine.

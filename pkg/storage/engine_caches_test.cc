@@ -57,6 +57,31 @@ TEST_F(CachedValueTest, ValuesOutsideTheKeyRangesFollowWritesAndRangeDeletions) 
   EXPECT_EQ(Read(*engine_, "2"), "(none)");
 }
 
+TEST_F(CachedValueTest, ASnapshotUsesTheKeyCacheUntilThatIsNewer) {
+  PutBelow(1, "first");
+  Open(1 << 20);
+  executor_.Run();
+  PutBelow(1, "asked");
+  PassGenerations();
+  const auto snapshot = engine_->NewSnapshot();
+  EXPECT_EQ(snapshot->FirstByte("0").value(), 'f');
+  for (const char* key : {"0", "1"}) ASSERT_TRUE(Put(key, "later").ok());
+  EXPECT_EQ(engine_->NewSnapshot()->FirstByte("0").value(), 'l');
+  PassGenerations();
+  EXPECT_EQ(snapshot->FirstByte("0").value(), 'a');
+  EXPECT_EQ(snapshot->FirstByte("1").value(), std::nullopt);
+}
+
+TEST_F(CachedValueTest, GetSmallCopiesNoLargeValue) {
+  PutBelow(1, "first");
+  Open(1 << 20);
+  ASSERT_TRUE(Put("large", std::string(100 << 10, 'v')).ok());
+  std::string value;
+  EXPECT_TRUE(engine_->NewSnapshot()->GetSmall("0", &value).value());
+  EXPECT_TRUE(absl::IsOutOfRange(engine_->NewSnapshot()->GetSmall("large", &value).status()));
+  EXPECT_EQ(value, "first");
+}
+
 TEST_F(CachedValueTest, AReplicaThatOnlyWritesKeepsNoValues) {
   PutBelow(1, "first");
   Open(1 << 20);

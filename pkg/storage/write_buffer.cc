@@ -13,6 +13,7 @@
 #include "pkg/base/mutant.h"
 #include "pkg/base/mutex.h"
 #include "pkg/base/status.h"
+#include "pkg/storage/disk_gauge.h"
 #include "pkg/storage/engine_caches.h"
 #include "pkg/storage/generation.h"
 #include "pkg/storage/system_record.h"
@@ -121,18 +122,29 @@ class Moment final : public Reader {
       : view_(std::move(view)), number_(number), memory_only_(memory_only), caches_(caches) {}
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    return Get(key, value, /*is_newest=*/false);
+    return Get(key, value, Lookup::kAny);
   }
-  // The key cache has no versions, so only the newest moment may ask it.
-  absl::StatusOr<bool> Get(std::string_view key, std::string* value, bool is_newest) const {
+  absl::StatusOr<bool> GetSmall(std::string_view key, std::string* value) const override {
+    return Get(key, value, Lookup::kSmall);
+  }
+  // kByWriter: this is the newest moment, so the key cache is right about it.
+  enum class Lookup : uint8_t { kAny, kSmall, kByWriter };
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value, Lookup lookup) const {
     const Memtable::Change* change = Find(key);
-    if (change == nullptr) return GetUnchanged(key, value, is_newest);
+    if (change == nullptr) return GetUnchanged(key, value, lookup);
     if (change->deleted) return false;
-    if (memory_only_ && change->value.size() > kMaxQuickValue) {
+    if ((memory_only_ || lookup == Lookup::kSmall) && change->value.size() > kMaxQuickValue) {
       return absl::OutOfRangeError("a long value");
     }
     *value = change->value;
     return true;
+  }
+  absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override {
+    if (Find(key) == nullptr) {
+      const KeyCache::Answer known = caches_.FindKey(key, last_version());
+      if (known.certain) return known.first_byte;
+    }
+    return Reader::FirstByte(key);
   }
   void Prefetch(std::span<const std::string_view> keys) const override {
     caches_.values().Prefetch(PrefetchOrMiss(keys));
@@ -165,12 +177,13 @@ class Moment final : public Reader {
   const Reader& engine() const { return memory_only_ ? *view_->memory : *view_->engine; }
 
  private:
-  // Neither generation has the key, so writing `older` does not change it.
-  absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value,
-                                    bool is_newest) const {
-    if (caches_.values().Get(key, view_->version + (view_->written ? 0 : 1), value)) return true;
-    if (is_newest && caches_.IsKnownAbsent(key)) return false;
-    KDB_ASSIGN_OR_RETURN(const bool found, engine().Get(key, value));
+  // Up to this version, the engine is right about the keys that neither generation has.
+  uint64_t last_version() const { return view_->version + (view_->written ? 0 : 1); }
+  absl::StatusOr<bool> GetUnchanged(std::string_view key, std::string* value, Lookup lookup) const {
+    if (caches_.values().Get(key, last_version(), value)) return true;
+    if (lookup == Lookup::kByWriter && caches_.IsKnownAbsent(key)) return false;
+    KDB_ASSIGN_OR_RETURN(const bool found, lookup == Lookup::kSmall ? engine().GetSmall(key, value)
+                                                                    : engine().Get(key, value));
     if (found) caches_.ValueMissed(key, *value, view_->version);
     return found;
   }
@@ -195,6 +208,7 @@ class BufferedEngine final : public Engine {
       : generation_bytes_(options.bytes / kShares),
         engine_(std::move(engine)),
         pause_(options.pause),
+        disk_(options.disk),
         role_(executor),
         caches_(*engine_, options, role_) {
     MutexLock lock(caches_.engine_mu());
@@ -204,7 +218,7 @@ class BufferedEngine final : public Engine {
   ~BufferedEngine() override { role_.Close(); }
 
   absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
-    return Now().Get(key, value, /*is_newest=*/true);
+    return Now().Get(key, value, Moment::Lookup::kByWriter);
   }
   absl::StatusOr<std::optional<char>> FirstByte(std::string_view key) const override {
     const Moment now = Now();
@@ -298,7 +312,7 @@ class BufferedEngine final : public Engine {
   // Of the engine as it is, with nothing in memory.
   std::shared_ptr<View> OverEngine() const {
     auto view = std::make_shared<View>();
-    view->engine = engine_->NewSnapshot();
+    view->engine = Measured(engine_->NewSnapshot(), disk_);
     view->memory = engine_->NewMemorySnapshot();
     view->version = caches_.values().version();
     return view;
@@ -439,6 +453,7 @@ class BufferedEngine final : public Engine {
   const size_t generation_bytes_;
   const std::unique_ptr<Engine> engine_;
   const std::function<void(std::chrono::nanoseconds)> pause_;
+  DiskGauge* const disk_;
   std::atomic<bool> failed_ = false;  // to write the older generation
   GatedExecutor role_;
   std::shared_ptr<Task> start_oversize_;  // used by the writer; its batch may outlive the engine

@@ -20,6 +20,8 @@
 
 namespace kdb::storage {
 
+class DiskGauge;
+
 struct BufferOptions {
   size_t bytes = 0;        // of memory: two generations, and the batch that writes one
   size_t key_bytes = 0;    // of memory for the keys that the engine below has (key_cache.h)
@@ -38,6 +40,8 @@ struct BufferOptions {
   // Called by the executor when a cache stops being filled because the engine cannot be read. Reads
   // and writes go on, and ask the engine for what the cache lacks. Must not call the engine.
   std::function<void(const absl::Status&)> on_fill_error = [](const absl::Status&) {};
+  // Measures the look-ups that may reach the disk, and outlives the engine. It may be null.
+  DiskGauge* disk = nullptr;
 };
 
 // As storage::Engine promises, with these differences:
