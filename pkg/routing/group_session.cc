@@ -22,6 +22,11 @@ constexpr size_t kReadsInFlight = 4;
 constexpr auto kRetiredPatience = milliseconds(2000);
 constexpr auto kLookForRoomEvery = milliseconds(2);
 
+ReadWindow NewWindow(wire::ReadLane lane, const GroupLimits& limits) {
+  const size_t most_ops = lane == wire::ReadLane::kWalks ? SIZE_MAX : kMostReadOps;
+  return {std::min(limits.max_batch_ops, most_ops), limits.max_batch_bytes, wire::FirstIdOf(lane)};
+}
+
 }  // namespace
 
 GroupSession::GroupSession(uint64_t gid, const GroupLimits& limits, ShardLinkFactory& links,
@@ -35,9 +40,8 @@ GroupSession::GroupSession(uint64_t gid, const GroupLimits& limits, ShardLinkFac
       metrics_(metrics),
       listener_(listener),
       self_(std::make_shared<GroupSession*>(this)),
-      reads_{
-          {{std::min(limits.max_batch_ops, kMostReadOps), limits.max_batch_bytes, /*first_id=*/2},
-           {limits.max_batch_ops, limits.max_batch_bytes, /*first_id=*/1}}},
+      reads_{NewWindow(wire::ReadLane::kFirst, limits), NewWindow(wire::ReadLane::kWalks, limits),
+             NewWindow(wire::ReadLane::kComplete, limits)},
       held_(limits.reply_room),
       leader_(gid, links, executor, clock, random_.Next(), metrics, *this, [this] { Connect(); }) {}
 
@@ -51,7 +55,7 @@ void GroupSession::SetMembers(std::vector<std::string> members, const std::strin
 void GroupSession::Enqueue(OpPtr op) {
   if (op->place == Place::kReading) {
     level_wanted_ |= !level_known_ && LaterCommand(*op) != nullptr;
-    ReadWindow& window = reads_[op->walks()];
+    ReadWindow& window = reads_[WindowOf(*op)];
     window.Add(std::move(op));
   } else {
     writes_.PushBack(std::move(op));
@@ -65,7 +69,7 @@ void GroupSession::HoldForResume() {
 }
 
 bool GroupSession::idle() const {
-  return window_.empty() && reads_[0].empty() && reads_[1].empty() && writes_.empty() &&
+  return window_.empty() && std::ranges::all_of(reads_, &ReadWindow::empty) && writes_.empty() &&
          held_.empty();
 }
 
@@ -129,8 +133,10 @@ void GroupSession::Flush() {
   if (leader_.link() == nullptr) return leader_.Want();
   if (leaving_) return;
   if (!backing_off_[kReads] && !AwaitsLevel()) {
-    SendReads(reads_[0], std::max(limits_.max_in_flight, kReadsInFlight));
-    SendReads(reads_[1], limits_.max_in_flight);  // walks
+    auto& [first, walks, complete] = reads_;
+    SendReads(complete, std::max(limits_.max_in_flight, kReadsInFlight));
+    SendReads(first, std::max(limits_.max_in_flight, kReadsInFlight));
+    SendReads(walks, limits_.max_in_flight);
   }
   if (!backing_off_[kWrites]) SendWrites();
 }
@@ -222,8 +228,8 @@ void GroupSession::Leave(std::string_view hint) {
 }
 
 bool GroupSession::AnyOutstanding() const {
-  return opening_ || window_.AnyOutstanding() || reads_[0].AnyOutstanding() ||
-         reads_[1].AnyOutstanding();
+  return opening_ || window_.AnyOutstanding() ||
+         std::ranges::any_of(reads_, &ReadWindow::AnyOutstanding);
 }
 
 void GroupSession::NoteAnswer() {
@@ -256,7 +262,7 @@ void GroupSession::BackOff(Direction direction, size_t refused_bytes) {
 void GroupSession::OnReadReply(std::string_view batch_reply) {
   absl::StatusOr<wire::BatchReply> reply = wire::DecodeBatchReply(batch_reply);
   if (!reply.ok()) return Leave({});
-  ReadWindow& window = reads_[wire::OfWalks(reply->seq)];
+  ReadWindow& window = reads_[static_cast<size_t>(wire::LaneOf(reply->seq))];
   ReadBatch batch = window.Take(reply->seq);
   if (batch.id == 0) return;
   batch.outstanding = false;

@@ -24,6 +24,7 @@
 #include "pkg/routing/router_metrics.h"
 #include "pkg/routing/session_listener.h"
 #include "pkg/routing/write_window.h"
+#include "pkg/wire/read_lane.h"
 
 namespace kdb::routing {
 
@@ -56,7 +57,7 @@ class GroupSession final : private ShardLinkHandler {
   void DropUnwanted();
 
   // The read batch that Enqueue would add `op` to.
-  uint64_t forming_read_batch(const ShardOp& op) const { return reads_[op.walks()].forming(); }
+  uint64_t forming_read_batch(const ShardOp& op) const { return reads_[WindowOf(op)].forming(); }
   // Forms no more batches until all are answered, then calls OnReadyToResume.
   void HoldForResume();
   bool has_leader() const { return leader_.confirmed(); }
@@ -104,6 +105,11 @@ class GroupSession final : private ShardLinkHandler {
   // batch costs far more than an op, so the second in flight must be worth it.
   static bool WorthABatch(size_t waiting, size_t in_flight) { return waiting >= in_flight; }
 
+  // A read that has come back may need the disk, so it must not share a batch with new ones.
+  static size_t WindowOf(const ShardOp& op) {
+    using enum wire::ReadLane;
+    return static_cast<size_t>(op.walks() ? kWalks : op.rode ? kComplete : kFirst);
+  }
   void SendReads(ReadWindow& window, size_t max_in_flight);
   void SendReadBatch(ReadBatch& batch);
   // Looks for room every few milliseconds while reads are held: other threads free it, too.
@@ -166,8 +172,7 @@ class GroupSession final : private ShardLinkHandler {
   WriteWindow window_;
   std::bitset<shard::kSlots> refused_;     // slots that this session has to resume
   std::optional<std::string> copied_key_;  // of the op that got `held`, until the session resumes
-  // By ShardOp::walks: nobody else waits for what may take seconds. Ids as of wire::OfWalks.
-  std::array<ReadWindow, 2> reads_;
+  std::array<ReadWindow, wire::kReadLanes> reads_;  // by lane
   HeldReads held_;
   bool watching_held_ = false;
   OpEncoder encoder_;

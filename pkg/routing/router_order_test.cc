@@ -146,6 +146,25 @@ TEST_F(RouterOrder, AReadThatIsAnsweredBeforeAnEarlierBatchIsReadAgain) {
   EXPECT_THAT(Commands(link.reads.at(0).second), ElementsAre("get a", "get a"));
 }
 
+TEST_F(RouterOrder, AColdReadHoldsUpOnlyItsOwnClient) {
+  ScriptedLink& link = Ready();
+  ClientHandle other;
+  Send("get cold");
+  Send("get a");
+  Send("get b", other);
+  Settle();
+  EXPECT_EQ(wire::LaneOf(link.reads.at(0).first), wire::ReadLane::kFirst);
+  const wire::Result null = TextResult("$-1\r\n");
+  link.ReadExecuted(0, {CodeResult(wire::ResultCode::kByIndex), null, null});
+  Send("get c", other);
+  Settle();
+  ASSERT_EQ(link.reads.size(), 3U);
+  EXPECT_EQ(wire::LaneOf(link.reads[1].first), wire::ReadLane::kComplete);
+  EXPECT_THAT(Commands(link.reads[1].second), ElementsAre("get cold", "get a"));
+  link.ReadExecuted(2, {null});
+  EXPECT_THAT(TakeReplies(), ElementsAre("get b: $-1", "get c: $-1"));
+}
+
 TEST_F(RouterOrder, AWriteWaitsForItsClientsReads) {
   ScriptedLink& link = Ready();
   Send("get a");

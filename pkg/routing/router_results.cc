@@ -121,8 +121,8 @@ void Router::OnOutcomeUnknown(OpPtr op) {
 void Router::ReadAgain(OpPtr op) {
   if (op->unwanted()) return Drop(std::move(op));
   const uint64_t gid = op->gid;
-  if (op->order == nullptr) return groups_.SessionOf(gid).Enqueue(std::move(op));
   op->rode = true;
+  if (op->order == nullptr) return groups_.SessionOf(gid).Enqueue(std::move(op));
   places_.Keep(std::move(op), Place::kTurn, gid);
 }
 

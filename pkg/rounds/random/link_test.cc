@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pkg/wire/loan.h"
+#include "pkg/wire/read_lane.h"
 
 namespace kdb::rounds::random_test {
 namespace {
@@ -58,7 +59,7 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
 
   // Reads, walks and writes pass each other.
   void Read(uint64_t id, const std::string& batch) {
-    Queue(wire::OfWalks(id) ? walks_ : reads_, [=, this] {
+    Queue(reads_.at(static_cast<size_t>(wire::LaneOf(id))), [=, this] {
       std::string reply =
           Leads() ? CutShort(group.Read(id, batch)) : Refusal(0, id, wire::BatchCode::kNotLeader);
       ToProxy([this, reply = std::move(reply)] { handler.OnReadReply(reply); });
@@ -100,7 +101,9 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
     bool full = false;
     for (const wire::Result& result : whole.results) {
       full = full || Happens(faults.full_read);
-      reply.AddResult(full ? wire::Result{.code = wire::ResultCode::kByIndex} : result);
+      const bool cold =
+          wire::LaneOf(whole.seq) == wire::ReadLane::kFirst && Happens(faults.full_read);
+      reply.AddResult(full || cold ? wire::Result{.code = wire::ResultCode::kByIndex} : result);
     }
     return reply.Finish();
   }
@@ -137,7 +140,8 @@ class Stream : public std::enable_shared_from_this<Stream>, private LinkEnds {
   bool broken_ = false;
   bool detached_ = false;
   bool lost_tail_ = false;
-  Lane requests_{0}, commits_{0}, reads_{0}, walks_{0}, replies_{0};
+  Lane requests_{0}, commits_{0}, replies_{0};
+  std::array<Lane, wire::kReadLanes> reads_{};
 };
 
 class FaultyLink final : public routing::ShardLink {
