@@ -10,6 +10,8 @@ void AddKvSettings(config::Settings& s, server::KvOptions* kv, rocks::Options* r
   s.Add("meta", &kv->meta_seeds, "host:port of meta servers, comma-separated (required)",
         config::IsPeerAddress);
   s.Add("reader-threads", &kv->reader_threads, "Threads that execute reads", 1, 256);
+  s.Add("prefetch-threads", &kv->prefetch_threads,
+        "Threads that read cold records side by side; 0: none", 0, 256);
   s.Add("lease-reads", &raft.lease_reads,
         "A leader with a lease reads without asking its followers; relies on the rates of clocks");
   s.AddBytes("log-cache", &raft.log_cache_bytes, "Newest log entries kept in memory", 1 << 20,

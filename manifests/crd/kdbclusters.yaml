@@ -372,12 +372,13 @@ spec:
                             self.all(name, name in ['block-cache', 'disk-full', 'disk-warn', 'flush-log', 'fsync-stall',
                             'hash-check', 'hash-check-rate', 'key-cache', 'lease-reads', 'log-cache', 'log-format', 'log-hold',
                             'log-keep', 'log-level', 'max-connections', 'max-in-flight', 'memtable', 'op-memory', 'preface-timeout',
-                            'reader-threads', 'record-cache', 'segment-size', 'snapshot-rate', 'tick', 'value-cache'])
+                            'prefetch-threads', 'reader-threads', 'record-cache', 'segment-size', 'snapshot-rate', 'tick',
+                            'value-cache'])
                           message: >-
                             only these settings of kdb-kv can be set: block-cache, disk-full, disk-warn, flush-log, fsync-stall,
                             hash-check, hash-check-rate, key-cache, lease-reads, log-cache, log-format, log-hold, log-keep,
-                            log-level, max-connections, max-in-flight, memtable, op-memory, preface-timeout, reader-threads,
-                            record-cache, segment-size, snapshot-rate, tick, value-cache
+                            log-level, max-connections, max-in-flight, memtable, op-memory, preface-timeout, prefetch-threads,
+                            reader-threads, record-cache, segment-size, snapshot-rate, tick, value-cache
                     meta:
                       description: Settings of kdb-meta.
                       type: object

@@ -114,7 +114,12 @@ absl::Status Dispatch(Call& call) {
   if (redis::Writes(call.command) && env.writer == nullptr && !tried) {
     return ReplyError(call, "ERR a write command was sent as a read");
   }
+  const uint64_t draws = env.usage.random_draws;
   absl::Status status = Run(run, call);
+  // Every script takes a seed, so RunScript checks whether it was used.
+  if (env.memory_only && env.usage.random_draws != draws && !call.command.is(redis::kEvaluates)) {
+    status.Update(DrewInMemory());
+  }
   env.usage.work = call.keys.work().steps();
   status.Update(call.keys.status());
   if (env.borrowing == nullptr || status != MissedRecord()) return status;

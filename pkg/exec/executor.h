@@ -94,6 +94,9 @@ struct Borrowing {
 // and its op goes on, to find what else it lacks. Nothing of it is kept.
 inline absl::Status MissedRecord() { return absl::NotFoundError("the record is at its lender"); }
 
+// See Environment::memory_only.
+inline absl::Status DrewInMemory() { return absl::OutOfRangeError("a random draw"); }
+
 // For callers outside the log, which see all that this release knows.
 inline constexpr uint32_t kNewestLevel = UINT32_MAX;
 
@@ -152,6 +155,9 @@ struct Environment {
   bool background = false;
   // Others wait for this read: what takes long is OUT_OF_RANGE.
   bool quick = false;
+  // The read is repeated if it needs the disk. Random draws would then favour cached records, so a
+  // command that draws is OUT_OF_RANGE.
+  bool memory_only = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
   std::optional<absl::FunctionRef<bool()>> is_late = {};
 };
@@ -162,11 +168,18 @@ struct Environment {
 absl::StatusOr<Stop> Execute(const redis::Command& command, std::span<const std::string_view> args,
                              Environment& env, resp::ReplyWriter& reply);
 
+struct DueKey {
+  std::string key;
+  uint8_t database;
+};
+// Gets the keys of an expiry step before the step reads them.
+using OnDueKeys = absl::FunctionRef<void(std::span<const DueKey>)>;
+
 // Deletes up to `limit` keys whose time has come, by the expiry index of the owned slots, starting
 // at *slot and leaving there where to go on. Then deletes up to as many fields of hashes.
 // Returns the sum, which is below `limit` only if nothing more is due. A logged background step.
 // From kDigestLevel on, it stops after the field that brings the fields' memory to `budget_bytes`.
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
-                                     shard::Slot* slot);
+                                     shard::Slot* slot, OnDueKeys on_due);
 
 }  // namespace kdb::exec

@@ -111,7 +111,7 @@ absl::StatusOr<size_t> TestShard::DeleteExpired(size_t limit, shard::Slot* slot)
   Environment env = Env(overlay_, &overlay_);
   env.background = level_ >= kDigestLevel;
   if (env.background) env.max_op_bytes = SIZE_MAX;
-  auto deleted = exec::DeleteExpired(env, limit, max_op_bytes_, slot);
+  auto deleted = exec::DeleteExpired(env, limit, max_op_bytes_, slot, [](auto) {});
   if (!batch_open_) CloseBatch();
   return deleted;
 }

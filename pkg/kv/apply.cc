@@ -17,6 +17,21 @@ namespace {
 
 // What is staged is in memory twice when it is written. Beyond this Commit comes first.
 constexpr size_t kMaxStagedBytes = 4 << 20;
+constexpr size_t kMaxPrefetchedKeyBytes = 512 << 10;
+
+// An expiry step names no keys, so the prefetcher gets this entry in its place.
+raft::Entry EntryThatReads(std::span<const exec::DueKey> keys, raft::Entry step) {
+  wire::BatchBuilder batch;
+  wire::Op op;
+  for (const auto& [key, database] : keys) {
+    if (batch.bytes() + key.size() > kMaxPrefetchedKeyBytes) break;
+    op.commands = {{"type", key}};
+    op.databases = {database};
+    batch.AddOp(op);
+  }
+  step.data = Payload(EncodeEntry(EntryKind::kBatch, 0, batch.Finish({})));
+  return step;
+}
 
 }  // namespace
 
@@ -26,7 +41,9 @@ absl::Status ShardState::Apply(std::span<const raftnode::CommittedEntry> entries
   KDB_RETURN_IF_ERROR(LoadAgain());
   const Clock::Duration began = stopwatch_.Monotonic();
   const size_t results_before = results->size();
+  upcoming_ = entries;
   absl::Status status = Stage(entries, results);
+  upcoming_ = {};
   metrics_.OnExecuted(stopwatch_.Monotonic() - began);
   if (!status.ok()) {
     results->resize(results_before);
@@ -114,6 +131,7 @@ absl::Status ShardState::Stage(std::span<const raftnode::CommittedEntry> entries
     }
     results->push_back(std::move(result));
     ++apply_counts_.entries;
+    if (!upcoming_.empty()) upcoming_ = upcoming_.subspan(1);
   }
   return absl::OkStatus();
 }
@@ -164,8 +182,11 @@ absl::StatusOr<Payload> ShardState::ApplyEntry(const raftnode::CommittedEntry& c
     decoded = DecodeEntry(entry.data.view());
     KDB_RETURN_IF_ERROR(CheckKnown(*decoded));
   }
+  const auto on_due = [&](std::span<const exec::DueKey> keys) {
+    if (!keys.empty() && DiskIsSlow()) prefetch_(EntryThatReads(keys, entry));
+  };
   EntryExecutor executor(
-      {rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_});
+      {rules_, group_, *state_, overlay_, scripts_, outbox_, apply_counts_, carried_, on_due});
   KDB_ASSIGN_OR_RETURN(Payload result, executor.Execute(decoded ? &*decoded : nullptr));
   staged_steps_ += executor.steps();
   // Checks and verdicts have a result only if they are malformed.

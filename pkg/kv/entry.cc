@@ -113,6 +113,16 @@ absl::StatusOr<hashcheck::DigestVerdict> DecodeDigestVerdict(std::string_view by
   return verdict;
 }
 
+std::optional<std::string_view> BatchOf(const raft::Entry& entry) {
+  if (entry.type != raft::EntryType::kNormal) return std::nullopt;
+  absl::StatusOr<DecodedEntry> decoded = DecodeEntry(entry.data.view());
+  if (!decoded.ok()) return std::nullopt;
+  const bool is_batch =
+      decoded->kind == EntryKind::kBatch ||
+      (decoded->kind == EntryKind::kStampedBatch && TakeBatchStamp(&decoded->body).ok());
+  return is_batch ? std::optional(decoded->body) : std::nullopt;
+}
+
 std::string EncodeOwnSlots(const OwnSlots& own) {
   std::string out;
   AppendVarint(out, own.epoch);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,6 +58,9 @@ struct BatchStamp {
 std::string EncodeBatchStamp(const BatchStamp& stamp);
 // Takes the stamp from the front of `*body`, and points into it.
 absl::StatusOr<BatchStamp> TakeBatchStamp(std::string_view* body);
+
+// Returns the encoded wire::Batch, if the entry has one.
+std::optional<std::string_view> BatchOf(const raft::Entry& entry);
 
 struct OwnSlots {
   std::vector<shard::Slot> slots;

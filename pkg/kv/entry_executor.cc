@@ -272,7 +272,8 @@ absl::StatusOr<Payload> EntryExecutor::Expire(std::string_view body) {
   size_t budget = step->budget_bytes != 0 ? step->budget_bytes : parts_.rules.batch_budget_bytes;
   if (KDB_MUTANT(expiry_step_uses_op_memory)) budget = parts_.carried.op_memory;
   shard::Slot next = step->from;
-  KDB_ASSIGN_OR_RETURN(const size_t deleted, exec::DeleteExpired(env, step->limit, budget, &next));
+  KDB_ASSIGN_OR_RETURN(const size_t deleted,
+                       exec::DeleteExpired(env, step->limit, budget, &next, parts_.on_due));
   KDB_ASSIGN_OR_RETURN(const bool garbage,
                        exec::CollectGarbage(env, parts_.rules.garbage_pages_per_step));
   if (deleted < step->limit && !garbage) return Payload();

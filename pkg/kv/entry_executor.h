@@ -71,6 +71,7 @@ class EntryExecutor {
     exec::Outbox& outbox;
     ApplyCounts& counts;
     CarriedMeter& carried;
+    exec::OnDueKeys on_due;
   };
   explicit EntryExecutor(const Parts& parts);
 

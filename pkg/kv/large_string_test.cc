@@ -60,7 +60,7 @@ TEST_F(LargeStringTest, ALongReadIsNotQuick) {
   const auto needs_disk = [this](std::string_view line) {
     return replica_.state()
         .Read(EncodedBatch({}, {CommandOp(line)}), 1, [this] { return log_.now_ms; },
-              {.memory_only = true})
+              {.on_miss = OnMiss::kGiveUp, .quick = true})
         ->needs_disk;
   };
   EXPECT_TRUE(needs_disk("GET a"));

@@ -36,8 +36,8 @@ bool IsQuickRead(std::string_view batch) {
 }
 
 bool ShardState::IsQuick(const raft::Entry& entry) const {
-  if (entry.type != raft::EntryType::kNormal) return false;
-  auto decoded = DecodeEntry(entry.data.view());
+  const std::optional<std::string_view> batch = BatchOf(entry);
+  if (!batch || DiskIsSlow()) return false;
   size_t writes = 0;
   const redis::Command* command = nullptr;
   auto quick = [&](std::string_view name, size_t arguments) {
@@ -50,11 +50,7 @@ bool ShardState::IsQuick(const raft::Entry& entry) const {
     return !command->is(redis::kTrimsStream) ||
            redis::ParseStreamRefs(argument).value_or(kKeep) == kKeep;
   };
-  if (!decoded.ok()) return false;
-  const bool is_batch =
-      decoded->kind == EntryKind::kBatch ||
-      (decoded->kind == EntryKind::kStampedBatch && TakeBatchStamp(&decoded->body).ok());
-  return is_batch && wire::AllCommands(decoded->body, quick, stays_quick);
+  return wire::AllCommands(*batch, quick, stays_quick);
 }
 
 }  // namespace kdb::kv

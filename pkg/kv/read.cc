@@ -32,33 +32,80 @@ absl::StatusOr<bool> RunWithin(const wire::Op& op, size_t room, OpRunner& runner
   return results.bytes() <= room && !(bounded && runner.stop().reply_too_large);
 }
 
-// Ops after the first `max_steps` are left for another batch, too. False: the replies need more
-// than `room`.
-absl::StatusOr<bool> RunAll(uint64_t gid, const wire::Batch& batch, int64_t max_steps, size_t room,
-                            ShardState::LogNow log_now, exec::Environment& env, OpRunner& runner,
-                            wire::BatchReplyBuilder& results) {
-  int64_t steps = 0;
-  LookAhead look_ahead(env.reader, batch.ops);
-  bool fits = true;
-  for (size_t i = 0; i < batch.ops.size() && fits; ++i) {
-    look_ahead.Reach(i);
-    const wire::Op& op = batch.ops[i];
-    auto late = [&op, log_now] { return op.not_after_ms != 0 && op.not_after_ms < log_now(); };
-    env.is_late.emplace(late);
-    if (results.bytes() >= kMaxReadReplyBytes || steps >= max_steps) {
-      results.AddResult({.code = wire::ResultCode::kByIndex});
-    } else if (batch.header.may_borrow && wire::IsLoanOp(op, wire::kFetchCommand)) {
-      KDB_ASSIGN_OR_RETURN(std::string answer, Fetch(gid, env.reader, op.commands[0][1]));
-      results.AddResult({}, &answer);
-      fits = results.bytes() <= room;
-    } else {
-      KDB_ASSIGN_OR_RETURN(fits, RunWithin(op, room, runner, results));
-      steps += env.usage.steps;
+bool UsesOnlyMemory(OnMiss on_miss) {
+  return on_miss == OnMiss::kGiveUp || on_miss == OnMiss::kSkipOp;
+}
+
+// Executes the ops of one read batch.
+class BatchRead {
+ public:
+  // All outlive the object.
+  struct Parts {
+    uint64_t gid;
+    const wire::Batch& batch;
+    const ShardState::View& view;
+    const ReadOptions& options;
+    const storage::Reader& reader;
+    absl::FunctionRef<exec::Environment()> new_env;
+    int64_t max_steps;      // later ops are left for another batch
+    int64_t& not_after_ms;  // gets the deadline of the running op
+  };
+  explicit BatchRead(const Parts& parts) : parts_(parts) {}
+
+  // False: the replies need more than the room.
+  absl::StatusOr<bool> Run(wire::BatchReplyBuilder& results) {
+    for (;; ++next_) {
+      absl::StatusOr<bool> fits = RunUntilError(results);
+      const OnMiss on_miss = parts_.options.on_miss;
+      const bool ends_op = on_miss == OnMiss::kSkipOp || on_miss == OnMiss::kWait;
+      if (!ends_op || !absl::IsOutOfRange(fits.status())) return fits;
+      const auto code =
+          on_miss == OnMiss::kWait ? wire::ResultCode::kLate : wire::ResultCode::kByIndex;
+      ++counts_[static_cast<size_t>(code)];
+      results.AddResult({.code = code});
     }
   }
-  env.is_late.reset();
-  return fits;
-}
+  const ResultCounts& counts() const { return counts_; }
+
+ private:
+  // An op that fails may leave the environment and the runner in any state, so these are new.
+  absl::StatusOr<bool> RunUntilError(wire::BatchReplyBuilder& results) {
+    const auto& [header, ops] = parts_.batch;
+    const size_t room = parts_.options.room;
+    exec::Environment env = parts_.new_env();
+    env.usage.random_draws = draws_;
+    OpRunner runner(*parts_.view.ownership, env, counts_);
+    if (header.may_borrow) runner.AllowBorrowing();
+    const uint32_t level = parts_.view.level;
+    if (level >= kPriceLevel && !parts_.options.no_room) runner.AllowTries(level);
+    bool fits = true;
+    for (; next_ < ops.size() && fits; ++next_) {
+      look_ahead_.Reach(next_);
+      const wire::Op& op = ops[next_];
+      parts_.not_after_ms = op.not_after_ms;
+      if (results.bytes() >= kMaxReadReplyBytes || steps_ >= parts_.max_steps) {
+        results.AddResult({.code = wire::ResultCode::kByIndex});
+      } else if (header.may_borrow && wire::IsLoanOp(op, wire::kFetchCommand)) {
+        KDB_ASSIGN_OR_RETURN(std::string answer, Fetch(parts_.gid, env.reader, op.commands[0][1]));
+        results.AddResult({}, &answer);
+        fits = results.bytes() <= room;
+      } else {
+        const absl::StatusOr<bool> ran = RunWithin(op, room, runner, results);
+        steps_ += env.usage.steps;
+        draws_ = env.usage.random_draws;
+        KDB_ASSIGN_OR_RETURN(fits, ran);
+      }
+    }
+    return fits;
+  }
+
+  const Parts parts_;
+  LookAhead look_ahead_{parts_.reader, parts_.batch.ops};
+  ResultCounts counts_ = {};
+  size_t next_ = 0;
+  int64_t steps_ = 0;
+  uint64_t draws_ = 0;
+};
 
 }  // namespace
 
@@ -107,7 +154,7 @@ absl::StatusOr<ShardState::View> ShardState::NewView(bool memory_only) const {
 absl::StatusOr<ReadResult> ShardState::Read(std::string_view bytes, uint64_t id, LogNow log_now,
                                             const ReadOptions& options) const {
   absl::StatusOr<ReadResult> read = ReadView(bytes, id, log_now, options);
-  if (options.memory_only && absl::IsOutOfRange(read.status())) {
+  if (options.on_miss != OnMiss::kWait && absl::IsOutOfRange(read.status())) {
     return ReadResult{.reply = {}, .needs_disk = true};
   }
   return read;
@@ -124,47 +171,57 @@ absl::StatusOr<ReadResult> ShardState::ReadView(std::string_view bytes, uint64_t
     return ReadResult{.reply = wire::BatchReplyBuilder::Refusal(
                           {.seq = id, .code = wire::BatchCode::kMalformed})};
   }
-  KDB_ASSIGN_OR_RETURN(const View view, NewView(options.memory_only));
+  KDB_ASSIGN_OR_RETURN(const View view, NewView(UsesOnlyMemory(options.on_miss)));
+  int64_t not_after_ms = 0;
+  const auto is_late = [&] { return not_after_ms != 0 && not_after_ms < log_now(); };
+  const auto check = [&] {
+    if (UsesOnlyMemory(options.on_miss) || !DiskIsSlow()) return absl::OkStatus();
+    const bool waits = options.on_miss == OnMiss::kWait && !is_late();
+    return waits ? absl::OkStatus() : absl::OutOfRangeError("the disk is slow");
+  };
+  const storage::CheckedReader reader(*view.snapshot, std::cref(check));
 
   int64_t now = std::max(log_now(), view.committed_log_time_ms);
   int64_t newest_hidden_ms = INT64_MIN;
   SnapshotCounts keys(*view.snapshot, view.counts);
   // Executors draw random numbers from rev; reads need not be the same on every replica.
   uint64_t rev = Random(view.rev ^ (id << 32) ^ static_cast<uint64_t>(now)).Next();
-  exec::Environment env{.reader = *view.snapshot,
-                        .writer = nullptr,
-                        .hash_seed = group_.hash_seed,
-                        .owned = view.ownership->owned,
-                        .lent = view.lent,
-                        .counts = keys,
-                        .limits = rules_.limits,
-                        .max_op_bytes = local_.op_memory,
-                        .now_ms = now,
-                        .hold = view.hold,
-                        .calendar = options.calendar,
-                        .rev = &rev,
-                        .newest_hidden_ms = &newest_hidden_ms,
-                        .scripts = &scripts_,
-                        .subscribers = options.subscribers,
-                        .quick = options.memory_only};
   // A hold that has ended only by the local clock may still be extended.
   const int64_t expired_for_good_ms = view.hold.ExpiredUntil(view.committed_log_time_ms);
-  if (options.expired == ExpiredKeys::kShow) env.hide_until_ms = expired_for_good_ms;
-  ResultCounts counts = {};
-  OpRunner runner(*view.ownership, env, counts);
-  if (batch->header.may_borrow) runner.AllowBorrowing();
-  if (view.level >= kPriceLevel && !options.no_room) runner.AllowTries(view.level);
+  const bool shows_expired = options.expired == ExpiredKeys::kShow;
+  const auto new_env = [&]() -> exec::Environment {
+    return {.reader = reader,
+            .writer = nullptr,
+            .hash_seed = group_.hash_seed,
+            .owned = view.ownership->owned,
+            .lent = view.lent,
+            .counts = keys,
+            .limits = rules_.limits,
+            .max_op_bytes = local_.op_memory,
+            .now_ms = now,
+            .hold = view.hold,
+            .calendar = options.calendar,
+            .rev = &rev,
+            .newest_hidden_ms = &newest_hidden_ms,
+            .hide_until_ms = shows_expired ? expired_for_good_ms : INT64_MAX,
+            .scripts = &scripts_,
+            .subscribers = options.subscribers,
+            .quick = options.quick,
+            .memory_only = UsesOnlyMemory(options.on_miss),
+            .is_late = absl::FunctionRef<bool()>(is_late)};
+  };
+  BatchRead read({group_.gid, *batch, view, options, reader, new_env, rules_.batch_budget_steps,
+                  not_after_ms});
   wire::BatchReplyBuilder results;
   results.Start(0, id, now);
-  KDB_ASSIGN_OR_RETURN(const bool fits, RunAll(group_.gid, *batch, rules_.batch_budget_steps,
-                                               options.room, log_now, env, runner, results));
+  KDB_ASSIGN_OR_RETURN(const bool fits, read.Run(results));
   KDB_RETURN_IF_ERROR(keys.status());
   if (!fits) return ReadResult{.reply = {}, .needs_room = true};
 
   const bool needs_tick =
       newest_hidden_ms > expired_for_good_ms && !KDB_MUTANT(expire_by_local_clock);
   if (needs_tick) metrics_.OnReadNeedsTick();
-  metrics_.OnRead(counts, stopwatch_.Monotonic() - start);
+  metrics_.OnRead(read.counts(), stopwatch_.Monotonic() - start);
   return ReadResult{.reply = results.Finish(), .needs_tick = needs_tick};
 }
 

@@ -49,7 +49,7 @@ TEST_F(ReadTest, WhoCannotWaitForADiskIsToldWhenItTakesOne) {
   Run("SET k v");
   auto read = [this](bool memory_only) {
     return *replica_.state().Read(EncodedBatch({}, {CommandOp("GET k")}), 1, [] { return kNoon; },
-                                  {.memory_only = memory_only});
+                                  {.on_miss = memory_only ? OnMiss::kGiveUp : OnMiss::kWait});
   };
   const std::string reply = read(false).reply;
   EXPECT_EQ(read(true).reply, reply);

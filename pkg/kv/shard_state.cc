@@ -74,7 +74,27 @@ ShardState::ShardState(const ShardOptions& options, GroupRecord group, raftnode:
       lookups_(lookups),
       metrics_(metrics),
       batch_(engine.NewBatch()),
-      overlay_(lookups != nullptr ? *lookups : static_cast<const storage::Reader&>(engine)) {}
+      records_(lookups != nullptr ? *lookups : static_cast<const storage::Reader&>(engine), [this] {
+        PrefetchUpcoming();
+        return absl::OkStatus();
+      }) {}
+
+void ShardState::SetPrefetch(const storage::DiskGauge& disk,
+                             std::function<void(const raft::Entry&)> prefetch) {
+  disk_ = &disk;
+  prefetch_ = std::move(prefetch);
+}
+
+void ShardState::Prefetch(std::span<const raft::Entry> entries) const {
+  if (!DiskIsSlow()) return;
+  for (const raft::Entry& entry : entries) prefetch_(entry);
+}
+
+// It runs before each look-up, because the disk may turn out to be slow in the middle of an entry.
+void ShardState::PrefetchUpcoming() {
+  if (!DiskIsSlow()) return;
+  for (const auto& committed : std::exchange(upcoming_, {})) prefetch_(committed.entry);
+}
 
 std::vector<std::pair<std::string, std::string>> ShardState::KeyRanges() {
   return exec::RangesOf(exec::RecordKind::kHead);

@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -42,6 +43,8 @@
 #include "pkg/kv/system_records.h"
 #include "pkg/obs/metrics.h"
 #include "pkg/raftnode/state_machine.h"
+#include "pkg/storage/checked_reader.h"
+#include "pkg/storage/disk_gauge.h"
 #include "pkg/storage/engine.h"
 #include "pkg/storage/overlay.h"
 #include "pkg/storage/system_record.h"
@@ -63,10 +66,19 @@ enum class ExpiredKeys : uint8_t {
   kShow,  // for a caller that has committed one, or cannot
 };
 
+// Says what a read does about a record that memory lacks.
+enum class OnMiss : uint8_t {
+  kWait,        // it waits for the disk; on a slow one, only until the op is late
+  kWaitIfFast,  // as kWait while the disk is fast, then as kGiveUp
+  kGiveUp,      // the result is ReadResult::needs_disk
+  kSkipOp,      // the op gets by_index, and the others are answered
+};
+
 struct ReadOptions {
   ExpiredKeys expired = ExpiredKeys::kHide;
-  bool memory_only = false;  // for a caller who cannot wait for a disk
-  bool no_room = false;      // the log refuses what may grow, so scripts are not tried outside it
+  OnMiss on_miss = OnMiss::kWait;
+  bool quick = false;    // an op that takes long counts as a miss; only for kGiveUp and kSkipOp
+  bool no_room = false;  // the log refuses what may grow, so scripts are not tried outside it
   exec::LogCalendar calendar = {};
   std::optional<absl::FunctionRef<std::string()>> subscribers = {};  // as in exec::Environment
   size_t room = SIZE_MAX;                                            // for the reply, in bytes
@@ -107,10 +119,15 @@ class ShardState final : public raftnode::StateMachine {
   void SetHashListener(hashcheck::HashListener* listener) { hash_listener_ = listener; }
   void SetDigestListener(hashcheck::DigestListener* listener) { digest_listener_ = listener; }
   void SetMessageListener(MessageListener* listener) { message_listener_ = listener; }
+  // While `disk` is slow, `prefetch` gets entries before they are executed, some of them
+  // repeatedly.
+  void SetPrefetch(const storage::DiskGauge& disk,
+                   std::function<void(const raft::Entry&)> prefetch);
 
   raftnode::AppliedState applied() const override;
   absl::Status Apply(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results) override;
+  void Prefetch(std::span<const raft::Entry> entries) const override;
   bool IsQuick(const raft::Entry& entry) const override;
   bool CommitFollows(const raft::Entry& entry) const override;
   bool staged() const override { return apply_counts_.entries > 0; }
@@ -158,9 +175,11 @@ class ShardState final : public raftnode::StateMachine {
   // Has every change up to applied_index().
   DirtyRecords& dirty() { return dirty_; }
   const storage::Engine& engine() const { return engine_; }
+  const exec::Limits& limits() const { return rules_.limits; }
+  const SipKey& hash_seed() const { return group_.hash_seed; }
+  bool DiskIsSlow() const { return disk_ != nullptr && disk_->slow(); }
 
- private:
-  // A moment of the engine, who owned what in it, and perhaps how much there was.
+  // A snapshot, with the owners of its slots and perhaps their counts.
   struct View {
     std::unique_ptr<storage::Snapshot> snapshot;
     OwnershipView ownership;
@@ -171,7 +190,10 @@ class ShardState final : public raftnode::StateMachine {
     uint32_t level = 0;
     exec::ExpiryHold hold;
   };
+  // With `memory_only`, whatever needs the disk is OUT_OF_RANGE, here and in the snapshot.
+  absl::StatusOr<View> NewView(bool memory_only = false) const;
 
+ private:
   ShardState(const ShardOptions& options, GroupRecord group, raftnode::Membership birth,
              storage::Engine& engine, obs::Registry& metrics, LookupJournal* lookups);
   // Reads the state from the engine and publishes it.
@@ -181,6 +203,7 @@ class ShardState final : public raftnode::StateMachine {
   absl::Status Stage(std::span<const raftnode::CommittedEntry> entries,
                      std::vector<Payload>* results);
   absl::StatusOr<Payload> ApplyEntry(const raftnode::CommittedEntry& committed);
+  void PrefetchUpcoming();
   absl::Status CheckKnown(const absl::StatusOr<DecodedEntry>& entry) const;
   void TellListeners(const DecodedEntry& entry);
   absl::Status Halt(std::string_view why) const;
@@ -192,7 +215,6 @@ class ShardState final : public raftnode::StateMachine {
 
   void Publish();
   void PublishSlots(SlotsView slots);
-  absl::StatusOr<View> NewView(bool memory_only = false) const;
   absl::StatusOr<ReadResult> ReadView(std::string_view bytes, uint64_t id, LogNow log_now,
                                       const ReadOptions& options) const;
   SlotsView PublishedSlots() const;
@@ -211,12 +233,17 @@ class ShardState final : public raftnode::StateMachine {
   hashcheck::HashListener* hash_listener_ = nullptr;
   hashcheck::DigestListener* digest_listener_ = nullptr;
   MessageListener* message_listener_ = nullptr;
+  const storage::DiskGauge* disk_ = nullptr;
+  std::function<void(const raft::Entry&)> prefetch_;
 
   // Of the apply thread.
   std::unique_ptr<GroupState> state_;
   raftnode::Membership membership_;
   std::unique_ptr<storage::WriteBatch> batch_;
-  storage::Overlay overlay_;
+  // Holds the entries of this Apply call that are neither applied nor prefetched yet.
+  std::span<const raftnode::CommittedEntry> upcoming_;
+  const storage::CheckedReader records_;
+  storage::Overlay overlay_{records_};
   CarriedMeter carried_{.meter = std::nullopt, .op_memory = local_.op_memory};
   exec::Outbox outbox_;                // of the entries that Apply is executing
   raft::Index messages_through_ = 0;   // an entry that is applied again publishes nothing

@@ -50,6 +50,7 @@ class Applier {
 
   // Raft role. `entries` continue those of the last call; `waiters` are some of theirs, in order.
   void Submit(std::vector<CommittedEntry> entries, std::vector<Waiter> waiters);
+  void Prefetch(std::span<const raft::Entry> appended) const { machine_.Prefetch(appended); }
   // Raft role. Reads will be submitted soon: what was executed is made visible meanwhile.
   void ExpectReads();
   // Raft role. Read points never go down. Reads whose point is applied already run at once, on the

@@ -345,6 +345,7 @@ bool Driver::Persist(raft::Ready& ready) {
   // Before any other call into the core, which may ask for these entries.
   cache_.Append(ready.seq, ready.entries);
   if (!ready.entries.empty()) {
+    applier_.Prefetch(ready.entries);
     size_t bytes = 0;
     for (const raft::Entry& e : ready.entries) bytes += raft::EntryBytes(e);
     maintenance_.Appended(ready.entries.back().index, bytes);

@@ -47,8 +47,11 @@ class StateMachine {
   // same results, which nobody waits for any more.
   virtual absl::Status Apply(std::span<const CommittedEntry> entries,
                              std::vector<Payload>* results) = 0;
+  // These entries were appended to the log, and will probably be applied. The raft role calls this
+  // beside Apply. It must not block, and must not change any result.
+  virtual void Prefetch(std::span<const raft::Entry>) const {}
   // Whether the raft role may Apply this entry, too: as a rule that takes microseconds. Heartbeats
-  // wait for it. Depends on the entry alone; called beside Apply.
+  // wait for it. It is called beside Apply.
   virtual bool IsQuick(const raft::Entry&) const { return false; }
   // Whether Commit has to follow this entry before the next one is applied.
   virtual bool CommitFollows(const raft::Entry&) const { return false; }

@@ -97,7 +97,10 @@ class RocksSnapshot final : public storage::Reader {
   }
   absl::StatusOr<bool> GetSmall(std::string_view key, std::string* value) const override {
     const WithoutBlobs small;
-    return Get(key, value);
+    absl::StatusOr<bool> found = Get(key, value);
+    if (!found.ok() || !*found || value->size() < kMinBlobBytes) return found;
+    // RocksDB has copied it from a memtable. The caller must not keep it while it waits for others.
+    return absl::OutOfRangeError("a large value");
   }
   std::unique_ptr<storage::Iterator> NewIterator(std::string_view lower,
                                                  std::string_view upper) const override {

@@ -33,6 +33,14 @@ TEST_F(RocksReadersTest, GetSmallLoadsNoBlobWhetherItsFileIsOpenOrNot) {
   }
 }
 
+TEST_F(RocksReadersTest, GetSmallRefusesALargeValueBeforeItIsFlushed) {
+  const auto batch = engine_->NewBatch();
+  batch->Put("new", std::string(kMinBlobBytes, 'v'));
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  std::string value;
+  EXPECT_TRUE(absl::IsOutOfRange(engine_->NewSnapshot()->GetSmall("new", &value).status()));
+}
+
 TEST_F(RocksReadersTest, AMemorySnapshotDoesNotIterate) {
   const auto snapshot = engine_->NewMemorySnapshot();
   EXPECT_TRUE(absl::IsOutOfRange(snapshot->NewIterator({}, {})->status()));

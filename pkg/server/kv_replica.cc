@@ -13,6 +13,7 @@
 #include "pkg/base/status.h"
 #include "pkg/hashcheck/digest_check.h"
 #include "pkg/kv/growth.h"
+#include "pkg/kv/prefetch/prefetcher.h"
 #include "pkg/kv/wall_times.h"
 #include "pkg/redis/runs_script.h"
 #include "pkg/redis/subscriber_counts.h"
@@ -90,6 +91,13 @@ absl::Status KvReplica::Open(const catalog::BirthCertificate& birth) {
                                                  env_.logger);
   KDB_ASSIGN_OR_RETURN(state_, kv::ShardState::Open(options_.shard, birth, env_.engine,
                                                     env_.metrics, lookups_.get()));
+  if (!options_.prefetch_threads.empty()) {
+    prefetcher_ = std::make_unique<kv::Prefetcher>(
+        kv::Prefetcher::Parts{*state_, *options_.disk, options_.prefetch_threads,
+                              [this] { return proposer_.NowMs(); }, env_.metrics});
+    state_->SetPrefetch(*options_.disk,
+                        [this](const auto& entry) { prefetcher_->AddEntry(entry); });
+  }
   state_->SetHashListener(&hash_check_);
   digests_ = NewDigestCheck();
   state_->SetDigestListener(digests_.get());
@@ -199,6 +207,7 @@ KvReplica::~KvReplica() {
     stopping_ = true;
   }
   StopNode();
+  if (prefetcher_ != nullptr) prefetcher_->Close();
   readers_.Close();
   reads_.Revoke();
 }

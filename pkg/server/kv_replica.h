@@ -34,6 +34,10 @@ namespace kdb::hashcheck {
 class DigestCheck;
 }
 
+namespace kdb::kv {
+class Prefetcher;
+}
+
 namespace kdb::server {
 
 class BackupSource;
@@ -47,6 +51,9 @@ struct KvReplicaOptions {
   pubsub::BrokerServer* broker =
       nullptr;                        // takes messages of executed entries; outlives the replica
   size_t max_reply_bytes = SIZE_MAX;  // not sent yet; beyond it large reads wait (readers.h)
+  // The engine's gauge, and threads that prefetch while it says slow. They outlive the replica.
+  storage::DiskGauge* disk = nullptr;
+  std::vector<Executor*> prefetch_threads = {};
 };
 
 // Thread-safe.
@@ -141,6 +148,9 @@ class KvReplica final : public member::Replica, public MoveSource {
   bool BeginRead(const std::shared_ptr<UnderWay>& read);
   using Execution = void (KvReplica::*)(const std::shared_ptr<UnderWay>&);
   void Post(const std::shared_ptr<UnderWay>& read, Execution execute);
+  bool IsAlone(const std::shared_ptr<UnderWay>& read);
+  // Retries the read after a cache miss.
+  void PostAfterMiss(const std::shared_ptr<UnderWay>& read, Execution execute);
   // Not to the raft role.
   void PostToThread(const std::shared_ptr<UnderWay>& read, Execution execute);
   // Has it executed again when there is room for a reply of any size.
@@ -164,6 +174,7 @@ class KvReplica final : public member::Replica, public MoveSource {
   ImportGate imports_;
   std::unique_ptr<kv::LookupJournal> lookups_;
   std::unique_ptr<kv::ShardState> state_;
+  std::unique_ptr<kv::Prefetcher> prefetcher_;  // null without threads
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<member::LevelWatch> levels_;
   std::unique_ptr<Periodic> look_at_levels_;
@@ -183,6 +194,10 @@ class KvReplica final : public member::Replica, public MoveSource {
   obs::Counter& refused_;
   obs::Counter& refused_growth_;
   obs::Histogram& read_latency_;
+
+  Mutex lone_mu_;
+  // The last read that ReadAttempts took as alone. No other is while this one lives.
+  std::weak_ptr<UnderWay> lone_read_ ABSL_GUARDED_BY(lone_mu_);
 
   Mutex node_mu_;  // held while a read that began inside a callback of the node enters it
   bool stopping_ ABSL_GUARDED_BY(node_mu_) = false;  // the node may be gone

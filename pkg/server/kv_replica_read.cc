@@ -5,7 +5,9 @@
 #include "pkg/base/damage.h"
 #include "pkg/base/mutant.h"
 #include "pkg/base/shortage.h"
+#include "pkg/kv/prefetch/prefetcher.h"
 #include "pkg/server/kv_replica.h"
+#include "pkg/server/read_attempts.h"
 
 namespace kdb::server {
 namespace {
@@ -14,6 +16,11 @@ namespace {
 constexpr int kEarlyPause = 8;
 // After a read that memory could not answer, so many are not tried there.
 constexpr int kMemoryPause = 16;
+
+bool IsOneCommand(std::string_view batch) {
+  size_t commands = 0;
+  return wire::AllCommands(batch, [&](std::string_view, size_t) { return ++commands == 1; });
+}
 
 }  // namespace
 
@@ -33,9 +40,7 @@ struct KvReplica::UnderWay {
         batch(std::move(batch)),
         id(id),
         done(std::move(done)),
-        kind(wire::OfWalks(id)              ? ReadKind::kWalk
-             : kv::IsQuickRead(this->batch) ? ReadKind::kQuick
-                                            : ReadKind::kOther) {}
+        attempts(wire::LaneOf(id), kv::IsQuickRead(this->batch)) {}
 
   struct Early {
     Executed result;
@@ -49,8 +54,8 @@ struct KvReplica::UnderWay {
   const std::shared_ptr<KvReplica> use;  // the replica waits for its end
   const std::string batch;
   const uint64_t id;
-  ReplyDone done;  // called by whoever is second
-  ReadKind kind;   // of whoever executes it
+  ReplyDone done;         // called by whoever is second
+  ReadAttempts attempts;  // used by the thread that executes it
 
   Mutex mu;
   bool tried_early ABSL_GUARDED_BY(mu) = false;
@@ -71,9 +76,9 @@ void KvReplica::Read(std::string batch, uint64_t id, ReplyDone done) {
   };
   // Shared by its execution and its confirmation, which run side by side.
   auto read = std::make_shared<UnderWay>(*this, std::move(batch), id, std::move(timed));
-  if (read->kind == ReadKind::kQuick && memory_pause_.load(std::memory_order_relaxed) > 0) {
+  if (read->attempts.quick() && memory_pause_.load(std::memory_order_relaxed) > 0) {
     memory_pause_.fetch_sub(1, std::memory_order_relaxed);
-    read->kind = ReadKind::kOther;
+    read->attempts.NeedThread();
   }
   if (!BeginRead(read)) read->done(absl::UnavailableError("stopping"));
 }
@@ -82,7 +87,7 @@ bool KvReplica::BeginRead(const std::shared_ptr<UnderWay>& read) {
   MutexLock lock(node_mu_);
   if (stopping_) return false;
   // A long walk would mostly be in vain, and be done twice.
-  const bool early = leads() && read->kind != ReadKind::kWalk &&
+  const bool early = leads() && !wire::OfWalks(read->id) &&
                      early_pause_.fetch_sub(1, std::memory_order_relaxed) <= 0;
   if (early) {
     early_pause_.store(0, std::memory_order_relaxed);
@@ -95,20 +100,40 @@ bool KvReplica::BeginRead(const std::shared_ptr<UnderWay>& read) {
   return true;
 }
 
+bool KvReplica::IsAlone(const std::shared_ptr<UnderWay>& read) {
+  if (wire::LaneOf(read->id) != wire::ReadLane::kFirst || !IsOneCommand(read->batch)) return false;
+  MutexLock lock(lone_mu_);
+  if (!lone_read_.expired()) return false;
+  lone_read_ = read;
+  return true;
+}
+
 void KvReplica::Post(const std::shared_ptr<UnderWay>& read, Execution execute) {
-  readers_.Post([this, read, execute] { (this->*execute)(read); }, read->kind);
+  const bool slow = state_->DiskIsSlow();
+  const ReadAttempts::Attempt attempt = read->attempts.Next({slow, slow && IsAlone(read)});
+  auto post = [this, read, execute, kind = attempt.kind] {
+    readers_.Post([this, read, execute] { (this->*execute)(read); }, kind);
+  };
+  attempt.after_prefetch ? prefetcher_->AddRead(read->batch, std::move(post)) : post();
+}
+
+void KvReplica::PostAfterMiss(const std::shared_ptr<UnderWay>& read, Execution execute) {
+  // With a slow disk, the threads may be waiting for it.
+  if (read->attempts.quick() && !state_->DiskIsSlow()) {
+    memory_pause_.store(kMemoryPause, std::memory_order_relaxed);
+  }
+  read->attempts.NoteMiss();
+  Post(read, execute);
 }
 
 void KvReplica::PostToThread(const std::shared_ptr<UnderWay>& read, Execution execute) {
-  if (read->kind == ReadKind::kQuick) {
-    read->kind = ReadKind::kOther;
-    memory_pause_.store(kMemoryPause, std::memory_order_relaxed);
-  }
+  if (read->attempts.quick()) memory_pause_.store(kMemoryPause, std::memory_order_relaxed);
+  read->attempts.NeedThread();
   Post(read, execute);
 }
 
 void KvReplica::PostLarge(const std::shared_ptr<UnderWay>& read, Execution execute) {
-  read->kind = ReadKind::kLarge;
+  read->attempts.NoteTooLarge();
   Post(read, execute);
 }
 
@@ -116,7 +141,7 @@ void KvReplica::ExecuteEarly(const std::shared_ptr<UnderWay>& read) {
   UnderWay::Early early;
   early.applied = state_->applied_index();  // before the snapshot is taken
   early.result = ReadState(*read);
-  if (early.result.needs_disk) return PostToThread(read, &KvReplica::ExecuteEarly);
+  if (early.result.needs_disk) return PostAfterMiss(read, &KvReplica::ExecuteEarly);
   {
     MutexLock lock(read->mu);
     read->early = std::move(early);
@@ -157,11 +182,12 @@ KvReplica::Executed KvReplica::ReadState(const UnderWay& read, kv::ExpiredKeys e
   absl::StatusOr<kv::ReadResult> result =
       state_->Read(read.batch, read.id, [this] { return proposer_.NowMs(); },
                    {.expired = expired,
-                    .memory_only = read.kind == ReadKind::kQuick,
+                    .on_miss = read.attempts.last().on_miss,
+                    .quick = read.attempts.quick(),
                     .no_room = no_room_.load(std::memory_order_relaxed),
                     .calendar = proposer_.Calendar().value_or(exec::LogCalendar()),
                     .subscribers = absl::FunctionRef<std::string()>(subscribers),
-                    .room = readers_.room(read.kind)});
+                    .room = readers_.room(read.attempts.last().kind)});
   if (result.ok()) {
     return {.reply = readers_.Track(Payload(std::move(result->reply))),
             .needs_disk = result->needs_disk,
@@ -184,7 +210,7 @@ void KvReplica::Refuse(UnderWay& read, const absl::Status& why) const {
 
 void KvReplica::ExecuteRead(const std::shared_ptr<UnderWay>& read) {
   Executed result = ReadState(*read);
-  if (result.needs_disk) return PostToThread(read, &KvReplica::ExecuteRead);
+  if (result.needs_disk) return PostAfterMiss(read, &KvReplica::ExecuteRead);
   if (result.needs_room) return PostLarge(read, &KvReplica::ExecuteRead);
   if (!result.needs_tick) return Answer(*read, std::move(result));
   // Something expired by this clock but not by log time: log time moves first, so that it never
@@ -212,6 +238,7 @@ void KvReplica::ReadBehindTick(const std::shared_ptr<UnderWay>& read) {
 
 void KvReplica::ExecuteReadByLogTime(const std::shared_ptr<UnderWay>& read) {
   Executed result = ReadState(*read, kv::ExpiredKeys::kShow);
+  if (result.needs_disk) return PostAfterMiss(read, &KvReplica::ExecuteReadByLogTime);
   if (result.needs_room) return PostLarge(read, &KvReplica::ExecuteReadByLogTime);
   Answer(*read, std::move(result));
 }

@@ -29,6 +29,13 @@ member::ServerOptions WithLevel(const KvOptions& options) {
   return server;
 }
 
+std::vector<Executor*> Borrowed(const std::vector<std::unique_ptr<Executor>>& threads) {
+  std::vector<Executor*> borrowed;
+  borrowed.reserve(threads.size());
+  for (const auto& thread : threads) borrowed.push_back(thread.get());
+  return borrowed;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KvServer>> KvServer::Start(const KvOptions& options,
@@ -71,6 +78,9 @@ KvServer::KvServer(const KvOptions& options, const member::Environment& env,
   for (size_t i = 0; i < options.reader_threads; ++i) {
     readers_.push_back(NewThreadExecutor(fmt::format("read-{}", i)));
   }
+  for (size_t i = 0; i < options.prefetch_threads; ++i) {
+    prefetch_threads_.push_back(NewThreadExecutor(fmt::format("prefetch-{}", i)));
+  }
 }
 
 absl::Status KvServer::Open() {
@@ -112,15 +122,14 @@ absl::StatusOr<std::unique_ptr<storage::Engine>> KvServer::OpenEngine(const std:
                                      .key_ranges = kv::ShardState::KeyRanges(),
                                      .value_ranges = kv::ShardState::ValueRanges(),
                                      .pause = [](auto time) { std::this_thread::sleep_for(time); },
-                                     .on_fill_error = on_fill_error},
+                                     .on_fill_error = on_fill_error,
+                                     .disk = &disk_gauge_},
                                     *buffer_writer_);
 }
 
 absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
     const datadir::Identity& identity, const raftnode::Options& raft,
     const member::ReplicaEnvironment& env) {
-  std::vector<Executor*> readers;
-  for (const auto& reader : readers_) readers.push_back(reader.get());
   member::ReplicaEnvironment with_commands = env;
   with_commands.on_leadership = [this] { commands_.AnnounceLeader(); };
   const raft::NodeId id = identity.self()->id();
@@ -132,8 +141,10 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvServer::StartReplica(
                                    .expiry = {},
                                    .hash_check = options_.hash_check,
                                    .broker = &pubsub_,
-                                   .max_reply_bytes = options_.max_in_flight_bytes},
-                                  *identity.birth, id, with_commands, std::move(readers));
+                                   .max_reply_bytes = options_.max_in_flight_bytes,
+                                   .disk = &disk_gauge_,
+                                   .prefetch_threads = Borrowed(prefetch_threads_)},
+                                  *identity.birth, id, with_commands, Borrowed(readers_));
   if (replica.ok())
     (*replica)->group().OnFencedPeer([this] { copies_service_.FollowFencedPeer(); });
   return replica;

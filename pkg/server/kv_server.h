@@ -27,6 +27,7 @@ namespace kdb::server {
 struct KvOptions : member::ServerOptions {
   std::vector<std::string> meta_seeds;  // host:port of meta servers, at least one
   size_t reader_threads = 2;
+  size_t prefetch_threads = 32;
   size_t record_cache_bytes = 32 << 20;    // of the engine's write buffer
   size_t key_cache_bytes = 8 << 20;        // of what it knows of the keys in the engine
   size_t value_cache_bytes = 8 << 20;      // of its short values
@@ -73,6 +74,8 @@ class KvServer final : public member::MemberServer {
   CommandService commands_;
   pubsub::BrokerServer pubsub_;
   std::vector<std::unique_ptr<Executor>> readers_;
+  std::vector<std::unique_ptr<Executor>> prefetch_threads_;
+  storage::DiskGauge disk_gauge_{env().clock};
   const std::unique_ptr<Executor> buffer_writer_ = NewThreadExecutor("write-buffer");
 
   std::unique_ptr<rpc::MetaClient> meta_;

@@ -24,7 +24,7 @@ struct Readers::Tracked {
     shared->reply_bytes.fetch_sub(bytes);
     // It posts under the lock, because the threads may be gone once it is closed.
     MutexLock lock(shared->mu);
-    if (shared->large.empty() || shared->idle.empty() || !shared->has_room()) return;
+    if (shared->large.waiting.empty() || shared->idle.empty() || !shared->has_room()) return;
     Executor* idle = shared->idle.back();
     shared->idle.pop_back();
     idle->Post([all = shared, idle] { Work(*all, idle); });
@@ -65,9 +65,7 @@ void Readers::Post(Task read, ReadKind kind) {
   {
     MutexLock lock(shared_->mu);
     if (shared_->closed) return;
-    const bool walks = kind == ReadKind::kWalk && shared_->most_walking > 0;
-    std::deque<Task>& usual = walks ? shared_->walks : shared_->others;
-    (kind == ReadKind::kLarge ? shared_->large : usual).push_back(std::move(read));
+    shared_->QueueOf(kind).push_back(std::move(read));
     if (shared_->idle.empty()) return;
     idle = shared_->idle.back();
     shared_->idle.pop_back();
@@ -75,29 +73,35 @@ void Readers::Post(Task read, ReadKind kind) {
   idle->Post([shared = shared_, idle] { Work(*shared, idle); });
 }
 
-// Large reads and walks first: the threads they may not take are enough for the others to go on.
+std::deque<Task>& Readers::Shared::QueueOf(ReadKind kind) {
+  if (kind == ReadKind::kLarge) return large.waiting;
+  if (kind == ReadKind::kOther || most_slow == 0) return others;
+  return kind == ReadKind::kWalk ? walks.waiting : slow_disk.waiting;
+}
+
+// Large reads and walks go first, because they leave a thread to the others. Beside a walk, a read
+// on a slow disk may take that thread, so it goes last then.
 Task Readers::Shared::Next() {
-  if (!large.empty() && !large_runs && has_room()) {
-    large_runs = true;
-    Task next = std::move(large.front());
-    large.pop_front();
-    return [this, next = std::move(next)]() mutable {
-      std::exchange(next, nullptr)();
-      MutexLock lock(mu);
-      large_runs = false;
-    };
+  if (Task read = NextOf(large, has_room() ? 1 : 0)) return read;
+  if (Task read = NextOf(walks, most_slow)) return read;
+  if (others.empty() || walks.running == 0) {
+    if (Task read = NextOf(slow_disk, most_slow)) return read;
   }
-  const bool walk = !walks.empty() && walking < most_walking;
-  std::deque<Task>& from = walk ? walks : others;
-  if (from.empty()) return nullptr;
-  Task next = std::move(from.front());
-  from.pop_front();
-  if (!walk) return next;
-  ++walking;
-  return [this, next = std::move(next)]() mutable {
+  if (others.empty()) return nullptr;
+  Task read = std::move(others.front());
+  others.pop_front();
+  return read;
+}
+
+Task Readers::Shared::NextOf(Lane& lane, size_t most_running) {
+  if (lane.waiting.empty() || lane.running >= most_running) return nullptr;
+  ++lane.running;
+  Task next = std::move(lane.waiting.front());
+  lane.waiting.pop_front();
+  return [this, &lane, next = std::move(next)]() mutable {
     std::exchange(next, nullptr)();
     MutexLock lock(mu);
-    --walking;
+    --lane.running;
   };
 }
 
@@ -126,14 +130,15 @@ void Readers::RunQuick(Shared& shared) {
 }
 
 void Readers::Close() {
-  std::deque<Task> quick, others, walks,
-      large;  // not under the lock: what a read holds may call back
+  // These are destroyed outside the lock, because a read's destructor may call back.
+  std::deque<Task> quick, others, walks, slow_disk, large;
   MutexLock lock(shared_->mu);
   shared_->closed = true;
   quick.swap(shared_->quick);
   others.swap(shared_->others);
-  walks.swap(shared_->walks);
-  large.swap(shared_->large);
+  walks.swap(shared_->walks.waiting);
+  slow_disk.swap(shared_->slow_disk.waiting);
+  large.swap(shared_->large.waiting);
 }
 
 }  // namespace kdb::server

@@ -1,7 +1,6 @@
-// Who executes reads: threads with one queue, so that a read waits for a free one, not behind a
-// slow read while another is free. Walks over all keys, which may take seconds, leave one thread to
-// the others. What is quick is done by the raft role itself, which is sooner than a thread wakes
-// up.
+// Executes reads on threads with one queue, so that no read waits while a thread is free. Walks
+// over all keys may take seconds, and leave one thread to the others. So do reads that wait for a
+// slow disk. The raft role executes quick reads itself, which is sooner than a thread wakes up.
 //
 // It also bounds the memory of replies, whose size shows only when a read runs. A read gets room()
 // for its reply. If that is too little, it is done again as kLarge: those run one at a time, and
@@ -21,7 +20,7 @@
 
 namespace kdb::server {
 
-enum class ReadKind : uint8_t { kQuick, kOther, kWalk, kLarge };
+enum class ReadKind : uint8_t { kQuick, kOther, kWalk, kSlowDisk, kLarge };
 
 // Thread-safe.
 class Readers {
@@ -40,22 +39,28 @@ class Readers {
   void Close();
 
  private:
+  // Reads of a kind that may not take all threads.
+  struct Lane {
+    std::deque<Task> waiting;
+    size_t running = 0;
+  };
   struct Shared {
-    Shared(size_t threads, size_t limit) : most_walking(threads - 1), max_reply_bytes(limit) {}
+    Shared(size_t threads, size_t limit) : most_slow(threads - 1), max_reply_bytes(limit) {}
     bool has_room() const { return reply_bytes.load() < max_reply_bytes; }
     // The next for a thread, empty: none may run.
     Task Next() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu);
+    Task NextOf(Lane& lane, size_t most_running) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu);
+    std::deque<Task>& QueueOf(ReadKind kind) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu);
 
-    const size_t most_walking;  // 0: one thread does all in order
+    const size_t most_slow;  // 0: one thread does all in order
     const size_t max_reply_bytes;
     std::atomic<size_t> reply_bytes = 0;
     Mutex mu;
     std::deque<Task> quick ABSL_GUARDED_BY(mu);
     std::deque<Task> others ABSL_GUARDED_BY(mu);
-    std::deque<Task> walks ABSL_GUARDED_BY(mu);
-    std::deque<Task> large ABSL_GUARDED_BY(mu);
-    bool large_runs ABSL_GUARDED_BY(mu) = false;
-    size_t walking ABSL_GUARDED_BY(mu) = 0;
+    Lane walks ABSL_GUARDED_BY(mu);
+    Lane slow_disk ABSL_GUARDED_BY(mu);
+    Lane large ABSL_GUARDED_BY(mu);
     std::vector<Executor*> idle ABSL_GUARDED_BY(mu);
     bool closed ABSL_GUARDED_BY(mu) = false;
   };

@@ -58,6 +58,32 @@ TEST_F(ReadersTest, WalksLeaveAThreadToTheOthers) {
   EXPECT_EQ(ran_, "walk read done next");
 }
 
+TEST_F(ReadersTest, ASlowDiskLeavesAThreadToTheOthers) {
+  readers_.Post(
+      [this] {
+        Post(" cold", ReadKind::kSlowDisk);
+        Post("cached");
+        first_.RunReady();
+        ran_ += " done";
+      },
+      ReadKind::kSlowDisk);
+  second_.RunReady();
+  EXPECT_EQ(ran_, "cached done cold");
+}
+
+TEST_F(ReadersTest, ColdReadsDoNotWaitForAWalk) {
+  readers_.Post(
+      [this] {
+        Post(" cold", ReadKind::kSlowDisk);
+        Post("cached");
+        first_.RunReady();
+        ran_ += " done";
+      },
+      ReadKind::kWalk);
+  second_.RunReady();
+  EXPECT_EQ(ran_, "cached cold done");
+}
+
 TEST_F(ReadersTest, TheRaftRoleDoesWhatIsQuick) {
   readers_.Post([this] { ran_ += "a"; }, ReadKind::kQuick);
   raft_.Post([this] { ran_ += " heartbeat"; });
@@ -71,7 +97,7 @@ TEST_F(ReadersTest, TheRaftRoleDoesWhatIsQuick) {
 
 TEST_F(ReadersTest, ClosedTheyDropWhatWaits) {
   auto held = std::make_shared<int>(0);
-  const auto kinds = {ReadKind::kQuick, ReadKind::kOther, ReadKind::kWalk};
+  const auto kinds = {ReadKind::kQuick, ReadKind::kOther, ReadKind::kWalk, ReadKind::kSlowDisk};
   for (ReadKind kind : kinds) readers_.Post([held] { ++*held; }, kind);
   readers_.Close();
   for (ReadKind kind : kinds) readers_.Post([held] { ++*held; }, kind);

@@ -9,11 +9,6 @@
 namespace kdb::exec {
 namespace {
 
-struct DueKey {
-  std::string key;
-  uint8_t database;
-};
-
 // Adds the keys of a partition that are due until there are `limit`.
 absl::Status DueKeys(const Environment& env, Partition partition, size_t limit,
                      storage::Iterator& it, std::vector<DueKey>* keys) {
@@ -54,10 +49,11 @@ absl::StatusOr<std::vector<DueKey>> AllDueKeys(const Environment& env, size_t li
 }  // namespace
 
 absl::StatusOr<size_t> DeleteExpired(Environment& env, size_t limit, size_t budget_bytes,
-                                     shard::Slot* slot) {
+                                     shard::Slot* slot, OnDueKeys on_due) {
   shard::Slot field_slot = *slot;
   // Before the first change, which would make an iterator invalid.
   KDB_ASSIGN_OR_RETURN(const std::vector<DueKey> keys, AllDueKeys(env, limit, slot));
+  on_due(keys);
   Keyspace keyspace(env);
   Entry entry;
   for (const auto& [key, database] : keys) {

@@ -110,6 +110,7 @@ absl::Status RunScript(Call& call, const ScriptRunner::Script& script, const std
   env.limits.max_reply_bytes = outer_limit;
   // A script that writes by chance would have to draw that twice: in its try, and in the log.
   const bool drew = interpreter->used_random() || env.usage.random_draws != draws;
+  if (drew && env.memory_only && !env.try_steps) return DrewInMemory();
   call.stop = host.Finish(call.reply_begin, call.reply);
   const bool failed = interpreter->stopped() || (env.try_steps && drew);
   if (failed && !call.stop.undoes()) call.stop.cause = Stop::Cause::kError;

@@ -1,0 +1,73 @@
+// An engine whose records are on a disk until they are read. Memory snapshots miss all others.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "pkg/base/status.h"
+#include "pkg/storage/failed_iterator.h"
+#include "pkg/testing/engine/forwarding_engine.h"
+
+namespace kdb::storage {
+
+// Not thread-safe.
+class ColdEngine final : public ForwardingEngine {
+ public:
+  explicit ColdEngine(std::unique_ptr<Engine> engine)
+      : ForwardingEngine(*engine), engine_(std::move(engine)) {}
+
+  void DropCache() { cached_.clear(); }
+
+  absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+    KDB_RETURN_IF_ERROR(Load(key));
+    return engine_->Get(key, value);
+  }
+  std::unique_ptr<Snapshot> NewSnapshot() const override {
+    return std::make_unique<ColdSnapshot>(*this, /*memory_only=*/false);
+  }
+  std::unique_ptr<Snapshot> NewMemorySnapshot() const override {
+    return std::make_unique<ColdSnapshot>(*this, /*memory_only=*/true);
+  }
+
+  // Runs for each look-up that needs the disk. Its error fails the look-up.
+  std::function<absl::Status()> read_disk = absl::OkStatus;
+
+ private:
+  class ColdSnapshot final : public Snapshot {
+   public:
+    ColdSnapshot(const ColdEngine& engine, bool memory_only)
+        : engine_(engine), snapshot_(engine.engine_->NewSnapshot()), memory_only_(memory_only) {}
+
+    absl::StatusOr<bool> Get(std::string_view key, std::string* value) const override {
+      if (memory_only_ && !engine_.cached_.contains(key)) return NotInMemory();
+      KDB_RETURN_IF_ERROR(engine_.Load(key));
+      return snapshot_->Get(key, value);
+    }
+    std::unique_ptr<Iterator> NewIterator(std::string_view lower,
+                                          std::string_view upper) const override {
+      if (memory_only_) return std::make_unique<FailedIterator>(NotInMemory());
+      return snapshot_->NewIterator(lower, upper);
+    }
+
+   private:
+    const ColdEngine& engine_;
+    const std::unique_ptr<Snapshot> snapshot_;
+    const bool memory_only_;
+  };
+
+  static absl::Status NotInMemory() { return absl::OutOfRangeError("not in memory"); }
+  absl::Status Load(std::string_view key) const {
+    if (cached_.contains(key)) return absl::OkStatus();
+    KDB_RETURN_IF_ERROR(read_disk());
+    cached_.emplace(key);
+    return absl::OkStatus();
+  }
+
+  const std::unique_ptr<Engine> engine_;
+  mutable std::set<std::string, std::less<>> cached_;
+};
+
+}  // namespace kdb::storage
