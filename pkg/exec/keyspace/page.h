@@ -50,7 +50,8 @@ inline char* WriteEntry(uint8_t height, const PageEntry& entry, char* out) {
 }
 
 // Reads the numbers and fields of entries. After damage it is at the end, and ok() is false. Unlike
-// ByteReader it is inline: every command passes over hundreds of entries.
+// ByteReader it is always inlined, and so stays in registers: every command passes over hundreds
+// of entries.
 class FieldCursor {
  public:
   FieldCursor(std::string_view page, size_t offset)
@@ -60,13 +61,15 @@ class FieldCursor {
   bool done() const { return at_ == end_; }
   bool ok() const { return ok_; }
 
-  uint64_t Varint() {
-    if (end_ - at_ >= 2) [[likely]] {
-      const uint64_t low = static_cast<uint8_t>(at_[0]), high = static_cast<uint8_t>(at_[1]);
-      if (low < 0x80) return Take(1, low);
-      if (high < 0x80) return Take(2, (low & 0x7f) | high << 7);
+  [[gnu::always_inline]] uint64_t Varint() {
+    if (!done() && Byte(0) < 0x80) [[likely]] {
+      return Take(1, Byte(0));
+    }
+    if (end_ - at_ >= 2 && Byte(1) < 0x80) [[likely]] {
+      return Take(2, (Byte(0) & 0x7f) | Byte(1) << 7);
     }
     uint64_t value = 0;
+#pragma GCC unroll 1
     for (int shift = 0; shift < 64 && at_ != end_; shift += 7) {
       const auto byte = static_cast<uint8_t>(*at_++);
       value |= uint64_t{byte & 0x7fu} << shift;
@@ -76,7 +79,7 @@ class FieldCursor {
     return 0;
   }
 
-  std::string_view Bytes() {
+  [[gnu::always_inline]] std::string_view Bytes() {
     const uint64_t size = Varint();
     if (size > static_cast<uint64_t>(end_ - at_)) [[unlikely]] {
       Fail();
@@ -86,6 +89,7 @@ class FieldCursor {
   }
 
  private:
+  uint64_t Byte(size_t index) const { return static_cast<uint8_t>(at_[index]); }
   uint64_t Take(size_t bytes, uint64_t value) {
     at_ += bytes;
     return value;
