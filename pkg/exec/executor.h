@@ -16,6 +16,7 @@
 #include "pkg/base/siphash.h"
 #include "pkg/exec/keyspace/expiry_bounds.h"
 #include "pkg/exec/keyspace/expiry_hold.h"
+#include "pkg/exec/keyspace/page_pool.h"
 #include "pkg/exec/log_calendar.h"
 #include "pkg/exec/stop.h"
 #include "pkg/redis/command.h"
@@ -160,6 +161,7 @@ struct Environment {
   bool memory_only = false;
   // Whether nobody waits for the reply any more; reads that may walk for long ask.
   std::optional<absl::FunctionRef<bool()>> is_late = {};
+  PagePool pages = {};
 };
 
 // Runs one resolved command (redis::Resolve) and appends exactly one reply to `reply`. Errors of

@@ -24,10 +24,19 @@ auto Position(std::vector<T>& items, size_t index) {
 
 }  // namespace
 
-bool IndexedPage::Load(std::string bytes) {
-  if (bytes.size() < 2 || bytes.size() > UINT32_MAX) return false;
-  bytes_ = std::move(bytes);
-  return height() == 0 ? IndexLeaf() : IndexInner();
+bool IndexedPage::SwapIn(std::string& bytes) {
+  bytes_.swap(bytes);
+  offsets_.clear();
+  counts_.clear();
+  const bool sized = bytes_.size() >= 2 && bytes_.size() <= UINT32_MAX;
+  if (sized && (height() == 0 ? IndexLeaf() : IndexInner())) return true;
+  *this = IndexedPage();
+  return false;
+}
+
+size_t IndexedPage::memory() const {
+  return bytes_.capacity() + offsets_.capacity() * sizeof(uint32_t) +
+         counts_.capacity() * sizeof(uint64_t);
 }
 
 bool IndexedPage::IndexLeaf() {

@@ -18,14 +18,18 @@ class IndexedPage {
   // Has no entries.
   explicit IndexedPage(uint8_t height = 0) : bytes_(1, static_cast<char>(height)) {}
 
-  // Fills a page that has no entries. False: the bytes are damaged, and the page is unusable.
-  bool Load(std::string bytes);
+  // Replaces the page. False: the bytes are damaged, and the page has no entries.
+  bool Load(std::string bytes) { return SwapIn(bytes); }
+  // Does the same, and leaves the page's old buffer in `bytes`.
+  bool SwapIn(std::string& bytes);
 
   std::string_view bytes() const { return bytes_; }
   uint8_t height() const { return static_cast<uint8_t>(bytes_[0]); }
   size_t entries() const { return offsets_.size(); }
   // The number of elements in this page, or below it.
   uint64_t count() const { return height() == 0 ? entries() : count_; }
+  // The bytes that its buffers take.
+  size_t memory() const;
 
   PageEntry At(size_t index) const;
   std::string_view KeyAt(size_t index) const;

@@ -29,6 +29,11 @@ absl::Status BadPage(Partition partition, uint64_t generation, uint64_t number) 
 absl::Status ReadPage(const storage::Reader& reader, Partition partition, uint64_t generation,
                       const Subtree& subtree, std::string* page) {
   std::string key;
+  return ReadPage(reader, partition, generation, subtree, key, page);
+}
+
+absl::Status ReadPage(const storage::Reader& reader, Partition partition, uint64_t generation,
+                      const Subtree& subtree, std::string& key, std::string* page) {
   PageKey(partition, generation, subtree.page, &key);
   KDB_ASSIGN_OR_RETURN(const bool found, reader.Get(key, page));
   if (found && page->size() > 1 && PageReader(*page).height() == subtree.height) {

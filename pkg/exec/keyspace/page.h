@@ -153,5 +153,8 @@ absl::Status BadPage(Partition partition, uint64_t generation, uint64_t number);
 // Replaces `*page`. A page that is missing or has another height is damage.
 absl::Status ReadPage(const storage::Reader& reader, Partition partition, uint64_t generation,
                       const Subtree& subtree, std::string* page);
+// Does the same, and builds the record's key in `key`, whose memory the caller can use again.
+absl::Status ReadPage(const storage::Reader& reader, Partition partition, uint64_t generation,
+                      const Subtree& subtree, std::string& key, std::string* page);
 
 }  // namespace kdb::exec

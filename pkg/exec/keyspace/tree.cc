@@ -16,17 +16,29 @@ constexpr size_t kMostCachedByCommand = 8 << 20;
 
 }  // namespace
 
+Tree::~Tree() {
+  work_.Uncache(cached_);
+  Release(root_);
+}
+
+void Tree::Release(Node& node) {
+  for (const Node::Child& child : node.children) Release(*child.node);
+  pool().Keep({meta_.generation, node.number}, std::move(node.page));
+}
+
 void Tree::Open(Partition partition, std::string_view payload) {
   partition_ = partition;
   work_.SpendOnPage(payload.size());
   if (payload.empty()) return;
   if (!DecodeRoot(payload, &meta_)) Work::Fail(BadPage(partition_, 0, 0));
   last_stored_page_ = meta_.last_page;
-  Load(std::string(meta_.page), root_);
+  std::string page = pool().TakeBuffer();
+  page = meta_.page;
+  Load(std::move(page), root_);
 }
 
-void Tree::Load(std::string page, Node& node) {
-  if (!node.page.Load(std::move(page))) {
+void Tree::Load(std::string&& page, Node& node) {
+  if (!pool().Load({meta_.generation, node.number}, std::move(page), node.page)) {
     Work::Fail(BadPage(partition_, meta_.generation, node.number));
   }
   node.cached = node.page.bytes().size() + node.page.entries() * kBytesPerLoadedEntry;
@@ -38,9 +50,9 @@ Tree::Node& Tree::Child(Node& parent, size_t index) {
   if (Node* loaded = parent.FindChild(index)) return *loaded;
   const PageEntry entry = parent.page.At(index);
   const Subtree subtree{static_cast<uint8_t>(parent.page.height() - 1), entry.child};
-  std::string page;
+  std::string page = pool().TakeBuffer();
   const absl::Status read =
-      ReadPage(work_.env().reader, partition_, meta_.generation, subtree, &page);
+      ReadPage(work_.env().reader, partition_, meta_.generation, subtree, key_, &page);
   if (!read.ok()) Work::Fail(read);
   work_.SpendOnPage(page.size());
   Node& node = parent.KeepChild(index, std::make_unique<Node>());
@@ -62,7 +74,9 @@ void Tree::Unload(Node& node) {
     Unload(*child.node);
     if (!child.node->pinned) Uncache(*child.node);
   }
-  std::erase_if(node.children, [](const Node::Child& child) { return !child.node->pinned; });
+  auto unpinned = [](const Node::Child& child) { return !child.node->pinned; };
+  Node::Children& children = node.children;
+  children.erase(std::remove_if(children.begin(), children.end(), unpinned), children.end());
 }
 
 void Tree::BeginSeek() {

@@ -29,7 +29,7 @@ class Tree {
   static constexpr size_t kBytesPerChangedEntry = 24;
 
   explicit Tree(Work& work) : work_(work) {}
-  ~Tree() { work_.Uncache(cached_); }
+  ~Tree();
   Tree(const Tree&) = delete;
   Tree& operator=(const Tree&) = delete;
 
@@ -70,7 +70,10 @@ class Tree {
   // Where an element is inserted. Pages at the ends of a tree that grows there are left full.
   enum class Edge : uint8_t { kNone, kFront, kBack };
 
-  void Load(std::string page, Node& node);
+  PagePool& pool() const { return work_.env().pages; }
+  void Load(std::string&& page, Node& node);
+  // Gives the pool the pages of `node` and of all below it.
+  void Release(Node& node);
   Node& Child(Node& parent, size_t index);
   // Both set path_. `rank` may be size().
   void SeekRank(uint64_t rank);
@@ -99,7 +102,7 @@ class Tree {
   void Drop(Node& parent, size_t index);
   void DropPage(uint64_t number);
   void LowerRoot();
-  void WritePages(const Node& node, std::string& key);
+  void WritePages(const Node& node);
 
   Work& work_;
   Partition partition_{0};
@@ -108,6 +111,7 @@ class Tree {
   Node root_;
   bool frozen_ = false;
   size_t cached_ = 0;  // the memory of nodes that are not pinned
+  std::string key_;    // of the page that is being read or written
 
   // From the root to the last element that was used; empty after a change.
   absl::InlinedVector<Step, 8> path_;

@@ -234,26 +234,25 @@ void Tree::LowerRoot() {
 }
 
 // New pages are inserted: one that is deleted again soon never reaches RocksDB.
-void Tree::WritePages(const Node& node, std::string& key) {
+void Tree::WritePages(const Node& node) {
   storage::Overlay& writer = *work_.env().writer;
   for (const auto& [index, child] : node.children) {
     if (!child->pinned) continue;
-    WritePages(*child, key);
+    WritePages(*child);
     if (!child->dirty) continue;
-    PageKey(partition_, meta_.generation, child->number, &key);
+    PageKey(partition_, meta_.generation, child->number, &key_);
     const std::string_view page = child->page.bytes();
-    child->number > last_stored_page_ ? writer.Insert(key, page) : writer.Put(key, page);
+    child->number > last_stored_page_ ? writer.Insert(key_, page) : writer.Put(key_, page);
   }
 }
 
 absl::Status Tree::Save(std::string* payload) {
   Environment& env = work_.env();
   if (meta_.generation == 0 && root_.page.height() > 0) meta_.generation = ++*env.rev;
-  std::string key;
-  WritePages(root_, key);
+  WritePages(root_);
   for (const uint64_t number : dropped_pages_) {
-    PageKey(partition_, meta_.generation, number, &key);
-    env.writer->Delete(key);
+    PageKey(partition_, meta_.generation, number, &key_);
+    env.writer->Delete(key_);
   }
   payload->clear();
   meta_.page = root_.page.bytes();

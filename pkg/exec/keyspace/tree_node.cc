@@ -6,7 +6,7 @@
 namespace kdb::exec {
 namespace {
 
-auto ChildrenFrom(std::vector<TreeNode::Child>& children, size_t index) {
+auto ChildrenFrom(TreeNode::Children& children, size_t index) {
   return std::ranges::lower_bound(children, index, {}, &TreeNode::Child::index);
 }
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
-#include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "pkg/exec/keyspace/indexed_page.h"
 
 namespace kdb::exec {
@@ -18,6 +18,7 @@ struct TreeNode {
     size_t index;  // of its entry in `page`
     std::unique_ptr<TreeNode> node;
   };
+  using Children = absl::InlinedVector<Child, 2>;
 
   // Returns nullptr if the child is not in memory.
   TreeNode* FindChild(size_t index);
@@ -35,7 +36,7 @@ struct TreeNode {
   bool dirty = false;
   size_t cached = 0;  // the memory that is counted for it while it is not pinned
   IndexedPage page = IndexedPage();
-  std::vector<Child> children = {};  // by index
+  Children children = {};  // by index
 };
 
 }  // namespace kdb::exec

@@ -167,6 +167,28 @@ TEST_F(TreeTest, AChangeMayTakeItsArgumentFromTheTree) {
   ExpectElements({{"a", "c"}, {"b", "first"}, {"c", "a"}});
 }
 
+TEST_F(TreeTest, PooledPagesChangeNothingAfterARollback) {
+  Fill(500);
+  overlay_.SetSavepoint();
+  auto insert = [&] {
+    const uint64_t read_before = meter_.bytes_read();
+    Work work(env_);
+    Tree tree(work);
+    tree.Open(kSlot, payload_);
+    tree.At(0);
+    tree.InsertAt(250, "new");
+    std::string saved;
+    EXPECT_TRUE(tree.Save(&saved).ok());
+    overlay_.RollBack();
+    return std::tuple(saved, work.steps(), work.held(), meter_.bytes_read() - read_before);
+  };
+  env_.pages = PagePool();
+  const auto without_pool = insert();
+  ASSERT_GT(env_.pages.CountMemory(), 0u);
+  EXPECT_EQ(insert(), without_pool);
+  ExpectElements(Model(500, {"", "value"}));
+}
+
 TEST_F(TreeTest, ASmallTreeIsOnlyItsRoot) {
   Fill(5);
   EXPECT_EQ(Audit(), 0u);
