@@ -80,7 +80,9 @@ class Archive:
 class EmptyServers:
     """A meta server, kv servers and a proxy that nobody has bootstrapped. `replicas` has the size of each group."""
 
-    def __init__(self, test: Test, name: str, replicas: tuple[int, ...], certs: Optional[pathlib.Path] = None) -> None:
+    def __init__(self, test: Test, name: str, replicas: tuple[int, ...], certs: Optional[pathlib.Path] = None,
+                 env: Optional[dict[str, str]] = None) -> None:
+        self.env = env or {}
         self.test, self.dir, self.certs = test, test.work / name, certs
         ports = iter(range(first := free_ports(), first + 70))
         names = ["meta", "proxy", *(f"kv-{gid}-{n}" for gid, size in enumerate(replicas, 1) for n in range(size))]
@@ -112,7 +114,8 @@ class EmptyServers:
         argv += ["--disk-warn", "100", "--disk-full", "100", *SHARED_DISK, *SMALL_SEGMENTS] if kind == "kv" else []
         argv += ["--tls-dir", str(self.certs / kind)] if self.certs else []
         with open(self.dir / f"{name}.log", "ab") as log:
-            self.processes[name] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
+            self.processes[name] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | self.env,
+                                                    preexec_fn=die_with_parent)
         wait_for(f"the start of {name}", lambda: http(admin, "/livez")[0] == 200, 30)
 
     def kill(self, name: str) -> None:

@@ -1,5 +1,6 @@
 """What the kernel knows about a process: CPU, memory, context switches, system calls."""
 
+import contextlib
 import os
 import pathlib
 
@@ -27,6 +28,17 @@ def halted(pid: int) -> bool:
         return all(_stat(thread)[0] in "TtZX" for thread in os.listdir(f"/proc/{pid}/task"))
     except (FileNotFoundError, ProcessLookupError):
         return not running(pid)
+
+
+def children(pid: int) -> dict[str, int]:
+    """Returns their process ids by program."""
+    found = {}
+    for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            name, rest = stat.read_text().split("(", 1)[1].rsplit(")", 1)
+            if int(rest.split()[1]) == pid:
+                found[name] = int(stat.parent.name)
+    return found
 
 
 def uptime_s(pid):

@@ -1,6 +1,7 @@
 """A Redis server as a process of the test's own."""
 
 import contextlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -45,7 +46,7 @@ def _installed(name, version):
 class RedisServer:
     """Use it as a context manager, or call start() and stop(). It loads the data that `directory` holds."""
 
-    def __init__(self, program, directory, settings, port=None, own_session=False):
+    def __init__(self, program, directory, settings, port=None, own_session=False, env=None):
         """With `own_session`, Ctrl-C does not reach the server."""
         self.dir = pathlib.Path(directory)
         self.port = port or free_ports(1)
@@ -53,6 +54,7 @@ class RedisServer:
         settings = {"bind": "127.0.0.1", "port": self.port, "dir": self.dir, **settings}
         self.argv = [program, *(word for name, value in settings.items() for word in (f"--{name}", str(value)))]
         self.own_session = own_session
+        self.env = os.environ | (env or {})
         self.process = None
 
     def __enter__(self):
@@ -65,7 +67,7 @@ class RedisServer:
     def start(self):
         self.dir.mkdir(parents=True, exist_ok=True)
         with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+            self.process = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.env,
                                             start_new_session=self.own_session, preexec_fn=die_with_parent)
         try:
             wait_for(f"an answer of {self.argv[0]} (see {self.log})", self._answers, 60)

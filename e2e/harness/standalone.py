@@ -1,10 +1,8 @@
 """Runs kdbctl standalone."""
 
-import contextlib
 import functools
 import json
 import os
-import pathlib
 import subprocess
 
 from e2e.harness import instrumented, procfs
@@ -78,13 +76,7 @@ class Standalone:
 
     def servers(self):
         """Returns their process ids by program."""
-        found = {}
-        for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
-            with contextlib.suppress(OSError):
-                name, rest = stat.read_text().split("(", 1)[1].rsplit(")", 1)
-                if int(rest.split()[1]) == self.process.pid:
-                    found[name] = int(stat.parent.name)
-        return found
+        return procfs.children(self.process.pid)
 
     def healthy(self):
         return subprocess.run([self.test.build / "bin/kdbctl", "health", "--dir", self.dir], capture_output=True,
