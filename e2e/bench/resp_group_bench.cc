@@ -49,7 +49,8 @@ struct Results {
 
 // Kvrocks answers an empty XREADGROUP with the stream's name and an empty array.
 bool FoundNothing(std::string_view reply) {
-  return reply == "$-1\r\n" || reply == "*-1\r\n" || reply == ":0\r\n" || reply.ends_with("*0\r\n");
+  if (reply.front() == '$') return reply == "$-1\r\n";
+  return reply == "*-1\r\n" || reply == ":0\r\n" || reply.ends_with("*0\r\n");
 }
 
 Clock::duration TimeFor(int groups, int rate) {
