@@ -27,10 +27,16 @@ add_executable(resp_move_bench EXCLUDE_FROM_ALL resp_move_bench.cc)
 target_include_directories(resp_move_bench PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(resp_move_bench PRIVATE kdb_resp kdb_shard asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt
                       Threads::Threads)
-add_custom_target(bench_clients DEPENDS grpc_put_bench resp_group_bench resp_move_bench)
+
+add_executable(resp_mix_bench EXCLUDE_FROM_ALL resp_mix_bench.cc)
+target_include_directories(resp_mix_bench PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(resp_mix_bench PRIVATE kdb_resp asio CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt Threads::Threads)
+add_custom_target(bench_clients DEPENDS grpc_put_bench resp_group_bench resp_mix_bench resp_move_bench slow_disk)
 
 python_test(e2e.bench bench_test)
 python_test(e2e.bench_collections collection_test)
 python_test(e2e.bench_parts parts_test)
 python_test(e2e.bench_page page_test)
-set_tests_properties(e2e.bench e2e.bench_collections e2e.bench_parts e2e.bench_page PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})
+python_test(e2e.bench_disks disks_test)
+set_tests_properties(e2e.bench e2e.bench_disks e2e.bench_collections e2e.bench_parts e2e.bench_page
+  PROPERTIES LABELS unit TIMEOUT ${KDB_TEST_SECONDS})

@@ -1,6 +1,7 @@
 """`make bench`: ERaftKDB beside Redis, etcd and Kvrocks, on one machine, in one run. See --help.
 
-The parts speed, growth and footprint take under 30 minutes. The others run only with --only, and take over an hour in all.
+The parts speed, standalone, slow_syncs, slow_reads, small_memory and footprint take under 30 minutes. The others run only with --only,
+and take over two hours in all. Some points of speed run only with --only, --points or --aims.
 With --only, speed includes the long section `collections`, and scale includes `snapshot`. --only also takes these two alone.
 The summary is saved after each point or part.
 
@@ -12,6 +13,7 @@ import contextlib
 import dataclasses
 import datetime
 import json
+import math
 import os
 import pathlib
 import platform
@@ -26,22 +28,23 @@ import time
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
 from e2e import harness
-from e2e.bench import (collection_report, collection_speed, crossing, crossing_report, disk, footprint, growth, growth_report, huge, move,
-                       points, report, scale, speed)
+from e2e.bench import (collection_report, collection_speed, crossing, crossing_report, disk, disk_parts, footprint, growth, growth_report,
+                       huge, move, points, report, scale, speed)
 from e2e.bench.clients import NotMeasured
-from e2e.bench.systems import Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
+from e2e.bench.systems import BASELINE_OFFSET, ETCD_OFFSET, KVROCKS_OFFSET, REDIS_OFFSET, Etcd, Kdb, Kvrocks, PatientKdb, Redis, RedisCluster
 from e2e.harness.cluster import Failure, free_ports
 from e2e.harness.redis_server import redis_7_0, redis_7_4
+from e2e.harness.slow_disk import LIBRARY
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VALID_SECONDS, VALID_REPEATS = 2, 3
 QUICK_SECONDS, QUICK_KEYS = 1, 100_000
 SNAPSHOT_MIB, QUICK_SNAPSHOT_MIB = 2048, 256
-# Offsets from --port. kdbctl demo takes 70 ports, and 20 more for each further group.
+# kdbctl demo takes 70 ports, and 20 more for each further group.
 PORTS = max(70 + 20 * (max(*move.GROUPS, *crossing.QUEUE_GROUPS) - 1), 2 * growth.PORTS_PER_BUILD)
-REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100
-USUAL_PARTS = ("speed", "growth", "footprint")
-PARTS = (*USUAL_PARTS, "scale", "move", "crossing", "huge")
+USUAL_PARTS = ("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint")
+DISK_PARTS = ("standalone", "slow_syncs", "slow_reads", "small_memory", "compactions", "operations")
+PARTS = ("speed", "growth", "footprint", "scale", "move", "crossing", "huge", *DISK_PARTS)
 # A part that --only names also runs its long section. A section can be named alone, and has its own key in the summary.
 SECTIONS = {"speed": "collections", "scale": "snapshot"}
 
@@ -50,13 +53,13 @@ def say(line):
     print(line, file=sys.stderr, flush=True)
 
 
-def _at_least(least):
-    def integer(text):
-        if int(text) < least:
+def _at_least(least, kind=int):
+    def number(text):
+        if not least <= kind(text) < math.inf:
             raise argparse.ArgumentTypeError(f"must be at least {least}")
-        return int(text)
+        return kind(text)
 
-    return integer
+    return number
 
 
 def _parts(text):
@@ -64,6 +67,16 @@ def _parts(text):
     if unknown := set(chosen) - {*PARTS, *SECTIONS.values()}:
         raise argparse.ArgumentTypeError(f"no such part: {', '.join(sorted(unknown))}")
     return chosen
+
+
+def _systems(text):
+    if unknown := set(text.split(",")) - set(disk_parts.SYSTEMS):
+        raise argparse.ArgumentTypeError(f"no such system: {', '.join(sorted(unknown))}")
+    return tuple(text.split(","))
+
+
+def _defaults(by_part):
+    return ", ".join(f"{part} ({value})" for part, value in by_part.items())
 
 
 def _with_sections(options):
@@ -106,10 +119,15 @@ def parse_options(argv=None):
     parser.add_argument("--elements", type=_at_least(10_000),
                         help=f"in a large collection ({collection_speed.ELEMENTS:,}); growth and huge also use {huge.FACTOR} times as many")
     parser.add_argument("--pops", type=_at_least(10_000), help=f"that age a queue ({collection_speed.POPS:,})")
-    parser.add_argument("--seconds", type=_at_least(1), help=f"for each point of speed and growth ({VALID_SECONDS}), "
+    parser.add_argument("--seconds", type=_at_least(1), help=f"for each point of speed, standalone, the slow disks and growth ({VALID_SECONDS}), "
                                                              f"crossing ({crossing.SECONDS}) and collections ({collection_speed.SECONDS})")
     parser.add_argument("--rounds", type=_at_least(1), help=f"repeats of each point ({VALID_REPEATS})")
+    parser.add_argument("--systems", type=_systems, default=disk_parts.SYSTEMS,
+                        help=f"some of {','.join(disk_parts.SYSTEMS)}, for the parts {', '.join(DISK_PARTS)}")
+    parser.add_argument("--gigabytes", type=_at_least(0.001, float), help=f"of values in {_defaults(disk_parts.GIGABYTES)}")
+    parser.add_argument("--duration", type=_at_least(1), help=f"seconds for each system in {_defaults(disk_parts.SECONDS)}")
     options = parser.parse_args(argv)
+    options.left_out = set() if options.only or options.points or options.aims else points.ON_REQUEST
     if options.only:
         options.only = _with_sections(options)
     else:
@@ -145,7 +163,7 @@ def _about(options, file_system):
         "etcd": _first_line(["etcd", "--version"]),
         "kvrocks": _first_line([options.kvrocks, "--version"]) if options.has_kvrocks else None,
         "baseline": options.baseline and _first_line(["git", "-C", str(options.baseline), "describe", "--always"]),
-        "quick": options.quick, "all_points": not (options.points or options.aims),
+        "quick": options.quick, "all_points": not (options.points or options.aims) and options.systems == disk_parts.SYSTEMS,
         "rounds": options.rounds or (1 if options.quick else VALID_REPEATS),
         "seconds": options.seconds or (QUICK_SECONDS if options.quick else VALID_SECONDS),
     }
@@ -159,13 +177,16 @@ def _require(options):
     binaries = [build / "bin" / name for build in (options.build, options.baseline) if build
                 for name in ("kdbctl", "kdb-kv", "kdb-meta", "kdb-proxy")]
     needs = {"speed": ("e2e/bench/grpc_put_bench", "e2e/bench/resp_group_bench"), "growth": ("e2e/bench/resp_group_bench", "bin/kdb-sim"),
-             "move": ("e2e/bench/resp_move_bench",), "crossing": ("e2e/bench/resp_group_bench", "bin/kdb-backup")}
+             "move": ("e2e/bench/resp_move_bench",), "crossing": ("e2e/bench/resp_group_bench", "bin/kdb-backup"),
+             "slow_syncs": ("e2e/bench/resp_group_bench", LIBRARY), "slow_reads": ("e2e/bench/resp_group_bench", LIBRARY),
+             "small_memory": ("e2e/bench/resp_mix_bench",), "compactions": ("e2e/bench/resp_mix_bench",),
+             "operations": ("e2e/bench/resp_move_bench", "bin/kdb-backup")}
     binaries += [options.build / path for part in options.only for path in needs.get(part, ())]
     if options.baseline and "growth" in options.only:
         binaries.append(options.baseline / "bin/kdb-sim")
     for binary in binaries:
         if not binary.exists():
-            raise NotMeasured(f"{binary} is not there: run `make build`")
+            raise NotMeasured(f"{binary} is not there: `make bench` builds it")
     for port in range(options.port, options.port + PORTS):
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -184,7 +205,7 @@ def chosen_families(options, test):
     """The families of the speed part, with the points and peers that the options ask for."""
     def wanted(family, point):
         has_aim = "redis" in family.peers and (point.title in report.RATIOS or isinstance(point, points.RespPoint))
-        return re.search(options.points, point.title) and (has_aim or not options.aims)
+        return re.search(options.points, point.title) and (has_aim or not options.aims) and point.title not in options.left_out
 
     for family in points.families(options.build / "e2e/bench", test):
         if chosen := [point for point in family.points if wanted(family, point)]:
@@ -284,9 +305,13 @@ def _huge(options, _):
     yield _attempt("huge", lambda: huge.measure(cluster, _sizes(options).elements * huge.FACTOR, say))
 
 
+def _disk_part(name):
+    return lambda options, about: getattr(disk_parts.Parts(options, about, say), name)()
+
+
 # Each part yields figures and failures, as often as it has some.
 _MEASURE = {"speed": _speed, "growth": _growth, "footprint": _footprint, "snapshot": _snapshot, "scale": _scale, "move": _move,
-            "crossing": _crossing, "collections": _collections, "huge": _huge}
+            "crossing": _crossing, "collections": _collections, "huge": _huge, **{name: _disk_part(name) for name in DISK_PARTS}}
 
 
 def _save(directory, summary, begun):
@@ -297,7 +322,8 @@ def _save(directory, summary, begun):
         if part in begun:
             single |= figures_of(summary[part])
     further = (growth_report.targets(summary["growth"]) + crossing_report.targets(summary["crossing"])
-               + collection_report.targets(summary["collections"]) + collection_report.huge_targets(summary["huge"]))
+               + collection_report.targets(summary["collections"]) + collection_report.huge_targets(summary["huge"])
+               + report.disk_aims(summary))
     rows = report.compare(summary["speed"])
     summary["verdicts"] = report.verdicts(rows, single, further)
     _replace(directory / "summary.json", json.dumps(summary, indent=2) + "\n")
@@ -327,7 +353,7 @@ def measure_parts(options, about, parts):
         summary["finished"].append(part)
         text = text and _save(options.dir, summary, begun)
     if text is None:
-        raise NotMeasured(f"no point of {' and '.join(options.only)} matches {options.points!r}: --only chooses other parts")
+        raise NotMeasured(f"no point of {' and '.join(options.only)} matches {options.points!r} on the chosen systems: --only chooses other parts")
     print(text)
     return summary
 

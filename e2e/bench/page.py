@@ -12,7 +12,7 @@ import sys
 
 sys.dont_write_bytecode = True  # no __pycache__ beside the sources
 
-from e2e.bench import chart, footprint, growth_report, report
+from e2e.bench import chart, disk_report, footprint, growth_report, mixed_report, report
 from e2e.bench.tables import number, table, times
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -28,11 +28,14 @@ def _version(text):
     return re.search(r"\d+(\.\d+)+", text)[0]
 
 
-def _rows(summary):
+def _complete(figures):
     """Leaves out what a failure has cut short."""
-    complete = {title: {name: runs if len(runs) >= REPEATS else [] for name, runs in by_system.items()}
-                for title, by_system in summary["speed"].items()}
-    return [row for row in report.compare(complete) if row["ratio"]]
+    return {title: {name: runs if len(runs) >= REPEATS else [] for name, runs in by_system.items()}
+            for title, by_system in figures.items()}
+
+
+def _rows(summary):
+    return [row for row in report.compare(_complete(summary["speed"])) if row["ratio"]]
 
 
 def _beside(rows, other):
@@ -44,8 +47,9 @@ def _rates(rows):
     alternative = (f"Bar chart of the table below, as shares of Redis's rate. ERaftKDB's is lowest at {lowest['point']}, "
                    f"and highest at {highest['point']}.")
     body = [[row["point"], report.rate(row["ours"]), report.latencies(row["ours"]), report.rate(row["theirs"]), times(row["ratio"]),
-             report.rate(row["kvrocks"])] for row in rows]
-    return [f"![{alternative}]({pathlib.Path(CHART).name})", "", *table(["point", "ops/s", "p50 / p99 ms", "Redis", "ratio", "Kvrocks"], body)]
+             report.rate(row["kvrocks"]), report.leader_cpu(row)] for row in rows]
+    return [f"![{alternative}]({pathlib.Path(CHART).name})", "",
+            *table(["point", "ops/s", "p50 / p99 ms", "Redis", "ratio", "Kvrocks", "CPU µs (Redis)"], body)]
 
 
 def chart_of(rows):
@@ -54,9 +58,9 @@ def chart_of(rows):
 
 
 def _kv_api(rows):
-    return table(["point", "ops/s", "p50 / p99 ms", "etcd", "its p50 / p99 ms", "ratio"],
+    return table(["point", "ops/s", "p50 / p99 ms", "etcd", "its p50 / p99 ms", "ratio", "CPU µs (etcd)"],
                  [[row["point"], report.rate(row["ours"]), report.latencies(row["ours"]), report.rate(row["theirs"]),
-                   report.latencies(row["theirs"]), times(row["ratio"])] for row in rows])
+                   report.latencies(row["theirs"]), times(row["ratio"]), report.leader_cpu(row)] for row in rows])
 
 
 def _growth(figures):
@@ -110,14 +114,17 @@ def blocks(summary):
     """Returns (page, name of the block) -> its lines. They are empty or None if the run lacks that part."""
     about = summary["about"]
     if about["quick"] or about["rounds"] < REPEATS or not about["all_points"]:
-        raise Unfit(f"the page takes only runs of {REPEATS} repeats or more, without --quick, --points or --aims")
-    summary = summary | {part: {} for part in ("speed", "growth", "footprint") if part not in summary["finished"]}
+        raise Unfit(f"the page takes only runs of {REPEATS} repeats or more, without --quick, --points, --aims or --systems")
+    summary = summary | {part: {} for part in ("speed", "growth", "footprint", "small_memory", *disk_report.PARTS)
+                         if part not in summary["finished"]}
     rows = _rows(summary)
     redis, etcd = _beside(rows, "redis"), _beside(rows, "etcd")
     has_footprint = {"memory", "idle_connection_bytes", "kill"} <= summary["footprint"].keys()
     return {(PAGE, "machine"): redis and _machine(about, redis), (PAGE, "rates"): redis and _rates(redis),
             (PAGE, "kv-api"): etcd and _kv_api(etcd), (PAGE, "growth"): summary["growth"] and _growth(summary["growth"]),
-            (PAGE, "footprint"): _footprint(summary["footprint"]) if has_footprint else None, (README, "headline"): _headline(about, rows)}
+            (PAGE, "footprint"): _footprint(summary["footprint"]) if has_footprint else None, (README, "headline"): _headline(about, rows),
+            **{(PAGE, part): disk_report.page_lines(part, _complete(summary[part])) for part in disk_report.PARTS},
+            (PAGE, "small_memory"): mixed_report.page_lines(summary["small_memory"])}
 
 
 def with_block(text, name, lines):

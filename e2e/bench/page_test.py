@@ -13,7 +13,7 @@ SVG = "{http://www.w3.org/2000/svg}"
 
 def repeats(*rates, **more):
     return [{"round": number, "ops_per_s": rate, "all_ops": 1000, "load_before": 0.5, "disk": {"p50_ms": 0.25, "p99_ms": 1},
-             "processes": {"kv-0": {"cpu_s": 0.5, "context_switches": 10}}, **more} for number, rate in enumerate(rates, 1)]
+             "leader": "kv-0", "processes": {"kv-0": {"cpu_s": 0.5, "context_switches": 10}}, **more} for number, rate in enumerate(rates, 1)]
 
 
 def timed(*rates):
@@ -22,6 +22,22 @@ def timed(*rates):
 
 def cases(small, large):
     return {"small": [{"cpu_us": us} for us in small], "large": [{"cpu_us": us} for us in large]}
+
+
+def logged(entries, p50_ms):
+    return repeats(200, 200, 200, p50_ms=p50_ms, p99_ms=9, processes={"kv-0": {"cpu_s": 0.1, "entries": entries}, "kv-1": {"cpu_s": 7}})
+
+
+def cold(*rates, in_flight):
+    return repeats(*rates, in_flight=in_flight, reads_per_op=1, cached_p99_ms=40 / in_flight)
+
+
+def mixed_run(*longest_ms):
+    """The run has a second for each argument, and a sample of the first second only."""
+    kind = {"ops": 300, "p50_ms": 1, "p99_ms": 8, "max_ms": max(longest_ms), "timeline": [{"ops": 100, "p99_ms": 8, "max_ms": ms} for ms in longest_ms]}
+    return {"gigabytes": 1.3, "limit_mib": 128, "seconds": len(longest_ms), "began_at": 60, "get": kind, "set": kind, "errors": 0,
+            "first_error": "", "kills": 0, "leader_cpu_s": 0.03, "load": {"seconds": 9, "errors": 0, "settle_s": 2}, "before": {},
+            "samples": [{"second": 0, "anonymous_bytes": 90 << 20, "disk_bytes": 1_500_000_000}]}
 
 
 def made_up():
@@ -38,7 +54,12 @@ def made_up():
                    "catalog": {"title": "catalog bytes", "systems": {"kdb": 250_000_000, "baseline": 4_400_000_000}}},
         "footprint": {"healthy_ms": [700], "idle_connection_bytes": 2048, "memory": {"kv-0": {"rss": 300 << 20}},
                       "kill": {"one": kills, "all": kills[:1]}},
-        "snapshot": {}, "not_measured": [], "finished": ["speed", "growth", "footprint"]}
+        "standalone": {"GET c=1": {"kvrocks": timed(5, 5, 5), "redis": timed(9, 9, 9), "kdb": timed(1, 3, 8)}},
+        "slow_syncs": {"push to blocked pop": {"redis": timed(400, 400, 400), "kdb": logged(1100, 1.7), "baseline": logged(3000, 2.8)}},
+        "slow_reads": {"cold GET c=50": {"kvrocks": cold(40, 40, 40, in_flight=5), "kdb": cold(80, 70, 90, in_flight=20),
+                                         "baseline": cold(10, 10, 10, in_flight=1)}},
+        "small_memory": {"kdb": mixed_run(150, 20, 400), "kvrocks": mixed_run(10, 20, 200)},
+        "snapshot": {}, "not_measured": [], "finished": ["speed", "growth", "footprint", "standalone", "slow_syncs", "slow_reads", "small_memory"]}
 
 
 class SummaryTest(unittest.TestCase):
@@ -75,13 +96,24 @@ class PageTest(unittest.TestCase):
     def test_every_block_gets_the_medians(self):
         self.assertEqual(page.refresh(self.root, self.summary), [])
         manual, picture, readme = self.files()
-        for words in ("| SET c=50 | 1,100 | 1.00 / 2.50 | 2,000 | 0.55x | 200 |", "| BullMQ | 70 | - | 100 | 0.70x | - |",
+        for words in ("| SET c=50 | 1,100 | 1.00 / 2.50 | 2,000 | 0.55x | 200 | 500 (500) |", "| BullMQ | 70 | - | 100 | 0.70x | - |",
                       "| KV API put c=50 | 35 | 1.00 / 2.50 | 10 | 1.00 / 2.50 | 3.50x |", "| FCALL | 28 | 20 | 1.40x |", "Catalog bytes: 250 MB",
                       "of the leader | 2.0 s |", "all three kv servers | 3.0 s |", "Redis 7.4.7, Kvrocks 2.14.0 and etcd 3.4.23.",
                       "lowest at SET c=50, and highest at GET c=50"):
             self.assertEqual(manual.count(words), 1, words)
         self.assertIn("SET c=50: 0.55, Kvrocks 0.10; GET c=50: 0.75, Kvrocks 1.00; BullMQ: 0.70<", picture)
         self.assertIn("on 4 cores, which clients and servers share, 1,100 SET/s and 3,000 GET/s. That is 0.55 and 0.75 times", readme)
+
+    def test_peers_stand_in_brackets_and_the_older_build_is_left_out(self):
+        page.refresh(self.root, self.summary)
+        for row in ("| The standalone (Redis; Kvrocks) |", "| GET c=1 | 3 (9; 5) |", "| cold GET c=50 | 80 (40) | 1 (1) | 20 (5) | 2 (8) |",
+                    "| push to blocked pop | 200 (400) | 1.7 (1) | 9 (2.5) | 1.1 | 100 (500) |", "| ERaftKDB | 200 | 8 | 8 | 50 |"):
+            self.assertIn(row, self.files()[0])
+
+    def test_failed_runs_keep_their_blocks(self):
+        self.summary["small_memory"]["kdb"]["kills"] = 1
+        self.summary["slow_reads"]["cold GET c=50"]["kdb"].pop()
+        self.assertEqual(page.refresh(self.root, self.summary), ["slow_reads", "small_memory"])
 
     def test_only_the_blocks_change(self):
         text = "a\n<!-- bench:x -->\nold\n<!-- /bench -->\nb\n<!-- bench:y -->\nother\n<!-- /bench -->\n"
@@ -111,7 +143,8 @@ class PageTest(unittest.TestCase):
     def test_blocks_of_unfinished_parts_stay(self):
         before = self.files()
         kept = page.refresh(self.root, self.summary | {"finished": []})
-        self.assertEqual(kept, ["machine", "rates", "kv-api", "growth", "footprint", "headline"])
+        self.assertEqual(kept, ["machine", "rates", "kv-api", "growth", "footprint", "headline", "standalone", "slow_syncs", "slow_reads",
+                                "small_memory"])
         self.assertEqual(self.files(), before)
 
 

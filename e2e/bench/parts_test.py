@@ -22,19 +22,24 @@ def chosen(*argv):
 
 class ChoiceTest(unittest.TestCase):
     def test_every_target_has_its_point(self):
-        self.assertLessEqual(report.RATIOS.keys() | report.P50_RATIOS.keys(), chosen().keys())
+        self.assertLessEqual(report.RATIOS.keys() | report.P50_RATIOS.keys(), chosen("--only", "speed").keys())
         self.assertEqual(growth.Bench({}, None, 0, None, 10, 2, 1, 1, print).titles().keys(), growth_report.AIMS.keys())
 
     def test_long_parts_run_only_on_request(self):
         parts = [bench.parse_options(argv).only for argv in ([], ["--aims"], ["--only", "huge,move"])]
-        self.assertEqual(parts, [("speed", "growth", "footprint"), ("speed", "growth"), ("huge", "move")])
+        self.assertEqual(parts, [("speed", "standalone", "slow_syncs", "slow_reads", "small_memory", "footprint"),
+                                 ("speed", "growth"), ("huge", "move")])
 
     def test_a_named_part_includes_its_section(self):
         for arguments, expected in (("speed", "speed collections"), ("scale", "scale snapshot"), ("scale,snapshot", "scale snapshot"),
                                     ("collections", "collections"), ("snapshot", "snapshot"),
                                     ("speed --aims", "speed"), ("speed --points HSET", "speed"),
-                                    ("all", "speed collections growth footprint scale snapshot move crossing huge")):
+                                    ("all", "speed collections growth footprint scale snapshot move crossing huge "
+                                            "standalone slow_syncs slow_reads small_memory compactions operations")):
             self.assertEqual(" ".join(bench.parse_options(["--only", *arguments.split()]).only), expected)
+
+    def test_some_points_run_only_on_request(self):
+        self.assertEqual(chosen("--points", ".").keys() - chosen().keys(), points.ON_REQUEST)
 
     def test_points_by_pattern(self):
         self.assertEqual(list(chosen("--points", "SET c=50 -P")), ["SET c=50 -P 16", "HSET c=50 -P 16"])

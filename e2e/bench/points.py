@@ -6,6 +6,7 @@ run to `meter`, which counts what the servers spent on it.
 
 import dataclasses
 import hashlib
+import operator
 import pathlib
 
 from e2e.bench import elements, queue_speed
@@ -17,6 +18,9 @@ PIPELINES = (1, 16)
 LEASES = "GET c=1 with leases"
 IDLE_SCRIPT = "EVAL that writes nothing c=50"
 JOB_SCRIPT = "EVALSHA of a job's life c=50"
+# These behave like other points, so the usual run leaves them out.
+ON_REQUEST = {"10 SETs c=50", "ZPOPMIN c=50", "XREADGROUP c=50", "XACK c=50", IDLE_SCRIPT, "KV API put c=1",
+              *(f"{verb} c=50 -P 16" for verb in ("LPUSH", "XADD", "LPOP", "ZPOPMIN", "XREADGROUP", "XACK"))}
 _WARM_UP_S = 0.2
 _TRIAL_S = 0.3
 _PER_FILL = 1000
@@ -175,11 +179,16 @@ def _load_job_script(port):
         connection.run("SCRIPT", "LOAD", _JOB)
 
 
+def plain(shapes):
+    """Returns SET and GET for each pair of connections and pipeline."""
+    return [RespPoint(title(test.upper(), connections, pipeline), test, connections, pipeline)
+            for connections, pipeline in shapes for test in ("set", "get")]
+
+
 def _strings(binary):
     sets = (f"SET @key {'x' * VALUE_BYTES}",) * 10
-    plain = [RespPoint(title(test.upper(), connections, pipeline), test, connections, pipeline)
-             for connections, pipeline in ((1, 1), (CONNECTIONS, 1), (CONNECTIONS, 16)) for test in ("set", "get")]
-    return [*plain, GroupPoint(title("10 SETs"), binary, sets, 10), GroupPoint(title("MULTI of 10 SETs"), binary, ("MULTI", *sets, "EXEC"), 10)]
+    return [*plain(((1, 1), (CONNECTIONS, 1), (CONNECTIONS, 16))),
+            GroupPoint(title("10 SETs"), binary, sets, 10), GroupPoint(title("MULTI of 10 SETs"), binary, ("MULTI", *sets, "EXEC"), 10)]
 
 
 def _collections(binary):
@@ -208,7 +217,7 @@ class Family:
 
     points: list
     peers: tuple = ("kvrocks", "redis")
-    has_keys: bool = True  # the 100,000 strings are loaded first
+    load: object = operator.methodcaller("preload")  # gives a system its data: by default the 100,000 strings
     kv_flags: tuple = ()  # an older build does not get them
 
 
@@ -219,8 +228,8 @@ def families(clients, test):
               for operation, connections in (("put", 1), ("put", CONNECTIONS), ("get", CONNECTIONS))]
     return [Family(_strings(resp)),
             Family([LeasePoint(LEASES, "get", 1)], kv_flags=("--lease-reads=true",)),
-            Family(_collections(resp), has_keys=False),
+            Family(_collections(resp), load=None),
             Family(_scripts(resp)),
-            Family([QueuePoint("BullMQ", test)], peers=("redis",), has_keys=False),  # it refuses the version that Kvrocks reports
-            Family([QueuePoint("Sidekiq", test)], has_keys=False),
+            Family([QueuePoint("BullMQ", test)], peers=("redis",), load=None),  # it refuses the version that Kvrocks reports
+            Family([QueuePoint("Sidekiq", test)], load=None),
             Family(kv_api, peers=("etcd",))]

@@ -2,8 +2,8 @@
 
 import statistics
 
-from e2e.bench import collection_report, crossing_report, growth_report, move, points, scale
-from e2e.bench.tables import Target, number, table, times
+from e2e.bench import collection_report, crossing_report, disk_report, growth_report, mixed_report, move, points, scale
+from e2e.bench.tables import Target, leader_us, number, table, times
 
 # Point title -> bounds of ERaftKDB's ops/s over the other system's.
 RATIOS = {
@@ -117,6 +117,11 @@ def rate(run):
     return number(run and run["ops_per_s"])
 
 
+def leader_cpu(row):
+    """Returns the leader's CPU time per command, with the peer's in brackets."""
+    return f"{number(leader_us(row['ours']))} ({number(leader_us(row['theirs']))})"
+
+
 def _bound(row, bound, unit=""):
     """The cell of the row's must or aim."""
     if bound is None:
@@ -131,9 +136,9 @@ def _speed_table(rows):
         target = row["target"] or Target(None)
         body.append([row["point"], row["other"], rate(row["theirs"]), latencies(row["theirs"]), rate(row["ours"]), latencies(row["ours"]),
                      times(row["ratio"]), times(row["p50_ratio"]), _bound(row, target.must, f" {row['judged_by']}"), _bound(row, target.aim),
-                     rate(row["kvrocks"]), times(_ratio(row["ours"], row["kvrocks"], "ops_per_s"))])
+                     rate(row["kvrocks"]), times(_ratio(row["ours"], row["kvrocks"], "ops_per_s")), leader_cpu(row)])
     return table(["point", "against", "its ops/s", "its p50 / p99 ms", "ERaftKDB ops/s", "p50 / p99 ms", "ops/s ratio",
-                  "p50 ratio", "must", "aim", "Kvrocks ops/s", "over Kvrocks"], body)
+                  "p50 ratio", "must", "aim", "Kvrocks ops/s", "over Kvrocks", "the leader's CPU µs (the peer's)"], body)
 
 
 def _before_and_after(rows, growth):
@@ -150,8 +155,9 @@ def _baseline_table(rows):
             ratio = row["baseline_ratio"]
             body.append([row["point"], number(row["baseline"]["ops_per_s"]), number(ratio),
                          f">= {BASELINE.must}x: {_word(BASELINE.met(ratio, BASELINE.must))}",
-                         f">= {BASELINE.aim}x: {_word(BASELINE.met(ratio, BASELINE.aim))}"])
-    return table(["point", "its ops/s", "ERaftKDB's over them, median of the repeats", "must", "aim"], body)
+                         f">= {BASELINE.aim}x: {_word(BASELINE.met(ratio, BASELINE.aim))}",
+                         number(leader_us(row["baseline"])), number(leader_us(row["ours"]))])
+    return table(["point", "its ops/s", "ERaftKDB's over them, median of the repeats", "must", "aim", "its leader's CPU µs", "ERaftKDB's"], body)
 
 
 def _joined(processes, cell):
@@ -238,13 +244,28 @@ def _span(values):
     return f"{statistics.median(values):.2f} ({min(values):.2f} - {max(values):.2f})" if values else "-"
 
 
+def disk_aims(summary, build="kdb"):
+    return disk_report.aims(summary, build) + mixed_report.aims(summary, build)
+
+
+def _disk_lines(summary):
+    lines = [line for module in (disk_report, mixed_report) for part in module.PARTS if summary.get(part)
+             for line in module.lines(part, summary[part])]
+    if summary.get("operations"):
+        lines += mixed_report.operations_lines(summary["operations"])
+    body = [[words, number(before), number(value), f"{'<=' if target.most else '>='} {target.aim}: {_word(target.met(value, target.aim))}"]
+            for (words, _, value, target), (_, _, before, _) in zip(disk_aims(summary), disk_aims(summary, "baseline"))]
+    return lines + (["## Further aims", "", *table(["figure", "the older build", "this build", "aim"], body)] if body else [])
+
+
 def markdown(summary, rows):
     """The whole report."""
     about, verdict_rows = summary["about"], summary["verdicts"]
     lines = ["# ERaftKDB beside Redis, Kvrocks and etcd", ""]
     if about["quick"]:
         lines += ["**--quick: short points, one repeat, few keys. For development; not valid figures.**", ""]
-    runs = [run for by_system in summary["speed"].values() for runs in by_system.values() for run in runs]
+    runs = [run for part in ("speed", *disk_report.PARTS) for by_system in summary.get(part, {}).values()
+            for runs in by_system.values() for run in runs]
     lines += [
         f"{about['date']}, commit {about['commit']}, {about['cpu']}, {about['cores']} cores, Linux {about['kernel']}, "
         f"{about['file_system']['type']} on {about['file_system']['device']}. All on loopback of one machine.",
@@ -263,6 +284,7 @@ def markdown(summary, rows):
         lines += growth_report.lines(growth)
     if about["baseline"] and (rows or growth):
         lines += [f"## Beside an older build, {about['baseline']}", ""] + _before_and_after(rows, growth) + _baseline_table(rows)
+    lines += _disk_lines(summary)
     single = {words for words, _, _ in SINGLE.values()}
     if any(verdict["figure"] in single for verdict in verdict_rows):
         lines += ["## Memory, time, snapshots and moves", ""] + _single_table(verdict_rows, single)

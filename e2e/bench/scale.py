@@ -130,7 +130,7 @@ def _fill_state(port, prefix, mebibytes, window=32):
             connection.set_all([(f"{prefix}:{i}", random.randbytes(_STATE_VALUE_BYTES)) for i in numbers])
 
 
-def _wipe(cluster, name):
+def wipe(cluster, name):
     """kill -9; it comes back at its old address with nothing on its disk."""
     old = cluster.processes()[name]
     os.kill(old["pid"], signal.SIGSTOP)
@@ -142,12 +142,12 @@ def _wipe(cluster, name):
     shutil.rmtree(lost)
 
 
-def _replace(cluster, name):
+def replace(cluster, name, timeout_s=_REPLACE_TIMEOUT_S):
     """Seconds until the new member votes."""
     address = cluster.processes()[name]["address"]
     member = next(m["id"] for m in cluster.members() if m["address"] == address)
     start = time.monotonic()
-    cluster.ctl(f"--timeout={_REPLACE_TIMEOUT_S}", "member", "replace", "1", str(member), address, "--wait")
+    cluster.ctl(f"--timeout={timeout_s}", "member", "replace", "1", str(member), address, "--wait")
     return time.monotonic() - start
 
 
@@ -166,9 +166,9 @@ def measure_snapshot(cluster, mebibytes, say):
         without, during = [run() for _ in range(_BASELINE_RUNS)], []
         leader = cluster.leader()
         victim = next(name for name, p in cluster.processes().items() if p["kind"] == "kv" and name != leader)
-        _wipe(cluster, victim)
+        wipe(cluster, victim)
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            replaced = pool.submit(_replace, cluster, victim)
+            replaced = pool.submit(replace, cluster, victim)
             while not replaced.done():
                 during.append(run())
             seconds = replaced.result()

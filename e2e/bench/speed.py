@@ -29,7 +29,7 @@ def _meter(system, load, per_reply=None):
         raise NotMeasured("it answered with errors")
     system.settle(_QUIET_S)
     costs = system.difference(before, after, per_reply and result["all_ops"] // per_reply)
-    return {**result, "disk": latency, "load_before": load_before, "processes": costs}
+    return {**result, "disk": latency, "load_before": load_before, "processes": costs, "leader": system.leader()}
 
 
 def measure_point(point, systems, repeats, seconds, say):
@@ -59,8 +59,8 @@ def measure(family, systems, repeats, seconds, say):
         for system in systems:
             try:
                 stack.enter_context(running(system))
-                if family.has_keys:
-                    system.preload()
+                if family.load:
+                    family.load(system)
                 started.append(system)
             except (NotMeasured, OSError) as error:
                 failures.append(f"{family.points[0].title} and its family, {system.name}: {error}")

@@ -16,6 +16,7 @@ from e2e.harness import cluster, procfs
 from e2e.harness.cluster import Cluster, Failure, die_with_parent, http
 from e2e.harness.redis_server import DURABLE, RedisServer
 
+REDIS_OFFSET, KVROCKS_OFFSET, ETCD_OFFSET, BASELINE_OFFSET = 80, 81, 82, 100  # from the first port of a run
 _START_TIMEOUT_S = 60
 _STOP_TIMEOUT_S = 30
 _SETTLE_TIMEOUT_S = 300
@@ -62,6 +63,7 @@ class System:
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
+        self.env = {}  # for all servers
         self._children = []
         self._redis = {}
 
@@ -69,12 +71,12 @@ class System:
         with open(self.directory / f"{name}.log", "ab") as log:
             # A session of its own, so that Ctrl-C reaches the benchmark only, which then ends all in order.
             child = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                                     env=os.environ | (env or {}), start_new_session=True, preexec_fn=die_with_parent)
+                                     env=os.environ | self.env | (env or {}), start_new_session=True, preexec_fn=die_with_parent)
         self._children.append((name, child))
         return child
 
     def _start_redis(self, name, program, settings, port):
-        self._redis[name] = RedisServer(program, self.directory / name, settings, port, own_session=True)
+        self._redis[name] = RedisServer(program, self.directory / name, settings, port, own_session=True, env=self.env)
         with _measuring():
             self._redis[name].start()
 
@@ -106,18 +108,30 @@ class System:
         """Process name -> pid."""
         return {name: child.pid for name, child in self._children} | {name: server.process.pid for name, server in self._redis.items()}
 
+    def leader(self):
+        """Returns the name of the process that executes commands first."""
+        return self.name
+
+    def admin(self, name):
+        """Returns the address of a process's metrics, or None."""
+        return None
+
+    def ports(self):
+        """Returns all ports for Redis clients."""
+        return [self.port]
+
     def cpu_s(self):
         """The CPU time that all servers have used."""
         return sum(procfs.sample(pid)["cpu_s"] for pid in self.pids().values())
 
-    def settle(self, quiet_s=0.5):
+    def settle(self, quiet_s=0.5, timeout_s=_SETTLE_TIMEOUT_S):
         """Waits until the servers are idle for `quiet_s`, so that their flushes and compactions do not slow the next run."""
         def idle():
             before = self.cpu_s()
             time.sleep(quiet_s)
             return self.cpu_s() - before < quiet_s * _IDLE_CORES
 
-        wait_for("the servers are idle", idle, _SETTLE_TIMEOUT_S)
+        wait_for("the servers are idle", idle, timeout_s)
 
     def sample(self):
         """Everything that is counted, by process; `difference` of two gives what a run cost."""
@@ -155,11 +169,11 @@ class Redis(System):
         self._fresh_directory()
         self._start_redis("redis", self._binary, DURABLE, self.port)
 
-    def settle(self, quiet_s=0.5):
+    def settle(self, quiet_s=0.5, timeout_s=_SETTLE_TIMEOUT_S):
         """Redis does no work in the background, except in the child process that rewrites its file."""
         with RespConnection(self.port) as connection:
             wait_for("Redis has rewritten its file", lambda: b"aof_rewrite_in_progress:0" in connection.run("INFO", "persistence"),
-                     _SETTLE_TIMEOUT_S)
+                     timeout_s)
 
     def preload(self):
         load_keys(self.port, KEYS)
@@ -182,18 +196,19 @@ class Redis(System):
 
 
 class Kvrocks(System):
-    """Kvrocks with default settings, except that it syncs every write, as the others do."""
+    """Kvrocks syncs every write, as the others do. Apart from that and `settings`, it has its defaults."""
 
     name = "kvrocks"
 
-    def __init__(self, directory, port, binary):
+    def __init__(self, directory, port, binary, settings=None):
         super().__init__(directory)
+        self._settings = {"log-dir": "stdout", "rocksdb.write_options.sync": "yes", **(settings or {})}
         self.port = port
         self._binary = binary
 
     def start(self):
         self._fresh_directory()
-        self._start_redis("kvrocks", self._binary, {"log-dir": "stdout", "rocksdb.write_options.sync": "yes"}, self.port)
+        self._start_redis("kvrocks", self._binary, self._settings, self.port)
 
     def preload(self, chunk=1000):
         """Uses MSET, because Kvrocks syncs each SET of a pipeline."""
@@ -315,7 +330,7 @@ class Kdb(System):
         """Sets healthy_ms to the time that kdbctl measured. `env` has settings for all servers."""
         if fresh:
             self._fresh_directory()
-        self._cluster.env = os.environ | (env or {})
+        self._cluster.env = os.environ | self.env | (env or {})
         with _measuring():
             self._cluster.start(90 * self._cluster.groups)
         self.healthy_ms = int(re.findall(r"healthy after (\d+) ms", self._cluster.log.read_text(errors="replace"))[-1])
@@ -330,6 +345,12 @@ class Kdb(System):
     def processes(self):
         """The servers as kdbctl lists them."""
         return {process["name"]: process for process in self._cluster.processes()}
+
+    def admin(self, name):
+        return self.processes()[name]["admin"]
+
+    def ports(self):
+        return self._cluster.redis_ports()
 
     def ctl(self, *arguments):
         """What kdbctl prints."""

@@ -2,13 +2,15 @@
 
 import dataclasses
 
+NAMES = {"kdb": "ERaftKDB", "baseline": "the older build", "redis": "Redis", "kvrocks": "Kvrocks"}
+
 
 @dataclasses.dataclass(frozen=True)
 class Target:
     """A figure's bounds. `most`: they are upper bounds, else lower ones."""
 
-    must: float
-    aim: float = None
+    must: float | None
+    aim: float | None = None
     most: bool = False
 
     def met(self, value, bound):
@@ -17,14 +19,23 @@ class Target:
         return value <= bound if self.most else value >= bound
 
 
+def ratio(value: float | None, other: float | None) -> float | None:
+    return value / other if value is not None and other else None
+
+
+def leader_us(run: dict | None) -> float | None:
+    """Returns the CPU time that the leader, or a peer's only server, spent on a command."""
+    return run["processes"][run["leader"]]["cpu_s"] / run["all_ops"] * 1e6 if run and "leader" in run else None
+
+
 def number(value):
     if value is None:
         return "-"
     return f"{value:,.0f}" if value >= 999.5 else f"{value:.3g}"
 
 
-def times(ratio):
-    return "-" if ratio is None else f"{ratio:.2f}x" if ratio < 10 else f"{ratio:,.0f}x"
+def times(factor):
+    return "-" if factor is None else f"{factor:.2f}x" if factor < 10 else f"{factor:,.0f}x"
 
 
 def table(header, rows):
