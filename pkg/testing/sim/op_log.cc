@@ -85,10 +85,13 @@ void OpLog::Decode(Call& call, const resp::Reply& reply) {
     if (reply.text.starts_with("UNKNOWN ")) return;
     if (reply.text.starts_with("TIMEOUT ")) {
       call.outcome = Outcome::kNothing;
-      return CheckDeadline(call);
+      // A proxy gives a large read up at once if two of its connections break during it.
+      if (reply.text.find("went away twice") == reply.text.npos) CheckDeadline(call);
+      return;
     }
     // Commands with several keys are cut for old groups, so only wrong clocks may fail them.
-    const bool skewed = call.args.size() > 2 && IsSkew(world_.scenario, reply.text);
+    const bool several_keys = call.args.size() > 2 || call.args[0] == "wide-mget";
+    const bool skewed = several_keys && IsSkew(world_.scenario, reply.text);
     if (skewed || (call.args[0] == "incr" && IsRefusedRound(world_.scenario, reply.text))) {
       call.outcome = Outcome::kNothing;
       call.refused = true;
