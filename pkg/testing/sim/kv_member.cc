@@ -3,12 +3,14 @@
 #include "pkg/base/status.h"
 #include "pkg/server/copies/knowledge.h"
 #include "pkg/storage/write_buffer.h"
+#include "pkg/testing/engine/cold_engine.h"
 #include "pkg/testing/sim/meta_member.h"
 
 namespace kdb::sim {
 namespace {
 
 constexpr std::chrono::milliseconds kReportEvery{1000};
+constexpr std::chrono::milliseconds kCoolEvery{50};
 
 }  // namespace
 
@@ -24,6 +26,7 @@ KvMember::KvMember(const MemberServices& services, const datadir::Identity& iden
 
 KvMember::~KvMember() {
   mover_.reset();
+  cooling_.reset();
   Close();
 }
 
@@ -35,8 +38,24 @@ std::unique_ptr<storage::Engine> KvMember::OpenEngine(storage::Engine& disk) {
                                             .key_ranges = kv::ShardState::KeyRanges(),
                                             .value_ranges = kv::ShardState::ValueRanges()},
                                            machine().thread(SimMachine::kBackground));
+  if (world().scenario.cold) engine = MakeCold(std::move(engine));
   if (!world().scenario.shares_slots() && !world().scenario.backups) return engine;
   return std::make_unique<SlotWatchedEngine>(world().slots, self_.gid, std::move(engine));
+}
+
+std::unique_ptr<storage::Engine> KvMember::MakeCold(std::unique_ptr<storage::Engine> engine) {
+  auto cold = std::make_unique<storage::ColdEngine>(std::move(engine));
+  cold->read_disk = [this] {
+    disk_gauge_.NoteWait(std::chrono::milliseconds(1));
+    return absl::OkStatus();
+  };
+  cooling_ = std::make_unique<Periodic>(machine().thread(SimMachine::kBackground), kCoolEvery,
+                                        [this, cache = cold.get()] {
+                                          cache->DropCache();
+                                          if (!world().loop.random().OneIn(4)) return;
+                                          while (disk_gauge_.slow()) disk_gauge_.NoteNoWait();
+                                        });
+  return cold;
 }
 
 absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
@@ -49,6 +68,8 @@ absl::StatusOr<std::unique_ptr<member::Replica>> KvMember::StartReplica(
   // These options decide results, and a restore replays the log with those of real servers.
   if (world().scenario.backups || world().scenario.rescue) options.shard.rules = {};
   options.shard.local.known_apply_level = services_.apply_level;
+  options.disk = &disk_gauge_;
+  options.prefetch_threads = machine().workers();
   KDB_ASSIGN_OR_RETURN(
       auto replica, server::KvReplica::Start(options, birth_, self_.id, env, machine().workers()));
   replica_ = replica.get();

@@ -38,6 +38,7 @@ class KvMember final : public SimMember {
   std::unique_ptr<storage::Engine> OpenEngine(storage::Engine& disk) override;
   absl::StatusOr<std::unique_ptr<member::Replica>> StartReplica(
       const raftnode::Options& raft, const member::ReplicaEnvironment& env) override;
+  std::unique_ptr<storage::Engine> MakeCold(std::unique_ptr<storage::Engine> engine);
   void OnCatalog(const catalog::Catalog& catalog);
   void StartGossip();
   void StartMover();
@@ -46,6 +47,8 @@ class KvMember final : public SimMember {
   void Report();
 
   const OwnSettings own_;
+  storage::DiskGauge disk_gauge_{machine().clock};
+  std::unique_ptr<Periodic> cooling_;
   server::KvReplica* replica_ = nullptr;  // SimMember's
   server::CatalogCache catalog_;
   std::unique_ptr<CatalogFollower> follower_;

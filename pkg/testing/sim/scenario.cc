@@ -142,6 +142,7 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   s.bank = random.OneIn(2) && s.shards > 1 && !s.quiet && !s.flushes;
   s.leases = random.OneIn(3) && seed > 1500;  // the mutants depend on the runs of the first seeds
   if (seed > 1500) DrawOrder(random, s);
+  s.cold = seed > 1500 && random.OneIn(3);
   return s;
 }
 

@@ -146,6 +146,7 @@ struct Scenario {
   bool bank = false;    // more clients send such commands (loans/bank.h)
   // FLUSHALL is atomic only in each group, so it would break the bank's invariants.
   bool has_bank() const { return bank && rounds && !flushes; }
+  bool cold = false;   // kv servers lose their caches often, and their disks are slow at times
   bool order = false;  // more clients send pipelines whose order is judged (loans/pipelines.h)
   bool has_order() const { return order && has_bank(); }
   // Whether slots or records go from one group to another.

@@ -80,6 +80,7 @@ void VisitSettings(Scenario& s, Visit visit) {
   visit("order", s.order);
   visit("strict-order", s.router.strict_order);
   visit("leases", s.leases);
+  visit("cold", s.cold);
   visit("clocks-return", s.clocks_return);
   visit("rescue", s.rescue);
   visit("lost-groups", s.lost_groups);

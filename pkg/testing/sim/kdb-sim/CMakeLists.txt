@@ -37,3 +37,4 @@ sim_test(ClockSeeds 1 3 ${bank} moves=1 shards=3 clocks-return=1 faults=clock,tr
 sim_test(RescueSeeds 1 21 rescue=1)
 sim_test(ReturnSeeds 1 21 rescue=1 returns=1 moves=0 backups=0)
 sim_test(LeaseSeeds 1 21 leases=1 proxies=2 faults=clock,freeze,partition,one-way,weather,transfer,kill,power-off,members)
+sim_test(ColdSeeds 1501 21 cold=1)
