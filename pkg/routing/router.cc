@@ -142,8 +142,13 @@ void Router::Dispatch(OpPtr op, uint64_t gid) {
     const Way as_read{Place::kReading, gid, session.forming_read_batch(*op)};
     if (op->order->WouldAdmit(*op, as_read) && hints_.Admit(op->script_id)) way = as_read;
   }
+  const bool is_new_push =
+      op->announces && op->sent == Clock::Duration::zero() && !IsParked(op->place);
   op = places_.Admit(std::move(op), way);
-  if (op != nullptr) session.Enqueue(std::move(op));
+  if (op == nullptr) return;
+  const ShardOp& queued = *op;
+  session.Enqueue(std::move(op));
+  if (is_new_push && queued.place == Place::kLogged && options_.on_push) options_.on_push(queued);
 }
 
 // Only an op that begins a turn looks for a burst, so a long pipeline is not walked for each op.

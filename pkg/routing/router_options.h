@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 
 #include "pkg/resp/reply_writer.h"
 #include "pkg/routing/scripts/script_hints.h"
@@ -23,6 +24,9 @@ struct RouterOptions {
   TryPauses try_pauses = {};
   bool strict_order = false;     // every op meets all earlier ops of its client
   bool atomic_multi_key = true;  // false: MSET, MGET and their like are cut by group
+  // Gets an op that may wake a client, when it is first queued for a group's log. A write that it
+  // submits to that group comes directly after the op. Ops that were parked are left out.
+  std::function<void(const ShardOp&)> on_push = nullptr;
 };
 
 // The settings of a client's connection that its commands depend on.

@@ -23,6 +23,31 @@ TEST_F(RouterOrder, AReadRidesBehindItsClientsWrite) {
   EXPECT_TRUE(batch.ops[1].bounded_reply);
 }
 
+TEST_F(RouterOrder, TheListenersWriteComesDirectlyAfterAPushAndOnlyOnce) {
+  ClientHandle waiter;
+  int pushes = 0;
+  RouterOptions options;
+  options.on_push = [&](const ShardOp&) {
+    ++pushes;
+    Send("rpop q", waiter);
+  };
+  router_.reset();
+  Make(options, links_);
+  ScriptedLink& link = Ready();
+  link.handler.OnApplyLevel(kOrderLevel);
+  for (const char* line : {"get a", "lpush q x", "lpop q"}) Send(line);
+  Settle();
+  EXPECT_EQ(pushes, 0) << "the push waits for the read";
+  link.ReadExecuted(0, {TextResult("$-1\r\n")});
+  Settle();
+  EXPECT_THAT(Commands(link.writes.at(0)), ElementsAre("lpush q", "rpop q", "lpop q"));
+  const wire::Result frozen = CodeResult(wire::ResultCode::kFrozen);
+  link.Executed(0, {frozen, frozen, frozen});
+  RunFor(20 * kMs);
+  EXPECT_EQ(link.writes.size(), 2u);
+  EXPECT_EQ(pushes, 1);
+}
+
 TEST_F(RouterOrder, AReadOnlyScriptWaitsForItsClientsWrite) {
   ScriptedLink& link = Ready();
   Send("set a 1");

@@ -1,7 +1,6 @@
 #include "pkg/testing/sim/scenario.h"
 
 #include "pkg/base/random.h"
-#include "pkg/kv/sessions.h"
 
 namespace kdb::sim {
 namespace {
@@ -39,9 +38,6 @@ server::KvReplicaOptions DrawReplica(Random& random) {
   }
   return options;
 }
-
-// Else a fail-over answers -UNKNOWN where the group has thrown a reply away.
-static_assert(routing::RouterOptions().max_batches_in_flight <= int{kv::kRepliesAlwaysKept});
 
 routing::RouterOptions DrawRouter(Random& random) {
   routing::RouterOptions options;

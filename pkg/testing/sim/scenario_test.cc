@@ -2,11 +2,18 @@
 
 #include <gtest/gtest.h>
 
+#include "pkg/kv/sessions.h"
+
 namespace kdb::sim {
 namespace {
 
 std::string ErrorOf(std::string_view text) {
   return std::string(Scenario::Parse(text).status().message());
+}
+
+// Else a fail-over answers -UNKNOWN where the group has thrown a reply away.
+TEST(ScenarioTest, GroupsKeepTheRepliesOfAllBatchesInFlight) {
+  EXPECT_LE(routing::RouterOptions().max_batches_in_flight, int{kv::kRepliesAlwaysKept});
 }
 
 TEST(ScenarioTest, TextKeepsEverySetting) {
