@@ -27,6 +27,12 @@ using SubmitTransaction =
     std::function<void(std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
                        routing::ClientHandle& client, routing::ReplyDone done)>;
 
+// One thread's way to the shard groups.
+struct Lane {
+  Shards& shards;
+  SubmitTransaction submit_transaction = nullptr;
+};
+
 inline SubmitTransaction TransactionsOf(routing::Router& router) {
   return [&router](std::vector<routing::QueuedCommand> commands, routing::ClientMode mode,
                    routing::ClientHandle& client, routing::ReplyDone done) {

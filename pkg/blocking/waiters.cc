@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "pkg/base/mutant.h"
+#include "pkg/blocking/probes.h"
 #include "pkg/resp/reply_writer.h"
 
 namespace kdb::blocking {
@@ -30,11 +31,21 @@ Waiters::Waiters(const Parts& parts)
       self_(std::make_shared<Waiters*>(this)) {}
 
 void Waiters::Stop() {
+  MutexLock lock(mu_);
   *self_ = nullptr;
   waiters_.clear();
 }
 
+Task Waiters::Guarded(Task work) {
+  return [self = self_, work = std::move(work)]() mutable {
+    if (*self == nullptr) return;
+    MutexLock lock((*self)->mu_);
+    work();
+  };
+}
+
 void Waiters::Block(uint64_t client, RequestRef request, Done done) {
+  MutexLock lock(mu_);
   if (*self_ == nullptr) return;
   const bool waits = request->waits() && !draining_;
   if (waits && places_ + request->keys() > kMaxAwaitedKeys) {
@@ -57,7 +68,7 @@ void Waiters::Block(uint64_t client, RequestRef request, Done done) {
     place.queue->has_untried = true;
     return;
   }
-  StartTry(waiter, nullptr);
+  if (!AwaitsRecheck(waiter)) StartTry(waiter, nullptr);
 }
 
 void Waiters::Enter(Waiter& waiter) {
@@ -91,6 +102,7 @@ void Waiters::Count(Waiter& waiter, bool blocked) {
 void Waiters::CountKey(const Queue& queue) {
   if (!queue.of_key) return;
   const std::string signal = SignalOf(queue.name);
+  if (!queue.wakes_all) queue.waiters.empty() ? --BucketOf(signal) : ++BucketOf(signal);
   KeyUse& use = key_uses_[signal];
   auto step = [&queue](size_t& uses, std::atomic<size_t>& count) {
     if (queue.waiters.empty()) {
@@ -122,6 +134,7 @@ Waiters::Done Waiters::Remove(Waiter& waiter) {
 }
 
 void Waiters::Cancel(uint64_t client) {
+  MutexLock lock(mu_);
   const auto found = waiters_.find(client);
   if (found == waiters_.end()) return;
   if (found->second.current != nullptr) found->second.current->order.Withdraw();
@@ -129,26 +142,29 @@ void Waiters::Cancel(uint64_t client) {
 }
 
 bool Waiters::Unblock(uint64_t client, bool with_error) {
-  const auto found = waiters_.find(client);
-  if (found == waiters_.end() || found->second.ending != Ending::kNotYet) return false;
-  End(found->second, with_error ? Ending::kError : Ending::kNull);
-  return true;
+  MutexLock lock(mu_);
+  return End(client, with_error ? Ending::kError : Ending::kNull);
 }
 
 void Waiters::Drain() {
+  MutexLock lock(mu_);
   draining_ = true;
   std::vector<uint64_t> clients;
   clients.reserve(waiters_.size());
   for (const auto& [client, waiter] : waiters_) clients.push_back(client);
   std::ranges::sort(clients);
-  for (const uint64_t client : clients) Unblock(client, /*with_error=*/false);
+  for (const uint64_t client : clients) End(client, Ending::kNull);
 }
 
 // Null says that the keys were empty. So it needs a try that found them so, and none in doubt.
-void Waiters::End(Waiter& waiter, Ending ending) {
+bool Waiters::End(uint64_t client, Ending ending) {
+  const auto found = waiters_.find(client);
+  if (found == waiters_.end() || found->second.ending != Ending::kNotYet) return false;
+  Waiter& waiter = found->second;
   waiter.ending = ending;
-  if (waiter.current != nullptr) return;
+  if (waiter.current != nullptr) return true;
   waiter.found_empty ? AnswerEmpty(waiter) : StartTry(waiter, nullptr);
+  return true;
 }
 
 void Waiters::AnswerEmpty(Waiter& waiter) {
@@ -183,29 +199,31 @@ void Waiters::Deliver(std::vector<pubsub::Happening> happenings) {
     return message != nullptr && (*message)->kind() != pubsubpb::SIGNAL;
   });
   if (happenings.empty()) return;
-  parts_.executor.Post([self = self_, happenings = std::move(happenings)] {
-    for (const pubsub::Happening& happening : happenings) {
-      if (*self != nullptr) (*self)->Take(happening);
-    }
-  });
+  parts_.executor.Post(Guarded([this, happenings = std::move(happenings)] {
+    for (const pubsub::Happening& happening : happenings) Take(happening);
+  }));
 }
 
 void Waiters::Take(const pubsub::Happening& happening) {
   if (const auto* message = std::get_if<pubsub::MessageRef>(&happening)) {
-    Signal((*message)->channel());
+    ForEachQueue((*message)->channel(), [this](Queue& queue) {
+      queue.forecast.NoteSignal() ? Signal(queue) : RecheckLater(queue);
+    });
   } else if (const auto* outcome = std::get_if<pubsub::Outcome>(&happening)) {
     const auto confirmed = registering_.extract(outcome->ticket.number);
     if (confirmed.empty() || KDB_MUTANT(no_try_after_registering)) return;
-    for (const pubsub::Change& change : *confirmed.mapped()) Signal(change.name);
+    for (const pubsub::Change& change : *confirmed.mapped()) {
+      ForEachQueue(change.name, [this](Queue& queue) { Signal(queue); });
+    }
   } else {  // any signal may have been lost
     for (auto& [name, queue] : queues_) Signal(queue);
   }
 }
 
-void Waiters::Signal(const std::string& name) {
-  for (auto at = queues_.lower_bound(name); at != queues_.end() && at->first.starts_with(name);
+void Waiters::ForEachQueue(const std::string& signal, absl::FunctionRef<void(Queue&)> visit) {
+  for (auto at = queues_.lower_bound(signal); at != queues_.end() && at->first.starts_with(signal);
        ++at) {
-    Signal(at->second);
+    visit(at->second);
   }
 }
 
@@ -220,6 +238,31 @@ void Waiters::Signal(Queue& queue) {
     if (queue.asleep == 0) return;
     if (waiter->current == nullptr) StartTry(*waiter, nullptr);
   }
+}
+
+void Waiters::RecheckLater(Queue& queue) {
+  if (std::exchange(queue.rechecks, true)) return;
+  auto recheck = [this, name = queue.name] {
+    const auto found = queues_.find(name);
+    if (found == queues_.end()) return;
+    found->second.rechecks = false;
+    found->second.has_untried = true;
+    Signal(found->second);
+  };
+  parts_.executor.PostAfter(kRecheckAfter, Guarded(std::move(recheck)));
+}
+
+// Older clients sleep at all its keys, so no element there is for it. With keys of several groups,
+// it needs a try before its pop can follow a push.
+bool Waiters::AwaitsRecheck(const Waiter& waiter) const {
+  bool rechecks = false;
+  for (const Place& place : waiter.places) {
+    const Queue& queue = *place.queue;
+    if (!queue.of_key) continue;
+    if (queue.asleep == 1 || OwnerOf(waiter, place.key) != OwnerOf(waiter, 0)) return false;
+    rechecks |= queue.rechecks;
+  }
+  return rechecks && HasProbe(*waiter.request);
 }
 
 // While the key may have elements, the oldest clients try, in batches that double.
@@ -262,16 +305,16 @@ void Waiters::Arm() {
   if (due >= armed_) return;
   const Clock::Duration now = parts_.clock.Monotonic();
   armed_ = std::clamp<Clock::Duration>(due, now, now + kLongestTimer);
-  parts_.executor.PostAfter(armed_ - now, [self = self_, at = armed_] {
-    if (*self != nullptr && (*self)->armed_ == at) (*self)->OnTime();
-  });
+  parts_.executor.PostAfter(armed_ - now, Guarded([this, at = armed_] {
+                              if (armed_ == at) OnTime();
+                            }));
 }
 
 void Waiters::OnTime() {
   armed_ = Clock::Duration::max();
   const Clock::Duration now = parts_.clock.Monotonic();
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
-    Unblock(deadlines_.extract(deadlines_.begin()).value().second, /*with_error=*/false);
+    End(deadlines_.extract(deadlines_.begin()).value().second, Ending::kNull);
   }
   FindStalls(now);
   std::vector<pubsub::Change> unused;

@@ -2,6 +2,7 @@
 // once, which is a try, and signal when a key gets elements. README.md has the rules.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -17,6 +19,9 @@
 
 #include "pkg/base/clock.h"
 #include "pkg/base/executor.h"
+#include "pkg/base/mutex.h"
+#include "pkg/blocking/forecast.h"
+#include "pkg/blocking/pushes.h"
 #include "pkg/blocking/request.h"
 #include "pkg/blocking/shards.h"
 #include "pkg/obs/metrics.h"
@@ -30,6 +35,8 @@ inline constexpr size_t kMaxAwaitedKeys = 200'000;
 inline constexpr std::chrono::seconds kLinger{5};
 // A group that takes longer to answer a turn counts as stalled, until that answer comes.
 inline constexpr std::chrono::milliseconds kStallAfter{100};
+// The signals of pushes that pops have followed are collected this long, and share one probe.
+inline constexpr std::chrono::milliseconds kRecheckAfter{20};
 
 // For INFO. Any thread may read them.
 struct WaiterCounts {
@@ -39,8 +46,8 @@ struct WaiterCounts {
   std::atomic<size_t> group_keys = 0;  // those of them that XREADGROUP waits for
 };
 
-// Not thread-safe, but for Deliver and the counts: it is used on `executor`. Queues of keys are in
-// waiters.cc, tries in waiters_tries.cc, and stalled groups in waiters_stalls.cc.
+// It is used on `executor`, but any thread may call Follow and Deliver, and read the counts. Queues
+// of keys are in waiters.cc, tries in waiters_tries.cc, and stalled groups in waiters_stalls.cc.
 class Waiters final : public pubsub::Receiver {
  public:
   // All outlive it. `receiver` is its number at the uplink.
@@ -51,10 +58,11 @@ class Waiters final : public pubsub::Receiver {
     Executor& executor;
     const Clock& clock;
     obs::Registry& metrics;
-    // Without it, a key that is put back may lose its time to live.
+    // Without it, a key that is put back may lose its time to live, and streams have no probes.
     SubmitTransaction submit_transaction = nullptr;
   };
-  // Gets one reply. `since` is when the client stopped waiting, for its latency.
+  // Gets one reply. `since` is when the client stopped waiting, for its latency. It must not call
+  // the waiters.
   using Done = absl::AnyInvocable<void(std::string reply, Clock::Duration since)>;
   // Shared by the client's connection, which may have to put the reply back, and its tries.
   using RequestRef = std::shared_ptr<const Request>;
@@ -66,6 +74,9 @@ class Waiters final : public pubsub::Receiver {
 
   // The client's earlier commands are answered, and it has no other request here.
   void Block(uint64_t client, RequestRef request, Done done);
+  // The router of `lane` has just queued `op`. If that pushes to awaited keys, this sends the pops
+  // of their oldest clients after it. Call it on that router's thread.
+  void Follow(const routing::ShardOp& op, const Lane& lane);
   // The client is gone. An element that its try still takes is put back.
   void Cancel(uint64_t client);
   // CLIENT UNBLOCK. Returns whether the client was blocked. A try under way may still serve it.
@@ -90,15 +101,18 @@ class Waiters final : public pubsub::Receiver {
     bool wakes_all = false;
     bool of_key = true;  // false for the queue of flushes
     std::list<Waiter*> waiters = {};
-    size_t asleep = 0;     // waiters without a try under way
-    uint64_t signals = 0;  // so far
-    bool ready = false;    // no try has found the key empty since the last signal
-    size_t turns = 0;      // tries under way that it has started
-    size_t batch = 1;      // how many it starts at once
+    size_t asleep = 0;      // waiters without a try under way
+    uint64_t signals = 0;   // so far
+    bool ready = false;     // no try has found the key empty since the last signal
+    size_t turns = 0;       // tries under way that it has started
+    size_t batch = 1;       // how many it starts at once
+    bool rechecks = false;  // a timer will signal it
     bool has_untried = false;
     bool registered = false;  // the uplink knows of it
     bool lingers = false;     // it is in lingering_
     Clock::Duration emptied{};
+    Forecast forecast = {};
+    size_t probe_bytes = 0;  // of the last reply to a probe
   };
   struct Place {
     Queue* queue = nullptr;
@@ -106,13 +120,16 @@ class Waiters final : public pubsub::Receiver {
     size_t key = 0;        // its number in the request
     uint64_t signals = 0;  // of the queue, when the last try began
   };
+  enum class Step : uint8_t { kProbe, kPop, kPopAfterPush };
   // Runs the command once. BLPOP and its like take their keys in order, one shard group at a time.
   struct Try {
     uint64_t client = 0;
     RequestRef request;
     Clock::Duration began{};
     routing::ClientHandle order = {};
-    size_t first = 0;  // the keys under way are [first, last)
+    Step step = Step::kPop;      // the one under way
+    bool followed_push = false;  // it began with kPopAfterPush
+    size_t first = 0;            // the keys under way are [first, last)
     size_t last = 0;
     bool key_by_key = false;                             // owners or types have changed under it
     bool reads_expiry = false;                           // the keys under way went in a transaction
@@ -131,9 +148,16 @@ class Waiters final : public pubsub::Receiver {
     TryRef current = nullptr;
     Queue* turn = nullptr;  // the queue that started the current try
     bool found_empty = false;
-    bool counted = false;  // in counts_
+    bool gave_way = false;  // it has left elements to older clients, which it does only once
+    bool counted = false;   // in counts_
     Ending ending = Ending::kNotYet;
   };
+
+  // Returns a task that runs `work` under the lock, unless the waiters have stopped by then.
+  Task Guarded(Task work);
+  std::atomic<uint32_t>& BucketOf(const std::string& signal) {
+    return awaited_[std::hash<std::string>()(signal) % awaited_.size()];
+  }
 
   void Enter(Waiter& waiter);
   void Count(Waiter& waiter, bool blocked);
@@ -141,21 +165,46 @@ class Waiters final : public pubsub::Receiver {
   void CountKey(const Queue& queue);
   // Removes the waiter. The returned function has not been called.
   Done Remove(Waiter& waiter);
-  void End(Waiter& waiter, Ending ending);
+  // Returns whether the client was waiting.
+  bool End(uint64_t client, Ending ending);
   void AnswerEmpty(Waiter& waiter);
   void Register(Waiter& waiter);
   void Take(const pubsub::Happening& happening);
-  void Signal(const std::string& name);
+  void ForEachQueue(const std::string& signal, absl::FunctionRef<void(Queue&)> visit);
   void Signal(Queue& queue);
+  void RecheckLater(Queue& queue);
+  // Whether a newcomer can leave its first try to a recheck.
+  bool AwaitsRecheck(const Waiter& waiter) const;
   void Pump(Queue& queue);
   void Rest(Queue& queue);
   void Arm();
   void OnTime();
 
+  void BeginTry(Waiter& waiter);
   void StartTry(Waiter& waiter, Queue* turn);
   void Send(Waiter& waiter);
+  void SendProbe(Waiter& waiter);
+  void SendPop(Waiter& waiter);
+  static void SubmitPop(Try& attempt, const Lane& lane, routing::ClientHandle& order,
+                        routing::ReplyDone done);
+  routing::ReplyDone ReplyTo(TryRef attempt);
+  // Returns the places of the keys that its try has under way.
+  static std::span<const Place> TriedPlaces(const Waiter& waiter);
+  bool ExpectsNothing(const Waiter& waiter) const;
+  // Whether it has no pop under way, so that one may follow a push.
+  static bool IsFree(const Waiter& waiter);
+  // Whether its pop would take an element that an older client of the queue should get.
+  static bool WouldPass(const Waiter& waiter, const Queue& queue);
+  // Appends the pushes of the moves that it sends to `pushes`.
+  void FollowIn(Queue& queue, size_t elements, const Lane& lane, std::vector<Push>& pushes);
+  // Returns false if the waiter's pop cannot go with a push to this queue.
+  bool SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane);
   Waiter* WaiterOf(const TryRef& attempt);
-  void OnReply(const TryRef& attempt, std::string reply, routing::ReplyKind kind);
+  void OnReply(const TryRef& attempt, routing::Reply reply) ABSL_LOCKS_EXCLUDED(mu_);
+  void OnProbed(Waiter& waiter, std::string_view reply);
+  void OnPopped(Waiter& waiter, std::string reply, routing::ReplyKind kind);
+  void GiveWay(Waiter& waiter, const std::vector<Queue*>& queues);
+  void TryNextKeys(Waiter& waiter);
   void OnEmpty(Waiter& waiter);
   void OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind kind);
   static void EndTurn(Waiter& waiter);
@@ -184,6 +233,12 @@ class Waiters final : public pubsub::Receiver {
   // Shared with posted tasks, which outlive this object: null once it has stopped.
   const std::shared_ptr<Waiters*> self_;
 
+  // Counts the awaited keys by a hash, so that a push to another key seldom takes the lock.
+  std::array<std::atomic<uint32_t>, 4096> awaited_ = {};
+
+  // Public functions and tasks take it for all members below. No push is submitted under it,
+  // because the router would call Follow.
+  Mutex mu_;
   std::unordered_map<uint64_t, Waiter> waiters_;  // by client
   std::map<std::string, Queue> queues_;           // those of one signal are neighbours
   size_t places_ = 0;

@@ -34,6 +34,19 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
         [this, client](std::string reply, Clock::Duration) {
           replies_[client] = std::move(reply);
         });
+    executor_.RunReady();
+  }
+  // A router has queued these commands as one op.
+  void Pushed(std::initializer_list<std::string_view> lines) {
+    routing::ShardOp op;
+    op.transaction = std::make_unique<routing::Transaction>();
+    for (const std::string_view line : lines) {
+      const std::vector<std::string_view> args = redis::Words(line);
+      op.transaction->commands.push_back({redis::FindCommand(args[0]), {}, 0});
+      op.transaction->commands.back().args.Assign(args);
+    }
+    waiters_.Follow(op, {*this});
+    executor_.RunReady();
   }
   // Blocks, and finds the keys empty before and after they are registered.
   void Sleep(uint64_t client, std::string_view line) {
@@ -82,6 +95,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   void Pass(Clock::Duration time) {
     clock_.now += time;
     for (size_t timers = executor_.timers(); timers > 0; --timers) executor_.FireTimer();
+    executor_.RunReady();
   }
 
   testing::ManualClock clock_;
@@ -89,6 +103,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   obs::Registry metrics_;
   std::deque<std::pair<std::string, routing::ReplyDone>> sent_;
   std::vector<pubsub::Ticket> tickets_;
+  bool shows_probes_ = false;  // false: each probe fails at once, so that its pop is sent
   int interests_ = 0;
   std::map<uint64_t, std::string> replies_;
   Waiters waiters_;
@@ -109,6 +124,7 @@ class WaitersTest : public ::testing::Test, Shards, pubsub::Uplink {
   }
   void Submit(const redis::Command&, const std::vector<std::string_view>& args, routing::ClientMode,
               routing::ClientHandle&, routing::ReplyDone done) override {
+    if (args[0] == "exists" && !shows_probes_) return done("-ERR\r\n");
     std::string line;
     for (const std::string_view arg : args) line.append(line.empty() ? "" : " ").append(arg);
     sent_.emplace_back(line, std::move(done));

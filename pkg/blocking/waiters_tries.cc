@@ -3,7 +3,9 @@
 
 #include "pkg/base/mutant.h"
 #include "pkg/blocking/expiring_pops.h"
+#include "pkg/blocking/probes.h"
 #include "pkg/blocking/waiters.h"
+#include "pkg/redis/databases.h"
 #include "pkg/shard/database.h"
 
 namespace kdb::blocking {
@@ -23,17 +25,26 @@ bool TriesAllKeysAtOnce(const redis::Command& command) {
   return redis::ReadsStreams(command) || command.timeout_at == 0;
 }
 
+uint64_t OwnerOfKey(const Shards& shards, const Request& request, size_t key) {
+  if (key >= request.named_keys()) return 0;
+  return shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
+}
+
 }  // namespace
 
-void Waiters::StartTry(Waiter& waiter, Queue* turn) {
+void Waiters::BeginTry(Waiter& waiter) {
   for (Place& place : waiter.places) {
     place.signals = place.queue->signals;
-    --place.queue->asleep;
+    if (waiter.current == nullptr) --place.queue->asleep;
   }
-  waiter.turn = turn;
-  if (turn != nullptr) ++turn->turns;
   waiter.current =
       std::make_shared<Try>(Try{waiter.client, waiter.request, parts_.clock.Monotonic()});
+}
+
+void Waiters::StartTry(Waiter& waiter, Queue* turn) {
+  BeginTry(waiter);
+  waiter.turn = turn;
+  if (turn != nullptr) ++turn->turns;
   Send(waiter);
 }
 
@@ -42,12 +53,10 @@ void Waiters::EndTurn(Waiter& waiter) {
 }
 
 uint64_t Waiters::OwnerOf(const Waiter& waiter, size_t key) const {
-  const Request& request = *waiter.request;
-  if (key >= request.named_keys()) return 0;
-  return parts_.shards.OwnerOf(shard::SlotOf(request.key(key), request.mode().database));
+  return OwnerOfKey(parts_.shards, *waiter.request, key);
 }
 
-// Sends the keys from `first` on that go in one op. The reply is posted: it may come at once.
+// Sends the keys from `first` on that go in one op.
 void Waiters::Send(Waiter& waiter) {
   const TryRef attempt = waiter.current;
   const Request& request = *attempt->request;
@@ -59,48 +68,254 @@ void Waiters::Send(Waiter& waiter) {
     if (TriesAllKeysAtOnce(request.command())) last = request.keys();
     while (last < request.keys() && OwnerOf(waiter, last) == attempt->group) ++last;
   }
-  auto done = [self = self_, &executor = parts_.executor, attempt](routing::Reply reply) {
-    executor.Post([self, attempt, reply = std::move(reply)]() mutable {
-      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply.bytes), reply.kind);
-    });
+  ExpectsNothing(waiter) ? SendProbe(waiter) : SendPop(waiter);
+}
+
+std::span<const Waiters::Place> Waiters::TriedPlaces(const Waiter& waiter) {
+  auto at = [&](size_t key) {
+    return std::ranges::lower_bound(waiter.places, key, {}, &Place::key);
   };
-  attempt->reads_expiry = parts_.submit_transaction && ReadsExpiry(request, first, last);
-  if (attempt->reads_expiry) {
-    parts_.submit_transaction(PopWithExpiry(request, first, last), request.mode(), attempt->order,
-                              std::move(done));
+  return {at(waiter.current->first), at(waiter.current->last)};
+}
+
+bool Waiters::ExpectsNothing(const Waiter& waiter) const {
+  if (waiter.places.empty() || waiter.current->key_by_key) return false;
+  for (const Place& place : TriedPlaces(waiter)) {
+    const Queue& queue = *place.queue;
+    if (queue.forecast.busy() || queue.probe_bytes > kMaxProbeReplyBytes) return false;
+    if (queue.forecast.announced() && !WouldPass(waiter, queue)) return false;
+  }
+  if (!HasProbe(*waiter.request)) return false;
+  return !redis::ReadsStreams(waiter.request->command()) ||
+         (parts_.submit_transaction && !SpansGroups(waiter));
+}
+
+// A try gives up its probe only once. Otherwise pushes that fail could keep it from its other keys.
+bool Waiters::IsFree(const Waiter& waiter) {
+  const Try* attempt = waiter.current.get();
+  return waiter.ending == Ending::kNotYet &&
+         (attempt == nullptr || (attempt->step == Step::kProbe && !attempt->followed_push));
+}
+
+bool Waiters::WouldPass(const Waiter& waiter, const Queue& queue) {
+  if (waiter.turn != nullptr || waiter.found_empty || waiter.gave_way) return false;
+  const Waiter& oldest = *queue.waiters.front();
+  return &oldest != &waiter && (queue.asleep > 0 || IsFree(oldest));
+}
+
+void Waiters::SendProbe(Waiter& waiter) {
+  Try& attempt = *waiter.current;
+  const Request& request = *attempt.request;
+  attempt.step = Step::kProbe;
+  attempt.reads_expiry = false;
+  if (redis::ReadsStreams(request.command())) {
+    parts_.submit_transaction(ProbeOfStreams(request, /*with_consumer=*/!waiter.found_empty),
+                              request.mode(), attempt.order, ReplyTo(waiter.current));
   } else {
-    parts_.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),
-                         attempt->order, std::move(done));
+    const std::vector<std::string_view> args = ProbeOfKeys(request, attempt.first, attempt.last);
+    parts_.shards.Submit(*redis::FindCommand(args[0]), args, request.mode(), attempt.order,
+                         ReplyTo(waiter.current));
   }
   WatchTurn(waiter);
 }
+
+void Waiters::SendPop(Waiter& waiter) {
+  Try& attempt = *waiter.current;
+  attempt.step = Step::kPop;
+  for (const Place& place : TriedPlaces(waiter)) place.queue->forecast.NotePopSent();
+  SubmitPop(attempt, {parts_.shards, parts_.submit_transaction}, attempt.order,
+            ReplyTo(waiter.current));
+  WatchTurn(waiter);
+}
+
+void Waiters::SubmitPop(Try& attempt, const Lane& lane, routing::ClientHandle& order,
+                        routing::ReplyDone done) {
+  const Request& request = *attempt.request;
+  const size_t first = attempt.first, last = attempt.last;
+  attempt.reads_expiry = lane.submit_transaction && ReadsExpiry(request, first, last);
+  if (attempt.reads_expiry) {
+    lane.submit_transaction(PopWithExpiry(request, first, last), request.mode(), order,
+                            std::move(done));
+  } else {
+    lane.shards.Submit(request.TriedCommand(), Views(request.Cut(first, last)), request.mode(),
+                       order, std::move(done));
+  }
+}
+
+// The reply may come at once or on another thread, so it is posted. The task takes the try along,
+// because only the waiters' thread may free its handle.
+routing::ReplyDone Waiters::ReplyTo(TryRef attempt) {
+  return [self = self_, &executor = parts_.executor,
+          attempt = std::move(attempt)](routing::Reply reply) mutable {
+    executor.Post([self, attempt = std::move(attempt), reply = std::move(reply)]() mutable {
+      if (*self != nullptr) (*self)->OnReply(attempt, std::move(reply));
+    });
+  };
+}
+
+// --- Pops that follow a push. These functions run on the pusher's thread.
+
+void Waiters::Follow(const routing::ShardOp& op, const Lane& lane) {
+  if (blocked() == 0) return;
+  std::vector<Push> pushes;
+  std::map<std::string, size_t> positions;  // several pushes to a list give one signal
+  ForEachPush(op, [&](Push push) {
+    if (BucketOf(push.signal) == 0) return;
+    const auto [position, is_new] = positions.try_emplace(push.signal, pushes.size());
+    if (is_new) return pushes.push_back(std::move(push));
+    pushes[position->second].elements += push.elements;
+  });
+  if (pushes.empty()) return;
+  MutexLock lock(mu_);
+  if (*self_ == nullptr) return;
+  while (!pushes.empty()) {
+    for (const Push& push : std::exchange(pushes, {})) {
+      ForEachQueue(push.signal, [&](Queue& queue) {
+        if (!queue.wakes_all) FollowIn(queue, push.elements, lane, pushes);
+      });
+    }
+  }
+}
+
+// The push's signal serves the clients that this leaves out.
+void Waiters::FollowIn(Queue& queue, size_t elements, const Lane& lane, std::vector<Push>& pushes) {
+  size_t visited = 0;
+  for (Waiter* waiter : queue.waiters) {
+    if (++visited > kLargestBatch) return;
+    if (!IsFree(*waiter)) continue;
+    if (!SendAfterPush(*waiter, queue, lane)) return;
+    const Request& request = *waiter->request;
+    if (request.command().pop == redis::Pop::kListMove) {
+      pushes.push_back(
+          {redis::SignalName(request.mode().database, request.key(1), redis::Awaited::kList)});
+    }
+    if (--elements == 0) return queue.forecast.NoteFollowedPush();
+  }
+}
+
+bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane) {
+  const Request& request = *waiter.request;
+  size_t first = PlaceIn(waiter, queue).key, last = first + 1;
+  const uint64_t group = OwnerOfKey(lane.shards, request, first);
+  auto is_there = [&](size_t key) { return OwnerOfKey(lane.shards, request, key) == group; };
+  while (first > 0 && is_there(first - 1)) --first;
+  while (last < request.named_keys() && is_there(last)) ++last;
+  if (!redis::PopsKeysApart(request.command()) && last - first < request.named_keys()) return false;
+  auto may_come_first = [&](const Place& place) {
+    const Forecast& forecast = place.queue->forecast;
+    return place.key < first && (!waiter.found_empty || forecast.busy() || forecast.announced());
+  };
+  if (std::ranges::any_of(waiter.places, may_come_first)) return false;
+
+  if (waiter.turn != nullptr) {  // its probe will not count, so another client has to look
+    parts_.executor.Post(Guarded([this, name = waiter.turn->name] {
+      if (const auto found = queues_.find(name); found != queues_.end()) Pump(found->second);
+    }));
+    EndTurn(waiter);
+  }
+  BeginTry(waiter);
+  Try& attempt = *waiter.current;
+  attempt.step = Step::kPopAfterPush;
+  attempt.followed_push = true;
+  attempt.first = first;
+  attempt.last = std::min(last, request.keys());
+  attempt.group = group;
+  // A handle belongs to one thread, so the callback owns this one, and the pop is never withdrawn.
+  auto order = std::make_unique<routing::ClientHandle>();
+  routing::ClientHandle& client = *order;
+  SubmitPop(attempt, lane, client,
+            [order = std::move(order), done = ReplyTo(waiter.current)](
+                routing::Reply reply) mutable { done(std::move(reply)); });
+  return true;
+}
+
+// --- Replies.
 
 Waiters::Waiter* Waiters::WaiterOf(const TryRef& attempt) {
   const auto found = waiters_.find(attempt->client);
   return found != waiters_.end() && found->second.current == attempt ? &found->second : nullptr;
 }
 
-void Waiters::OnReply(const TryRef& attempt, std::string reply, routing::ReplyKind kind) {
-  EndStall(attempt);
+void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
+  const Request& request = *attempt->request;
+  {
+    MutexLock lock(mu_);
+    EndStall(attempt);
+    if (attempt->reads_expiry) {
+      const std::optional<std::chrono::milliseconds> left =
+          TakeExpiry(attempt->last - attempt->first, reply.bytes);
+      // A key of another type has a time to live too, but gives no element.
+      if (left && !reply.is_error()) request.NoteExpiry(parts_.clock.Monotonic() + *left);
+    }
+    if (Waiter* waiter = WaiterOf(attempt)) {
+      if (reply.kind == routing::ReplyKind::kTimeout ||
+          reply.kind == routing::ReplyKind::kAbandoned) {
+        return OnTimeout(*waiter, std::move(reply.bytes), reply.kind);
+      }
+      if (attempt->step == Step::kProbe) return OnProbed(*waiter, reply.bytes);
+      return OnPopped(*waiter, std::move(reply.bytes), reply.kind);
+    }
+  }
+  if (attempt->step != Step::kProbe && !KDB_MUTANT(late_element_dropped))
+    PutBack(request, reply.bytes);
+}
+
+void Waiters::OnProbed(Waiter& waiter, std::string_view reply) {
+  const Request& request = *waiter.request;
+  const Finding finding =
+      redis::ReadsStreams(request.command())
+          ? ReadProbeOfStreams(request, /*with_consumer=*/!waiter.found_empty, reply)
+          : ReadProbeOfKeys(reply);
+  std::vector<Queue*> passed;
+  for (const Place& place : TriedPlaces(waiter)) {
+    Queue& queue = *place.queue;
+    queue.probe_bytes = reply.size();
+    if (finding == Finding::kEmpty) queue.batch = 1;
+    if (finding != Finding::kElements) continue;
+    queue.forecast.NoteProbeFoundElements();
+    if (WouldPass(waiter, queue)) passed.push_back(&queue);
+  }
+  if (finding == Finding::kEmpty) return TryNextKeys(waiter);
+  passed.empty() || waiter.ending != Ending::kNotYet ? SendPop(waiter) : GiveWay(waiter, passed);
+}
+
+// A newcomer has seen elements before their signal came. It tries again after the older clients.
+void Waiters::GiveWay(Waiter& waiter, const std::vector<Queue*>& queues) {
+  waiter.current = nullptr;
+  waiter.gave_way = true;
+  for (const Place& place : waiter.places) ++place.queue->asleep;
+  for (Queue* queue : queues) {
+    queue->has_untried = true;
+    Signal(*queue);
+  }
+  for (const Place& place : waiter.places) Pump(*place.queue);
+}
+
+void Waiters::TryNextKeys(Waiter& waiter) {
+  Try& attempt = *waiter.current;
+  attempt.first = attempt.last;
+  attempt.first < attempt.request->keys() ? Send(waiter) : OnEmpty(waiter);
+}
+
+void Waiters::OnPopped(Waiter& waiter, std::string reply, routing::ReplyKind kind) {
+  const TryRef attempt = waiter.current;
   const Request& request = *attempt->request;
   const size_t keys = attempt->last - attempt->first;
-  if (attempt->reads_expiry) {
-    const std::optional<std::chrono::milliseconds> left = TakeExpiry(keys, reply);
-    // A key of another type has a time to live too, but gives no element.
-    if (left && !reply.starts_with('-')) request.NoteExpiry(parts_.clock.Monotonic() + *left);
-  }
-  Waiter* waiter = WaiterOf(attempt);
-  if (waiter == nullptr) {
-    return PutBack(request, KDB_MUTANT(late_element_dropped) ? std::string_view() : reply);
+  // The pop may have failed with its push, as on a full disk. That must not end the client's wait.
+  const bool failed = reply.starts_with('-') && kind != routing::ReplyKind::kUnknown;
+  if (attempt->step == Step::kPopAfterPush && (failed || FoundNothing(reply))) {
+    for (const Place& place : TriedPlaces(waiter)) place.queue->forecast.NoteFailedPush();
+    attempt->first = 0;
+    return Send(waiter);
   }
   if (request.IsCursors(reply)) {
-    waiter->request = request.WithCursors(reply);
-    Count(*waiter, !waiter->places.empty());
-    return OnEmpty(*waiter);
+    waiter.request = request.WithCursors(reply);
+    Count(waiter, !waiter.places.empty());
+    return OnEmpty(waiter);
   }
   // As in Redis, a client keeps waiting for a key that has become something else meanwhile.
   const bool apart = redis::PopsKeysApart(request.command());
-  const bool other_type = waiter->found_empty && reply.starts_with("-WRONGTYPE") &&
+  const bool other_type = waiter.found_empty && reply.starts_with("-WRONGTYPE") &&
                           (apart || request.command().pop == redis::Pop::kStream);
   // Groups that are still being upgraded run no op together. A move can also make a round of a
   // blocking pop's try, and that fails if the groups' clocks differ.
@@ -110,18 +325,11 @@ void Waiters::OnReply(const TryRef& attempt, std::string reply, routing::ReplyKi
                        (!TriesAllKeysAtOnce(request.command()) && round_failed);
   if (keys > 1 && (other_type || (apart && refused))) {
     attempt->key_by_key = true;
-    return Send(*waiter);
+    return Send(waiter);
   }
-  if (other_type || FoundNothing(reply)) {
-    attempt->first = attempt->last;
-    return attempt->first < request.keys() ? Send(*waiter) : OnEmpty(*waiter);
-  }
-  if (kind == routing::ReplyKind::kTimeout || kind == routing::ReplyKind::kAbandoned) {
-    return OnTimeout(*waiter, std::move(reply), kind);
-  }
-  if (waiter->turn != nullptr)
-    waiter->turn->batch = std::min(waiter->turn->batch + 1, kLargestBatch);
-  Remove (*waiter)(std::move(reply), attempt->began);
+  if (other_type || FoundNothing(reply)) return TryNextKeys(waiter);
+  if (waiter.turn != nullptr) waiter.turn->batch = std::min(waiter.turn->batch + 1, kLargestBatch);
+  Remove(waiter)(std::move(reply), attempt->began);
 }
 
 // A key that was signalled during the try may have got its elements after the try looked.
@@ -132,6 +340,7 @@ void Waiters::OnEmpty(Waiter& waiter) {
   bool missed = false;
   for (const Place& place : waiter.places) {
     ++place.queue->asleep;
+    place.queue->forecast.NoteEmpty();
     const bool signalled = place.signals != place.queue->signals;
     if (!signalled) place.queue->ready = false;
     missed |= signalled && place.queue->wakes_all;
@@ -153,12 +362,12 @@ void Waiters::OnTimeout(Waiter& waiter, std::string reply, routing::ReplyKind ki
   if (turn != nullptr) Pump(*turn);
   const auto pause =
       kind == routing::ReplyKind::kAbandoned ? kPauseDuringRescue : kPauseAfterTimeout;
-  parts_.executor.PostAfter(pause, [self = self_, attempt = waiter.current] {
-    Waiter* still = *self == nullptr ? nullptr : (*self)->WaiterOf(attempt);
-    if (still == nullptr) return;
-    attempt->first = 0;
-    (*self)->Send(*still);
-  });
+  parts_.executor.PostAfter(pause, Guarded([this, attempt = waiter.current] {
+                              Waiter* still = WaiterOf(attempt);
+                              if (still == nullptr) return;
+                              attempt->first = 0;
+                              Send(*still);
+                            }));
 }
 
 void Waiters::PutBack(const Request& request, std::string_view reply) {

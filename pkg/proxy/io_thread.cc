@@ -36,6 +36,12 @@ void AddHandlers(std::span<const redis::Command> commands,
   }
 }
 
+routing::RouterOptions WithPushListener(routing::RouterOptions options,
+                                        std::function<void(const routing::ShardOp&)> listener) {
+  options.on_push = std::move(listener);
+  return options;
+}
+
 }  // namespace
 
 IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t seed)
@@ -50,7 +56,12 @@ IoThread::IoThread(const IoThreadOptions& options, IoShared& shared, uint64_t se
       stats_(shared.metrics),
       scratch_(kScratchBytes),
       router_(std::make_unique<routing::Router>(
-          options.router, links_, executor_, shared.context.clock, Random(seed), shared.registry)),
+          WithPushListener(options.router,
+                           [this](const routing::ShardOp& op) {
+                             shared_.threads.front()->waiters().Follow(
+                                 op, {shards_, blocking::TransactionsOf(*router_)});
+                           }),
+          links_, executor_, shared.context.clock, Random(seed), shared.registry)),
       coordinator_(std::make_unique<rounds::Coordinator>(*router_, executor_, shared.context.clock,
                                                          Random(~seed), shared.registry)),
       shard_probe_(*router_, shared.shards, /*asks=*/options.index == 0),

@@ -36,7 +36,7 @@ void ProxyWaiters::Release(const std::string& element) {
 void ProxyWaiters::Submit(const redis::Command& command, const std::vector<std::string_view>& args,
                           routing::ClientMode mode, routing::ClientHandle& client,
                           routing::ReplyDone done) {
-  if (std::ranges::any_of(args, IsDrawnKey)) {
+  if (!redis::Writes(command) || std::ranges::any_of(args, IsDrawnKey)) {
     return parts_.router.Submit(command, args, mode, client, std::move(done));
   }
   if (command.timeout_at == 0) {

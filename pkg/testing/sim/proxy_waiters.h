@@ -34,6 +34,7 @@ class ProxyWaiters final : private blocking::Shards, private pubsub::Uplink {
 
   void SetCatalog(const shard::SlotTable& table) { feed_.SetCatalog(table); }
   blocking::Waiters& waiters() { return waiters_; }
+  void Follow(const routing::ShardOp& op) { waiters_.Follow(op, {*this}); }
   // A popped element has reached its client.
   void Deliver(const std::string& element);
 

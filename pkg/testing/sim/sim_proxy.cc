@@ -26,6 +26,9 @@ void SimProxy::Start() {
   catalog_version_ = 0;
   routing::RouterOptions options = world_.scenario.router;
   options.try_pauses = {.first = 1, .longest = 2};  // a run has few calls of a script
+  options.on_push = [this](const routing::ShardOp& op) {
+    if (blocked_ != nullptr) blocked_->Follow(op);
+  };
   router_ = std::make_unique<routing::Router>(options, links_, *executor_, clock_,
                                               Random(world_.loop.random().Next()), metrics_);
   if (world_.scenario.rounds) {

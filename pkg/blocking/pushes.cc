@@ -1,0 +1,33 @@
+#include "pkg/blocking/pushes.h"
+
+#include "pkg/redis/databases.h"
+
+namespace kdb::blocking {
+namespace {
+
+redis::Awaited PushedType(const redis::Command& command) {
+  if ((command.categories & redis::acl::kList) != 0) return redis::Awaited::kList;
+  if ((command.categories & redis::acl::kStream) != 0) return redis::Awaited::kStream;
+  return redis::Awaited::kSortedSet;
+}
+
+// The shortest form of LPUSH, ZADD or GEOADD has a name, a key and one element.
+size_t PushedElements(const redis::Command& command, size_t arguments) {
+  if (command.arity > 0 || PushedType(command) == redis::Awaited::kStream) return 1;
+  return (arguments - 2) / static_cast<size_t>(-command.arity - 2);
+}
+
+}  // namespace
+
+void ForEachPush(const routing::ShardOp& op, absl::FunctionRef<void(Push)> visit) {
+  op.ForEachCommand(
+      [visit](const redis::Command& command, const routing::OwnedArgs& args, uint8_t database) {
+        if (!command.is(redis::kPushes) || !command.is(redis::kQuick)) return;
+        if (command.timeout_at != 0 || !redis::ArityMatches(command, args.size())) return;
+        const std::string_view key = args[static_cast<size_t>(command.last_key)];
+        visit({redis::SignalName(database, key, PushedType(command)),
+               PushedElements(command, args.size())});
+      });
+}
+
+}  // namespace kdb::blocking
