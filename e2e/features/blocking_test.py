@@ -17,6 +17,9 @@ from e2e.harness.two_groups import OK, SLOTS_PER_DATABASE, CheckingClient, expec
 CROWD = 10_000
 SPARE_DESCRIPTORS = 500
 QUIET_SECONDS = 1
+JOBS = 40
+ENTRIES_PER_JOB = 1.5  # leaves room for the groups' own entries
+WIDE_ARGUMENTS = 20_000  # such a command moves its client to a spare I/O thread
 BYSTANDER_SECONDS = 1  # for two writes while the crowd leaves
 
 
@@ -85,6 +88,66 @@ def oldest_first(scene):
     scene.client.check("RPUSH fifo 1 2 3 4 5 6 7 8", b":8")
     expect("the order", [waiter.reply() for waiter in waiters[1:]], [[b"fifo", b"%d" % n] for n in range(1, 8)])
     scene.client.check("LRANGE fifo 0 -1", [b"8"])
+
+
+def on_other_thread(scene: Scene) -> CheckingClient:
+    """Returns a client of proxy 1 that does not share the waiters' thread. WATCH keeps it there."""
+    client = scene.connect(1)
+    client.check("SET {near}pin 1", OK)
+    client.run("EXISTS", *["{near}none"] * WIDE_ARGUMENTS)
+    client.check("WATCH {near}pin", OK)
+    return client
+
+
+def split_lines(text: str) -> list[list[str]]:
+    return [line.split() for line in text.split(";")]
+
+
+def one_entry_per_job(scene: Scene) -> None:
+    """Two workers take turns. Each pop shares the log entry of its push, and waiting adds none."""
+    def commits() -> int:
+        return sum(int(scene.cluster.leader(gid)["commit"]) for gid in (1, 2))
+
+    same = scene.clients[1]
+    same.check("XGROUP CREATE jobs:s g $ MKSTREAM", OK)
+    for producer, pop, push in (
+            (same, "BRPOP jobs:l 0", "LPUSH jobs:l x"),
+            (on_other_thread(scene), "BRPOP jobs:t 0", "LPUSH jobs:t x"),
+            (same, "BRPOP {far}high jobs:m 0", "MULTI; SADD queues m; LPUSH jobs:m x; EXEC"),
+            (same, "BLMOVE jobs:v jobs:active RIGHT LEFT 0", "LPUSH jobs:v x"),
+            (same, "BZPOPMIN jobs:z 0", "ZADD jobs:z 1 x"),
+            (same, "XREADGROUP GROUP g worker BLOCK 0 STREAMS jobs:s >", "XADD jobs:s * f x")):
+        workers = [scene.block(pop) for _ in range(2)]
+        before = commits()
+        for job in range(JOBS):
+            producer.pipeline(split_lines(push))
+            expect(f"{pop} has job {job}", "b'x'" in repr(workers[job % 2].reply()), True)
+            workers[job % 2].send(command(*pop.split()))
+            scene.await_blocked(1, 2)
+        if (entries := commits() - before) > ENTRIES_PER_JOB * JOBS:
+            raise Failure(f"{JOBS} jobs for {pop} took {entries} log entries")
+        for worker in workers:
+            worker.close()
+        scene.await_blocked(1, 0)
+
+
+def no_pipeline_passes(scene: Scene) -> None:
+    for thread, producer in enumerate((scene.clients[1], on_other_thread(scene))):
+        for case, text in enumerate(("LPUSH q x; LPOP q", "LPUSH q x; BLPOP q 0.01", "SET {far}data 1; LPUSH q x; LPOP q",
+                                     "GET {near}data; LPUSH q x; LPOP q", "MULTI; LPUSH q x; EXEC; LPOP q")):
+            key = f"{{near}}fair:{thread}:{case}"
+            waiter = scene.block(f"BLPOP {key} 0")
+            expect(text, producer.pipeline(split_lines(text.replace("q", key)))[-1], None)
+            expect(f"the waiter beside {text}", waiter.reply(), [key.encode(), b"x"])
+
+
+def pushes_that_leave_nothing(scene: Scene) -> None:
+    producer, waiter = scene.clients[1], scene.block("BRPOPLPUSH vain vain:to 0")
+    for text in ("LPUSHX vain a", "MULTI; LPUSH vain a; DEL vain; EXEC", "WATCH w; SET w 1; MULTI; LPUSH vain a; EXEC"):
+        producer.pipeline(split_lines(text))
+        expect_silence(text, [waiter])
+    producer.check("LPUSH vain b", b":1")
+    expect("the first real push", waiter.reply(), b"b")
 
 
 def timeouts(scene):
@@ -248,8 +311,8 @@ def blocking(test):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with two_groups(test) as cluster:
-        scenes = (wake_up, oldest_first, timeouts, several_groups, unblock, departures, put_back_expiry, killed_leader, moved_slot,
-                  crowd, drain)
+        scenes = (wake_up, oldest_first, one_entry_per_job, no_pipeline_passes, pushes_that_leave_nothing, timeouts, several_groups,
+                  unblock, departures, put_back_expiry, killed_leader, moved_slot, crowd, drain)
         play_all(test, [lambda scene=scene: play(scene) for scene in scenes])
 
 
