@@ -97,6 +97,14 @@ TEST_F(PushesTest, EarlierKeysOfOtherGroupsAreSkippedOnlyIfTheyWereEmpty) {
   EXPECT_THAT(Sent(), ElementsAre("exists far", "blpop a q 1"));
 }
 
+TEST_F(PushesTest, AnEarlierKeyIsNotSkippedWhileItMayHaveMoreElements) {
+  Sleep(1, "blpop far q 1");
+  Sleep(2, "blpop far q 2");
+  Signal("far");
+  Pushed({"lpush q job"});
+  EXPECT_THAT(Sent(), ElementsAre("blpop far 1"));
+}
+
 TEST_F(PushesTest, AClientKeepsWaitingIfThePushFails) {
   Sleep(1, "brpoplpush q r 0");
   for (const char* reply : {kNull, "-OOM\r\n", "-WRONGTYPE\r\n", "-TIMEOUT no leader\r\n"}) {

@@ -202,8 +202,8 @@ bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane
   while (last < request.named_keys() && is_there(last)) ++last;
   if (!redis::PopsKeysApart(request.command()) && last - first < request.named_keys()) return false;
   auto may_come_first = [&](const Place& place) {
-    const Forecast& forecast = place.queue->forecast;
-    return place.key < first && (!waiter.found_empty || forecast.busy() || forecast.announced());
+    const Queue& other = *place.queue;
+    return place.key < first && (!waiter.found_empty || other.ready || other.forecast.busy());
   };
   if (std::ranges::any_of(waiter.places, may_come_first)) return false;
 
