@@ -132,6 +132,17 @@ TEST_F(PushesTest, ThePopOutlastsItsClientAndItsTimeout) {
   EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
 }
 
+TEST_F(PushesTest, ADrainSeesThePopOfAClientThatHasLeft) {
+  Sleep(1, "blpop q 0");
+  Pushed({"lpush q job"});
+  waiters_.Cancel(1);
+  waiters_.Drain();
+  EXPECT_TRUE(waiters_.following());
+  Answer(kJob);
+  EXPECT_FALSE(waiters_.following());
+  EXPECT_THAT(Sent(), ElementsAre("lpush q job"));
+}
+
 TEST_F(PushesTest, NothingFollowsAfterTheStop) {
   Sleep(1, "blpop q 0");
   waiters_.Stop();

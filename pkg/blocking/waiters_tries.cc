@@ -220,6 +220,7 @@ bool Waiters::SendAfterPush(Waiter& waiter, const Queue& queue, const Lane& lane
   attempt.first = first;
   attempt.last = std::min(last, request.keys());
   attempt.group = group;
+  ++following_;
   // A handle belongs to one thread, so the callback owns this one, and the pop is never withdrawn.
   auto order = std::make_unique<routing::ClientHandle>();
   routing::ClientHandle& client = *order;
@@ -240,6 +241,7 @@ void Waiters::OnReply(const TryRef& attempt, routing::Reply reply) {
   const Request& request = *attempt->request;
   {
     MutexLock lock(mu_);
+    if (attempt->step == Step::kPopAfterPush) --following_;
     EndStall(attempt);
     if (attempt->reads_expiry) {
       const std::optional<std::chrono::milliseconds> left =

@@ -366,6 +366,7 @@ void IoThread::Release() {
 void IoThread::CheckDrained() {
   if (!draining_ || drained_.load()) return;
   if (holds_ > 0 || !gate_.empty() || !connections_.empty() || !router_->idle()) return;
+  if (waiters_ != nullptr && waiters_->following()) return;
   router_->CloseSessions();
   drained_.store(true);
   MutexLock lock(shared_.drain_mu);
