@@ -53,7 +53,8 @@ class Scene:
 
     def await_tries(self, proxy):
         """Sends a try to each group, behind those that the proxy has under way."""
-        self.clients[proxy].check("BLPOP {near}none {far}none 0.001", None)
+        name = f"none:{time.monotonic_ns()}"  # a known key would only be read, and a read can pass a write
+        self.clients[proxy].check(f"BLPOP {{near}}{name} {{far}}{name} 0.001", None)
 
 
 def expect_silence(what, waiters):
