@@ -125,6 +125,9 @@ def one_entry_per_job(scene: Scene) -> None:
             expect(f"{pop} has job {job}", "b'x'" in repr(workers[job % 2].reply()), True)
             workers[job % 2].send(command(*pop.split()))
             scene.await_blocked(1, 2)
+            # A worker can be passed while it probes a slow group. These reads end after its probes.
+            for key in ("{far}none", "{near}none"):
+                same.check(f"EXISTS {key}", b":0")
         if (entries := commits() - before) > ENTRIES_PER_JOB * JOBS:
             raise Failure(f"{JOBS} jobs for {pop} took {entries} log entries")
         for worker in workers:
